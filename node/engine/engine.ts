@@ -32,7 +32,7 @@ export interface EngineOptions
   guard: GuardPolicy;
   /** The resident memory that the sandbox of one script may use. The default depends on the machine's memory. */
   scriptMemoryBytes?: number | undefined;
-  /** Is asked once for each run, at its first assignment. The assignment's own `setupData` takes precedence. */
+  /** Called once per run, at its first assignment, for the run's inputs. The assignment's `setupData` takes precedence. */
   inputsOf?(run: string, plan: Plan): RunInputs;
   /** If it returns true, the samples of the run go to `onSamples`. */
   wantsSamples?(plan: Plan): boolean;
@@ -58,7 +58,7 @@ export class LoadEngine {
   readonly #clock: SharedClock;
   readonly #flows: ThreadEngine;
   #scripts: ScriptEngine | null = null;
-  /** The engines that tools have brought, by their kind. */
+  /** The engines that tools provide, by `Plan.kind`. */
   readonly #toolEngines = new Map<string, ProcessEngine>();
   /** The inputs of the runs that have been assigned and have not finished. */
   readonly #inputs = new Map<string, RunInputs>();
@@ -101,7 +101,7 @@ export class LoadEngine {
    */
   async preloadFlows(plan: Plan): Promise<void> {
     if (plan.hasCode || this.#closing.signal.aborted) return;
-    // The run meets the same error, and reports it.
+    // Ignore errors here. The run itself will hit the same error and report it.
     await this.#flows.preload("", plan, NO_INPUTS).catch(() => {});
   }
 

@@ -1,8 +1,8 @@
 // The limits of the load engine, each with the consequence of changing it.
 
 /**
- * A thread with late arrivals takes a turn at least this often, to notice a stall of its machine even if no arrival of its
- * own falls into it. With a longer interval, it would make up arrivals in seconds that other threads have filled.
+ * A thread with late arrivals takes a turn at least this often, so that it notices a stall of the machine even when
+ * none of its arrivals is due. With a longer interval, it would catch up in seconds that other threads have filled.
  */
 export const BACKLOG_TICK_MS = 5;
 
@@ -19,8 +19,8 @@ export const LAPSED_TICK_MS = 10;
 export const MAX_STARTS_PER_TURN = 64;
 
 /**
- * At most this many pauses end in one turn. The first response waits for the requests of the others, about 10 µs for
- * each. With a smaller value, the pauses of a busy thread would last longer than planned.
+ * At most this many paused VUs resume in one turn. Each delays the reading of the first response by about 10 µs. With a
+ * smaller value, the pauses on a busy thread would last longer than planned.
  */
 export const MAX_WAKE_UPS_PER_TURN = 16;
 
@@ -42,8 +42,8 @@ export const MAX_DROPS_PER_TURN = 65_536;
 export const VU_METER_TICK_MS = 100;
 
 /**
- * A thread that receives a scenario at most this long after its start counts its VU time from that start. A smaller
- * value makes short runs on a busy machine lose VU time. A larger one hides the time that a crashed thread was away.
+ * A thread that receives a scenario at most this late still counts VU time from the scenario's start. A smaller value
+ * makes short runs on a busy machine lose VU time. A larger value hides the downtime of a crashed thread.
  */
 export const VU_START_GRACE_MS = 250;
 
@@ -81,8 +81,8 @@ export const MAX_KEPT_BODIES_BYTES = 256 * 1024 * 1024;
 export const PROTOS_LEAD_MS = 300;
 
 /**
- * A run takes under 20 ms from its decision to its first request, because its threads have loaded their code by then.
- * The rest is for a slower or busy machine, where the first arrivals would be late.
+ * How long before its start an arrival-rate run must reach the engine. The threads have already loaded their code and
+ * need under 20 ms. The rest is a margin for slow or busy machines, where the first arrivals would be late.
  */
 export const ARRIVALS_LEAD_MS = 70;
 
@@ -94,13 +94,13 @@ export const ARRIVALS_LEAD_MS = 70;
 export const MAX_TAG_VALUE_LENGTH = 256;
 
 /**
- * A thread keeps this many folded series, apart from failures. A further one keeps only its reserved tags, which bounds
- * memory even if the names of tags are made up during the run. Totals and verdicts are exact either way.
+ * The limit on overflow (folded) series per thread, not counting failures. Further series keep only their reserved
+ * tags, which bounds memory even if a test generates tag names. Totals and verdicts are exact either way.
  */
 export const MAX_FOLDED_SERIES = 20_000;
 
 /**
- * An agent shows this many log lines of a run at once, and then this many each second. Larger values let a script that
+ * The rate limit for a run's log on one agent: a burst size and a sustained rate. Larger values would let a script that
  * logs in every iteration slow the agent's main thread and fill the links between agents.
  */
 export const MAX_LOG_BURST_LINES = 500;
@@ -110,7 +110,7 @@ export const MAX_LOG_LINES_PER_SECOND = 50;
 export const MAX_LOG_LINE_LENGTH = 8192;
 
 /**
- * A VU waits this long for iteration numbers or unique rows that another agent is about to hand over. It then goes on
- * without them. With less, a slow handover gives a script large numbers. With more, an agent that gets none idles longer.
+ * How long a VU waits for iteration numbers or unique rows from another agent before it continues without them. With
+ * less, a slow handover gives a script large fallback numbers. With more, an agent that gets none idles longer.
  */
 export const MAX_RANGE_WAIT_MS = 2000;

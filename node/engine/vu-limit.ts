@@ -26,7 +26,7 @@ export function peakVus({ scenarios }: Plan): number {
   const courses = scenarios.map(courseOf).filter((course) => course.length > 0);
   let peak = 0;
   for (const { atMs } of courses.flat()) {
-    // The two sides of an instant are added separately, because a scenario that ends there makes room for the next.
+    // Evaluate just before and just after each instant, so that back-to-back scenarios are not counted together.
     for (const side of ["before", "after"] as const) {
       const vus = courses.reduce((sum, course) => sum + vusAt(course, atMs, side), 0);
       peak = Math.max(peak, vus);
@@ -40,7 +40,7 @@ interface Point {
   readonly vus: number;
 }
 
-/** Returns the corners of a scenario's VU count. The VUs of an arrival rate depend on the target, so it has none. */
+/** Returns a scenario's VU count as a polyline. It is empty for arrival rates, whose VUs depend on the target. */
 function courseOf({ executor, startTimeMs }: Scenario): Point[] {
   if ("curve" in executor) return [];
   if (executor.kind === "ramping-vus") {

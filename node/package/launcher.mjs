@@ -11,7 +11,7 @@ import { program } from "./program.mjs";
 
 const args = process.argv.slice(2);
 const [command = ""] = args;
-/** These commands and those of the tools may run for hours, so they take 50 ms to start Node again for malloc's sake. */
+/** These commands and the tools' commands may run for hours, so restarting Node (50 ms) to tune malloc is worthwhile. */
 const isLongRunning =
   ["agent", "run", "breakpoint"].includes(command) ||
   (/^\w+$/.test(command) && existsSync(new URL(`../tools/${command}/command`, import.meta.url)));
@@ -51,7 +51,7 @@ function supervise(node, argv, env) {
   const length = 1 + Math.max(2, ...descriptors);
   const passed = Array.from({ length }, (_, fd) => (fd <= 2 ? "inherit" : descriptors.includes(fd) ? fd : "ignore"));
   const child = spawn(node, argv, { env, stdio: [...passed, "ipc"] });
-  // Windows sends Ctrl-C to the child too, and `kill` would end it at once there.
+  // Forward signals, except on Windows, where the child gets Ctrl-C itself and `kill` would end it immediately.
   for (const signal of /** @type {const} */ (["SIGINT", "SIGTERM", "SIGHUP"]))
     process.on(signal, () => process.platform === "win32" || child.kill(signal));
   child.on("error", (error) => {

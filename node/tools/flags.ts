@@ -1,5 +1,5 @@
-// This is the part of the table of tools that lists their flags for loadswarm's own commands. Those cannot be in the
-// rows, which lie above all layers, because the types of the commands' values are derived from them.
+// Collects the flags that each tool adds to loadswarm's own commands. They cannot be in the tools' row.ts files, which
+// the commands may not import, because the types of the commands' values are derived from these flags.
 
 import * as jmeter from "./jmeter/flags.ts";
 import * as locust from "./locust/flags.ts";
@@ -13,13 +13,13 @@ const WITH_PROGRAM = [locust, jmeter] as const;
 type Inputs = Extract<(typeof WITH_PROGRAM)[number], { INPUTS: unknown }>["INPUTS"];
 
 /**
- * Each of these tools runs in a program that an agent must be given with `option`, whose name is `Traits.program`. The
- * name of `imageFlag` is that of the flag of `up`, of the chart's value and of the Dockerfile's target.
- * `variables` are those of the user's shell by which the program is found.
+ * The external programs that tools need. `option` gives an agent the program, and its name is `Traits.program`.
+ * `imageFlag` has the same name as the flag of `up`, the Helm chart's value and the Dockerfile's target. `variables`
+ * are the environment variables that are used to find the program.
  */
 export const PROGRAMS = WITH_PROGRAM.map(({ PROGRAM }) => PROGRAM);
 
-/** The commands that load a test take these for the tools of `PROGRAMS`. */
+/** The options that commands which load a test accept for the tools in `PROGRAMS`. */
 export const PROGRAM_INPUTS = [
   ...PROGRAMS.map(({ option }) => option),
   locust.INCLUDE,
@@ -29,7 +29,7 @@ export const PROGRAM_INPUTS = [
 
 export type NamedPrograms = { readonly [P in (typeof PROGRAMS)[number] as P["option"]["name"]]?: string | null };
 
-/** Picks the programs from a command's values. One that is not named is null. */
+/** Picks the paths of the programs from a command's option values. A program that was not given is null. */
 export function programsIn(values: NamedPrograms): Required<NamedPrograms> {
   const entries = PROGRAMS.map(({ option: { name } }) => [name, values[name] ?? null]);
   return Object.fromEntries(entries) as Required<NamedPrograms>;

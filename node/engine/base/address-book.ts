@@ -7,14 +7,14 @@ import type { TargetGuard } from "./guard.ts";
 import { classify } from "./outcome.ts";
 
 /**
- * A name is resolved again at this interval while connections to it are open. A shorter one follows DNS sooner, and
- * makes every load thread of the swarm ask the resolver more often.
+ * How often a host name is resolved again while connections to it are open. A shorter interval follows DNS changes
+ * sooner, but makes every load thread of the swarm query the resolver more often.
  */
 export const DNS_REFRESH_MS = 5_000;
 
 /**
- * An address counts as removed once this many refreshes in a row lack it. With one, a resolver that returns a different
- * subset each time would close connections at every refresh.
+ * An address counts as removed once it is missing from this many DNS answers in a row. With a limit of 1, a resolver
+ * that returns a different subset each time would close connections at every refresh.
  */
 const MAX_ABSENCES = 2;
 
@@ -33,12 +33,12 @@ export class AddressBook {
   readonly #host: string;
   readonly #guard: TargetGuard;
   readonly #connections: () => Iterable<Renewable>;
-  /** Maps each current address to the number of refreshes in a row that lacked it. */
+  /** For each known address, the number of consecutive DNS answers from which it was missing. */
   readonly #absences = new Map<string, number>();
-  /** The first turn is random, or all threads of a swarm that need one connection would choose the same address. */
+  /** The round-robin position. It starts at random, or every thread's first connection would go to the same address. */
   #turn = Math.floor(Math.random() * 2 ** 20);
   readonly #rules: ConnectionRules | undefined;
-  /** An answer is kept only if a script's option `dns` gives it a time to live. */
+  /** The cached DNS answer. Answers are cached only if a script's `dns` option sets a time to live. */
   #kept: { readonly found: LookupAddress[]; readonly untilMs: number } | null = null;
   #toRenew: Renewable[] = [];
   #refreshTimer: NodeJS.Timeout | null = null;
@@ -51,7 +51,7 @@ export class AddressBook {
     this.#connections = connections;
   }
 
-  /** The lookup function for a new connection. It returns what the guard allows, starting with the next address. */
+  /** The DNS lookup function for a new connection. It returns the allowed addresses in round-robin order. */
   readonly lookup: LookupFunction = (hostname, options, callback) => {
     const answer = (found: LookupAddress[]): void => {
       const inTurn = (all: LookupAddress[]): LookupAddress[] => rotated(all, this.#turn++);
@@ -65,7 +65,7 @@ export class AddressBook {
     this.#guard.lookup(hostname, { ...options, all: true }, (error, found) => {
       if (error !== null) return callback(error, options.all ? [] : "");
       const ttlMs = this.#rules?.ttlMs ?? null;
-      // As in k6, open connections stay if the time to live is given, whatever a later answer says.
+      // As in k6, a script that sets a time to live keeps its open connections even if the addresses change.
       if (ttlMs !== null) this.#kept = { found: found as LookupAddress[], untilMs: performance.now() + ttlMs };
       else {
         this.#add(found as LookupAddress[]);
@@ -75,7 +75,7 @@ export class AddressBook {
     });
   };
 
-  /** The timer does not keep the process alive, and it is not set again once the pool is empty. */
+  /** Schedules the next DNS refresh. The timer does not keep the process alive, and stops once the pool is empty. */
   #watch(): void {
     if (this.#refreshTimer !== null || isIP(this.#host) !== 0) return;
     this.#refreshTimer = setTimeout(() => this.#refresh(), DNS_REFRESH_MS).unref();
@@ -86,7 +86,7 @@ export class AddressBook {
     if ([...this.#connections()].length === 0) return this.#absences.clear();
     this.#watch();
     this.#guard.lookup(this.#host, { all: true }, (error, found) => {
-      // A failing resolver says nothing about the target, whereas a name that now leads to a refused address has moved.
+      // Ignore resolver failures. A "blocked" error does count, because it means that the name has a new address.
       if (error !== null && classify(error) !== "blocked") return;
       for (const [address, absences] of this.#absences) this.#absences.set(address, absences + 1);
       if (error === null) this.#add(found as LookupAddress[]);
@@ -97,7 +97,7 @@ export class AddressBook {
     });
   }
 
-  /** Records an answer. A new address renews all connections, because only then does it get its even share. */
+  /** Records a DNS answer. If it has a new address, all connections are reopened to spread them evenly again. */
   #add(found: readonly LookupAddress[]): void {
     const known = this.#absences.size;
     for (const { address } of found) this.#absences.set(address, 0);

@@ -122,7 +122,7 @@ export class SharedClock {
     const beforeMs = this.#numbers[slot + UNTIL]!;
     const nowMs = this.localMs();
     if (nowMs <= beforeMs) {
-      // A lease that is revoked ends now, so that the gap which follows has a length.
+      // A revoked lease ends now instead of at -Infinity, so that the time without a lease can be measured.
       this.#numbers[slot + UNTIL] = untilMs === Number.NEGATIVE_INFINITY ? nowMs : untilMs;
       return;
     }

@@ -14,7 +14,7 @@ type Allows = (address: string) => boolean;
 
 const [EACCES] = [...getSystemErrorMap()].find(([, [name]]) => name === "EACCES")!;
 
-/** Changes this thread for good. A connection or a datagram to an address that is not allowed fails with EACCES. */
+/** Permanently patches this thread's sockets, so that traffic to an address that is not allowed fails with EACCES. */
 export function confine(policy: GuardPolicy): void {
   const guard = new TargetGuard(policy);
   const named = addressesOfListedNames(guard);
@@ -35,7 +35,7 @@ export function confine(policy: GuardPolicy): void {
   syncBuiltinESMExports();
 }
 
-/** A datagram of a connected socket has no address among its arguments. */
+/** Wraps `method` to check the address argument at `position`. A `send` on a connected socket has no such argument. */
 function check(handles: Handles, method: string, position: number, allows: Allows): void {
   const original = handles[method]!;
   handles[method] = function (this: unknown, ...args) {
@@ -43,7 +43,7 @@ function check(handles: Handles, method: string, position: number, allows: Allow
   };
 }
 
-/** A socket knows only its address, so the answers for the names of the allow-list are noted as they arrive. */
+/** Patches `dns.lookup` to collect the addresses of allowed host names, because sockets see only addresses. */
 function addressesOfListedNames(guard: TargetGuard): ReadonlySet<string> {
   const addresses = new Set<string>();
   type Done = (error: Error | null, found?: string | LookupAddress[], family?: number) => void;
@@ -60,7 +60,7 @@ function addressesOfListedNames(guard: TargetGuard): ReadonlySet<string> {
   return addresses;
 }
 
-/** A resolver has sockets of its own, which Node does not show. */
+/** Checks the servers passed to `setServers`, because a DNS resolver uses internal sockets that cannot be patched. */
 function checkNameServers(allows: Allows): void {
   const resolvers = Object.getPrototypeOf(dns.Resolver.prototype) as dns.Resolver;
   const { setServers } = resolvers;
@@ -72,7 +72,7 @@ function checkNameServers(allows: Allows): void {
   };
 }
 
-/** Node exports no class of handles. A socket makes its handle before it looks up a name or validates a path. */
+/** Gets the handle prototype, which Node does not export, from a dummy socket that never connects. */
 function streamHandles(options: SocketConnectOpts): Handles {
   const socket = new Socket();
   try {

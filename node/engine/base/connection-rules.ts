@@ -19,13 +19,13 @@ export interface ConnectionOptions {
 }
 
 export class ConnectionRules {
-  /** An answer of the resolver is used for this long. With null, the agent's own rules apply. */
+  /** How long a DNS answer is cached. If null, the agent's default DNS behaviour applies. */
   readonly ttlMs: number | null;
   readonly tls: SecureContextOptions | null;
   readonly #options: ConnectionOptions;
   readonly #blacklist: readonly (readonly [block: string, list: BlockList])[];
   readonly #ranges: readonly AddressRange[];
-  /** Threads start at different addresses, or each would use the first for its only connection. */
+  /** Each thread starts at a different local address, or threads with one connection would all use the first address. */
   #nextAddress = BigInt(process.getBuiltinModule("node:worker_threads").threadId);
 
   constructor(options: ConnectionOptions) {
@@ -57,7 +57,7 @@ export class ConnectionRules {
       : new RequestError("other", `hostname (${host}) is in a blocked pattern (${pattern})`, "BLOCKED_HOSTNAME");
   }
 
-  /** Returns the addresses to try for a new connection, in order. `inTurn` puts the next one of a round in front. */
+  /** Returns the addresses to try for a new connection, in order. `inTurn` rotates a list for round-robin. */
   choose(found: readonly LookupAddress[], inTurn: (all: LookupAddress[]) => LookupAddress[]): LookupAddress[] | Error {
     const { select, policy = "preferIPv4" } = this.#options.dns ?? {};
     const ofFamily = found.filter(({ family }) => policy === "any" || policy.endsWith(String(family)));
@@ -91,7 +91,7 @@ function tlsOf({ tlsVersion, tlsCipherSuites = [] }: ConnectionOptions): SecureC
   const [minVersion, maxVersion] = [tlsVersion?.min, tlsVersion?.max].map((name) =>
     name ? (name.replace("tls", "TLSv").replace(".0", "") as SecureVersion) : undefined,
   );
-  // As in Go, the list does not restrict TLS 1.3.
+  // As in Go, `tlsCipherSuites` does not restrict TLS 1.3, whose suites have no "_WITH_" in their names.
   const suites = tlsCipherSuites.filter((name) => name.includes("_WITH_")).map(opensslNameOf);
   // OpenSSL allows the versions before 1.2 only at its lowest level of security.
   const isOld = [minVersion, maxVersion].some((name) => name === "TLSv1" || name === "TLSv1.1");
@@ -103,7 +103,7 @@ function tlsOf({ tlsVersion, tlsCipherSuites = [] }: ConnectionOptions): SecureC
   };
 }
 
-/** Translates the IANA name of a cipher suite. Those of TLS 1.3 are the same in OpenSSL. */
+/** Converts the IANA name of a cipher suite to its OpenSSL name. TLS 1.3 suites have the same name in both. */
 export function opensslNameOf(name: string): string {
   if (!name.includes("_WITH_")) return name;
   return name

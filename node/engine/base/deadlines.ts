@@ -11,7 +11,7 @@ export interface Expiring {
   expire(): void;
 }
 
-/** Empty queues are discarded once there are this many queues, which takes an unusual variety of timeouts. */
+/** Empty queues are discarded once there are this many queues. Only tests with many different timeouts reach this. */
 const MAX_QUEUES = 32;
 
 /** A doubly linked list of the items that have the same timeout, oldest first. */
@@ -66,7 +66,7 @@ export class Deadlines {
     return queue;
   }
 
-  /** The timer does not keep the process alive. The request's connection or DNS lookup does that. */
+  /** The timer need not keep the process alive, because the request's connection or DNS lookup already does. */
   #arm(dueMs: number): void {
     if (this.#timer !== null) clearTimeout(this.#timer);
     this.#timerMs = dueMs;

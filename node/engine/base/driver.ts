@@ -31,9 +31,9 @@ export interface HttpOptions {
   readonly redirects?: { readonly max: number; readonly origins: Pick<ReadonlySet<string>, "has"> };
   /** If false, a request without a `user-agent` header is sent without one. */
   readonly addsUserAgent?: boolean;
-  /** If false, the built-in HTTP/1.1 client does not add `connection: keep-alive`, which that version implies. */
+  /** If false, the built-in HTTP/1.1 client omits `connection: keep-alive`, which is the default in HTTP/1.1 anyway. */
   readonly addsKeepAlive?: boolean;
-  /** A request whose HTTP/2 stream the target refuses is sent again after each of these waits. */
+  /** The delays before each retry of a request whose HTTP/2 stream the target has refused. */
   readonly refusalWaitsMs?: readonly number[];
   /**
    * If true, the built-in clients send `upgrade`, `expect` and any `connection` header as they are. They still send the
@@ -68,23 +68,23 @@ export interface PreparedRequest {
   readonly path: string;
   /** Header names and values alternate in this list. */
   readonly headers: readonly string[];
-  /** The HTTP clients send this header after the others. It is kept apart, so that their encoding can be cached. */
+  /** The HTTP clients send this header last. It is separate from `headers`, so that the encoded `headers` can be cached. */
   readonly traceparent?: string | undefined;
-  /** Bytes are not copied, so they must not change until the request has ended. */
+  /** A binary body is not copied, so it must not be modified until the request has ended. */
   readonly body: Body | null;
   /** The timeout covers the time from the call to `send` until the last byte of the response. */
   readonly timeoutMs: number;
   /** If true, the response body is kept for the sink. Otherwise its bytes are counted and discarded. */
   readonly keepBody: boolean;
-  /** If true, nothing reads the body after `onSettled` has returned, so the driver may use its memory again. */
+  /** If true, nothing reads the response body after `onSettled` returns, so the driver may reuse its memory. */
   readonly borrowsBody?: boolean;
   /** If false, the response headers will not be read, so the driver need not keep them. */
   readonly keepHeaders?: boolean;
-  /** All requests of one step pass the same object, which drivers use as a cache key for what the requests share. */
+  /** The same object for all requests of one step. Drivers use it as the key for caching per-step data. */
   readonly step?: object;
   readonly http?: HttpOptions;
   readonly cookies?: Cookies;
-  /** It also signs the requests that follow redirects, until one leads to another origin. */
+  /** Signs this request and the redirects that follow it, until a redirect leads to another origin. */
   readonly signer?: Signer | undefined;
   /** The run's `tls`, `proxy` and `hosts` settings, if it has any. */
   readonly network?: Network | undefined;
@@ -92,11 +92,11 @@ export interface PreparedRequest {
   readonly rpc?: Rpc;
   /** The status check of a gRPC call accepts these codes. */
   readonly expectedCodes?: readonly number[] | undefined;
-  /** The settings of a step that is no plain HTTP request, with all templates rendered. */
+  /** The settings of a step that is not a plain HTTP request, with all templates rendered. */
   readonly message?: MessageSettings;
   /** The built-in HTTP/1.1 client calls this when the head of a successful response has arrived. */
   readonly onHead?: (exchange: Exchange) => void;
-  /** The built-in HTTP clients pass each piece of a successful response's body to this, and keep none. */
+  /** If set, the built-in HTTP clients pass each chunk of a successful response's body here instead of keeping it. */
   readonly onBody?: (exchange: Exchange, bytes: Buffer, from: number, to: number) => void;
 }
 
@@ -119,7 +119,7 @@ export interface Peer {
   /** The version, such as "TLSv1.3", and the standard name of the cipher suite are empty without TLS. */
   readonly tlsVersion: string;
   readonly cipherSuite: string;
-  /** This is what the server stapled to the handshake, if the network asks for it. */
+  /** The OCSP response that the server stapled to the handshake, if `Network.asksForOcsp` is set. */
   readonly ocspResponse?: Buffer | undefined;
 }
 
@@ -128,7 +128,7 @@ export interface Peer {
  * sends until `writtenMs`, waits until `firstByteMs` and receives until `endMs`.
  */
 export interface Exchange {
-  /** The session sets this if the request was sampled, so that whatever finds a failure later can name its trace. */
+  /** The trace id, which the session sets if the request is traced. A failure that is found later refers to it. */
   traceId?: string | undefined;
   /** The response status, or 0 if there was no response. */
   readonly status: number;
@@ -139,7 +139,7 @@ export interface Exchange {
    * code or the reason phrase of the status. It is called only for a failure, so the text is built only then.
    */
   reason(): string;
-  /** The `errorCode` of the error's detail. HTTP and WebSocket requests have it. */
+  /** The `ErrorDetail.errorCode` of the failure. Only HTTP and WebSocket requests provide it. */
   readonly errorCode?: string | undefined;
   /**
    * Returns the first bytes of the response body, already decompressed, if the body was kept or the status was 400 or
@@ -150,7 +150,7 @@ export interface Exchange {
   headers?(): readonly string[];
   /** Returns the first line of the response if the request set `keepHeaders`. For HTTP/2 it is like `HTTP/2.0 200`. */
   statusLine?(): string;
-  /** This is set if an HTTP request with `keepHeaders` was written. */
+  /** The other end of the connection. It is set once an HTTP request with `keepHeaders` has been written. */
   readonly peer?: Peer | null | undefined;
   /** The time at which the driver was called, so any time spent connecting counts as part of the request. */
   readonly startMs: number;
@@ -185,7 +185,7 @@ export interface Exchange {
   readonly bodyBytes?: number;
 }
 
-/** Records counters and trends of a driver's own, with the tags of the step from whose sink it was taken. */
+/** Records a driver's own counters and trends. They get the tags of the step whose `Sink` provided this object. */
 export interface DriverSeries {
   add(metric: string, amount: number): void;
   observe(metric: string, value: number): void;
@@ -194,13 +194,13 @@ export interface DriverSeries {
 }
 
 export interface Sink {
-  /** A driver may keep this after the request has ended, to record messages that no request asked for. */
+  /** A driver may keep this object after the request has ended, to record unsolicited messages. */
   readonly series?: DriverSeries;
-  /** The VU that sends. It has its own connections for TCP, UDP and MQTT, and for HTTP if `pool` says so. */
+  /** The sending VU. Each VU has its own TCP, UDP and MQTT connections, and HTTP ones if `HttpOptions.pool` says so. */
   readonly vu?: number | undefined;
   /** The key identifies the run and the scenario that `vu` belongs to. */
   readonly scenarioKey?: string | undefined;
-  /** Only a scheduled run has its start in swarm time, and the clock that tells swarm time. */
+  /** The start of the run in swarm time, and a clock for swarm time. Absent for requests outside a run's load. */
   readonly timing?: { readonly startAtMs: number; readonly clock: { nowMs(): number } } | undefined;
   /** The driver calls this instead of `onSettled` if there was nothing to send. No request is recorded. */
   onSkipped?(): void;
@@ -208,7 +208,7 @@ export interface Sink {
   onSettled(exchange: Exchange): void;
   /** Returns true if the exchange's body is a message that the step waits for. */
   matches?(exchange: Exchange): boolean;
-  /** The driver asks this just before it writes a delayed request, such as one that had to connect first. */
+  /** Returns whether a delayed request, such as one that had to connect first, may still be written. */
   mayBegin(): boolean;
   /**
    * The driver calls this if `mayBegin` returned false. Nothing was written, the call has ended, and `onSettled` will
@@ -216,8 +216,8 @@ export interface Sink {
    */
   onDeferred(): void;
   /**
-   * With redirects, cookies or a signer, the driver calls this for each request that it has made, including the last one. The
-   * request has the cookies that were sent.
+   * If redirects, cookies or a signer are in use, the driver calls this for each request that it has made, including
+   * the last one. `request` includes the cookies that were sent.
    */
   onHop?(request: PreparedRequest, exchange: Exchange): void;
 }

@@ -10,7 +10,7 @@ export interface ErrorDetail {
    * an id. If there is a standard code for the error, the text has the form `CODE: description`.
    */
   readonly reason: string;
-  /** Node's code, such as ECONNRESET, or one of ours for an error that a runtime must tell from others of its kind. */
+  /** Node's error code, such as ECONNRESET, or a code of our own for an error that a runtime handles specially. */
   readonly errorCode?: string | undefined;
 }
 
@@ -18,7 +18,7 @@ export function errorDetail(kind: ErrorKind, reason: string, errorCode?: string)
   return errorCode === undefined ? { kind, reason } : { kind, reason, errorCode };
 }
 
-/** Returns the error of a request whose timeout struck in this phase. */
+/** Returns the error for a request that timed out during `phase`. */
 export function timedOut(phase: string): ErrorDetail {
   return errorDetail("timeout", `timed out ${phase}`);
 }
@@ -33,13 +33,13 @@ export const TIMED_OUT = {
   reading: timedOut("reading the response"),
 } as const;
 
-/** The target closed the connection without an error. `closedDuring` tells at which point of a request it did. */
+/** The target closed the connection cleanly. `closedDuring` picks one of these errors by the request's progress. */
 export const CLOSED = errorDetail("reset", "connection closed without a response", "EOF");
 const CLOSED_UNSENT = errorDetail("reset", "connection closed before the request was sent", "EOF");
 const CLOSED_NEW = errorDetail("reset", `${REASON.closedNew} without a response`, "EOF");
 const CLOSED_MIDWAY = errorDetail("reset", "connection closed during the response", "UNEXPECTED_EOF");
 
-/** A close on a new connection is told apart, because a TLS port answers plain text in that way. */
+/** Returns the error for a closed connection. New ones get their own, since a TLS port closes on plain text. */
 export function closedDuring(
   request: { writtenMs: number; firstByteMs: number },
   isNewConnection: boolean,
@@ -61,14 +61,14 @@ export function isTlsAlert(bytes: Uint8Array): boolean {
 
 /** Text from a target or a library is cut to this length when it becomes part of a reason. */
 const MAX_TEXT_CHARS = 100;
-/** Only this much of a text is searched for values, which bounds the time that a failure takes. */
+/** Only this many characters of a message are searched with `VALUES`, which limits the CPU time per failure. */
 const MAX_SEARCHED_CHARS = 4 * MAX_TEXT_CHARS;
 
 /** Matches quoted values, e-mail addresses, UUIDs, long words with a digit, numbers, and long runs of digits. */
 const VALUES =
   /"[^"]*(?:"|$)|(?<!\w)'[^']*'|[\w.+-]+@[\w.-]+|\b[\da-f]{8}(?:-[\da-f]{4}){3}-[\da-f]{12}\b|\b(?=[a-z]*\d)[a-z\d]{12,}\b|(?<![a-z\d])\d(?:[\w.:-]*\w)?|\d{3,}/gi;
 
-/** Makes a message fit for a reason: it becomes one short line, and `*` replaces whatever looks like a value. */
+/** Turns an error message into a failure reason: one short line, in which `*` replaces whatever looks like a value. */
 export function withoutValues(message: string): string {
   const line = message.slice(0, MAX_SEARCHED_CHARS).replace(VALUES, "*").replace(/\s+/g, " ").trim();
   return (line.length > MAX_TEXT_CHARS ? `${line.slice(0, MAX_TEXT_CHARS - 1)}…` : line).toWellFormed();

@@ -9,7 +9,7 @@ export type { Variables };
 
 const NO_PYTHON = "Install Python 3 and Locust (pip install locust), or name your Python with --python.";
 
-/** pip writes the path of its Python into the first line of a command, or into the second if it is long. */
+/** Finds the Python of a command that pip installed. pip writes that path in line 1, or in line 2 if it is long. */
 function pythonOfCommand(path: string): string | undefined {
   const start = readFileSync(path, "latin1").slice(0, 2000);
   const named = /^#!(\/\S+)/.exec(start)?.[1];
@@ -20,7 +20,7 @@ function pythonOfCommand(path: string): string | undefined {
 
 /** Returns the absolute path of the Python that runs locustfiles. @throws LoadswarmError CONFIG_INVALID */
 export function findPython(explicit: string | null | undefined, env: Variables, platform = process.platform): string {
-  // The adapter needs non-blocking pipes beyond the standard three, and the agent kills it by its process group.
+  // Locust's process needs extra non-blocking pipes, and is killed by process group. Windows supports neither.
   if (platform === "win32")
     throw new LoadswarmError("CONFIG_INVALID", "locustfiles cannot run on Windows", "Run loadswarm in WSL.");
   const named = explicit || env["LOADSWARM_PYTHON"];

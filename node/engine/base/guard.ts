@@ -51,7 +51,7 @@ const FORBIDDEN = [
 
 const LOOPBACK = ["127.0.0.0/8", "::1"];
 
-/** Spells a policy out for a process that checks its own connections. */
+/** Returns the allowed and forbidden networks of a policy, for a child process that checks its own connections. */
 export function networksOf(policy: GuardPolicy): { allow: readonly string[]; forbidden: readonly string[] } {
   return { allow: "allow" in policy ? policy.allow : LOOPBACK, forbidden: FORBIDDEN };
 }
@@ -60,7 +60,7 @@ const NEVER_A_TARGET = "link-local and cloud metadata addresses are never target
 const NOT_ALLOWED = `the address is not allowed by ${REASON.notAllowed}`;
 const UNKNOWN_BEHIND_PROXY = `the host name does not resolve here, so ${REASON.notAllowed} must list it for the proxy`;
 
-/** The entries must be valid. They skip `isIP`, whose pattern for IPv6 takes each thread 20 ms to compile. */
+/** `entries` must be valid. `isIP` is avoided here, because its IPv6 pattern takes each thread 20 ms to compile. */
 function blockListOf(entries: readonly string[]): BlockList {
   const list = new BlockList();
   for (const entry of entries) {
@@ -122,7 +122,7 @@ function isIn(list: BlockList, address: string): boolean {
 }
 
 const systemResolve: Resolve = (hostname, done) => {
-  // In a sandbox, confinement.ts replaces this function, which a bundle would not notice after a named import.
+  // Call through `dns`: in a sandbox confinement.ts replaces `lookup`, and a bundled named import would miss that.
   dns.lookup(hostname, { all: true, order: "verbatim" }, done);
 };
 
@@ -231,7 +231,7 @@ function hostKey(host: string): string {
   return host.toLowerCase().replace(/\.$/, "");
 }
 
-/** Marks a refusal as that of the proxy, or the user would be told to allow the target. */
+/** Rewrites a guard's refusal to name the proxy. Otherwise the user would be told to allow the target. */
 export function refusalOfProxy(refusal: RequestError): RequestError {
   const { reason, errorCode } = errorOf(refusal);
   const code = errorCode === "NOT_ALLOWED" ? "PROXY_NOT_ALLOWED" : errorCode;

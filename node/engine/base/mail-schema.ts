@@ -3,10 +3,10 @@
 import * as v from "valibot";
 import { LoadswarmError } from "../../common/errors.ts";
 
-/** One message, and one page of them, may have this many characters. That fits into a call between agents. */
+/** The maximum characters in one message, and in one page of messages. This size fits into a call between agents. */
 export const MAX_MESSAGE_LENGTH = 12 * 2 ** 20;
 export const MAX_PAGE_MESSAGES = 2000;
-/** With this value in the header Upgrade, a request to the API becomes a stream of pushes. */
+/** The value of the Upgrade header that turns an API request into a stream of pushed messages. */
 export const PUSH_PROTOCOL = "loadswarm-messages";
 
 const COUNT = v.pipe(v.number(), v.safeInteger(), v.minValue(0));
@@ -22,11 +22,11 @@ const follower = v.pipe(v.string(), v.minLength(1), v.maxLength(100));
 const DELIVERY = v.object({ follower, ...PAGE.entries });
 const READ = v.object({ follower, after: COUNT, waits: v.boolean() });
 
-/** A message from or to the process with this number on an agent. `data` is base64. */
+/** A message from or to a child process of an agent. `process` is the index of the process, and `data` is base64. */
 export type Letter = v.InferOutput<typeof LETTER>;
-/** The letters are numbered from `first`. If that is more than the `after` of the request, some were dropped. */
+/** Letters numbered from `first`. If `first` is greater than the request's `after`, some letters were dropped. */
 export type MailPage = v.InferOutput<typeof PAGE>;
-/** `follower` is a random id of the command. The first that asks is the only one that an agent serves. */
+/** `follower` is a random id of the requesting command. An agent serves only the first command that asks. */
 export type MailRequest = v.InferOutput<typeof DELIVERY | typeof READ>;
 
 function checked<T>(schema: v.GenericSchema<T>, input: unknown): T {
@@ -36,7 +36,7 @@ function checked<T>(schema: v.GenericSchema<T>, input: unknown): T {
   throw new LoadswarmError("USAGE", message, "Only loadswarm's own commands exchange them.");
 }
 
-/** Each of these three throws a LoadswarmError with the code USAGE. */
+/** The three `readMail` functions throw a LoadswarmError with the code USAGE if the input is invalid. */
 export const readMailRequest = (input: unknown): MailRequest =>
   Object.hasOwn(Object(input), "letters") ? checked(DELIVERY, input) : checked(READ, input);
 export const readMailPage = (input: unknown): MailPage => checked(PAGE, input);

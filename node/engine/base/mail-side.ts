@@ -1,25 +1,25 @@
-// One side of the messages between a command and an agent's mailbox. Each direction is numbered, and a letter is kept
-// until the other side confirms it, so a letter that is sent again, by any route, is neither lost nor doubled.
+// One end of the message channel between a command and an agent's mailbox. Messages (letters) are numbered in each
+// direction and kept until the other end confirms them, so resending by any route neither loses nor duplicates one.
 //
-// Requests can carry every letter. While a stream is open, small letters are pushed on it at once, as lines of JSON.
+// Any letter can travel in a request. While a stream is open, small letters are pushed on it at once, as JSON lines.
 
 import type { Duplex } from "node:stream";
 import { type Letter, type MailPage, MAX_MESSAGE_LENGTH, MAX_PAGE_MESSAGES, readMailPush } from "./mail-schema.ts";
 
-/** Each kept message counts as this much longer, so that empty ones are bounded too. */
+/** Added to the length of each stored message, so that the size limit also bounds the number of empty messages. */
 const OVERHEAD_LENGTH = 100;
-/** Nothing is pushed while more characters are unconfirmed, since heartbeats between agents would wait behind them. */
+/** Pushing pauses while more than this many characters are unconfirmed, so that agents' heartbeats are not delayed. */
 const MAX_PUSHED_LENGTH = 128 * 1024;
-/** Each side pushes at least this often, and closes a stream on which this many intervals have brought nothing. */
+/** Each side pushes at least every `KEEPALIVE_MS`, and closes a stream that is silent for `MAX_SILENT_INTERVALS`. */
 const KEEPALIVE_MS = 2000;
 const MAX_SILENT_INTERVALS = 2;
 
 export class MailSide {
   onLetter: (letter: Letter) => void = () => {};
-  /** This is called when letters need a request, because they could not be pushed or their stream has closed. */
+  /** Called when letters must be sent by request, because they could not be pushed or their stream has closed. */
   onUnsent: () => void = () => {};
   received = 0;
-  /** This is the number of the first letter that is kept. */
+  /** The sequence number of the first letter in `kept`. */
   protected first = 0;
   protected readonly kept: Letter[] = [];
   keptLength = 0;
@@ -46,7 +46,7 @@ export class MailSide {
     this.keptLength += letter.data.length + OVERHEAD_LENGTH;
     if (!isUrgent || this.#isFlushing) return;
     this.#isFlushing = true;
-    // The letters that arrive together travel together.
+    // Push in a microtask, so that letters posted in the same tick are sent together.
     queueMicrotask(() => {
       this.#isFlushing = false;
       this.#push();
@@ -74,7 +74,7 @@ export class MailSide {
     this.received = Math.max(this.received, first + letters.length);
   }
 
-  /** Replaces the stream, or with null closes it. */
+  /** Closes the current stream, and switches to `stream` unless it is null. */
   connect(stream: Duplex | null): void {
     this.#stream?.destroy();
     this.#stream = stream;
@@ -101,7 +101,7 @@ export class MailSide {
     });
   }
 
-  /** Returns false for a line that is not valid or follows a gap, which only a request can account for. */
+  /** Handles one pushed line. Returns false if it is invalid or skips letters, which only a request may do. */
   #takePush(line: string): boolean {
     let push;
     try {

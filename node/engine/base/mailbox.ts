@@ -5,11 +5,11 @@ import { LoadswarmError } from "../../common/errors.ts";
 import { type Letter, type MailPage, type MailRequest, MAX_MESSAGE_LENGTH, MAX_PAGE_MESSAGES } from "./mail-schema.ts";
 import { MailSide } from "./mail-side.ts";
 
-/** Beyond this many characters, the oldest messages that the command has not read are dropped, and it is told so. */
+/** Beyond this many characters, the oldest unread messages are dropped, and the command learns of the gap. */
 const MAX_KEPT_LENGTH = 32 * 2 ** 20;
 /** A read waits this long for an urgent message. It must end well before a call between agents times out. */
 const WAIT_MS = 1000;
-/** A command that has not read for this long counts as gone. Less would give up on one that is failing over. */
+/** A command that has not read for this long counts as gone. The time allows it to fail over to another agent. */
 const FOLLOWER_GONE_MS = 15_000;
 
 export class Mailbox extends MailSide {
@@ -21,7 +21,7 @@ export class Mailbox extends MailSide {
     return performance.now() - this.#askedAtMs < FOLLOWER_GONE_MS;
   }
 
-  /** This is true while a command is there that has yet to confirm some letters. */
+  /** True while a command follows the run and has not yet confirmed all letters. */
   get isAwaited(): boolean {
     return this.#follower !== null && this.isFollowed && this.kept.length > 0;
   }
@@ -29,7 +29,7 @@ export class Mailbox extends MailSide {
   override post(letter: Letter, isUrgent: boolean): void {
     if (letter.data.length > MAX_MESSAGE_LENGTH) throw new Error("it is too long for the command");
     super.post(letter, isUrgent);
-    // Dropping a part at once spares moving the whole list for each letter.
+    // Drop an eighth of the letters at a time, which avoids shifting the whole array for each letter.
     while (this.keptLength > MAX_KEPT_LENGTH) this.confirm(this.first + Math.ceil(this.kept.length / 8));
     if (isUrgent) this.#urgentUntil = this.first + this.kept.length;
   }
@@ -50,7 +50,7 @@ export class Mailbox extends MailSide {
       return { first: this.first, letters: [] };
     }
     this.confirm(request.after);
-    // This ends the read that is waiting, if there is one.
+    // Wake up an earlier read that is still waiting, if there is one.
     this.onUnsent();
     if (request.waits && this.#urgentUntil <= this.sent && this.kept.length < MAX_PAGE_MESSAGES) {
       const { promise, resolve } = Promise.withResolvers<void>();

@@ -30,12 +30,12 @@ export interface Network {
   readonly context: SecureContext | null;
   /** This proxy carries all connections. */
   readonly proxy: ProxyServer | null;
-  /** Returns the one of `proxies` that carries the connections for a URL. */
+  /** Returns the proxy from the plan's `proxies` that applies to a URL. */
   readonly proxyFor?: ((url: URL) => ProxyServer | null) | undefined;
   readonly hosts: Plan["hosts"];
-  /** These come from the options of a script, or from a scenario's source addresses. */
+  /** Connection rules from a script's options or from a scenario's source addresses. */
   readonly rules?: ConnectionRules | undefined;
-  /** True if the client certificate comes from a variable, so that the requests of a scenario differ in it. */
+  /** True if the client certificate comes from a variable, and so can differ between the requests of a scenario. */
   readonly isOwnIdentity?: boolean;
   /** Returns the context with a script's client certificate for a host, if the script has several. */
   readonly contextFor?: (host: string) => SecureContext | undefined;
@@ -78,7 +78,7 @@ export function networkOf(settings: Settings, inputs: Inputs, localAddresses?: r
       (ca ?? cert ?? key ?? pfx ?? rules?.tls ?? undefined) === undefined
         ? null
         : (require("./pem.ts") as typeof import("./pem.ts"));
-    // The first connection would otherwise load this, and make the arrivals behind it late.
+    // Load the module now. Loading it at the first connection would delay the first iterations.
     if ((httpProxy ?? byScheme) !== null) require("./proxy-socket.ts");
     const context = pems?.contextOf({ ca, cert, key, pfx, passphrase }, rules?.tls) ?? null;
     const byHost = certificates.map(({ domains, pair }) => ({ domains, context: pems!.contextOf(pair, rules?.tls) }));
@@ -105,7 +105,7 @@ export function dialledHostsOf({ targets, proxy, proxies, hosts }: Settings & Pi
   return proxy === undefined ? dialled : [...dialled, addressOf(new URL(proxy.replace(SECRET, "secret"))).host];
 }
 
-/** The clients of a script each have a network, but must take the source addresses in one turn, as in k6. */
+/** Each client of a script has its own `Network`, but as in k6 all share one round-robin over the source addresses. */
 const rulesOfScripts = new WeakMap<object, ConnectionRules>();
 
 function rulesOf(options: ConnectionOptions, ofScript: object): ConnectionRules {
@@ -128,7 +128,7 @@ function withSecrets(text: string, place: string, { secrets }: Inputs, escape: (
   });
 }
 
-/** A secret holds the file in Base64, because secrets are text. */
+/** Returns the PKCS#12 file from the run's files or from a secret. Secrets are text, so they hold it in Base64. */
 function pfxOf(value: string, inputs: Inputs): Buffer {
   if (Object.hasOwn(inputs.files, value)) return Buffer.from(inputs.files[value]!);
   return Buffer.from(withSecrets(value, "tls.pfx", inputs, String), "base64");
@@ -144,13 +144,13 @@ function serversOf(proxies: Proxies, inputs: Inputs): Partial<Record<ProxiedSche
   return Object.fromEntries(servers);
 }
 
-/** Names the file with `user:password` for one of `proxies`. Unlike the plan, a file is never shown or stored. */
+/** Names the file that holds a proxy's `user:password`. A file is used since only the plan is shown and stored. */
 export function loginFileOf(scheme: string): string {
   return `(login for the proxy of ${scheme})`;
 }
 
 function proxyOf(text: string, inputs: Inputs, tunnels = false): ProxyServer {
-  // The parser's own error would show the password.
+  // `URL.parse` is used because the error that `new URL` throws would show the password.
   const url = URL.parse(withSecrets(text, "proxy", inputs, encodeURIComponent));
   if (url === null) throw new Error("proxy is not a valid URL");
   const { unescape } = process.getBuiltinModule("node:querystring");

@@ -1,4 +1,4 @@
-// Classifies the error of a failed request as one of the fixed ERROR_KINDS, and words its reason.
+// Classifies the error of a failed request as one of the fixed ERROR_KINDS, and builds the text of its reason.
 
 import { getSystemErrorMessage } from "node:util";
 import { codedReason, REASON } from "../../common/reasons.ts";
@@ -123,7 +123,7 @@ function innermost(error: unknown, depth = 0): unknown {
 function reasonOf(error: unknown): string {
   if (!(error instanceof Error)) return withoutValues(String(error));
   const { code } = error as { code?: unknown };
-  // undici puts the parser's finding in parentheses after a fixed sentence.
+  // undici's message is a fixed sentence followed by the actual parser error in parentheses.
   const flaw = error.name === "HTTPParserError" ? /\((.+)\)/.exec(error.message)?.[1] : undefined;
   if (flaw !== undefined) return `malformed response: ${flaw}`;
   if (typeof code !== "string") return withoutValues(error.message) || error.name;
@@ -134,7 +134,7 @@ function reasonOf(error: unknown): string {
   return codedReason(code, DESCRIPTIONS.get(code) ?? descriptionOf(error));
 }
 
-/** The message of a system error has the address and the port, and that of an OpenSSL error has a thread's id. */
+/** Avoids `error.message` if possible, since it may contain an address and port, or OpenSSL's thread id. */
 function descriptionOf(error: Error & { errno?: unknown; reason?: unknown }): string {
   if (typeof error.errno === "number" && error.errno < 0) return getSystemErrorMessage(error.errno);
   if (typeof error.reason === "string") return error.reason;

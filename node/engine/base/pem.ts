@@ -11,7 +11,7 @@ export interface Pems {
   readonly cert?: string | undefined;
   readonly key?: string | undefined;
   readonly pfx?: Buffer | undefined;
-  /** It opens `pfx` or `key`. */
+  /** The passphrase that decrypts `pfx` or `key`. */
   readonly passphrase?: string | undefined;
 }
 

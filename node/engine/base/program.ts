@@ -1,4 +1,4 @@
-// Finds a program of the user's machine, and says how an agent runs the tests that need one.
+// Finds external programs such as Python, and defines the settings with which an agent runs them.
 
 import { accessSync, constants, statSync } from "node:fs";
 import { delimiter, resolve } from "node:path";
@@ -7,13 +7,13 @@ export type Variables = Readonly<Record<string, string | undefined>>;
 
 export interface ProgramSettings {
   readonly path: string;
-  /** If true, the agent belongs to a command of the user, whose variables and working directory the test keeps. */
+  /** True if the agent is part of a user's command. The test then inherits the environment and working directory. */
   readonly isLocal: boolean;
-  /** The agent's operator lets a locustfile have these variables of the agent, even if they hold secrets. */
+  /** The agent's environment variables that its operator passes on to a locustfile, even if they hold secrets. */
   readonly sharedVariables?: readonly string[];
 }
 
-/** The programs that an agent was given, by the values of `Traits.program`. */
+/** The external programs that an agent may use, keyed by the values of `Traits.program`. */
 export type Programs = Readonly<Record<string, ProgramSettings | undefined>>;
 
 export function isProgram(path: string): boolean {
@@ -25,7 +25,7 @@ export function isProgram(path: string): boolean {
   }
 }
 
-/** Links are not followed, because a virtual environment of Python is recognised by the path of its link. */
+/** Searches the PATH. Symlinks are not resolved, because Python detects a virtual environment by the link's path. */
 export function findProgram(name: string, env: Variables): string | undefined {
   const folders = name.includes("/") ? [""] : (env["PATH"] ?? "").split(delimiter).filter(Boolean);
   return folders.map((folder) => resolve(folder, name)).find(isProgram);

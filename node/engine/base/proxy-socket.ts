@@ -12,7 +12,7 @@ import { errorOf, RequestError } from "./outcome.ts";
 import type { ProxyServer } from "./proxy-choice.ts";
 import { openSocksTunnel } from "./socks.ts";
 
-/** The response to CONNECT may have this many bytes. A larger limit lets a proxy take more memory. */
+/** The maximum size of a proxy's response to CONNECT, which bounds the memory that a proxy can make us use. */
 const MAX_HEAD_BYTES = 16 * 1024;
 const REACHING_PROXY = timedOut("connecting to the proxy");
 const AWAITING_TUNNEL = timedOut("waiting for the proxy's response to CONNECT");
@@ -33,8 +33,8 @@ export interface ProxyRoute {
 }
 
 /**
- * It emits "connect" when the proxy has reached the target, and then "secureConnect" if the target uses TLS. It has
- * only those members of a socket that the drivers use.
+ * A stream with only those members of `Socket` that the drivers use. It emits "connect" when the proxy has reached the
+ * target, and then "secureConnect" if the target uses TLS.
  */
 export class ProxySocket extends Duplex {
   /** The error of a request that times out now, or null once the connection is open. */
@@ -70,7 +70,7 @@ export class ProxySocket extends Duplex {
     return (this.#socket as TLSSocket).getProtocol();
   }
 
-  /** Once the connection is open, this socket speaks to the target. */
+  /** The underlying socket, which leads to the target once the connection is open. */
   get inner(): Socket | null {
     return this.#socket;
   }
@@ -131,7 +131,7 @@ export class ProxySocket extends Duplex {
       this.openingTimeout = AWAITING_TUNNEL;
       if (proxy.scheme !== "socks5") return this.#requestTunnel(socket);
       openSocksTunnel(socket, target, proxy.login).then(
-        // The listeners that read the replies are gone only after this turn.
+        // Wait one turn of the event loop, so that the listeners that read the SOCKS replies are gone.
         () => setImmediate(() => this.destroyed || this.#reached(socket)),
         (error: Error) => this.#fail(error),
       );
@@ -182,12 +182,12 @@ export class ProxySocket extends Duplex {
     else if (!this.push(bytes)) this.#socket!.pause();
   }
 
-  /** An error before the tunnel stands is the proxy's, and its reason says so. */
+  /** Destroys the stream. An error that occurs before the tunnel is open is reported as an error of the proxy. */
   #fail(error: Error): void {
     const isOfProxy = this.openingTimeout === REACHING_PROXY || this.openingTimeout === AWAITING_TUNNEL;
     const { kind, reason, errorCode } = errorOf(error);
     if (isOfProxy && kind === "blocked") return void this.destroy(refusalOfProxy(error as RequestError));
-    // Other codes, such as ECONNREFUSED, would be taken for the target's.
+    // Keep only TLS error codes. Others, such as ECONNREFUSED, would be mistaken for errors of the target.
     this.destroy(
       isOfProxy ? new RequestError(kind, REASON.proxy + reason, kind === "tls" ? errorCode : undefined) : error,
     );

@@ -4,13 +4,13 @@ let counter: Int32Array = new Int32Array(1);
 let isLoading: Int32Array = new Int32Array(1);
 let loads = 0;
 
-/** From now on, the pulses of this thread go to the first element of `shared`, and `flag` says whether it loads code. */
+/** Makes this thread count its pulses in `shared[0]`, and set `flag[0]` while it is loading code. */
 export function pulseInto(shared: Int32Array, flag = isLoading): void {
   counter = shared;
   isLoading = flag;
 }
 
-/** Tells the watchdog to be patient until `endLoading`, because libraries and init code can take many seconds. */
+/** Extends the watchdog's timeout until `endLoading`, because loading libraries and init code can take many seconds. */
 export function beginLoading(): void {
   loads++;
   isLoading[0] = 1;
@@ -22,8 +22,8 @@ export function endLoading(): void {
 }
 
 /**
- * A timer calls this, and so does every VU that begins an iteration or begins to wait. Many VUs that each compute for a
- * while can hold up the timer for longer than the watchdog waits, although none of them is in an endless loop.
+ * Signals progress to the watchdog. A timer calls this, and so does each VU when it starts an iteration or a wait. The
+ * timer alone is not enough: many busy VUs can delay it past the watchdog's timeout without any endless loop.
  */
 export function pulse(): void {
   counter[0]!++;

@@ -7,8 +7,8 @@ import type { Writable } from "node:stream";
 export type Body = string | Uint8Array | readonly Uint8Array[];
 
 /**
- * A larger body is written in slices of this size, each after the one before it has left. TLS encrypts all that it is
- * given at once, so a larger slice takes more memory for each request. A smaller one takes more system calls.
+ * Large bodies are written in slices of this size, one at a time. TLS encrypts a whole slice at once, so larger slices
+ * take more memory for each request. Smaller slices take more system calls.
  */
 export const SLICE_BYTES = 256 * 1024;
 
@@ -36,8 +36,8 @@ export function* slicesOf(pieces: readonly Uint8Array[]): Generator<Buffer, void
 }
 
 /**
- * Writes the pieces, and calls `done` when the operating system has taken them or a write has failed. Until then the
- * caller must write nothing else if they have more than `SLICE_BYTES`.
+ * Writes the pieces, and calls `done` when the operating system has accepted them or a write has failed. If the pieces
+ * exceed `SLICE_BYTES` in total, the caller must not write to the socket until then.
  */
 export function writePieces(
   socket: Writable,
@@ -61,7 +61,7 @@ export function writePieces(
   else writeMore();
 }
 
-/** Presents a list of pieces with the two members of a Buffer that a sender of frames needs. */
+/** Gives a list of byte arrays the `length` and `subarray` of a Buffer, which is all that sending frames needs. */
 export class Pieces {
   readonly length: number;
   readonly #pieces: readonly Uint8Array[];

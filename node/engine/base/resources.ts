@@ -11,7 +11,7 @@ export interface RunInputs {
   readonly secrets: Readonly<Record<string, string>>;
   /** The JSON text that setup returned, or null if there is none. For a flow it is an object of its captures. */
   readonly setupData: string | null;
-  /** If true, the threads hand on every sample besides their results. */
+  /** If true, the load threads report every individual sample in addition to their aggregated results. */
   readonly hasSamples?: boolean;
   /** The zone of this agent. It is empty or absent if the agent has none. */
   readonly zone?: string;
@@ -21,7 +21,7 @@ export interface RunInputs {
 
 export const NO_INPUTS: RunInputs = { files: {}, secrets: {}, setupData: null };
 
-/** A large result of setup travels as a file, and becomes a text only in the thread that needs it. */
+/** If setup's result was so large that it was sent as a file, returns inputs with that file's text as `setupData`. */
 export function withSetupText(inputs: RunInputs): RunInputs {
   const file = inputs.files[SETUP_FILE_KEY];
   const isOfFile = file !== undefined && setupFileOf(inputs.setupData) !== null;
@@ -42,7 +42,7 @@ export interface LogLine {
 export interface RunResources extends RunInputs {
   /** Shows a line to the user who follows the run. */
   log(line: LogLine): void;
-  /** Stops the run in the whole swarm. `isException` is true if the code threw, and did not ask for that. */
+  /** Stops the run in the whole swarm. `isException` is true if the cause is an exception, not a deliberate abort. */
   abort(reason: string, isException?: boolean): void;
 }
 
@@ -53,9 +53,9 @@ export interface PhaseResult {
   readonly outcome: "passed" | "failed" | "aborted";
   /** This is the JSON text that setup returned, or null. */
   readonly data: string | null;
-  /** These are the first credentials in a result that is too long for the run's record. */
+  /** The first few credentials found in setup's result, if the result is too long to be stored in the run's record. */
   readonly credentials?: readonly string[];
-  /** The error is masked, and it is empty if the phase passed. */
+  /** The error message with secrets masked, or "" if the phase passed. */
   readonly error: string;
   readonly timedOut?: true;
   /** The requests, checks and custom metrics of the phase count in the run's results, as in k6. */

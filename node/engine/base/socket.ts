@@ -28,13 +28,13 @@ let proxies: typeof import("./proxy-socket.ts") | null = null;
 const HTTP_1_1 = ["http/1.1"];
 const UDP_BEHIND_PROXY = new RequestError("other", "not sent: UDP cannot pass through an HTTP proxy");
 
-/** The sockets that are waiting for a DNS lookup. A socket itself only tells that it is not connected yet. */
+/** The sockets that are waiting for a DNS lookup. `socket.connecting` does not distinguish that from connecting. */
 const resolving = new WeakSet<Socket>();
 const ocspResponses = new WeakMap<Socket, Buffer>();
 
 /** Completes the certificate chains that servers send without their intermediate certificates. */
 export interface ChainCompleter {
-  /** Returns the options that make a connection wait until the endpoint's context has what its server omits. */
+  /** Returns options that delay a connection until the endpoint's TLS context has the missing certificates. */
   delay(endpoint: Endpoint): Pick<TcpNetConnectOpts, "host" | "lookup">;
   onError(endpoint: Endpoint, error: Error): void;
 }
@@ -92,8 +92,8 @@ export function endpointOf(
   const named = addressOf(url);
   const chosen = network?.proxyFor?.(url) ?? null;
   const proxy = chosen === null ? (network?.proxy ?? null) : { ...chosen, ...mapped(network!.hosts, chosen) };
-  // k6 applies `hosts` only to what it dials, and asks the proxy for the name. That needs the name on the allow-list,
-  // because the proxy may resolve it to any address.
+  // k6 sends the proxy the original host name, without applying `hosts`. We do so only if that name is on the
+  // allow-list, because the proxy may resolve it to any address.
   const target = chosen !== null && guard.listsName(named.host) ? named : mapped(network?.hosts, named);
   const { host, port } = proxy ?? target;
   const ofProxy = proxy && guard.refusalOfHost(host);
@@ -110,7 +110,7 @@ export function endpointOf(
     guard,
     network,
     refusal: flaw ?? guard.refusalOfHost(target.host) ?? (ofProxy && refusalOfProxy(ofProxy)),
-    // A proxy would take the `host` header from an absolute URL, so a replaced address needs a tunnel.
+    // A proxy derives the `host` header from the absolute URL, so a target replaced by `hosts` needs a tunnel.
     forwardingProxy: url.protocol === "http:" && target === named && !proxy?.alwaysTunnels ? proxy : null,
     serverName: (network?.serverName ?? serverName ?? named.host).replace(/\.$/, ""),
     addresses: new AddressBook(host, guard, connections, network?.rules),
@@ -159,7 +159,7 @@ export function openSocket(
   }) as unknown as Socket;
 }
 
-/** Returns the options by which the certificate must have `name`. */
+/** Returns the TLS options that verify the server's certificate against `name`. */
 export function verifying(name: string, network: Network | undefined): ConnectionOptions {
   return {
     // SNI cannot carry an IP address (RFC 6066, 3), and Node would then verify the address that was dialled.

@@ -15,19 +15,19 @@ const BUNDLES = [
   "/etc/ssl/cert.pem",
 ];
 const CERTIFICATE = /-----BEGIN CERTIFICATE-----[^-]*-----END CERTIFICATE-----/g;
-/** Each certificate has a variable of its own, because Linux limits the size of one. */
+/** The prefix of the environment variables for certificates. Each holds one, because Linux limits a variable's size. */
 const VARIABLE = "TRUSTED_CERTIFICATE_";
 
 let isTrusted = false;
 
-/** Call this before a TLS context is made. It holds for the calling thread. */
+/** Adds the system's certificate authorities for the calling thread. Call this before creating a TLS context. */
 export function trustSystem(): void {
   if (isTrusted) return;
   isTrusted = true;
   const tls = process.getBuiltinModule("node:tls");
   const isSandbox = process.permission !== undefined;
   const inherited = Object.entries(process.env).flatMap(([name, pem]) => (name.startsWith(VARIABLE) ? [pem!] : []));
-  // On Linux, Node's own reader would parse hundreds of certificates that it already has, which takes 90 ms.
+  // Not on Linux, where this call takes 90 ms to parse hundreds of certificates that Node already has.
   const ofKeychain = ["darwin", "win32"].includes(process.platform) ? tls.getCACertificates("system") : [];
   const found = [...(isSandbox ? inherited : certificatesInFiles(process.env)), ...ofKeychain];
   if (found.length === 0) return;
@@ -36,12 +36,12 @@ export function trustSystem(): void {
   if (added.length > 0) tls.setDefaultCACertificates([...known, ...added]);
 }
 
-/** A sandbox may not read the system's files, so it gets their certificates in these variables. */
+/** Returns the system's certificates as environment variables, for a sandbox, which may not read the system's files. */
 export function trustVariables(env: Environment): Record<string, string> {
   return Object.fromEntries(certificatesInFiles(env).map((pem, i) => [VARIABLE + i, pem]));
 }
 
-/** Returns those that Node lacks. As in Go and OpenSSL, a file that cannot be read adds none. */
+/** Returns the system's certificates that Node lacks. As in Go and OpenSSL, unreadable files are skipped. */
 function certificatesInFiles(env: Environment): string[] {
   const file = env["SSL_CERT_FILE"] || BUNDLES.find((path) => existsSync(path));
   const folders = (env["SSL_CERT_DIR"] ?? "").split(delimiter).filter((folder) => folder !== "");
@@ -51,7 +51,7 @@ function certificatesInFiles(env: Environment): string[] {
   return without([...all], process.getBuiltinModule("node:tls").rootCertificates);
 }
 
-/** Also removes repetitions. Two texts of one certificate differ only in where their lines end. */
+/** Returns `all` without `known` and without duplicates. Whitespace is ignored, because PEM line lengths vary. */
 function without(all: readonly string[], known: readonly string[]): string[] {
   const keyOf = (pem: string): string => pem.replace(/\s/g, "");
   const byKey = new Map(all.map((pem) => [keyOf(pem), pem]));
@@ -67,7 +67,7 @@ function filesIn(folder: string): string[] {
   }
 }
 
-/** A folder of authorities has several links to each file, which is read only once. */
+/** Returns the text of a file, or "" if it is in `seen`. Certificate folders have several links to each file. */
 function textOf(path: string, seen: Set<string>): string {
   try {
     const stats = statSync(path, { bigint: true });

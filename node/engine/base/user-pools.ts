@@ -14,7 +14,7 @@ interface ScenarioPools {
   readonly users: Map<number, Map<object, { close(): void }>>;
 }
 
-/** A VU's oldest pool is closed when it has more than this many. More would let it keep more idle connections. */
+/** When a VU has more pools than this, its oldest pool is closed. This limits the VU's idle connections. */
 const MAX_POOLS_PER_USER = 1000;
 
 export class UserPools {

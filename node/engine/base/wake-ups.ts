@@ -1,15 +1,15 @@
-// Decides when a waiting VU goes on. A response is timed when the thread reads it, so any work that the thread does
-// before reading would count as the target's time.
+// Decides when a waiting VU resumes. A response is timed when the thread reads it, so any work that the thread does
+// before reading would be counted as response time.
 
 import { MAX_WAKE_UPS_PER_TURN } from "../limits.ts";
 
 export interface Sleeper {
-  /** The VU may have been interrupted while it waited for its turn, which this method has to check. */
+  /** Resumes the VU. The implementation must check whether the VU was interrupted while it was queued. */
   wake(): void;
 }
 
 const waiting: Sleeper[] = [];
-/** This many more sleepers may wake before the thread has looked at its sockets again. */
+/** How many more sleepers may wake before the event loop must poll the sockets again. */
 let left = MAX_WAKE_UPS_PER_TURN;
 
 /**
@@ -26,7 +26,7 @@ export function wakeInTurn(sleeper: Sleeper): void {
 function nextTurn(): void {
   left = waiting.length === 0 ? MAX_WAKE_UPS_PER_TURN : 0;
   if (left > 0) return;
-  // Each sleeper gets a callback of its own, so that the promises of one script continue before the next one wakes.
+  // Use one callback per sleeper, so that each sleeper's promise callbacks run before the next sleeper wakes.
   for (const sleeper of waiting.splice(0, MAX_WAKE_UPS_PER_TURN)) setImmediate(wake, sleeper);
   setImmediate(nextTurn);
 }
@@ -38,8 +38,8 @@ function wake(sleeper: Sleeper): void {
 let afterReads: Sleeper[] = [];
 
 /**
- * Wakes the sleeper once the thread has read all responses that have arrived. Writing a request after each response
- * would delay the reading of the others, and would keep none of the code in the processor's caches.
+ * Wakes the sleeper once the thread has read all responses that have arrived. Alternating between reading a response
+ * and writing a request would delay the other reads, and would make poor use of the CPU caches.
  */
 export function wakeAfterReads(sleeper: Sleeper): void {
   if (afterReads.push(sleeper) === 1) setImmediate(wakeAll);

@@ -10,7 +10,7 @@ import type { ProcessEngine, Usage } from "../threads/process-engine.ts";
 import { type ChildOptions, ChildRun } from "./child-run.ts";
 import type { ChildTest } from "./contract.ts";
 
-/** An agent that is not ready is asked again every few seconds, and each try costs a second of CPU time. */
+/** A failed `prepare` is not retried for this long. It is called every few seconds, and costs 1 s of CPU time. */
 const RETRY_MS = 30_000;
 
 type TestOf = (run: string, plan: Plan, inputs: RunInputs) => ChildTest;
@@ -48,7 +48,7 @@ export class ChildEngine implements ProcessEngine {
     this.#runs.get(assignment.run)?.assign(assignment, inputs);
   }
 
-  /** A teardown gets a new process if that of the load had to be killed. */
+  /** Runs setup or teardown. Teardown gets a new process if the process that ran the load had to be killed. */
   async runPhase(job: PhaseJob, signal: AbortSignal): Promise<PhaseResult> {
     try {
       signal.throwIfAborted();
@@ -66,7 +66,7 @@ export class ChildEngine implements ProcessEngine {
     return [...this.#runs.values()].flatMap((run) => run.measure());
   }
 
-  /** The processes' connections are not counted. */
+  /** Returns the CPU time and memory of the child processes. Their connections and requests are not counted. */
   usage(): Usage {
     const usage = { cpuSeconds: this.#pastCpuSeconds, residentBytes: 0, open: 0, made: 0, requests: 0 };
     for (const run of this.#runs.values()) {

@@ -20,14 +20,14 @@ import type { Worker } from "./worker.ts";
 
 /** The number of users is compared with the schedule at this interval, counted from the start of the run. */
 const TICK_MS = 100;
-/** A report waits this long for the batches of its second, and so comes before the first batch of the next. */
+/** Each second's report is delayed this long, so that it includes that second's batches but none of the next. */
 const REPORT_DELAY_MS = 100;
 /** A process stops its users if the agent is silent for this long, even in a run that needs no lease. */
 const MAX_LEASE_MS = 10_000;
-/** A load that begins at most this long after the start of its run counts from that start. */
+/** If this agent starts at most this long after the run's start, it counts as on time and is metered from that start. */
 const FRESH_START_MS = 250;
 
-/** The state of one process, and of those that replace it. */
+/** The state of one child process. If the process crashes, its replacement takes over this state. */
 interface Part {
   readonly arena: Arena;
   readonly recorder: ReturnType<ChildTest["recorderOf"]>;
@@ -44,7 +44,7 @@ export interface LoadHost {
   readonly clock: SharedClock;
   readonly listener: EngineListener;
   readonly setupData: string | null;
-  /** The users have been told to stop for good, and have `graceMs` to do so. */
+  /** Called when the users have been told to stop for the rest of the run. They have `graceMs` to finish. */
   onEnding(graceMs: number): void;
 }
 
@@ -57,7 +57,7 @@ export class ChildLoad {
   readonly #widthMs: number;
   readonly #isLate: boolean;
   readonly #meteredFromMs: number;
-  /** This is null if the plan has no counted work. */
+  /** Null if the plan has no pools, such as a fixed number of iterations. */
   readonly #ranges: ChildRanges | null;
   #timer: NodeJS.Timeout | undefined;
   #reportedSecond = 0;
@@ -97,7 +97,7 @@ export class ChildLoad {
     this.#tick();
   }
 
-  /** A process has become ready. The time without one counts as lost. */
+  /** Called when a process has become ready. The VU time during which no process was ready counts as lost. */
   attach(index: number, worker: Worker): void {
     const part = this.#parts[index]!;
     const nowMs = this.#host.clock.nowMs();
@@ -109,7 +109,7 @@ export class ChildLoad {
     else this.#tick();
   }
 
-  /** A process has ended. It is not known to have run its users after its last batch. */
+  /** Called when a process has ended. Its users count as running only up to its last batch. */
   detach(index: number, crash: string | null): void {
     const part = this.#parts[index]!;
     part.worker = null;
@@ -214,12 +214,12 @@ export class ChildLoad {
     const endedMs = this.startAtMs + 1000 * second - 1;
     this.#report.sample(endedMs);
     if (!this.#isEnding) this.#diagnose(endedMs);
-    // The listener may assign again, which must not happen in the middle of a tick.
+    // Notify in a microtask, because the listener may call `assign`, which must not happen during a tick.
     const snapshot = this.#snapshot(false);
     queueMicrotask(() => listener.onSnapshot(snapshot));
   }
 
-  /** An idle load is reported as completely as one that is done, because no other report may follow. */
+  /** An idle load sends a complete snapshot, as a finished load does, because this may be its last report. */
   #snapshot(done: boolean): Snapshot & WithRanges {
     const ranges = this.#ranges?.report();
     const snapshot = { ...this.#report.snapshot(this.#host.clock.nowMs(), done || ranges?.isIdle === true), done };
@@ -241,7 +241,7 @@ export class ChildLoad {
 
   #diagnose(atMs: number): void {
     const threads = this.#parts.map(({ arena, worker }) => ({ arena, thread: worker }));
-    // A process that is missing has crashed, which says nothing about the capacity of the generator.
+    // Skip the diagnosis if a process has crashed, because a crash does not mean that the generator is overloaded.
     if (threads.every(({ thread }) => thread !== null)) this.#report.diagnose(threads, atMs);
   }
 

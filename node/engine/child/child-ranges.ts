@@ -1,5 +1,5 @@
-// Passes the core's orders on to a process that does counted work, and its reports back to the core. The process holds
-// the ranges itself, as a sandbox does, so that an iteration costs no message.
+// Passes the core's orders about ranges of iteration numbers to a child process, and its reports back to the core. The
+// process holds the ranges itself, as a sandbox does, so that starting an iteration needs no message.
 
 import { type Lease, ownedShareAt } from "../../plan/schedule/lease.ts";
 import type { Range, RangeReport } from "../../plan/schedule/pools.ts";
@@ -15,7 +15,7 @@ export class ChildRanges {
   #latest: RangeReport | undefined;
   #released: Range[] = [];
 
-  /** The process gets all rounds of the VUs that this agent owned at the start of the run. */
+  /** Sends the orders, and the stripe of VUs that this agent owned at the run's start, whose iterations the process runs. */
   send(worker: Worker | null, assignment: Assignment, lease: Lease, nowMs: number): void {
     const { startAtMs, segments, ranges } = assignment;
     if (assignment === this.#sent) return;
@@ -32,17 +32,17 @@ export class ChildRanges {
     this.#released = this.#released.concat(report.released);
   }
 
-  /** The replacement of a process needs the orders that are still open. */
+  /** Makes the next `send` repeat the open orders, which a restarted process needs. */
   resend(): void {
     this.#sent = null;
   }
 
-  /** The ranges of a process that has crashed are lost if none replaces it. */
+  /** Gives up the ranges that the process still held. They are lost if it crashed and was not replaced. */
   forget(): void {
     this.#latest &&= { ...this.#latest, held: [], isIdle: false };
   }
 
-  /** Returns true if the process is done, and no other agent can give it more. */
+  /** Returns true if the process has no iterations left, and no other agent can hand it more. */
   isDone({ ranges }: Assignment): boolean {
     const { isIdle = false, applied = 0 } = this.#latest ?? {};
     return isIdle && ranges?.isInSwarm !== true && (ranges?.orders.at(-1)?.sequence ?? 0) <= applied;

@@ -70,7 +70,7 @@ export class ChildRun implements RunControl {
 
   assign(assignment: Assignment, inputs: RunInputs): void {
     const { member, clock } = this.#options;
-    // A run that has begun keeps its start. Another start wins if the plan was published at two agents at once.
+    // The start time can change if two agents published the plan at once. A run that has begun ignores the change.
     const known = this.#load;
     if (known !== null && (assignment.startAtMs === known.startAtMs || clock.nowMs() >= known.startAtMs))
       return known.assign(assignment);
@@ -83,7 +83,7 @@ export class ChildRun implements RunControl {
     load.assign(assignment);
   }
 
-  /** Rejects if no process is ready for it. */
+  /** Runs setup or teardown in the first process. Rejects if that process has ended or fails to start. */
   async runPhase(job: PhaseJob, signal: AbortSignal): Promise<PhaseResult> {
     await this.ready;
     const [worker = null] = this.#workers;
@@ -97,7 +97,7 @@ export class ChildRun implements RunControl {
     return result;
   }
 
-  /** Ends the processes, unless they have a load, with which they then end. */
+  /** Ends the processes now if no load is assigned. Otherwise they end when the load does. */
   release(): void {
     this.#isReleased = true;
     if (this.#load !== null) return;
@@ -184,7 +184,7 @@ export class ChildRun implements RunControl {
     else this.#load?.take(index, worker, batch);
     if (!batch.isLast) return;
     if (!this.#test.hasTeardown) return worker.expectExit();
-    // The process stays, since the teardown may need what the load has left in it.
+    // Keep the process alive, because the teardown may need state that the load left in it.
     this.#finishLoad();
     if (this.#isReleased) this.release();
   }
@@ -219,7 +219,7 @@ export class ChildRun implements RunControl {
     this.#options.onAbort?.(this.#run, `${name} kept ending (${cause})`, true);
   }
 
-  /** Of several deadlines, the earliest holds. */
+  /** Kills the processes after `graceMs`, or sooner if an earlier call has set an earlier deadline. */
   #endWithin(graceMs: number): void {
     this.isEnding = true;
     for (const restarts of this.#restarts) restarts.cancel();
@@ -252,7 +252,7 @@ function notAllowed({ subject }: ChildTest, host: string): string {
   return `${subject.replace("the", "The")} connects to ${host}, which is not allowed. If you may test that host, allow it with --allow-target ${host}`;
 }
 
-/** A name that does not resolve is no refusal, because the test reports that as the failure of each request. */
+/** Throws if the guard refuses a host. A name that does not resolve passes, and its requests fail later instead. */
 async function checkHosts(test: ChildTest, hosts: readonly string[], policy: GuardPolicy): Promise<void> {
   const guard = new TargetGuard(policy);
   for (const host of hosts) {

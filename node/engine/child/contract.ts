@@ -24,7 +24,7 @@ import type { Arena } from "../recording/arena.ts";
 import type { ValuesRequest } from "../threads/process-engine.ts";
 import type { Command, OnOutput } from "./process.ts";
 
-/** What has happened in the `elapsedMs` before `atMs`. A tool adds its results. */
+/** What happened in a process during the `elapsedMs` before `atMs`. Each tool extends this with its results. */
 export interface ChildBatch {
   readonly kind: "batch";
   readonly atMs: number;
@@ -35,19 +35,19 @@ export interface ChildBatch {
   readonly lines: readonly LogLine[];
   readonly leftOut: number;
   readonly refused: readonly string[];
-  /** This is true once the users can start, from when on the process must send a message every few seconds. */
+  /** True once the users can start. From then on, the process must send a message every few seconds. */
   readonly hasStarted: boolean;
   readonly isLast: boolean;
   readonly ranges?: RangeReport;
-  /** This is true if the core waits for the ranges, or if the process has become idle or busy. */
+  /** True if the core is waiting for this report of `ranges`, or if the process has just become idle or busy. */
   readonly isUrgent?: boolean;
 }
 
-/** With "quit", the test ends its run as planned, and with "abort" as failed. */
+/** A message from a child process. "quit" ends the run normally, and "abort" ends it as failed. */
 export type FromChild =
   | { readonly kind: "ready"; readonly hosts: readonly string[]; readonly atMs: number }
   | { readonly kind: "failed"; readonly message: string; readonly file: string | null; readonly line: number | null }
-  /** "starting" comes just before the first users, who may keep the process from sending a batch for seconds. */
+  /** "starting" is sent just before the first users start, because they may block the process for seconds. */
   | { readonly kind: "alive" | "starting" | "quit" }
   | { readonly kind: "post"; readonly data: string; readonly isUrgent: boolean }
   | ({ readonly kind: "share" } & ValuesRequest)
@@ -57,21 +57,21 @@ export type FromChild =
 
 /** One run of a test on this agent. */
 export interface ChildTest {
-  /** Messages call the test this, as in "the test file". */
+  /** The name for the test in messages to the user, such as "the test file". */
   readonly subject: string;
   readonly processes: number;
   readonly command: Command;
-  /** VU time is counted against these scenarios. The test may append one whose start it learns during the run. */
+  /** The scenarios for which VU time is counted. The test may append a scenario once it learns its start time. */
   readonly metered: readonly Scenario[];
   readonly hasTeardown?: boolean;
-  /** Receives what the processes print. Without it, that goes into the run's log. */
+  /** Receives what the processes print. By default, their output goes into the run's log. */
   readonly onOutput?: OnOutput | undefined;
   setup(index: number): object;
-  /** Says what the whole swarm is to run now. The time never goes backwards. */
+  /** Returns the users that the whole swarm should be running at `elapsedMs`, which never decreases between calls. */
   usersAt(elapsedMs: number, factors: readonly Factor[]): object;
-  /** Returns what records the batches of one process, and of those that replace it. */
+  /** Returns a recorder for the batches of one process and of its replacements. */
   recorderOf(arena: Arena, phase?: Phase): { record(batch: ChildBatch, interval: number, atMs: number): void };
-  /** Receives the messages of the tool's own kinds. */
+  /** Receives the messages that are specific to the tool. */
   onMessage(message: { readonly kind: string }, index: number, run: RunControl): void;
   /** Returns a text as the log shows it. */
   shown(text: string): string;
@@ -81,8 +81,8 @@ export interface ChildTest {
 
 export interface RunControl {
   readonly isEnding: boolean;
-  /** Sends a message to every process that is ready. It replaces one of its kind that is still waiting. */
+  /** Sends a message to every ready process. It replaces any queued message of the same `kind`. */
   broadcast<M extends { readonly kind: string }>(message: M): void;
-  /** Calls `change`, which alters what `usersAt` returns, once the VU time until now is counted. */
+  /** Counts the VU time up to now, and then calls `change`, which alters what `usersAt` returns. */
   retarget(change: (elapsedMs: number, isLate: boolean) => void): void;
 }

@@ -1,8 +1,8 @@
-// Reads what a child process writes, and never holds more of it than a bound.
+// Reads the output of a child process with bounded memory.
 
 import type { Readable } from "node:stream";
 
-/** Calls `take` with each line. Once more than `maxLength` of a line has arrived, that comes as a piece without `end`. */
+/** Calls `take` with each line. A line longer than `maxLength` is passed in pieces, with "" as their `end`. */
 export function readLines(input: Readable, maxLength: number, take: (line: string, end: "\n" | "") => void): void {
   let [line, wasReturn] = ["", false];
   const flush = (end: "\n" | ""): void => {

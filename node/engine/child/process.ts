@@ -8,11 +8,11 @@ import type { Readable, Writable } from "node:stream";
 import type { RunInputs } from "../base/resources.ts";
 import { readLines } from "./output.ts";
 
-/** A process is killed if one of its messages, or all that it has yet to read, is longer. Batches are far shorter. */
+/** A process is killed if a message from it, or its backlog of unread messages, exceeds this. Batches are far smaller. */
 const MAX_MESSAGE_MIB = 128;
-/** A printed line that is longer is passed on in pieces. */
+/** A printed line that is longer than this is passed on in pieces. */
 const MAX_OUTPUT_LENGTH = 2 ** 20;
-/** Output that is still in the pipes when a process has ended is awaited this long, since its children may hold them. */
+/** How long to wait for remaining output after a process has ended. Its children may keep the pipes open. */
 const DRAIN_MS = 500;
 
 /**
@@ -26,7 +26,7 @@ function afterOwnExit(command: string, argument: string): () => void {
     cwd: "/",
     detached: true,
   });
-  // Without a shell, a process that is not hung still ends when its own pipe closes.
+  // Ignore a missing shell. A child process that is not hung still exits when its input pipe closes.
   shell.on("error", () => {}).unref();
   (shell.stdin as Writable & { unref?(): void }).unref?.();
   return () => void shell.kill("SIGKILL");
@@ -41,7 +41,7 @@ export function copyOf(files: RunInputs["files"], cwd: string, prefix: string): 
       rmSync(root, { recursive: true, force: true });
       cancel();
     } catch {
-      // The shell tries again when the agent ends.
+      // If the removal fails, the cleanup shell tries again when the agent exits.
     }
   };
   try {
@@ -67,7 +67,7 @@ export interface Command {
 /** Receives each line that a process prints. `end` is empty if the line goes on. */
 export type OnOutput = (line: string, stream: "stdout" | "stderr", end: "\n" | "") => void;
 
-/** A process and its children, none of which outlives this one. It reads messages on descriptor 3 and writes them on 4. */
+/** A child process that is killed, with its children, when we exit. It reads messages on fd 3 and writes on fd 4. */
 export class MessageProcess<From = unknown> {
   /** Resolves to a phrase such as "it ended with exit code 1" when the process has ended and its output is read. */
   readonly ended: Promise<string>;
@@ -86,7 +86,7 @@ export class MessageProcess<From = unknown> {
     onOutput: OnOutput | undefined,
     onMessage: (message: From) => void,
   ) {
-    // In a process group of its own, the program gets no Ctrl-C from the terminal and is stopped in order.
+    // `detached` gives the program its own process group, so that Ctrl-C misses it and the agent can stop it cleanly.
     const child = spawn(program, args, { cwd, env, stdio: ["ignore", "pipe", "pipe", "pipe", "pipe"], detached: true });
     this.#child = child;
     const cancel = child.pid === undefined ? () => {} : afterOwnExit('kill -s KILL -- "-$1"', String(child.pid));
@@ -127,7 +127,7 @@ export class MessageProcess<From = unknown> {
     }).finally(cancel);
   }
 
-  /** While the pipe is full, a message replaces the one that waits with its `topic`. After the end it is discarded. */
+  /** Sends a message unless the process has ended. It replaces any queued message with the same `topic`. */
   send(message: unknown, topic: string | symbol = Symbol()): void {
     if (!this.#input?.writable) return;
     const line = `${JSON.stringify(message)}\n`;
@@ -144,7 +144,7 @@ export class MessageProcess<From = unknown> {
   }
 
   #write(): void {
-    // Messages that are sent together wake the process once.
+    // Cork the pipe, so that messages sent in the same tick wake the process only once.
     this.#input!.cork();
     process.nextTick(() => this.#input!.uncork());
     for (const [topic, line] of this.#waiting) {

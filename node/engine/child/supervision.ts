@@ -2,7 +2,7 @@
 
 import { monotonicMs } from "../base/clock.ts";
 
-/** The first replacement waits this long, and each further one in a row twice as long as the one before. */
+/** The delay before the first restart. It doubles with each consecutive restart. */
 const FIRST_DELAY_MS = 500;
 /** The run is aborted when this many processes in a row have ended early, since its test is then the likely cause. */
 const MAX_ENDINGS = 5;
@@ -10,8 +10,8 @@ const MAX_ENDINGS = 5;
 const STABLE_MS = 30_000;
 
 /**
- * Calls `onCheck` until `ended`, with the seconds since the returned function was last called. They are counted in
- * checks and not read from a clock, so that a stall of the whole machine is no hang.
+ * Calls `onCheck` every second until `ended`, with the seconds since the returned function was last called. It counts
+ * timer ticks instead of reading a clock, so that a stall of the whole machine is not mistaken for a hang.
  */
 export function watchSilence(ended: Promise<unknown>, onCheck: (silentSeconds: number) => void): () => void {
   let seconds = 0;
@@ -20,7 +20,7 @@ export function watchSilence(ended: Promise<unknown>, onCheck: (silentSeconds: n
   return () => void (seconds = 0);
 }
 
-/** The backoff of one process and of those that replace it. */
+/** The exponential backoff for restarting one child process. */
 export class Restarts {
   #timer: NodeJS.Timeout | undefined;
   #startedAtMs = monotonicMs();

@@ -7,9 +7,9 @@ import type { ChildBatch, FromChild } from "./contract.ts";
 import { type Command, MessageProcess, type OnOutput } from "./process.ts";
 import { watchSilence } from "./supervision.ts";
 
-/** A process that runs users has hung after this long a silence. Less would end tasks that block for a while. */
+/** A process that runs users counts as hung after this much silence. The limit allows for tasks that block briefly. */
 const MAX_SILENT_SECONDS = 10;
-/** Loading a test, and its code for the start and the end, often block for longer, such as to fill a database. */
+/** A longer limit applies while a test loads, starts or ends, because that code often blocks, e.g. to fill a database. */
 const MAX_SILENT_SECONDS_WITHOUT_USERS = 300;
 /** After its last batch, a process has this long to close its files and run its exit handlers. */
 const EXIT_MS = 2000;
@@ -21,7 +21,7 @@ export class Worker implements MonitoredThread {
   isReady = false;
   /** The latest batch, or null. */
   last: ChildBatch | null = null;
-  /** The process's clock is at least this far ahead of the monotonic clock here. */
+  /** A lower bound on how far the child's clock is ahead of this process's monotonic clock. */
   #aheadMs = Number.NEGATIVE_INFINITY;
   #isStarting = false;
   #isEnding = false;
@@ -31,7 +31,7 @@ export class Worker implements MonitoredThread {
     eventLoopUtilization: (now = this.#time, before?: EventLoopUtilization): EventLoopUtilization => {
       if (before === undefined) return now;
       const [idle, active] = [now.idle - before.idle, now.active - before.active];
-      // A process that has sent nothing since is blocked, unless its users have yet to start or are ending.
+      // A process that sent no batch counts as fully busy, unless its users have yet to start or are ending.
       const whenSilent = this.#hasUsers() || (this.#isStarting && !this.#isEnding) ? 1 : 0;
       return { idle, active, utilization: idle + active === 0 ? whenSilent : active / (idle + active) };
     },
@@ -62,7 +62,7 @@ export class Worker implements MonitoredThread {
     this.ready = ready.promise;
   }
 
-  /** Only the latest message of each kind matters. */
+  /** Sends a message. It replaces any queued message of the same `kind`, because only the latest one matters. */
   send<M extends { readonly kind: string }>(message: M): void {
     this.#isEnding ||= message.kind === "end";
     this.process.send(message, message.kind);
@@ -72,7 +72,7 @@ export class Worker implements MonitoredThread {
     setTimeout(() => void this.process.kill("it has finished"), EXIT_MS).unref();
   }
 
-  /** Converts a monotonic instant to the process's clock. The result is never too late. */
+  /** Converts a monotonic instant to the child's clock. The result may be slightly early, but is never late. */
   childMs(monotonic: number): number {
     return monotonic + this.#aheadMs;
   }

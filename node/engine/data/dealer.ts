@@ -7,17 +7,17 @@
 
 /** Weights are rounded to this many positions if they need more. */
 const MAX_POSITIONS = 1_000_000;
-/** The best of this many strides is taken. With many more, different steps would end up with the same one. */
+/** The number of strides that `strideOf` tries. With many more, different steps would pick the same best stride. */
 const CANDIDATES = 200;
 
 export class Dealer {
   readonly #total: number;
   readonly #stride: number;
   readonly #seed: number;
-  /** The positions of a branch end where those of the next begin. */
+  /** The cumulative weights: branch i owns the positions from `#ends[i - 1]` up to `#ends[i]`. */
   readonly #ends: readonly number[];
 
-  /** `step` numbers the choose steps of a flow. Dealers with the same arguments deal alike in every thread. */
+  /** `step` is the index of the `choose` step in its flow. Equal arguments give the same choices in every thread. */
   constructor(weights: readonly number[], step: number, seed = 0) {
     let total = 0;
     this.#ends = integersOf(weights).map((weight) => (total += weight));
@@ -33,7 +33,7 @@ export class Dealer {
     return branch;
   }
 
-  /** Numbers the visits that take a branch without gaps, so that a `choose` inside the branch can be exact too. */
+  /** Returns a gapless number for a visit among those that take `branch`, so that a nested `choose` is exact too. */
   rankOf(visit: number, branch: number): number {
     const start = branch === 0 ? 0 : this.#ends[branch - 1]!;
     return Math.floor(visit / this.#total) * (this.#ends[branch]! - start) + this.#positionOf(visit) - start;

@@ -10,7 +10,7 @@ const FIRST_TEXT_TAG = 2;
 /** Indexing more rows would make the table larger, and indexing fewer would make a row slower to find. */
 const ROWS_PER_OFFSET = 8;
 const MAX_TAG_BYTES = 5;
-/** A shorter text is copied in a loop, which is faster than a native call. */
+/** Texts up to this size are copied byte by byte, which is faster than calling `Buffer.copy`. */
 const SHORT_TEXT_BYTES = 48;
 
 export class TableWriter {
@@ -41,7 +41,7 @@ export class TableWriter {
     this.#addTag(NO_VALUE, 0);
   }
 
-  /** The cells that a row lacks at its end have no value. */
+  /** Ends the row. Any columns that were not added to it are read as having no value. */
   endRow(): void {
     this.#addTag(END_OF_ROW, 0);
     if (++this.rowCount % ROWS_PER_OFFSET === 0) this.#offsets.push(this.#size);
@@ -69,7 +69,7 @@ export class TableWriter {
   }
 }
 
-/** The bytes come from the publisher of the plan. If they are damaged, cells have no value, and nothing throws. */
+/** Reads a packed table. The bytes are not trusted: if they are damaged, cells have no value and nothing throws. */
 export class PackedTable {
   readonly rowCount: number;
   readonly #bytes: Buffer;

@@ -1,9 +1,9 @@
 // Gives a load thread rows that no other thread gets, for scenarios whose iterations have no consecutive numbers.
 //
-// An agent that takes over from a dead one cannot know how many rows that one had used. So every row belongs to the thread
-// that owns its position at one instant. For most rows that is the start of the scenario, and those that are left follow
-// their VU to another agent (plan/schedule/pools.ts). The others are a reserve whose instants are spread over the scenario,
-// so that there are rows for the VUs of a dead agent too.
+// An agent that takes over from a dead agent cannot know how many rows were used. So each row belongs to the thread
+// that owns the row's position at a fixed instant. For most rows (the "first rows") that is the scenario's start, and
+// unused ones move with their VU to another agent (plan/schedule/pools.ts). The other rows are a reserve whose instants
+// are spread over the scenario, so that the VUs of a dead agent can still get rows.
 
 import { executorDurationMs } from "../../plan/schedule/duration.ts";
 import type { Ownership } from "../../plan/schedule/ownership.ts";
@@ -16,20 +16,20 @@ import { MAX_RANGE_WAIT_MS } from "../limits.ts";
 
 export const NO_ROW = -1;
 
-/** The reserve is released in this part of the scenario's time. With all of it, the last rows would come too late. */
+/** The reserve rows are released over this fraction of the scenario. With 1, the last rows would come too late. */
 const RELEASE_FRACTION = 0.9;
 
 export class RowSupply {
   readonly #ownership: Ownership;
   readonly #nowMs: () => number;
   readonly #count: number;
-  /** The rows below this number are divided at the start, and the others are the reserve. */
+  /** Rows below this index are divided among the threads at the start. The remaining rows are the reserve. */
   readonly #firstCount: number;
   readonly #releaseStepMs: number;
-  /** The first rows. The table is the agent's if they follow their VUs, and otherwise this thread's own. */
+  /** The rows divided at the start. The table is agent-wide if rows move with their VUs, and otherwise per thread. */
   readonly #table: RangeTable;
   readonly #isOwnTable: boolean;
-  /** The swarm time at which a VU first found the agent without any first rows. */
+  /** The swarm time at which a VU first found `#table` empty and began to wait for rows. */
   #awaitedSinceMs = Number.POSITIVE_INFINITY;
   #nextReserved: number;
 
@@ -38,7 +38,7 @@ export class RowSupply {
     this.#nowMs = nowMs;
     this.#count = count;
     const total = (this.#firstCount = firstRowCount(count, executor));
-    // The first rows are dealt to the VUs in turn, so that a thread without VUs gets none.
+    // The rows below `#firstCount` are assigned to the VUs round-robin, so that a thread without VUs gets none.
     const pool = {
       kind: "rows",
       scenario: 0,
@@ -52,7 +52,7 @@ export class RowSupply {
     this.#nextReserved = total;
   }
 
-  /** True if the thread has had no first rows and more are to come, so that a lack of rows says nothing yet. */
+  /** True if the thread got no rows at the start and more are expected, so the table does not count as used up yet. */
   get isFillingUp(): boolean {
     if (this.#firstRows().vus().length > 0) return false;
     this.#awaitedSinceMs = Math.min(this.#awaitedSinceMs, this.#nowMs());
@@ -61,8 +61,8 @@ export class RowSupply {
   }
 
   /**
-   * Returns a row between 0 and the count, or NO_ROW if the thread has none at the moment. An agent that shares the rows
-   * with others uses its reserve first, because it could not hand that over.
+   * Returns a row index, or NO_ROW if the thread has no row at the moment. In a swarm, reserve rows are used first,
+   * because unlike the other rows they cannot be handed over to another agent.
    */
   take(): number {
     const table = this.#firstRows();

@@ -9,7 +9,7 @@ import type { Plan } from "../../plan/types.ts";
 import { NO_ROW, RowSupply } from "./row-supply.ts";
 
 interface Source extends RowRange {
-  /** The supply is null if the number of the iteration, or of its VU, selects the row. Such numbers are unique and have no gaps. */
+  /** Null if the iteration or VU number is itself the row index, which works if those are unique and have no gaps. */
   readonly supply: RowSupply | null;
   /** The rows that were set aside for VUs before they started an iteration. */
   readonly held: Map<number, number>;

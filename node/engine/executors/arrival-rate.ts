@@ -42,17 +42,17 @@ export class ArrivalRateLoad implements ScenarioLoad, ArrivalSink {
   readonly #vus: VuNumbers | VuRoundRobin;
   readonly #backlog: VuBacklog;
   readonly #late: LateBacklog;
-  /** These late arrivals have left the backlog for another owner in the current turn. */
+  /** The numbers of the late arrivals that were handed over in this turn, to be passed to `onReleased`. */
   readonly #released: number[] = [];
   /** The swarm time at which the stripe or the stage changes, after which `#slots` and `#vus` must be updated. */
   #stripeUntilMs = Number.NEGATIVE_INFINITY;
   /** True if the backlog may have arrivals whose connections belong to another worker. */
   #mayHaveMoved = false;
   #nowMs = 0;
-  /** The monotonic time of swarm time 0 when it was last checked, and the swarm time after its latest step forward. */
+  /** `#epochMs` is swarm time 0 on the monotonic clock. `#steppedToMs` is where swarm time last jumped forward to. */
   #epochMs: number;
   #steppedToMs = Number.NEGATIVE_INFINITY;
-  /** The lease generation whose gap has already been handled, and when that lease was last seen to end. */
+  /** The last lease generation that `#followLease` has handled, and the end of the lease as it last saw it. */
   #generation = 0;
   #leasedUntilMs = Number.NEGATIVE_INFINITY;
   readonly #ended = (iteration: Iteration, endMs: number): void => {
@@ -66,7 +66,7 @@ export class ArrivalRateLoad implements ScenarioLoad, ArrivalSink {
     this.#options = options;
     this.#epochMs = options.clock.monotonicOf(0);
     const { connections } = executor;
-    // Without `connections`, a VU is only a slot for an iteration, so it loses nothing by moving.
+    // Without `connections`, a VU keeps no state between iterations, so its move to another worker is not reported.
     const onGone = (vus: readonly number[]) => options.inFlight.release(vus, connections !== undefined);
     this.#vus = connections === undefined ? new VuNumbers(onGone) : new VuRoundRobin(connections, onGone);
     this.#backlog = new VuBacklog(executor, {
@@ -120,7 +120,7 @@ export class ArrivalRateLoad implements ScenarioLoad, ArrivalSink {
   retarget({ factors, segments, endAtMs, hardEndMs, late }: Retarget, nowMs: number, lease: Lease): void {
     this.#nowMs = nowMs;
     this.#pacer.retarget(segments, this, curveOf(scaled(this.#options.executor, factors)));
-    // An agent that learns late of its own leave hands the overdue arrivals over, whereas a stop drops them.
+    // An end in the past drops the overdue arrivals, unless this agent is leaving and hands them over to others.
     const isStop = endAtMs < this.#endMs && endAtMs <= nowMs && late?.handsOver !== true;
     if (isStop) {
       this.#followLease(lease, false);
@@ -135,9 +135,9 @@ export class ArrivalRateLoad implements ScenarioLoad, ArrivalSink {
     this.#stripeUntilMs = Number.NEGATIVE_INFINITY;
   }
 
-  /** Puts a late arrival of another owner into the backlog. */
+  /** Takes over a late arrival from another thread or agent, and queues it to be started. */
   adopt(k: number, nowMs: number): void {
-    // An empty backlog needs no turns, so the time since the last one was no delay.
+    // No turns run while the backlog is empty, so the time since the last turn must not count as a delay.
     if (this.#late.size === 0) this.#nowMs = nowMs;
     const { atMs, isKept } = this.#late.adopt(k, nowMs);
     if (isKept) this.#kept(k);
@@ -178,20 +178,20 @@ export class ArrivalRateLoad implements ScenarioLoad, ArrivalSink {
     else this.#startLate(older, vu, startMs);
   }
 
-  /** The generator chose this arrival's wait, so it counts as pacing error and not as the target's latency. */
+  /** Starts a late arrival. The generator caused its delay, so the delay counts as pacing error and not as latency. */
   #startLate({ k, atMs }: Arrival, vu: number, startMs: number): void {
     const { arena, scenario, inFlight, clock } = this.#options;
     arena.waited(scenario, startMs - clock.monotonicOf(atMs));
     inFlight.start(k, vu, null, this.#ended, startMs);
   }
 
-  /** Swarm time steps forward after the host was paused. Other agents may have sent the arrivals that it has skipped. */
+  /** Detects a forward jump of swarm time, as after a pause of the host. Other agents may have covered the gap. */
   #followClock(): void {
     const { clock } = this.#options;
     const epochMs = clock.monotonicOf(0);
     if (this.#epochMs - epochMs > LATE_LIMIT_MS) {
       this.#steppedToMs = clock.swarmOf(monotonicMs());
-      // The step would count as pacing error of the arrivals that are waiting.
+      // Drop the queued late arrivals, because the jump would be counted as their pacing error.
       while (this.#late.size > 0) this.#giveUp(this.#late.shift());
     }
     this.#epochMs = epochMs;
@@ -210,7 +210,7 @@ export class ArrivalRateLoad implements ScenarioLoad, ArrivalSink {
     this.#mayHaveMoved ||= this.#vus instanceof VuRoundRobin && !this.#vus.ownsVuOf(k);
   }
 
-  /** Starts at most `limit` late arrivals whose slots have come. Returns true if more may be due. */
+  /** Starts at most `limit` late arrivals, as fast as the late backlog allows. Returns true if more may be due. */
   #makeUp(limit: number): boolean {
     const late = this.#late;
     if (late.size === 0) return false;
@@ -229,14 +229,14 @@ export class ArrivalRateLoad implements ScenarioLoad, ArrivalSink {
       if (vu === null) break;
       const arrival = late.shift();
       arena.takeDeferred(scenario, true);
-      // An arrival that is on time may wait for this VU as it would after any other late start.
+      // Record a late start, so that a punctual arrival may wait for this VU instead of being dropped.
       this.#backlog.onStart(k, LATE_LIMIT_MS);
       this.#startLate(arrival, vu, startMs);
     }
     return false;
   }
 
-  /** Another thread has the connections of these arrivals now, and a second one would log in with the same identity. */
+  /** Hands over late arrivals whose connection has moved to another thread, so that no identity logs in twice. */
   #passOnMoved(): void {
     const vus = this.#vus;
     if (!this.#mayHaveMoved || !(vus instanceof VuRoundRobin)) return;
@@ -264,7 +264,7 @@ export class ArrivalRateLoad implements ScenarioLoad, ArrivalSink {
   #followLease(lease: Lease, mayWait = true): void {
     this.#followClock();
     if (lease.generation !== this.#generation) {
-      // Only the latest gap is known, and a thread that was not scheduled may have missed others.
+      // The lease records only its latest lapse. If this thread missed several, start from the last end that it saw.
       const fromMs = lease.generation === this.#generation + 1 ? lease.lapsedAtMs : this.#leasedUntilMs;
       this.#generation = lease.generation;
       if (fromMs <= skippedUntilMs(lease)) this.#pacer.lapse(fromMs, skippedUntilMs(lease), this);

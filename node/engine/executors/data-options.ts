@@ -10,7 +10,7 @@ import type { ScriptNumbers } from "./script-numbers.ts";
 const require = createRequire(import.meta.url);
 
 export interface DataOptions {
-  /** The thread must tell it of each change of the segments, and let it follow the lease in each turn. */
+  /** The thread must pass each change of the segments to this object, and call its `followLease` in each turn. */
   readonly ownership: Ownership | null;
   readonly uniqueRows: UniqueRows | null;
   readonly scriptNumbers: ScriptNumbers | null;
@@ -37,11 +37,11 @@ function hasUniqueRows({ data }: Plan): boolean {
   return Object.values(data).some(({ order }) => order === "unique");
 }
 
-/** Most scenarios need none of this, so the modules are loaded only for those that do. */
+/** Builds the options of one scenario. Their modules are loaded lazily, because most scenarios need none. */
 export function dataOptionsOf(plan: Plan, index: number, owned: Owned, nowMs: () => number): DataOptions {
   const { thread, tables } = owned;
   const none = { ownership: null, uniqueRows: null, scriptNumbers: null, tables, deal: null };
-  // An executor with fixed iterations deals them itself.
+  // Skip the pools of fixed iterations, because their executor fills those tables itself.
   const dealt = tables.filter(({ pool }) => pool.kind !== "iterations");
   if (!plan.numbersIterations && !hasUniqueRows(plan)) return none;
   const owners = require("../../plan/schedule/ownership.ts") as typeof import("../../plan/schedule/ownership.ts");

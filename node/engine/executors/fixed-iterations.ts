@@ -34,7 +34,7 @@ export class FixedIterationsLoad implements ScenarioLoad {
   #span: Span;
   #assigned: Stripe;
   readonly #users = new Map<number, User>();
-  /** The VUs are those of this version of the table, or -1 until the scenario has started. */
+  /** The version of `#table` that `#users` reflects, or -1 until the scenario has started. */
   #version = -1;
   /** True if the VUs have no work left. Another agent may still hand over more. */
   #isSettled = false;
@@ -50,9 +50,9 @@ export class FixedIterationsLoad implements ScenarioLoad {
   #starting = false;
   /** True if the worker's in-flight limit kept ready VUs from starting in the latest turn. */
   #isFull = false;
-  /** True if ready VUs found the rounds used up that the agent has reserved. */
+  /** True if a ready VU could not start because the iterations that the agent has reserved so far are used up. */
   #isLimited = false;
-  /** The scenario had no lease for `#unleasedMs` of its time up to the swarm time `#checkedMs`. */
+  /** `#unleasedMs` is how long the scenario has been without a lease, counted up to the swarm time `#checkedMs`. */
   #unleasedMs = 0;
   #checkedMs = 0;
 
@@ -112,7 +112,7 @@ export class FixedIterationsLoad implements ScenarioLoad {
     return this.#ready.size > 0 ? nowMs : Math.min(this.#span.endMs, this.#paced?.nextAtMs ?? this.#span.endMs);
   }
 
-  /** Updates the end. The stripe is updated only before the scenario starts, because the table says what moves later. */
+  /** Updates the end, and the stripe if the scenario has not started. Later moves of VUs come through `#table`. */
   retarget({ endAtMs, assigned }: { endAtMs: number; assigned: Stripe }): void {
     this.#span = { ...this.#span, endMs: endAtMs };
     if (!this.#hasDealt()) this.#assigned = assigned;
@@ -133,7 +133,7 @@ export class FixedIterationsLoad implements ScenarioLoad {
     return this.#table.hasDealt(this.#options.thread);
   }
 
-  /** Readies the VUs that this thread has got, and lets go of the idle ones that have moved to another agent. */
+  /** Marks the VUs that the table assigns to this thread as ready, and releases idle VUs that have moved away. */
   #followTable(hasEnded: boolean): void {
     const { thread, inFlight } = this.#options;
     this.#version = this.#table.version;
@@ -180,13 +180,13 @@ export class FixedIterationsLoad implements ScenarioLoad {
     return executor.kind === "shared-iterations" ? this.#table.hasAny() : this.#table.left(vu) > 0;
   }
 
-  /** Returns false if the VU gets no iteration now, because of the limit or because another thread was faster. */
+  /** Starts an iteration. Returns false if the reserved iterations are used up or another thread took the last one. */
   #start(user: User, startMs: number): boolean {
     const { executor, inFlight, arena, scenario, clock } = this.#options;
     const k = executor.kind === "shared-iterations" ? this.#table.take() : this.#table.takeOf(user.vu);
     if (k === LIMITED) this.#isLimited = true;
     if (k < 0) return false;
-    // The resume time makes sure that a thread that replaces this one uses none of its unique rows.
+    // An infinite resume time keeps a thread that replaces this one after a crash from reusing its unique rows.
     arena.take(scenario, Number.POSITIVE_INFINITY);
     this.#taken++;
     this.#paced?.onStart(user, clock.swarmOf(startMs));
@@ -213,7 +213,7 @@ export class FixedIterationsLoad implements ScenarioLoad {
     }
     // If the iteration ended synchronously (its target is blocked), the VU waits for the next turn to avoid recursion.
     if (!this.#starting && this.#hasWork(user) && gate.isOpen(startMs) && this.#start(user, startMs)) {
-      // If this iteration ends at once, no turn is under way that would start the next.
+      // If the new iteration ended synchronously, the VU is ready again and needs a turn to be scheduled.
       if (this.#ready.has(user)) gate.wake();
       return;
     }
@@ -241,9 +241,9 @@ export class FixedIterationsLoad implements ScenarioLoad {
   }
 
   /**
-   * Finishes the scenario and counts the remaining iterations as dropped. Those that a lapsed lease cost are left out, so
-   * that the summary counts them as lost and does not blame the plan's maxDuration. An agent that leaves hands them over
-   * instead.
+   * Finishes the scenario and counts the remaining iterations as dropped. Iterations that were missed while the lease
+   * had lapsed are left out, so that the summary counts them as lost instead of blaming maxDuration. An agent that is
+   * leaving hands its remaining iterations over instead.
    */
   #dropRest(lease: Lease): void {
     const { arena, scenario, intervalAt, clock } = this.#options;

@@ -10,7 +10,7 @@ export interface Paced {
   isPaced: boolean;
 }
 
-/** A VU that was released is never early again, even if the swarm's clock has been set back since. */
+/** Returns true if the VU must still wait. A released VU never waits again, even if swarm time is set back. */
 export function isEarly({ isPaced, dueMs }: Paced, nowMs: number): boolean {
   return isPaced && nowMs < dueMs;
 }
@@ -29,7 +29,7 @@ export class PacedUsers<U extends Paced> {
     return this.#queue[this.#next]?.dueMs ?? Number.POSITIVE_INFINITY;
   }
 
-  /** A start that is only as late as a timer makes it does not move the later ones, or the rate would be too low. */
+  /** Schedules the VU's next start. Small timer delays do not shift the schedule, or the rate would be too low. */
   onStart(user: U, nowMs: number): void {
     const isOnTime = nowMs - user.dueMs <= Math.min(LATE_LIMIT_MS, this.#pacingMs / 2);
     user.dueMs = (isOnTime ? user.dueMs : nowMs) + this.#pacingMs;

@@ -62,7 +62,7 @@ export class Pacer {
     return this.#next()?.atMs ?? Number.POSITIVE_INFINITY;
   }
 
-  /** Switches to another share or rate curve. That applies to overdue arrivals too, which another agent may own by now. */
+  /** Switches to another share or rate curve. This also affects overdue arrivals, which another agent may now own. */
   retarget(segments: readonly Segment[], sink: ArrivalSink, curve?: RateCurve): void {
     this.#arrivals.retarget(segments, curve);
     sink.advanced(this.nextAtMs());

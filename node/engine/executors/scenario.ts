@@ -18,7 +18,7 @@ import type { Iteration, OnEnded, Runner } from "../session/runner.ts";
 export interface WorkerLoad {
   inFlight: number;
   starts: number;
-  /** True while the thread has had no idle time for seconds. It could then never make up a late arrival. */
+  /** True while the thread has had no idle time for seconds, and so has no capacity to catch up on late arrivals. */
   isSaturated?: boolean;
 }
 
@@ -33,7 +33,7 @@ export interface ScenarioOptions {
   readonly gate: Gate;
   /** A VU of a closed-model executor starts an iteration at most once in this time. */
   readonly pacingMs?: number | undefined;
-  /** These two are those of the scenario's runner. */
+  /** `keepsIdleVus` and `placement` are copied from the scenario's `Runner`. */
   readonly keepsIdleVus?: boolean | undefined;
   readonly placement?: VuPlacement | undefined;
   /** This is set if the scenario reads a table with `order: unique`. */

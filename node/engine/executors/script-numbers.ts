@@ -6,7 +6,7 @@ import { MAX_RANGE_WAIT_MS } from "../limits.ts";
 
 /**
  * Scripts index their data with these numbers, so they count up from 0. They come from the agent's ranges, or are
- * borrowed from another agent's. If no agent has any left, the spare numbers are used.
+ * borrowed from another agent. If no agent has any left, `spareNumber` provides a unique fallback.
  */
 export class ScriptNumbers {
   readonly #table: Pick<RangeTable, "take" | "askForMore">;
@@ -23,7 +23,7 @@ export class ScriptNumbers {
     if (this.#next < 0) this.#next = this.#table.take();
     while (isSpare(this.#next)) this.#next = this.#table.take();
     if (this.#next < 0) this.#table.askForMore();
-    // Numbers beyond the limit are certain to come, when the backup answers or is replaced.
+    // Only NONE_LEFT starts the timeout. Numbers that await the backup agent's confirmation are certain to come.
     this.#emptySinceMs = this.#next === NONE_LEFT ? Math.min(this.#emptySinceMs, nowMs) : Number.POSITIVE_INFINITY;
     return this.#next < 0 && nowMs < this.#emptySinceMs + MAX_RANGE_WAIT_MS;
   }
@@ -33,7 +33,7 @@ export class ScriptNumbers {
     return this.#next < 0;
   }
 
-  /** This follows `mustWait`. No other iteration of the scenario that gets a spare number has the same `index`. */
+  /** Returns the next number. Call `mustWait` first. `index` selects the fallback, and must be unique in the scenario. */
   take(index: number): number {
     const number = this.#next;
     this.#next = -1;

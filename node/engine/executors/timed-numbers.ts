@@ -5,7 +5,7 @@ import { MAX_FACTOR } from "../../plan/schedule/scaling.ts";
 /** Group 0 has the planned VUs, and each further group doubles the number of VUs that scaling can add. */
 const GROUPS = 1 + Math.ceil(Math.log2(MAX_FACTOR + 1));
 
-/** A tick has one microsecond for each group. No request is that fast, so a VU's ticks keep up with the clock. */
+/** Converts elapsed time to ticks of `GROUPS` microseconds. No request is that fast, so each iteration has its own. */
 export function tickAt(elapsedMs: number): number {
   return Math.floor((elapsedMs * 1000) / GROUPS);
 }

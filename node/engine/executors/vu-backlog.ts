@@ -1,9 +1,9 @@
-// Keeps the arrivals that find no free VU only because the thread started earlier iterations late.
+// Queues the arrivals that find no free VU only because the thread started earlier iterations late.
 //
-// Timers and pauses make arrivals start in batches. If a batch needs a VU twice, its second arrival would be dropped
-// however fast the target is. An arrival may therefore wait until it is as late as the iteration that holds its VU was.
-// If the VU is not free by then, it would not have been free in a punctual run either. The whole queue is then dropped
-// and the lateness is forgotten, so a slow target causes no lasting pacing error.
+// Timers and pauses make arrivals start in batches. If two arrivals of a batch need the same VU, the second would be
+// dropped however fast the target is. So an arrival may wait for as long as the iteration that occupies its VU started
+// late. If the VU is still busy then, it would also have been busy in a punctual run. The whole queue is then dropped
+// and the recorded lateness is reset, so a slow target causes no lasting pacing error.
 
 import type { Arrival } from "../../plan/schedule/schedule.ts";
 import type { ArrivalRateExecutor } from "../../plan/types.ts";
@@ -21,7 +21,7 @@ export interface BacklogHost {
 export class VuBacklog {
   readonly #host: BacklogHost;
   readonly #connections: number | undefined;
-  /** How late the latest iterations started: one for each connection, or else a ring in the order of their starts. */
+  /** How late recent iterations started. It has one entry per connection, or is a ring buffer without `connections`. */
   readonly #lateMs: Float32Array;
   #starts = 0;
   /** Each connection has its own queue. Without `connections`, any VU will do, so there is only one. */
@@ -75,7 +75,7 @@ export class VuBacklog {
     this.#queues.clear();
   }
 
-  /** Among several VUs, the one that started first is taken to become free first. */
+  /** Returns true if the arrival may wait for a VU. The VU that started first is assumed to become free first. */
   #mayWait({ k, atMs }: Arrival, nowMs: number): boolean {
     const holder = this.#connections === undefined ? this.#starts - this.#host.slots() : k;
     return holder >= 0 && nowMs - atMs < this.#lateMs[holder % this.#lateMs.length]!;

@@ -32,8 +32,8 @@ export interface VuMeterOptions {
 }
 
 /**
- * The time follows from the share and the lease, not from the instants at which timers fire. A timer that is 10 ms late
- * would otherwise cost a run of one second 1 % of its VU time.
+ * Computes VU time from the share and the lease, not from the instants at which timers fire. Otherwise a timer that is
+ * 10 ms late would cost a one-second run 1 % of its VU time.
  */
 export class VuMeter {
   readonly #options: VuMeterOptions;

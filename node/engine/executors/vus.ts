@@ -18,7 +18,7 @@ import { tickAt, timedNumber } from "./timed-numbers.ts";
 
 /** The number of VUs is adjusted to a ramp at this interval. */
 const RAMP_TICK_MS = 50;
-/** A VU that waits for the first rows of its thread looks again at this interval. */
+/** A VU that waits for its thread to receive unique rows retries at this interval. */
 const ROW_RETRY_MS = 50;
 
 export interface VusLoadOptions extends ScenarioOptions {
@@ -99,7 +99,7 @@ export class VusLoad implements ScenarioLoad {
     this.#span = options.span;
     this.#segments = options.segments;
     this.#paced = options.pacingMs === undefined ? null : new PacedUsers(options.pacingMs);
-    // A thread that replaces this one is then told when this one ended, and uses none of its rows and numbers.
+    // An infinite resume time keeps a thread that replaces this one after a crash from reusing its rows and numbers.
     options.arena.setResumeAtMs(options.scenario, Number.POSITIVE_INFINITY);
   }
 
@@ -292,7 +292,7 @@ export class VusLoad implements ScenarioLoad {
       user.waitsForRow = true;
       return this.#retryLater(user, nowMs + ROW_RETRY_MS);
     }
-    // Scripts index data with their numbers, so a VU has only one spare number for each millisecond.
+    // For a script, ticks are milliseconds. That keeps its fallback iteration numbers small enough to index data.
     const tick = scriptNumbers
       ? Math.floor(nowMs) - Math.floor(this.#span.startMs)
       : Math.max(tickAt(nowMs - this.#span.startMs), user.lastTick + 1);
@@ -335,9 +335,9 @@ export class VusLoad implements ScenarioLoad {
     }
     if (isRefused) return this.#retryLater(user, nowMs + REFUSED_RETRY_MS);
     if (isEarly(user, nowMs)) return gate.wake();
-    // Usually the next turn starts all VUs that have become ready, because reading all responses and then writing all
-    // requests takes a fifth less CPU time than alternating. A VU goes on at once only if blocked VUs would take its
-    // place, if each turn has to search VUs that are ramped down, or if it runs a script, which batches its own work.
+    // Usually the VU waits for the next turn, because reading all responses and then writing all requests takes a fifth
+    // less CPU time than alternating. It restarts at once if blocked VUs would otherwise take its place, if ramped-down
+    // VUs make each turn expensive, or if it runs a script, which batches its own work.
     const goesOn = this.#waiting > 0 || this.#leaving.length > 0 || Boolean(this.#options.scriptNumbers);
     // If the iteration ended synchronously (its URL is blocked), the VU waits for the next turn to avoid recursion.
     if (
@@ -347,7 +347,7 @@ export class VusLoad implements ScenarioLoad {
       gate.isOpen(startMs)
     ) {
       this.#start(user, nowMs, startMs);
-      // If this iteration ends at once, no turn is under way that would start the next.
+      // If the new iteration ended synchronously, the VU is ready again and needs a turn to be scheduled.
       if (user.isReady) gate.wake();
       return;
     }

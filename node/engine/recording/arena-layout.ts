@@ -14,7 +14,7 @@ export interface ArenaShape {
 /** Each scenario has sketches for the iteration duration, the pacing error and each request phase. */
 const SKETCHES_PER_SCENARIO = 2 + PHASES.length;
 
-/** These are the fields of a scenario's ledger. One counter for each drop reason follows them. */
+/** The field offsets in a scenario's iteration counts (its ledger). One counter per drop reason follows them. */
 export const STARTED = 0;
 export const COMPLETED = 1;
 export const INTERRUPTED = 2;

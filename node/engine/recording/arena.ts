@@ -100,8 +100,8 @@ export class Arena {
   }
 
   /**
-   * Turns an iteration that started in `interval` into a dropped one, because this agent refused the plan's target with
-   * the index `target`. What a name resolves to is known only after the start.
+   * Recounts an iteration that started in `interval` as dropped, because this agent refused the plan's target with the
+   * index `target`. The refusal comes after the start, because only then is the host name resolved.
    */
   refused(scenario: number, interval: number, target: number): void {
     this.#numbers[this.#layout.refusals + target] = 1;
@@ -142,7 +142,7 @@ export class Arena {
     this.#numbers[scenario * SCENARIO_FIELDS + INTERRUPTED]!++;
   }
 
-  /** Counts a request that has succeeded or failed in the results over time. Its series is counted separately. */
+  /** Adds a finished request to the counts of its time interval. The caller updates the request's series separately. */
   requestEnded(interval: number, failed: boolean): void {
     this.#count(interval, INTERVAL_REQUESTS);
     if (failed) this.#count(interval, INTERVAL_FAILED);
@@ -191,7 +191,7 @@ export class Arena {
     this.#numbers[at + CLAIMED] = 0;
   }
 
-  /** Claims an arrival from that backlog, which is about to be made up or else dropped. */
+  /** Claims an arrival from the backlog of late arrivals. It is about to be started (`isMadeUp`) or dropped. */
   takeDeferred(scenario: number, isMadeUp: boolean): void {
     const at = scenario * SCENARIO_FIELDS;
     this.#numbers[at + DEFERRED]!--;
@@ -199,12 +199,12 @@ export class Arena {
     if (isMadeUp) this.#numbers[at + MADE_UP]!++;
   }
 
-  /** Records the pacing error of an iteration that starts without a scheduled time, because it is made up. */
+  /** Records the pacing error of a late arrival that is started from the backlog. */
   waited(scenario: number, waitMs: number): void {
     this.#scenarioSketches[scenario]![1].record(waitMs);
   }
 
-  /** Removes an arrival from that backlog which another owner will start or drop. */
+  /** Removes an arrival from the backlog of late arrivals, because it was handed over to another thread or agent. */
   releaseDeferred(scenario: number): void {
     this.#numbers[scenario * SCENARIO_FIELDS + DEFERRED]!--;
   }
@@ -274,7 +274,7 @@ export class Arena {
     const at = index * SCENARIO_FIELDS;
     const numbers = this.#numbers;
     const [duration, pacing] = this.#scenarioSketches[index]!;
-    // Ends are read before starts and `scheduled` is derived as a sum, so the ledger balances while the worker counts.
+    // Read ends before starts and compute `scheduled` as a sum, so the counts stay consistent while the worker writes.
     const completed = numbers[at + COMPLETED]!;
     const interrupted = numbers[at + INTERRUPTED]!;
     const started = numbers[at + STARTED]!;
@@ -282,7 +282,7 @@ export class Arena {
     const scheduled = dropped.reduce((sum, count) => sum + count, started);
     const iterationDuration = duration.extract();
     const phases = this.#phases[index]!.map((sketch, phase) => withZeros(sketch.extract(), this.#zerosOf(at, phase)));
-    // An iteration that was made up may then have been refused, and no longer counts as started.
+    // Cap `madeUp` at `started`, because a late iteration whose target was then refused no longer counts as started.
     const madeUp = nonZero({ madeUp: Math.min(started, numbers[at + MADE_UP]!) });
     const counts = { scheduled, started, completed, interrupted, dropped, ...madeUp };
     return { ...counts, iterationDuration, pacing: pacing.extract(), phases };

@@ -1,21 +1,21 @@
-// Lists the values that no output of a run may hold: the agent's secrets, and the credentials that the setup returned.
+// Lists the values to mask in all output of a run: the agent's secrets, and the credentials that setup returned.
 
 import { unpacked } from "../../common/packed-json.ts";
 import { isCredentialName } from "../../plan/syntax/secrets.ts";
 import type { RunInputs } from "../base/resources.ts";
 
-/** A shorter value of the setup would also match ordinary words and numbers. */
+/** Shorter values from setup are not masked, because they would also match ordinary words and numbers. */
 const MIN_CHARS = 8;
-/** Each value costs memory in every load thread, so a setup that logs in more users has only this many masked. */
+/** At most this many values from setup are masked, because each one costs memory in every load thread. */
 const MAX_VALUES = 1000;
-/** A setup that returns nothing but a text usually returns a token. No header could hold a longer one. */
+/** Matches a setup result that is a single string, which is usually a token. A longer one would not fit in a header. */
 const BARE_TOKEN = /^(?:Bearer )?[\w.~+/=-]{16,65536}$/;
 
 type Inputs = Pick<RunInputs, "secrets" | "setupData">;
 
 const known = new WeakMap<Inputs, { setupData: string | null; values: Readonly<Record<string, string>> }>();
 
-/** Returns the same object for as long as the inputs stay the same, so that callers can keep their mask. */
+/** Returns the values to mask. The same inputs give the same object, so that callers can cache their mask. */
 export function concealedOf(inputs: Inputs): Readonly<Record<string, string>> {
   const { secrets, setupData } = inputs;
   if (setupData === null) return secrets;

@@ -1,4 +1,4 @@
-// Counts the last seconds of a long run one by one. The intervals of its time series are too wide for live figures.
+// Keeps per-second counts of a long run's latest seconds. The run's regular intervals are too wide for live figures.
 
 import { packed } from "../../metrics/packed-sketch.ts";
 import { type Interval, nonZero, RECENT_SECONDS } from "../../metrics/results.ts";
@@ -41,7 +41,7 @@ export class RecentSeconds {
         const interval = arena.interval(i);
         for (const field of FIELDS) counts[field] += interval[field];
       }
-    // Seconds that a stall has skipped share the counts evenly.
+    // If a stall has skipped some seconds, spread the counts evenly over them.
     const length = index - previous;
     const share = (field: keyof Counts): number =>
       Math.max(0, Math.round((counts[field] - this.#counts[field]) / length));
@@ -70,7 +70,7 @@ export class RecentSeconds {
     this.#durations = durations;
   }
 
-  /** A thread counts its VU time in ticks, so that time is divided by the span of the ticks and not by a second. */
+  /** Returns the mean number of VUs since the last call. It divides by the metered time, which is not exactly 1 s. */
   #meanVus(arena: Arena, atMs: number): number {
     const { scenarios, intervals } = arena.shape;
     let ranMs = 0;

@@ -27,20 +27,20 @@ const { RECEIVED, SAMPLE, SENT, SET_AT, SUM, UNANSWERED, VALUE, VERSION, WAITING
 const { ENTRY_NEXT, ENTRY_NUMBER, ENTRY_PAGE, FIRST, KEY, NEXT, PAGE_FIELDS, RECORDS, TOP } = layout;
 
 /**
- * A slot names a series of this arena. It comes from `intern`, and may be passed only to the methods of the series'
- * type. Those methods create no objects. There is one writer, so plain stores suffice for counts.
+ * Records values into series. A slot is the handle that `intern` returns for a series, and may be passed only to the
+ * methods for that series' type. Those methods allocate no objects. There is one writer, so plain stores suffice.
  */
 export class Recorder {
   /** Only the recorder of a run whose samples are read has a sampler (sampling-arena.ts). */
   readonly sampler: Sampler | null = null;
   readonly #memory: SharedArrayBuffer;
-  /** The views have a fixed length, because V8 asks its runtime for the length of one that grows with the memory. */
+  /** Fixed-length views of `#memory`. Length-tracking views are slower, because V8 calls its runtime for the length. */
   #numbers: Float64Array;
   #words: Uint32Array;
   readonly #slots = new Map<string, number>();
   /** This is the index of the word that will hold the position of the next record. */
   #link = 2 * FIRST;
-  /** These count series against their budgets. A series whose tags are all reserved has none, and is always kept. */
+  /** The numbers of series that count against the limits. Series with only reserved tags have no limit. */
   #others = 0;
   #reasons = 0;
   readonly #reasonsByStep = new Map<string, number>();
@@ -54,12 +54,12 @@ export class Recorder {
     this.#words = new Uint32Array(memory, 0, 2 * this.#numbers.length);
   }
 
-  /** Masks the secrets that `conceal` was given. Callers apply it before they cut a text short. */
+  /** A function that masks the secrets passed to `conceal`. Callers must apply it before they truncate a text. */
   get mask(): Mask {
     return this.#mask;
   }
 
-  /** Masks these secrets in all unreserved tags from now on. Reserved values stand in the plan, which has no secrets. */
+  /** Masks these secrets in unreserved tags from now on. Reserved tags come from the plan, which has no secrets. */
   conceal(secrets: Readonly<Record<string, string>>): void {
     if (secrets === this.#secrets) return;
     this.#secrets = secrets;
@@ -67,8 +67,8 @@ export class Recorder {
   }
 
   /**
-   * Returns the slot of a series, which takes a few microseconds. Once the thread has too many series, a new key gets
-   * the slot of its folded key and is not remembered.
+   * Returns the slot of a series, and creates the series if needed. This takes a few microseconds. Once the thread has
+   * too many series, a new key is not stored and gets the slot of its overflow series (`foldedKey`).
    */
   intern(key: SeriesKey, type: SeriesType): number {
     const tags = key.tags.map((tag) => (tag.isReserved ? tag : { ...tag, value: this.#mask(tag.value) }));
@@ -96,7 +96,7 @@ export class Recorder {
     return slot;
   }
 
-  /** Adds to a counter. Like a gauge and a trend, it ignores a value that is not finite, which would spoil the rest. */
+  /** Adds to a counter. As in `set` and `observe`, NaN and Infinity are ignored, because they would ruin the total. */
   add(slot: number, n: number): void {
     if (!Number.isFinite(n)) return;
     this.#numbers[slot + VALUE]! += n;
@@ -164,15 +164,15 @@ export class Recorder {
     // Latency equals duration in the closed model, so the bucket need not be computed twice.
     const latencyBucket = sinceDueMs === tookMs ? bucket : bucketOf(sinceDueMs);
     const waitingBucket = bucketOf(waitingMs);
-    // All counts are located before the first store, which measures faster than alternating between the two.
+    // Locate all buckets before writing to any. This measured faster than alternating between locating and writing.
     const duration = this.#locate(slot + DURATION, bucket);
-    // The sketch of all durations spares the main thread from merging every series for the results over time.
+    // `OVERALL` holds all durations, so the main thread need not merge every series for the results over time.
     const overall = this.#locate(OVERALL, bucket);
     const latency = this.#locate(slot + LATENCY, latencyBucket);
     const waiting = waitingMs >= 0 ? this.#locate(slot + WAITING, waitingBucket) : 0;
     const numbers = this.#numbers;
     const words = this.#words;
-    // A bucket is counted after the extremes, so that a reader who sees it also sees extremes that include the value.
+    // Update min and max before the buckets, so that a reader never sees a counted value outside min and max.
     include(numbers, slot + DURATION, tookMs);
     include(numbers, OVERALL, tookMs);
     include(numbers, slot + LATENCY, sinceDueMs);
@@ -196,7 +196,7 @@ export class Recorder {
     return this.#words[2 * slot + SAMPLE] === 0;
   }
 
-  /** Keeps the whole characters in the first MAX_SAMPLE_BYTES of a failure's first sample, even if it is empty. */
+  /** Stores the first sample text of a failure series, even if empty, cut to whole characters in MAX_SAMPLE_BYTES. */
   setSample(slot: number, text: string): void {
     if (this.#words[2 * slot + SAMPLE] !== 0) return;
     const at = this.#store(text, MAX_SAMPLE_BYTES);
@@ -305,12 +305,12 @@ export class Recorder {
   }
 }
 
-/** Identifies the failures that differ only in their reason. The name counts even if it is unreserved, as in a script. */
+/** Returns the same key for failures that differ only in `reason`. It includes `name`, even if that is unreserved. */
 function stepOf({ metric, tags }: SeriesKey): string {
   return keyOf({ metric, tags: tags.filter(({ name }) => name !== "reason") });
 }
 
-/** Folded failures are left out, because their tags have fixed names and so the plan bounds their number. */
+/** Returns true for an overflow series that counts toward MAX_FOLDED_SERIES. Failures are bounded by the plan instead. */
 function isFolded(key: SeriesKey, type: SeriesType): boolean {
   return type !== "failures" && !isEvictable(key) && key.tags.some(({ isReserved }) => !isReserved);
 }

@@ -17,7 +17,7 @@ import { RecentSeconds } from "./recent-seconds.ts";
 import { SeriesReader } from "./series-reader.ts";
 import { shapeOf } from "./shape.ts";
 
-/** Swarm times are large numbers, so a sum of their differences may miss a whole millisecond by this much. */
+/** The tolerance for floating-point error when sums of differences of swarm times are rounded to milliseconds. */
 const TIME_ERROR_MS = 0.01;
 
 /** This agent's cumulative counts for a run, which it exports as its own metrics. */
@@ -25,7 +25,7 @@ export interface Measured {
   readonly assignment: Assignment;
   /** These totals have only the scenarios and the refusals. */
   readonly totals: Totals;
-  /** These are all series of all threads. No count ever moves to another key. */
+  /** All series of all threads. None is folded later, so a count never moves to another key. */
   readonly series: readonly Series[];
   /** The diagnosis of each load thread for the latest second of the run. */
   readonly threads: readonly ThreadDiagnosis[];
@@ -40,7 +40,7 @@ export class RunReport {
   readonly #widthMs: number;
   readonly #arenas: Arena[] = [];
   readonly #series: SeriesReader;
-  /** A run whose intervals are single seconds needs none. */
+  /** Per-second counts for live figures. Null if the run's intervals are already one second wide. */
   readonly #recent: RecentSeconds | null;
   #sequence = 0;
   /** The index of the last interval in the previous report. */
@@ -130,7 +130,7 @@ export class RunReport {
   /** Returns everything that has been counted so far, for the agent's metrics. */
   measure(assignment: Assignment): Measured {
     const totals = this.#neverFalling(this.#totals());
-    // The sandbox of a script sends the measurements with each snapshot, so it need not read any series a second time.
+    // A sandbox calls this right after each snapshot, so it can reuse the series that the snapshot has just read.
     const series = this.#plan.runsInSandbox ? this.#series.allAsLastRead() : this.#series.all();
     return { assignment, totals, series, threads: this.#threads };
   }
@@ -203,7 +203,7 @@ export class RunReport {
     };
   }
 
-  /** Returns whole milliseconds, whose sums do not depend on their order. Rounding never creates a loss. */
+  /** Returns VU time in whole milliseconds, so that sums are exact. Missed time is rounded down and run time up. */
   #vuTime(index: number): Pick<Point, "vuMs" | "missedVuMs"> {
     const times = this.#arenas.map((arena) => arena.vuTimeOf(index));
     return nonZero({

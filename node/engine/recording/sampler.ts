@@ -1,4 +1,4 @@
-// Collects every sample of one run in one thread, and hands them on in batches. Only a run whose samples are read has one.
+// Collects the individual samples of one run in one thread, and posts them in batches, if any output needs them.
 
 import { encodeBatch, REQUEST_VALUES, type SampleBatch, seriesText } from "../../metrics/samples/batch.ts";
 import { type MetricType, pairsOf, SYSTEM_TAGS, systemTagsOf } from "../../metrics/samples/sample.ts";
@@ -12,7 +12,7 @@ import type { Exchange } from "../base/driver.ts";
 const BATCH_NUMBERS = 8192;
 /** A batch that is not full is handed on after this time. */
 const FLUSH_MS = 200;
-/** A thread that has VUs and no samples reports its VUs at this interval. */
+/** A thread that has active VUs but no new samples still reports its VU count at this interval. */
 const VUS_INTERVAL_MS = 1000;
 /**
  * A thread hands on at most this many bytes in a second, which is about 150,000 requests, and drops further samples.
@@ -31,7 +31,7 @@ export interface SamplerOptions {
   post(batch: SampleBatch): void;
 }
 
-/** The series of a record, and its place in the batch that is being written. */
+/** Identifies a series by its `text`, and caches the index of that text in the current batch. */
 export interface SeriesHandle {
   readonly text: string;
   batch: number;
@@ -41,9 +41,9 @@ export interface SeriesHandle {
 export class Sampler {
   /** A script sets this, because only it knows which of its metrics are times. */
   customMetrics: ReadonlyMap<string, { readonly isTime: boolean }> = new Map();
-  /** A VU of a script sets this to its metadata before it records a check, a group, a custom metric or its iteration. */
+  /** A script's VU copies its k6 metadata here before it records a check, a group, a custom metric or an iteration. */
   metadata = "";
-  /** A VU of a script sets this to its tags before its iteration is recorded. The same tags are the same array. */
+  /** A script's VU puts its tags here before its iteration is recorded. It reuses the array while they are unchanged. */
   iterationTags: readonly Tag[] | null = null;
   readonly systemTags: ReadonlySet<string>;
   readonly #options: SamplerOptions;
@@ -63,7 +63,7 @@ export class Sampler {
     this.systemTags = new Set(systemTagsOf(k6OptionsOf(options.plan)));
   }
 
-  /** Takes microseconds, so callers keep the result. System tags that are turned off are left out. */
+  /** Builds a series handle without the disabled system tags. This takes microseconds, so callers cache the result. */
   seriesOf(metric: string, type: MetricType | "request", tags: Readonly<Record<string, string>>): SeriesHandle {
     const isTime = this.customMetrics.get(metric)?.isTime ?? (type === "trend" && BUILT_IN_TIMES.test(metric));
     const contains = isTime ? "time" : metric === "data_sent" || metric === "data_received" ? "data" : "default";
@@ -78,8 +78,8 @@ export class Sampler {
   }
 
   /**
-   * Adds the samples of an HTTP request with k6's meaning. `exchange` is null if it was never sent, and `failed` is NaN
-   * if no status is unexpected.
+   * Adds the samples of an HTTP request, as k6 defines them. `exchange` is null if the request was never sent. `failed`
+   * is NaN if statuses are not judged, and then there is no `http_req_failed` sample.
    */
   request(series: SeriesHandle, exchange: Exchange | null, failed: number, metadata = ""): void {
     const at = this.#begin(series, exchange?.endMs ?? monotonicMs(), REQUEST_VALUES, metadata);

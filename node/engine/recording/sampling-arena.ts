@@ -1,5 +1,5 @@
-// An arena that also passes what it records to a sampler. It overrides the methods of the ordinary one, so that a run
-// without samples executes none of this.
+// An arena that also passes what it records to a sampler. It is a subclass of `Arena`, so that runs without samples
+// execute none of this code.
 
 import { DROP_REASONS } from "../../metrics/results.ts";
 import { type MetricType, runTagsOf } from "../../metrics/samples/sample.ts";
@@ -45,7 +45,7 @@ export class SamplingArena extends Arena {
   readonly #common: Tags;
   readonly #byTags = new WeakMap<readonly Tag[], IterationSeries>();
 
-  /** `group` is that of the samples which belong to no scenario, such as `::setup`. */
+  /** `group` is the `group` tag for samples that belong to no scenario, such as `::setup`. */
   constructor(shape: ArenaShape, memory: ArenaMemory, options: SamplerOptions, group = "") {
     super(shape, memory);
     const sampler = new Sampler(options);
@@ -76,7 +76,7 @@ export class SamplingArena extends Arena {
   override dropped(scenario: number, interval: number, reason: number, times = 1): void {
     super.dropped(scenario, interval, reason, times);
     const { dropped, leavesRest } = this.#scenarios[scenario]!;
-    // As in k6, the fixed iterations that a stop or an abort leaves are no samples.
+    // As in k6, fixed iterations that are left over after a stop or an abort produce no `dropped_iterations` sample.
     if (!leavesRest || DROP_REASONS[reason] !== "stopped") this.series.sampler.add(dropped, times);
   }
 
@@ -197,7 +197,7 @@ class SamplingRecorder extends Recorder {
     traffic.receivedBytes += bytesReceived;
   }
 
-  /** The key is read back from the arena, where it is already masked and folded. An older view may not reach the slot. */
+  /** Looks up a slot's series by its stored key, which is masked and folded. A new view is used, as the memory grows. */
   #known(slot: number): Slot {
     const known = this.#slots.get(slot);
     if (known !== undefined) return known;
@@ -209,7 +209,7 @@ class SamplingRecorder extends Recorder {
       delete tags["name"];
     }
     const traffic = this.#traffic.get(tags["scenario"] ?? "") ?? this.#traffic.get("")!;
-    // Only the metrics that carry facts for the summary have other characters in their names.
+    // Only internal metrics, which carry data for the summary, have non-word characters in their names.
     const isInternal = !/^\w+$/.test(metric);
     const series =
       type === "requests"
@@ -221,7 +221,7 @@ class SamplingRecorder extends Recorder {
     return this.#slots.getOrInsert(slot, { series, traffic, hasMetadata });
   }
 
-  /** k6 has metrics for the requests of HTTP and gRPC only. As in k6, the name of a request stands for its URL. */
+  /** Returns the k6 series for an HTTP or gRPC request, else null. As in k6, `url` defaults to the request's name. */
   #requestsOf({ protocol, grpc_status: code = "", ...tags }: Tags): SeriesHandle | null {
     const url = tags["name"] ?? "";
     if (protocol === "http") return this.sampler.seriesOf("http_reqs", "request", { url, ...tags });

@@ -2,10 +2,10 @@
 
 import { MASK } from "../../plan/syntax/secrets.ts";
 
-/** The start of a secret is masked too if it has this length, because targets and drivers cut long values short. */
+/** A prefix of a secret is masked too if it is at least this long, because targets and drivers truncate long values. */
 export const MIN_PREFIX_CHARS = 12;
 
-/** The base64 of a shorter secret, without its first and last character, would also match other text. */
+/** Shorter secrets are not searched for inside base64 text, because so few characters would match by chance. */
 const MIN_INSIDE_BYTES = 6;
 
 export type Mask = (text: string) => string;
@@ -13,7 +13,7 @@ export type Mask = (text: string) => string;
 export function maskOf(secrets: readonly string[]): Mask {
   const spellings = spellingsOf(secrets.filter((secret) => secret !== "").flatMap(filtered));
   if (spellings.length === 0) return (text) => text;
-  // A setup may return hundreds of tokens, so a text is searched only for the spellings whose start it has.
+  // Setup may return hundreds of tokens, so index the spellings by prefix to skip those that a text cannot contain.
   const byStart = Map.groupBy(spellings, (spelling) => spelling.slice(0, MIN_PREFIX_CHARS));
   const short = spellings.filter(({ length }) => length < MIN_PREFIX_CHARS);
   return (text) => {
@@ -30,7 +30,7 @@ export function spellingsOf(values: readonly string[]): string[] {
   return [...new Set(values.flatMap((value) => [value, ...escapesOf(value)]))].sort((a, b) => b.length - a.length);
 }
 
-/** All spellings are searched before any is masked, because one that matches only in part would break up the others. */
+/** Masks every spelling in `text`. All matches are found first, because masking one could break up another. */
 export function maskEchoes(text: string, spellings: readonly string[]): string {
   const ranges: [start: number, end: number][] = [];
   for (const secret of spellings) {
@@ -49,11 +49,11 @@ export function maskEchoes(text: string, spellings: readonly string[]): string {
   return masked + text.slice(done);
 }
 
-/** Returns a secret with what each filter of a template makes of it. */
+/** Returns a secret and the variants that template filters produce from it, such as its base64 and upper case. */
 function filtered(secret: string): string[] {
   const bytes = Buffer.from(secret);
   const decoded = Buffer.from(secret, "base64").toString();
-  // Any text decodes to something, and masking a few stray characters would only garble other text.
+  // Use the base64-decoded form only if it is printable text. Masking a few stray characters would garble output.
   const plain = /^[^\p{C}\ufffd]{4,}$/u.test(decoded) ? [decoded] : [];
   const cases = [secret.toUpperCase(), secret.toLowerCase(), secret.trim() || secret];
   return [secret, bytes.toString("base64"), bytes.toString("base64url"), ...cases, ...plain, ...insideBase64(bytes)];

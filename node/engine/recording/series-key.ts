@@ -1,4 +1,4 @@
-// Bounds the keys of series, and spells them for shared memory.
+// Limits the size of series keys, and serializes them for shared memory.
 
 import {
   MAX_KEY_TEXT_LENGTH,
@@ -22,7 +22,7 @@ type Spelling = [SeriesType, string, ...[string, string, number][]];
 export function spellKey({ metric, tags }: SeriesKey, type: SeriesType): string {
   const spelling: Spelling = [type, clipped(metric, MAX_KEY_TEXT_LENGTH)];
   for (const { name, value, isReserved } of tags.length > MAX_TAGS ? fewer(tags) : tags) {
-    // A run has few failure series, and the code that records one bounds its explanation.
+    // These tags may be longer, because a run has few failure series and their callers already limit the length.
     const isExplanation = type === "failures" && (name === "reason" || name === "traceback");
     const maxLength = isReserved || isExplanation ? MAX_KEY_TEXT_LENGTH : MAX_TAG_VALUE_LENGTH;
     spelling.push([clipped(name, MAX_KEY_TEXT_LENGTH), clipped(value, maxLength), Number(isReserved)]);
@@ -35,13 +35,13 @@ export function parseKey(text: string): TypedKey {
   return { type, metric, tags: tags.map(([name, value, flag]): Tag => ({ name, value, isReserved: flag === 1 })) };
 }
 
-/** Unreserved tags are left out first, because verdicts depend on the reserved ones. */
+/** Cuts a list to MAX_TAGS. Unreserved tags are dropped first, because verdicts depend on the reserved ones. */
 function fewer(tags: readonly Tag[]): Tag[] {
   let room = MAX_TAGS - tags.filter(({ isReserved }) => isReserved).length;
   return tags.filter(({ isReserved }) => isReserved || room-- > 0).slice(0, MAX_TAGS);
 }
 
-/** Half a surrogate pair is replaced, because it would not survive the way to another agent. */
+/** Truncates a text. A lone surrogate is replaced, because it could not be sent to another agent unchanged. */
 function clipped(text: string, maxLength: number): string {
   return (text.length > maxLength ? `${text.slice(0, maxLength - 1)}…` : text).toWellFormed();
 }

@@ -52,7 +52,7 @@ export const KEY = 2;
 export const SAMPLE = 3;
 /** The value of the series follows. Counters have only this field. */
 export const VALUE = 2;
-/** A rate has its hits in `VALUE`. Misses are counted instead of the total, so that hits never exceed it. */
+/** A rate stores its hits in `VALUE`. It stores misses instead of a total, so no reader sees hits above the total. */
 export const MISSES = VALUE + 1;
 export const SET_AT = VALUE + 3;
 /** This Uint32 field of a failure is the position of the text of a trace id. */

@@ -18,13 +18,13 @@ import { readSketch, readValue, SeriesView, type Source } from "./series-view.ts
 
 const MAX_FIELDS = Math.max(...Object.values(RECORDS).map(({ fields }) => fields));
 
-/** An entry is the sum of some records. */
+/** One series, summed over its records in all threads. */
 interface Entry {
   readonly key: TypedKey;
   readonly sources: Source[];
   /** This is null if a record has changed since the sum was read. */
   series: Series | null;
-  /** This entry has the same records too, once the key has been evicted from the reports. */
+  /** The overflow entry that also sums these records, once this key has been evicted from the reports. */
   overflow: Entry | null;
 }
 
@@ -43,7 +43,7 @@ interface Thread {
 class SortedEntries {
   list: readonly Series[] = [];
   readonly changed = new Set<Entry>();
-  /** The list had each entry at this position when the entry last changed. */
+  /** Each entry's index in `list` when the entry last changed. It may be out of date. */
   readonly #positions = new Map<Entry, number>();
 
   read(seriesOf: (entry: Entry) => Series): readonly Series[] {
@@ -65,19 +65,19 @@ class SortedEntries {
   }
 }
 
-/** A series that has not changed is the same object in every result. */
+/** Reads and sums the series of several threads. An unchanged series is the same object in every result. */
 export class SeriesReader {
   readonly #member: string;
   readonly #threads: Thread[] = [];
   readonly #byKey = new Map<string, Entry>();
   readonly #byTags = new Map<Series["tags"], Entry>();
-  /** Keys share the latest tag of each name if it is equal, because most tags repeat. */
+  /** The latest tag object of each name. Keys reuse it to save memory, because most tags repeat. */
   readonly #latestTags = new Map<string, Tag>();
   readonly #all = new SortedEntries();
-  /** These entries have not been evicted. The records of the others are in `#overflows`, by their folded key. */
+  /** The entries that have not been evicted. Evicted entries are summed in `#overflows`, by their folded key. */
   readonly #kept = new SortedEntries();
   readonly #overflows = new Map<string, Entry>();
-  /** These counts tell when the budgets have to be applied, which reads every series. */
+  /** These counts tell when the limits on series must be enforced, which is costly because it reads every series. */
   #evictable = 0;
   #failures = 0;
   #mayOverflow = false;
@@ -109,8 +109,8 @@ export class SeriesReader {
   }
 
   /**
-   * Returns the series, sorted and within the budgets. The last read of a run does not trust versions, because some
-   * processors may show a version before the count that it announces.
+   * Returns the series, sorted and within the limits on their number. With `isLast`, every record is read again,
+   * because on some CPUs a new version number can become visible before the count that was written with it.
    */
   bounded(isLast: boolean): Series[] {
     this.#scan(isLast);
@@ -126,7 +126,7 @@ export class SeriesReader {
     return series;
   }
 
-  /** Forgets the sums whose records have changed. It reads one word of each record. */
+  /** Invalidates the cached sums whose records have changed. It reads only the version of each record. */
   #scan(forgetsAll: boolean): void {
     for (const thread of this.#threads) {
       discover(thread);
@@ -159,8 +159,8 @@ export class SeriesReader {
   }
 
   /**
-   * Keys are only ever added, so what one merge evicts, every later one would evict too. Reading the evicted records as
-   * one sum is much cheaper than merging their series each time.
+   * Moves the series missing from `reported` into their overflow entries. This is permanent, because keys are never
+   * removed and every later merge would evict them too. Reading them as one sum is much cheaper than merging each time.
    */
   #evictAllBut(reported: ReadonlySet<Series>): void {
     const evicted = new Set(this.#kept.list.filter((series) => !reported.has(series) && isEvictable(series)));

@@ -26,7 +26,7 @@ export class SeriesView {
 
   /** Returns the position that a word holds, and makes sure that the views cover `fields` fields from there. */
   follow(link: number, fields: number): number {
-    // The plain load spares the atomic one for the many links that are empty.
+    // Try a plain load first. Many links are empty, and an atomic load is slower.
     if (this.words[link] === 0) return 0;
     const at = Atomics.load(this.words, link);
     if (at + fields > this.numbers.length) this.#refresh();
@@ -135,7 +135,7 @@ function readRequests(sources: readonly Source[]): Requests {
   };
 }
 
-/** Only the first request of an iteration can start late, so most records hold the same sketch twice. */
+/** Returns true if a record's latency sketch equals its duration sketch, as it does unless requests started late. */
 function isLatencyDuration({ view, slot }: Source): boolean {
   const [left, right] = [slot + layout.LATENCY, slot + layout.DURATION];
   for (const field of [SUM, MIN, MAX]) if (view.numbers[left + field] !== view.numbers[right + field]) return false;
@@ -160,8 +160,8 @@ const writer = new BucketWriter();
 const sums = new Float64Array(PAGE_BUCKETS);
 
 /**
- * Returns the sum of the sketches at `field` in several records. It touches only pages that have been written. The sum
- * is packed, because most are replaced a second later without having been read.
+ * Returns the sum of the sketches at `field` in several records. It touches only pages that have been written. The
+ * result stays in packed form, because most results are replaced a second later without having been read.
  */
 export function readSketch(sources: readonly Source[], field: number): SketchData {
   writer.begin(0, BUCKETS);

@@ -10,12 +10,12 @@ const DURATION = 1;
 const END = 2;
 const TEXT = 3;
 
-/** The entries of the slowest requests come first, in no order, and one for each window follows. */
+/** Returns the position of an entry. The slowest requests come first, unsorted, then one entry per time window. */
 function entryAt(slot: number, index: number): number {
   return slot + VALUE + index * TRACE_FIELDS;
 }
 
-/** Returns the entry of the fastest of the slowest requests if this request is to replace it, and otherwise 0. */
+/** Returns the entry to overwrite if this request is among the slowest so far, and otherwise 0. */
 export function placeAmongSlowest(numbers: Float64Array, slot: number, durationMs: number): number {
   let fastest = entryAt(slot, 0);
   for (let i = 0; i < MAX_SLOWEST; i++) {
@@ -36,7 +36,7 @@ export function placeInWindow(numbers: Float64Array, slot: number, durationMs: n
 export function writeEntry(numbers: Float64Array, words: Uint32Array, at: number, request: TracedRequest): void {
   const { traceId, scenario, name, isFailed, durationMs, endMs } = request;
   const lock = 2 * (at + LOCK);
-  // The number is odd already if a thread was ended in the middle of a write.
+  // Use `or` instead of `add`, because the lock is already odd if a thread was terminated during a write.
   Atomics.or(words, lock, 1);
   numbers[at + DURATION] = durationMs;
   numbers[at + END] = endMs;
@@ -45,7 +45,7 @@ export function writeEntry(numbers: Float64Array, words: Uint32Array, at: number
   Atomics.add(words, lock, 1);
 }
 
-/** An entry that is being written is left out. The series' version changes after the write, so it is read again. */
+/** Reads the traces of a series. An entry that is being written is skipped, and is picked up by the next read. */
 export function readEntries(numbers: Float64Array, words: Uint32Array, slot: number): TracedRequest[] {
   const requests: TracedRequest[] = [];
   for (let i = 0; i < MAX_SLOWEST + WINDOWS; i++) {

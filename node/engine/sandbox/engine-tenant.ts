@@ -77,8 +77,8 @@ export class EngineTenant implements Tenant {
   }
 
   /**
-   * Copies the agent's clock, so that the threads see the lease exactly as the agent's own do, however late a message
-   * is. The word that switches the lease's slots is the last, and is stored after them.
+   * Copies the agent's clock memory, so that the sandbox's threads see the same lease however late the message is. The
+   * generation counter, which selects the current lease slot, is the last word and so is stored after the slots.
    */
   #setClock(words: BigInt64Array): void {
     const own = new BigInt64Array(this.#clock.memory);

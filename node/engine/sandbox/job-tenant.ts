@@ -6,7 +6,7 @@ import type { FromJob, Tenant, TenantHost, ToEngine, ToJob } from "./messages.ts
 export class JobTenant implements Tenant {
   readonly #host: TenantHost;
   readonly #thread: Worker;
-  /** This counts the answers to `open`. The thread sleeps until it changes. */
+  /** Counts the answers to `open`. The job's thread blocks until this counter changes. */
   readonly #answers = new Int32Array(new SharedArrayBuffer(4));
 
   constructor(moduleUrl: string, host: TenantHost) {

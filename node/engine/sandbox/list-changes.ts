@@ -14,7 +14,7 @@ export class ListSender<T extends object> {
   }
 }
 
-/** An entry is found if the entries that both lists have come in the same order. The search reads none of them. */
+/** Encodes `list` against `previous`. Entries are matched by identity, and only if their order is unchanged. */
 export function changesFrom<T extends object>(previous: readonly T[], list: readonly T[]): ListChanges<T> {
   let next = 0;
   return list.map((entry) => {

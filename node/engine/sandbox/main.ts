@@ -1,14 +1,14 @@
-// The main thread of a sandbox process. It runs no code of a script, so it can always end the threads that do, and it
-// ends the process when the parent has gone.
+// The main thread of a sandbox process. It never runs script code, so it can always terminate the threads that do. It
+// also ends the process when the parent has exited.
 
 import { flushCompileCache } from "node:module";
 import { resolveOwnModulesDirectly } from "../../common/own-modules.ts";
 import type { Chunk, FromSandbox, Purpose, Tenant, TenantHost, ToEngine, ToJob, ToSandbox } from "./messages.ts";
 
 const USAGE_INTERVAL_MS = 1000;
-/** Near its limit, the memory is checked at this interval. A longer one lets a script go further beyond the limit. */
+/** How often memory use is checked near the limit. A longer interval lets a script overshoot the limit further. */
 const MEMORY_CHECK_INTERVAL_MS = 50;
-/** A thread fills at most this much between two such checks, so a sandbox that is far below its limit can skip some. */
+/** The most that a thread can allocate in one check interval. A sandbox far below its limit can thus check less often. */
 const MAX_GROWTH_PER_CHECK_BYTES = 100 * 2 ** 20;
 /** The process ends itself if this many checks in a row find that ending the threads has not freed enough memory. */
 const MAX_CHECKS_OVER_LIMIT = 40;
@@ -20,7 +20,7 @@ let tenant: Tenant | null = null;
 const waiting: (ToEngine | ToJob)[] = [];
 
 resolveOwnModulesDirectly();
-// A terminal and systemd signal all processes of a group, but it is the agent that decides how a run ends.
+// Ignore signals that a terminal or systemd sends to the whole process group. The agent decides how a run ends.
 for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"]) process.on(signal, () => {});
 process.on("disconnect", die);
 if (!process.connected) die();
@@ -32,7 +32,7 @@ process.on("message", (message: ToSandbox) => {
   else tenant.receive(message);
 });
 
-/** A normal exit would wait for the threads, and one of them may be inside a native call that takes long. */
+/** Exits by SIGKILL, because a normal exit would wait for threads that may be stuck in a long native call. */
 function die(): void {
   process.kill(process.pid, "SIGKILL");
 }

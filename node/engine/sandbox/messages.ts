@@ -31,7 +31,7 @@ export interface ScriptOfRun {
 export type ToEngine =
   /** The words are a copy of the agent's `SharedClock.memory`. */
   | { readonly kind: "clock"; readonly words: BigInt64Array }
-  /** Starts the load threads. With a script, they also load that. */
+  /** Starts the load threads. If `test` is given, they also load its script. */
   | { readonly kind: "prepare"; readonly id: number; readonly test?: ScriptOfRun }
   | {
       readonly kind: "assign";
@@ -76,14 +76,14 @@ export interface Usage extends OpenCounts {
   readonly residentBytes: number;
 }
 
-/** The series and the recent seconds are left out of the snapshot and the measurements, and are sent as changes. */
+/** A sandbox's report. The series and the recent seconds are sent as changes, outside `snapshot` and `measured`. */
 export interface ReportMessage {
   readonly kind: "report";
   readonly snapshot: Snapshot;
   readonly recent: ListChanges<Interval>;
   readonly measured: Pick<Measured, "totals" | "threads">;
   readonly all: SeriesChanges;
-  /** These are the series of the snapshot, as changes from the new list of all series. */
+  /** The series of the snapshot, encoded as changes against the updated list of all series (`all`). */
   readonly reported: ListChanges<Series>;
 }
 

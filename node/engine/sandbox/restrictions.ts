@@ -32,7 +32,7 @@ export function restrictionsOf(hasNetwork: boolean): Restrictions {
       "--permission",
       "--no-warnings",
       "--allow-worker",
-      // The main thread gets the young generation of a load thread (threads/spawn.ts). V8 would let it grow to 64 MB.
+      // Limit the young generation to that of a load thread (threads/spawn.ts). V8 would let it grow to 64 MB.
       "--max-semi-space-size=4",
       ...(hasNetwork && process.allowedNodeEnvironmentFlags.has("--allow-net") ? ["--allow-net"] : []),
       ...[...new Set(readable)].map((path) => `--allow-fs-read=${path}`),
@@ -48,7 +48,7 @@ export function restrictionsOf(hasNetwork: boolean): Restrictions {
   };
 }
 
-/** A relative path would start at the sandbox's own working directory. */
+/** Returns a variable's value with file paths made absolute, because the sandbox has another working directory. */
 function inheritedValue(name: string): string {
   const value = process.env[name]!;
   return value !== "" && /^(NODE_EXTRA_CA_CERTS|SSL_CERT_FILE)$/.test(name) ? resolve(value) : value;

@@ -57,7 +57,7 @@ export class RunResults {
     return { ...this.snapshot(snapshot.atMs, snapshot.done, snapshot.points), ...(ranges && { ranges }) };
   }
 
-  /** Closes the books of a sandbox that has died. Returns the number of iterations that it had in flight. */
+  /** Adds a dead sandbox's results to `#past`. Returns the number of iterations that it had in flight. */
   abandon(): number {
     const { totals, measured } = this.#current;
     this.#current = { ...this.#current, totals: interrupted(totals), measured: interrupted(measured) };
@@ -66,7 +66,7 @@ export class RunResults {
     return totals.scenarios.reduce((sum, one) => sum + one.started - one.completed - one.interrupted, 0);
   }
 
-  /** Without `changed`, or if it is the last, the snapshot has all points. */
+  /** Builds a snapshot with the points in `changed`. It has all points if `changed` is omitted or the run is `done`. */
   snapshot(atMs: number, done: boolean, changed?: readonly Point[]): Snapshot {
     const { totals, reported, points } = this.#sum();
     return {

@@ -9,7 +9,7 @@ import { lowerHelperThreads } from "../threads/helper-threads.ts";
 import type { FromSandbox, Purpose, ToSandbox, Usage } from "./messages.ts";
 import { restrictionsOf } from "./restrictions.ts";
 
-/** A renewal of the lease waits behind at most one chunk of a file, and so does the agent's main thread. */
+/** Files are sent in chunks of this size, so that they block neither lease renewals nor the main thread for long. */
 const CHUNK_BYTES = 1024 * 1024;
 /** A sandbox is killed after this long without a message. With less, an overloaded machine would kill it. */
 const MAX_SILENT_SECONDS = 20;
@@ -20,7 +20,7 @@ const MAX_STDERR_LENGTH = 4096;
 const MEMORY_SHARE = 0.7;
 /** An idle sandbox needs about 100 MiB, so a lower limit would end every script. */
 const MIN_MEMORY_BYTES = 256 * 2 ** 20;
-/** A thread's 10,000 VUs need far less. Without this bound, a runaway script could fill a large machine. */
+/** Keeps a runaway script from filling a large machine's memory. Even 10,000 VUs in a thread need far less. */
 const MAX_MEMORY_PER_THREAD_BYTES = 4 * 2 ** 30;
 
 export const NO_USAGE: Usage = { cpuSeconds: 0, residentBytes: 0, open: 0, made: 0, requests: 0 };
@@ -87,7 +87,7 @@ export class Sandbox {
   send(message: ToSandbox, files: Readonly<Record<string, Uint8Array | SharedArrayBuffer>> = {}): void {
     const missing = Object.entries(files).filter(([name]) => !this.#sentFiles.has(name));
     for (const [name] of missing) this.#sentFiles.add(name);
-    // A renewal of the lease would overtake a queued message that takes away a share.
+    // Send at once if possible. If a message that removes a share were queued, a lease renewal could overtake it.
     if (missing.length + this.#queued === 0) return void this.sendNow(message);
     this.#queued++;
     this.#queue = this.#queue.then(async () => {
@@ -117,7 +117,7 @@ export class Sandbox {
   }
 }
 
-/** If memory runs out all the same, Linux should kill the sandbox and not the agent. */
+/** Lowers the priority of a sandbox's V8 helper threads, and makes the OOM killer choose it before the agent. */
 function yieldToAgent(pid: number): void {
   if (process.platform !== "linux") return;
   lowerHelperThreads(pid);

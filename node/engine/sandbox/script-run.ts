@@ -18,7 +18,7 @@ import type { EngineSandbox } from "./engine-sandbox.ts";
 import type { FromSandbox } from "./messages.ts";
 import { RunResults } from "./run-results.ts";
 
-/** The lease of a swarm's member ends within this time, unless a message that follows the assignment renews it. */
+/** The longest that a member's lease can last after an assignment, unless a later message renews it. */
 const MAX_LEASE_MS = 1000;
 
 export interface ScriptRunHost {
@@ -32,7 +32,7 @@ export interface ScriptRunHost {
 
 /** The load of the run, from its first assignment to its final report. */
 interface Load {
-  /** The segments include every share so far, because a new sandbox needs those at the starts of the scenarios. */
+  /** Its `segments` keep all past shares, because a restarted sandbox needs the share at each scenario's start. */
   assignment: Assignment;
   readonly inputs: RunInputs;
   readonly results: RunResults;
@@ -86,7 +86,7 @@ export class ScriptRun {
     if (load.restarts.isWaiting) return;
     this.#send(load, { ...assignment, startAtMs });
     if (!isUrgent) return;
-    // The sandbox answers in order, so its threads have the assignment by then.
+    // Use `prepare` as a barrier. The sandbox answers in order, so by its answer the threads have the assignment.
     const answered = this.#running().prepare();
     const lapsed = sleep(MAX_LEASE_MS, undefined, { ref: false });
     this.#host.listener.onReleasing?.(Promise.race([answered.catch(() => {}), lapsed]));
@@ -139,7 +139,7 @@ export class ScriptRun {
     }
   }
 
-  /** What the sandbox did after its last report is unknown, so the summary counts it as lost, like the gap after it. */
+  /** Handles the death of a sandbox. The summary counts the time from its last report until the restart as lost. */
   #died(why: string): void {
     this.#sandbox = null;
     const load = this.#load;

@@ -5,7 +5,7 @@ import { packedSketch, textOf } from "../../metrics/packed-sketch.ts";
 import type { Requests, Series, SeriesKey, SeriesValue } from "../../metrics/series/series.ts";
 import type { SketchData } from "../../metrics/sketch.ts";
 
-/** V8 sends a list much faster than an object, whose every property name it sends too. */
+/** Tuples are used because V8 serializes arrays much faster than objects, for which it also sends property names. */
 type FlatSketch = Parameters<typeof packedSketch>;
 type FlatRequests = [
   count: number,
@@ -23,7 +23,7 @@ export type SeriesChanges = readonly (number | [key: number | SeriesKey, value: 
 export class SeriesSender {
   #previous: readonly Series[] = [];
 
-  /** A key is recognised by its list of tags, as long as the keys of the previous list come in the same order. */
+  /** Encodes `list` against the previous one. Keys are matched by the identity of `tags`, and must keep their order. */
   changesOf(list: readonly Series[]): SeriesChanges {
     const previous = this.#previous;
     this.#previous = list;

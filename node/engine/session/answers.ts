@@ -5,13 +5,13 @@ import type { Exchange, PreparedRequest } from "../base/driver.ts";
 import type { SessionContext } from "./context.ts";
 
 /**
- * A request is overdue once it has waited longer than all of these. Lower values would fail a healthy target whose
- * slower responses were cut off by the end of the run. Higher ones would miss a hang in a run with a short `gracefulStop`.
+ * A request is overdue once its wait exceeds all three limits below. Lower values would fail a healthy target whose
+ * slower responses were cut off by the end of the run. Higher values would miss a hang if `gracefulStop` is short.
  */
 const MIN_WAIT_MS = 2000;
 const TIMES_THE_SLOWEST = 2;
 const TIMES_THE_MEAN = 5;
-/** Without any answer to compare with, a request is overdue after this time. */
+/** If no response has arrived yet to compare with, a request is overdue after this time. */
 const MIN_WAIT_WITHOUT_ANSWER_MS = 5000;
 
 const NO_BODY = Buffer.alloc(0);
@@ -42,7 +42,7 @@ export function answersOf(context: SessionContext): Answers {
   return byContext.get(context)!;
 }
 
-/** Streams and subscriptions stay open on purpose, so their age says nothing about the target. */
+/** Returns false for streams and subscriptions. They stay open on purpose, so they are never overdue. */
 export function awaitsAnswer(protocol: string, { rpc, message, onBody }: PreparedRequest): boolean {
   if (protocol === "grpc") return rpc === undefined ? message === undefined : !rpc.requestStream && !rpc.responseStream;
   return protocol !== "ws" && protocol !== "sse" && onBody === undefined && message?.subscription === undefined;
@@ -58,7 +58,7 @@ export function timedOut(aborted: Exchange | null | undefined, startMs: number, 
     header: () => null,
     body: NO_BODY,
     startMs,
-    // A script times a request from when it was written, and the wait for a connection must count too.
+    // Scripts time a request from `writtenMs`, so this makes the wait for a connection count too.
     writtenMs: startMs,
     firstByteMs: 0,
     endMs,

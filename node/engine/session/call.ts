@@ -10,13 +10,13 @@ import type { EvaluationSink } from "./evaluation.ts";
 import { withCredentials } from "./observer.ts";
 import type { Operation } from "./operation.ts";
 
-/** The code that sent a request hears of its end through this, unless it has interrupted the iteration. */
+/** The callbacks that tell the sender of a request how it ended. None is called if the sender interrupted it. */
 export interface Caller {
   /** Receives the value of the capture at position `index` of the request's evaluation, before `onDone`. */
   onCapture(index: number, value: string | null): void;
   /** The request has succeeded or failed, and is recorded. It has no exchange if nothing was sent. */
   onDone(endMs: number, exchange?: Exchange): void;
-  /** The session has ended the iteration and aborted its other calls. A refusal comes with the guard's reason. */
+  /** The session has ended the iteration and aborted its other calls. `refusal` says why a target was refused. */
   onCutShort(endMs: number, isRefused: boolean, refusal?: Exchange): void;
 }
 
@@ -93,7 +93,7 @@ export class SessionCall implements Sink, Waiter, EvaluationSink {
     this.#isSent = true;
     this.#sentMs = nowMs;
     const call = operation.driver.send(request, this, nowMs);
-    // If the request settled synchronously, this object is idle again or already holds the call of the next one.
+    // Do not store `call` if the request settled synchronously. This object is then idle or has the next request.
     if (this.#isSent && this.#call === null) this.#call = call;
   }
 
@@ -128,7 +128,7 @@ export class SessionCall implements Sink, Waiter, EvaluationSink {
     const request = this.#request!;
     const { tracer } = this.#context;
     if (tracer === undefined || !operation.isTraced) return operation.record(request, exchange, this.#intendedMs);
-    // Every exchange gets the field, because code that sees objects of two shapes is slower.
+    // Set `traceId` even to undefined, so that all exchanges have the same shape, which V8 handles faster.
     exchange.traceId = tracer.sampledIdOf(request, exchange) ?? undefined;
     const isFailed = operation.record(request, exchange, this.#intendedMs);
     if (exchange.traceId !== undefined) tracer.record(operation, exchange, isFailed);
@@ -164,7 +164,7 @@ export class SessionCall implements Sink, Waiter, EvaluationSink {
     if (!this.#isSent) return;
     this.#takeBack();
     const { error } = exchange;
-    // A redirect that leaves the plan's targets is blocked too, but it has the status of that redirect.
+    // Check the status, because a redirect outside the plan's targets is also "blocked" but is an ordinary failure.
     if (error === "blocked" && exchange.status === 0) return this.#cutShort(exchange);
     const operation = this.#operation!;
     if (error === "idle_close") {
@@ -213,7 +213,7 @@ export class SessionCall implements Sink, Waiter, EvaluationSink {
     else this.#context.gate.wait(this);
   }
 
-  /** A redirect may have led to a refused target. The exchange then has its origin, and the bytes of earlier requests. */
+  /** Ends the iteration after a refused target or an idle close. After a redirect, `exchange.origin` is the refused one. */
   #cutShort(exchange: Exchange & { readonly origin?: string }): void {
     const operation = this.#operation!;
     const request = this.#request!;

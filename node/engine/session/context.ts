@@ -22,19 +22,19 @@ export interface SessionContext {
   readonly observer: Observer | null;
   /** Only a run with `trace` has this. */
   readonly tracer?: Tracer | undefined;
-  /** Only a script has this, because only its code can keep the thread from reading responses. */
+  /** Set only for scripts, because only a script's code can keep the thread from reading responses. */
   readonly readDelays?: ReadDelays;
   /** A context without resources has no files and no secrets, and discards log lines. */
   readonly resources?: RunResources;
   /** This is set in a run whose scenario reads a table with `order: unique`. */
   readonly uniqueRows?: UniqueRows | null;
-  /** Only the context of a scheduled run has its start in swarm time, and the clock that tells swarm time. */
+  /** The start of the run in swarm time, and a clock for swarm time. Absent in setup, teardown and `debug`. */
   readonly timing?: {
     readonly startAtMs: number;
     readonly clock: { nowMs(): number };
     /** Returns the part of the load that this thread has now. */
     stripe?(): Stripe;
-    /** Returns every part that this thread has had in a past period of swarm time. Only a script has this. */
+    /** Returns every stripe that this thread has owned in a past period of swarm time. Set only for scripts. */
     readonly stripesBetween?: ((fromMs: number, toMs: number) => readonly Stripe[]) | undefined;
   };
   /** Returns the index of the time series interval that contains a monotonic instant. */
@@ -45,7 +45,7 @@ const keys = new WeakMap<SessionContext, string>();
 
 /** Returns the key of a run and scenario. Drivers identify a VU by this key and the VU's number. */
 export function scenarioKeyOf(context: SessionContext): string {
-  // All sessions get the same string, which a map finds without comparing its characters.
+  // Cache the key, so that all sessions share one string object and map lookups need not compare characters.
   if (!keys.has(context)) keys.set(context, `${context.run}/${context.scenario}`);
   return keys.get(context)!;
 }

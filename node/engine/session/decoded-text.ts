@@ -3,7 +3,7 @@
 
 import { charsetOf, decoderOf } from "../../plan/syntax/charset.ts";
 
-/** A target chooses its content types and labels, so the caches start afresh at this size. */
+/** The caches are cleared at this size, because a target can send any number of content types and charsets. */
 const MAX_CACHED = 100;
 
 const charsets = new Map<string, string | null>();
@@ -25,7 +25,7 @@ export function charsetOfBody(body: Buffer, contentType: string | null): string 
   if (hasUtf8Mark(body)) return null;
   const declared = contentType === null ? null : cached(charsets, contentType, charsetOf);
   if (declared !== null || body[0] !== 0x3c || body[1] !== 0x3f || /charset/i.test(contentType ?? "")) return declared;
-  // A declaration that can be read as ASCII is not in UTF-16, whatever it says.
+  // Ignore a declared UTF encoding. A declaration that is readable as ASCII cannot be in UTF-16.
   return /^<\?xml[^>]*\sencoding\s*=\s*["'](?!utf)([\w.:-]+)/i.exec(body.toString("latin1", 0, 200))?.[1] ?? null;
 }
 

@@ -18,9 +18,9 @@ export interface EvaluationSink {
 
 export interface CheckLabel {
   readonly name: string;
-  /** A status check decides whether the request has failed, so its failure is the request's. */
+  /** True for a status check. If it fails, the request itself counts as failed. */
   readonly isOfStatus: boolean;
-  /** This is the name of the header or JSON member that the check reads, which tells if its value is a credential. */
+  /** The name of the header or JSON member that the check reads. It is used to detect credentials that need masking. */
   readonly field: string;
 }
 
@@ -47,7 +47,7 @@ export interface Evaluation {
   actualOf(check: number, exchange: Exchange): string;
 }
 
-/** A script judges its responses itself, so its requests have this evaluation. */
+/** The evaluation for a script's requests. It checks nothing, because a script checks its responses itself. */
 export const NO_EVALUATION: Evaluation = {
   checks: [],
   captures: [],

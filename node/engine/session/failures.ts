@@ -12,10 +12,10 @@ import { bodyTextOf, shown } from "./sample.ts";
 
 type Kind = ErrorKind | IterationFailure | "test_fail" | "status" | "check" | "missing_capture";
 
-/** This many reasons are remembered as they were before masking. More would cost memory and rarely be seen again. */
+/** At most this many unmasked reasons are cached. More would cost memory, and would rarely be seen again. */
 const MAX_REMEMBERED_REASONS = 100;
 
-/** A check on a credential may show these actual values, which give nothing away. */
+/** Actual values that are shown unmasked even for a check on a credential, because they reveal nothing. */
 const NO_SECRETS: ReadonlySet<string> = new Set([NO_VALUE, "null", "true", "false", '""']);
 
 /** These are the failures that share a status and a kind. */
@@ -33,13 +33,13 @@ export class StepFailures {
   readonly #tags: readonly Tag[];
   readonly #evaluation: Evaluation;
   readonly #causes: Cause[] = [];
-  /** A step mostly fails as it did the time before, and then needs no lookup. */
+  /** The previous failure is cached, because a step usually fails in the same way again. */
   #latestStatus = -1;
   #latestKind: Kind = "status";
   #latestReason = "";
   #latestSlot = 0;
 
-  /** A name that does not stand in the plan, such as a script's URL, is not reserved. */
+  /** `isReserved` is false if `name` does not come from the plan, as with the URL of a script's request. */
   constructor(series: Recorder, scenario: string, name: string, evaluation: Evaluation, isReserved = true) {
     this.#series = series;
     this.#tags = [...reservedTags({ scenario }), { name: "name", value: name, isReserved }];
@@ -88,7 +88,7 @@ export class StepFailures {
     return this.#series.failure(slot);
   }
 
-  /** An empty body leaves the place free for a later response that says more. */
+  /** Stores `text` as the failure's sample. Empty text is skipped, so that a later response can provide the sample. */
   #sample(slot: number, text: string, request: PreparedRequest | null): void {
     if (text !== "") this.#series.setSample(slot, shown(text, request, this.#series.mask));
   }
@@ -115,7 +115,7 @@ export class StepFailures {
     const { slots, masked } = cause;
     const known = slots.get(reason);
     if (known !== undefined) return known;
-    // A target may put an id into every message. Those that would be folded anyway are not masked first.
+    // Past the limit, count the reason as OTHER and skip the masking. A target may put an id into every message.
     if (masked.size >= MAX_REASONS_PER_STEP) return this.#slotOfName(cause, OTHER, false);
     const text = shown(reason, request, this.#series.mask);
     const slot = masked.get(text) ?? this.#intern(cause, text, false);

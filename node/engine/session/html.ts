@@ -11,7 +11,7 @@ interface Page {
   document: object | null;
 }
 
-/** The result is the text or the attribute of the first element, or with `wantsAll` a list of those of all elements. */
+/** Compiles a selector. The result returns the text or attribute of the first match, or with `wantsAll` of all. */
 export function compileSelector(
   { selector, attribute }: { readonly selector: string; readonly attribute?: string },
   wantsAll: boolean,

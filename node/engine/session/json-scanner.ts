@@ -4,9 +4,9 @@
 /** A scan takes a fifth of the time of parsing, so a caller that needs more values than this parses the document. */
 export const MAX_SCANS = 4;
 
-/** A larger document is left to `JSON.parse`. The buffer takes only as much memory as the largest document so far. */
+/** Larger documents are left to `JSON.parse`. Only the part of `TEXT` that was ever used takes physical memory. */
 const MAX_SCANNED_BYTES = 4 * 1024 * 1024;
-/** So is a document that is nested more deeply than this. */
+/** Documents that are nested more deeply than this are left to `JSON.parse`. */
 const MAX_DEPTH = 1024;
 
 /**
@@ -37,7 +37,7 @@ const FALS = Buffer.from("fals").readInt32LE();
 const SHORT_ESCAPES = Buffer.from('"\\/bfnrt');
 const HEX_DIGITS = Buffer.from("0123456789abcdefABCDEF");
 
-/** The functions that skip something return the offset after it, or this. */
+/** The `skip` functions return the offset after what they skipped, or `INVALID` if it is not valid JSON. */
 const INVALID = -1;
 
 /** A step of a path selects the member with a name in an object, and the element with an index in an array. */
@@ -147,8 +147,8 @@ function hasEscape(from: number, to: number): boolean {
 }
 
 /**
- * This is a loop with a stack of its own, because a call for each nested value would cost more than reading it. It
- * looks for space only where it does not find what it expects, because most documents have none.
+ * Skips one JSON value. It uses an explicit stack, because a recursive call would cost more than reading a value. It
+ * checks for whitespace only when the expected byte is missing, because most documents have no whitespace.
  */
 function skipValue(from: number): number {
   let at = from;
@@ -224,7 +224,7 @@ function skipString(from: number): number {
       at += 4;
       continue;
     }
-    // The lowest bit that is set belongs to that byte.
+    // The lowest set bit of `marks` locates the first quote, control character or backslash.
     at += (31 - Math.clz32(marks & (0 - marks))) >> 3;
     if (TEXT[at] === QUOTE) return at + 1;
     at = skipEscape(at);

@@ -6,13 +6,13 @@ import { startOf } from "../base/request-body.ts";
 import { maskEchoes, MIN_PREFIX_CHARS, spellingsOf } from "../recording/secret-mask.ts";
 import { withCredentials } from "./observer.ts";
 
-/** A shorter value would also match ordinary words and numbers. It is still masked where it follows its name. */
+/** Shorter values are masked only where they follow their name, since they would also match ordinary words. */
 const MIN_SECRET_CHARS = 4;
 /** Only this much of a request's body is searched for credentials, which bounds the time that masking takes. */
 const MAX_SEARCHED_CHARS = 65_536;
 
 const JWT = /\beyJ[\w-]{8,}(?:\.[\w-]*){0,4}/g;
-/** A token differs from the prose in "Bearer token is missing" by its length, or by a character that is no letter. */
+/** Matches a token after "Bearer" or "Basic", but not a short plain word as in "Bearer token is missing". */
 const AFTER_SCHEME = /\b(Bearer|Basic)(\s+|%20)(?![a-z]{1,15}(?:[^\w.~+/-]|\.?$|\.\s))[\w.~+/-]{6,}=*/gi;
 /** Matches a member of JSON, or of the similar text that Python and JavaScript print, up to the start of its value. */
 const MEMBER = /(\\?["'])([\w.-]{1,100})\1\s*:\s*/g;
@@ -41,7 +41,7 @@ function* credentialMembers(text: string): Generator<readonly [at: number, value
     const value = VALUE.exec(text)?.[0];
     if (value === undefined || !isCredential(match[2]!, value)) continue;
     end = at + value.length;
-    // A list of sentences is a validation error about the field, and not its value.
+    // Skip empty values, and lists of sentences, which are validation errors about the field rather than its value.
     if (value !== '""' && !/^\[\s*(?:\]|"[^"]* [^"]* )/.test(value)) yield [at, value];
   }
 }
@@ -80,7 +80,7 @@ function parameterSecrets(text: string): string[] {
 }
 
 function headerSecrets(name: string, value: string): string[] {
-  // A short cookie is a setting such as a language, unless its name says otherwise.
+  // Short cookies are assumed to be settings, such as a language, unless they are named like a credential.
   if (name === "cookie")
     return [...value.matchAll(/([^=;\s]+)="?([^;"]*)/g)].flatMap(([, key, text]) =>
       isCredentialName(key!) || text!.length >= MIN_PREFIX_CHARS ? [text!] : [],

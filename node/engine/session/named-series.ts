@@ -24,7 +24,7 @@ export class NamedSeries implements DriverSeries {
     this.#recorder.observe(this.#slotOf(metric, "trend"), value);
   }
 
-  /** The bytes go to the series that interrupted requests have, whose count of requests stays 0. */
+  /** Counts bytes outside any request. They go to the series of interrupted requests, whose request count stays 0. */
   traffic(bytesSent: number, bytesReceived: number): void {
     if (this.#trafficSlot < 0) {
       const tags = [...this.#tags, ...reservedTags({ status: "0", expected_response: "true" })];

@@ -1,4 +1,4 @@
-// An observer sees everything that a session does, which is what `loadswarm debug` prints. Runs have none.
+// An observer sees everything that a session does. `loadswarm debug` prints from one, and load runs have none.
 
 import type { ErrorKind } from "../../metrics/results.ts";
 import type { Protocol } from "../../plan/types.ts";
@@ -10,9 +10,9 @@ export interface ObservedStep {
   readonly protocol: Protocol;
 }
 
-/** Nothing that an observer receives is masked. The results of a step follow its request in the order of this list. */
+/** Receives unmasked data. For each step, the methods are called in the order in which they are declared here. */
 export interface Observer {
-  /** The headers of `request` include the cookies from the jar and signatures, but not those such as `host`. */
+  /** The headers of `request` include cookies and signatures, but not automatic headers such as `host`. */
   onRequest(step: ObservedStep, request: PreparedRequest): void;
   /** With redirects or cookies, this reports each request that the driver has made for the step, including the last. */
   onHop?(request: PreparedRequest, exchange: Exchange): void;

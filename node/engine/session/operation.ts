@@ -57,7 +57,7 @@ export class Operation implements ObservedStep {
     this.tags = tags;
   }
 
-  /** These are further series with the tags of this operation. */
+  /** Records additional metrics with the tags of this operation. */
   get series(): NamedSeries {
     return (this.#series ??= new NamedSeries(this.context.arena.series, this.tags));
   }
@@ -77,7 +77,7 @@ export class Operation implements ObservedStep {
     arena.series.sampleRequest(slot, exchange, isFailed);
     arena.requestEnded(intervalOf(endMs), isFailed);
     if (isFailed) this.failures.request(request, exchange);
-    // A connection error says nothing about response times, so it is not timed. A timeout does, so it is.
+    // Record timings for timeouts, but not for connection errors, which say nothing about response times.
     if (error !== null && error !== "timeout") return true;
     // Phases are recorded only if the driver reports the connection setup, because the sending time is derived from it.
     if (writtenMs > 0 && setup !== undefined) {
@@ -109,7 +109,7 @@ export class Operation implements ObservedStep {
     this.failures.request(request, exchange);
   }
 
-  /** A failed check is listed as a failure unless the failure of its request says the same. */
+  /** Records a check. A failed check is also listed as a failure, unless the request's own failure already covers it. */
   recordCheck(index: number, passed: boolean, request: PreparedRequest, exchange: Exchange): void {
     this.context.arena.series.hit(this.#checkSlotOf(index), passed);
     if (passed || exchange.error !== null || this.evaluation.checks[index]!.isOfStatus) return;

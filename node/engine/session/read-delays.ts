@@ -7,11 +7,11 @@ import { monotonicMs } from "../base/clock.ts";
 import type { Exchange } from "../base/driver.ts";
 import type { Recorder } from "../recording/recorder.ts";
 
-/** A thread that does not sleep notes at this interval that it is responsive. A shorter one would see little more. */
+/** A busy thread records at this interval that its event loop still turns. A shorter interval would gain little. */
 const TICK_MS = 5;
-/** Whether the thread has slept is looked up at most once in this time, which spares a busy thread most look-ups. */
+/** The event loop's idle time is read at most once in this time, which keeps the cost low on a busy thread. */
 const LOOK_UP_MS = 1;
-/** Computing for less than this is not noticed. CPU time is used, so that a stall of the machine is not blamed on a script. */
+/** Blocking for less than this is ignored. It is CPU time, so that a stall of the machine is not blamed on a script. */
 const MIN_BLOCKED_MS = 15;
 
 let timer: NodeJS.Timeout | null = null;
@@ -29,7 +29,7 @@ function tick(): void {
   const [nowMs, nowCpuMs] = [monotonicMs(), cpuMs()];
   if (nowCpuMs - tickCpuMs >= MIN_BLOCKED_MS) {
     const fromMs = (blockedFromMs = tickAtMs);
-    // After two turns of the event loop, every socket has been read since.
+    // Reset after two turns of the event loop, by which time every socket has been read.
     setImmediate(setImmediate, () => {
       if (blockedFromMs === fromMs) blockedFromMs = null;
     });
@@ -54,7 +54,7 @@ export function noteWork(nowMs: number): void {
   const sleptMs = idleTime - idleMs;
   lookedAtMs = nowMs;
   idleMs = idleTime;
-  // A short sleep may have come before a long computation, whose start was too early to be looked up.
+  // Over a longer period, require more sleep. A brief sleep may have been followed by a long computation.
   const hasJustSlept = sleptMs > (elapsedMs < TICK_MS ? 0 : LOOK_UP_MS);
   if (!hasJustSlept) timer ??= setTimeout(onTimer, Math.max(1, Math.ceil(tickAtMs + TICK_MS - nowMs))).unref();
   else if (nowMs - tickAtMs >= TICK_MS) {
@@ -71,7 +71,7 @@ export class ReadDelays {
     this.#series = series;
   }
 
-  /** Returns the most that the thread can have added to the duration of a request. */
+  /** Returns an upper bound on how much the thread's own blocking has added to the duration of a request. */
   delayMs(startMs: number, endMs: number): number {
     noteWork(endMs);
     if (endMs - tickAtMs > MIN_BLOCKED_MS) tick();

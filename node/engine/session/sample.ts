@@ -6,13 +6,10 @@ import type { Mask } from "../recording/secret-mask.ts";
 import { decodedText } from "./decoded-text.ts";
 import { maskCredentials } from "./masking.ts";
 
-/**
- * Only this much of a text is examined. It exceeds a sample, because masks and collapsed white space make a text
- * shorter.
- */
+/** Only this much of a text is examined. It is more than a sample holds, because masking and trimming shorten text. */
 const MAX_EXAMINED = 16 * MAX_SAMPLE_BYTES;
 
-/** Matches the control characters that text does not contain. Escape is missing, because logs use it for colour. */
+/** Matches control characters that indicate binary data. ESC is not among them, because logs use it for colour. */
 // oxlint-disable-next-line no-control-regex
 const BINARY = /[\0-\x08\x0e-\x1a\x1c-\x1f]/;
 

@@ -42,7 +42,7 @@ export class Session implements CallOwner {
    */
   #isFirstRequest = false;
 
-  /** `trustsLoopback` is for the cookie jar. */
+  /** `trustsLoopback` is passed on to the `CookieJar`. */
   constructor(context: SessionContext, vu: number, trustsLoopback = true) {
     this.#trustsLoopback = trustsLoopback;
     this.context = context;
@@ -51,7 +51,7 @@ export class Session implements CallOwner {
     if (context.resources !== undefined) context.arena.series.conceal(concealedOf(context.resources));
   }
 
-  /** The jar starts empty in each iteration. A request uses it by naming it in its `cookies`. */
+  /** The cookie jar, which is empty at the start of each iteration. A request opts in by setting its `cookies` to it. */
   get cookies(): Cookies {
     return (this.#cookies ??= new CookieJar(this.#trustsLoopback));
   }
@@ -82,12 +82,12 @@ export class Session implements CallOwner {
     this.context.observer?.onThink(durationMs);
   }
 
-  /** Notes that the VU has waited for something other than a pause or a response, with the same effect. */
+  /** Notes any other kind of wait, so that the VU's next request is not taken for the start of the iteration. */
   noteWait(): void {
     this.#isFirstRequest = false;
   }
 
-  /** Sends a request as soon as the lease allows it. The caller may hear of its end before this method returns. */
+  /** Sends a request as soon as the lease allows it. `caller` may be called back before this method returns. */
   send(operation: Operation, request: PreparedRequest, caller: Caller, nowMs: number): void {
     if (!this.context.targets.has(request.origin)) {
       this.refuse(operation, outsideTargets(request.origin), nowMs);
@@ -148,7 +148,7 @@ export class Session implements CallOwner {
     return call;
   }
 
-  /** Aborted calls are not used again, so that nothing that a driver still holds can reach a later request. */
+  /** Aborts all calls and discards the call objects, so that a driver's late callback cannot affect a later request. */
   abortCalls(): void {
     const calls = this.#calls;
     this.#calls = [];

@@ -10,7 +10,7 @@ export function httpOriginsOf(targets: readonly string[]): ReadonlySet<string> {
   return new Set(targets.filter(isHttpTarget).map((target) => new URL(target).origin));
 }
 
-/** The steps of HTTP and WebSocket have URLs, whose origins leave out a default port. */
+/** Normalizes HTTP and WebSocket targets to `URL.origin`, which omits a default port, to match their requests. */
 function originOf(target: string): string {
   return /^(?:http|ws)s?:/.test(target) ? new URL(target).origin : target;
 }
@@ -51,7 +51,7 @@ export class AnyTarget implements TargetList {
 export class Targets implements TargetList {
   readonly #targets: readonly string[];
   readonly #origins: ReadonlySet<string>;
-  /** Most requests go where the one before them went, and then need no lookup. */
+  /** The last origin that matched. Most requests go to the same origin as the previous one, and skip the lookup. */
   #latest: string | undefined;
 
   constructor(targets: readonly string[]) {

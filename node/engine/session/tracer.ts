@@ -11,9 +11,9 @@ const TRACEPARENT = /^(?!ff)[\da-f]{2}-(?!0{32})([\da-f]{32})-(?!0{16})[\da-f]{1
 const HEADER = "traceparent";
 const VALUE_LENGTH = 55;
 
-/** This many values are made at once, because drawing random bytes costs microseconds however few they are. */
+/** Header values are generated in batches of this size, because each call of `randomBytes` costs microseconds. */
 const BATCH = 256;
-/** A value is written over the hexadecimal form of this many random bytes. The last four decide whether it is sampled. */
+/** Random bytes per header value. Their hex digits form the ids, and the last four bytes decide on sampling. */
 const RANDOM_BYTES = 32;
 const [DASH, ZERO, ONE] = Buffer.from("-01");
 

@@ -19,13 +19,13 @@ interface Page {
   problem: string | null;
 }
 
-/** The library's node sets take time that grows with the square of their size, during which the thread sends nothing. */
+/** The element limit. The XPath library takes quadratic time on node sets, during which the thread sends nothing. */
 const MAX_NODES = 50_000;
 
-/** Matches the parts in which `<` starts no tag. One that is not closed takes the rest, which keeps the search linear. */
+/** Matches CDATA, comments and processing instructions. An unclosed one runs to the end, to keep the search linear. */
 const UNPARSED = /<!\[CDATA\[(.*?)(?:(\]\]>)|$)|<!--.*?(?:-->|$)|<\?.*?(?:\?>|$)/gs;
 
-/** The result is the text of the first node, or with `wantsAll` a list of the texts of all nodes. */
+/** Compiles an XPath. The result returns the text of the first matching node, or with `wantsAll` those of all. */
 export function compileXPath(path: string, wantsAll: boolean): (page: Page) => unknown {
   const query = valid(parseXPath(path));
   return (page) => {
@@ -52,7 +52,7 @@ function documentOf(page: Page): XmlDocument | false {
   }
 }
 
-/** The parser neither fetches nor expands entities, so a document that declares some would give wrong values. */
+/** Parses XML. Documents that declare entities are rejected, because the parser would not expand them. */
 function parse(body: string): Document {
   const text = withoutCdata(body);
   const markup = text.replace(UNPARSED, (part) => (part[1] === "?" ? "<" : ""));
@@ -70,8 +70,8 @@ function parse(body: string): Document {
 }
 
 /**
- * For XPath, a CDATA section and the text around it are one node (XPath 1.0, 5.7), but the parser makes several. They
- * are joined before parsing, because removing a node from the tree takes as long as it has siblings.
+ * Replaces CDATA sections with escaped text. XPath treats CDATA and adjacent text as one node (XPath 1.0, 5.7), but the
+ * parser makes several. Joining them after parsing would be slow, since removing a node is linear in its siblings.
  */
 function withoutCdata(text: string): string {
   return text.replace(UNPARSED, (part, content: string, end?: string) =>
@@ -91,7 +91,7 @@ function indexed(root: Document): XmlDocument {
     }
     for (let child = node.lastChild; child !== null; child = child.previousSibling) pending.push(child);
   }
-  // The library sorts nodes with this method, and the parser's own one searches through all siblings each time.
+  // Replace the DOM's method, which scans all siblings on each call. The XPath library sorts nodes with it.
   function compareDocumentPosition(this: object, other: object): number {
     return places.get(other)! < places.get(this)! ? root.DOCUMENT_POSITION_PRECEDING : root.DOCUMENT_POSITION_FOLLOWING;
   }

@@ -17,7 +17,7 @@ export function countCrash(plan: Plan, arena: Arena, memory: ArenaMemory, why: s
   const lost = arena.totals().scenarios.map(({ interrupted }, i) => interrupted - before[i]!.interrupted);
   // A recorder reads the existing series when it is made, so it must be made after the thread has exited.
   const recorder = new Recorder(memory.series);
-  // The ledger counts the interrupted iterations as started, so only this tells the verdict that load was lost.
+  // Record the crash, so that the verdict shows lost load. The interrupted iterations still count as started.
   const crash = reservedTags({ name: "load thread", status: "0", kind: THREAD_CRASH, reason: why });
   recorder.failure(recorder.intern(seriesKey(FAILURES, crash), "failures"));
   for (const [i, { name: scenario, exec = "" }] of plan.hasCode ? plan.scenarios.entries() : []) {

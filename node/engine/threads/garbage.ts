@@ -1,28 +1,28 @@
-// Collects a thread's garbage when V8 would not. V8 does not count shared memory when it decides whether to collect, so
-// an idle thread would keep the files of every past run alive. It also lets a heap grow to several times its live size,
-// which takes an hour at our rate of garbage, and looks like a leak to somebody who is searching the target for one.
+// Triggers garbage collections that V8 would skip. V8 ignores shared memory when it decides to collect, so an idle
+// thread would keep the files of every past run alive. V8 also lets a heap grow to several times its live size over
+// about an hour, which looks like a memory leak to the user.
 
 import { getHeapSpaceStatistics, setFlagsFromString } from "node:v8";
 import vm from "node:vm";
 
-/** Runs that are shorter than this never pay for a collection. A longer time lets more garbage pile up. */
+/** The time between collections, so shorter runs never pay for one. A longer interval lets more garbage pile up. */
 const INTERVAL_MS = 30_000;
 /** Shrinking a main thread's heap takes at most this share of its time, so a large heap is shrunk less often. */
 const MAX_PAUSED_SHARE = 1 / 200;
 /**
- * A larger old generation is left to V8, whose collections are incremental. On a busy machine, our pause could
- * otherwise come near the second after which load threads stop because their lease was not renewed.
+ * A larger old generation is left to V8's incremental collector. On a busy machine, a forced collection could take
+ * nearly a second, which would delay the lease renewal and stop the load threads.
  */
 const MAX_SHRUNK_BYTES = 48 * 2 ** 20;
 
 let collect: ((options?: object) => void) | undefined;
 
 function collector(): NonNullable<typeof collect> {
-  // Flags belong to the process, so another thread may have turned this one off again before it was used.
+  // Retry in a loop, because V8 flags are process-wide and another thread may turn this flag off in between.
   while (collect === undefined) {
     setFlagsFromString("--expose-gc");
     collect = vm.runInNewContext("globalThis.gc") as typeof collect;
-    // V8 rejects the compile cache for as long as a flag differs.
+    // Restore the flag, because V8 rejects the compile cache while any flag differs.
     setFlagsFromString("--no-expose-gc");
   }
   return collect;
@@ -34,9 +34,9 @@ export function collectGarbage(): void {
 }
 
 /**
- * Regularly gives the unused memory of a main thread back, which pauses it for some tens of milliseconds. That includes
- * the young generation, which V8 otherwise doubles at ever longer intervals until it takes 64 MB. The flags that limit
- * it would apply to the load threads too, and would slow down the start.
+ * Regularly releases a main thread's unused heap, which pauses the thread for some tens of milliseconds. This also
+ * shrinks the young generation, which V8 otherwise keeps doubling up to 64 MB. The V8 flags that limit its size are not
+ * used, because they would apply to the load threads too and would slow down the start.
  */
 export function shrinkHeapRegularly(): Disposable {
   const shrink = (): void => {
@@ -51,15 +51,15 @@ export function shrinkHeapRegularly(): Disposable {
 }
 
 /**
- * Makes sure that a load thread has a full collection about once a minute. A pause would inflate latencies, so this asks
- * for a measurement of the heap instead. V8 takes that during its next collection, and starts an ordinary incremental
- * one if none has come after 10 to 20 seconds.
+ * Ensures a full garbage collection in a load thread about once a minute. A forced pause would inflate latencies, so
+ * this requests a heap measurement instead. V8 measures during its next collection, and starts an incremental
+ * collection if none has happened within 10 to 20 seconds.
  */
 export function collectRegularly(): void {
   setTimeout(() => void measureHeap().then(collectRegularly, () => {}), INTERVAL_MS).unref();
 }
 
-/** Node calls this function experimental, so its warning is kept from the user, and the caller survives its removal. */
+/** Calls the experimental `vm.measureMemory` without its warning. If Node removes it, this merely rejects. */
 async function measureHeap(): Promise<unknown> {
   const { emitWarning } = process;
   process.emitWarning = () => {};

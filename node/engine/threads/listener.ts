@@ -17,7 +17,7 @@ export interface EngineListener {
   onLog?(run: string, lines: readonly LogLine[]): void;
   /** Receives the samples of a run whose inputs ask for them, before its final report or the result of its phase. */
   onSamples?(run: string, batch: SampleBatch): void;
-  /** Reports that another process may use a share that it has lost, until the promise resolves. It never rejects. */
+  /** Reports that a sandbox may still send load for a share that this agent has lost, until `released` resolves. */
   onReleasing?(released: Promise<unknown>): void;
   /** Reports that a thread crashed or that a plan cannot be executed in full. The engine keeps running. */
   onError(error: Error): void;

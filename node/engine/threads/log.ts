@@ -11,8 +11,8 @@ import { maskOf } from "../recording/secret-mask.ts";
 const LEFT_OUT_INTERVAL_MS = 1000;
 
 /**
- * A script whose console goes to a file often writes its data there. With more lines than these, the core would drop
- * some between two polls of the command.
+ * Higher limits apply if a script's console goes to a file, because scripts often export data that way. With even more
+ * lines, the core would drop some between two polls by the CLI.
  */
 const TO_FILE = { burst: 2000, perSecond: 500 };
 const USUAL = { burst: MAX_LOG_BURST_LINES, perSecond: MAX_LOG_LINES_PER_SECOND };
@@ -85,7 +85,7 @@ export class RunLog {
     if (this.#batch.push(line) === 1) setImmediate(() => this.#deliver());
   }
 
-  /** Hands on everything at once, so that no line follows the run's final report. */
+  /** Delivers all pending lines now, so that no line arrives after the run's final report. */
   flush(): void {
     this.#limiter.flush();
     this.#deliver();

@@ -27,7 +27,7 @@ export interface WorkerSettings {
   readonly alarms: SharedArrayBuffer;
   /** The thread shows here that its event loop is responsive (watchdog.ts). */
   readonly pulse: SharedArrayBuffer;
-  /** The main thread counts each message here before it posts it, because reading this is cheaper than asking the port. */
+  /** The number of messages posted to this worker. The worker polls it, which is cheaper than polling the port. */
   readonly posted: Int32Array;
   /** The shared counters of the thread's open connections and in-flight requests (open-count.ts). */
   readonly connections: SharedArrayBuffer;
@@ -100,7 +100,7 @@ export type ToWorker = PreloadMessage | StartMessage | RetargetMessage | LateMes
 export interface FinishedMessage {
   readonly kind: "finished";
   readonly run: string;
-  /** The number of late arrivals that it was given in time. It ignores any that were still on their way. */
+  /** How many late arrivals the worker received before it finished. It ignores any that arrive afterwards. */
   readonly adopted: number;
 }
 
@@ -116,7 +116,7 @@ export type Notice =
   | { readonly kind: "left-out"; readonly run: string; readonly lines: number }
   | { readonly kind: "abort"; readonly run: string; readonly reason: string; readonly isException: boolean };
 
-/** Reports that a thread has used up the rounds that the agent has reserved. */
+/** Reports that a thread has used up the iteration numbers that the agent has reserved so far. */
 export interface LimitedMessage {
   readonly kind: "limited";
   readonly run: string;

@@ -15,7 +15,7 @@ import { standaloneContext } from "./standalone-context.ts";
 import { threadResources } from "./thread-resources.ts";
 import { runtimeOf } from "./tools.ts";
 
-/** The history searches for this many values of this length. Even with JSON's escapes, they fit into the run's record. */
+/** Limits on the credentials that the run history masks. They keep the list small enough for the run's record. */
 const CREDENTIALS = { maxCount: 100, minChars: 6, maxChars: 1500 };
 
 const { phase, run, plan, inputs, guard, memory } = workerData as PhaseSettings;

@@ -17,7 +17,7 @@ export type { PhaseJob };
 
 export interface PhaseOptions {
   readonly guard: GuardPolicy;
-  /** A reason that is a text becomes part of the error. */
+  /** Cancels the phase. If the abort reason is a string, it is included in the error message. */
   readonly signal: AbortSignal;
   onLog(lines: readonly LogLine[]): void;
   onSamples?(batch: SampleBatch): void;
@@ -68,7 +68,7 @@ function endOf(thread: Worker, { phase, plan }: PhaseJob, log: RunLog, options: 
 }
 
 function timedOut(plan: Plan, phase: Phase, timeoutMs: number): PhaseEnd {
-  // The limit of a phase that is a list of steps is fixed.
+  // Suggest the option only for scripts. A setup or teardown that is a list of steps has a fixed timeout.
   const remedy = plan[phase] === undefined ? `; the option ${phase}Timeout allows more` : "";
   return {
     ...failedPhase(`${phase} timed out after ${timeoutMs / 1000} s${remedy}`),

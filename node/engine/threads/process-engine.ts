@@ -40,10 +40,10 @@ export interface ProcessEngine {
   close(): Promise<void>;
 }
 
-/** Of two values with one key, that with the later time wins. Only the tool knows what the texts mean. */
+/** A value that processes share across the swarm. For each key the latest `atMs` wins. Only the tool reads `text`. */
 export type SharedValue = readonly [key: string, text: string, atMs: number, author: string];
 
-/** A process gives its own changes, and asks for those after the `version` of the last response. */
+/** A process sends its own changes in `values`, and sets `after` to the `version` of the last response. */
 export interface ValuesRequest {
   readonly after: number;
   readonly values: readonly SharedValue[];
@@ -62,7 +62,7 @@ export interface ToolEngineOptions extends EngineListener {
   readonly workers: number;
   readonly clock: SharedClock;
   readonly guard: GuardPolicy;
-  /** A test that needs a program runs only if this has it. */
+  /** The external programs that this agent may use. A test that needs any other program cannot run. */
   readonly programs?: Programs;
   /** Resolves to the present summary of a run, from the whole swarm. */
   gather?(run: string): Promise<object>;

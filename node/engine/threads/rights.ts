@@ -6,7 +6,7 @@ export function dropRights(): void {
   if (permission === undefined) return;
   // A thread that may start threads can start one without any restrictions.
   permission.drop?.("worker");
-  // Node has checked this right when it opened the compile cache.
+  // The compile cache keeps working, because Node checked this right when it opened the cache.
   permission.drop?.("fs.write");
   // The permission model does not cover signals, with which a script could end the agent or open its debugger.
   for (const name of ["kill", "_kill", "_debugProcess"]) Reflect.deleteProperty(process, name);

@@ -40,9 +40,9 @@ export interface RunDeps {
   /** Schedules a turn as soon as possible. */
   wake(): void;
   notify(notice: Notice): void;
-  /** Tells the main thread that a run has used up the rounds that the agent has reserved. */
+  /** Tells the main thread that a run has used up the iteration numbers that the agent has reserved so far. */
   onLimited?(run: string): void;
-  /** Gives the main thread late arrivals that another owner should make up. */
+  /** Passes late arrivals to the main thread, so that another thread or agent can start them. */
   onReleased?(message: LateMessage): void;
   readonly runners: Runners;
 }
@@ -50,7 +50,7 @@ export interface RunDeps {
 interface Part {
   readonly load: ScenarioLoad;
   readonly inFlight: InFlight;
-  /** The meter is null unless the scenario has VU time. */
+  /** Null unless the scenario's executor is constant-vus or ramping-vus. */
   readonly meter: VuMeter | null;
   readonly ownership: DataOptions["ownership"];
   readonly deal: DataOptions["deal"];
@@ -70,7 +70,7 @@ export class RunLoad {
   #lapsed = false;
   /** The swarm time of the latest turn. The thread knows its share for certain only up to then. */
   #turnMs = Number.NEGATIVE_INFINITY;
-  /** The number of late arrivals that have come from other owners. */
+  /** The number of late arrivals that this thread has taken over from other threads or agents. */
   adopted = 0;
 
   /** `preloaded` holds the resources with which the thread has already loaded the run's script. */
@@ -235,7 +235,7 @@ export class RunLoad {
     return { load, inFlight, meter, ownership, deal, span };
   }
 
-  /** A thread that replaces another does not know what that one has done, so it counts as having owned nothing before. */
+  /** Returns a lookup of past stripes. A replacement thread reports none for the time before it started. */
   #historyOf(ownership: NonNullable<Part["ownership"]>): (fromMs: number, toMs: number) => Stripe[] {
     const knownFromMs = this.#start.isFirst === true ? Number.NEGATIVE_INFINITY : this.#deps.clock.nowMs();
     return (fromMs, toMs) => (fromMs < knownFromMs ? [{ low: 0, width: 0 }] : ownership.stripesBetween(fromMs, toMs));

@@ -20,7 +20,7 @@ export type PhaseRunner = (
 /** What a tool provides to run its tests in load threads. */
 export interface Runtime {
   runnersOf(plan: Plan, skipsThinking?: boolean): RunnerFactory;
-  /** Runs setup or teardown. A tool whose plans have neither needs none. */
+  /** Runs setup or teardown. It may be omitted if the tool's plans have neither. */
   readonly runPhase?: PhaseRunner;
   /** Is called in the main thread before any load thread gets the plan, and throws if it cannot be run. */
   check?(plan: Plan): unknown;

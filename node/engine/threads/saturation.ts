@@ -1,12 +1,12 @@
-// Tells whether a load thread is saturated, which sets it apart from one that has merely stalled.
+// Detects whether a load thread is saturated, meaning busy for seconds rather than briefly stalled.
 
 import { BOTTLENECK_UTILIZATION } from "../../metrics/self-diagnosis.ts";
 import type { WorkerLoad } from "../executors/scenario.ts";
 
 const SAMPLE_MS = 1000;
 /**
- * A thread is saturated after this many samples without idle time. With one, a single stall or the compiler's work at
- * the start of a run would count. With more, a saturated agent would pass its share on later.
+ * A thread is saturated after this many consecutive samples without idle time. With 1, a single stall or JIT
+ * compilation at the start of a run would count. With more, a saturated agent would hand over its share later.
  */
 const MIN_BUSY_SAMPLES = 2;
 

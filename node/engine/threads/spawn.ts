@@ -15,7 +15,7 @@ const YOUNG_GENERATION_MB = 12;
 /** Creates a load thread. */
 export type SpawnWorker = (settings: WorkerSettings) => Worker;
 
-/** Each of these threads waits for its settings on its port. */
+/** Threads that were started ahead of time. Each waits to receive its settings on `port`. */
 const spares: { readonly thread: Worker; readonly port: MessagePort }[] = [];
 
 export function spawnThread(settings: WorkerSettings): Worker {
@@ -26,11 +26,11 @@ export function spawnThread(settings: WorkerSettings): Worker {
   return spare.thread;
 }
 
-/** Starts threads that `spawnThread` hands out later. The result ends those that were not needed. */
+/** Starts threads that `spawnThread` hands out later. Disposing of the result terminates the unused ones. */
 export function startSpareThreads(count: number): Disposable {
   for (let i = 0; i < count; i++) {
     const { port1: port, port2: settingsPort } = new MessageChannel();
-    // The thread that replaces a failed spare fails in the same way, and the pool reports that.
+    // Ignore a spare thread's error. Its replacement will fail in the same way, and the pool reports that failure.
     spares.push({ thread: create({ settingsPort }, [settingsPort]).on("error", () => {}), port });
   }
   return { [Symbol.dispose]: () => spares.splice(0).forEach(({ thread }) => void thread.terminate()) };

@@ -19,7 +19,7 @@ export interface StandaloneOptions {
   readonly resources: RunResources;
   readonly scenario?: number;
   readonly observer?: Observer;
-  /** This replaces the ordinary arena in `memory`. */
+  /** The arena to record into. By default, a plain `Arena` is created over `memory`. */
   readonly arena?: Arena | undefined;
 }
 

@@ -55,8 +55,8 @@ const REPORT_SPREAD_MS = 900;
 const MIN_DIAGNOSED_MS = 500;
 
 /**
- * A run that begins here at most this long after its start still has all its arrivals, which are sent or dropped as
- * late. With less, a busy machine loses the first ones. With seconds, the segments would no longer reach back far enough.
+ * If a run reaches this agent at most this late, its first arrivals are still sent or counted as dropped. With less, a
+ * busy machine would lose them. With several seconds, the assignment's segments would not reach back far enough.
  */
 const FRESH_START_MS = 250;
 
@@ -182,7 +182,7 @@ export class ThreadEngine {
       });
     });
     this.#passLate(run);
-    // The caller may be the core, which must not be entered again from here.
+    // Report asynchronously, because the caller may be the core, which is not re-entrant.
     if (isAwaited || isIdle(run)) setImmediate(() => this.#reportNow(run, isAwaited));
   }
 
@@ -325,7 +325,7 @@ export class ThreadEngine {
     };
   }
 
-  /** Gives each late arrival that the core has sent to the thread that owns its VU, or else to any that has not finished. */
+  /** Passes each late arrival from the core to the thread that owns its VU, or else to any unfinished thread. */
   #passLate(run: Run): void {
     const late = run.ranges.takeLate();
     if (late.length === 0) return;
@@ -344,8 +344,8 @@ export class ThreadEngine {
   }
 
   /**
-   * An agent that leaves reports at once. Any other waits for its next report, because an arrival comes back as long as the
-   * core and the threads disagree on its owner.
+   * Queues late arrivals for the core. Only an agent that is leaving reports them at once. Otherwise an arrival would
+   * bounce back and forth rapidly for as long as the core and the threads disagree on its owner.
    */
   #released({ run: id, arrivals }: LateMessage): void {
     const run = this.#runs.get(id);
@@ -397,7 +397,7 @@ export class ThreadEngine {
     else if (isWanted) this.#options.onSnapshot(this.#snapshot(run, isIdle(run) ? "idle" : "busy"));
   }
 
-  /** An idle run is reported as completely as one that is done, because no other report may follow. */
+  /** An idle run sends a complete snapshot, as a finished run does, because this may be its last report. */
   #snapshot({ report, ranges, assignment }: Run, state: "busy" | "idle" | "done"): Snapshot & WithRanges {
     const snapshot = { ...report.snapshot(this.#now(), state !== "busy"), done: state === "done" };
     return assignment.ranges === undefined ? snapshot : { ...snapshot, ranges: ranges.report(state) };

@@ -65,7 +65,7 @@ export class ThreadPool {
   /** Spawns the threads. Does nothing if they are already running. */
   start(): void {
     if (this.#slots.length > 0 || this.#closed) return;
-    // The agent does this for a sandbox, which may not read /proc.
+    // Skip this in a sandbox, which may not read /proc. The agent lowers the sandbox's helper threads instead.
     if (!this.#options.settings.runsScripts) lowerHelperThreads();
     this.#slots = Array.from({ length: this.#options.workers }, (_, index) => this.#slot(index));
   }

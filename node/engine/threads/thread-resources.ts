@@ -1,4 +1,4 @@
-// Gives the code of a run in a thread its resources, whose log lines and aborts go to the main thread.
+// Builds a thread's `RunResources`, which forward a run's log lines and aborts to the main thread.
 
 import type { Plan } from "../../plan/types.ts";
 import type { RunInputs, RunResources } from "../base/resources.ts";

@@ -8,7 +8,7 @@ import type { EngineFactory } from "./process-engine.ts";
 import type { Runners, Runtime } from "./runners.ts";
 
 export interface EngineTool extends Pick<PlanTool, "kind" | "traits"> {
-  /** Runs the iterations in load threads. A tool has this or `engine`. */
+  /** Runs the iterations in load threads. A tool defines either `runtime` or `engine`. */
   runtime?(): Runtime;
   /** Runs the test in processes of its own. */
   engine?(): EngineFactory;
@@ -23,7 +23,7 @@ export function runtimeOf(plan: Plan): Runtime {
 }
 
 export function loadRunners(isInSandbox: boolean): Runners {
-  // While it waits for its plan, a thread loads the first runtime that it could get, which is the most common one.
+  // Load the first matching runtime now, while the thread waits for its plan. It is the most commonly used one.
   ENGINE_TOOLS.all().find(({ traits }) => (traits.runsInSandbox ?? false) === isInSandbox)!.runtime!();
   return (plan) => runtimeOf(plan).runnersOf(plan);
 }

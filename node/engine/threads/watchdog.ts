@@ -9,11 +9,11 @@ const CHECK_INTERVAL_MS = 1000;
  * scripts that compute on purpose. Suspending the whole process is harmless, because the checks stop too.
  */
 const MAX_SILENT_CHECKS = 5;
-/** A thread that loads a script gets this many, because its init code may have large files to parse. */
+/** The limit on checks without a pulse while a thread loads a script, whose init code may parse large files. */
 const MAX_SILENT_CHECKS_WHILE_LOADING = 60;
-/** The thread must also have used this much CPU time for each of those checks. Otherwise it may only be waiting for a core. */
+/** A silent thread counts as hung only if it used this much CPU time per check. Otherwise it may be starved of CPU. */
 const MIN_CPU_PER_CHECK_MS = 600;
-/** After this many further checks it counts as hung anyway, because a blocked thread uses no CPU time. */
+/** After this many further checks, a silent thread counts as hung even without CPU use, because it may be blocked. */
 const MAX_EXTRA_CHECKS = 55;
 
 /** A thread's pulse memory has two Int32: the counter, and a flag that is 1 while the thread loads a script. */
@@ -63,7 +63,7 @@ export class Watchdog {
       }
       silence.checks++;
       this.#judge(thread, silence);
-      // The request fails if the thread has ended meanwhile.
+      // Ignore errors. Reading the CPU time fails if the thread has exited in the meantime.
       this.#measure(thread, silence).catch(() => {});
     }
   }

@@ -42,7 +42,7 @@ const MAX_SLEEP_MS = 60_000;
 const COLLECT_AFTER_MS = 500;
 
 const port = parentPort!;
-// A script is never run for a warm-up, so its threads save the time to load that code. A spare thread runs no scripts.
+// Script threads skip the warm-up code, because scripts are never warmed up. Spare threads never run scripts.
 const { runsScripts = false, settingsPort } = workerData as Partial<WorkerSettings> & { settingsPort?: MessagePort };
 const runners = loadRunners(runsScripts);
 const [warmups] = await Promise.all([
@@ -102,8 +102,8 @@ function loop(): void {
 }
 
 /**
- * Handles the messages that are waiting, and returns a swarm time before which no other was sent. After a stall a timer
- * fires before they are delivered, and the turn would start arrivals that the agent has given up meanwhile.
+ * Handles all queued messages, and returns a swarm time up to which none is pending. After a stall, timers fire before
+ * messages are delivered, so a turn could otherwise start arrivals that the agent no longer owns.
  */
 function receiveAll(): number {
   for (;;) {
@@ -114,7 +114,7 @@ function receiveAll(): number {
   }
 }
 
-/** Clearing a timer while it fires would make Node discard its list of timers, and build a new one for the next. */
+/** Forgets the timer so that `loop` does not clear it. Clearing a firing timer makes Node rebuild its timer list. */
 function onTimer(): void {
   timer = null;
   loop();
@@ -124,7 +124,7 @@ function wake(): void {
   immediate ??= setImmediate(loop);
 }
 
-/** Rounding down would wake the thread twice for each arrival, and the second tick would come no sooner. */
+/** Rounds up to whole milliseconds. Rounding down would wake the thread too early, and then a second time. */
 function sleepMs(untilDueMs: number): number {
   return Math.min(MAX_SLEEP_MS, Math.max(TICK_MS, Math.ceil(untilDueMs)));
 }
@@ -137,7 +137,7 @@ function finish(run: RunLoad): void {
   if (runs.size === 0) protocols.close();
   if (holdsFiles) setTimeout(freeFiles, COLLECT_AFTER_MS).unref();
   port.postMessage({ kind: "finished", run: run.run, adopted: run.adopted } satisfies FromWorker);
-  // A member of a swarm preloads no flows, so it caches their code now, when that delays nothing.
+  // In a swarm, flows skip `preload`, so write the compile cache now, while the thread is idle.
   if (runs.size === 0) flushCompileCache();
 }
 
@@ -147,7 +147,7 @@ function whileLoading(load: () => void): void {
   endLoading();
 }
 
-/** Making a runner loads the script. The runners of the run then find it under the same resources. */
+/** Loads the script by creating throwaway runners. The real run finds the loaded script through `preloaded`. */
 function loadScript({ run, plan, inputs }: Omit<PreloadMessage, "kind">): void {
   const resources = threadResources(run, inputs, notify, plan);
   const memory = allocateArena(shapeOf(plan));
@@ -160,9 +160,9 @@ async function preload(message: PreloadMessage): Promise<void> {
   loadDataModules(plan);
   if (runsScripts) {
     whileLoading(() => loadScript(message));
-    // The init code goes on after each `await`, and that must not take the time of the load.
+    // Let init code that uses `await` continue now, rather than after the load has started.
     await new Promise(setImmediate);
-    // A slow first request would make arrivals late, whereas VUs simply wait for it.
+    // Warm up only for arrival-rate executors, where a slow first request would make iterations start late.
     if (plan.scenarios.some(({ executor }) => "curve" in executor)) await warmUpClient();
   } else {
     whileLoading(() => runtimeOf(plan).preload?.(plan, protocols));
@@ -184,13 +184,13 @@ function freeFiles(): void {
 
 function start(sent: StartMessage): void {
   const message = { ...sent, inputs: withSetupText(sent.inputs ?? NO_INPUTS) };
-  // A script's threads end with their sandbox.
+  // A script's files need no freeing, because its threads end with the sandbox.
   holdsFiles ||= !runsScripts && message.plan.files !== undefined;
   whileLoading(() => {
     // A thread that replaces another has not loaded the script yet.
     if (runsScripts && preloaded === undefined) loadScript(message);
     runs.set(message.run, new RunLoad(message, deps, preloaded?.isAborted ? undefined : preloaded));
-    // Searching a large result of setup for credentials takes longer than an iteration may compute.
+    // Find the credentials in setup's result now. For a large result, that would trip the watchdog in an iteration.
     if (preloaded !== undefined) concealedOf(preloaded);
   });
   warmup?.prepare(message);

@@ -1,4 +1,4 @@
-// The row of JMeter plans, which real JMeter runs in one JVM on each agent.
+// The entry for JMeter in the table of tools. Real JMeter runs the plans, in one JVM on each agent.
 
 import { createRequire } from "node:module";
 import type { Tool } from "../tool.ts";

@@ -83,7 +83,7 @@ export function warmupOf(plan: Plan, share: number, origin: string): Plan {
   return { ...own, targets: [origin, origin.replace("http:", "tcp:")], scenarios, data, thresholds: [] };
 }
 
-/** The warm-up must not take the unique rows of the run, or end because there are none left. */
+/** Removes `order: unique`, so that the warm-up neither consumes the run's rows nor runs out of rows. */
 function repeating({ order: _order, ...table }: Plan["data"][string]): Plan["data"][string] {
   return table;
 }

@@ -1,4 +1,4 @@
-// `loadswarm jmeter` takes the command line of JMeter without its window, and runs the plan here or on a swarm.
+// `loadswarm jmeter` accepts JMeter's non-GUI command line, and runs the plan locally or on a swarm.
 
 import { mkdirSync } from "node:fs";
 import { dirname } from "node:path";
@@ -99,7 +99,7 @@ async function loadPlan(source: string, options: Options, io: Io): Promise<Loade
   throw error.code === "USAGE" ? error : new CannotLoad(error.code, error.message, error.hint, error);
 }
 
-/** As JMeter does, this makes the folders of the files. @throws LoadswarmError USAGE */
+/** Checks the output files, and creates their folders as JMeter does. @throws LoadswarmError USAGE */
 function checkOutputs(files: Readonly<Record<string, string | undefined>>, inputs: readonly string[], io: Io): void {
   const outputs = Object.entries(files).flatMap(([flag, file]) => (file === undefined ? [] : [{ flag, file }]));
   for (const { flag, file } of outputs) {
@@ -113,7 +113,7 @@ function checkOutputs(files: Readonly<Record<string, string | undefined>>, input
   checkFiles(outputs, inputs, io);
 }
 
-/** One that fails at its end does not keep the others from ending. */
+/** Combines several companions into one. If the `end` of one fails, the others still finish. */
 function together(companions: readonly Companion[]): Companion {
   return {
     update: (summary) => companions.forEach((each) => each.update?.(summary)),

@@ -8,7 +8,7 @@ const MULTIPLY =
   "use --to URL instead. Each remote engine ran the whole plan, and a swarm divides it, so multiply the threads and " +
   "the rates for all threads by your number of engines";
 
-/** JMeter itself applies these on every agent. */
+/** These flags are passed on to the JMeter of every agent. */
 const PASSED_ON = [
   { name: "propfile", short: "p", value: "FILE", help: "use this file in place of jmeter.properties" },
   { name: "addprop", short: "q", value: "FILE", help: "read more properties from this file" },

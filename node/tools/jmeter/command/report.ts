@@ -1,4 +1,4 @@
-// Has JMeter make its own report from the JTL file of a run.
+// Runs JMeter's own report generator on the JTL file of a run.
 
 import { execFile } from "node:child_process";
 import { existsSync, mkdtempSync, readdirSync, rmSync, statSync } from "node:fs";
@@ -9,7 +9,7 @@ import { LoadswarmError } from "../../../common/errors.ts";
 import type { Variables } from "../../../engine/base/program.ts";
 import { findJava } from "../runtime/find-jmeter.ts";
 
-/** These are all that JMeter writes into the folder, so -f removes nothing else. */
+/** Matches everything that JMeter writes into the report folder. -f deletes only these files. */
 const PARTS = /^(index\.html|statistics\.json|content|sbadmin2-[\d.]+)$/;
 
 export interface Report {
@@ -18,7 +18,7 @@ export interface Report {
   readonly replaces: boolean;
 }
 
-/** JMeter too refuses these before the run. @throws LoadswarmError USAGE */
+/** Checks the results file and the report folder before the run, as JMeter does. @throws LoadswarmError USAGE */
 export function checkReport({ results, folder, replaces }: Report): void {
   if (!replaces && (statSync(results, { throwIfNoEntry: false })?.size ?? 0) > 0)
     throw new LoadswarmError("USAGE", `the results file ${results} is not empty`, "Add -f to replace it.");
@@ -43,7 +43,7 @@ export async function makeReport(report: Report, home: string, args: readonly st
   const { results, folder } = report;
   const scratch = mkdtempSync(join(tmpdir(), "loadswarm-report-"));
   const own = ["-j", join(scratch, "jmeter.log"), `-Jjmeter.reportgenerator.temp_dir=${join(scratch, "temp")}`];
-  // Like JMeter's own script, this takes the JVM's flags from these variables.
+  // Like JMeter's start script, take the JVM's flags from HEAP and JVM_ARGS.
   const jvm = `-Djava.awt.headless=true ${env["HEAP"] ?? ""} ${env["JVM_ARGS"] ?? ""}`.trim().split(/\s+/);
   const jar = ["-jar", join(home, "bin", "ApacheJMeter.jar")];
   try {

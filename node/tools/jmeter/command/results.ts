@@ -9,7 +9,7 @@ import { fileReason } from "../../../common/file-errors.ts";
 import { printable } from "../../../common/printable.ts";
 import type { Inspection } from "../runtime/inspect.ts";
 
-/** A full disk must not end a run, so the first error is kept until `close`. */
+/** An output file that defers its first write error until `close`, so that a full disk does not end the run. */
 class GrowingFile {
   readonly #path: string;
   #descriptor: number | null = null;
@@ -48,7 +48,7 @@ class GrowingFile {
 
 export interface ResultsFile extends Readonly<Inspection["results"]> {
   readonly path: string;
-  /** If false, the samples follow those that the file has, as they do in JMeter. */
+  /** If false, new samples are appended to an existing file, as in JMeter. */
   readonly replaces: boolean;
 }
 
@@ -61,7 +61,7 @@ export function writeResults(results: ResultsFile, source: RunSource, note: (tex
   file.change((descriptor) => {
     const { size } = fstatSync(descriptor);
     if (size === 0) return file.write(results.header);
-    // A file in XML must lose its closing tag before more samples follow.
+    // Remove the closing tag of an existing XML file, so that more samples can be appended.
     const closing = results.footer.trim();
     if (closing === "") return;
     const tail = Buffer.alloc(Math.min(size, closing.length + 16));
@@ -86,7 +86,7 @@ export function writeLog(path: string, source: RunSource): Companion {
     true,
   );
   let copying: Promise<void> | null = null;
-  // The next poll asks again for the lines that a failed one has missed.
+  // Ignore a failed poll. The next poll fetches the lines that were missed.
   const poll = (): Promise<void> =>
     (copying ??= copy()
       .catch(() => {})

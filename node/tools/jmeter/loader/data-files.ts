@@ -7,9 +7,9 @@ import { filesIn, isFile } from "../../../loader/files/project-files.ts";
 import type { Inspection } from "../runtime/inspect.ts";
 import { type Element, propertyOf } from "./elements.ts";
 
-/** Matches a variable or a function call, with one more inside it. */
+/** Matches a JMeter variable or function call, `${…}`, with up to one level of nesting. */
 const REFERENCE = /\$\{(?:[^{}]|\{[^{}]*\})*\}/g;
-/** Matches the file of a function that reads one, and a quoted name of a file in a script. */
+/** Matches the file argument of JMeter's file-reading functions, or a quoted file name in a script. */
 const NAMED_IN_TEXT =
   /\$\{__(?:FileToString|CSVRead|StringFromFile|XPath)\(((?:\$\{[^{}]*\}|[^,)]){1,300})|["']\/?([\w${}./ -]{1,300}\.[A-Za-z]\w{0,9})["']/g;
 /** These properties of JMeter list jars, or folders of them. */
@@ -29,13 +29,13 @@ export const isScript = ({ kind }: Pick<Named, "kind">): boolean => /JSR223|Bean
 function candidatesOf(name: string, folders: readonly string[]): string[] {
   const pattern = name.replace(REFERENCE, "*");
   if (pattern === name) return folders.map((folder) => resolve(folder, name)).filter(isFile);
-  // Such a pattern would match files that have nothing to do with the test.
+  // Skip a pattern that starts with a wildcard, because it would match unrelated files.
   if (/^[./]*\*/.test(pattern)) return [];
   return folders.flatMap((cwd) => globSync(pattern, { cwd }).map((each) => resolve(cwd, each))).filter(isFile);
 }
 
 /**
- * Returns the files that elements name, and the names that nothing is known to match before the run.
+ * Returns the `paths` of the files that elements name, and in `open` the names that cannot be resolved before the run.
  * @throws LoadswarmError PLAN_UNREADABLE if a file is missing
  */
 export function filesOfElements(named: readonly Named[], { plan, cwd }: Folders): { paths: string[]; open: Named[] } {
@@ -56,7 +56,7 @@ export function filesOfElements(named: readonly Named[], { plan, cwd }: Folders)
   return { paths, open };
 }
 
-/** Returns the files that functions, scripts and variables seem to name. Only relative names below the folders count. */
+/** Returns the files that functions, scripts and variables seem to name. Absolute paths must be inside `folders`. */
 export function filesInTexts(texts: readonly string[], variables: Inspection["variables"], folders: Folders): string[] {
   const names = texts.flatMap((text) => Array.from(text.matchAll(NAMED_IN_TEXT), (match) => match[1] ?? match[2]!));
   const known = (name: string): string =>

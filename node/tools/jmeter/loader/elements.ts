@@ -6,9 +6,9 @@ import { type Place, PlacedError } from "../../../common/diagnostic.ts";
 import { readBlob } from "../../../loader/files/blobs.ts";
 import { isFile } from "../../../loader/files/project-files.ts";
 
-/** The parsed form takes about twenty times as much memory. Recorded plans have a few MiB. */
+/** The size limit of a .jmx file. Parsing takes about 20 times as much memory. Recorded plans have a few MiB. */
 const MAX_PLAN_BYTES = 32 * 2 ** 20;
-/** This bounds the recursion. JMeter's editor is hard to use beyond a tenth of it. */
+/** The limit on nesting, which bounds the recursion. JMeter's editor is hard to use beyond 20 levels. */
 const MAX_DEPTH = 200;
 
 const SAVE_AGAIN = "Open the file in JMeter, and save it again.";
@@ -43,13 +43,13 @@ export function readElements(plan: string, cwd: string, prefix: string): Element
   const seen = new Set<string>();
 
   function readFile(file: string, group: Element | null, including: readonly string[]): void {
-    // The same fragment has the same elements wherever a group includes it.
+    // Read each file only once per thread group, because including it again adds no new elements.
     const key = JSON.stringify([file, group?.place]);
     if (seen.has(key)) return;
     seen.add(key);
     found.files.add(file);
     const root = parse(file);
-    // A module controller can run an element that is disabled where it stands.
+    // A Module Controller can run a disabled element, so collect the names that such controllers refer to.
     const paths = [...root.getElementsByTagName("ModuleController")].flatMap((each) => propertiesOf(each));
     const referred = new Set(paths.map(([, value]) => value));
     const visit = (tree: XmlElement, outer: Element | null, depth: number): void => {
@@ -102,7 +102,7 @@ function parse(file: string): XmlElement {
   const invalid = (line: number, reason: string, hint = SAVE_AGAIN): PlacedError =>
     new PlacedError("PLAN_INVALID", { file: shown, line: Math.max(1, line), column: 1 }, reason, hint);
   if (text.slice(0, 100).includes("\0")) throw invalid(1, "this is not text in UTF-8", "Save the plan as UTF-8.");
-  // An entity can read a file of the agent, or grow without bounds. JMeter never writes a DOCTYPE.
+  // Reject DOCTYPEs, which JMeter never writes. An XML entity could read an agent's files or expand without limit.
   const doctypeAt = text
     .slice(0, Math.max(0, text.search(/<jmeterTestPlan\b/)) || undefined)
     .search(/<!(DOCTYPE|ENTITY)/);

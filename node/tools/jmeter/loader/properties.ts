@@ -23,7 +23,7 @@ function entriesOf(file: string): [string, string][] {
 /** @throws LoadswarmError PLAN_UNREADABLE */
 export function propertiesOf(flags: readonly Flag[], home: string, cwd: string): Properties {
   const files = new Map<string, string>();
-  // JMeter prefers these files of the working directory to its own, so the user's replace those of an agent's JMeter.
+  // Ship the user's copies in the working directory, where they take precedence over those of an agent's JMeter.
   for (const name of ["user.properties", "system.properties"]) {
     const source = [join(cwd, name), join(home, "bin", name)].find(isFile);
     if (source !== undefined && entriesOf(source).length > 0) files.set(join(cwd, name), source);

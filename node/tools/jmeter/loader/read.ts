@@ -17,10 +17,10 @@ import { FILE_FLAGS, type Flag, propertiesOf } from "./properties.ts";
 import { refuseSharedState, sharedStateOf } from "./shared-state.ts";
 
 export interface Options extends SourceValues {
-  /** The commands that start or reach agents have one of these two. */
+  /** `agents` is set by commands that start agents, and `to` by commands that connect to a swarm. */
   readonly agents?: number;
   readonly to?: unknown;
-  /** Only `loadswarm jmeter` sets these two. */
+  /** Only `loadswarm jmeter` sets `jmeterFlags` and `wantsResults`. */
   readonly jmeterFlags?: readonly Flag[];
   readonly wantsResults?: boolean;
 }
@@ -31,7 +31,7 @@ export interface LoadedJmx extends LoadedPlan {
 
 const AS_PROPERTY = "Let the plan read a property, as in ${__P(threads,1)}, and set it with -e threads=50.";
 
-/** These flags change what a JMeter plan decides itself. Each maps to what to do instead. */
+/** The flags that cannot be used with a JMeter plan, each with a hint on what to do instead. */
 const NOT_FOR_JMETER = {
   vus: AS_PROPERTY,
   rate: AS_PROPERTY,
@@ -43,7 +43,7 @@ const NOT_FOR_JMETER = {
 } as const;
 
 const VARIABLE_READ = /(?:getenv\(\s*(?:\)\s*(?:\.get\w*\(|\[)\s*)?["']|System\.env\.|\$\{__env\()(\w+)/g;
-/** These variables describe the user's machine, so an agent keeps its own. */
+/** These environment variables are specific to the user's machine, so they are not sent to the agents. */
 const OF_THE_MACHINE = /^(LOADSWARM_.*|JAVA_.*|JMETER_HOME|(DY)?LD_.*|PATH|HOME|PWD|TMPDIR)$/;
 
 export const read: Reader = async (input, context) => {
@@ -150,7 +150,7 @@ function thresholdsOf(entries: readonly string[]): Record<string, string[]> {
 export function argsOf(flags: readonly Flag[], cwd: string): string[] {
   return flags.flatMap(([flag, value]) => {
     if (FILE_FLAGS.includes(flag)) return [flag, relative(cwd, resolve(cwd, value))];
-    // In this form the history of runs masks the password.
+    // Use the long form, which the run history recognises and masks as a password.
     if (flag === "-a") return [`--password=${value}`];
     return ["-J", "-D", "-L"].includes(flag) ? [flag + value] : [flag, value];
   });
@@ -165,7 +165,7 @@ function scriptText({ name }: Element, { files }: Inspection, cwd: string): stri
 }
 
 /**
- * Agents have the files in a folder of their own, so a property of -J that leads to one must become relative.
+ * Makes absolute file paths in -J properties relative, because each agent has the files in a different folder.
  * @throws LoadswarmError PLAN_INVALID for an absolute path that is written anywhere else
  */
 function withRelativePaths(
@@ -186,7 +186,7 @@ function withRelativePaths(
     moved.add(value);
     return [flag, `${name}=${relative([...bases][0]!, value) || "."}${value.endsWith("/") ? "/" : ""}`];
   });
-  // A path that the plan builds from its own folder is right on every agent. The default of `__P` is written in it too.
+  // Only literal absolute paths are errors, including defaults of `__P`. Paths computed from the plan's folder work.
   const written = texts
     .map((text) => /^\$\{__P\([^,]*,(.*)\)\}/.exec(text)?.[1] ?? text)
     .filter((text) => !moved.has(text));

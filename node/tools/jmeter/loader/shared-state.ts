@@ -6,7 +6,7 @@ import { type Element, propertyOf } from "./elements.ts";
 
 const MAX_LISTED = 5;
 
-/** These match the kind of an element. */
+/** Patterns for `Element.kind`, each with the reason why such an element cannot be divided among agents. */
 const KINDS: readonly (readonly [RegExp, string])[] = [
   [/^SyncTimer$/, "is a barrier"],
   [/^CriticalSectionController$/, "is a lock"],
@@ -15,21 +15,21 @@ const KINDS: readonly (readonly [RegExp, string])[] = [
   [/\.\w*(CSV|Csv)\w*(DataSet|Data)\w*$|\.DirectoryListingConfig$/, "would give each agent all rows"],
 ];
 
-/** These match a property or a script. */
+/** Patterns for the text of a property or script, each with the reason why it cannot be divided among agents. */
 const CODE: readonly (readonly [RegExp, string])[] = [
   [/\$\{__fifo\w+\(/, "uses a queue"],
   [/\$\{__(CSVRead|StringFromFile|XPath)\(/, "would give each agent all rows"],
 ];
 
-/** Code that names one of these may change what the agents then pass on to each other (SharedValues.java). */
+/** Matches code that may use the JVM-wide values that agents synchronise with each other (SharedValues.java). */
 const VALUES = /\bprops\b|\$\{__setProperty\(|\bJMeterUtils\b|\bbsh\.(shared|system)\b|\bgetNumberOfThreads\b/;
 const READ = String.raw`\b(?:props|bsh\.shared|JMeterUtils)\b[^;\n]{0,200}?`;
-/** Matches the reading of such a value, directly or into a variable that is used later. */
+/** Matches a read of a JVM-wide value, or an assignment of one to a variable up to a later use of that variable. */
 const READ_THEN = String.raw`(?:${READ}|\b(\w+)\s*=[^;\n=]{0,100}${READ}[;\n][^]{0,5000}?\b\1\s*)`;
 const WRITE =
   /\$\{__setProperty\(|\b(props|JMeterUtils)\.(put|setProperty)\b|\b(props|bsh\.shared)(\[[^\]\n]*\]|\.\w+)\s*([-+]?=(?![=~])|\+\+|--)/;
 
-/** Values take a moment to reach other agents, so code that builds on the previous value would lose changes. */
+/** Read-modify-write patterns. They would lose updates, because values take a moment to reach other agents. */
 const UPDATES: readonly (readonly [RegExp, string])[] = [
   [/\bsynchronized\b/, "takes a lock"],
   [/\bprops\.(compute\w*|merge|putIfAbsent)\b/, "updates a property in one step"],
@@ -38,7 +38,7 @@ const UPDATES: readonly (readonly [RegExp, string])[] = [
 ];
 const INCREMENT = new RegExp(String.raw`${READ_THEN}(\+\+|--|[-+]=|[-+]\s*1L?\b)`);
 
-/** A setUp group may put one of these into a property, and each agent then gets a copy of it. */
+/** Matches Java's concurrency classes. Even if a setUp group creates the object, each agent gets a separate copy. */
 const CONCURRENT =
   /\b(Atomic(Integer|Long)|\w*Blocking(Queue|Deque)|ConcurrentLinked\w+|CountDownLatch|CyclicBarrier|Semaphore|ReentrantLock)\b/;
 
@@ -58,7 +58,7 @@ export function sharedStateOf(
     const code = [...properties.map(([, value]) => value), scriptOf(element)].join("\n").replace(/^[ \t]*\/\/.*/gm, "");
     const concurrent = /JSR223|BeanShell/.test(kind) ? CONCURRENT.exec(code)?.[0] : undefined;
     if (concurrent !== undefined) return `uses ${concurrent}`;
-    // Every process evaluates the user-defined variables for itself, with the same result.
+    // Skip groups that run once, and user-defined variables, which every process evaluates with the same result.
     if (runsOnce(group) || kind === "TestPlan" || kind === "Arguments") return undefined;
     if (propertyOf(element, "InterleaveControl.accrossThreads").toLowerCase() === "true")
       return "takes turns among threads";

@@ -12,7 +12,7 @@ export const sources: readonly Source[] = [
     recognises: (input) =>
       input.url === null &&
       (/\.jmx$/i.test(input.name) || /^\s*<[^]{0,4096}?jmeterTestPlan\b/.test(input.head().toString())),
-    // JMeter takes its proxy from its flags, and never from variables.
+    // JMeter takes its proxy from its flags, and ignores environment variables such as HTTP_PROXY.
     proxiesIn: () => ({}),
     module: () => import("./read.ts"),
   },

@@ -1,4 +1,4 @@
-// The format of a plan that runs a JMeter plan. Only commands write it.
+// The schema of a loadswarm plan that wraps a JMeter plan. Commands generate such plans, and users do not write them.
 
 import { LIMITS } from "../../../plan/defaults.ts";
 import { KEYS } from "../../../plan/document/schema.ts";
@@ -9,13 +9,13 @@ import { readText, type Schema, struct } from "../../../plan/syntax/schema-kit.t
 import { scenariosOf, startsOf } from "./scenarios.ts";
 import { type JmeterPlan, type JmeterSettings, settingsOf } from "./types.ts";
 
-/** JMeter has no limit for its setUp and tearDown groups. The swarm needs one to give up on an agent that hangs. */
+/** JMeter has no timeout for setUp and tearDown groups, but the swarm needs one in case an agent hangs. */
 const PHASE_TIMEOUT_MS = 3_600_000;
-/** Each sequence takes memory for every thread, on each agent and in the messages to its backup. */
+/** A sequence numbers a data file or counter. Each takes memory per thread, on every agent and in backup messages. */
 const MAX_SEQUENCES = 1000;
-/** Every agent holds the schedule of all threads of a group. */
+/** The number of threads is limited because every agent holds the schedule of all threads of a group. */
 const MAX_THREADS = 1_000_000;
-/** Agents write the files into a folder, which no name may leave. */
+/** Matches a relative path without `..`, so that no file is written outside the agent's folder for the run. */
 const RELATIVE = /^(?!\/|[A-Za-z]:|(.*\/)?\.\.(\/|$))[^\\\0]+$/s;
 
 const text = (description: string): Schema => leaf(readText(LIMITS.textBytes, 0), { type: "string" }, description);

@@ -2,7 +2,7 @@
 
 import { INTERNAL_PREFIX } from "../../../metrics/series/series.ts";
 
-/** This counter has the threads that have stopped for good. */
+/** A counter of the JMeter threads that have finished and will not run again. */
 export const STOPPED_THREADS = `${INTERNAL_PREFIX}stopped_threads`;
 /** The minimum of this gauge is the time of the run at which the first agent started the group. */
 export const GROUP_START = `${INTERNAL_PREFIX}group_start`;

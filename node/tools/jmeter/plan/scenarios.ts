@@ -26,7 +26,7 @@ export function scenariosOf(layout: Layout): Scenario[] {
     let name = group.name || "Thread Group";
     while (names.has(name)) name += ` ${i + 1}`;
     names.add(name);
-    // Only an engine with a pool stays ready for more work after its threads have stopped.
+    // A group that may end early gets a dummy pool, because only a run with a pool accepts more work once idle.
     const sequences = Math.max(group.sequences, Number(endsEarly && loops === undefined));
     const common = { name, startTimeMs: 0, gracefulStopMs: GRACEFUL_STOP_MS, flow: [], sequences };
     if (loops !== undefined) {

@@ -42,13 +42,13 @@ export interface ThreadGroup {
   readonly threads: number;
   /** This is absent if the threads loop until their time is over. */
   readonly loops?: number;
-  /** An Open Model group starts this many threads of one loop each. Its `threads` then only take turns in them. */
+  /** The number of one-loop threads that an Open Model group starts. They are assigned to its `threads` round-robin. */
   readonly arrivals?: number;
   /** The number of threads changes linearly between these points. */
   readonly curve: readonly (readonly [atMs: number, threads: number])[];
   readonly endMs?: number;
   /** True if the threads may stop before `endMs`, as at the end of a data file. */
   readonly endsEarly: boolean;
-  /** The number of data files, counters and throughput controllers that the threads take turns in. */
+  /** The number of data files, counters and throughput controllers that the group's threads share. */
   readonly sequences: number;
 }

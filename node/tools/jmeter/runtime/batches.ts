@@ -32,13 +32,13 @@ interface Tally {
     | readonly [kind: "died", scenario: number, reason: string]
     | readonly [kind: "assertion", scenario: number, label: string, name: string]
     | readonly [kind: "transaction", scenario: number, label: string, failure: string | null];
-  /** Says how often each value occurred: a time in ms, a number of dropped loops, or 1 for an assertion that held. */
+  /** How often each value occurred. A value is a time in ms, a number of dropped loops, or 1 for a passed assertion. */
   readonly values: Readonly<Record<string, number>>;
   readonly sent: number;
   readonly received: number;
 }
 
-/** In place of a status, JMeter names the class of the exception. The first pattern that matches gives the kind. */
+/** For a failed request, JMeter's response code names the exception. The first matching pattern gives the error kind. */
 const KINDS = [
   ["status", /^\d+$/],
   ["blocked", /Guard\$Refused/],
@@ -56,7 +56,7 @@ export class BatchRecorder {
   readonly #plan: Plan;
   readonly #part: Phase | GroupStarts;
   readonly #shown: (text: string) => string;
-  /** The values that thresholds select keep their series however many labels the plan produces. */
+  /** The `tag=value` pairs that thresholds refer to. Their series are kept however many labels the plan produces. */
   readonly #selected: ReadonlySet<string>;
   readonly #announced = new Set<number>();
 
@@ -129,10 +129,10 @@ export class BatchRecorder {
     const fixed = { protocol: "http", status, expected_response: String(error === null) };
     const slot = this.#slot(REQUESTS, "requests", scenario, fixed, { name, method });
     series.traffic(slot, Math.max(0, sent), Math.max(0, received));
-    // Other samplers use the code 500 for an error of their own, which is no response of the target.
+    // Non-HTTP samplers report their own errors with code 500, which must not count as a status from the target.
     const isOwnCode = method === "" && sent + received <= 0 && /^\d+$/.test(code);
     const ownKind = isOwnCode ? "other" : (KINDS.find(([, pattern]) => pattern.test(code))?.[0] ?? "other");
-    // An assertion also fails on a request that got no response, which is then the better reason.
+    // Assertions also fail when there was no response. In that case, report the connection error instead.
     const isOfCheck = failure !== null && (ownKind === "status" || ownKind === "other");
     const [kind, reason] = isOfCheck ? ["check", failure] : [ownKind, error];
     const failed = error === null ? null : this.#failure(scenario, kind, reason!, status, { name, method });

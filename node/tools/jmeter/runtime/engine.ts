@@ -16,7 +16,7 @@ import { BatchRecorder } from "./batches.ts";
 import { GroupStarts } from "./group-starts.ts";
 import { javaCommand, searchPathOf } from "./java.ts";
 
-/** A JVM gets only these of an agent's variables, because the others may hold its keys. */
+/** The JVM inherits only these environment variables from an agent, because others may hold the agent's keys. */
 const PASSED_ON = ["PATH", "JAVA_HOME", "HEAP", "JVM_ARGS", "TMPDIR", "TZ"];
 
 export const createEngine: EngineFactory = (options) =>
@@ -65,7 +65,7 @@ function testOf(run: string, plan: Plan, inputs: RunInputs, options: ToolEngineO
   };
 }
 
-/** Returns the folder around the working directory that has the plan's file, or null, as for an upload. */
+/** Returns the local folder with the plan's original files, or null if they are not here, as for an upload. */
 function rootOfOriginals(plan: Plan): string | null {
   const { file, cwd } = settingsOf(plan);
   const root = resolve(relative(join("/", cwd), "/"));

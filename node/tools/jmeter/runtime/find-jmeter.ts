@@ -5,14 +5,14 @@ import { dirname, join, resolve } from "node:path";
 import { LoadswarmError } from "../../../common/errors.ts";
 import { findProgram, type Variables } from "../../../engine/base/program.ts";
 
-/** The adapter extends classes of JMeter that change between its minor versions. */
+/** Only 5.6 is supported, because our Java adapter extends JMeter classes that change between minor versions. */
 const SUPPORTED_VERSION = /^5\.6(\.|$)/;
 
 const INSTALL = "Unpack Apache JMeter 5.6.3, and name its folder with JMETER_HOME or --jmeter.";
 
 const isHome = (folder: string): boolean => existsSync(join(folder, "bin", "ApacheJMeter.jar"));
 
-/** Homebrew's command is a script beside the folder `libexec`, which is the home. */
+/** Finds JMeter's home from the `jmeter` command. With Homebrew, the home is the folder `libexec` beside `bin`. */
 function homeOfCommand(command: string): string | undefined {
   const parent = dirname(dirname(realpathSync(command)));
   return [parent, join(parent, "libexec")].find(isHome);
@@ -20,7 +20,7 @@ function homeOfCommand(command: string): string | undefined {
 
 /** Returns the absolute path of JMeter's folder. @throws LoadswarmError CONFIG_INVALID */
 export function findJmeter(explicit: string | null | undefined, env: Variables, platform = process.platform): string {
-  // The adapter needs a pipe beyond the standard three, and the agent kills it by its process group.
+  // The JVM needs extra pipes, and is killed by process group. Windows supports neither.
   if (platform === "win32")
     throw new LoadswarmError("CONFIG_INVALID", "JMeter plans cannot run on Windows", "Run loadswarm in WSL.");
   const named = explicit || env["LOADSWARM_JMETER"] || env["JMETER_HOME"];
@@ -40,7 +40,7 @@ export function findJmeter(explicit: string | null | undefined, env: Variables, 
   return home;
 }
 
-/** Only the jars from Maven have their version in their names. Of others the adapter checks it. */
+/** Reads the version from a jar's name, which only Maven's jars have. Otherwise the Java adapter checks it later. */
 function versionOf(home: string): string | undefined {
   const folder = join(home, "lib", "ext");
   const names = existsSync(folder) ? readdirSync(folder) : [];

@@ -1,4 +1,4 @@
-// Decides when each thread group starts. In a serial plan that may be only once the whole swarm has ended the one before.
+// Decides when each thread group starts. In a serial plan, the whole swarm must first end the previous group.
 
 import type { Summary } from "../../../core/summary-type.ts";
 import { PROCESS_CRASH } from "../../../metrics/series/series.ts";
@@ -6,7 +6,7 @@ import type { Plan, Scenario } from "../../../plan/types.ts";
 import { startsOf, timedScenario } from "../plan/scenarios.ts";
 import { settingsOf, type ThreadGroup } from "../plan/types.ts";
 
-/** Each agent asks the swarm at this interval, and in a large swarm so seldom that ten ask in a second. */
+/** How often each agent polls the swarm. A large swarm polls less often, so that it makes ten polls a second in all. */
 const POLL_MS = 500;
 const POLL_MS_PER_AGENT = 100;
 /**
@@ -16,9 +16,9 @@ const POLL_MS_PER_AGENT = 100;
 const QUIET_MS = 30_000;
 
 export class GroupStarts {
-  /** A group is added when its start is known. */
+  /** The scenarios whose VU time is counted. A group is added once its start time is known. */
   readonly metered: Scenario[] = [];
-  /** The times count from the start of the run. */
+  /** The start of each group, relative to the start of the run, or null if it is not known yet. */
   readonly startsMs: (number | null)[];
   /** The threads of each group that have stopped for good on this agent. */
   readonly stoppedHere: number[];
@@ -49,7 +49,7 @@ export class GroupStarts {
         this.#start(i, knownMs ?? Math.round(elapsedMs));
       this.#isOver[i] ||= this.#hasEnded(i, elapsedMs);
     }
-    // The throughput timers of the other groups take over the rate of a group that is over.
+    // Poll while a group may end early, because the other groups' throughput timers then take over its rate.
     const isAwaited = this.#groups.some(({ loops, endsEarly }, i) => !this.#isOver[i] && (loops || endsEarly));
     const isOpen = this.#isOver.filter((isOver) => !isOver).length > 1;
     if (isOpen && (isAwaited || this.startsMs.includes(null)) && elapsedMs >= this.#pollAtMs)

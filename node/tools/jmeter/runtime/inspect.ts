@@ -16,7 +16,7 @@ export interface Inspection {
   /** The evaluated properties that name a file. `kind` is the class of the element, without its package. */
   readonly files: readonly Readonly<Record<"element" | "kind" | "property" | "value", string>>[];
   readonly variables: Readonly<Record<string, string>>;
-  /** Each sentence names something that works only if one process runs the whole plan. */
+  /** Descriptions of the plan's features that work only if a single process runs the whole plan. */
   readonly local: readonly string[];
   /** The results file begins and ends with these texts. */
   readonly results: { readonly header: string; readonly footer: string };
@@ -30,7 +30,7 @@ export async function inspect(
 ): Promise<Inspection> {
   const { file, cwd, jars, env } = options;
   const responses: Response[] = [];
-  // The optimising compiler would cost more than it saves in so short a time.
+  // Disable the optimising JIT compiler, which costs more than it saves in such a short process.
   const quick = { ...env, JVM_ARGS: `-XX:TieredStopAtLevel=1 ${env["JVM_ARGS"] ?? ""}` };
   const command = javaCommand({ ...options, env: quick }, "loadswarm.Main");
   const job = new MessageProcess<Response>(command, undefined, (message) => void responses.push(message));

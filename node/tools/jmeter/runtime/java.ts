@@ -10,15 +10,15 @@ import { findJava } from "./find-jmeter.ts";
 
 export const SOURCES = join(import.meta.dirname, "java", "loadswarm");
 
-/** JMeter's own start script opens all of these but java.io, in which the adapter reaches its pipes. */
+/** The packages for `--add-opens`: those of JMeter's start script, plus java.io, which the adapter needs for its pipes. */
 const OPENED = [
   ...["io", "lang", "lang.invoke", "util", "text"].map((name) => `java.base/java.${name}`),
   ...["sun.awt", "sun.swing", "javax.swing.text.html", "java.awt", "java.awt.font"].map((one) => `java.desktop/${one}`),
 ];
 
 /**
- * A read-only home leaves the temporary folder. The classes appear by a rename, since agents may compile at once. The
- * allow-list needs a security manager, which Java 18 to 23 permit only with a flag that later versions refuse.
+ * Compiles the adapter if needed (in a temporary folder if the cache is read-only), and starts Java. The classes are
+ * renamed into place since agents may race. The allow-list needs the `allow` flag on Java 18 to 23; 24 rejects it.
  */
 const START = `java=$1 classes=$2 path=$3 sources=$4; shift 4
 if [ ! -d "$classes" ]; then
@@ -67,7 +67,7 @@ export function javaCommand({ home, cwd, env, jars }: JavaOptions, main: string,
   return { program: "/bin/sh", args: ["-c", START, "jmeter", ...own], cwd, env };
 }
 
-/** JMeter looks for functions and other plug-ins only in the jars of this property. */
+/** Returns the flag that sets `search_paths`, where JMeter looks for functions and other plug-ins. */
 export function searchPathOf(cwd: string, jars: readonly string[]): string[] {
   return jars.length === 0 ? [] : [`-Jsearch_paths=${jars.map((jar) => resolve(cwd, jar)).join(";")}`];
 }

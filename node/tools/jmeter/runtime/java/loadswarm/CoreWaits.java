@@ -1,4 +1,4 @@
-// Measures for what part of their time the threads of the load wait for a core, which only Linux tells.
+// Measures the fraction of time that JMeter's threads spend waiting for a CPU core. It works only on Linux.
 
 package loadswarm;
 
@@ -13,7 +13,7 @@ final class CoreWaits {
   private double readAtMs = Link.nowMs();
   private double waitedMs;
 
-  /** Returns the part since the last call. */
+  /** Returns the fraction of time that the threads have waited since the last call. */
   static double fractionIn(List<Group> groups) {
     double waitedMs = 0;
     double elapsedMs = 0;
@@ -33,7 +33,7 @@ final class CoreWaits {
     try {
       file = Path.of("/proc/thread-self/schedstat").toRealPath();
     } catch (IOException unknown) {
-      // The CPU time of the process then decides alone.
+      // Without this file, only the CPU time of the process is used to detect saturation.
     }
   }
 

@@ -1,4 +1,4 @@
-// Stands in for those elements of JMeter whose state all threads share, so that they count for the whole swarm.
+// Replaces the JMeter elements whose state all threads share with versions that count across the whole swarm.
 
 package loadswarm;
 
@@ -29,7 +29,7 @@ import org.apache.jorphan.util.*;
 public final class Elements {
   private record Table(String header, List<String[]> rows) {}
 
-  /** The data files that have been read. Setup may write one, so each phase reads them anew. */
+  /** A cache of the data files that have been read. It is cleared for each phase, because setup may write files. */
   static final Map<Object, Table> TABLES = new ConcurrentHashMap<>();
 
   private Elements() {}
@@ -52,7 +52,7 @@ public final class Elements {
     return JMeterContextService.getContext().getVariables();
   }
 
-  /** Each thread has an instance of its own already. */
+  /** The base of elements that `replace` creates per thread, so JMeter need not clone them. */
   private abstract static class Own extends AbstractTestElement implements NoThreadClone {}
 
   private static final class Rows extends Own implements LoopIterationListener {
@@ -143,13 +143,13 @@ public final class Elements {
       try {
         if (!counter.getFormat().isEmpty()) text = new DecimalFormat(counter.getFormat()).format(value);
       } catch (IllegalArgumentException invalid) {
-        // JMeter uses the plain number too.
+        // Like JMeter, fall back to the plain number if the format is invalid.
       }
       variables().put(counter.getVarName(), text);
     }
   }
 
-  /** This is `__counter`. JMeter makes one for each place in the plan. */
+  /** Replaces the function `__counter`. JMeter creates one instance for each call in the plan. */
   public static final class CounterFunction extends IterationCounter {
     /** Collects the instances of the element that is being compiled. */
     static List<CounterFunction> created;
@@ -181,7 +181,7 @@ public final class Elements {
     }
   }
 
-  /** This is the Throughput Controller. */
+  /** Replaces the Throughput Controller. */
   private static final class Quota extends GenericController implements NoThreadClone, LoopIterationListener {
     private final TestElement settings;
     private final Sequence sequence;
@@ -206,7 +206,7 @@ public final class Elements {
       } else runs = runsAmong(number + 1) > runsAmong(number);
     }
 
-    /** JMeter's rule rounds the percentage of the first `count` visits, with halves going down. */
+    /** Returns how many of the first `count` visits run. Like JMeter, it rounds halves down. */
     private double runsAmong(long count) {
       double percent = Math.min(100, settings.getPropertyAsFloat("ThroughputController.percentThroughput"));
       return Math.ceil(percent * count / 100 - 0.5);
@@ -223,7 +223,7 @@ public final class Elements {
     }
   }
 
-  /** JMeter's own timer paces this process's threads, at their share of the rate. */
+  /** Replaces the Constant Throughput Timer. It runs JMeter's timer at this process's share of the rate. */
   private static final class ConstantTimer extends Own implements Timer {
     private final ConstantThroughputTimer total;
     private final ConstantThroughputTimer own = new ConstantThroughputTimer();
@@ -242,7 +242,7 @@ public final class Elements {
       boolean isForGroup = mode == ConstantThroughputTimer.Mode.AllActiveThreadsInCurrentThreadGroup
           || mode == ConstantThroughputTimer.Mode.AllActiveThreadsInCurrentThreadGroup_Shared;
       double intervalMs = 60_000 / (total.getThroughput() * user.group.worker.shareOf(isForGroup ? user.group : null));
-      // The shared modes round each interval to a millisecond, which would add up to another error on each agent.
+      // JMeter's shared modes round each interval to a millisecond. Carry the remainder, or the rate drifts.
       if (mode.compareTo(ConstantThroughputTimer.Mode.AllActiveThreads_Shared) >= 0 && Double.isFinite(intervalMs)) {
         carriedMs += intervalMs;
         intervalMs = Math.floor(carriedMs);
@@ -279,13 +279,13 @@ public final class Elements {
     }
   }
 
-  /** All agents draw the same random arrivals. These belong to the threads that run at their time, in turn. */
+  /** Random arrivals that are the same on all agents. They are assigned to the active threads round-robin. */
   static final class Arrivals {
-    /** The threads that run are listed anew after this time of the group. */
+    /** The list of active threads is recomputed at this interval. */
     private static final int LIST_EVERY_MS = 100;
     private final Group group;
     private final ConstantPoissonProcessGenerator events;
-    /** The generator asks this for its rate per second. */
+    /** Holds the rate per second, which `events` reads from it. */
     private final PreciseThroughputTimer perSecond = new PreciseThroughputTimer();
     private long count;
     private long listed = -1;
@@ -303,7 +303,7 @@ public final class Elements {
       perSecond.setThroughput(rate);
       for (;;) {
         int[] owned = group.owned;
-        // A thread that is about to move finishes its loop at its own part of the rate.
+        // This process owns no threads any more, so pace the remaining loop at one thread's share of the rate.
         if (owned.length == 0) return group.elapsedMs() + 1000 * group.schedule.threads / rate;
         double atMs = 1000 * events.next();
         long number = count++;

@@ -1,4 +1,4 @@
-// Runs this process's part of one thread group. Only the main thread calls it, apart from what the timers ask.
+// Runs this process's part of one thread group. Only the main thread calls it, except for queries from timers.
 
 package loadswarm;
 
@@ -13,9 +13,9 @@ import org.apache.jorphan.collections.ListedHashTree;
 final class Group {
   /** One turn starts threads for at most this long, so that reports and orders do not wait for thousands of them. */
   private static final int MAX_TURN_MS = 50;
-  /** The share of a throughput timer follows the ramp at this interval. It costs a pass over all threads. */
+  /** How often the active threads are counted for the throughput timers. Each count visits all threads. */
   private static final int COUNT_EVERY_MS = 100;
-  /** An arrival that is later than this is dropped. With more, an agent that takes over would send a longer burst. */
+  /** Arrivals later than this are dropped. With more, an agent that takes over would send a longer burst. */
   private static final int MAX_LATE_MS = 2000;
 
   final AbstractThreadGroup element;
@@ -32,14 +32,14 @@ final class Group {
   boolean endsEarly;
   /** This is null unless the group counts its loops in the swarm. */
   Pool loops;
-  /** JMeter's elements and scripts see this as their group. The plug-ins' own count only threads that they started. */
+  /** The group that JMeter's elements and scripts see. A plug-in's group would count only threads that it started. */
   ThreadGroup visible;
   Elements.Arrivals arrivals;
   volatile double startMs = Double.NaN;
   volatile int[] owned = {};
-  /** The threads in `owned` have been this process's since this time of the group. */
+  /** The time, relative to the group's start, since which this process has owned the threads in `owned`. */
   volatile double ownedSinceMs;
-  /** These many threads are to run now, here and in the whole swarm. */
+  /** The number of threads that should be running now, in this process and in the whole swarm. */
   volatile int ownActive;
   volatile int allActive;
   /** True once all threads of the swarm have stopped. */
@@ -93,7 +93,7 @@ final class Group {
     return Link.nowMs() - startMs;
   }
 
-  /** JMeter evaluates the numbers of a group only now, when earlier groups may have set properties. */
+  /** Starts the group. As in JMeter, its settings are evaluated now, since earlier groups may have set properties. */
   void begin(double atMs) {
     Schedule now = new Schedule(element, worker.seed + number);
     if (scenario >= 0 && !Link.isSame(describe(now), Link.JSON.valueToTree(describe(schedule)))) throw changed();
@@ -123,14 +123,14 @@ final class Group {
     if (loops == null) for (User user : users.values()) if (!Ranges.owns(next, user.number)) user.dismiss();
   }
 
-  /** A thread that has found no more rows may find some among those that have come from another agent. */
+  /** Lets a thread that ran out of rows start again, because another agent has handed over more rows. */
   void revive(int thread) {
     stopped.clear(thread);
   }
 
   /** Starts the threads that are due. Returns false if this process has nothing more to do for the group. */
   boolean turn(boolean mayStart) {
-    // The next group and the teardown must find the properties that a thread has set.
+    // Remove an ended thread only once its properties are shared, as the next group or teardown may need them.
     for (User user : users.values())
       if (!Double.isNaN(user.endedAtMs) && worker.shared.isCurrentSince(user.endedAtMs)) remove(user);
     List<Integer> candidates = loops == null ? Arrays.stream(owned).boxed().toList() : loops.held();

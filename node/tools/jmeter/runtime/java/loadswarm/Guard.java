@@ -1,7 +1,7 @@
-// Applies the agent's allow-list. It catches mistakes, and native code passes it by.
+// Applies the agent's allow-list. It guards against mistakes only, because native code can bypass it.
 //
-// Every socket and channel asks the security manager before it connects or sends a datagram. Java 24 has removed that,
-// and leaves only the proxy selector, which sockets and URLs ask but channels do not.
+// Every socket and channel asks the security manager before it connects or sends a datagram. Java 24 has no security
+// manager, which leaves only the proxy selector. Sockets and URLs ask the selector, but channels do not.
 
 package loadswarm;
 
@@ -40,14 +40,14 @@ final class Guard extends ProxySelector {
   private final List<Network> allowed = new ArrayList<>();
   private final List<Network> forbidden = new ArrayList<>();
   private final Set<String> names = new HashSet<>();
-  /** The listed names have had these addresses. A client may keep one after the name has changed. */
+  /** All addresses that allowed host names have resolved to. A client may keep using one after DNS has changed. */
   private final Set<InetAddress> ofNames = ConcurrentHashMap.newKeySet();
 
-  /** This permits everything but connections, and so does not confine scripts. */
+  /** A security manager that checks only connections. It does not otherwise restrict scripts. */
   private final class Connections extends SecurityManager {
     private final ThreadLocal<String> lookedUp = new ThreadLocal<>();
 
-    /** The port is -1 for the lookup of a name. A connection shows only the address, but messages need the name. */
+    /** Port -1 means a DNS lookup. The name is remembered for messages, because a connect has only the address. */
     @Override
     public void checkConnect(String host, int port) {
       String name = lookedUp.get();
@@ -77,7 +77,7 @@ final class Guard extends ProxySelector {
     }
     ProxySelector.setDefault(installed);
     try {
-      // The public method would print four lines of warnings into the log of each run.
+      // Use reflection, because `System.setSecurityManager` would print four warning lines in each run's log.
       var install = System.class.getDeclaredMethod("implSetSecurityManager", SecurityManager.class);
       install.setAccessible(true);
       Policy.setPolicy(new Policy() {
@@ -86,7 +86,7 @@ final class Guard extends ProxySelector {
           return true;
         }
       });
-      // With a security manager, Java would otherwise never look a name up again.
+      // Set a DNS cache TTL, because with a security manager Java caches lookups forever by default.
       if (Security.getProperty("networkaddress.cache.ttl") == null)
         System.getProperties().putIfAbsent("sun.net.inetaddr.ttl", "30");
       install.invoke(null, installed.new Connections());
@@ -95,7 +95,7 @@ final class Guard extends ProxySelector {
     }
   }
 
-  /** A socket shows only the proxy, so the host of a request through one can be checked only once it has responded. */
+  /** Checks a host after it has responded. Behind a proxy that is the only chance, as sockets see just the proxy. */
   static void checkResponded(String host) {
     if (RESPONDED.contains(host)) return;
     installed.check(host, true);
@@ -104,7 +104,7 @@ final class Guard extends ProxySelector {
 
   @Override
   public List<Proxy> select(URI uri) {
-    // A name with an underscore is no host for the URI's parser.
+    // `getHost` returns null for a host name with an underscore, so fall back to the authority.
     check(uri.getHost() != null ? uri.getHost() : String.valueOf(uri.getAuthority()).replaceAll("^.*@|:\\d+$", ""),
         false);
     return usual.select(uri);
@@ -131,7 +131,7 @@ final class Guard extends ProxySelector {
     return ofNames.contains(address) || names.stream().anyMatch(name -> resolve(name).contains(address));
   }
 
-  /** Java caches its lookups, so these are the addresses that the client has got. */
+  /** Resolves a host. Java caches DNS lookups, so this returns the same addresses that the client got. */
   private static List<InetAddress> resolve(String host) {
     try {
       return List.of(InetAddress.getAllByName(host));

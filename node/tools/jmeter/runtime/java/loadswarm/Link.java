@@ -17,7 +17,7 @@ final class Link {
 
   private Link() {}
 
-  /** Ends the JVM if the other side has gone, so that no load outlives its agent. */
+  /** Reads one message. Halts the JVM if the agent has gone, so that no load outlives the agent. */
   static JsonNode read() {
     try {
       return JSON.readTree(Objects.requireNonNull(INPUT.readLine()));
@@ -37,14 +37,14 @@ final class Link {
     }
   }
 
-  /** Makes a JSON object from names and values in turn. */
+  /** Builds a JSON object from alternating names and values. */
   static Map<String, Object> object(Object... entries) {
     Map<String, Object> object = new LinkedHashMap<>();
     for (int i = 0; i < entries.length; i += 2) object.put((String) entries[i], entries[i + 1]);
     return object;
   }
 
-  /** Ignores the difference between the types of numbers, which JSON does not keep. */
+  /** Compares a value with JSON. Number types such as int and long are ignored, because JSON does not keep them. */
   static boolean isSame(Object own, JsonNode other) {
     return other.equals((a, b) -> a.asText().equals(b.asText()) ? 0 : 1, JSON.valueToTree(own));
   }
@@ -53,7 +53,7 @@ final class Link {
     return System.nanoTime() / 1e6;
   }
 
-  /** The descriptors are sockets, which cannot be opened by a path. */
+  /** Wraps a descriptor by reflection. The descriptors are sockets, so they cannot be opened through /dev/fd. */
   private static FileDescriptor descriptor(int number) {
     try {
       FileDescriptor descriptor = new FileDescriptor();

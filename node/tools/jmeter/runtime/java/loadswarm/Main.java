@@ -42,7 +42,7 @@ public final class Main {
     } catch (Throwable error) {
       Link.send(Link.object("kind", "failed", "message", reasonOf(error), "file", null, "line", null));
     }
-    // Scripts and plug-ins may have left threads and shutdown hooks that never end.
+    // Use `halt`, because scripts and plug-ins may have left threads and shutdown hooks that never end.
     Runtime.getRuntime().halt(0);
   }
 
@@ -54,7 +54,7 @@ public final class Main {
     return cause instanceof Refusal ? cause.getMessage() : cause.toString();
   }
 
-  /** The HTTP client takes seconds to load, which would be missing from the start of the run. */
+  /** Sends one request to a local stub. The HTTP client takes seconds to load, which would delay the run's start. */
   private static void warmUp() throws IOException, InterruptedException {
     if (System.getProperty("http.proxyHost") != null) return;
     HttpServer stub = HttpServer.create(new InetSocketAddress("127.0.0.1", 0), 0);
@@ -64,7 +64,7 @@ public final class Main {
     sampler.setPath("http://127.0.0.1:" + stub.getAddress().getPort());
     sampler.setMethod("GET");
     sampler.setResponseTimeout("10000");
-    // Threads inherit the clients of the thread that starts them, so the main thread must have none.
+    // Sample in a separate thread, because all JMeter threads would inherit a client of the main thread.
     Thread thread = new Thread(() -> {
       JMeterContextService.getContext().setVariables(new JMeterVariables());
       sampler.sample();
@@ -75,7 +75,7 @@ public final class Main {
     stub.stop(0);
   }
 
-  /** With --version, JMeter applies its properties, proxy and class path, prints its logo and returns. */
+  /** Initialises JMeter by running it with --version, which applies its properties, proxy and class path. */
   private static void startJmeter(JsonNode flags) throws ReflectiveOperationException {
     Field loader = NewDriver.class.getDeclaredField("loader");
     loader.setAccessible(true);

@@ -8,7 +8,7 @@ import java.util.*;
 final class Pool {
   static final long NONE_LEFT = -1;
   static final long LIMITED = -2;
-  /** This is `MAX_SCRIPT_NUMBER`, at which the ranges of a sequence end. */
+  /** The end of a sequence's numbers. It equals `MAX_SCRIPT_NUMBER` in the TypeScript code. */
   static final long SEQUENCE_LENGTH = 1L << 40;
 
   final int threads;
@@ -26,7 +26,7 @@ final class Pool {
     open = new TreeSet<>(Comparator.<Integer>comparingLong(thread -> next.get(thread)).thenComparingInt(one -> one));
   }
 
-  /** The memory has two numbers for each thread, which are zero unless an earlier process has left ranges there. */
+  /** Stores the ranges in `memory`, two numbers per thread. It is all zeros unless a crashed JVM left ranges in it. */
   synchronized void keepIn(LongBuffer memory) {
     next = memory.slice(0, threads);
     to = memory.slice(threads, threads);
@@ -40,7 +40,7 @@ final class Pool {
   /** Returns false, and changes nothing, if the thread still has rounds here. */
   synchronized boolean add(int thread, long from, long end) {
     if (has(thread)) return false;
-    // A crash between these writes must not bring used rounds back.
+    // Empty the range first, so that a crash between these writes cannot make used rounds available again.
     to.put(thread, 0);
     next.put(thread, from);
     to.put(thread, end);
@@ -49,7 +49,7 @@ final class Pool {
     return true;
   }
 
-  /** Removes a thread, and returns the first of its rounds and their end. */
+  /** Removes a thread, and returns the start and the end of its remaining range of rounds. */
   synchronized long[] release(int thread) {
     long[] rounds = roundsOf(thread);
     open.remove(thread);
@@ -106,7 +106,7 @@ final class Pool {
     return open.isEmpty() ? NONE_LEFT : open.first() + threads * next.get(open.first());
   }
 
-  /** In a single process the numbers then count up, as they do in JMeter. */
+  /** Takes the lowest available number, so that in a single process the numbers count up as in JMeter. */
   synchronized long takeLowest() {
     return open.isEmpty() ? NONE_LEFT : take(open.first());
   }

@@ -11,7 +11,7 @@ import java.nio.channels.FileChannel.MapMode;
 import java.util.*;
 
 final class Ranges {
-  /** The head of the file has these two numbers, and then the limit of each pool. */
+  /** The file starts with the fields APPLIED and IS_DEALT, followed by the limit of each pool. */
   private static final int APPLIED = 0;
   private static final int IS_DEALT = 1;
   private static final int LIMITS = 2;
@@ -56,12 +56,12 @@ final class Ranges {
       for (JsonNode range : order.get("release"))
         if (!isNeededForLoop(range)) release(range.get("pool").asInt(), range.get("vu").asInt());
       boolean isAwaited = order.get("release").size() + order.get("add").size() > 0;
-      // JSON has null in place of Infinity.
+      // A limit of Infinity arrives as null in JSON.
       for (int i = 0; i < pools.size(); i++) {
         head.put(LIMITS + i, order.get("limits").get(i).asLong(Long.MAX_VALUE));
         isAwaited |= pools.get(i).setLimit(head.get(LIMITS + i));
       }
-      // A replacement may repeat the steps above, but must not add a range again.
+      // Mark the order as applied first. After a crash, the steps above may repeat, but adding a range may not.
       head.put(APPLIED, order.get("sequence").asLong());
       for (JsonNode range : order.get("add")) {
         int pool = range.get("pool").asInt();
@@ -74,7 +74,7 @@ final class Ranges {
     }
   }
 
-  /** The last report gives back all that is left. */
+  /** Builds the report on the ranges for the core. The last report releases all remaining ranges. */
   Map<String, Object> report(boolean isIdle, boolean isLast) {
     List<Object> held = new ArrayList<>();
     for (int pool = 0; pool < pools.size(); pool++)
@@ -90,8 +90,8 @@ final class Ranges {
   }
 
   /**
-   * A thread keeps its sequences until it has finished a loop that it has counted, and the core then asks again. A
-   * range that begins at the limit cannot wait, because the backup may have taken it over.
+   * Returns true if a release must wait, because the thread needs the sequence to finish its current loop. The core
+   * asks again later. A range that begins at the limit cannot wait, because the backup may have taken it over.
    */
   private boolean isNeededForLoop(JsonNode range) {
     Pool pool = pools.get(range.get("pool").asInt());

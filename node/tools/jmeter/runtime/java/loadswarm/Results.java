@@ -14,7 +14,7 @@ import org.apache.jmeter.save.*;
 import org.apache.jmeter.testelement.AbstractTestElement;
 
 final class Results {
-  /** The lines of the results file are sent once they are this long, well below the limit of a letter. */
+  /** Buffered lines of the results file are sent at this length, which is well below the limit of a message. */
   private static final int MAX_LINES_LENGTH = 1 << 20;
   private static final int MAX_TEXT_LENGTH = 1024;
 
@@ -46,7 +46,7 @@ final class Results {
     add(0, "started", scenario);
   }
 
-  /** The time is negative if the loop was interrupted. */
+  /** `ms` is the duration of the loop, or negative if the loop was interrupted. */
   void loopEnded(int scenario, double ms) {
     add(Math.round(ms), ms < 0 ? "interrupted" : "completed", scenario);
   }
@@ -55,7 +55,7 @@ final class Results {
     add(loops, "dropped", scenario, reason);
   }
 
-  /** A thread has stopped for good. */
+  /** Counts a thread that has finished and will not run again. */
   void ended(int scenario) {
     add(0, "ended", scenario);
   }
@@ -86,7 +86,7 @@ final class Results {
     Link.send(Link.object("kind", "post", "data", data, "isUrgent", true));
   }
 
-  /** A transaction is no request. If it is a parent, only it knows of the samples in it. */
+  /** Records a sample. A transaction does not count as a request, but its sub-results are recorded in turn. */
   private synchronized void record(int scenario, SampleResult result) {
     String label = clipped(result.getSampleLabel());
     String failure = null;
@@ -138,7 +138,7 @@ final class Results {
       record(group.scenario, result);
       try {
         if (writesFile && group.scenario >= 0) {
-          // JMeter's report draws the number of threads from these two.
+          // Scale the thread counts up to the whole swarm, because JMeter's report plots them.
           result.setGroupThreads((int) Math.round(result.getGroupThreads() / group.worker.shareOf(group)));
           int own = Math.max(1, result.getAllThreads() - group.worker.shared.otherThreads);
           result.setAllThreads((int) Math.round(own / group.worker.shareOf(null)));

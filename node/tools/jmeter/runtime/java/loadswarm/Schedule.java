@@ -1,7 +1,7 @@
-// Says when each thread of a group starts and stops, as JMeter or the group's plug-in would have it.
+// Computes when each thread of a group starts and stops, in the same way as JMeter or the group's plug-in.
 //
-// An Open Model group starts a new thread for each arrival. Here `threads` numbers take turns in the arrivals, which
-// makes them counted loops that move between agents as all others do.
+// An Open Model group starts a new thread for each arrival. Here the arrivals are assigned round-robin to `threads`
+// thread numbers. That turns them into counted loops, which can move between agents like any others.
 
 package loadswarm;
 
@@ -22,11 +22,11 @@ final class Schedule {
   private static final String CONCURRENCY = "com.blazemeter.jmeter.threads.concurrency.ConcurrencyThreadGroup";
   private static final Set<String> SELF_SCHEDULING =
       Set.of("kg.apc.jmeter.threads.UltimateThreadGroup", "kg.apc.jmeter.threads.SteppingThreadGroup");
-  /** This is the limit of plan/format.ts, which must hold before the arrays are made. */
+  /** The same limit as in plan/format.ts. It is checked here too, before the arrays are allocated. */
   private static final int MAX_THREADS = 1_000_000;
-  /** Every agent holds the time of each arrival. */
+  /** The number of arrivals is limited because every agent holds the time of each one. */
   private static final int MAX_ARRIVALS = 10_000_000;
-  /** With fewer numbers, agents get uneven shares. With more, a kill loses more, since two rounds are reserved. */
+  /** Bounds on `threads` for an Open Model group. Fewer give uneven shares. With more, a crash loses more arrivals. */
   private static final int MIN_TURNS = 10;
   private static final int MAX_TURNS = 1000;
   private static final int ARRIVALS_PER_TURN = 2;
@@ -43,7 +43,7 @@ final class Schedule {
   final boolean replacesThreads;
   private final AbstractThreadGroup group;
 
-  /** All agents draw the same random arrivals from `seed`. Their number does not depend on it. */
+  /** All agents draw the same random arrivals from `seed`. The number of arrivals does not depend on the seed. */
   Schedule(AbstractThreadGroup group, long seed) {
     this.group = group;
     String kind = group.getClass().getName();
@@ -87,7 +87,7 @@ final class Schedule {
     return IntStream.range(0, threads).filter(thread -> isActive(thread, atMs)).toArray();
   }
 
-  /** Returns pairs of a time and a number of threads, between which the number is about linear. */
+  /** Returns the thread count over time as (time, count) points, between which it is roughly linear. */
   List<long[]> curve() {
     TreeMap<Long, Integer> changes = new TreeMap<>();
     for (int thread = 0; thread < threads; thread++) {
@@ -126,7 +126,7 @@ final class Schedule {
     return kept;
   }
 
-  /** Returns the highest rate per second. */
+  /** Fills `arrivalsMs`, and returns the highest rate per second. */
   private double drawArrivals(ThreadSchedule schedule, long seed) {
     List<ThreadScheduleStep> steps = schedule.getSteps();
     double rate = 0;
@@ -170,7 +170,7 @@ final class Schedule {
     double rampMs = 1000.0 * number("getRampUpSeconds");
     long steps = number("getStepsAsLong");
     for (int thread = 0; thread < threads; thread++) {
-      // The plug-in rounds its level, so a thread starts when half of it is due.
+      // The plug-in rounds its target concurrency, so thread n starts when the target reaches n + 0.5.
       double part = (thread + 0.5) / threads;
       startsMs[thread] = Math.round(rampMs * (steps > 0 ? (Math.ceil(part * steps) - 1) / steps : part));
     }

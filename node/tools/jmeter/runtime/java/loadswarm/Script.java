@@ -27,7 +27,7 @@ import org.apache.jmeter.util.JSR223TestElement;
 import org.apache.jorphan.collections.*;
 
 final class Script {
-  /** Any function but these two may give another value each time, and may have an effect. */
+  /** Matches a call of any function except `__P` and `__property`. Such a call may vary or have side effects. */
   private static final Pattern VARYING = Pattern.compile("\\$\\{__(?!P\\(|property\\()");
   private static final Pattern FILE_PROPERTY = Pattern.compile("(?i).*file(name)?|File\\.path");
 
@@ -35,10 +35,10 @@ final class Script {
   final boolean isSerial;
   final boolean tearsDownAfterStop;
   final List<Group> setup = new ArrayList<>();
-  /** In a serial plan, the single threads that come first run with setup, so that their properties reach all agents. */
+  /** The one-thread groups that begin a serial plan. They run with setup, so all agents get their properties. */
   final List<Group> leading = new ArrayList<>();
   final List<Group> load = new ArrayList<>();
-  /** These groups have no threads, unless a property of setup changes that. */
+  /** The groups that have no threads, unless setup changes a property that they depend on. */
   final List<Group> empty = new ArrayList<>();
   final List<Group> teardown = new ArrayList<>();
   final Map<Object, Sequence> sequences = new LinkedHashMap<>();
@@ -67,11 +67,11 @@ final class Script {
     for (List<Group> groups : List.of(setup, leading, load, teardown))
       for (Group group : groups) scan(group, group.tree.getTree(group.element), true);
     for (Sequence sequence : sequences.values()) sequence.divide(load);
-    // This pool is explained in plan/scenarios.ts.
+    // A group that may end early needs a pool to accept more work once idle (see plan/scenarios.ts).
     for (Group group : load) if (group.pools.isEmpty() && group.endsEarly) group.addPool(Pool.SEQUENCE_LENGTH);
   }
 
-  /** The elements of the plan itself also stand in each group, and are listed once. */
+  /** Finds elements by class, without duplicates. Plan-level elements also appear in each group's tree. */
   static <T> Collection<T> search(HashTree tree, Class<T> kind) {
     SearchByClass<T> search = new SearchByClass<>(kind);
     tree.traverse(search);
@@ -85,7 +85,7 @@ final class Script {
                                                                       : property.getStringValue();
   }
 
-  /** An engine takes seconds to start, and Groovy does not start at all on a Java that is too new for it. */
+  /** Starts the engines before the run. That takes seconds, and Groovy fails on a Java that is too new for it. */
   void startScriptEngines() {
     for (String language : languages) {
       try {
@@ -178,7 +178,7 @@ final class Script {
     for (int i = 0; i < load.size(); i++) load.get(i).becomeScenario(i);
   }
 
-  /** Elements that count do so whenever their nearest controller begins, which is once a loop if that is the group. */
+  /** Finds the sequences that a group uses. An element outside any controller takes one number per loop. */
   private void scan(Group group, HashTree parent, boolean isOncePerLoop) {
     for (Object node : parent.list()) {
       if (!(node instanceof TestElement element)) continue;
@@ -199,7 +199,7 @@ final class Script {
           && !include.getIncludePath().isBlank())
         throw new Main.Refusal("the fragment " + include.getIncludePath() + " is missing, empty or cannot be loaded");
       JMeterProperty domain = element.getProperty("HTTPSampler.domain");
-      // A property that is not set gives 1, and setup may set it later.
+      // Skip a numeric domain, because `__P` returns 1 for a property that setup has not set yet.
       if (!VARYING.matcher(written(domain)).find() && domain.getStringValue().trim().matches("(?!\\d+$)[^${}\\s]+"))
         hosts.add(domain.getStringValue().trim());
       scan(group, parent.getTree(node), isOncePerLoop && !(element instanceof Controller));
@@ -221,7 +221,7 @@ final class Script {
     if (element.getClass() != ThroughputController.class) return null;
     ThroughputController controller = (ThroughputController) element;
     boolean isByNumber = controller.getStyle() == ThroughputController.BYNUMBER;
-    // A percentage holds in each process by itself. Only a counted total needs more.
+    // Each process can apply a percentage on its own. A sequence is needed only for an exact total.
     boolean isCounted = !controller.isPerThread() && load.contains(group) && group.schedule.loops > 0;
     return isByNumber || isCounted ? sequence(id.get(), controller.isPerThread()) : null;
   }

@@ -1,7 +1,7 @@
 // Numbers the uses of one data file, counter or throughput controller from 0, each at most once in the swarm.
 //
-// Setup uses the first numbers. Then each group whose use is known gets a block, in which a number follows from the
-// thread and its loop. The other groups take turns in all later numbers, each through a pool of its own.
+// Setup uses the first numbers. Then each group with a known number of uses gets a block, in which a number follows
+// from the thread and its loop. The other groups share all later numbers round-robin, each through its own pool.
 
 package loadswarm;
 
@@ -72,7 +72,7 @@ final class Sequence {
     next = Math.max(next, first + knownTotal);
   }
 
-  /** Threads that took turns in different files would each skip rows. */
+  /** Rejects a shared sequence that is used with different files, because rows of each file would be skipped. */
   synchronized void checkFile(String name) {
     if (!isPerThread && file != null && !file.equals(name))
       throw new Main.Refusal(
@@ -95,7 +95,7 @@ final class Sequence {
     Part part = parts.get(user.group);
     if (part == null) return isPerThread ? user.count(this) : next++;
     if (isPerThread) return Math.floorDiv(part.pool.take(user.number), part.pool.threads);
-    // Groups that take turns use each other's numbers, so that a slow one leaves no rows unused.
+    // Take the lowest number from any group's pool, so that a slow group leaves no rows unused.
     for (Part other : parts.values()) if (other.lowest() < part.lowest()) part = other;
     long taken = part.pool.takeLowest();
     if (taken < 0) return taken;

@@ -13,10 +13,10 @@ import org.apache.jmeter.threads.JMeterContextService;
 import org.apache.jmeter.util.JMeterUtils;
 
 final class SetupData {
-  /** This stands for the folder of the run's files, which each agent has in another place. */
+  /** A placeholder for the folder of the run's files, whose path differs on each agent. */
   private static final String ROOT = "\0root";
 
-  /** The load shares the first two of `stores`. Libraries keep facts of their own machine in the system properties. */
+  /** Only the first two `stores` are synchronised during the load. System properties hold machine-specific data. */
   static final int SHARED_STORES = 2;
 
   final String author = UUID.randomUUID().toString();
@@ -47,7 +47,7 @@ final class SetupData {
         Link.object("author", author, "properties", properties, "variables", variables, "used", used));
   }
 
-  /** The text is null if the plan has no setup. */
+  /** Applies the result of setup to this JVM, once. `text` is null if the plan has no setup. */
   void apply(String text) throws IOException {
     if (isApplied) return;
     isApplied = true;
@@ -64,7 +64,7 @@ final class SetupData {
       variables.put(entry.getKey(), entry.getValue().asText().replace(ROOT, root));
   }
 
-  /** What cannot travel is an error only for an agent that would need it. */
+  /** Serialises a value. If that fails it returns a `flaw`, which is an error only if another agent unpacks it. */
   Object packed(Object value) {
     if (value instanceof CharSequence text) return text.toString().replace(root, ROOT);
     boolean isShared = value instanceof BlockingQueue || value instanceof ConcurrentLinkedQueue

@@ -13,25 +13,25 @@ import org.apache.commons.lang3.reflect.FieldUtils;
 import org.apache.jmeter.threads.JMeterContextService;
 
 final class SharedValues {
-  /** Rounds are further apart if the values are many, so that comparing them takes at most a twentieth of a core. */
+  /** The pause between rounds is at least this many times the scan time, so scans take about 5 % of a core. */
   private static final int PAUSE_PER_SCAN = 20;
   /** All values must fit into one call between agents. */
   private static final int MAX_MIB = 8;
-  /** The run is aborted if an agent that may send load has had no exchange for this long. */
+  /** The run is aborted if an agent that holds a lease cannot exchange values for this long. */
   private static final int MAX_APART_MS = 60_000;
-  /** Each process sends its count of threads at least every second. One that is this old is of a lost process. */
+  /** Each process sends its thread count at least every second. A count older than this is from a lost process. */
   private static final int MAX_COUNT_AGE_MS = 5000;
   private static final String STOPPED = "stopped";
   private static final String THREADS = "threads ";
 
-  /** `entry` has the key within a map, and is empty for the value of the name itself. */
+  /** Locates a value. `entry` holds the key if the value is inside a map, and is empty for a top-level value. */
   private record Place(int store, String name, List<Object> entry) {}
 
   private record Seen(Object value, int hash) {}
 
   private record MapOf(Class<?> kind) implements Serializable {}
 
-  /** The other processes run this many threads, which JMeter's own count includes. */
+  /** The number of threads in the other processes. It has been added to JMeter's own count of active threads. */
   volatile int otherThreads;
   /** True if the run was stopped before its end, on any agent. */
   boolean isStopped;
@@ -58,19 +58,19 @@ final class SharedValues {
         (AtomicInteger) FieldUtils.readStaticField(JMeterContextService.class, "NUMBER_OF_ACTIVE_THREADS", true);
   }
 
-  /** All agents have the present values already. A plan that shares none has rounds only to tell of a stop. */
+  /** Starts the exchange from the current values. With `isAboutStop` it runs even without values, to report a stop. */
   void begin(boolean isAboutStop) {
     if (known == null) known = scan();
     hasRounds |= isOn || isAboutStop;
     apartSinceMs = Link.nowMs();
   }
 
-  /** Returns true if the others can have what was changed here until then, and their earlier changes are here. */
+  /** Returns true if an exchange with the other agents that began at or after `atMs` has succeeded. */
   boolean isCurrentSince(double atMs) {
     return !hasRounds || currentSinceMs >= atMs;
   }
 
-  /** `runMs` is the time since the start of the run, by which the later of two changes wins. */
+  /** Sends the changes if a round is due. `runMs`, the time since the run's start, decides which change wins. */
   void turn(double runMs, boolean mayBeApart) throws IOException {
     double nowMs = Link.nowMs();
     if (mayBeApart || !hasRounds) apartSinceMs = nowMs;
@@ -125,7 +125,7 @@ final class SharedValues {
     if (message.get("isCurrent").asBoolean()) currentSinceMs = sentAtMs;
   }
 
-  /** Returns null if a thread has changed a collection meanwhile. */
+  /** Takes a snapshot of all shared values. Returns null if a thread modified a collection during the scan. */
   private Map<Place, Seen> scan() {
     Map<Place, Seen> all = new LinkedHashMap<>();
     try {
@@ -166,7 +166,7 @@ final class SharedValues {
     return changes;
   }
 
-  /** A place whose value is the place itself is removed. Threads see a new map only when it has its entries. */
+  /** Applies incoming values. A `Place` that maps to itself is a removal. New maps are filled before publishing. */
   @SuppressWarnings("unchecked")
   private void apply(Map<Place, Object> incoming) {
     Map<Place, Object> named = new HashMap<>();
@@ -179,7 +179,7 @@ final class SharedValues {
         Map<Object, Object> map = isNamed ? store : (Map<Object, Object>) held;
         Object key = isNamed ? place.name : place.entry.get(0);
         synchronized (map) {
-          // A change that a thread has made during the round is the later one.
+          // Keep a local change that was made during this round, because it is newer.
           if (map.containsKey(key) && !seen(map.get(key), isNamed).equals(known.get(place))) return;
           if (value == place) map.remove(key);
           else if (!(value instanceof MapOf of)) map.put(key, value);
@@ -191,7 +191,7 @@ final class SharedValues {
     named.forEach((place, map) -> data.stores.get(place.store).put(place.name, map));
   }
 
-  /** Threads may have kept a map, so it stays if it is of a kind that can be changed. */
+  /** Returns a mutable map with the entries of `held`. It reuses `held` if it can, as threads may refer to it. */
   @SuppressWarnings("unchecked")
   private static Object copyOf(Object held, Class<?> kind) {
     if (held instanceof HashMap || held instanceof java.util.concurrent.ConcurrentMap) return held;

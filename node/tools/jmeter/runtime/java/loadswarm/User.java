@@ -18,21 +18,21 @@ import org.apache.jorphan.util.*;
 
 final class User {
   static final ThreadLocal<User> CURRENT = new InheritableThreadLocal<>();
-  /** A thread that waits for the lease or for numbers looks at this interval whether it should stop. */
+  /** While a thread waits for the lease or for numbers, it checks at this interval whether it should stop. */
   private static final int WAIT_MS = 20;
 
   final Group group;
-  /** The number is that of the whole swarm, from 0. */
+  /** The thread's index within its group across the whole swarm, starting at 0. */
   final int number;
   /** JMeter's number for the thread. It differs from `number` in an Open Model group, where it counts the arrivals. */
   final int id;
   final Thread thread;
   final CoreWaits waits = new CoreWaits();
-  /** If the swarm counts the group's loops, this is the number of the present one. */
+  /** The index of the current loop. It is maintained only if the swarm counts the group's loops. */
   volatile long loop;
   /** This is NaN while the thread runs. */
   volatile double endedAtMs = Double.NaN;
-  /** True if the thread did not stop by its plan, but because the swarm took it away. */
+  /** True if the thread stopped because the swarm moved or dismissed it, and not as the plan intended. */
   volatile boolean hasMoved;
   boolean hasTakenLastLoop;
   private final JMeterThread jmeter;
@@ -96,7 +96,7 @@ final class User {
     return counts.merge(sequence, 1L, Long::sum) - 1;
   }
 
-  /** Returns a number from `take`. Those of a thread that has come from another agent may still be on their way. */
+  /** Waits until `take` returns a number. A moved thread's numbers may not have arrived from its old agent yet. */
   long await(Object monitor, LongSupplier take) {
     synchronized (monitor) {
       for (;;) {
@@ -167,7 +167,7 @@ final class User {
     return new JMeterStopThreadException();
   }
 
-  /** Stands for the thread group in this thread's copy of the plan. */
+  /** Replaces the thread group in this thread's copy of the plan. */
   @SuppressWarnings("serial")
   private final class Root extends ThreadGroup implements NoThreadClone, ThreadListener, SampleMonitor {
     Root() {
@@ -180,7 +180,7 @@ final class User {
       setRunningVersion(true);
     }
 
-    /** The listener that is added last is called first, so a thread without a loop reads no row. */
+    /** JMeter calls the last listener first, so `beginLoop` can stop the thread before a CSV row is read. */
     @Override
     public void threadStarted() {
       hasStarted = true;
@@ -190,7 +190,7 @@ final class User {
     @Override
     public void threadFinished() {}
 
-    /** JMeter only logs an exception from here, and ends the thread as if it were done. */
+    /** Records exceptions in `death`, because JMeter would only log them and end the thread normally. */
     @Override
     public Sampler next() {
       try {

@@ -14,12 +14,12 @@ import org.apache.jmeter.testelement.*;
 import org.apache.jmeter.threads.JMeterContextService;
 
 final class Worker {
-  /** Threads start at most this much too late. */
+  /** The interval of the main loop, and so the longest delay before a due thread starts. */
   private static final int TURN_MS = 10;
   private static final int BATCH_MS = 250;
-  /** Threads are interrupted this long before the agent would kill the process, and awaited for half of that. */
+  /** Threads are interrupted this long before the agent would kill the process, and get half this time to end. */
   private static final int CLOSING_MS = 1500;
-  /** The process is saturated if its threads wait for a core for this part of their time, which the load lacks. */
+  /** The process counts as saturated if its threads spend this fraction of their time waiting for a CPU core. */
   private static final double MAX_WAITING = 0.2;
   private static volatile boolean isReportDue;
 
@@ -27,7 +27,7 @@ final class Worker {
   final Ranges ranges;
   final SharedValues shared;
   final long seed;
-  /** Elements and scripts stop the test through this. */
+  /** The engine that elements and scripts call to stop the test. */
   final StandardJMeterEngine engine = new StandardJMeterEngine() {
     @Override
     public synchronized void stopTest(boolean now) {
@@ -99,7 +99,7 @@ final class Worker {
     }
   }
 
-  /** Returns this process's part of the threads that are to run now, in one group or with null in all. */
+  /** Returns this process's fraction of the active threads of the group `only`, or of all groups if it is null. */
   double shareOf(Group only) {
     double width = users.get("stripe").get("width").asDouble() / (1L << 32);
     int own = 0;
@@ -109,7 +109,7 @@ final class Worker {
       own += group.ownActive;
       all += group.allActive;
     }
-    // A thread may outlast its share or its group by one loop.
+    // Count at least one thread, because a thread may finish its loop after its share or group has ended.
     return width == 1 || (all == 0 && width > 0) ? width : Math.max(1.0, own) / Math.max(1, all);
   }
 
@@ -119,7 +119,7 @@ final class Worker {
     else results.died(group.scenario, reason);
   }
 
-  /** The lease does not wait for the main thread, which may be starting threads. */
+  /** Reads messages. Lease renewals are applied here, because the main thread may be busy starting threads. */
   private void listen() {
     for (;;) {
       JsonNode message = Link.read();
@@ -165,7 +165,7 @@ final class Worker {
     for (Group group : script.load) {
       double sinceMs = Link.nowMs() - message.get("startMs").asDouble();
       JsonNode startMs = message.get("startsMs").get(group.scenario);
-      // What was due before this process had a share was another's.
+      // Arrivals that were due before this process joined belonged to another process.
       if (isFirst && message.get("isLate").asBoolean() && !startMs.isNull())
         group.ownedSinceMs = sinceMs - startMs.asDouble();
       group.own(message.get("stripe"));
@@ -197,7 +197,7 @@ final class Worker {
     sendBatch(true);
   }
 
-  /** An agent that leaves finishes the loops that it has counted, because no other agent will. */
+  /** Stops the threads. A leaving agent first finishes its counted loops, because no other agent will run them. */
   private void end(double graceMs) {
     isEnding = true;
     endByMs = Link.nowMs() + graceMs - CLOSING_MS;
