@@ -35,11 +35,7 @@ export const PAIR_EXTRA_WINDOWS = 1;
  */
 export const SHORT_LEASE_MODE_WINDOWS = LEASE_WINDOWS + 2;
 
-/**
- * The load threads stop if the main thread has not renewed their lease for this long, because the main thread may be
- * stalled.
- */
-export const LEASE_RENEWAL_MS = 1000;
+export { LEASE_RENEWAL_MS } from "../plan/schedule/lease.ts";
 
 /** A view takes effect this many windows after its ballot opens. It must be agreed and known to all members by then. */
 export const ACTIVATION_WINDOWS = 4;

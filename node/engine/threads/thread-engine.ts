@@ -2,6 +2,7 @@
 
 import type { Snapshot } from "../../metrics/results.ts";
 import { arrivalOfRange, rangeOfArrival } from "../../plan/schedule/late-pools.ts";
+import { LEASE_RENEWAL_MS } from "../../plan/schedule/lease.ts";
 import type { Range, WithRanges } from "../../plan/schedule/pools.ts";
 import { RunRanges } from "../../plan/schedule/run-ranges.ts";
 import { type Assignment, mergeSegments, type Segment, stripeAt } from "../../plan/schedule/schedule.ts";
@@ -20,6 +21,7 @@ import type { FinishedMessage, LateMessage, Notice } from "./messages.ts";
 import { Precision } from "./precision.ts";
 import { type SpawnWorker, spawnThread } from "./spawn.ts";
 import { ThreadPool } from "./thread-pool.ts";
+import { type ThreadShares, threadShares } from "./thread-shares.ts";
 
 export interface ThreadEngineOptions extends EngineListener {
   readonly member: string;
@@ -76,6 +78,8 @@ interface Run {
   assignment: Assignment;
   /** Every share that this agent has had in the run, including those that assignments no longer list. */
   shares: readonly Segment[];
+  /** The segments that each thread was last given. */
+  threadShares: ThreadShares;
   readonly report: RunReport;
   readonly ranges: RunRanges;
   readonly beginning: Beginning;
@@ -169,6 +173,10 @@ export class ThreadEngine {
     run.assignment = { ...run.assignment, endAtMs, graceMs, segments, factors, ranges: a.ranges };
     const isAwaited = a.ranges !== undefined && run.ranges.apply(a.ranges);
     run.shares = mergeSegments(run.shares, a.segments);
+    // Only arrivals could be sent twice. VUs would merely move to another thread a second time.
+    const hasArrivals = run.assignment.plan.scenarios.some(({ executor }) => "curve" in executor);
+    const keptUntilMs = hasArrivals ? this.#now() + LEASE_RENEWAL_MS : Number.NEGATIVE_INFINITY;
+    run.threadShares = threadShares(segments, this.#threads.count, run.threadShares, keptUntilMs);
     run.parts.forEach(({ finished }, index) => {
       if (finished) return void this.#resume(index, run);
       this.#threads.post(index, {
@@ -237,6 +245,7 @@ export class ThreadEngine {
       log: new RunLog((lines) => this.#options.onLog?.(id, lines), plan),
       abortedAtMs: null,
       shares: assignment.segments,
+      threadShares: threadShares(assignment.segments, this.#threads.count),
       report,
       ranges: new RunRanges(
         plan,
@@ -313,12 +322,12 @@ export class ThreadEngine {
   /**
    * Returns a thread's part of the agent's shares: the current segments, and its stripe at the start of each scenario.
    */
-  #sharesOf(index: number, run: Run): { readonly segments: Segment[]; readonly assigned: Stripe[] } {
-    const { plan, startAtMs, segments } = run.assignment;
+  #sharesOf(index: number, run: Run): { readonly segments: readonly Segment[]; readonly assigned: Stripe[] } {
+    const { plan, startAtMs } = run.assignment;
     const weights = new Array<number>(this.#threads.count).fill(1);
     const part = (stripe: Stripe): Stripe => ({ ...cut(weights, stripe)[index]!, within: stripe });
     return {
-      segments: segments.map(({ fromMs, stripe }) => ({ fromMs, stripe: part(stripe) })),
+      segments: run.threadShares[index]!,
       assigned: plan.scenarios.map(({ startTimeMs }) =>
         startAtMs + startTimeMs < run.resumedAtMs ? NO_STRIPE : part(stripeAt(run.shares, startAtMs + startTimeMs)),
       ),

@@ -1,5 +1,11 @@
 // Describes when an agent was allowed to send load. The load threads and the simulator check past instants against it.
 
+/**
+ * The load threads stop if the main thread has not renewed their lease for this long, because the main thread may be
+ * stalled.
+ */
+export const LEASE_RENEWAL_MS = 1000;
+
 /** The time until which an agent may send load, and the latest gap in which it could not. All times use one clock. */
 export interface Lease {
   readonly untilMs: number;

@@ -1,0 +1,46 @@
+// Divides an agent's share among its load threads.
+//
+// A new share moves the borders between the threads, and each thread learns of it at another moment. If the share takes
+// effect at once, one thread may already have sent an arrival that the new borders give to another thread, which would
+// send it again. The borders therefore stay where they are until every thread must have learnt of the change.
+
+import { type Segment, stripeAt } from "../../plan/schedule/schedule.ts";
+import { cut, type Stripe } from "../../plan/schedule/stripe.ts";
+
+/** Each thread has a list of segments. All lists have the same times. */
+export type ThreadShares = readonly (readonly Segment[])[];
+
+/** Returns even shares for `count` threads, except that the borders of `known` stay in place before `keptUntilMs`. */
+export function threadShares(
+  segments: readonly Segment[],
+  count: number,
+  known: ThreadShares = [],
+  keptUntilMs = Number.NEGATIVE_INFINITY,
+): ThreadShares {
+  const planned = segments.map(({ fromMs }) => fromMs);
+  const kept = (known[0] ?? []).map(({ fromMs }) => fromMs).filter((fromMs) => fromMs < keptUntilMs);
+  const instants = [...new Set([...planned, ...[...kept, keptUntilMs].filter((fromMs) => fromMs > planned[0]!)])];
+  const shares = Array.from({ length: count }, (): Segment[] => []);
+  for (const fromMs of instants.sort((a, b) => a - b)) {
+    const within = stripeAt(segments, fromMs);
+    const before = fromMs < keptUntilMs ? known.map((own) => stripeAt(own, fromMs)) : [];
+    const parts = before.some((part) => overlaps(part, within))
+      ? withSameBorders(before, within)
+      : cut(new Array<number>(count).fill(1), within);
+    const isChange = parts.some(({ low }, thread) => low !== shares[thread]!.at(-1)?.stripe.low);
+    if (isChange || planned.includes(fromMs))
+      parts.forEach((part, thread) => shares[thread]!.push({ fromMs, stripe: { ...part, within } }));
+  }
+  return shares;
+}
+
+function overlaps(a: Stripe, b: Stripe): boolean {
+  return Math.min(a.low + a.width, b.low + b.width) > Math.max(a.low, b.low);
+}
+
+/** The first and the last thread get the positions that the agent gains, and no position changes its thread. */
+function withSameBorders(parts: readonly Stripe[], { low, width }: Stripe): Stripe[] {
+  const inner = parts.slice(1).map((part) => Math.min(Math.max(part.low, low), low + width));
+  const borders = [low, ...inner, low + width];
+  return parts.map((_, thread) => ({ low: borders[thread]!, width: borders[thread + 1]! - borders[thread]! }));
+}
