@@ -10,7 +10,7 @@ export const jmeter: Tool = {
   noun: "JMeter plan",
   traits: { hasCode: true, program: "jmeter", hasFixedLoad: true, isNewKind: true },
   cost: {
-    requestsPerCore: 1100,
+    requestsPerCore: 4000,
     benchmark: "a JMeter plan with one HTTP sampler",
     runMiB: 800,
     workerMiB: 0,

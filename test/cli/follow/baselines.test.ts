@@ -103,7 +103,7 @@ test("compare shows the trend of many files, and judges the last with --max-wors
   assert.match(out, /^1: .* left out: had another load$/m);
   assert.match(out, /^7: .* worse from here on$/m);
   assert.match(out, /^worse from run 7 \(r\d+\) on: search med went from/m);
-  assert.match(readFileSync(page, "utf8"), /Duration of search[^]*?class="event worse"/);
+  assert.match(readFileSync(page, "utf8"), /Duration of search[^]*?class="mark red"/);
   assert.match((await runCli(["compare", released, ...files, "--markdown", "-"])).out, /^## Trend of /);
   const judged = await runCli(["compare", ...files.slice(0, 6), "--max-worse", "10", "--json"]);
   assert.deepEqual([judged.code, JSON.parse(judged.out).baseline.result], [99, "failed"]);
