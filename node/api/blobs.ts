@@ -6,7 +6,7 @@ import type { Agent } from "../agent/agent.ts";
 import type { Draft } from "../agent/files/blob-store.ts";
 import { usageError } from "../common/errors.ts";
 
-/** An upload that pauses for this long is ended, because it reserves memory that runs may need. */
+/** An upload that pauses for this long is aborted, because the memory reserved for it may be needed by runs. */
 const MAX_PAUSE_MS = 30_000;
 
 const PARAMS = {
@@ -39,7 +39,7 @@ export function blobRoutes(server: FastifyInstance, agent: () => Agent): void {
   );
 }
 
-/** Streams the body into `draft`, and resolves to whether the body had the expected hash. */
+/** Streams the body into `draft`, an unfinished file in the store. Resolves to true if the hash is as expected. */
 export async function receive(body: Readable, draft: Draft): Promise<boolean> {
   const paused = setTimeout(() => body.destroy(), MAX_PAUSE_MS);
   try {

@@ -1,4 +1,4 @@
-// Formats readings as OpenMetrics text with prom-client. The text format supports only classic histograms.
+// Formats metric values as OpenMetrics text with prom-client. The text format supports only classic histograms.
 
 import type { Metric, OpenMetricsContentType } from "prom-client";
 import { Cardinality } from "../metrics/catalogue/cardinality.ts";
@@ -13,12 +13,12 @@ interface Value {
 }
 
 /**
- * A scrape has at most this many series. That is enough for 500 requests that each fail and have a check. Rendering
- * more would hold up the thread that renews the agent's lease.
+ * The most series in one scrape, which is enough for 500 request names that each have failures and a check. Rendering
+ * more would block the main thread, which must keep renewing the agent's lease to send load.
  */
 export const MAX_SCRAPED_SERIES = 3000;
 
-/** Returns a function that renders readings. It keeps exposing the same series, so that no counter ever decreases. */
+/** Returns a function that renders metrics as text. It remembers which series it exposed, so no counter decreases. */
 export function createExposition(): (readings: readonly Reading[]) => Promise<{ type: string; text: string }> {
   const cardinality = new Cardinality(MAX_SCRAPED_SERIES);
   const weightOf = ({ meter }: Reading): number => (meter.type === "histogram" ? CLASSIC_SERIES : 1);
@@ -46,10 +46,7 @@ function valuesOf(reading: Reading): Value[] {
   }));
 }
 
-/**
- * Wraps values in the interface that a prom-client registry expects. The library's own counters and histograms cannot
- * take counts that were collected elsewhere.
- */
+/** Wraps values as a prom-client metric. The library's own classes cannot take counts collected elsewhere. */
 function asMetric({ name, help, type }: Meter, values: readonly Value[]): Metric {
   // The registry strips `_total` from a counter's `name` in this object and appends it again to each value.
   const metric = {

@@ -16,7 +16,7 @@ export function healthRoutes(server: FastifyInstance, agent: () => Agent, now = 
     }));
   }
   const exposition = createExposition();
-  // Rendering 1,000 series takes 100 ms on the thread that also renews the agent's lease, so scrapes share the result.
+  // Scrapes share one result, because rendering 1,000 series blocks the agent's main thread for 100 ms.
   const metrics = singleFlight(async () => exposition(agent().readings()), now);
   server.get(
     "/metrics",

@@ -33,7 +33,7 @@ export function hitsPlan(
   const url = requireTargetUrl(targetUrl, "/tests");
   const parameters = { ...HITS_DEFAULTS, ...readBody(body) };
   // The `x-test` header makes each plan unique, so identical requests start separate runs even in one millisecond. With
-  // an idempotency key it is derived from the key, because reusing a key with another plan is refused.
+  // an idempotency key, the header is a hash of the key, because a repeated key must come with the same plan.
   const test =
     key === null ? `${new Date().toISOString()} ${randomUUID()}` : createHash("sha256").update(key).digest("hex");
   const headers = { "x-test": test };

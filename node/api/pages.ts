@@ -14,10 +14,10 @@ import { RUN_PARAMS } from "./runs.ts";
 
 const HTML = "text/html; charset=utf-8";
 
-/** A report reloads at this interval. Each reload queries the whole swarm, so a shorter one would cost more. */
+/** The report page reloads at this interval. Each reload queries the whole swarm, so a lower value would be costly. */
 const REFRESH_S = 5;
 
-/** Tables are cut off at this many rows. Rendering thousands would block the main thread and delay lease renewals. */
+/** Tables are cut off at this many rows, because rendering thousands would block the agent's main thread. */
 const MAX_ROWS = 100;
 
 const REPORT_QUERY = {
@@ -25,7 +25,7 @@ const REPORT_QUERY = {
   properties: { samples: { type: "string", enum: ["yes", "no"], description: "With no, failures have no samples" } },
 } as const;
 
-/** Security headers: the console may load only its own files, be in no frame, and turn no string into HTML or code. */
+/** Security headers: the console may load only its own files, and cannot be framed or turn strings into HTML or code. */
 const CONSOLE_HEADERS = {
   "content-security-policy":
     "default-src 'none'; script-src 'self'; style-src 'self'; connect-src 'self'; img-src data:; base-uri 'none'; " +

@@ -29,13 +29,13 @@ const PUBLISH_HEADERS = {
   },
 } as const;
 
-/** These errors already say what to do. They are sent with a hint, so that the CLI does not add its generic advice. */
+/** These errors already say what to do. The response adds a short hint, or the CLI would append its generic advice. */
 const SELF_EXPLAINING = [KEY_REUSED, KEY_SPENT, TOO_LARGE, TOO_MANY_RUNS];
 const NOTHING_STARTED = { hint: "Nothing was started." };
 
 function refusalBody({ faults, needsUpgrade }: Extract<Published, { ok: false }>, text: string): object {
   if (needsUpgrade) return { error: "some agents are too old for the plan", faults, ...NOTHING_STARTED };
-  // `curl -d @plan.yaml` strips line breaks. A plan that is deliberately on one line starts with a brace.
+  // Detect a plan whose line breaks `curl -d @plan.yaml` has stripped. A real one-line plan starts with a brace.
   const isJoined = /^[^{\n][^\n]*$/.test(text.trim());
   const error = isJoined ? "the plan is one line: send files with curl --data-binary, not -d" : "the plan has errors";
   return { error, faults, ...(SELF_EXPLAINING.includes(faults[0]!) && NOTHING_STARTED) };
@@ -125,7 +125,7 @@ function againRoute(server: FastifyInstance, agent: () => Agent): void {
       const { run } = request.params;
       const document = agent().documentOf(run);
       if (document === null) {
-        // Called only to throw RUN_UNKNOWN if the run is not in the history either.
+        // The result is unused. The call throws RUN_UNKNOWN if the run is not in the stored history either.
         await agent().plan(run);
         const message = `"${run}" is only in the history, which keeps neither its credentials nor its files`;
         throw new LoadswarmError("RUN_FIXED", message, "start it from its source again");

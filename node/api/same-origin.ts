@@ -15,7 +15,7 @@ export function isAllowedRequest(
   isOwnName: (name: string) => boolean = () => false,
 ): boolean {
   const { host, origin, referer } = headers;
-  // Block DNS rebinding: the attacker's page then has the agent's origin, and only the Host header reveals it.
+  // Block DNS rebinding. The attacker's page then counts as same-origin, and only the Host header gives it away.
   if (host !== undefined && !isOwnHost(host, isOwnName)) return false;
   if (origin !== undefined && !isUrlOf(host, origin)) return false;
   const isRead = method === "GET" || method === "HEAD";

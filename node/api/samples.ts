@@ -1,4 +1,4 @@
-// Defines the route from which a command reads the samples of a run, one agent at a time.
+// Defines the route from which the CLI reads a run's raw metric values for `--out`, one agent at a time.
 
 import type { FastifyInstance } from "fastify";
 import type { Agent } from "../agent/agent.ts";

@@ -127,7 +127,7 @@ async function restrictAccess(
   const { tokenFile, tls, hosts } = apiAccess;
   const authentication = tokenFile === null ? null : new Authentication(await TokenFile.open(tokenFile, log));
   if (authentication !== null) addAudit(server, authentication, log);
-  // With TLS and tokens, any host name is safe. Over plain HTTP, an unknown name means that the ingress was bypassed.
+  // With TLS and tokens, any host name is safe. Over plain HTTP, an unlisted name means the ingress was bypassed.
   const isOwnName = (name: string) => hosts.includes(name) || (tls !== null && authentication !== null);
   const others = hosts.length === 0 ? "by a loopback address" : "by a name that --api-host lists";
   server.addHook("onRequest", async (request, reply) => {

@@ -1,7 +1,7 @@
 // Shares an expensive result among concurrent callers and caches it briefly, so that untrusted clients cannot keep the
 // agent busy computing it.
 
-/** A result is cached for this multiple of the time it took to compute, so computing takes at most 10 % of the time. */
+/** A result is cached for 9 times as long as it took to compute, so computing takes at most 10% of the time. */
 const CACHE_FACTOR = 9;
 /** The cache time is capped, so that one slow computation does not leave the result stale for long. */
 const MAX_CACHE_MS = 1000;

@@ -8,7 +8,7 @@ import type { LocustFormHandler } from "../common/locust-form.ts";
 
 export type { Published };
 
-/** With `locustForm`, the console offers the locustfile of `loadswarm locust`. */
+/** If `locustForm` is set, the web console shows a form that starts the locustfile given to `loadswarm locust`. */
 export type AgentConfig = OwnConfig & { readonly locustForm?: LocustFormHandler | undefined };
 
 export interface ServedAgent {
@@ -17,7 +17,7 @@ export interface ServedAgent {
   readonly apiUrl: string | null;
   /** This is the bound origin of the health server, or null if the probes have no separate port. */
   readonly healthUrl: string | null;
-  /** Leaves the swarm gracefully. Other agents take over the share before any server closes. */
+  /** Leaves the swarm gracefully. Other agents take over this agent's part of the load before its servers close. */
   leave(): Promise<void>;
 }
 
@@ -33,7 +33,7 @@ export async function startAgent(config: AgentConfig): Promise<ServedAgent> {
   };
   try {
     const { api, health } = checked;
-    // An agent without a server does not load fastify.
+    // Import lazily, so that an agent without an HTTP server does not load fastify.
     const http = () => import("./server.ts");
     const apiUrl = api && urlOf(await (await http()).serveApi(api, () => running, checked, config.locustForm));
     const healthUrl = health && urlOf(await (await http()).serveHealth(health, () => running));
@@ -43,7 +43,7 @@ export async function startAgent(config: AgentConfig): Promise<ServedAgent> {
       agent,
       apiUrl,
       healthUrl,
-      // The servers stay open until the share has been taken over, because clients may still request results.
+      // Close the servers only after other agents have taken over the load, as clients may still request results.
       leave: async () => {
         await agent.leave();
         await close();

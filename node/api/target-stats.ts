@@ -9,9 +9,9 @@ import { type GuardPolicy, TargetGuard } from "../engine/base/guard.ts";
 import { RequestError } from "../engine/base/outcome.ts";
 import { requireTargetUrl } from "./hits.ts";
 
-/** The timeout covers the whole request. A longer one would keep clients waiting for a target that is overloaded. */
+/** The timeout for the whole request. A higher value would keep clients waiting for an overloaded target. */
 const TIMEOUT_MS = 3000;
-/** The response is held in memory and parsed on the main thread, so a larger bound could delay heartbeats. */
+/** The response is held in memory and parsed on the main thread, so a higher limit could delay the agent's heartbeats. */
 const MAX_BODY_BYTES = 1024 * 1024;
 
 const HINT = "check that the server at --target-url is running and responds to GET /stats with JSON";
@@ -68,7 +68,7 @@ async function fetchJson(url: URL, guard: TargetGuard, signal: AbortSignal): Pro
 function checkedJson(text: string): string {
   try {
     JSON.parse(text);
-    // In valid JSON, CR and tab can only be white space. Replace them, or the API would escape them as controls.
+    // In valid JSON, CR and tab can only be white space. Replace them, or the API would escape them and break the JSON.
     return text.replace(/[\r\t]/g, " ");
   } catch (cause) {
     throw new Error("the body is not JSON", { cause });

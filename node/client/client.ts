@@ -9,11 +9,9 @@ import type { Summary } from "../core/summary-type.ts";
 import { type Endpoint, endpointAt, fetchFrom } from "./endpoint.ts";
 import { type Timeout, whileAlive, whileAwake } from "./liveness-timeout.ts";
 
-/**
- * The timeout covers connecting and the whole response. A slower agent counts as gone, unless it is querying its swarm.
- */
+/** An agent that takes longer to connect and respond counts as down. Calls with `isGathered` may wait longer. */
 const TIMEOUT_MS = 3000;
-/** A liveness probe may share a slow link with an upload. Less time would abort uploads; more would delay failover. */
+/** Liveness timeout during an upload. A lower value would abort uploads on slow links; a higher one delays failover. */
 const TRANSFER_PROBE_TIMEOUT_MS = 10_000;
 /**
  * The size limit is generous: a summary of 600 intervals is under 200 kB, and a list of 3,000 members is under 1 MB.
@@ -37,7 +35,7 @@ export interface Member {
   readonly zone: string;
   readonly state: string;
   readonly weight: number;
-  /** The member's share of the swarm's rate is between 0 and 1. */
+  /** The fraction of the swarm's load that this member sends, from 0 to 1. */
   readonly share: number;
   readonly protocolLevel: number;
   /** This is the origin of the member's HTTP API, or empty if it has no API. */
@@ -46,7 +44,7 @@ export interface Member {
 
 export interface MembersResponse {
   readonly self: string;
-  /** This is false while the agent does not hear a quorum of its swarm. */
+  /** False while the agent cannot reach a majority of the swarm's members. */
   readonly quorum: boolean;
   readonly view: unknown;
   readonly members: readonly Member[];
@@ -103,9 +101,9 @@ export interface Call {
   readonly path: string;
   readonly body?: string | Uint8Array;
   readonly headers?: Readonly<Record<string, string>>;
-  /** The agent must query its whole swarm to respond, so the client waits for as long as the agent stays alive. */
+  /** Set if the agent must query its whole swarm to respond. The client then waits for as long as the agent is alive. */
   readonly isGathered?: true;
-  /** The total time to wait. Liveness probes then use only a second connection, because an upload could block them. */
+  /** The total time to wait. The agent's liveness is probed meanwhile only if the endpoint has a `secondRoute`. */
   readonly timeoutMs?: number;
   /** The time that the agent gets to respond to the request or to a liveness probe. At least `TIMEOUT_MS` is used. */
   readonly responseTimeoutMs?: number;

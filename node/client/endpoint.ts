@@ -9,7 +9,7 @@ export interface Endpoint {
   readonly token: string | null;
   /** The advice to show if the agent does not respond. */
   readonly hint?: string;
-  /** This replaces the dispatcher of `fetch`. */
+  /** If set, `fetch` uses this undici dispatcher instead of its default. */
   readonly dispatcher?: unknown;
   /** Opens a second connection to the same agent, so that a liveness probe does not queue behind a large body. */
   readonly secondRoute?: () => Promise<Endpoint>;

@@ -12,11 +12,11 @@ import { whileAwake } from "./liveness-timeout.ts";
 const REFRESH_MS = 5000;
 /** The client waits this long before it tries all known agents again, after none has responded. */
 const RETRY_MS = 500;
-/** The client remembers at most this many agents. More would only make each round of attempts longer. */
+/** The most agents that the client remembers. A higher value would only make it take longer to try them all. */
 const MAX_KNOWN = 64;
 /**
- * A round of attempts ends once this many agents have replied that they are unavailable. Each agent takes seconds to
- * find that it has no quorum, so asking all of them would only delay the same error.
+ * The client stops trying further agents once this many have replied that they are unavailable. Each agent takes
+ * seconds to find that it has no quorum, so asking all of them would only delay the same error.
  */
 const MAX_UNAVAILABLE = 3;
 
@@ -69,14 +69,14 @@ export class FailoverClient {
 
   /**
    * Sends a request to the current agent, then to the other known agents in turn, until one responds. The request must
-   * be idempotent. If no agent has ever responded, the address is probably wrong, so only one round is tried.
+   * be idempotent. If no agent has ever responded, the address is probably wrong, so each is tried only once.
    * @throws LoadswarmError UNREACHABLE after `giveUpMs`; RefusedError if an agent rejects the request
    */
   async call(request: Call, giveUpMs = this.#giveUpMs): Promise<Record<string, unknown>> {
     const timeout = whileAwake(giveUpMs);
     using _ = { [Symbol.dispose]: timeout.end };
     for (let round = 0; ; round++) {
-      // Overloaded agents may all be slow, so retries divide the remaining time among the agents as their timeout.
+      // All agents may be slow from overload, so on a retry each agent's timeout is an equal part of the time left.
       const leftMs = round === 0 ? 0 : timeout.leftMs();
       const attempt = { ...request, responseTimeoutMs: Math.ceil(leftMs / Math.max(1, this.#known.length)) };
       const outcome = await this.#round((endpoint) => call(endpoint, attempt), isWorthAnotherAgent);
@@ -150,7 +150,7 @@ export class FailoverClient {
     return { error: errors.find(isResponse) ?? errors[0]! };
   }
 
-  /** Yields the agents to try. The directory is listed only if the current agent fails; its error goes into `errors`. */
+  /** Yields the agents to try. Lists the directory only if the current agent fails, and adds a listing error to `errors`. */
   async *#candidates(errors: LoadswarmError[]): AsyncGenerator<string> {
     if (this.#openDirectory === null) return yield* this.#known;
     if (this.#known.length > 0 && this.#silence === null) yield this.current;
@@ -158,7 +158,7 @@ export class FailoverClient {
       yield* await this.#list();
     } catch (error) {
       if (!(error instanceof LoadswarmError && error.code === "UNREACHABLE")) throw error;
-      // The failure to list the pods is reported first, because it explains more than one pod's timeout.
+      // Report the failure to list the pods first, because it is more informative than the timeout of a single pod.
       errors.unshift(error);
       this.isOutOfReach = true;
     }
@@ -213,7 +213,7 @@ function isWorthAnotherAgent(error: LoadswarmError, isFirstContact: boolean): bo
   return error instanceof RefusedError ? error.status === 404 && !isFirstContact : error.code === "UNREACHABLE";
 }
 
-/** Returns true if an agent sent this error. Such an error is reported in preference to another agent's timeout. */
+/** Returns true if the error is a response from an agent. These errors are reported in preference to timeouts. */
 function isResponse(error: LoadswarmError): boolean {
   return error instanceof RefusedError || error instanceof UnavailableError;
 }

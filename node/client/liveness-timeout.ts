@@ -5,7 +5,7 @@ import { type Endpoint, fetchFrom } from "./endpoint.ts";
 /** The timer's interval. A stall of this process counts as at most two ticks, so the tick should stay short. */
 const TICK_MS = 100;
 const PROBE_EVERY_MS = 1000;
-/** The overall limit is twice the time that a gather takes at the highest round-trip time that a swarm supports. */
+/** The overall limit: twice the time needed to collect results from the whole swarm at the worst supported latency. */
 const MAX_MS = 60_000;
 
 export interface Timeout {

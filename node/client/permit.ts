@@ -1,4 +1,4 @@
-// Signs a permit for a plan on the operator's machine, so that no agent ever sees the private key.
+// Signs a permit, which authorises one run of a plan. This happens on the operator's machine, so no agent sees the key.
 
 import { randomBytes, type KeyObject } from "node:crypto";
 import { readFileSync } from "node:fs";
@@ -12,10 +12,7 @@ import { makePermit, readOperatorKey } from "../wire/permit.ts";
 import { planHash } from "../wire/plan-hash.ts";
 import type { Call } from "./client.ts";
 
-/**
- * A permit's expiry has this margin for the delay until the start and for clock skew. A larger margin would keep a
- * leaked permit valid for longer.
- */
+/** Added to a permit's expiry for start delays and clock skew. A higher value would keep a leaked permit valid longer. */
 const SLACK_MS = 10 * 60_000;
 
 /**

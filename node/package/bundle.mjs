@@ -18,7 +18,7 @@ import { build } from "esbuild";
 const PACKAGE = fileURLToPath(new URL("../../", import.meta.url));
 const IN_BUNDLE = fileURLToPath(new URL("in-bundle.mjs", import.meta.url));
 
-/** Each of these files starts a process or thread, or is a job that a sandbox imports. Each gets its own bundle. */
+/** Each of these files starts a process or thread, or is imported by a script's sandbox. Each gets its own bundle. */
 export const ENTRY_POINTS = [
   "node/main.ts",
   "node/agent/plan-thread.ts",
@@ -69,7 +69,7 @@ const BUILD_OPTIONS = {
   absWorkingDir: PACKAGE,
   bundle: true,
   platform: "node",
-  // Node ignores the field `module` and the condition of that name, and so must the bundler.
+  // Node ignores the `module` field and the `module` export condition of package.json, so the bundler must too.
   mainFields: ["main"],
   conditions: [],
   legalComments: "none",
@@ -146,7 +146,7 @@ const toolParts = (parts) => ({
 const program = {
   name: "program",
   setup(bundler) {
-    // Disable the resolve hook: a bundle has no source imports to speed up, and the hook would slow package imports.
+    // Stub out own-modules.ts. Its resolve hook only speeds up imports of sources, and would slow down package imports.
     bundler.onLoad({ filter: /own-modules\.ts$/ }, () => ({
       contents: "export function resolveOwnModulesDirectly() {}",
     }));

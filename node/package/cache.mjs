@@ -23,10 +23,10 @@ export function temporaryCacheFolder() {
   const folder = join(tmpdir(), `loadswarm-cache-${uid ?? "user"}`);
   try {
     mkdirSync(folder, { recursive: true, mode: 0o700 });
-    // Code is run from this folder, so another user must not have created it.
+    // Use the folder only if this user owns it, because code is run from it.
     if (uid === undefined || lstatSync(folder).uid === uid) return folder;
   } catch {
-    // The error below says what to do.
+    // Ignore the failure. The error thrown below tells the user what to do.
   }
   throw new Error("there is no folder to keep a cache in; set XDG_CACHE_HOME to a folder that you can write to");
 }

@@ -11,7 +11,7 @@ import { program } from "./program.mjs";
 
 const args = process.argv.slice(2);
 const [command = ""] = args;
-/** These commands and the tools' commands may run for hours, so restarting Node (50 ms) to tune malloc is worthwhile. */
+/** These commands, and others such as `loadswarm k6`, may run for hours, so restarting Node (50 ms) to tune malloc pays. */
 const isLongRunning =
   ["agent", "run", "breakpoint"].includes(command) ||
   (/^\w+$/.test(command) && existsSync(new URL(`../tools/${command}/command`, import.meta.url)));
@@ -21,7 +21,7 @@ const descriptors = Array.from(args.join(" ").matchAll(/\/(?:dev|proc\/self)\/fd
 );
 try {
   const { node, main, env } = await program((text) => process.stderr.write(`loadswarm: ${text}\n`));
-  // node/cli/heap.ts explains why agents have a compile cache of their own.
+  // Agents use other V8 flags, so they need a separate compile cache (see node/cli/heap.ts).
   if (command === "agent") env["NODE_COMPILE_CACHE"] += "/agent";
   const hasExecve = process.platform !== "win32" && process.execve !== undefined;
   const canReplace = hasExecve && process.send === undefined && descriptors.every((fd) => fd <= 2);

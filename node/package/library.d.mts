@@ -88,7 +88,7 @@ export type Validation =
       readonly scenarios: readonly { readonly name: string; readonly executor: string; readonly load: string }[];
     };
 
-/** The functions reject with this error when they have no result, such as the summary of a finished run. */
+/** `run`, `publish` and `validate` reject with this error if they cannot produce a summary or a validation result. */
 export class LoadswarmError extends Error {
   /** The code with which the command line exits in this case. */
   readonly exitCode: number;

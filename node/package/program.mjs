@@ -19,7 +19,7 @@ export async function program(note) {
   const node = await suitableNode(PACKAGE, cache, note);
   const bundles = PACKAGE.split(sep).includes("node_modules") ? await cachedBundles(PACKAGE, cache, node) : null;
   const env = {
-    // node/cli/heap.ts explains the malloc setting.
+    // Makes malloc return freed blocks of 32 KiB or more to the kernel (see node/cli/heap.ts).
     MALLOC_MMAP_THRESHOLD_: "32768",
     NODE_COMPILE_CACHE: process.env["NODE_COMPILE_CACHE"] || join(bundles ?? cache, "compiled"),
   };

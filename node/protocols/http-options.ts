@@ -12,7 +12,7 @@ const SHARED_STREAMS = 100;
 
 /**
  * Returns the scenario's HTTP settings. An arrival-rate executor without `maxVUs` has unlimited requests in flight, so
- * they share HTTP/2 connections. Otherwise a stalled target would get a new handshake for every arrival.
+ * they share HTTP/2 connections. Otherwise each new iteration would open another connection to a stalled target.
  */
 export function settingsOf(
   { http, executor }: Scenario,
@@ -39,7 +39,7 @@ export function httpOptionsOf(settings: Settings | undefined, origins: ReadonlyS
   return max === 0 ? options : { ...options, redirects: { max, origins } };
 }
 
-/** gRPC calls always use HTTP/2 and the built-in client. The settings of their connections come from the scenario. */
+/** Returns the HTTP options of gRPC calls: always HTTP/2 and the built-in client, with the scenario's other settings. */
 export function callOptionsOf({ streams, close, idleTimeout, pool, sharesLast }: Settings = {}): HttpOptions {
   return {
     version: 2,

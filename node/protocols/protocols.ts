@@ -1,4 +1,4 @@
-// Holds the drivers of one load thread. Each is loaded when a plan first needs it.
+// Holds the protocol drivers of one load-generating thread. Each driver is loaded when a plan first needs it.
 
 import type { Driver } from "../engine/base/driver.ts";
 import type { TargetGuard } from "../engine/base/guard.ts";

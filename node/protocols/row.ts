@@ -1,4 +1,4 @@
-// Defines a row of the protocol table, which is all that the load engine needs to know about a protocol.
+// Defines `Row`, one protocol's entry in table.ts. It has all that the load engine needs to know about the protocol.
 
 import type { Driver, HttpOptions, PreparedRequest } from "../engine/base/driver.ts";
 import type { TargetGuard } from "../engine/base/guard.ts";
@@ -11,7 +11,7 @@ import type { HttpDriver } from "./http/driver.ts";
 /** These are the parts of a request that depend on its protocol. */
 export type ProtocolSettings = Pick<PreparedRequest, "http" | "rpc" | "expectedCodes" | "message">;
 
-/** A step's compiled settings. `settingsOf` receives the rendered `templates`, under the same keys. */
+/** A step's compiled settings. `settingsOf` receives `templates` with their variables filled in, under the same keys. */
 export interface CompiledSettings {
   readonly templates?: Readonly<Record<string, string>>;
   settingsOf(rendered: Readonly<Record<string, string>>): ProtocolSettings;
@@ -42,7 +42,7 @@ export type Drivers = { readonly [P in Protocol]: RunDriver } & { readonly http:
 
 export type StepOf<P extends Protocol> = Extract<RequestStep, { protocol: P }>;
 
-/** The stub server used for warm-up: its `origin`, and the plan's `targets` that it replaces. */
+/** The local stub server that a thread warms up against. Its `origin` replaces each of the plan's `targets`. */
 export interface Stub {
   readonly origin: string;
   readonly targets: readonly string[];
@@ -56,11 +56,11 @@ export interface Row<P extends Protocol> {
   loadDriver(host: DriverHost): Drivers[P];
   /** Loads what a scenario needs besides the driver, so that no request has to wait for a module. */
   preload?(driver: Drivers[P], scenario: Scenario): void;
-  /** Returns a copy of the step that goes to the warm-up's stub server. Null if the stub lacks the protocol. */
+  /** Returns a copy of the step that goes to the local warm-up server. Null if that server lacks the protocol. */
   readonly warmUp: ((step: StepOf<P>, stub: Stub) => RequestStep) | null;
 }
 
-/** Gives each request the step's `message`, with its `values` rendered. */
+/** Compiles a step so that each request gets the step's `message`, with the variables in its `values` filled in. */
 export function compileMessage(
   step: { readonly message: MessageSettings },
   { scenario }: CompileContext,
@@ -70,7 +70,7 @@ export function compileMessage(
   return { templates: message.values, settingsOf: (values) => ({ message: { ...message, values } }) };
 }
 
-/** Builds the row of a protocol whose steps have only a target as their URL, and all settings in `message`. */
+/** Builds the table entry for a protocol whose steps have a bare target as their URL, and all settings in `message`. */
 export function messageRow<D extends RunDriver>(loadDriver: (host: DriverHost) => D) {
   return { hasHttpUrl: false, usesCookies: false, compile: compileMessage, loadDriver, warmUp: null };
 }

@@ -35,7 +35,7 @@ export const ROWS: { readonly [P in Protocol]: () => Row<P> } = {
   redis: broker(() => (require("./redis/transport.ts") as typeof import("./redis/transport.ts")).REDIS_TRANSPORTS),
 };
 
-/** Builds the row of a broker protocol. Most of these protocols differ only in their transports. */
+/** Builds the table entry for a broker protocol. Most of these protocols differ only in their transports. */
 function broker(transports: () => Transports) {
   const row = messageRow(({ guard, counts }) => {
     const { MessageDriver } = require("./socket/driver.ts") as typeof import("./socket/driver.ts");

@@ -30,7 +30,7 @@ export function addAudit(server: FastifyInstance, authentication: Authentication
   server.addHook("onSend", async (request, { statusCode: status }, body) => {
     if (!isChange(request) && !REFUSALS.has(status)) return body;
     const action = ACTIONS[`${request.method} ${request.routeOptions.url}`] ?? (isChange(request) ? "other" : "read");
-    // Log only the first message to each agent: a run has a single sender, which sends many messages per second.
+    // A CLI command sends many messages per second to its run, so log only the first one to each agent.
     if (action === "message" && status === 200 && (request.query as { first: number }).first > 0) return body;
     const token = authentication.nameOf(request);
     if (token === null && !anonymous.takeIfAny(1, performance.now())) {

@@ -41,8 +41,8 @@ export class Authentication {
     const presented = tokenIn(request.headers.authorization);
     if (presented === null) return refuse(reply, 401, "this API needs a token", HINT);
     const token = await this.#tokens.find(presented);
-    // Over the rate limit, refuse a short token even if it is right, or guessing could continue at full speed. A long
-    // token cannot be guessed and is still accepted, so that wrong attempts cannot keep anyone from stopping a run.
+    // Past the rate limit, refuse a short token even if it is right, or guessing could go on at full speed. A long
+    // token cannot be guessed, so it is still accepted. That way an attacker cannot keep users from stopping a run.
     const nowMs = performance.now();
     const mayBeGuess = token === null || token.isShort;
     if (mayBeGuess && !this.#wrong.takeIfAny(1, nowMs))

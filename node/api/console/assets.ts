@@ -18,7 +18,7 @@ interface Asset {
 
 let bundled: Promise<Map<string, Asset>> | null = null;
 
-/** Returns the assets by their extension. The work is done in esbuild's process and in the thread pool. */
+/** Returns the bundled files, keyed by extension. Bundling and compression run outside the main thread. */
 export function assets(): Promise<Map<string, Asset>> {
   bundled ??= bundle().catch((error: unknown) => {
     bundled = null;

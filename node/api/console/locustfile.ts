@@ -24,7 +24,7 @@ export function locustfileRoutes(server: FastifyInstance, handler: LocustFormHan
     if (!filled.success) throw usageError("the body is not the console's form", "reload the page");
     const key = idempotencyKeyOf(request);
     if (key === null) return reply.code(201).send({ run: await handler.start(filled.output) });
-    // Include the form in the key: the console reuses its key until a start succeeds, even if the form has changed.
+    // Add the form to the key, because the console reuses a key until a start succeeds, even if the form was edited.
     const attempt = JSON.stringify([key, filled.output]);
     const starting = runsByKey.getOrInsertComputed(attempt, () => handler.start(filled.output));
     starting.catch(() => runsByKey.delete(attempt));

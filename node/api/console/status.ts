@@ -35,9 +35,9 @@ export function statusRoute(
   });
 }
 
-/** Returns why uploaded scripts are refused, or null. This also applies to validation, which runs the init code. */
+/** Returns why uploaded scripts are refused, or null. They cannot be validated either, as that runs their init code. */
 export async function scriptRefusalOf(agent: Agent): Promise<string | null> {
   if (agent.asksOperators) return "it runs only scripts that an operator has signed";
-  // Pass an empty hash, which matches no plan, so that the exception for the `--publish` script does not apply.
+  // An agent always allows the plan given with `--publish`. Pass an empty plan hash, so that this cannot apply.
   return (await agent.support()).scripts.refusalOf("");
 }

@@ -40,7 +40,7 @@ export function uploadRoutes(server: FastifyInstance, agent: () => Agent): void 
     if (!loaded.ok) return reply.code(422).send({ error: "the run was not started", faults: loaded.faults });
     const published = await agent().publish(loaded.document!, idempotencyKeyOf(request));
     if (published.ok) return reply.code(201).send(publishedBody(agent(), published));
-    // Drop the line and column numbers: they refer to the canonical document, which the user has never seen.
+    // Drop the line and column numbers: they refer to the plan as generated from the upload, not to the user's file.
     const faults = published.faults.map(({ message }) => ({ message }));
     return reply.code(422).send({ error: "the run was not started", faults });
   });

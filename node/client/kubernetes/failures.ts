@@ -68,7 +68,7 @@ export function adviceIn(stderr: string): string[] {
   return [...new Set(linesOf(withoutLog(stderr)))].filter((line) => !line.includes(reason)).slice(-MAX_ADVICE_LINES);
 }
 
-/** If given, `advice` replaces the hint to log in again, which is no help if the credential plug-in is not installed. */
+/** `advice` is the credential plug-in's own text. It replaces the hint to log in, as the plug-in may not be installed. */
 export function notLoggedIn(reason: string, place: Place, advice: readonly string[] = []): LoadswarmError {
   const remedy = advice.length === 0 ? "Log in to the cluster again, until" : `${advice.join("\n")}\nThen check that`;
   const hint = `${remedy} this works: ${kubectlText(place, "get pods")}`;

@@ -24,7 +24,7 @@ interface Input {
   readonly mayPrompt: boolean;
 }
 
-/** Writes the text to an already unlinked temporary file. A Node pipe will not do: Linux cannot open it via /dev/fd. */
+/** Writes the text to an unlinked temporary file. A Node pipe would not work, as Linux cannot open it via /dev/fd. */
 function unnamedFile(text: string): number {
   const path = join(tmpdir(), `loadswarm-${randomUUID()}`);
   const descriptor = openSync(path, "wx+", 0o600);
@@ -93,7 +93,7 @@ export class KubectlProcess {
     } catch {
       // The process has ended by itself.
     }
-    // A plug-in that kubectl started may hold the pipes open.
+    // Destroy the pipes, because a credential plug-in that kubectl started may still hold them open.
     this.#child.stdout!.destroy();
     this.#child.stderr!.destroy();
   }

@@ -7,7 +7,7 @@ import type { KubectlProcess } from "./kubectl-process.ts";
 
 /** The timeout once a credential plug-in has printed something, because it may be waiting for the user to log in. */
 export const LOGIN_TIMEOUT_MS = 300_000;
-/** Text on stderr is shown as a prompt if kubectl still runs this long after it. Otherwise it may be an error. */
+/** Text on stderr is shown as a login prompt if kubectl is still running this much later. Errors end kubectl sooner. */
 const PROMPT_AFTER_MS = 300;
 /** After this long without output, a note tells the user what kubectl is waiting for. */
 const NOTE_AFTER_MS = 5000;

@@ -17,7 +17,7 @@ import {
 import { KubectlProcess } from "./kubectl-process.ts";
 import { KubectlWatch, LOGIN_TIMEOUT_MS } from "./kubectl-watch.ts";
 
-/** kubectl waits for minutes for an API server that is silent. Listing thousands of pods takes far less than this. */
+/** Without this limit, kubectl would wait minutes for a silent API server. Listing thousands of pods takes far less. */
 const READ_TIMEOUT_MS = 30_000;
 /** A port forward to an unresponsive node never opens, so the client waits this long before it tries the next pod. */
 const FORWARD_TIMEOUT_MS = 10_000;
@@ -52,7 +52,7 @@ export class Kubectl {
   readonly #io: Io;
   /** This is the command of the context's credential plug-in, if it has one. */
   readonly #plugIn: string | undefined;
-  /** The duration of the last request without a prompt. It is added to timeouts, as each kubectl reruns the plug-in. */
+  /** How long the last kubectl call without a prompt took. Added to timeouts, as each call reruns the credential plug-in. */
   #plugInMs = 0;
   #hasLoggedIn = false;
   #lastWarning = "";
@@ -64,7 +64,7 @@ export class Kubectl {
   }
 
   /**
-   * Chooses the context once, because the user may switch to another cluster while a run is followed.
+   * Fixes the kubeconfig context now, because the user may switch to another cluster during a run.
    * @throws LoadswarmError CONFIG_INVALID
    */
   static async open(namespace: string, wanted: string | null, io: Io, flag = "--kube-context"): Promise<Kubectl> {
@@ -167,7 +167,7 @@ export class Kubectl {
       else giveUp(new KubectlError("its output is longer than 256 MiB", this.place));
     };
     const file = input === undefined ? undefined : { text: input, mayPrompt: this.#plugIn !== undefined };
-    // Run in the background once logged in: Ctrl-C stops a run, and must not kill the search for an agent to do so.
+    // After login, detach kubectl so that it survives Ctrl-C. Stopping the run then needs kubectl to reach an agent.
     const kubectl = new KubectlProcess(args, this.#io.env, !this.#hasLoggedIn, onStdout, file);
     // A credential plug-in may wait without any output, for a browser login or a touch of a hardware key.
     const mayBeLoggingIn = this.#plugIn !== undefined && !this.#hasLoggedIn;

@@ -19,9 +19,9 @@ import {
   type Workload,
 } from "./pods.ts";
 
-/** A round of attempts tries this many pods, as each unresponsive pod costs seconds. Untried pods go first next time. */
+/** `list` returns at most this many pods, as each unresponsive pod costs seconds. Untried pods come first next time. */
 const MAX_LISTED = 4;
-/** The Secret's token with this name is preferred, so that the audit log does not attribute actions to another user. */
+/** Of the tokens in the Secret, the one with this name is preferred, so that the audit log does not name another user. */
 const TOKEN_NAME = "kubernetes";
 
 /** `address` is `k8s://NAMESPACE` or `k8s://NAMESPACE/NAME`. With a `token`, no Secret is read. */
@@ -90,7 +90,7 @@ class PodDirectory implements Directory {
     return [...inOrder.filter(isNamed), ...inOrder.filter((name) => !isNamed(name))].slice(0, MAX_LISTED);
   }
 
-  /** Sorts pods by alternating between nodes, failed nodes last. Older pods go first, as a new one may not have joined. */
+  /** Orders pods so that nodes alternate, with failed nodes last. Older pods go first, as new ones may not have joined. */
   #inOrder(names: readonly string[]): string[] {
     const podOf = (name: string): AgentPod => this.#pods.get(name)!;
     const nodeFailedAtMs = new Map<string, number>();
@@ -116,7 +116,7 @@ class PodDirectory implements Directory {
     throw new LoadswarmError("USAGE", `${placeText(place)} does not exist`, hint);
   }
 
-  /** Lists the agents' DaemonSets and Deployments. Returns none on an error, as some users may only run tests. */
+  /** Lists the agents' DaemonSets and Deployments. Returns none on an error, as some users may not list them. */
   async #workloads(): Promise<readonly Workload[]> {
     const found = this.#kubectl.get<{ items: Workload[] }>(
       "daemonsets.apps,deployments.apps",
@@ -150,7 +150,7 @@ class PodDirectory implements Directory {
     };
     try {
       const first = await withScheme({ ...this.#described(name, pod), token }, await forward(close));
-      // Liveness probes use a second port forward. Connections of one forward share a stream, so an upload blocks them.
+      // Liveness probes use a second port forward, because an upload blocks all other connections of the same forward.
       const second = new Map<string, Promise<Endpoint>>();
       const secondRoute = () =>
         reusing(second, name, async (forget) => {
@@ -187,7 +187,7 @@ class PodDirectory implements Directory {
   }
 }
 
-/** Returns the entry in `routes`, or opens one. `forget` removes the new entry, and returns false if it is already gone. */
+/** Returns the cached endpoint, or opens one. Calling `forget` uncaches it, and returns false if it was already gone. */
 function reusing(
   routes: Map<string, Promise<Endpoint>>,
   name: string,
@@ -207,7 +207,7 @@ async function withScheme(agent: Omit<Endpoint, "origin">, port: number): Promis
     return plain;
   } catch (error) {
     if (((error as Error).cause as Error).name === "TimeoutError") throw error;
-    // Skip verification, since no certificate names 127.0.0.1. kubectl has verified the API server that connects us.
+    // Skip certificate verification, as no certificate names 127.0.0.1. kubectl has already verified the API server.
     const { Agent } = await import("undici");
     const dispatcher = new Agent({ allowH2: false, connect: { rejectUnauthorized: false } });
     const secure = { ...agent, origin: `https://127.0.0.1:${port}`, dispatcher };

@@ -10,7 +10,7 @@ const RETRY_MS = 1500;
 const MAX_INTERVAL_MS = 20_000;
 
 export interface Polled<T> {
-  /** The last value stays while requests fail. */
+  /** The last value received. It is kept while requests fail. */
   readonly value: T | null;
   readonly error: ApiError | null;
   refresh(): void;
@@ -18,7 +18,7 @@ export interface Polled<T> {
 
 /**
  * Polls `path` unless it is null or the tab is hidden. `isAtRest` returns true if a value is not expected to change.
- * `queryAfter` returns the query of the request that follows a value.
+ * `queryAfter` takes the latest value and returns the query string for the next request.
  */
 export function usePoll<T>(
   path: string | null,

@@ -6,7 +6,7 @@ import { useStored } from "../base/browser.ts";
 /** Larger files are not opened in the editor: they are data or libraries, and would make the editor slow. */
 const MAX_EDITED_BYTES = 2 ** 20;
 
-/** This many bytes from the start of a file are enough for the agent to recognise which other tool it is for. */
+/** The agent needs only this many bytes from the start of a file to recognise a test for an unsupported tool. */
 const HEAD_BYTES = 64 * 1024;
 
 const TEST =
@@ -101,7 +101,7 @@ async function testAmong(files: readonly (readonly [string, Blob])[], current: s
     const text = await textOf(file);
     if (name === current || TEST.test(text)) return { name, text };
   }
-  // Also open tests for unsupported tools. Otherwise the example would be reported as valid, misleading the user.
+  // Also open tests for unsupported tools, or the example left in the editor would be validated in their place.
   for (const [name, file] of files) {
     const head = await textOf(file.slice(0, HEAD_BYTES));
     if (OF_OTHER_TOOL.test(`${name}\n${head}`))

@@ -12,9 +12,9 @@ import type { TransportEvents, Transports } from "../socket/channel.ts";
 import { openStream } from "../socket/tcp-transport.ts";
 import { amqpErrorOf, hasQueuedFrames, logIn } from "./connection.ts";
 
-/** Spring AMQP's default. A much lower value would limit a subscriber by round trips instead of by the broker. */
+/** Spring AMQP's default. With a much lower prefetch, network round trips would limit a subscriber's throughput. */
 const DEFAULT_PREFETCH = 250;
-/** How many declared queues a connection remembers. A queue that it has forgotten is declared again. */
+/** A connection remembers this many queues that it has declared. A forgotten queue is simply declared again. */
 const MAX_DECLARED = 1_000;
 const MAX_NAME_BYTES = 255;
 
@@ -41,7 +41,7 @@ class AmqpTransport extends LibraryTransport {
   /** The channels for publishing. The key is true for the channel in confirm mode. */
   readonly #channels = new Map<boolean, Channel>();
   readonly #declared = new Set<string>();
-  /** True if the broker returned the current message as unroutable. It then still confirms the message. */
+  /** True if the broker returned the current message as unroutable. The broker still sends a confirm in that case. */
   #isReturned = false;
 
   constructor(endpoint: Endpoint, events: TransportEvents, { message }: PreparedRequest) {
@@ -59,7 +59,7 @@ class AmqpTransport extends LibraryTransport {
     this.#consume(call, receive).then(
       () => this.acknowledge(call),
       (error) => {
-        // A refusal closes only the subscription's own channel.
+        // A refusal by the broker closes only this subscription's AMQP channel, so the connection stays usable.
         const detail = amqpErrorOf(error);
         if (detail.kind === "refused") this.reject(call, detail);
         else this.lose(error);

@@ -1,5 +1,5 @@
-// The base class of transports that send through a broker's client library. It counts bytes, and does not send a
-// message whose call or lease ended while the library was getting ready.
+// The base class of transports that send through a broker's client library. It counts bytes, and holds a message back
+// if its call ended, or the agent lost its lease to send load, while the library was getting ready.
 
 import type { Socket } from "node:net";
 import { REASON } from "../../common/reasons.ts";
@@ -23,13 +23,13 @@ export function whenWritten(socket: Socket, done: Done): void {
 
 export abstract class LibraryTransport implements Transport {
   protected readonly events: TransportEvents;
-  /** Only Kafka has more than one socket. */
+  /** The transport's sockets. Only Kafka has more than one. */
   protected readonly sockets: Socket[] = [];
   protected isClosed = false;
   #call: MessageCall | null = null;
   #writtenBytes = 0;
   #readBytes = 0;
-  /** The broker's refusal of a message whose step had already ended. The next message fails with this error. */
+  /** An error that the broker sent after the message's step had ended. The next message fails with this error. */
   #lateRefusal: ErrorDetail | null = null;
 
   constructor(events: TransportEvents) {
@@ -90,16 +90,16 @@ export abstract class LibraryTransport implements Transport {
     }
   }
 
-  /** Returns false if the call ended or the agent's lease expired while the library was getting ready to send. */
+  /** Returns false if the call ended, or the agent may no longer send load, by the time the library is ready to send. */
   protected mayContinue(call: MessageCall): boolean {
     if (this.isClosed || this.events.inFlight !== call) return false;
     if (call.mayBegin()) return true;
-    // `mayBegin` has already handed the call back to the session. This only frees the channel for the retry.
+    // `mayBegin` has already deferred the call, which will be sent again. `onReply` only frees the connection for that.
     this.events.onReply();
     return false;
   }
 
-  /** Ends the call successfully. Pass `reply` only if a check or a capture reads it. */
+  /** Ends the call successfully. Pass `reply` only if the step checks it or captures values from it. */
   protected acknowledge(call: MessageCall, reply?: Buffer): void {
     if (this.events.inFlight !== call) return;
     this.#call = call;
@@ -115,7 +115,7 @@ export abstract class LibraryTransport implements Transport {
     this.events.onRejected(detail);
   }
 
-  /** Reports a refusal that names no message. It fails the call in flight, or else the next message. */
+  /** Reports a broker error that is not tied to a message. It fails the call in flight, or else the next message. */
   protected refuse(detail: ErrorDetail): void {
     const call = this.events.inFlight;
     if (call !== null) this.reject(call, detail);

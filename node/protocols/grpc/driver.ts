@@ -1,5 +1,4 @@
-// Makes the gRPC calls of plans. Each call is a POST over HTTP/2 whose response ends with a gRPC status code (grpc.io,
-// PROTOCOL-HTTP2).
+// Makes the gRPC calls of plans: HTTP/2 POSTs whose responses end with a gRPC status code (grpc.io, PROTOCOL-HTTP2).
 
 import { createRequire } from "node:module";
 import type { Call, Driver, Exchange, PreparedRequest, Sink } from "../../engine/base/driver.ts";
@@ -23,7 +22,7 @@ interface Encoded {
   readonly body: Body | null;
   readonly rpc: Rpc;
   readonly messages: readonly Buffer[];
-  /** `unary` caches the HTTP request of a unary call. It is reused while the gRPC request is still `source`. */
+  /** `unary` is the cached HTTP request of a unary call, and `source` is the gRPC request that it was built from. */
   unary: PreparedRequest | null;
   source: PreparedRequest | null;
 }
@@ -33,7 +32,7 @@ export class GrpcDriver implements Driver {
   readonly #http2: Driver;
   /** Caches each step's last encoded messages, because a step without variables always sends the same ones. */
   readonly #encoded = new WeakMap<object, Encoded>();
-  /** Services found by server reflection. The key is the plan's `protos`, so each run asks the target again. */
+  /** Services found by server reflection, keyed by the run's `protos` object so that each run asks the target again. */
   readonly #reflected = new WeakMap<object, Map<string, ReflectedService>>();
 
   constructor(http2: Driver) {

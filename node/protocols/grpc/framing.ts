@@ -12,7 +12,7 @@ import { KeptBody } from "../http/body.ts";
 
 export const PREFIX_BYTES = 5;
 /**
- * The largest response message that is decoded for a plan. Decoding this much can take a second. The official gRPC
+ * The largest response message that is converted to JSON, which can take a second at this size. The official gRPC
  * clients accept 4 MiB, but they do not convert messages to JSON.
  */
 export const MAX_DECODED_BYTES = 1024 * 1024;
@@ -107,7 +107,7 @@ export class MessageReader {
     return this.#partial !== null;
   }
 
-  /** Passes each complete message to `take`, which must not keep it. Stops at the first error, including `take`'s. */
+  /** Passes each complete message to `take`, which must not keep the buffer. Returns the first error, also from `take`. */
   read(response: Exchange, piece: Buffer, take: (message: Buffer) => ErrorDetail | null): ErrorDetail | null {
     for (let at = 0; at < piece.length;) {
       const kept = this.#partial?.bytes();

@@ -1,4 +1,4 @@
-// Runs a plan step's gRPC stream: paces its messages, collects responses, and stops at its count or duration.
+// Runs a step's gRPC stream: paces the messages, collects the responses, and stops at `maxMessages` or `durationMs`.
 
 import { monotonicMs } from "../../engine/base/clock.ts";
 import type { PreparedRequest, Sink } from "../../engine/base/driver.ts";
@@ -47,7 +47,7 @@ export class PlannedStream implements StreamUser {
     if (intervalMs !== undefined) {
       const nowMs = monotonicMs();
       if (nowMs < this.#dueMs) return this.#pauseFor(this.#dueMs - nowMs);
-      // Catch up on a delay of under half an interval, but not on a longer one, so that no burst is sent.
+      // Keep to the schedule if less than half an interval late. Otherwise restart it from now, to avoid a burst.
       this.#dueMs = (nowMs - this.#dueMs < intervalMs / 2 ? this.#dueMs : nowMs) + intervalMs;
     }
     return this.#messages[sent % this.#messages.length]!;

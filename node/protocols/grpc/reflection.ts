@@ -44,7 +44,7 @@ interface Answer {
   readonly refusal: { readonly message: string } | null;
 }
 
-/** Returns the cached types for reflection answers with this digest, or calls `build` if there are none. */
+/** Returns the cached types for the reflection responses whose hash is `digest`, or calls `build` if there are none. */
 type RootCache = (digest: string, build: () => Root) => Root;
 
 /** Sends one reflection request at a time: first for the services' files, then for each missing import. */
@@ -82,7 +82,7 @@ export class Reflection implements StreamUser {
     this.#digest.update(message);
     try {
       const { files, services, refusal } = ANSWER.decode(Buffer.from(message)) as unknown as Answer;
-      // Only a refusal of `#service` is fatal. Other missing imports or services may never be needed.
+      // Fail only if the target does not know `#service` itself. Other missing files or services may never be needed.
       if (refusal !== null && this.#asked?.symbol === this.#service)
         return errorDetail("other", `the target does not know the service ${this.#service}`);
       for (const { name } of services?.services ?? []) this.#open.push({ symbol: name });

@@ -1,4 +1,4 @@
-// Carries one streaming gRPC call. Messages leave one at a time, when flow control and the lease allow it.
+// Carries one streaming gRPC call. Messages are sent one at a time, when flow control allows and the agent may send.
 
 import type { Call, Driver, DriverSeries, Exchange, PreparedRequest, Sink } from "../../engine/base/driver.ts";
 import type { ErrorDetail } from "../../engine/base/error-details.ts";
@@ -6,16 +6,16 @@ import type { Duplex, Http2Request, OpenBody } from "../http/h2/duplex.ts";
 import { GrpcExchange } from "./exchange.ts";
 import { CUT_SHORT, MessageReader } from "./framing.ts";
 
-/** While the agent has no lease, a stream checks at this interval whether it may send again. */
+/** While the agent may not send load (it has no lease), a stream checks at this interval whether it may continue. */
 const LEASE_POLL_MS = 20;
 
-/** The code that uses a stream: it supplies the messages to send and reads those that arrive. */
+/** The application side of a stream, which supplies the messages to send and reads the messages that arrive. */
 export interface StreamUser {
   /** Returns the next framed message, "end" if there is none, or "wait" if `resume` will be called later. */
   next(): Uint8Array | "end" | "wait";
   /** `message` is valid only until this method returns. Returning an error ends the stream. */
   onMessage(message: Buffer): ErrorDetail | null;
-  /** Returns the body of the exchange for a stream that has ended as OK, or the error that makes it fail. */
+  /** Called when the stream has ended with status OK. Returns the response body to report, or an error to fail the call. */
   result(): Buffer | ErrorDetail;
   onOpen?(): void;
   /** The stream has ended, for whatever reason. */
@@ -79,7 +79,7 @@ export class GrpcStream implements Call, Duplex, Sink {
     body.write(next, false);
   }
 
-  /** Cancels the stream and reports it with `code`. For "OK", an error from `StreamUser.result` takes priority. */
+  /** Cancels the stream and reports `code` as its status. If `code` is "OK", `StreamUser.result` may still fail the call. */
   cancel(code: "OK" | "CANCELLED"): void {
     if (this.#isClosed) return;
     const http = this.abort();

@@ -32,13 +32,13 @@ export function keptBytes(): number {
 }
 
 export class KeptBody {
-  /** True if bytes were refused because of the thread's budget. */
+  /** True if `append` failed because the thread's bodies together would exceed `MAX_KEPT_BODIES_BYTES`. */
   isOverBudget = false;
   readonly #isBorrowed: boolean;
   #memory: Buffer = NOTHING;
   #length = 0;
 
-  /** With `isBorrowed`, the body takes its memory from the pool of spare buffers, and `recycle` gives it back. */
+  /** With `isBorrowed`, the body uses a reusable buffer from spare-buffers.ts, which `recycle` gives back. */
   constructor(isBorrowed = false) {
     this.#isBorrowed = isBorrowed;
   }
@@ -53,7 +53,7 @@ export class KeptBody {
     return true;
   }
 
-  /** Returns the body's memory to the budget when its request ends. The body can still be read, but not appended to. */
+  /** Stops counting the body towards the thread's memory limit. The body can still be read, but not appended to. */
   release(): void {
     allocatedBytes -= this.#memory.length;
   }

@@ -1,5 +1,5 @@
 // Defines the base class of an in-flight request in any protocol. It holds the timings, enforces the timeout and size
-// limits, and notifies the sink when the request ends.
+// limits, and notifies the caller's `Sink` when the request ends.
 
 import { monotonicMs } from "../../engine/base/clock.ts";
 import type { Deadlines, Expiring, Queue } from "../../engine/base/deadlines.ts";
@@ -32,7 +32,7 @@ export abstract class HttpCall implements Call, Exchange, Expiring {
   isRetry = false;
   #isSettled = false;
   #body: KeptBody | null = null;
-  /** The first bytes of an error response whose body is not kept. */
+  /** The first bytes of an error response. They are saved for the failure report even if the body is discarded. */
   #start: Buffer = NO_BODY;
   #errorDetail: ErrorDetail | null = null;
   readonly #sink: Sink;
@@ -77,10 +77,10 @@ export abstract class HttpCall implements Call, Exchange, Expiring {
 
   abstract values(name: string): readonly string[];
 
-  /** Asks the sink whether the request may be written now. If not, this ends the call and returns false. */
+  /** Asks the caller's `Sink` whether the request may be written now. If not, ends the call and returns false. */
   mayBegin(): boolean {
     if (this.#sink.mayBegin()) return true;
-    // A request that has already been written cannot count as deferred, so it fails instead.
+    // Fail a retry instead of deferring it, because deferring tells the caller that nothing was written.
     if (this.isRetry) this.fail(HELD_BACK);
     else if (this.settle(null)) this.#sink.onDeferred();
     return false;
@@ -96,7 +96,7 @@ export abstract class HttpCall implements Call, Exchange, Expiring {
   succeed(endMs: number): void {
     if (!this.settle(null, endMs)) return;
     this.#sink.onSettled(this);
-    // Do not recycle the body of a redirect, because it is reported as a sample if following the redirect fails.
+    // Do not recycle a redirect's body, because the failure report quotes it if following the redirect fails.
     if (this.request.borrowsBody === true && this.status < 300) this.#body?.recycle();
   }
 
@@ -130,7 +130,7 @@ export abstract class HttpCall implements Call, Exchange, Expiring {
     return this.request.keepBody ? MAX_KEPT_BODY_BYTES : Number.POSITIVE_INFINITY;
   }
 
-  /** Ends the call without notifying the sink. Returns false if the call had already ended. */
+  /** Ends the call without calling `Sink.onSettled`. Returns false if the call had already ended. */
   protected settle(kind: ErrorKind | null, endMs = monotonicMs()): boolean {
     if (this.#isSettled) return false;
     this.#isSettled = true;

@@ -28,8 +28,8 @@ interface Handshake {
 
 /**
  * Limits concurrent TLS handshakes, which cost about a millisecond of CPU each. Without a limit, every request that
- * becomes due during the first handshakes would start another one, and the stall would feed itself. A handshake during
- * which the thread was idle stops counting, so a slow or silent target does not reduce the load that it gets.
+ * becomes due during the first handshakes would start another one and prolong the stall. A handshake stops counting
+ * once the thread has been idle during it, so that a slow or silent target does not get less load.
  */
 export class ConnectQueue<C extends HttpCall> {
   readonly #isTls: boolean;

@@ -24,7 +24,7 @@ const DECODERS: ReadonlyMap<string, Decoder> = new Map([
   ["zstd", unzstd],
 ]);
 
-/** The output limit when decompressing a sample. It must exceed a zstd block, which can only be decoded whole. */
+/** The output limit when decompressing the start of a body. It must exceed a zstd block, which is only decoded whole. */
 const MAX_START_BYTES = 256 * 1024;
 
 /**

@@ -25,7 +25,7 @@ export class CookieJar implements Cookies {
   readonly #cookies = new Map<string, Cookie>();
   readonly #trustsLoopback: boolean;
 
-  /** Browsers and curl treat loopback as secure without TLS, because its traffic stays local. k6 and Artillery do not. */
+  /** `trustsLoopback` treats loopback as secure without TLS, as browsers and curl do. k6 and Artillery do not. */
   constructor(trustsLoopback = true) {
     this.#trustsLoopback = trustsLoopback;
   }

@@ -9,7 +9,7 @@ import { MAX_CLOSES_PER_TICK, CLOSING_TICK_MS, IDLE_SCAN_MS } from "./limits.ts"
 export interface ReapableConnection extends Bagged {
   /** The number of requests that the connection carries. */
   readonly load: number;
-  /** The reaper sets this mark when a scan finds the connection idle, and assigning a request clears it. */
+  /** Set to true when the reaper's scan finds the connection idle, and to false when a request is assigned to it. */
   wasIdle: boolean;
   readonly idle: Pick<IdleTracker, "isWanted">;
   /** Closes the connection. This does nothing if the connection is already closed. */
@@ -25,8 +25,8 @@ export interface Pool {
 }
 
 /**
- * Closes the surplus connections that a burst of concurrent requests leaves behind. Each scan marks the idle
- * connections and closes those still marked from the previous scan, so the only cost per request is clearing a mark.
+ * Closes the surplus connections that a burst of concurrent requests leaves behind. Each scan sets `wasIdle` on idle
+ * connections, and closes those that still have it from the last scan. A request only has to clear that flag.
  */
 export class IdleReaper {
   readonly #pools: () => Iterable<Pool>;

@@ -35,7 +35,7 @@ export class IdleTimeout {
     return timeoutMs - Math.min(MAX_IDLE_MARGIN_MS, timeoutMs / 4 + this.roundTripMs);
   }
 
-  /** Called when a connection is still open after `idleMs` of idleness. Discards `learntMs` if that is clearly less. */
+  /** Called when a connection is still open after `idleMs` of idleness. Discards `learntMs` if it is clearly too short. */
   onOpenAfter(idleMs: number): void {
     if (!isClearlyLonger(idleMs, this.learntMs)) return;
     this.learntMs = NEVER;
@@ -124,7 +124,7 @@ export class IdleTracker {
     return timeout.learntMs === NEVER;
   }
 
-  /** Tries to make this stale connection the pool's `witness`. Returns true if it is, and so must stay open. */
+  /** Tries to keep this stale connection open to verify the estimated idle timeout. Returns true if it must stay open. */
   becomesWitness(): boolean {
     if (this.#state !== IDLE || this.#timeout.learntMs === NEVER) return false;
     return (this.#timeout.witness ??= this) === this;
@@ -154,7 +154,7 @@ export class IdleTracker {
     return this.onLost(errorDetail.kind, nowMs) === "idle_close" ? IDLE_CLOSE : errorDetail;
   }
 
-  /** Returns true if an idle timeout explains the close: it came within a round trip, and nothing contradicts that. */
+  /** Returns true if the target's idle timeout explains a close that came within a round trip of writing the request. */
   #isIdleClose(nowMs: number): boolean {
     const { roundTripMs, survivedMs, resetMs } = this.#timeout;
     const idleMs = this.#wokenMs - this.#sinceMs;

@@ -1,5 +1,4 @@
-// Defines the base class of an exchange that consists of several requests. It reports the last request's values unless
-// a subclass overrides them.
+// The base class for reporting several requests as one `Exchange`. By default it gives the last request's values.
 
 import { monotonicMs } from "../../engine/base/clock.ts";
 import type { Exchange, Peer, Setup, Sink } from "../../engine/base/driver.ts";

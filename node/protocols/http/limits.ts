@@ -11,14 +11,14 @@ export const MAX_HEADER_BYTES = 64 * 1024;
 export const READ_BYTES = 64 * 1024;
 
 /**
- * A kept body that arrives in several pieces grows to at least this size and then doubles, whatever length was
- * announced. A larger value often wastes memory.
+ * The buffer for a body that arrives in several pieces grows to at least this size and then doubles, whatever length
+ * was announced. A higher value would often waste memory.
  */
 export const FIRST_BODY_BYTES = 1024;
 
 /**
- * This much of an error response is kept as a sample. A smaller value may not be enough to decompress the start of the
- * body, and a larger one takes more memory for each failing request in flight.
+ * This much of an error response is kept for the failure report. A lower value might not be enough to decompress the
+ * start of the body. A higher value would take more memory for each failing request in flight.
  */
 export const SAMPLE_BYTES = 4096;
 
@@ -30,9 +30,9 @@ export const MAX_COOKIE_BYTES = 4096;
 
 /**
  * The idle reaper scans at this interval and closes connections that were unused between two scans, so after 30 to 60
- * s. Targets keep idle connections for a minute or more (load balancers 60 s, nginx 75 s), and a request that races
- * with their close fails, so a longer interval causes errors. With a shorter one, VUs with long pauses reconnect every
- * time, and a target that stalls occasionally gets new connections each time, whose ports then stay in TIME_WAIT for a
+ * s. A higher value would cause errors, because targets close idle connections after a minute or more (load balancers
+ * 60 s, nginx 75 s), and a request that races with that close fails. A lower value would make VUs with long pauses
+ * reconnect every time, and open new connections whenever a target stalls, whose ports then stay in TIME_WAIT for a
  * minute.
  */
 export const IDLE_SCAN_MS = 30_000;
@@ -51,21 +51,18 @@ export const CLOSING_TICK_MS = 5;
 export const MAX_HANDSHAKES = 64;
 
 /**
- * A handshake stops counting against the limit once the thread has been idle for this long during it, because waiting
- * for the target costs no CPU. An idle thread can thus open 2,560 connections per second to a distant target. A longer
- * time would hold back load, and a shorter one lets bursts through.
+ * A handshake stops counting against `MAX_HANDSHAKES` once the thread has been idle for this long during it, because
+ * waiting for the target costs no CPU. An idle thread can thus open 2,560 connections per second to a distant target. A
+ * higher value would hold back load, and a lower one would let bursts through.
  */
 export const HANDSHAKE_IDLE_MS = 25;
 
-/**
- * A handshake also stops counting after this long, however busy the thread is, so a silent target cannot block the
- * queue.
- */
+/** No handshake counts against `MAX_HANDSHAKES` for longer than this, so that a silent target cannot block the queue. */
 export const HANDSHAKE_MS = 1000;
 
 /**
- * Caps the margin (a quarter of the target's idle timeout plus a round trip) in which a connection is no longer reused.
- * A smaller margin loses requests when either side stalls, and a larger one opens more connections.
+ * A connection is not reused shortly before the target's idle timeout. That margin is a quarter of the timeout plus a
+ * round trip, up to this cap. A lower cap would lose requests in stalls, and a higher one would open more connections.
  */
 export const MAX_IDLE_MARGIN_MS = 1000;
 
@@ -94,10 +91,10 @@ export const MAX_ROUND_TRIP_MS = 300;
 export const RESET_MEMORY_MS = 10_000;
 
 /**
- * The estimated idle timeout is discarded if a connection outlives it by 25% and by at least this long. With a lower
- * value, a timer that fires late on the target would discard a correct estimate.
+ * The estimated idle timeout is discarded if a connection outlives it by 25% and by at least this long. A lower value
+ * would discard a correct estimate whenever the target's timer fires late.
  */
 export const MIN_OUTLIVED_MS = 250;
 
-/** A client drops its empty pools once it has this many pools. Dropping one loses its TLS session and idle timeout. */
+/** At this many connection pools, a client drops the empty ones and loses their TLS sessions and timeout estimates. */
 export const MAX_POOLS = 256;

@@ -39,7 +39,7 @@ export abstract class OriginPool<Connection extends Pooled, Call extends HttpCal
   /** The connections that belong to this per-VU pool, or null if this is the shared pool. */
   readonly #own: Set<Connection> | null;
 
-  /** Passing `shared` creates a per-VU pool, which has its own connections but reuses the shared pool's other state. */
+  /** Passing `shared` creates a pool for one VU. It has its own connections, and takes all other state from `shared`. */
   constructor(url: URL, options: PoolOptions, shared: OriginPool<Connection, Call> | null) {
     const { guard, readBuffer, route } = options;
     this.url = url;

@@ -11,7 +11,7 @@ import { hostHeaderOf, serverNameOf } from "./virtual-host.ts";
 
 const NO_OPTIONS: HttpOptions = {};
 
-/** Finds a pool by options, origin and `host` header. Nested maps avoid building a key string for each request. */
+/** Maps options, origin and `host` header to a connection pool. Nested maps avoid building a key for each request. */
 type Index<P> = WeakMap<HttpOptions, Map<string, Map<string | null, P>>>;
 
 export class Pools<P extends Pool & Divisible<P>> {

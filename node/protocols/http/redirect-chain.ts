@@ -1,4 +1,4 @@
-// Adds browser behaviour to a request: it sends and stores cookies, follows redirects and answers challenges.
+// Adds browser behaviour to a request: it sends and stores cookies, follows redirects and answers 401 challenges.
 
 import { monotonicMs } from "../../engine/base/clock.ts";
 import type { Call, Driver, Exchange, PreparedRequest, Setup, Sink } from "../../engine/base/driver.ts";
@@ -47,7 +47,7 @@ export class RedirectChain extends LastExchange implements Call, Sink {
     return this.#request.origin;
   }
 
-  /** Returns the setup phases of the last request. The time spent on earlier requests counts as blocked time. */
+  /** Returns the connection timings of the last request. The time spent on earlier requests counts as `blockedMs`. */
   override get setup(): Setup | null | undefined {
     const last = this.last;
     if (last === null || this.#isFirst || last.setup === undefined) return last?.setup;

@@ -59,8 +59,8 @@ export function redirected(
 }
 
 /**
- * Handles a redirect to the host name in the request's `host` header, by returning the origin with the address that the
- * request really connected to. Returns null if `url` names any other host.
+ * Handles a redirect to the host name in the request's `host` header. Returns the origin of `url` with that name
+ * replaced by the address that the request really connected to. Returns null if `url` names any other host.
  */
 function dialledOriginOf(url: URL, request: PreparedRequest): string | null {
   const site = siteUrlOf(request);

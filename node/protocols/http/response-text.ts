@@ -1,4 +1,4 @@
-// Explains a complete response that counts as a failure: it gives the reason for its status and a sample of its body.
+// Describes a response that counts as a failure, with the reason phrase of its status and the start of its body.
 
 import type { Exchange } from "../../engine/base/driver.ts";
 import { PLAIN_TO_TLS } from "../../engine/base/error-details.ts";
@@ -6,7 +6,7 @@ import { decompressedStart } from "./content-coding.ts";
 import { SAMPLE_BYTES } from "./limits.ts";
 
 const BAD_REQUEST = 400;
-/** For this status and higher ones, the start of the body is kept as a sample even if the step discards bodies. */
+/** From this status up, the start of the body is kept for the failure report even if the step discards bodies. */
 export const FIRST_SAMPLED_STATUS = 400;
 
 /** nginx, Go and Apache answer plain HTTP on a TLS port with status 400 and these words. */

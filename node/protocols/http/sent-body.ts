@@ -10,7 +10,7 @@ import { answerDigest } from "./digest.ts";
 
 const require = createRequire(import.meta.url);
 
-/** A generated body repeats one block of this size. A smaller block makes the list of a body's pieces longer. */
+/** A generated body repeats one random block of this size. A lower value would split a body into more pieces. */
 const BLOCK_BYTES = 4 * 2 ** 20;
 
 const ENCODERS: Readonly<Record<Coding, (bytes: Buffer) => Buffer>> = {

@@ -40,7 +40,7 @@ const undici = createRequire(import.meta.url)("undici") as typeof import("undici
 type Headers = Readonly<Record<string, string | string[] | undefined>>;
 const NO_HEADERS: Headers = {};
 
-/** The longest timer delay. It disables undici's idle timer, so that the built-in client's idle rules apply. */
+/** Node's longest timer delay. It disables undici's idle timer, so that `IdleTracker` and `IdleReaper` decide instead. */
 const MAX_TIMER_MS = 2 ** 31 - 1;
 
 export class UndiciDriver implements Driver {
@@ -96,7 +96,7 @@ class Origin implements Pool {
   #keepAlive = "";
   #keepAliveSeconds = -1;
 
-  /** Passing `shared` creates a per-VU pool, which has its own connections but reuses the shared pool's other state. */
+  /** Passing `shared` creates a pool for one VU. It has its own connections, and takes all other state from `shared`. */
   constructor(url: string, route: Route, guard: TargetGuard, idleReaper: IdleReaper, shared: Origin | null = null) {
     this.url = url;
     this.endpoint = shared?.endpoint ?? endpointOf(new URL(url), guard, () => this.connections(), route);
@@ -151,7 +151,7 @@ class Connection implements ReapableConnection, Renewable {
   bagIndex = -1;
   socket: Socket | null = null;
   peer: Peer | null = null;
-  /** The tracker of the current socket. It is replaced whenever undici reconnects. */
+  /** Tracks the idle time of the current socket. It is replaced whenever undici reconnects. */
   idle: IdleTracker;
   readonly client: Client;
   readonly origin: Origin;
@@ -223,7 +223,7 @@ class Connection implements ReapableConnection, Renewable {
     };
     socket.once("end", () => onLost("reset"));
     socket.once("close", () => {
-      // Leave the tracker open if a request is in flight, because undici reports that request's error only later.
+      // Do not mark `idle` as closed while a request is in flight, because undici reports that request's error later.
       if (this.load === 0) idle.onClosed();
     });
     socket.on("error", (error) => (isOpen ? onLost(classify(error)) : callback(error, null)));

@@ -79,7 +79,7 @@ export class Cluster {
       connectTimeout: timeoutMs + TIMEOUT_MARGIN_MS,
       requestTimeout: Math.max(MIN_REQUEST_TIMEOUT_MS, timeoutMs + TIMEOUT_MARGIN_MS),
       tlsServerName: false,
-      // Renew an expiring login only before the next request, so nothing is sent without a lease.
+      // Renew an expiring login just before a request, because a timer could fire while the agent may not send.
       ...(sasl === null ? {} : { sasl: { ...sasl, lazyReauthentication: true } }),
     };
   }
@@ -132,8 +132,9 @@ export class Cluster {
   }
 
   /**
-   * Returns a connection to `leader`. Its advertised address is treated like a target: `hosts` may replace it, and the
-   * allow-list checks the result. With `readTopic`, the connection is reserved for reading that topic.
+   * Returns a connection to `leader`. The address that the broker advertises is mapped by the `hosts` setting and
+   * checked against the allow-list, like any target. With `readTopic`, the connection is reserved for reading that
+   * topic.
    */
   async connectionTo(leader: Leader | undefined, readTopic?: string): Promise<Connection> {
     if (leader === undefined) throw NO_LEADER;
@@ -151,7 +152,7 @@ export class Cluster {
     }
   }
 
-  /** Resolves the host first, so that the library gets only IP addresses that the guard has allowed. */
+  /** Resolves the host first, so that the library gets only IP addresses that the target allow-list permits. */
   async #connect(
     key: string,
     { host, port }: Address,
@@ -201,7 +202,7 @@ export class Cluster {
       const wasOpen = this.#connections.get(key) === connection && this.#connections.delete(key);
       // If the socket is destroyed while connecting, the library keeps waiting until it sees "close".
       if (!wasOpen) connection.emit("close");
-      // The leaders may be stale: with acks=0, a broker refuses a record by closing the connection.
+      // Forget the partition leaders, as they may be stale: with acks=0, a broker refuses a record by disconnecting.
       this.forgetLeaders();
       this.#events.onSocketClosed(socket, wasOpen && this.#connections.size === 0);
     });

@@ -19,8 +19,8 @@ import { UnsupportedVersion, apiOf } from "./versions.ts";
 type Receive = (payload: Uint8Array) => void;
 
 /**
- * How often a subscriber looks for new partitions. The Java client's five minutes is longer than most runs, and a
- * shorter interval adds requests that the plan did not ask for.
+ * How often a subscriber looks for new partitions. The Java client's five minutes would be longer than most runs. A
+ * lower value would add more requests that the plan did not ask for.
  */
 const PARTITION_CHECK_MS = 2000;
 
@@ -121,7 +121,7 @@ class KafkaTransport extends LibraryTransport {
     if (acks !== 0) done();
   }
 
-  /** Fails the call. The client stays open after a Kafka error code or our own refusal, and otherwise reconnects. */
+  /** Fails the call. After a Kafka error code or `isOurRefusal`, the connections stay open. Other errors close them. */
   #fail(call: MessageCall, error: unknown): void {
     this.#cluster.forgetLeaders();
     const isOurRefusal = error === NO_PARTITION || error === NO_LEADER || error instanceof UnsupportedVersion;
@@ -138,7 +138,7 @@ class KafkaTransport extends LibraryTransport {
     for (const partitions of Map.groupBy(leaders.keys(), (partition) => leaders[partition]).values()) {
       if (!this.mayContinue(call)) return;
       const connection = await this.#cluster.connectionTo(leaders[partitions[0]!], topic);
-      // Throw now if the broker lacks the Fetch API. The first fetch comes too late to fail this step.
+      // `apiOf` throws if the broker lacks the Fetch API. Check now, because the first fetch comes after the step ends.
       apiOf(connection, "Fetch");
       await reader.seek(connection, partitions);
       shares.set(connection, partitions);

@@ -70,8 +70,8 @@ export function connectPacket({ mqtt, settings = {}, values = {} }: MessageSetti
 }
 
 /**
- * Changes the remaining length of a packet without a payload, so that the payload can follow it without being copied
- * (MQTT 3.1.1, section 2.2.3).
+ * Takes a packet that was built without a payload, and adds `payloadBytes` to its Remaining Length field. The payload
+ * can then be written after the packet without being copied (MQTT 3.1.1, section 2.2.3).
  */
 export function withPayloadSize(packet: Buffer, payloadBytes: number): Buffer {
   let at = 1;

@@ -9,7 +9,7 @@ type Receive = (payload: Uint8Array) => void;
 
 const MAX_PACKET_ID = 65_535;
 const MAX_SUBSCRIPTION_ID = 268_435_455;
-/** How many messages of a resumed session are buffered until their `subscribe` step. The rest are not counted. */
+/** The most messages that a resumed session buffers until its `subscribe` step runs. Further messages are not counted. */
 const MAX_EARLY_MESSAGES = 10_000;
 /** How many messages `#copies` tracks. A late copy of a message that it has forgotten counts as a duplicate. */
 const MAX_COPIED_MESSAGES = 10_000;
@@ -24,7 +24,7 @@ interface Subscription {
 
 type Message = Pick<IPublishPacket, "topic" | "payload" | "retain" | "dup" | "properties">;
 
-/** The id depends only on the filter, because a resumed session may have subscribed on another agent or run. */
+/** The id depends only on the filter, so it still matches when another agent or run resumes the MQTT session. */
 export function subscriptionIdOf(filter: string): number {
   return (crc32(filter) % MAX_SUBSCRIPTION_ID) + 1;
 }
@@ -36,12 +36,12 @@ export class Session {
   incompleteIds: number[] = [];
   /** True if the broker may have subscriptions that this client has not made. */
   readonly #isResumed: boolean;
-  /** Ordered from oldest to newest. */
+  /** The subscriptions, from oldest to newest. */
   #subscriptions: Subscription[] = [];
   /** The ids of received QoS 2 messages that still await their PUBREL. The broker may resend these messages. */
   #unreleased: Set<number> | null = null;
   #early: Message[] = [];
-  /** For messages that match several subscriptions: how many copies have arrived, keyed by the message's stamp. */
+  /** Counts the copies received of each message that matches several subscriptions. The key is from `stampTextOf`. */
   #copies: Map<string, number> | null = null;
 
   constructor(isResumed: boolean) {
@@ -81,7 +81,7 @@ export class Session {
   #route(message: Message): void {
     const { topic, retain, properties } = message;
     const all = this.#subscriptions;
-    // Drop a retained message's payload. It predates the subscription, so its stamp would give a false latency.
+    // Drop a retained message's payload. The send time in it predates the subscription and would give a false latency.
     const payload = retain ? NO_PAYLOAD : (message.payload as Buffer);
     if (all.length === 1 && !this.#isResumed) return all[0]!.receive(payload);
     const ids = properties?.subscriptionIdentifier;
@@ -93,15 +93,16 @@ export class Session {
     for (const { receive } of due) receive(payload);
   }
 
-  /** Buffers a message that a resumed session delivers before its `subscribe` step. Only stamped ones are kept. */
+  /** Buffers a message that arrives before its `subscribe` step. Only its stamp (send time and sequence number) is kept. */
   #keep({ topic, properties = {} }: Message, payload: Buffer): void {
     const stamp = this.#isResumed && this.#early.length < MAX_EARLY_MESSAGES ? stampTextOf(payload) : null;
     if (stamp !== null) this.#early.push({ topic, payload: Buffer.from(stamp), retain: false, dup: false, properties });
   }
 
   /**
-   * Picks the subscriptions that this copy of a message is for. Without subscription ids, a broker sends one copy in
-   * all or one per subscription (MQTT 5, 3.3.4), plus one per shared one. So the first copy serves all unshared ones.
+   * Picks the subscriptions that this copy of a message is for, if it has no subscription ids. For the unshared ones, a
+   * broker sends either a single copy or one each (MQTT 5, 3.3.4), so the first copy goes to all of them. Each shared
+   * subscription gets one further copy.
    */
   #dueOfCopy(matching: Subscription[], payload: Buffer, isResent: boolean): Subscription[] {
     const stamp = stampTextOf(payload);

@@ -1,4 +1,4 @@
-// Carries MQTT over WebSocket (MQTT 3.1.1, section 6), on a socket that the guard has already allowed.
+// Carries MQTT over WebSocket (MQTT 3.1.1, section 6), on a socket that has already passed the target allow-list.
 
 import type { Socket } from "node:net";
 import type { Duplex } from "node:stream";

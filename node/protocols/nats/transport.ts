@@ -84,7 +84,7 @@ class NatsTransport extends LibraryTransport {
     const { topic, queue } = call.request.message!.values!;
     this.attempt(call, () => {
       const callback = (error: Error | null, message: Nats.Msg): void => {
-        // Skip a refusal of this subscription. `dispatchStatus` fails the step and keeps the connection open.
+        // Ignore a permission error for this subscription. `dispatchStatus` handles it and keeps the connection open.
         if (error instanceof nats.PermissionViolationError && this.events.inFlight === call) return;
         if (error !== null) return this.lose(error);
         this.countBytes();
@@ -103,7 +103,7 @@ class NatsTransport extends LibraryTransport {
     if (ack === "reply" || ack === "jetstream")
       options.reply = this.#replySubject = `${(this.#inbox ??= this.#openInbox())}.${this.#requests++}`;
     this.#client.publish(message.values!["topic"]!, bufferOf(call.payload), options);
-    // The library writes in a microtask, so it is not too late to register `done` for this message.
+    // Setting `onWritten` after `publish` is safe, because the library writes the message only in a later microtask.
     this.#wire.onWritten = done;
     if (ack === "flush") this.#flush(call);
   }

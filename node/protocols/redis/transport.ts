@@ -15,7 +15,7 @@ import { openStream } from "../socket/tcp-transport.ts";
 
 const { Redis, AbstractConnector } = createRequire(import.meta.url)("iovalkey") as typeof Valkey;
 
-/** A Redis command. `argumentKeys` are keys of the message's `values`. If `hasValue`, the payload comes last. */
+/** A Redis command. Its arguments are the `values` named by `argumentKeys`, followed by the payload if `hasValue`. */
 interface Command {
   readonly name: string;
   readonly argumentKeys: readonly string[];

@@ -3,7 +3,7 @@
 import type { ErrorDetail } from "../../engine/base/error-details.ts";
 
 const FIRST_DELAY_MS = 100;
-/** A longer delay spares a target that is down, but more messages fail after it has come back. */
+/** The longest backoff. A higher value would spare a target that is down, but fail more messages once it is back. */
 const MAX_DELAY_MS = 2000;
 
 /** The first failure is retried at once, because targets also close connections for harmless reasons. */
@@ -25,7 +25,7 @@ export class Backoff {
     const delayMs = this.#failures === 0 ? 0 : Math.min(MAX_DELAY_MS, FIRST_DELAY_MS * 2 ** (this.#failures - 1));
     this.#failures++;
     this.#error = error;
-    // The random part keeps all VUs from returning at the same instant.
+    // Add jitter, so that the VUs do not all reconnect at the same instant.
     this.#untilMs = nowMs + delayMs * (0.5 + Math.random() / 2);
   }
 

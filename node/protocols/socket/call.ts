@@ -10,18 +10,18 @@ import type { Stream, Subscriber } from "./ledger.ts";
 const UNACKNOWLEDGED = timedOut("waiting for the broker's acknowledgement");
 const NO_LINE_END = timedOut("waiting for the line feed that ends the reply");
 
-/** The channel that carries a message. It is notified when the message times out or is aborted. */
+/** The connection that carries a message. It is notified when the message times out or is aborted. */
 export interface Carrier {
-  /** The error to report if a message times out while the channel is opening. Null once the channel is open. */
+  /** The error to report if a message times out while the connection is opening. Null once the connection is open. */
   readonly openingTimeout: ErrorDetail | null;
   abandon(): void;
 }
 
 export class MessageCall extends HttpCall {
   carrier: Carrier | null = null;
-  /** The bytes that the transport sends: the request's body, or a generated or stamped replacement. */
+  /** The bytes to send: the request's body, generated filler, or a copy that carries a send time and sequence number. */
   payload: Body = this.request.body ?? "";
-  /** `stream` is set when publishing a stamped message, and `subscription` is set when subscribing. */
+  /** `stream` numbers a published message whose delivery is tracked. `subscription` is set when the call subscribes. */
   stream: Stream | null = null;
   subscription: { readonly subscriber: Subscriber; receive(payload: Uint8Array): void } | null = null;
 

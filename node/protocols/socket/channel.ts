@@ -26,7 +26,7 @@ export interface Transports {
   open(endpoint: Endpoint, events: TransportEvents, request: PreparedRequest): Transport;
 }
 
-/** The protocol-specific part of a channel. */
+/** The protocol-specific part of a VU's connection. `Channel` is the part that all protocols share. */
 export interface Transport {
   /** The address that the transport is connected to, or undefined if it is not connected. */
   readonly address: string | undefined;
@@ -45,7 +45,7 @@ export interface Transport {
   destroy(): void;
 }
 
-/** The events that a transport reports to its channel. */
+/** The events that a `Transport` reports to the `Channel` that owns it. */
 export interface TransportEvents {
   /** This generated client id is unique, and the same for all of a VU's connections to the target. */
   readonly clientId: string;
@@ -69,7 +69,7 @@ export interface TransportEvents {
 
 export class Channel implements Carrier, TransportEvents, Renewable {
   isClosed = false;
-  /** The value of the pool's `turns` when this channel was last used. */
+  /** The value of `Pool.turns` (driver.ts) at this channel's last use. It shows how long the channel has been idle. */
   lastUsedTurn = 0;
   readonly #transport: Transport;
   readonly #device: Device;
@@ -152,7 +152,7 @@ export class Channel implements Carrier, TransportEvents, Renewable {
   onReply(): void {
     const call = this.#call;
     this.#call = null;
-    // The call may already be settled, if the lease expired while the transport was preparing the message.
+    // The call may have ended already, if the agent lost its lease to send while the transport prepared the message.
     if (call?.isSettled === false) {
       call.stream?.confirm();
       call.subscription?.subscriber.confirm();

@@ -7,7 +7,7 @@ import type { ErrorDetail } from "../../engine/base/error-details.ts";
 import { Backoff } from "./backoff.ts";
 import { Stream, Subscriber } from "./ledger.ts";
 
-/** The most topics tracked per VU. A forgotten topic starts a new stream, so a loss at that point goes unseen. */
+/** The most topics tracked per VU. A forgotten topic restarts its sequence numbers, so a loss just then goes unseen. */
 const MAX_STREAMS = 1_000;
 
 export class Device {

@@ -20,8 +20,8 @@ const SOCKETS: Transports = {
 };
 
 /**
- * An idle connection is closed after this many turns (see `Pool.turns`) per connection of the pool, because its VU is
- * presumably gone. A lower value would close the connections of VUs with long think times.
+ * Each change of the sending VU is one turn (`Pool.turns`). A connection is closed once it has been idle for this many
+ * turns times the number of connections, as its VU is presumably gone. A lower value would disconnect slow VUs.
  */
 const MAX_IDLE_TURNS = 32;
 
@@ -75,7 +75,7 @@ export class MessageDriver implements Driver {
         return call.skip(sink, subscription.pauses ? SUBSCRIBER_PAUSE_MS : 0);
       const receive = (subscriber.receiver ??= (payload) => {
         subscriber.receive(payload);
-        // Disconnect if this agent has lost its lease, because another agent may already be running this VU.
+        // Disconnect if this agent may no longer send load, because another agent may already be running this VU.
         if (!sink.mayBegin() && pool.devices.get(vu) === device) release(pool, vu);
       });
       call.subscription = { subscriber, receive };
@@ -175,7 +175,7 @@ export class MessageDriver implements Driver {
   }
 }
 
-/** Returns the key of a stream or subscription: the topic, plus the AMQP exchange or NATS queue group if any. */
+/** Returns the key under which messages are tracked: the topic, plus the AMQP exchange or NATS queue group if any. */
 function routeOf({ topic, exchange, queue }: Readonly<Record<string, string>>): string {
   const qualifier = exchange ?? queue;
   return qualifier === undefined ? topic! : `${topic}\0${qualifier}`;

@@ -1,5 +1,5 @@
-// Tracks message delivery for one VU: stamps the messages that it publishes, and times and counts those that it
-// receives. core/summary/delivery.ts computes the figures that need data from all agents.
+// Tracks message delivery for one VU. It stamps each published message with a sequence number and the time, and times
+// and counts received messages. core/summary/delivery.ts computes the figures that need data from all agents.
 
 import { monotonicMs } from "../../engine/base/clock.ts";
 import type { DriverSeries, PreparedRequest, Sink } from "../../engine/base/driver.ts";
@@ -9,7 +9,7 @@ import { fillerOf } from "./filler.ts";
 import { Sequence } from "./sequence.ts";
 import { STREAM_IDS, type Stamp, readStamp, runTagOf, writeStamp } from "./stamp.ts";
 
-/** The most streams that a subscriber tracks. Beyond it, the oldest is forgotten and its next gap goes unseen. */
+/** A subscriber tracks at most this many pairs of publisher and topic. It then forgets the oldest, and may miss a gap. */
 const MAX_STREAMS = 200_000;
 /**
  * The most gaps in sequence numbers that a subscriber tracks (about 8 MB). Beyond that it forgets old gaps, and can no
@@ -17,14 +17,15 @@ const MAX_STREAMS = 200_000;
  */
 const MAX_GAPS = 100_000;
 /**
- * If messages can arrive out of order, a gap counts as missing only after this time or twice the longest latency,
- * whichever is more. It is longer than a Kafka subscriber takes to find a new partition.
+ * If messages can arrive out of order, a gap in sequence numbers counts as missing only after a wait. The wait is twice
+ * the longest latency, but at least this long, which exceeds the time that Kafka subscribers need to find a new
+ * partition.
  */
 const MIN_GAP_AGE_MS = 5000;
 
 const BLANK = " ".repeat(STAMP_BYTES);
 
-/** Returns the clock for stamps. `loadswarm debug` has no swarm time, but it is one process, so local time works. */
+/** Returns the clock for message timestamps. `loadswarm debug` is a single process, so it can use the local clock. */
 function clockOf({ timing }: Sink): () => number {
   return timing === undefined ? monotonicMs : () => timing.clock.nowMs() - timing.startAtMs;
 }
@@ -57,7 +58,7 @@ export class Stream implements Stamp {
     this.#nowMs = clockOf(sink);
   }
 
-  /** Sets the series of the step that publishes the next message. */
+  /** Sets where the metrics of the next published message are recorded, which depends on the step that publishes it. */
   use(series: DriverSeries | undefined): this {
     this.#series = series;
     return this;
@@ -65,7 +66,7 @@ export class Stream implements Stamp {
 
   /** Returns the request's payload, stamped with the current time. */
   stamped({ body, message }: PreparedRequest): Buffer {
-    // If messages can be reordered, a reused number would look like a duplicate. Start a new stream instead.
+    // After a failed send, start a new sequence if messages can be reordered. A reused number would look duplicated.
     if (!this.#isConfirmed && !this.#isOrdered) {
       this.stream = newStreamId();
       this.sequence = 0;
@@ -101,7 +102,7 @@ export class Subscriber {
   readonly #series: DriverSeries | undefined;
   readonly #run: number;
   readonly #nowMs: () => number;
-  /** True if other subscribers take some of the messages. Gaps then do not count as missing. */
+  /** True if other subscribers take some of the messages. Gaps in the sequence numbers then do not count as missing. */
   readonly #isShared: boolean;
   readonly #isOrdered: boolean;
   readonly #streams = new Map<number, Sequence>();
@@ -171,7 +172,7 @@ export class Subscriber {
       return true;
     }
     const { gaps, missing } = seen;
-    // Partitions are joined at different moments, so ignore gaps from before the subscription was confirmed.
+    // A subscriber starts reading each Kafka partition at another moment, so ignore gaps from before it was confirmed.
     const isNew = seen.add(sequence, atMs, this.#isOrdered ? -Infinity : this.#joinedAtMs);
     this.#judge(seen, missing, nowMs);
     if (this.#gaps + seen.gaps - gaps > MAX_GAPS) seen.forgetOlderHalf();
@@ -179,7 +180,7 @@ export class Subscriber {
     return isNew;
   }
 
-  /** Marks old enough gaps as missing, and records how far `seen.missing` has changed from `before`. */
+  /** Counts gaps that are old enough as missing messages, and records the change in `seen.missing` since `before`. */
   #judge(seen: Sequence, before: number, nowMs: number): void {
     seen.giveUp(this.#isOrdered ? Infinity : nowMs - Math.max(MIN_GAP_AGE_MS, 2 * this.#maxLatencyMs));
     if (seen.missing !== before && !this.#isShared) this.#series!.add("messages_missing", seen.missing - before);

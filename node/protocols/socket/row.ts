@@ -10,7 +10,7 @@ export const ROW: Row<"socket"> = {
     const { MessageDriver } = require("./driver.ts") as typeof import("./driver.ts");
     return new MessageDriver(guard, counts);
   }),
-  // The stub server reads messages, but it does not reply to them.
+  // The local server used for warm-up reads messages, but does not reply to them.
   warmUp: (step, { origin }) => ({
     ...step,
     url: origin.replace("http:", "tcp:"),

@@ -1,4 +1,4 @@
-// Tracks which sequence numbers of one stream a subscriber has seen, by storing the lowest, the highest and the gaps.
+// Tracks the sequence numbers that a subscriber has seen from one publisher, as the lowest, the highest and the gaps.
 
 interface Gap {
   first: number;
@@ -16,7 +16,7 @@ export class Sequence {
   #highestAtMs: number;
   /** The gaps are in ascending order. Most streams never have one. */
   #gaps: Gap[] | null = null;
-  /** `giveUp` has dealt with the gaps below this number. */
+  /** `giveUp` has already examined the gaps below this sequence number. */
   #judged = 0;
   /** Gaps below `#floor` were discarded. `#forgottenMissing` is how many of their messages `missing` includes. */
   #floor = 0;
@@ -31,7 +31,7 @@ export class Sequence {
     return this.#gaps?.length ?? 0;
   }
 
-  /** Records a message, and returns false for a duplicate. Only gaps from `dueFromMs` on can count as missing. */
+  /** Records a message, and returns false for a duplicate. A gap that began before `dueFromMs` never counts as missing. */
   add(sequence: number, atMs: number, dueFromMs: number): boolean {
     if (sequence < this.#highest) return this.#addLate(sequence);
     // The same number with a later time is a new message: the publisher saw a failure and reused the number.

@@ -8,7 +8,7 @@ export interface Stamp {
   /** A stream is what one VU publishes to one topic. */
   readonly stream: number;
   readonly sequence: number;
-  /** This is the swarm time since the start of the run, to the microsecond. */
+  /** When the message was sent: the time since the run's start on the swarm's shared clock, to the microsecond. */
   readonly atMs: number;
 }
 

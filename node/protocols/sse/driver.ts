@@ -34,7 +34,7 @@ export class SseDriver implements Driver {
   close(): void {}
 }
 
-/** One SSE step as an exchange. Its body and its headers `sse-event` and `sse-id` come from the last event. */
+/** One SSE step in flight. Its body and its headers `sse-event` and `sse-id` come from the last event. */
 class Stream extends LastExchange implements Call, Sink {
   readonly #series: DriverSeries;
   readonly #settings: SseSettings;

@@ -15,7 +15,7 @@ import { Handshake, type Offer } from "./handshake.ts";
 const NO_BODY = Buffer.alloc(0);
 
 export interface Carrier {
-  /** The call has timed out or was aborted. Returns the error of a timeout. */
+  /** Called when the call has timed out or was aborted. Returns the error to report if it timed out. */
   abandon(): ErrorDetail;
 }
 
@@ -24,7 +24,7 @@ export class WsCall extends HttpCall {
   carrier: Carrier | null = null;
   /** This is set if the call has tried to open a connection. */
   handshake: Handshake | null = null;
-  /** This is the message that the step has waited for, or the body of a refusal. */
+  /** The message that the step has waited for, or the response body if the server refused the upgrade. */
   received: Buffer = NO_BODY;
 
   constructor(request: PreparedRequest, sink: Sink, deadlines: Deadlines, startMs: number) {
@@ -55,7 +55,7 @@ export class WsCall extends HttpCall {
     connection.bytesSent = connection.bytesReceived = 0;
   }
 
-  /** Gives the step back to the session, which sends it again once the lease allows that. */
+  /** Ends the call unsent. The VU repeats the step once the agent may send load again. */
   defer(): void {
     if (this.settle(null)) this.sink.onDeferred();
   }

@@ -19,7 +19,7 @@ import { MAX_UNREAD_BYTES, MAX_UNREAD_MESSAGES, STABLE_MS } from "./limits.ts";
 export type StepSettings = WsSettings & {
   /** True if some step waits without sending, and so may read a message that arrived before it began. */
   readonly keepsUnread: boolean;
-  /** True unless the executor has an arrival rate. A looping VU would otherwise produce errors at full speed. */
+  /** True if a step waits out the reconnect backoff, or a looping VU would fail at full speed. False for arrival rates. */
   readonly waitsForBackoff: boolean;
   readonly hasTests: boolean;
 };
@@ -37,7 +37,7 @@ export function settingsOf(request: PreparedRequest): StepSettings {
 export class Channel implements Carrier, ConnectionListener, OpeningOwner {
   lastsForVu: boolean;
   readonly #destinationOf: (request: PreparedRequest) => Destination;
-  /** The request from which the handshake is built. The connection's metrics get the tags of its step. */
+  /** The request from which the WebSocket handshake is built. The connection's metrics get the tags of that request's step. */
   #opener: PreparedRequest;
   #series: DriverSeries;
   readonly #backoff = new Backoff();

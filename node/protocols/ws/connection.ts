@@ -22,7 +22,6 @@ import {
 import type { Handshake } from "./handshake.ts";
 import { CLOSING_MS, MAX_BACKLOG_BYTES } from "./limits.ts";
 
-/** Says how a connection has ended. */
 export interface Closure {
   /** This is the code of the server's close frame, or 1006 if there was none. */
   readonly code: number;
@@ -32,11 +31,11 @@ export interface Closure {
 }
 
 export interface Opener {
-  /** The socket is ready, and the opener either calls `requestUpgrade` or destroys the connection. */
+  /** Called when the socket is ready. It must either call `requestUpgrade` or destroy the connection. */
   onConnected(timings: ConnectTimings): void;
-  /** The server has accepted the upgrade. The opener sets `listener` now. */
+  /** Called when the server has accepted the upgrade. It must set the connection's `listener`. */
   onOpen(): void;
-  /** The error is null if a valid response has refused the upgrade. */
+  /** Called if the connection did not open. `error` is null if a valid HTTP response refused the upgrade. */
   onNotOpened(error: ErrorDetail | null): void;
 }
 
@@ -51,7 +50,7 @@ export interface ConnectionListener {
 
 /** All connections of the thread share this read buffer, so that idle connections need no buffer. */
 const readBuffer = Buffer.allocUnsafeSlow(READ_BYTES);
-/** Passing a protocol list to `openSocket` makes it tunnel through a proxy. Its default list does not. */
+/** The ALPN protocols. Passing a list explicitly also makes `openSocket` always tunnel through a proxy. */
 const PROTOCOLS = ["http/1.1"];
 
 const AWAITING_UPGRADE = timedOut("waiting for the response to the WebSocket handshake");

@@ -12,7 +12,7 @@ export function deflated(payload: string | Uint8Array): Buffer {
   return deflateRawSync(payload, { ...SYNC_FLUSH, level: constants.Z_BEST_SPEED }).subarray(0, -BLOCK_END.length);
 }
 
-/** Replaces the permessage-deflate extension in `Receiver` of `ws`, which needs `done` to be called in a later tick. */
+/** Replaces the permessage-deflate extension of the `ws` library. `ws` needs `done` to be called in a later tick. */
 export class Inflater {
   readonly #fragments: Buffer[] = [];
 

@@ -15,13 +15,13 @@ import { httpOriginOf } from "./handshake.ts";
 
 /** Lets a script take over a connection once it is open. The script passes this in its request's settings. */
 export interface Adopter extends ConnectionListener {
-  /** The adopter calls `release` when it is done with the connection. */
+  /** Hands the open connection to the script, which calls `release` when it is done with the connection. */
   adopt(connection: Connection, release: () => void): void;
-  /** The iteration has ended, whether or not the connection has opened. */
+  /** Called when the iteration has ended, whether or not the connection has opened. */
   end(): void;
 }
 
-/** One VU's connections. A plan's `Channel` is keyed by its connection name. A script's `Adopter` is its own key. */
+/** One VU's connections: each `Channel` of a plan under its name, and each `Adopter` of a script under itself. */
 type OfVu = Map<string | Adopter, Channel | Adopter>;
 
 export class WsDriver implements Driver {

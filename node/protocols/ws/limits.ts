@@ -1,6 +1,6 @@
 // Defines the limits of WebSocket connections, each with the consequence of changing it.
 
-/** A larger message closes its connection with the code 1009. A higher limit lets a target take more memory. */
+/** A larger message closes its connection with the code 1009. A higher limit would let a target use more memory. */
 export const MAX_MESSAGE_BYTES = 16 * 1024 * 1024;
 
 /** The most fragments per message, and the most reads per frame. Each piece takes extra memory. */
@@ -17,8 +17,8 @@ export const MAX_UNREAD_BYTES = 1024 * 1024;
 export const MAX_REFUSAL_BODY_BYTES = 1024;
 
 /**
- * After a close frame, the target has this long to close its side. With a shorter time, a slow target could lose the
- * last messages to a TCP reset.
+ * After a close frame, the target has this long to close its side. A lower value could make a slow target lose the last
+ * messages to a TCP reset.
  */
 export const CLOSING_MS = 5000;
 
@@ -26,7 +26,7 @@ export const CLOSING_MS = 5000;
 export const MAX_BACKLOG_BYTES = 1024 * 1024;
 
 /**
- * The backoff starts afresh once a connection has lasted this long. With a shorter time, a target that accepts
- * connections only to close them would get a new one for every step.
+ * The reconnect backoff is reset once a connection has lasted this long. A lower value would open a new connection for
+ * every step against a target that accepts connections only to close them.
  */
 export const STABLE_MS = 2000;

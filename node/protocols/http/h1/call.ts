@@ -78,7 +78,7 @@ export class Http1Call extends HttpCall implements ResponseSink {
     return this.isSettled || this.acceptBody(bytes, from, to);
   }
 
-  /** Handles a timeout. Updates the connection before notifying the sink, which may send a new request at once. */
+  /** Handles a timeout. Updates the connection first, because the caller may react to `fail` with a new request at once. */
   override expire(): void {
     if (this.isSettled) return;
     this.error = "timeout";

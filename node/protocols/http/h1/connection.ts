@@ -38,7 +38,7 @@ export interface ConnectionOwner {
 export class Connection implements Carrier, ReapableConnection, Renewable {
   /** True once the connection has been closed. It is false while the connection is still being opened. */
   isClosed = false;
-  /** True if the connection takes no more requests, because it is being renewed or a response may never arrive. */
+  /** True if the connection takes no more requests, because `renew` was called or a response may never arrive. */
   isRetired = false;
   /** True once the socket is connected and any TLS handshake is complete. */
   isReady = false;
@@ -127,10 +127,7 @@ export class Connection implements Carrier, ReapableConnection, Renewable {
     this.close();
   }
 
-  /**
-   * Closes the connection; `resets` sends a TCP reset, which leaves no port in TIME_WAIT. Pending requests fail when
-   * the socket has closed.
-   */
+  /** Closes the connection, which fails pending requests. `resets` sends a TCP reset, so no port stays in TIME_WAIT. */
   close(resets = false): void {
     if (this.isClosed) return;
     this.isClosed = true;
@@ -222,7 +219,7 @@ export class Connection implements Carrier, ReapableConnection, Renewable {
     this.#parser.begin(call, call.request.method, call.keepsHead);
   }
 
-  /** Finishes a response. The connection is released before the sink is notified, so the next request can reuse it. */
+  /** Finishes a response. The connection is released before `call.succeed`, so that the next request can reuse it. */
   #complete(call: Http1Call, nowMs: number, isMore: boolean): void {
     const { persists, keepAliveSeconds } = this.#parser;
     this.#isReadingResponse = false;

@@ -59,7 +59,7 @@ export class HeadCache implements HeadFacts {
   #sourceView = this.#view;
   #misses = 0;
   #sharedHead: SharedHead | null = null;
-  /** Whether the last hit equalled the cached head, and if not, its `content-length` (-1 if that starts with 0). */
+  /** `#isIdentical`: the last hit matched exactly. Otherwise `#hitLength` is its `content-length` (-1 if zero-padded). */
   #isIdentical = false;
   #hitLength = -1;
 
@@ -123,7 +123,8 @@ export class HeadCache implements HeadFacts {
     const view = this.#view;
     const shift = at - partFrom;
     let i = partFrom;
-    // Only +0 and -0 are equal doubles with different bytes, and a head has no zero bytes. NaN only causes a miss.
+    // Comparing doubles is safe: only +0 and -0 are equal with different bytes, and a head has no zero bytes. A NaN is
+    // unequal to itself, which only causes a cache miss.
     for (; i + 8 <= partTo; i += 8) if (source.getFloat64(i + shift, true) !== view.getFloat64(i, true)) return false;
     for (; i < partTo; i++) if (source.getUint8(i + shift) !== view.getUint8(i)) return false;
     return true;

@@ -47,7 +47,7 @@ export class SharedHead {
   readonly #names: string[] = [];
   readonly #values: (readonly string[])[] = [];
 
-  /** The digits of `content-length` lie between the two offsets. */
+  /** The digits of the `content-length` value lie in `text` from `digitsFrom` to `digitsTo`. */
   constructor(text: string, digitsFrom: number, digitsTo: number) {
     this.text = text;
     this.#beforeLength = text.slice(0, digitsFrom);

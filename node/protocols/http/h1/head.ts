@@ -114,10 +114,7 @@ export class HeadParser implements HeadFacts {
     return this.#state === DONE;
   }
 
-  /**
-   * Prepares for the next response head. After an interim (1xx) response, the bytes read so far still count towards the
-   * size limit.
-   */
+  /** Prepares for the next response head. The bytes of an interim (1xx) response still count towards the size limit. */
   begin(isAfterInterim = false): void {
     this.#state = STATUS_LINE;
     this.#isTrailer = false;
@@ -141,10 +138,7 @@ export class HeadParser implements HeadFacts {
     this.#sizeBytes = 0;
   }
 
-  /**
-   * Parses input and returns the offset at which parsing stopped: the end of the head (see `isDone`), the position of
-   * an error, or `to`.
-   */
+  /** Parses input. Returns the offset where it stopped: the end of the head (see `isDone`), an error, or `to`. */
   parse(bytes: Buffer, from: number, to: number): number {
     if (this.#sizeBytes > 0 || this.#isTrailer) return this.#read(bytes, from, to);
     const known = this.#headCache.lookUp(bytes, from, to, this);
@@ -201,7 +195,7 @@ export class HeadParser implements HeadFacts {
       this.#state = byte === CR ? END_LF : DONE;
       return at + 1;
     }
-    // Leading whitespace continues the previous value (RFC 9112, 5.2). Framing and connection headers may not do so.
+    // Leading whitespace continues the previous value (RFC 9112, 5.2). Reject this for framing and connection headers.
     const isFolded = byte === SPACE || byte === TAB;
     if (isFolded && (this.#field !== OTHER || this.#isTrailer)) return this.#fail("field name", at);
     this.#state = isFolded ? IN_VALUE : NAME;

@@ -61,8 +61,8 @@ export class Origin extends OriginPool<Connection, Http1Call> implements Connect
   }
 
   /**
-   * Offers the connection to the queued requests. Returns true if a request took it, or if it is reserved for the first
-   * queued request, which cannot be pipelined and so waits for the connection to be empty.
+   * Offers the connection to the queued requests. Returns true if one of them took the connection. Also returns true if
+   * the first request cannot be pipelined, because the connection is then reserved for it until it is empty.
    */
   #serveQueue(connection: Connection): boolean {
     while (this.#takesMore(connection) && connection.isUsable(monotonicMs())) {

@@ -61,7 +61,7 @@ export class ResponseParser {
     return this.#head.keepAliveSeconds;
   }
 
-  /** True if parsing stopped because the sink rejected the response. */
+  /** True if parsing stopped because a method of the `ResponseSink` returned false. */
   get isRefused(): boolean {
     return this.#phase === STOPPED && this.parseError === null;
   }
@@ -88,7 +88,7 @@ export class ResponseParser {
   parse(bytes: Buffer, from: number, to: number): number {
     let at = from;
     while (at < to && this.#phase < END) at = this.#step(bytes, at, to);
-    // The sink is dropped so that an idle connection does not keep the last response and its body in memory.
+    // Drop `#sink`, so that an idle connection does not keep the last response and its body in memory.
     if (this.#phase >= END) this.#sink = null;
     return at;
   }
@@ -135,7 +135,7 @@ export class ResponseParser {
     const cache = this.#cache;
     const { hitParity } = cache;
     const end = this.#head.parse(bytes, from, to);
-    // Keep an error's head too, as its sample needs `content-encoding`. The status is known before any header.
+    // Always keep the head of an error response, because its body is decoded by `content-encoding` for the report.
     const isKept = this.#keepsHead || this.#head.status >= FIRST_SAMPLED_STATUS;
     const isCached = cache.hitParity !== hitParity;
     if (isKept) this.head += (isCached ? cache.text : null) ?? bytes.toString("latin1", from, end);

@@ -1,4 +1,4 @@
-// Encodes HTTP/1.1 requests. The part that all requests of a step share is built only once.
+// Encodes HTTP/1.1 requests. The part that is the same in all requests of one plan step is built only once.
 
 import type { PreparedRequest } from "../../../engine/base/driver.ts";
 import type { ProxyServer } from "../../../engine/base/proxy-choice.ts";
@@ -30,7 +30,7 @@ interface StepParts extends StepFacts {
   path: string | null;
   body: Body | null;
   message: Message | null;
-  /** The most recent request with a `traceparent` header. The header's value goes between `start` and `end`. */
+  /** The most recent request with a `traceparent` header, split into the text before (`start`) and after (`end`) its value. */
   traced: (Message & { path: string; source: Body | null; start: string; end: string }) | null;
 }
 

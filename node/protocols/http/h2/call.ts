@@ -145,7 +145,7 @@ export class Http2Call extends HttpCall {
     return this.#isBodiless() || contentLength < 0 || contentLength === this.#received;
   }
 
-  /** Handles a timeout. Updates the connection before notifying the sink, which may send a new request at once. */
+  /** Handles a timeout. Updates the connection first, because the caller may react to `fail` with a new request at once. */
   override expire(): void {
     const errorDetail = this.#timeoutError();
     this.carrier?.abandon(this, true);

@@ -150,8 +150,8 @@ export class Connection implements Carrier, ReceiverEvents, ReapableConnection, 
   }
 
   /**
-   * Cancels a request that timed out or was aborted. After a timeout, the connection is retired if nothing has arrived
-   * on it since the request was written.
+   * Cancels a request that timed out or was aborted. After a timeout, the connection takes no more requests if nothing
+   * has arrived on it since the request was written.
    */
   abandon(call: Http2Call, isTimeout: boolean): void {
     const at = this.#waiting.indexOf(call);
@@ -282,7 +282,7 @@ export class Connection implements Carrier, ReceiverEvents, ReapableConnection, 
   onGoaway(lastStream: number, code: number): void {
     this.isRetired = true;
     this.#goawayCode = code;
-    // GOAWAY says which requests were processed, so the close that follows must not be reported as `idle_close`.
+    // GOAWAY says which requests were processed, so do not blame the close that follows on an idle timeout.
     if (this.load === 0) this.idle.onLost("reset", this.#readMs);
     this.idle.onClosed();
     const errorDetail = code === NO_ERROR ? NO_STREAM : goneAway(code);
@@ -291,7 +291,7 @@ export class Connection implements Carrier, ReceiverEvents, ReapableConnection, 
     const moved = [...unprocessed, ...this.#waiting.splice(0)];
     if (this.load === 0) this.close();
     for (const call of moved) {
-      // The target processed some requests on this connection, so it is making progress. Reset the count of moves.
+      // The target processed some requests, so it is making progress. Do not count earlier moves towards `MAX_MOVES`.
       if (lastStream > 0) call.moves = 0;
       this.#owner.move(call, errorDetail);
     }
@@ -371,7 +371,7 @@ export class Connection implements Carrier, ReceiverEvents, ReapableConnection, 
     this.#receiver.overheadBytes = 0;
   }
 
-  /** Finishes a response. The stream is released before the sink is notified, so the next request finds room. */
+  /** Finishes a response. The stream is released before `call.succeed`, so that the next request can take its place. */
   #complete(call: Http2Call): void {
     if (!call.isWhole) return this.#failStream(call, malformed("the body is shorter than content-length"));
     this.#receiver.progress();

@@ -18,7 +18,7 @@ export interface FieldList {
   readonly areTrailers: boolean;
 }
 
-/** This table version marks a cached block that does not depend on the dynamic table. */
+/** The `version` of a cached header block that does not depend on HPACK's dynamic table, and so is always valid. */
 const ANY = -1;
 
 interface Known {
@@ -31,7 +31,7 @@ interface Known {
 
 export class HeadersReader {
   readonly #decoder = new HpackDecoder(MAX_HEADER_BYTES);
-  /** Blocks that end a stream have a separate cache entry, because gRPC alternates between headers and trailers. */
+  /** The last header block that did not end a stream, and the last that did. gRPC alternates between the two kinds. */
   readonly #known: [opening: Known | null, ending: Known | null] = [null, null];
 
   /** Decodes a header block. Returns null on an HPACK error, after which the connection cannot be used. */

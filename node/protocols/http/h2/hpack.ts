@@ -30,7 +30,7 @@ export class HpackDecoder {
   readonly #maxBytes: number;
   readonly #names: string[] = [];
   readonly #values: string[] = [];
-  /** The ring index of the newest table entry. */
+  /** The index of the newest table entry in `#names` and `#values`, which are ring buffers. */
   #newest = 0;
   #count = 0;
   #size = 0;
@@ -40,7 +40,7 @@ export class HpackDecoder {
   #bytes: Buffer = Buffer.alloc(0);
   #isMalformed = false;
   #adding: string[] = [];
-  /** The entries that `repeat` has yet to add to the table, and how many times they must be added. */
+  /** `#due` holds the entries that `repeat` has postponed, and `#dueTimes` is how often to add them to the table. */
   #due: readonly string[] = NOTHING;
   #dueTimes = 0;
 
@@ -93,7 +93,7 @@ export class HpackDecoder {
     this.#dueTimes++;
   }
 
-  /** Adds the entries that `repeat` postponed. Repetitions are capped, since further ones cannot change a full table. */
+  /** Adds the entries that `repeat` postponed, at most `RING + 1` times. More repetitions would not change the table. */
   #catchUp(): void {
     const due = this.#due;
     const max = RING + 1;

@@ -12,7 +12,7 @@ export const CONNECTION_WINDOW_BYTES = 16 * 1024 * 1024;
 /**
  * The connection is closed after this many consecutive frames that advance neither a response nor a request body
  * (SETTINGS, PING, WINDOW_UPDATE, RST_STREAM, empty frames, frames of closed streams), because the target is wasting
- * CPU. A lower limit could hit a target that returns the window of an upload in small pieces.
+ * CPU. A lower limit could disconnect a target that sends many small WINDOW_UPDATEs during an upload.
  */
 export const MAX_IDLE_FRAMES = 2_000;
 
@@ -24,7 +24,7 @@ export const MAX_UNREAD_BYTES = 1024 * 1024;
 
 /**
  * A request moves to another connection at most this many times in a row, after a GOAWAY that processed no stream or
- * because it could not be written. A higher limit keeps hitting a target that accepts nothing.
+ * because it could not be written. A higher limit would keep retrying against a target that accepts nothing.
  */
 export const MAX_MOVES = 4;
 
@@ -34,10 +34,7 @@ export const MAX_HEADER_BLOCK_BYTES = 64 * 1024;
 /** A header block up to this size is compared with the previous one, and is not decoded again if they are equal. */
 export const MAX_CACHED_BLOCK_BYTES = 1024;
 
-/**
- * A connection buffers up to this many bytes before it writes. A larger buffer saves an occasional write but costs
- * memory on every connection.
- */
+/** Bytes to buffer before a write. A higher value would save a few writes but cost memory on every connection. */
 export const STAGING_BYTES = 16 * 1024;
 
 /**
@@ -47,7 +44,8 @@ export const STAGING_BYTES = 16 * 1024;
 export const REFUSAL_WAITS_MS = [0, 10, 100];
 
 /**
- * With `sharesLast`, a thread opens this many connections to an origin before requests start to share them. A lower
- * value reaches fewer servers behind a load balancer. A higher one burdens a stalled target with more handshakes.
+ * If `sharesLast` is set, a thread opens this many connections to an origin before requests start to share them. A
+ * lower value would reach fewer servers behind a load balancer. A higher one would send a stalled target more
+ * handshakes.
  */
 export const MAX_UNSHARED_CONNECTIONS = 64;

@@ -6,7 +6,7 @@ import { LastExchange } from "../last-exchange.ts";
 
 const NO_SETUP: Setup = { blockedMs: 0, connectingMs: 0, tlsMs: 0 };
 
-/** Presents up to two attempts as one exchange. The time spent on a declined HTTP/2 attempt counts as blocked time. */
+/** Reports an HTTP/2 attempt and its HTTP/1.1 fallback as one request. A declined attempt counts as `blockedMs`. */
 export class NegotiatedCall extends LastExchange implements Call, Sink {
   readonly #http1: Driver;
   readonly #onDeclined: () => void;

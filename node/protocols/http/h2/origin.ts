@@ -54,8 +54,7 @@ export class Origin extends OriginPool<Connection, Http2Call> implements Connect
     const isSpent = call.duplex !== null && call.stream !== 0;
     if (this.isClosed || isSpent || call.moves >= MAX_MOVES) return call.fail(errorDetail);
     call.move();
-    // The next connection may write the request at once, so the blocked time is recorded and `mayBegin` is checked
-    // here.
+    // The next connection may write the request at once, so record the wait and check now that it may still be sent.
     if (!call.resumeAfterWait()) return;
     this.send(call);
   }
@@ -100,7 +99,7 @@ export class Origin extends OriginPool<Connection, Http2Call> implements Connect
     this.hasRoom(connection);
   }
 
-  /** With `sharesLast`, picks a busy connection by round-robin once `MAX_UNSHARED_CONNECTIONS` are open. */
+  /** If `sharesLast` is set and `MAX_UNSHARED_CONNECTIONS` are open, picks a busy connection by round-robin. */
   #share(): Connection | null {
     if (!this.#options.sharesLast || this.streams === 1) return null;
     const all = this.connections();

@@ -34,10 +34,7 @@ import {
 import { type FieldList, HeadersReader } from "./headers-reader.ts";
 import { CONNECTION_WINDOW_BYTES, MAX_HEADER_BLOCK_BYTES, MAX_IDLE_FRAMES } from "./limits.ts";
 
-/**
- * The events that the receiver reports to its connection. Handlers of stream events return false if the stream was
- * never opened.
- */
+/** Events that the receiver reports to its connection. Stream handlers return false if the stream was never opened. */
 export interface ReceiverEvents {
   readonly isClosed: boolean;
   /** Called for each setting that the connection acts on. Returns false if the value cannot be applied. */

@@ -18,7 +18,7 @@ export interface Message {
   readonly body: Uint8Array | Pieces | null;
   /** True if the connection is to be closed after the response. */
   readonly closes: boolean;
-  /** The error for a header that HTTP/2 forbids. It is only raised once the target has selected HTTP/2. */
+  /** The error to report if the request has a header that HTTP/2 forbids. Raised only if the target selects HTTP/2. */
   readonly flaw: ErrorDetail | null;
 }
 

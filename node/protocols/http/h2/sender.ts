@@ -31,7 +31,7 @@ import {
 } from "./frames.ts";
 import { CONNECTION_WINDOW_BYTES, STAGING_BYTES, STREAM_WINDOW_BYTES } from "./limits.ts";
 
-/** A piece of a body up to this size is copied into the staging buffer, and a longer one is written directly. */
+/** A piece of a body up to this size is copied into the write buffer `#staging`. A longer piece is written directly. */
 const COPIED_BYTES = 1024;
 const FIRST_STAGING_BYTES = 256;
 /** This prefix of the first header block sets the size of the unused dynamic table to 0 (RFC 7541, 6.3). */
@@ -141,7 +141,7 @@ export class Sender {
     this.#socket.uncork();
   }
 
-  /** Requeues a streamed body that has unsent bytes. Otherwise asks for the next piece, whose `write` requeues it. */
+  /** Queues a streamed body again if it has unsent bytes. Otherwise asks the caller for the next piece of the body. */
   #continueOpen(call: Http2Call, body: OpenBody): void {
     if (call.bodySent < body.length) this.#uploads.push(call);
     else call.duplex!.onDrain();
