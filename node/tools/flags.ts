@@ -13,13 +13,13 @@ const WITH_PROGRAM = [locust, jmeter] as const;
 type Inputs = Extract<(typeof WITH_PROGRAM)[number], { INPUTS: unknown }>["INPUTS"];
 
 /**
- * The external programs that tools need. `option` gives an agent the program, and its name is `Traits.program`.
- * `imageFlag` has the same name as the flag of `up`, the Helm chart's value and the Dockerfile's target. `variables`
- * are the environment variables that are used to find the program.
+ * The external programs that tools need, such as Locust. `option` is the flag that tells an agent where the program is,
+ * and is named in `Traits.program`. `imageFlag` names the flag of `up`, the Helm value and the Dockerfile target.
+ * `variables` are the environment variables that are used to find the program.
  */
 export const PROGRAMS = WITH_PROGRAM.map(({ PROGRAM }) => PROGRAM);
 
-/** The options that commands which load a test accept for the tools in `PROGRAMS`. */
+/** The flags for Locust and JMeter tests, which every command that loads a test accepts. */
 export const PROGRAM_INPUTS = [
   ...PROGRAMS.map(({ option }) => option),
   locust.INCLUDE,

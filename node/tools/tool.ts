@@ -1,4 +1,4 @@
-// Defines `Tool`, a row of the table in table.ts. Each layer (plan, engine, loader and so on) declares its part.
+// Defines `Tool`, an entry of the list in table.ts. Each layer (plan, engine, loader and so on) declares its fields.
 
 import type { CommandTool } from "../cli/tools.ts";
 import type { SummaryTool } from "../core/summary/tools.ts";

@@ -1,4 +1,4 @@
-// Defines the options that commands accept for Artillery files. Artillery's --config and -e have other meanings here.
+// Defines loadswarm's flags for Artillery files. Artillery's own --config and -e mean something else in loadswarm.
 
 import { flag, type Values } from "../../loader/options/spec.ts";
 
@@ -16,13 +16,13 @@ export type ArtilleryFlags = Partial<Values<{ options: typeof ARTILLERY_OPTIONS 
   readonly "max-files-size"?: number | null;
   /** Each entry is NAME=VALUE, or the name of an environment as with Artillery's -e. */
   readonly env?: readonly string[];
-  /** Set only by `loadswarm artillery`. It checks `ensure` itself, so the plan gets tags instead of thresholds. */
+  /** Set only by `loadswarm artillery`. That command evaluates `ensure` itself, so the plan gets no thresholds. */
   readonly command?: {
-    /** These files are merged into the first one. */
+    /** Further Artillery files from the command line, which are merged into the first file. */
     readonly moreFiles: readonly string[];
     /** The `--payload` file. It replaces `config.payload.path` if the test has exactly one payload. */
     readonly payload: string | null;
-    /** If true, one user runs in place of the phases. */
+    /** Set by `--solo`: run one virtual user and ignore `config.phases`. */
     readonly isSolo: boolean;
     /** If true, the file is converted to a plan, because the swarm has refused it as a script. */
     readonly isConverted?: boolean;

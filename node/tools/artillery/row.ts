@@ -1,4 +1,4 @@
-// The tool table's row for Artillery files. Such a file runs as a script unless it is converted to a plan.
+// Describes Artillery files for tools/table.ts. Such a file runs as a script unless it is converted to a plan.
 
 import { createRequire } from "node:module";
 import type { Tool } from "../tool.ts";

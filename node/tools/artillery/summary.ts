@@ -35,7 +35,7 @@ function ofScript(readings: Readings): ArtilleryTotals {
   };
 }
 
-/** `loadswarm artillery` later rewrites the `endpoint.` and `group.` names, as only it knows the plugins' options. */
+/** Totals for a file run as a plan. `loadswarm artillery` later renames the `endpoint.` and `group.` metrics. */
 function ofPlan(readings: Readings, tagged: RequestSeries): ArtilleryTotals {
   const requests = tagged.filter((row) => tagOf(row, "protocol") === "http");
   const responses = requests.filter((row) => tagOf(row, "status") !== "0");

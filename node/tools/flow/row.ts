@@ -1,4 +1,4 @@
-// The tool table's row for loadswarm's own plans, whose scenarios are flows of steps. A URL becomes such a plan too.
+// Describes loadswarm's own plans, whose scenarios are lists of steps, for tools/table.ts. It also covers `run URL`.
 
 import { createRequire } from "node:module";
 import type { Tool } from "../tool.ts";

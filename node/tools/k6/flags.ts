@@ -12,7 +12,7 @@ function specOf(option: Option): OptionSpec & { readonly name: FlagOfRun } {
   return type === "stages" ? { ...withValue, type: "list", default: [] } : { ...withValue, type: "string" };
 }
 
-/** The flags for scripts. A URL accepts only one of them, `NO_CONNECTION_REUSE`. */
+/** The flags for k6 scripts. Of these, `loadswarm run URL` accepts only `NO_CONNECTION_REUSE`. */
 export const SCRIPT_OPTIONS = Object.values(OPTIONS)
   .filter(({ isInRun }) => isInRun)
   .map(specOf);
@@ -41,7 +41,7 @@ export interface K6Command {
   /** The features from --features or K6_FEATURES. If not null, they replace the `features` option. */
   readonly features: readonly string[] | null;
   readonly includesSystemVariables: boolean;
-  /** True if the plan stays on this machine. A script that computes `__ENV` names then gets all system variables. */
+  /** True for a local run. A script that indexes `__ENV` with a computed name then gets all system variables. */
   readonly isLocal: boolean;
   /** The value of --type. If null, the type is detected from the input's content. */
   readonly type: "js" | "archive" | null;

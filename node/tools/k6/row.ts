@@ -1,4 +1,4 @@
-// The tool table's row for k6 scripts.
+// Describes k6 scripts for the list of supported tools in tools/table.ts.
 
 import { createRequire } from "node:module";
 import { isScriptFile } from "../../common/script-file.ts";

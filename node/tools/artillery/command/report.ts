@@ -73,7 +73,7 @@ function statisticsOf(sketch: SketchData): Statistics {
   };
 }
 
-/** Collects the report's `intermediate` periods. Each holds the growth of the totals, so they add up to the run. */
+/** Collects the report's `intermediate` periods. Each period holds what the totals gained since the last one. */
 export class Periods {
   readonly #totalsOf: (summary: Summary) => ArtilleryTotals;
   readonly #periods: Period[] = [];
@@ -91,7 +91,7 @@ export class Periods {
       const endMs = Math.ceil((Date.now() + 1) / PERIOD_MS) * PERIOD_MS;
       timer = setTimeout(
         async () => {
-          // Ignore errors, as the command reports unresponsive agents itself. The next period then covers this one.
+          // Ignore errors, as the command reports unresponsive agents itself. A skipped period merges into the next.
           const summary = await source.summary().catch(() => null);
           if (this.#isOver) return;
           if (summary?.state === "running") this.#add(summary, endMs - 1);
@@ -133,7 +133,7 @@ export class Periods {
   }
 }
 
-/** Returns `later` minus `earlier`. Unless `later` has a new min or max, these are estimated from the buckets. */
+/** Subtracts histogram `earlier` from `later`. An unchanged min or max is estimated from the remaining buckets. */
 function since(later: SketchData, earlier: SketchData | undefined): SketchData {
   if (earlier === undefined) return later;
   const known = new Map(earlier.index.map((bucket, i) => [bucket, earlier.count[i]!]));

@@ -67,7 +67,7 @@ export async function run({ given, positionals }: PeerArguments, destination: De
     return start(loaded, { "allow-target": await allowedTargets(hosts, destination.values["allow-target"], io) });
   }
   return start(loaded).catch(async (error: unknown) => {
-    // A PlanError means that the agent refused the script and nothing has started, so retry as a plan.
+    // A PlanError means that the agent refused the script before it ran, so convert the file to a plan and retry.
     if (!(error instanceof PlanError)) throw error;
     const asPlan = { ...flags, command: { ...command, isConverted: true } };
     const converted = await loadSource(file, asPlan, io);

@@ -16,7 +16,7 @@ import { mapOf, type Values } from "../loader/values.ts";
 import { apdexThresholdMs, artilleryErrorCode, endpointPrefix, FAILED_CAPTURE, UNCAUGHT } from "../plan/names.ts";
 
 export interface TestFile {
-  /** The content of the Artillery file, with everything merged into it. */
+  /** The Artillery file after its config file, environment and overrides have been merged in. */
   readonly values: Values;
   readonly env: Environment;
   readonly scenarioName: string | null;
@@ -162,7 +162,7 @@ function expectationOf(check: Check, { captures }: RequestStep): string {
     if (source.kind === "header") return matcher.exists === true ? "hasHeader" : "contentType";
     return source.kind === "status" ? "notStatusCode" : "matchesRegexp";
   }
-  // A converted condition begins with a captured variable, and that capture's source identifies the expectation.
+  // A condition made from an expectation begins with a captured variable, whose source tells which expectation.
   const condition = check.kind === "condition" ? check.condition : "";
   const subject = /^(?:not |\()?(\w+)/.exec(condition)?.[1];
   const source = captures.find(({ variable }) => variable === subject)?.source;

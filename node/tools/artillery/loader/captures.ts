@@ -33,8 +33,8 @@ export function capturedNames(part: unknown): string[] {
 }
 
 /**
- * A failed `match` ends the user but does not fail the run, so it becomes a `fail` step and not a check. Checks are
- * reserved for the expect plugin, whose failures do fail the run.
+ * Converts a step's `capture` and `match`. A failed `match` ends the virtual user but does not fail the run, so it
+ * becomes a `fail` step. Checks are used only for the expect plugin, whose failures do fail the run.
  */
 export function capturesOf(options: Values, context: CaptureContext, at: Place): Captured {
   const { scope, isSkippable } = context;
@@ -44,7 +44,7 @@ export function capturesOf(options: Values, context: CaptureContext, at: Place):
   const capture: Values = {};
   const after: Values[] = [];
   const strict: string[] = [];
-  // Convert the matches first, because their expected values must not see this step's own captures.
+  // Convert each `match` first, because its expected value must not use variables that this step captures.
   for (const [spec, place] of specs.filter(([{ value }]) => value !== undefined)) {
     const source = sourceOf(spec, place);
     if (spec["strict"] === false) place.note("was left out, because Artillery ignores a match that is not strict");
@@ -74,7 +74,7 @@ export function capturesOf(options: Values, context: CaptureContext, at: Place):
       if (!isSoft) strict.push(name);
     }
   }
-  // Artillery fails a strict capture of "", but a plan accepts it, so add an explicit test.
+  // Artillery fails a strict capture of "", but a loadswarm plan accepts it, so add a step that fails on "".
   const names = strict.join(", ");
   if (names !== "") after.push(at.gives({ if: `'' in [${names}]`, flow: [{ fail: "a captured value is empty" }] }));
   return { capture, after };

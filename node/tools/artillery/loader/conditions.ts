@@ -9,7 +9,7 @@ import { quoted } from "./values.ts";
 const FILTREX_TOKEN = /\d+(?:\.\d+)?|[A-Za-z_$][\w$.]*|"(?:[^"\\]|\\.)*"|'(?:[^'\\]|\\.)*'|[=!<>~]=|\S/g;
 const JMESPATH_TOKEN =
   /[A-Za-z_]\w*(?:\.[A-Za-z_]\w*|\[-?\d+\])*|(?:\[-?\d+\]|@)(?:\.\w+|\[-?\d+\])*|`[^`]*`|'[^']*'|[=!<>]=|&&|\|\||\S/g;
-/** A marker token for an `or` that must be written as `and`, because its left side was rewritten to `… or !x`. */
+/** Replaces an `or` token that must be output as `and`, because `asInJavaScript` rewrote its left side to `… or !x`. */
 const OR_ELSE = "or ";
 const COMPARISON = /^(?:[=!<>]=|[<>])$/;
 
@@ -54,9 +54,9 @@ export function conditionOf(written: unknown, scope: Scope, at: Place): string |
 }
 
 /**
- * Returns the plan expression for the variable `x` at `tokens[i]`, with filtrex's semantics: JavaScript's operators,
- * but `and` and `or` convert their result to a number, so a string counts as false. May also overwrite the tokens after
- * `i`.
+ * Converts the variable `x` at `tokens[i]` so that it behaves as in filtrex, Artillery's expression library. filtrex
+ * has JavaScript's operators, but `and` and `or` convert their result to a number, so a string counts as false. May
+ * overwrite the tokens after `i`.
  */
 function asInJavaScript(x: string, i: number, tokens: string[]): string {
   const [before = "(", after = ")", number, end = ")"] = [-1, 1, 2, 3].map((offset) => tokens[i + offset]?.trim());
@@ -76,7 +76,7 @@ function asInJavaScript(x: string, i: number, tokens: string[]): string {
   return `${isNonZero} or !${isTrue}`;
 }
 
-/** `capture` gives a JSON path's variable. Returns null for anything but paths, comparisons, logic and length(). */
+/** Converts JMESPath, or returns null if it is unsupported. `capture` returns the variable that holds a JSON path. */
 export function jmespathOf(written: string, capture: (path: string) => string): string | null {
   const tokens = written.match(JMESPATH_TOKEN) ?? [];
   const converted = tokens.map((token, i) => {

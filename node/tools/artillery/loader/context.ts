@@ -20,7 +20,7 @@ export interface Settings {
   /** The variables that templates in `config` can see. Artillery fills those templates in before any user exists. */
   readonly configScope: Scope;
   readonly cookies: Section;
-  /** These are the values of `config.variables` as they are written. */
+  /** The raw values of `config.variables`, before any template is converted. */
   readonly variables: Values;
   readonly jitter: unknown;
   readonly isCaptureStrict: boolean;
@@ -45,6 +45,6 @@ export interface FlowContext {
   readonly settings: Settings;
   readonly findings: Findings;
   readonly scope: Scope;
-  /** True in `before` and `after`, where Artillery checks no expectations. */
+  /** True while converting the file's `before` or `after` flow, where Artillery ignores `expect`. */
   readonly isHook: boolean;
 }

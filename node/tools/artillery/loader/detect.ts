@@ -6,7 +6,7 @@ import { readYaml } from "../../../plan/syntax/source.ts";
 /** A cheap first test. Most plans do not match it, which saves parsing their YAML twice. */
 const CANDIDATE = /\bconfig["']?\s*:|\bscenarios["']?\s*:\s*(?:#[^\r\n]*[\r\n]\s*)*[-[]/;
 
-/** No valid plan has `config` or a list of scenarios. But such a list beside `name` or `target` is a faulty plan. */
+/** A plan has no `config`, and no array as `scenarios`. With `name` or `target`, an array is taken as a plan's typo. */
 export function isArtilleryText(text: string): boolean {
   if (!CANDIDATE.test(text)) return false;
   const { value } = readYaml(text);

@@ -1,4 +1,4 @@
-// Reports the notes about an Artillery file, and the errors of its plan, at the lines of that file.
+// Reports the warnings and errors of converting an Artillery file, with the line numbers of that file.
 
 import type { PlanDiagnostic } from "../../../common/diagnostic.ts";
 import { PlanError } from "../../../loader/plan-error.ts";
@@ -10,7 +10,7 @@ import { type Values, keysOf } from "./values.ts";
 /** The same message is shown for at most this many places in the file. */
 const MAX_REPEATS = 3;
 
-/** @throws PlanError if any of the notes is a refusal */
+/** @throws PlanError if any note has `isRefusal` set */
 export function throwRefusals(script: Script, notes: readonly Note[]): void {
   const refusals = notes.filter(({ isRefusal }) => isRefusal);
   if (refusals.length > 0) throw errorOf(script, refusals);

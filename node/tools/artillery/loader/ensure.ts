@@ -30,7 +30,7 @@ const COUNTERS: ReadonlyMap<string, readonly [metric: string, aggregation: strin
   ["vusers.skipped", ["dropped_iterations", "count"]],
 ]);
 
-/** One comparison of the file, such as `http.response_time.p95 < 200`. */
+/** One comparison from the file's `ensure` section, such as `http.response_time.p95 < 200`. */
 export interface Bound {
   readonly name: string;
   readonly comparison: string;
@@ -132,7 +132,7 @@ export class CustomMetrics {
   readonly types: Record<string, "counter" | "trend"> = {};
   readonly #rates: ReadonlySet<string>;
 
-  /** Finds the rates in the processor's source code, because a name alone does not tell a rate from a counter. */
+  /** Finds the names of rate metrics in the processor's code, because a name alone does not show a metric's type. */
   constructor(code: string) {
     this.#rates = new Set(Array.from(code.matchAll(/["'`]rate["'`]\s*,\s*["'`]([^"'`]+)/g), ([, name]) => name!));
   }

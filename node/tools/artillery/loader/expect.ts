@@ -11,8 +11,8 @@ import { type Values, keysOf, listOf, mapOf, numberOf } from "./values.ts";
 const CACHE_HEADERS = ["cf-cache-status", "x-cache", "x-vercel-cache"];
 
 /**
- * A plan's `expect` holds only one test for each part of the response. A second test of the same part, or a comparison
- * with a variable, becomes an extra capture plus a condition on it.
+ * Builds the `expect` of a plan's step, which allows only one test for each part of the response. A second test of the
+ * same part, or a comparison with a variable, becomes an extra capture plus a condition on the captured value.
  */
 export class Expectations {
   readonly expect: Values = {};

@@ -111,7 +111,7 @@ function loopOf(step: Values, context: FlowContext, send: Sender, at: Place): Va
       "over" in bounds ? { expression: element, kind: "any" } : { expression: String(first), kind: "plain" },
     ],
   ]);
-  // Define the loop's captures up front: a step may use what a later step captured in the previous round.
+  // Define the loop's captures up front: a step may use what a later step captured in the previous pass.
   for (const name of capturedNames(step["loop"])) scope.capture(name, { isSkippable: true });
   const flow = scope.within(variables, () => stepsOf(step["loop"], context, send, at.below("loop")));
   const uses = (name: string): boolean => new RegExp(`\\b${name}\\b`).test(JSON.stringify(flow));
@@ -121,12 +121,12 @@ function loopOf(step: Values, context: FlowContext, send: Sender, at: Place): Va
 
 interface Rounds {
   readonly bounds: Values;
-  /** The value of `$loopCount` in the first round. */
+  /** The initial value of `$loopCount`. */
   readonly first: number;
   readonly before: readonly Values[];
 }
 
-/** A count such as `3-7` is not random: the loop counts from 3 to 6. */
+/** Converts a loop's `count`. A range such as `3-7` is not a random count: the loop counts from 3 to 6. */
 function countOf(step: Values, { settings, scope }: FlowContext, at: Place): Rounds {
   const count = setting(step["count"], settings.env);
   const [, from, to] = /^(\d+)-(\d+)$/.exec(String(count))?.map(Number) ?? [];
@@ -160,12 +160,12 @@ function overOf({ over }: Values, { scope }: FlowContext, at: Place): Rounds {
   };
 }
 
-/** The number of rounds assumed for a loop whose length comes from a variable, when estimating durations. */
+/** When estimating durations, a loop whose length comes from a variable is assumed to repeat this many times. */
 export const ASSUMED_ROUNDS = 100;
 /** The length assumed for a pause that comes from a variable, when estimating durations. */
 export const ASSUMED_PAUSE_MS = 100_000;
 
-/** Estimates the longest time that converted steps can take. An endless loop counts as one round. */
+/** Estimates the longest time that converted steps can take. The body of an endless loop is counted once. */
 export function longestMs(steps: unknown, timeoutMs: number): number {
   const times = (listOf(steps) as Values[]).map((step) => {
     const { think, loop, choose, parallel, flow, set, fail } = step;

@@ -7,9 +7,9 @@ export interface Note {
   readonly message: string;
   /** True if no plan can be made, because it would send different requests than the file does. */
   readonly isRefusal: boolean;
-  /** True if only a plan has this limit. `convert` reports it, and every other command runs the file as a script. */
+  /** True if a plan cannot express this feature. `convert` reports that; other commands run the file as a script. */
   readonly needsScript?: boolean;
-  /** True if the refusal only prevents running the file. `convert` may still write a plan without this part. */
+  /** True if the error prevents only running the file. `loadswarm convert` may still write a plan without the feature. */
   readonly isOfRun?: boolean;
 }
 
@@ -19,7 +19,7 @@ interface Store {
   readonly origins: WeakMap<object, Path>;
 }
 
-/** A place in the Artillery file. All places of one conversion share their notes. */
+/** A path to a value in the Artillery file. All `Place` objects of one conversion add to the same list of notes. */
 export class Place {
   readonly path: Path;
   readonly #store: Store;
@@ -37,7 +37,7 @@ export class Place {
     return new Place([...this.path, ...keys], this.#store);
   }
 
-  /** Returns the place of a list's item. If `list` is a single value instead of a list, that is this place. */
+  /** Returns the `Place` of item `index`, or `this` if `list` is a single value and not an array. */
   itemOf(list: unknown, index: number): Place {
     return Array.isArray(list) ? this.below(index) : this;
   }

@@ -29,7 +29,7 @@ const KEYS = [
   "name",
   "options",
 ];
-/** A larger file is not inlined in the plan, whose size limit must leave room for other tables and the flows. */
+/** A CSV file above this size is not inlined, to leave room within the plan's size limit for other tables and steps. */
 const MAX_INLINED_CHARS = 128 * 1024;
 
 export interface PayloadContext {
@@ -82,7 +82,7 @@ export class Payloads {
     for (const [i, field] of used.entries()) this.variables.set(field, valueOf(columns[i]!, casts ? rows : [], i));
   }
 
-  /** Returns the header's column names if the plan can use the CSV file as it is, with the same cells. Else null. */
+  /** Returns the header's column names if loadswarm's CSV parser gets the same `rows` from `text`, or else null. */
   #columnsOfHeader(text: string, rows: readonly string[][]): readonly string[] | null {
     const read = parseCsv(text);
     if (!read.ok || read.table.rows.length !== rows.length) return null;
@@ -199,7 +199,7 @@ function isNumeric(cell: string): boolean {
   return Number(cell) - Number.parseFloat(cell) + 1 >= 0;
 }
 
-/** Returns a column's variable. A plan's cells are text, but Artillery casts numbers, which turns 007 into 7. */
+/** Returns the variable for a CSV column. A plan reads cells as text, but Artillery casts numbers: 007 becomes 7. */
 function valueOf(name: string, rows: readonly string[][], column: number): Value {
   const numeric = rows.map((row) => row[column] ?? "").filter(isNumeric);
   if (numeric.length === 0) return { expression: name, kind: "text" };

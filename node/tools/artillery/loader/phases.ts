@@ -46,7 +46,7 @@ function phaseOf(phase: Values, at: Place): Phase {
   const read = (key: string, parse: (value: unknown) => number | null, wanted: string): Amount => {
     const value = parse(phase[key]);
     if (value !== null && value >= 0) return value;
-    // No variables with `arrivalCount`: the rate is count / duration, so both must be known now.
+    // A phase with `arrivalCount` may not use a template: its rate, count / duration, must be computed now.
     if (VARIABLE.test(String(phase[key])) && phase["arrivalCount"] === undefined) return String(phase[key]);
     refuseSetting(phase[key], wanted, at.below(key));
     return 0;

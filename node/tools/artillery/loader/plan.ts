@@ -22,7 +22,7 @@ import { splitWsTarget } from "./websocket.ts";
 
 /** Artillery's HTTP client follows this many redirects. */
 const MAX_REDIRECTS = 10;
-/** Bounds for `gracefulStop`. Artillery waits for its last user forever, but a plan waits for an estimated time. */
+/** Bounds for `gracefulStop`, the estimated wait for the last virtual user. Artillery itself would wait forever. */
 export const MIN_GRACEFUL_STOP_MS = 30_000;
 export const MAX_GRACEFUL_STOP_MS = 86_400_000;
 
@@ -123,7 +123,7 @@ function targetsOf({ target: whole, env }: Settings, origins: ReadonlySet<string
   return others.length === 0 ? target : at.gives([target, ...others]);
 }
 
-/** Each Artillery user has its own connection and cookies. */
+/** Returns the plan's `defaults`. As in Artillery, each virtual user has its own connection and cookies. */
 function defaultsOf(
   config: Values,
   { sharedHeaders, timeoutMs, target, env }: Settings,
@@ -131,8 +131,8 @@ function defaultsOf(
   isForReport: boolean,
 ): Values {
   const urls = [presentOf(target, env), ...origins].map((each) => URL.parse(each));
-  // Only `loadswarm artillery` sets `secureLoopback`, and only if it can matter. Agents identify a `--publish` plan by
-  // its hash, so a new key in that plan would start a second run during an upgrade.
+  // Only `loadswarm artillery` sets `secureLoopback`, and only if a URL may be loopback. Agents identify a `--publish`
+  // plan by its hash, so adding the key to such a plan would start a second run during an upgrade.
   const mayBeLoopback =
     isForReport && urls.some((url) => url === null || (url.protocol === "http:" && isLoopbackHost(url.hostname)));
   const pool = mapOf(config["http"])["pool"] === undefined ? "per-iteration" : "shared";

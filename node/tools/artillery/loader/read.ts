@@ -1,4 +1,4 @@
-// Reads an Artillery file. It runs as a script, except that commands other than `artillery` use a plan if possible.
+// Reads an Artillery file. `loadswarm artillery` runs it as a script; other commands convert it to a plan if they can.
 
 import { checkTarget, variablesOf } from "../../../loader/options/checks.ts";
 import { withOverrides } from "../../../loader/overridden.ts";
@@ -18,8 +18,8 @@ export const read: Reader = async (input, context) => {
   const plan = isInterpreted ? null : loadArtillery(script, options, env, warn);
   if (plan !== null) {
     const { loaded, document } = withOverrides(input, plan, context);
-    // Turn off TLS resumption unless there is a pool, because each Artillery user has its own HTTP agent. A plan that
-    // an agent publishes must keep its released form, or an upgrade would start a second run.
+    // Without `http.pool`, each Artillery user has its own HTTP client, so turn off TLS resumption. Leave a plan that
+    // an agent publishes unchanged, or its hash would change and an upgrade would start a second run.
     const hasPool = mapOf(mapOf(script.values["config"])["http"])["pool"] !== undefined;
     if (!hasPool && context.origin !== "agent" && loaded.plan.targets.some((url) => /^(?:http|ws)s:/.test(url)))
       document["tls"] = { ...loaded.plan.tls, resume: false };

@@ -120,8 +120,8 @@ function urlOf(options: Values, context: FlowContext, request: Place): string {
 }
 
 /**
- * Handles a URL that begins with a variable. If it renders to a path, Artillery prepends the whole target, but a plan
- * would prepend only the origin. So a step before the request computes the right prefix.
+ * Handles a URL that begins with a variable. If the variable holds a path, Artillery prepends the whole target URL, but
+ * a plan would prepend only the origin. So a step is added before the request to compute the right prefix.
  */
 function withTarget(
   url: string,

@@ -1,5 +1,5 @@
-// Converts Artillery's scenarios to the branches of a single scenario of the plan, because they share their arrivals,
-// their limit on users and their position in the payload.
+// Converts Artillery's scenarios to weighted branches of one loadswarm scenario, because in Artillery they share one
+// arrival rate, one limit on users and one position in the CSV payload.
 
 import { plainName } from "../../../loader/convert/plan-text.ts";
 import type { FlowContext } from "./context.ts";

@@ -6,9 +6,9 @@ import type { Values } from "./values.ts";
 /** An Artillery variable as an expression of the plan. */
 export interface Value {
   readonly expression: string;
-  /** "plain" never needs escaping (a number or safe characters). "text" may. "any" may also be a list or a map. */
+  /** Whether to escape the value: never if "plain", possibly if "text". An "any" value may also be a list or a map. */
   readonly kind: "text" | "plain" | "any";
-  /** The expression that gives the value with its type, if `expression` gives only its text. */
+  /** An expression for the value in its real type, such as a number. Set if `expression` gives only a string. */
   readonly typed?: string;
   /** The value may be absent, for which Artillery writes "undefined". */
   readonly isOptional?: boolean;
@@ -16,7 +16,7 @@ export interface Value {
   readonly isNullable?: boolean;
 }
 
-/** A variable that gets its value at the start of a flow, and only if the flow uses it. */
+/** A variable that a `set` step initializes at the start of a flow. The step is added only if the variable is used. */
 export interface Deferred {
   /** Returns the value for the `set` step. If `isSampled`, it is a list from which each user picks at random. */
   valueOf(): unknown;

@@ -13,7 +13,7 @@ import { type Values, mapOf, mapTexts, merged } from "./values.ts";
 
 export interface Script {
   readonly file: string;
-  /** The paths of the files that were merged into it. */
+  /** The paths of the files that were merged into `file`. */
   readonly otherFiles: readonly string[];
   /** The merged content. */
   readonly values: Values;
@@ -111,7 +111,7 @@ function withConstants(config: Values, constants: Values): unknown {
   );
 }
 
-/** Finds a value in the file that has the longest prefix of `path`. On a tie, the file that wins the merge is used. */
+/** Finds the file and line of `path`. The file that matches most of `path` is used, or on a tie the overriding file. */
 function locate(files: readonly SourceFile[], environment: string | null, path: Path): ReturnType<Script["locate"]> {
   const prefix = path[0] === "config" && environment !== null ? ["config", "environments", environment] : null;
   const candidates = [

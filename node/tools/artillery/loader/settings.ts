@@ -81,7 +81,7 @@ export function settingsOf(
   };
 }
 
-/** Fills in a WebSocket target from a variable now, because the URL's path has to be written into the steps. */
+/** Resolves a variable that holds a WebSocket target right away, because the steps must contain the URL's path. */
 function targetOf(written: string, env: Environment): string {
   const present = String(setting(written, env));
   return written.startsWith("{{") && /^wss?:/.test(present) ? present : lateSetting(written);

@@ -80,7 +80,7 @@ function joined(pieces: readonly Piece[], isRaw: boolean, absent: string): strin
   return texts.join("");
 }
 
-/** Returns the filters for a missing value. `default` also replaces null, so `json` first turns null into "null". */
+/** Returns filters that print `absent` for a missing value. Null must print "null", so `json` converts it first. */
 function fallbackOf({ expression, isOptional, isNullable }: Value, absent: string): string {
   if (isOptional !== true) return "";
   return `${isNullable === true && absent !== "" ? ` | default(${expression} | json)` : ""} | default('${absent}')`;
@@ -108,7 +108,7 @@ export function formField(written: unknown, scope: Scope, at: Place): string {
   return joined([{ value: { ...value, expression }, isCall: false }], false, "undefined");
 }
 
-/** Converts a JSON value whose strings and keys are templates. `filter` makes a lone variable keep its type. */
+/** Converts the templates in a JSON value. `filter` is appended to a string that is just one variable, to keep its type. */
 export function jsonValue(written: unknown, scope: Scope, at: Place, filter = " | json"): unknown {
   if (Array.isArray(written)) return written.map((each, i) => jsonValue(each, scope, at.below(i), filter) ?? null);
   if (isMap(written)) {
@@ -154,8 +154,8 @@ export function hasTemplate(value: unknown): boolean {
 }
 
 /**
- * Fills environment variables into a setting whose value the converter needs now. A variable that is not set becomes a
- * plan's `{{ env.NAME }}`.
+ * Replaces `{{ $env.NAME }}` in a setting whose value the converter needs right away. A variable that is not set is
+ * rewritten to `{{ env.NAME }}`, the syntax of a plan.
  */
 export function setting(written: unknown, env: Environment): unknown {
   return mapTexts(written, (text) => text.replace(ENVIRONMENT, (_, name: string) => env[name] ?? `{{ env.${name} }}`));

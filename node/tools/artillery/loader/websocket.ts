@@ -1,4 +1,4 @@
-// Converts the steps of Artillery's ws engine. A user opens one connection at its start, and closes it at its end.
+// Converts the steps of Artillery's ws engine. Each virtual user keeps one connection open for its whole flow.
 
 import { filled } from "../../../loader/convert/plan-text.ts";
 import { isMap } from "../../../plan/syntax/is-map.ts";
@@ -47,7 +47,7 @@ function openingOf(connect: Values, context: FlowContext, at: Place): Values {
   ].map((name) => String(name).trim());
   const text = String(connect["target"] ?? "{{ target }}");
   const rest = /^\{\{\s*target\s*\}\}(.*)$/s.exec(text)?.[1];
-  // The path of an HTTP target is a base path, which the plan puts before the step's path.
+  // Prepend only a ws:// target's path. The plan itself prepends the path of an http:// target.
   const path = (splitWsTarget(target)?.path ?? "") + (rest === undefined ? "" : urlTemplate(rest, context, at));
   if (rest === "" && /^https?:\/\/[^/]*\/.*[^/]$/.test(target))
     at.note("connects to the target's path with a / after it; write the target with ws:// to avoid that");

@@ -1,4 +1,4 @@
 // Defines the bundle name that distinguishes the plan document of an Artillery file from that of a k6 script.
 
-/** This entry of `files` holds the flows of the Artillery file and its compiled processor. */
+/** The key in a plan's `files` under which the Artillery file's flows and compiled processor are stored. */
 export const ARTILLERY_BUNDLE = "(Artillery test)";

@@ -3,7 +3,7 @@
 import { percentDecoded } from "../../../common/percent-decoded.ts";
 import { codeOfReason } from "../../../common/reasons.ts";
 
-/** The flags, the engines and the plugins follow this release. */
+/** The Artillery release whose flags, engines and plugins loadswarm imitates. */
 export const ARTILLERY_VERSION = "2.0.34";
 
 /** Artillery's error name for a user that was ended by a failed capture or match. */

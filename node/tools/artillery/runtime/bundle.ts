@@ -15,14 +15,14 @@ export const SUBSTITUTED_MODULES: readonly string[] = ["fs", "fs/promises", "pro
 /** The name of the parameter through which the compiled processor reaches loadswarm's runtime. */
 export const HOST = "__loadswarm";
 
-/** A placeholder for `$testId` in a bundle's `config`, because the run's id is unknown until it is published. */
+/** A placeholder for `$testId` in the `config` sent to agents. The run's id is unknown until the run is published. */
 export const TEST_ID_MARK = "{loadswarm:testId}";
 
 export interface CompiledProcessor {
   readonly code: string;
-  /** The source map leads from `code` to the user's files. */
+  /** The source map from `code` to the user's files. */
   readonly map: string;
-  /** The publisher's working directory, against which relative paths are resolved. */
+  /** The working directory of the command that started the run. Relative paths are resolved against it. */
   readonly cwd: string;
 }
 
@@ -34,7 +34,7 @@ export interface Payload {
   readonly name?: string;
 }
 
-/** An Artillery test as agents get it: as JSON in the plan's file `ARTILLERY_BUNDLE`, beside files keyed by path. */
+/** An Artillery test as agents receive it. It is stored as JSON in the plan's `files`, under `ARTILLERY_BUNDLE`. */
 export interface Bundle {
   readonly processor: CompiledProcessor;
   /** The file's `config` with its templates already filled in, as Artillery does before it starts. */

@@ -9,15 +9,15 @@ import { customMetricName } from "../plan/names.ts";
 
 type Kind = keyof typeof ARTILLERY_SERIES;
 
-/** Artillery's few built-in names. Their series are reserved, so they survive if the run has too many series. */
+/** Matches Artillery's built-in metric names. These are still recorded after a run reaches its limit of series. */
 const FIXED_NAME = /^(?:(?:http|websocket|vusers|apdex)\.[\w.]{1,30}|plugins\.expect\.\w+)$/;
 /** Artillery cuts names to this length too. */
 const MAX_NAME_LENGTH = 1024;
-/** How many names have their slot cached. It is limited because names that contain an id never repeat. */
+/** Limits the cache from metric names to storage slots, because names that contain an id never repeat. */
 const MAX_CACHED_NAMES = 10_000;
 
 export class Metrics {
-  /** The functions of a processor get this emitter. */
+  /** The `events` argument that a processor's functions receive, to emit metrics. */
   readonly emitter = new EventEmitter();
   readonly #series: Recorder;
   readonly #scenario: string | null;

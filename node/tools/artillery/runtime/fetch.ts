@@ -1,4 +1,4 @@
-// Implements `fetch` for a processor. It sends through the user's session, so the allow-list and the lease apply.
+// Implements `fetch` for a processor. It uses the VU's session, so it obeys the same limits on sending as any request.
 
 import { headerList, prepared, SHARED_CONNECTIONS } from "./request.ts";
 import { typeOfForm } from "./streamed-body.ts";

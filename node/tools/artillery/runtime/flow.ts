@@ -7,7 +7,7 @@ import { fill, memberOf } from "./templates.ts";
 import type { Scope } from "./test.ts";
 import { Failure, type Task, type User } from "./user.ts";
 
-/** A loop yields to the event loop after this many rounds, or steps that never wait would block the thread. */
+/** A loop yields to the event loop after this many passes, or steps that never wait would block the thread. */
 const ROUNDS_PER_TURN = 100;
 const DEFAULT_PARALLEL = 100;
 
@@ -51,7 +51,7 @@ function log(value: unknown, { scope }: User): undefined {
   scope.resources.log({ level: "info", text: typeof value === "object" ? JSON.stringify(value) : String(value) });
 }
 
-/** If the processor has the `whileTrue` function, it is called after each round and alone decides when to stop. */
+/** If the processor exports the `whileTrue` function, only its result after each pass decides when the loop ends. */
 function loopOf({ count, over, whileTrue: named, loopValue, loopElement }: Loose, scope: Scope, round: Task): Task {
   const [counter, element] = [loopValue || "$loopCount", loopElement || "$loopElement"];
   return async (user) => {
@@ -75,7 +75,7 @@ function loopOf({ count, over, whileTrue: named, loopValue, loopElement }: Loose
   };
 }
 
-/** A count such as `3-7` is not random: the loop counts from 3 to 6. */
+/** Parses a loop's `count`. A range such as `3-7` is not a random count: the loop counts from 3 to 6. */
 function boundsOf(count: unknown): [from: number, to: number] {
   const [, from, to] = /^(\d+)-(\d+)$/.exec(String(count)) ?? [];
   return from === undefined ? [0, Number(count) || 0] : [Number(from), Number(to)];

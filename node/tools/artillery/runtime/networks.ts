@@ -6,7 +6,7 @@ import type { Plan } from "../../../plan/types.ts";
 import { TLS_KEYS } from "../plan/client-options.ts";
 import { itemsOf, type Loose } from "./bundle.ts";
 
-/** The cache of networks is cleared at this size, because a hook can give each user a different certificate. */
+/** The cache of `Network` objects is cleared at this size, as a hook can give each user a different certificate. */
 const MAX_CACHED = 1000;
 
 export class Networks {
@@ -17,7 +17,7 @@ export class Networks {
   readonly #others = new Map<string, Network | undefined>();
 
   constructor(plan: Plan, config: Loose, inputs: RunInputs) {
-    // Resume TLS sessions only with `http.pool`. Without it, each Artillery user has its own HTTP agent.
+    // Resume TLS sessions only with `http.pool`. Without a pool, each Artillery user has its own HTTP client.
     this.#plan = { ...plan, tls: { ...plan.tls, resume: config["http"]?.pool !== undefined } };
     this.#inputs = inputs;
     this.#ofConfig = config["tls"] ?? {};

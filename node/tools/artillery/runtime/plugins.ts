@@ -50,9 +50,9 @@ export const EXPECTATIONS: Readonly<Record<string, Expectation>> = {
 };
 
 export interface Verdict {
-  /** Artillery counts the expectation under this name. */
+  /** The name under which Artillery's report counts the expectation, such as `statusCode`. */
   readonly type: string;
-  /** This is the expectation as it is written. */
+  /** The expectation's text, such as `statusCode 200`. */
   readonly check: string;
   readonly passed: boolean;
 }

@@ -14,7 +14,7 @@ import { chunksOf } from "./streamed-body.ts";
 
 /** The virtual user for which processor code runs. `owners` tracks it across timers and promises. */
 export interface Owner {
-  /** Maps each pending timer to a `performance.now()` time. Until then, a function may be waiting for that timer. */
+  /** Maps each pending timer to a `performance.now()` deadline, until which a hook may be waiting for the timer. */
   readonly timers: Map<unknown, number>;
   /** Called when processor code throws and nothing catches the error. */
   onUncaught(error: unknown): void;
@@ -32,15 +32,15 @@ export interface Surroundings {
   readonly fetch?: Fetch;
 }
 
-/** The longest wait for a function's callback, even if the function has timers or WebSocket traffic. */
+/** The longest wait for a processor's function to call its callback, even if timers or WebSockets are still active. */
 export const MAX_CALLBACK_WAIT_MS = 600_000;
-/** A `setInterval` never ends by itself, so it extends the wait for a function's callback only by this much. */
+/** A `setInterval` never ends by itself, so it extends the wait for a hook to call its callback by only this long. */
 const MAX_POLLING_MS = 30_000;
 
 const FILENAME = "artillery-processor";
 const STACK_FRAME = /^\s+at (?:async )?(?:(.*) \()?artillery-processor:(\d+):(\d+)\)?$/gm;
 
-/** Node's globals that do no I/O. They are passed as parameters, which are much faster to read than the proxy. */
+/** Node's globals that do no I/O. The processor gets them as parameters, which is much faster than a Proxy lookup. */
 const STANDARD_NAMES = `AbortController AbortSignal AggregateError Array ArrayBuffer BigInt BigInt64Array BigUint64Array
   Blob Boolean Buffer DOMException DataView Date Error EvalError Event EventTarget Float32Array Float64Array Function
   Infinity Int16Array Int32Array Int8Array Intl Iterator JSON Map Math NaN Number Object Promise Proxy RangeError
@@ -55,7 +55,7 @@ export class Processor {
   /** The exports are complete once `ready` has resolved. */
   exports: Loose = {};
   isReady = false;
-  /** This rejects if the code of the modules throws. */
+  /** Resolves once the processor has loaded, or rejects if its top-level code throws. */
   readonly ready: Promise<void>;
   readonly #compiled: CompiledProcessor;
   readonly #surroundings: Surroundings;
@@ -114,7 +114,7 @@ export class Processor {
     else owner.onUncaught(error);
   }
 
-  /** Runs the code in strict mode, so `this` is never the real global object. The proxy allows undeclared names. */
+  /** Runs the code in strict mode, so `this` is never the real global object. A Proxy holds undeclared variables. */
   #evaluate(): Promise<void> {
     const globals = this.#globals();
     // Replace the real `fetch` too, so that requests count even if a library finds the real global object.
@@ -122,7 +122,7 @@ export class Processor {
     const scope = new Proxy(globals, { has: () => true });
     const body = `"use strict"; return (async () => {\n${this.#compiled.code}\n})();`;
     const options = { filename: FILENAME, lineOffset: -1 };
-    // The body must parse on its own, or it could close the function around it and continue outside of the scope.
+    // Check that `body` parses on its own, or it could close the wrapper function and escape the `with` block.
     compileFunction(body, [], options);
     const enclosed = `with (scope) return function (${HOST}, ${STANDARD_NAMES.join(", ")}) { ${body} };`;
     const run = compileFunction(enclosed, ["scope"], options)(scope) as (...values: unknown[]) => Promise<void>;

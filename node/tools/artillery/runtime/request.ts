@@ -1,4 +1,4 @@
-// Turns the parameters of an Artillery request, after its hooks have run, into a request for a driver.
+// Builds the HTTP request to send from the parameters of an Artillery request, after its hooks have run.
 
 import { randomBytes } from "node:crypto";
 import { basename, dirname, resolve } from "node:path";
@@ -19,7 +19,7 @@ const FORBIDDEN = /[^\t\x20-\x7e\x80-\xff]/;
 const TOKEN = /^[\w!#$%&'*+.^`|~-]+$/;
 const OWN_CONNECTION: HttpOptions = { pool: "per-iteration", passesHeaders: true };
 export const SHARED_CONNECTIONS: HttpOptions = { pool: "shared", passesHeaders: true };
-/** HTTP/2 connections are shared, because Artillery's users all use the default HTTP agent for HTTP/2. */
+/** HTTP/2 connections are shared between virtual users, as they are in Artillery. */
 const HTTP2: HttpOptions = { pool: "shared", version: "auto", streams: 100 };
 
 export function withTarget(url: unknown, config: Loose): unknown {

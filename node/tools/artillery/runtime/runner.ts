@@ -26,7 +26,7 @@ interface Inherited {
   readonly env?: Readonly<Record<string, string>>;
 }
 
-/** The loaded test, keyed by the run's resources, so that a thread's scenarios share one processor instance. */
+/** Caches the loaded test by the run's `resources` object, so that a thread's scenarios share one processor instance. */
 const loaded = new WeakMap<object, Test>();
 
 function testOf(plan: Plan, { resources, run }: SessionContext): Test {
@@ -129,7 +129,7 @@ class Contexts {
     this.#variables = Object.entries(config["variables"] ?? {});
   }
 
-  /** `k` is the user's number across the whole swarm. */
+  /** `k` is the virtual user's sequence number, counted across all agents. */
   of(scenario: Loose, k: number, session: Session): User["context"] {
     const { config, test } = this.#scope;
     const vars: Loose = { ...(this.#common ??= this.#commonVariables()) };
@@ -150,7 +150,7 @@ class Contexts {
     };
   }
 
-  /** Called for the first user instead of in the constructor, because setup has not run when a thread loads the test. */
+  /** Runs for the first virtual user, not in the constructor, because `before` has not run when a thread loads the test. */
   #commonVariables(): Loose {
     const { test, resources } = this.#scope;
     const { vars, env } = JSON.parse(resources.setupData ?? "{}") as Inherited;

@@ -1,4 +1,4 @@
-// Runs an Artillery file with a processor in a load thread of the sandbox.
+// The entry points with which a sandboxed load thread runs an Artillery file as a script.
 
 import type { Runtime } from "../../../engine/threads/runners.ts";
 import { ArtilleryRunner, runArtilleryPhase } from "./runner.ts";

@@ -3,7 +3,7 @@
 import { PassThrough, type Stream } from "node:stream";
 import type { Loose } from "./bundle.ts";
 
-/** Each user holds its body in memory. With a higher limit, an endless stream uses more memory before it fails. */
+/** Each virtual user holds its request body in memory. A higher limit would let an endless stream use more of it. */
 const MAX_BODY_BYTES = 256 * 2 ** 20;
 
 export interface ReadBody {

@@ -41,7 +41,7 @@ export function fill(value: unknown, context: TemplateContext, depth = 0): any {
   return copy;
 }
 
-/** Fills in a member of a map or list. If a variable yields an object there, its templates are filled in too. */
+/** Fills in a member of an object or array. If the member is a variable that holds an object, fills in that object too. */
 function fillMember(value: unknown, context: TemplateContext, depth: number): unknown {
   const filled = fill(value, context, depth);
   const isBrought = typeof value === "string" && typeof filled === "object" && depth < MAX_DEPTH;

@@ -1,4 +1,4 @@
-// Holds what the users of an Artillery file share within one thread, and what they share within a scenario or a phase.
+// Defines `Test`, the state that a thread's virtual users share, and `Scope`, the state of one scenario or phase.
 
 import type { Exchange, PreparedRequest } from "../../../engine/base/driver.ts";
 import { describeRefusal } from "../../../engine/base/guard.ts";
@@ -68,12 +68,12 @@ export class Scope {
   readonly resources: RunResources;
   readonly metrics: Metrics;
   readonly networks: Networks;
-  /** The limit of `config.http.pool`. It is per thread, as it is per worker in Artillery. */
+  /** Enforces `config.http.pool`, the connection limit. It applies per thread, as it does per worker in Artillery. */
   readonly pool: SocketLimit | null;
   readonly timeoutSeconds: number;
-  /** Artillery applies no plugin to `before` and `after`. */
+  /** The file's `config.plugins`. Empty for `before` and `after`, to which Artillery applies no plugin. */
   readonly plugins: Loose;
-  /** This is the name of the plan's scenario, or that of the phase. */
+  /** The scenario's name, or "setup" or "teardown". */
   readonly name: string;
   /** The network settings for `fetch`. Like Node's own `fetch`, they ignore the proxy environment variables. */
   readonly networkOfFetch: Network | undefined;
@@ -104,7 +104,7 @@ export class Scope {
     this.#failedSlot = isJudged ? context.arena.series.intern(failed, "rate") : -1;
   }
 
-  /** Returns the constructor arguments of a step's `Operation`. Pass `isReserved: false` for a processor's own names. */
+  /** Returns the arguments for a step's `Operation`. Pass `isReserved: false` if the processor's code chose `name`. */
   baseOf(name: string, protocol: "http" | "ws", own: Readonly<Record<string, string>>, isReserved = true) {
     const { context } = this;
     const failures = new StepFailures(context.arena.series, this.name, name, NO_EVALUATION, isReserved);
@@ -121,7 +121,7 @@ export class Scope {
     return this.#madeUp.getOrInsertComputed(name, () => new Step(...this.baseOf(name, "http", {}, false)));
   }
 
-  /** `name` is that of a step or a function. */
+  /** Returns the recorder of failures for the step or processor function called `name`. */
   failuresOf(name: string): StepFailures {
     const { series } = this.context.arena;
     return this.#failures.getOrInsertComputed(name, () => new StepFailures(series, this.name, name, NO_EVALUATION));

@@ -1,5 +1,5 @@
-// One virtual user of Artillery, which is one iteration: it sends through its session, calls the functions of the
-// processor, and ends once.
+// One Artillery virtual user, which loadswarm runs as one iteration. It sends requests, calls the processor's
+// functions, and reports its end exactly once.
 
 import { monotonicMs } from "../../../engine/base/clock.ts";
 import type { Exchange, PreparedRequest } from "../../../engine/base/driver.ts";
@@ -13,7 +13,7 @@ import { SocketLimit } from "./socket-limit.ts";
 import type { TemplateContext } from "./templates.ts";
 import type { Scope } from "./test.ts";
 
-/** How long to wait for the callback of a function with nothing pending. A longer `timeout` in the file wins. */
+/** How long to wait for an idle function to call its callback. If the file's `timeout` is longer, that is used. */
 const MIN_CALLBACK_WAIT_MS = 10_000;
 const MAX_TIMER_MS = 2 ** 31 - 1;
 
@@ -37,7 +37,7 @@ export class Failure {
 
 export type Task = (user: User) => Promise<unknown> | undefined;
 
-/** Says how a function of the processor reports its end. */
+/** Says how to interpret the result, the callback and the exceptions of a processor's function. */
 export interface Convention {
   /** If true, an async function that resolves to a truthy value has failed. Request hooks work this way. */
   readonly failsWithResult?: boolean;
@@ -54,11 +54,11 @@ export class User implements Iteration, Owner {
   readonly vu: number;
   readonly scope: Scope;
   readonly session: Session;
-  /** The functions of the processor get this object. */
+  /** The `context` argument that the processor's functions receive. */
   readonly context: TemplateContext & Loose;
-  /** Artillery sends no cookies until the target has set one. */
+  /** True if requests carry cookies. Artillery sends none until the target or `defaults.cookie` has set one. */
   usesCookies: boolean;
-  /** The number of WebSocket messages received. While it grows, a function that has not called back gets more time. */
+  /** Counts the WebSocket messages received. While they keep arriving, a hook gets more time to call its callback. */
   messages = 0;
   isOver = false;
   /** Why the user failed or was stopped, or null. */

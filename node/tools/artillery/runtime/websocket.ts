@@ -1,4 +1,4 @@
-// Runs the scenarios of Artillery's ws engine. A user opens one connection at its start, and closes it at its end.
+// Runs the scenarios of Artillery's ws engine. Each virtual user keeps one connection open for its whole flow.
 
 import { EventEmitter } from "node:events";
 import type { Exchange, PreparedRequest } from "../../../engine/base/driver.ts";
@@ -97,7 +97,7 @@ class Handshake extends Operation {
   }
 }
 
-/** Wraps a user's WebSocket connection, and queues its messages while the agent has no lease. */
+/** Wraps a user's WebSocket connection. Messages are queued while the agent has no lease (permission to send load). */
 class Link implements Adopter, Waiter {
   /** A processor gets this object as `context.ws`. It imitates the common members of the `ws` package's WebSocket. */
   readonly socket: EventEmitter & Loose = new EventEmitter().setMaxListeners(0);

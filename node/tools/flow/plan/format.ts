@@ -1,4 +1,4 @@
-// The format of loadswarm's own plans. The schema is in node/plan, because all tools share most of it.
+// The format of loadswarm's own plans. The schema is in node/plan, because k6 and other tools share most of it.
 
 import { PLAN } from "../../../plan/document/schema.ts";
 import type { Format } from "../../../plan/format.ts";

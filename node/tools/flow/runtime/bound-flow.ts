@@ -1,4 +1,4 @@
-// Binds a compiled flow to one thread's drivers and arena, and records the metrics of iterations and groups.
+// Connects a scenario's compiled steps to one thread's protocol drivers and metrics, and records iterations and groups.
 
 import type { Phase } from "../../../engine/base/resources.ts";
 import type { SessionContext } from "../../../engine/session/context.ts";
@@ -14,13 +14,13 @@ import { NO_EVALUATION } from "./request.ts";
 export interface FlowOptions {
   /** If true, think steps take no time. */
   readonly skipsThinking?: boolean;
-  /** Set if the flow is that of setup or teardown. */
+  /** Set if the steps are those of setup or teardown instead of a scenario. */
   readonly phase?: Phase;
 }
 
 export interface Failure {
   readonly kind: IterationFailure;
-  /** This is the name of the step, or of the table that ran out. */
+  /** The name of the step that failed, or of the data table that ran out of rows. */
   readonly step: string;
   readonly reason: string;
 }
@@ -36,12 +36,12 @@ export class BoundFlow {
   readonly #context: SessionContext;
   readonly #failures = new Map<string, StepFailures>();
   readonly #groupSlots = new Map<string, number>();
-  /** This is the slot of the metric `iteration_failed`, or -1 if it is not recorded. */
+  /** Where the metric `iteration_failed` is stored, or -1 if it is not recorded. */
   readonly #rateSlot: number;
 
-  /** This loads the flow's drivers, so that the first arrival does not have to wait for them. */
+  /** Loads the protocol drivers that the steps need, so that the first iteration does not have to wait for them. */
   constructor(flow: Flow, context: SessionContext, options: FlowOptions) {
-    // Cache at most MAX_SERIES operations. The arena merges any further tag values into one overflow series.
+    // Cache at most MAX_SERIES tag combinations. Metrics with further tags are merged into one overflow series anyway.
     const budget = { left: MAX_SERIES };
     this.instructions = flow.instructions.map((each) =>
       each.kind === "request" ? new BoundRequest(each, flow, context, budget) : each,

@@ -1,4 +1,4 @@
-// Binds a compiled request to the driver and the arena of one thread, and finds the operation for its tags.
+// Connects a compiled request to one thread's protocol driver, and finds the `Operation` that records its metrics.
 
 import type { SessionContext } from "../../../engine/session/context.ts";
 import { StepFailures } from "../../../engine/session/failures.ts";
@@ -11,7 +11,7 @@ import type { Flow } from "./flow.ts";
 import type { CompiledRequest } from "./request.ts";
 import type { Variables } from "./values/variables.ts";
 
-/** How many more operations may be cached. All steps of a flow share one budget. */
+/** How many more `Operation` objects, one per combination of tags, may be cached. A scenario's steps share one budget. */
 export interface OperationBudget {
   left: number;
 }

@@ -26,14 +26,14 @@ import type { Scope, Variables } from "./values/variables.ts";
 
 type Numbering = (variables: Variables) => number;
 
-/** Gives consecutive numbers, across the swarm, to the visits of a point in the flow and to the VUs that reach it. */
+/** Numbers the times that a step is reached (`visit`), and the VUs that reach it, consecutively across all agents. */
 interface Place {
   /** Null if the visits cannot be numbered in advance. Each thread then counts its own visits. */
   readonly visit: Numbering | null;
   readonly vu: Numbering;
 }
 
-/** Longer loops get no swarm-wide visit numbers, which could exceed the exact integer range of a double. */
+/** Steps in a longer loop are not numbered across agents, because the numbers could exceed a double's safe integers. */
 const MAX_NUMBERED_ROUNDS = 100;
 
 export function compileProgram(context: RequestContext): Program<CompiledRequest> {
@@ -45,7 +45,7 @@ export function compileProgram(context: RequestContext): Program<CompiledRequest
     compiler.addAction((iteration) => iteration.markReady());
   }
   const start = compiler.end;
-  // With these executors some iteration numbers go unused, so they cannot number the visits.
+  // These executors skip some iteration numbers, so `k` cannot serve as a count of how often a step was reached.
   const hasGaps = executor.kind === "constant-vus" || executor.kind === "ramping-vus";
   compiler.add(flow, { visit: hasGaps ? null : ({ k }) => k, vu: vuOf });
   return { instructions: compiler.instructions, start };
@@ -62,7 +62,7 @@ class Compiler {
     this.#scope = context.scope;
   }
 
-  /** This is the position that the next instruction will have. */
+  /** The index that the next instruction will have. */
   get end(): number {
     return this.instructions.length;
   }
@@ -127,7 +127,7 @@ class Compiler {
 
   #choose({ per, branches }: ChooseStep, place: Place): void {
     const shared = per === "vu" ? place.vu : place.visit;
-    // Without swarm-wide numbers, each thread starts at a random position, so rounding errors do not add up.
+    // If each thread counts for itself, it starts at a random count, so the threads' rounding errors do not add up.
     const seed = shared === null ? randomInt(2 ** 30) : 0;
     const dealer = new Dealer(
       branches.map(({ weight }) => weight),
@@ -241,7 +241,7 @@ function mayFail(step: Step): boolean {
   });
 }
 
-/** Compiles a function that returns a loop's maximum rounds. It stores the `over` list in the slot `elements`. */
+/** Compiles a function that returns how often a loop may repeat. It stores the `over` list in `slots[elements]`. */
 function compileRounds(
   { count, over, max }: LoopStep,
   scope: Scope,

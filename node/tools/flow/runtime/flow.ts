@@ -1,4 +1,4 @@
-// Compiles the flows of a plan once per run. Each load thread does this for itself.
+// Compiles the steps of a plan's scenarios into instructions. Each load thread does this once per run.
 
 import { createRequire } from "node:module";
 import { networkOf } from "../../../engine/base/network.ts";
@@ -21,14 +21,14 @@ const protosModule = (): typeof import("../../../plan/schema/protos.ts") => requ
 
 export interface Flow extends Program<CompiledRequest> {
   readonly scenario: Scenario;
-  /** A new VU has these values in its slots. The first `lastingCount` are kept from one iteration to the next. */
+  /** The initial values of a VU's variables. The first `lastingCount` variables are kept between iterations. */
   readonly initialSlots: readonly unknown[];
   readonly lastingCount: number;
-  /** Maps each variable that a step captures or sets to its slot. */
+  /** Maps each variable that a step captures or sets to its index in `Variables.slots`. */
   readonly named: ReadonlyMap<string, number>;
   /** True if a threshold needs the fraction of iterations that fail. */
   readonly ratesIterations: boolean;
-  /** For each tag, the values that keep their own series even when the run exceeds its series limit. */
+  /** For each tag, the values that are still recorded separately after the run reaches its limit of metric series. */
   readonly reserved: ReadonlyMap<string, ReadonlySet<string>>;
 }
 

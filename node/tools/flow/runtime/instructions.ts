@@ -1,4 +1,4 @@
-// The instructions that a flow is compiled to. They form one flat list, so that an iteration needs only a position.
+// The instructions that a plan's steps are compiled to. They form a flat list, so an iteration only tracks an index.
 
 import type { ThinkStep } from "../../../plan/types.ts";
 import type { Variables } from "./values/variables.ts";
@@ -18,7 +18,7 @@ export interface Control {
   run(iteration: Controlled): number;
 }
 
-/** This ends a round of a loop, and is the only instruction that jumps backwards. */
+/** Jumps back to the start of a loop. It is the only instruction that jumps backwards. */
 export interface Repeat {
   readonly kind: "repeat";
   readonly to: number;
@@ -30,7 +30,7 @@ export interface Fork {
   readonly bounds: readonly number[];
 }
 
-/** If `slot` is set, the previous instruction has stored the length of the pause in that slot. */
+/** If `slot` is set, the previous instruction has stored the length of the pause in `Variables.slots[slot]`. */
 export interface Pause extends ThinkStep {
   readonly slot?: number;
 }

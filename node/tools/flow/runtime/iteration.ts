@@ -1,4 +1,4 @@
-// An iteration runs a flow once. It holds the variables of the templates, and decides how the iteration has ended.
+// Runs a scenario's steps once. An iteration holds the variables that templates read, and tracks how it has ended.
 
 import { monotonicMs } from "../../../engine/base/clock.ts";
 import type { Cookies } from "../../../engine/base/driver.ts";
@@ -20,16 +20,16 @@ export interface VuState {
 }
 
 /**
- * One iteration of a flow. A failed request ends it only if the step says so. A template that needs a failed capture
- * always ends it, because later steps would fail too. When it ends early, it waits for its parallel requests and counts
- * as completed, and also as failed if `failure` is set.
+ * One run through a scenario's steps. A failed request ends the iteration only if the step says so, as with `failOn`.
+ * Using a variable whose capture failed always ends it, because later steps would fail too. An iteration that ends
+ * early waits for its parallel requests and counts as completed, and also as failed if `failure` is set.
  */
 export class FlowIteration implements Iteration, Shared {
   bagIndex = -1;
   onEnded: OnEnded | null = null;
   isRefused = false;
   isStopping = false;
-  /** This is the first failure. */
+  /** The iteration's first failure, or null. */
   failure: Failure | null = null;
   readonly k: number;
   readonly row: number;

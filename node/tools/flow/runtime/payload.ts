@@ -15,7 +15,7 @@ type Rendering<T> = (variables: Variables) => T | Unsendable | null;
 
 export interface CompiledPayload {
   readonly render: Rendering<Body>;
-  /** The request must have this content type, because it names the boundary between the parts. */
+  /** Set for a multipart body. The request must use this content type, which names the boundary between the parts. */
   readonly contentType?: string;
 }
 

@@ -12,7 +12,7 @@ import { compileFlows } from "./flow.ts";
 import { FlowIteration } from "./iteration.ts";
 import { writeSetupData } from "./setup-data.ts";
 
-/** The requests are recorded in the context's arena, with the name of the phase as their scenario. */
+/** The requests are recorded in the metrics of `context`, with "setup" or "teardown" as their scenario. */
 export async function runFlowPhase(
   phase: Phase,
   plan: Plan,

@@ -36,7 +36,7 @@ export const NO_EVALUATION: Evaluation = {
 
 export interface RequestContext extends CompileContext {
   readonly scope: Scope;
-  /** Relative URLs lead to this origin. It is undefined if the plan has no HTTP target. */
+  /** The origin that relative URLs are resolved against. Undefined if the plan has no HTTP target. */
   readonly base: string | undefined;
   readonly origins: ReadonlySet<string>;
   readonly files: RunInputs["files"];
@@ -64,10 +64,10 @@ export class CompiledRequest {
   readonly usesCookies: boolean;
   /** True if the iteration fails when the request cannot be sent. */
   readonly failsIfUnsent: boolean;
-  /** This is the result of `prepare` if it is the same in every iteration, and otherwise null. */
+  /** The result of `prepare` if it is the same in every iteration, and otherwise null. */
   readonly constant: PreparedRequest | Unsendable | null;
   readonly preload: CompiledSettings["preload"];
-  /** These are the protocol's settings if they contain no variable, and otherwise null. */
+  /** The protocol's settings if they contain no variable, and otherwise null. */
   readonly #constantSettings: ProtocolSettings | null;
   readonly #destination: Rendering<Destination>;
   readonly #headers: Rendering<readonly string[] | Unsendable>;
@@ -79,7 +79,7 @@ export class CompiledRequest {
   readonly #identityOf: RequestContext["identityOf"];
   readonly #isHttp: boolean;
   readonly #finish: Finish<Variables> | null;
-  /** These are the templates of the request that are not constant. */
+  /** The request's templates that are not constant. */
   readonly #needs: Template[] = [];
 
   constructor(step: RequestStep, context: RequestContext) {
@@ -156,7 +156,7 @@ export class CompiledRequest {
     return this.#finish === null ? request : (this.#finish(request, variables) ?? this.#missing(variables));
   }
 
-  /** Names the template without a value. None may be found, as a random expression can succeed on a second try. */
+  /** Returns the failure for a template without a value. A random expression may have a value by now, so none is named. */
   #missing(variables: Variables): Unsendable {
     const source = this.#needs.map((template) => template.missing(variables)).find((each) => each !== null);
     return {

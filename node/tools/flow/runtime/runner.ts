@@ -1,4 +1,4 @@
-// Runs the iterations of a scenario that is a flow, and holds each VU's state between iterations.
+// Runs the iterations of a scenario that is a list of steps, and holds each VU's state between iterations.
 
 import { type SessionContext, scenarioKeyOf } from "../../../engine/session/context.ts";
 import type { Iteration, OnEnded, Runner } from "../../../engine/session/runner.ts";

@@ -1,4 +1,4 @@
-// Runs flows in a load thread.
+// The entry points with which a load thread runs the steps of a plan.
 
 import type { Runtime } from "../../../engine/threads/runners.ts";
 import { compileFlows, type Flow, loadDrivers } from "./flow.ts";

@@ -37,10 +37,10 @@ export class Strand implements Caller, Receiver, Waiter, Sleeper, Parent {
   readonly #parent: Parent;
   readonly #end: number;
   #next: number;
-  /** This is the request whose end the strand waits for. */
+  /** The request whose response is being awaited, or null. */
   #awaited: BoundRequest | null = null;
   #isEvaluated = false;
-  /** True while `proceed` starts a request or fork. If that ends synchronously, `proceed`'s own loop continues. */
+  /** True while `proceed` starts a request or fork. If either ends synchronously, the loop in `proceed` carries on. */
   #isStarting = false;
   #timer: NodeJS.Timeout | null = null;
   #children: Strand[] | null = null;
@@ -65,7 +65,7 @@ export class Strand implements Caller, Receiver, Waiter, Sleeper, Parent {
       if (instruction.kind === "control") this.#next = instruction.run(shared);
       else if (instruction.kind === "repeat") {
         this.#next = instruction.to;
-        // Skip the time check after the first round, because that round may have waited and so yielded already.
+        // Skip the time check on the loop's first repeat, because the body may have waited and so yielded already.
         if (rounds++ === 0) continue;
         nowMs = monotonicMs();
         if (nowMs - startMs > SLICE_MS) return awaitTurn(this);
@@ -82,7 +82,7 @@ export class Strand implements Caller, Receiver, Waiter, Sleeper, Parent {
     this.#parent.onJoined(nowMs);
   }
 
-  /** Resumes a loop that yielded the thread. If the agent has no lease, it waits for one first. */
+  /** Resumes a loop that yielded the thread. If the agent may not send load right now, waits until it may. */
   resume(): void {
     if (this.#isCancelled) return;
     const { gate } = this.variables.session.context;
@@ -121,7 +121,7 @@ export class Strand implements Caller, Receiver, Waiter, Sleeper, Parent {
   onDone(endMs: number): void {
     const { compiled } = this.#awaited!;
     this.#awaited = null;
-    // A request that was never evaluated was refused by the session, because its URL is not on a target.
+    // If the request was never evaluated, the session refused to send it, because its URL is not on a target.
     if (compiled.failsIfUnsent && !this.#isEvaluated)
       this.variables.onFailure(compiled.step.name, "not sent: the URL is not on a target of the plan");
     this.#continue(endMs);

@@ -11,7 +11,7 @@ import type { Scope, Variables } from "./values/variables.ts";
 
 const require = createRequire(import.meta.url);
 
-/** Marks the `%` of each non-ASCII byte from a variable in a raw form body, so that it can be re-encoded later. */
+/** Replaces the `%` of each escaped non-ASCII byte that a variable adds to a form, so the byte can be re-encoded later. */
 const MARK = "%\0";
 
 export function compileTextBody(

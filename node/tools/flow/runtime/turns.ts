@@ -1,4 +1,4 @@
-// Schedules flow loops that never wait for anything, so that they do not block timers and sockets.
+// Schedules a plan's `loop` steps that never wait for anything, so that they do not block timers and sockets.
 
 import { monotonicMs } from "../../../engine/base/clock.ts";
 import type { Waiter } from "../../../engine/base/gate.ts";

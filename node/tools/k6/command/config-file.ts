@@ -10,7 +10,7 @@ import type { Io } from "../../../common/io.ts";
 import { readBounded } from "../../../loader/files/bounded-file.ts";
 import { isMap } from "../../../plan/syntax/is-map.ts";
 
-/** Certificates in `tlsAuth` are the largest values that such a file has. */
+/** The size limit for k6's configuration file. It leaves room for certificates in `tlsAuth`, its largest values. */
 const MAX_CONFIG_BYTES = 16 * 1024 * 1024;
 
 export interface ConfigFile {

@@ -1,4 +1,4 @@
-// Maps k6's web dashboard onto our console and our HTML report.
+// Implements the settings of k6's web dashboard with loadswarm's web console and HTML report.
 
 import type { Translated } from "../../../cli/tool-command/launch.ts";
 import { warn } from "../../../cli/warnings.ts";

@@ -3,7 +3,7 @@
 import type { PeerFlag } from "../../../cli/tool-command/flag-table.ts";
 import { type Option, OPTIONS, placeholderOf } from "../plan/option-table.ts";
 
-/** The flags and the script API follow this release. */
+/** The k6 release whose flags and script API loadswarm imitates. */
 export const K6_VERSION = "2.3.0";
 
 const NO_API = "there is no REST API of k6; `loadswarm stop` and `loadswarm scale` control a run on a swarm";

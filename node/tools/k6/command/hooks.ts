@@ -11,7 +11,7 @@ export const hooks: CommandHooks = {
 
   agentOptions(values, io) {
     const pushes = remoteWriteOf(values.out, io);
-    // The gauges of K6_PROMETHEUS_RW_TREND_STATS exist only under k6's metric names, so push those too.
+    // The gauges of K6_PROMETHEUS_RW_TREND_STATS exist only under k6's metric names, so push both sets of names.
     const needsBoth = "remote-write-trend-stats" in pushes && values["remote-write-names"] === "loadswarm";
     return needsBoth ? { ...pushes, "remote-write-names": "both" } : pushes;
   },

@@ -35,7 +35,7 @@ export class K6Log implements Disposable {
   readonly #io: Io;
   readonly #descriptors: number[] = [];
 
-  /** Refuses to log to any of `inputs`. With `namesAgents`, lines name their agent. @throws LoadswarmError USAGE */
+  /** `inputs` are files not to overwrite. `namesAgents` adds the agent to each line. @throws LoadswarmError USAGE */
   constructor(settings: Settings, inputs: readonly string[], io: Io, namesAgents = false) {
     this.#io = io;
     const format = formatOf(settings, io);

@@ -13,14 +13,14 @@ import { warnAboutVariables } from "./settings.ts";
 const ONLY_K6 = "only `loadswarm k6 run` takes it";
 const HINT = "To use k6's flags and configuration files with k6's meaning, write: loadswarm k6 run …";
 
-/** These variables change only what the user is shown. */
+/** k6's variables that change only what is displayed. They get a warning instead of an error. */
 const OF_THE_DISPLAY =
   /^K6_(WEB_DASHBOARD\w*|LOG_(OUTPUT|FORMAT)|NO_(SUMMARY|COLOR)|SUMMARY_MODE|TYPE|COMPATIBILITY_MODE|TRACES_OUTPUT)$/;
 
 /** Keys that mean the same in k6's configuration file and in the --config file of `loadswarm run`. */
 const SHARED_KEYS = ["vus", "duration"];
 
-/** Runs `command`, which is `run` or `publish` with `argv`, and suggests `loadswarm k6` for k6's settings. */
+/** Runs `command`, which is `run` or `publish`. If `argv` or the environment has k6's settings, suggests `loadswarm k6`. */
 export async function pointingToK6(argv: readonly string[], io: Io, command: () => Promise<number>): Promise<number> {
   const named = argv.map((word, i) => (argv[i - 1] === "--config" ? word : /^--config=(.*)/.exec(word)?.[1]));
   const config = named.findLast((file) => file !== undefined) ?? "";

@@ -101,7 +101,7 @@ function totalsOf({ requests, iterations, checks, durationSeconds, script }: Sum
   };
 }
 
-/** k6 lists only metrics with a sample or a threshold. A custom counter at 0 has samples if the script added 0. */
+/** k6 omits a metric without samples or thresholds. A custom counter at 0 still has samples if the script added 0. */
 function hasSamples(name: string, metric: Metric): boolean {
   if (isTrend(metric)) return metric.count > 0;
   if (metric.type === "rate") return metric.passes + metric.fails > 0;
@@ -113,7 +113,7 @@ function hasSamples(name: string, metric: Metric): boolean {
   );
 }
 
-/** Maps our form of each threshold selector (no blanks or quotes) to the spelling that the script looks up. */
+/** Maps each threshold's selector, without spaces and quotes, to the way that the script wrote it. */
 function spellingsOf(thresholds: unknown): Map<string, string> {
   const plain = (selector: string) => selector.replace(/["']?\s*([{},:])\s*["']?/g, "$1");
   return new Map(Object.keys(thresholds ?? {}).map((selector) => [plain(selector), selector]));

@@ -163,7 +163,7 @@ function metadataOf(bytes: Uint8Array, name: string): Pick<ArchiveContent, "entr
   return { entry, options: withoutUnset(options ?? {}), env: (env ?? {}) as Variables };
 }
 
-/** Drops `dns` if all its values are null, because k6 writes it even then. */
+/** Drops `dns` if all its values are null, because k6 writes the key even when the option is not set. */
 function withoutUnset({ dns, ...options }: Entries): Entries {
   return Object.values(dns ?? {}).some((value) => value !== null) ? { ...options, dns } : options;
 }

@@ -1,4 +1,4 @@
-// Turns k6's `options.cloud.distribution` into the weights of a plan, if the agents have its zones.
+// Turns k6's `options.cloud.distribution` into a plan's zone weights, if the agents are in those load zones.
 
 import { LoadswarmError } from "../../../common/errors.ts";
 import type { Context } from "../../../loader/source.ts";

@@ -22,9 +22,9 @@ export interface InitInput {
 export interface InitOutput extends Inspection {
   /** The system variables, beyond `listed`, that the init code has read. */
   readonly read: readonly string[];
-  /** With `mustRepeat`, these options had another value when the init code ran again. */
+  /** The options whose value changed when the init code ran a second time. Empty without `mustRepeat`. */
   readonly unsteady: readonly string[];
-  /** With `mustRepeat`, these SharedArrays had other rows at another time or with other random numbers. */
+  /** The SharedArrays whose rows depend on the time or on random numbers. Empty without `mustRepeat`. */
   readonly unsteadyArrays: readonly string[];
 }
 
@@ -42,7 +42,7 @@ export async function job(input: InitInput, host: JobHost<LogLine>): Promise<Ini
     return inspectScript(bundle, watchedEnv(listed, system, new Set()), host.open);
   };
   const again = mustRepeat ? await repeat(0) : inspection;
-  // Retry with other random numbers, because load threads use the real `Math.random`. That run may throw.
+  // Run the init code again with other random numbers, to find SharedArrays that depend on them. It may throw.
   const isRandom = mustRepeat && inspection.arrays.size > 0 && /\brandom/i.test(bundle.code);
   const redrawn = isRandom ? await repeat(2 ** 40).catch(() => null) : inspection;
   const unsteady = Object.keys(inspection.options).filter(
@@ -51,7 +51,7 @@ export async function job(input: InitInput, host: JobHost<LogLine>): Promise<Ini
   const unsteadyArrays = [...inspection.arrays]
     .filter(([name, rows]) => [again, redrawn].some((other) => !isDeepStrictEqual(rows, other?.arrays.get(name))))
     .map(([name]) => name);
-  // Leave out the rows, or the plan would differ from the previous release's, and an upgrade would run both.
+  // With `mustRepeat`, omit SharedArray rows as the previous release did, or an upgrade would start a second run.
   const arrays = mustRepeat ? new Map() : inspection.arrays;
   return { ...inspection, arrays, read: [...read], unsteady, unsteadyArrays };
 }

@@ -38,7 +38,7 @@ export interface LoadedScript extends LoadedPlan {
 export interface LoadOptions {
   /** If true, the script may open only files in its own folder. Agents set this to protect their own keys. */
   readonly isConfined?: boolean;
-  /** If true, the plan must be the same every time, because other agents publish it too. The default is `isConfined`. */
+  /** True if all agents must build an identical plan from the script. The default is `isConfined`. */
   readonly mustRepeat?: boolean;
   readonly initTimeoutMs?: number;
   /** The script's source, if it is not read from a file. Its imports are relative to the folder of its given name. */
@@ -47,7 +47,7 @@ export interface LoadOptions {
   readonly fetchUrl?: FetchUrl;
 }
 
-/** Init code runs again for every VU, so init code that takes this long would make a run impossible. */
+/** The time limit for init code. It runs again for every VU, so slower init code would make a run impossible. */
 const INIT_TIMEOUT_MS = 60_000;
 
 const UNSTEADY =
@@ -77,7 +77,7 @@ export async function loadScript(
       throw new OptionError(["options", init.unsteady[0]!], UNSTEADY);
     if (computesNames) warnOf(COMPUTED_NAMES);
     const { functions, metrics, timeMetrics } = init;
-    // Take out `cloud` or `ext` if it has a distribution, so that it gets no "has no effect" warning.
+    // Remove `options.cloud` or `options.ext` if it has a distribution, to avoid the warning that it has no effect.
     const distribution = distributionIn(sources.exported);
     const others = Object.entries(sources.exported).filter(([option]) => option !== distribution?.option);
     const options = combineOptions(

@@ -11,7 +11,7 @@ export interface Option {
   /** The flag's value when it is given without `=VALUE`. */
   readonly bare?: string;
   readonly help?: string;
-  /** `loadswarm run` has the flag too. */
+  /** True if `loadswarm run` accepts the flag, as well as `loadswarm k6 run`. */
   readonly isInRun?: true;
   /** The option has no environment variable. By default an option has one, such as `K6_MAX_REDIRECTS`. */
   readonly hasNoVariable?: true;
@@ -78,7 +78,7 @@ const ROWS = {
   noCookiesReset: { type: "boolean" },
   discardResponseBodies: flag("boolean", "discard-response-bodies", "do not keep the bodies of responses", { isInRun }),
   cloud: { noEffect: "it is for Grafana Cloud, except that a script's distribution divides the load by zone", hasNoVariable, written: "if set" },
-  // k6 1.2 does not write these four, and ignores them in an archive.
+  // k6 1.2 does not know the next four options, and ignores them in an archive.
   httpDebugRedact: flag("boolean", "http-debug-redact", "mask the credentials in the headers that --http-debug logs", { written: "if set" }),
   tlsAIAFetch: { type: "boolean", written: "if set" },
   handleSummaryTimeout: { type: "duration", written: "if set" },

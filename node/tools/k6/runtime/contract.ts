@@ -4,7 +4,7 @@
 export interface Bundle {
   readonly format: 1;
   readonly code: string;
-  /** The source map leads from `code` to the user's files. */
+  /** The source map from `code` to the user's files. */
   readonly map: string;
   /** The built-in modules that the script imports, such as `k6/http`. */
   readonly modules: readonly string[];
@@ -21,14 +21,14 @@ export interface VuHost {
   readonly globals: Record<string, unknown>;
   /** Reports a blocking call that the script could not wait for. The run must stop, as its results would be wrong. */
   unsupported(error: Error): void;
-  /** Collects the modules that the script requires but the bundle lacks. It is set while the publisher inspects a script. */
+  /** Collects the modules that the script requires but the bundle lacks. Set only when the loader runs the init code. */
   readonly missingModules?: Set<string> | undefined;
 }
 
 /** The global in which the bundle stores the loaders of modules that are required by a computed name. */
 export const REQUIRED_MODULES = "__k6RequiredModules";
 
-/** Names of the globals that hold a VU's first `__ITER` and `iterationInScenario` in this thread, if not 0. */
+/** Globals that hold `__ITER` and `iterationInScenario` as they were when the VU came to this thread, unless 0. */
 export const FIRST_ITER = "__k6FirstIter";
 export const FIRST_IN_SCENARIO = "__k6FirstInScenario";
 
@@ -69,7 +69,7 @@ export const suspension = {
   promise: undefined as Promise<unknown> | undefined,
   /** The line of the compiled code at which the suspended function waits, or 0 for a function of a k6 module. */
   line: 0,
-  /** The `line` of a suspension that was overwritten before anybody claimed it, or -1. */
+  /** The `line` of a blocked call whose promise was overwritten before any caller took it with `claim`, or -1. */
   lostLine: -1,
   hasAsyncFunctions: false,
 };

@@ -7,7 +7,7 @@
  */
 export class IterationCounter {
   #next = 0;
-  /** This is the first number that was taken, or -1. */
+  /** The first number that `take` returned, or -1. */
   first = -1;
 
   /** Skips all numbers that the VU could have used within `elapsedMs`, assuming at most one per microsecond. */

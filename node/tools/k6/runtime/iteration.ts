@@ -19,18 +19,18 @@ export interface Seat {
   readonly scope: Scope;
   readonly session: Session;
   readonly minDurationMs: number;
-  /** The VU is null until its init code has succeeded. */
+  /** Null until the VU's init code has succeeded. */
   vu: Vu | null;
-  /** This is the VU's own copy of what setup returned. */
+  /** The VU's own copy of what setup returned. */
   data: unknown;
   /** `inTest` counts `__ITER`, which continues in later scenarios. `inScenario` counts `iterationInScenario`. */
   readonly inTest: IterationCounter;
   readonly inScenario: IterationCounter;
-  /** With `per-vu-iterations`, the scenario's iteration k is iteration floor(k / roundSize) of its VU. Otherwise 0. */
+  /** For `per-vu-iterations`, the number of VUs, and otherwise 0. Iteration k is number floor(k / roundSize) of its VU. */
   readonly roundSize: number;
   /** True if no earlier scenario has a VU with the same id. */
   readonly isFirstScenario: boolean;
-  /** This is the latest iteration, which may have ended. */
+  /** The VU's latest iteration, which may have ended. */
   iteration: Iteration | null;
   /** True if a later scenario has taken the VU. */
   isVacated: boolean;
@@ -47,7 +47,7 @@ export class ScriptIteration implements Iteration, Listener {
   readonly #onEnd: OnEnded;
   #running: Vu | null = null;
   #startMs = 0;
-  /** In the state "counted", the result is recorded but the VU is still busy, e.g. for `minIterationDuration`. */
+  /** In the state "counted", the result is recorded but the VU is still busy, such as for `minIterationDuration`. */
   #state: "running" | "counted" | "ended" = "running";
   #delay: Delay | null = null;
 
@@ -64,7 +64,7 @@ export class ScriptIteration implements Iteration, Listener {
     seat.session.begin(intendedMs, startMs);
     seat.scope.script.counts.vusActive++;
     seat.iteration = this;
-    // An arrival can start late, after its scenario has stopped and another scenario has taken the VU.
+    // An iteration can start late, after its scenario has stopped and another scenario has taken over the VU.
     if (seat.isVacated) this.interrupt();
     else if (seat.vu !== null) this.#run(seat.vu);
     else (this.#running = seat.createVu()).init(this);

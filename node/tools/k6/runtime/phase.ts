@@ -60,7 +60,7 @@ async function callOnce(script: Script, scope: Scope, name: string, argument: un
   const init = await outcomeOf((listener) => vu.init(listener));
   if (init.kind !== "returned" || typeof vu.exports[name] !== "function") return init;
   vu.activate(scope, new Session(scope.context, 0));
-  // Begin an iteration, because the session needs one to report a refused request. Its counts are never read.
+  // Begin a dummy iteration, because the session can report a refused request only during one. It is never counted.
   vu.session?.begin(null, monotonicMs());
   const outcome = await outcomeOf((listener) =>
     vu.run(name, argument, name === "handleSummary" ? "" : `::${name}`, listener),
@@ -77,7 +77,7 @@ function jsonOf(result: unknown, script: Script): string | null {
   }
 }
 
-/** Compresses setup data if it then fits `MAX_SETUP_DATA_BYTES`, since agents of protocol level 3 can't read a file. */
+/** Compresses large setup data to fit `MAX_SETUP_DATA_BYTES` if possible, as older agents cannot receive it as a file. */
 function fitted(json: string | null): string | null {
   const sizeBytes = Buffer.byteLength(json ?? "");
   if (json === null || sizeBytes <= MAX_SETUP_DATA_BYTES) return json;

@@ -57,7 +57,7 @@ export class ScriptRunner implements Runner {
 
   /**
    * Runs the init code once as VU 0 before the run starts, so that no iteration waits for a module or a SharedArray.
-   * Output and errors are ignored: the publisher has shown the output, and the real VUs report their own exceptions.
+   * Logs and errors are ignored: the logs were shown when the script was loaded, and the real VUs report exceptions.
    */
   #prepare(): void {
     const { script } = this.#scope;

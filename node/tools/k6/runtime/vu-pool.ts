@@ -17,7 +17,7 @@ export class VuPool {
   readonly placements: readonly VuPlacement[];
   readonly #plan: Plan;
   readonly #ids: VuIds;
-  /** The most recent `Seat` of each VU id. */
+  /** Maps each VU id to its `Seat`, the state that its most recent scenario keeps for it. */
   readonly #seats = new Map<number, Seat>();
   /** For each VU id that has moved away from this thread, the index of the scenario in which it last left. */
   readonly #leftIn = new Map<number, number>();
@@ -33,7 +33,7 @@ export class VuPool {
     });
   }
 
-  /** Creates the `Seat` of a VU in a scenario. A VU that ran in this thread before keeps its script's variables. */
+  /** Creates the state (`Seat`) of a VU in a scenario. A VU that ran in this thread before keeps its script's variables. */
   seat(scope: Scope, vu: number): Seat {
     const use = { scenario: scope.context.scenario, vu };
     const id = this.#ids.idOf(use);
@@ -70,7 +70,7 @@ export class VuPool {
     this.#leftIn.set(id, context.scenario);
   }
 
-  /** Skips iteration numbers that the VU may have used in other threads. `before` is its last seat in this thread. */
+  /** Skips iteration numbers that the VU may have used in other threads. `before` is its last state in this thread. */
   #skipUsedNumbers(seat: Seat, earlier: readonly Use[], before: Seat | undefined): void {
     const { scope, session, inTest, inScenario, roundSize, isFirstScenario } = seat;
     const { context, startAtMs, scenario } = scope;
@@ -80,7 +80,7 @@ export class VuPool {
     const hasMoved = leftIn === use.scenario || !this.#wasAlwaysHere(use, context);
     if (hasMoved && roundSize === 0) inScenario.skip(elapsedMs - scenario!.startTimeMs);
     if (roundSize > 0 && isFirstScenario) return;
-    // Check only the scenarios from the VU's last one in this thread onwards. Earlier ones were checked at that time.
+    // Check only the VU's last scenario in this thread and later ones. The earlier ones have been checked already.
     const last = earlier.findIndex((one) => one.scenario === before?.scope.context.scenario);
     const hasStayed = earlier.slice(Math.max(0, last)).every((one) => this.#wasAlwaysHere(one, context));
     if (hasMoved || !hasStayed || (before === undefined && leftIn !== undefined)) inTest.skip(elapsedMs);
@@ -96,7 +96,7 @@ export class VuPool {
   }
 }
 
-/** Takes the VU from a scenario whose graceful stop is over. Its executor may not have interrupted the VU yet. */
+/** Removes the VU from a scenario whose graceful stop is over, and interrupts its iteration if that still runs. */
 function vacate(seat: Seat): void {
   seat.iteration?.interrupt();
   seat.isVacated = true;

@@ -31,8 +31,9 @@ const OWN_PLACE = /\b__(?:dir|file)name\b|\bimport\.meta\b/;
 
 const FORM_DATA = /node_modules[\\/]form-data[\\/]lib[\\/]form_data\.js$/;
 /**
- * Replaces the entry point of `form-data`, so that both bundles get its Node version, which accepts streams and
- * buffers. Forms are made iterable so that `fetch` can send them. Agents of release 0.4 use the standard FormData.
+ * Replaces the entry point of the `form-data` package, so that a browser build also gets the Node version, which
+ * accepts streams and buffers. Forms are made iterable so that `fetch` can send them. Agents of release 0.4 use the
+ * standard FormData.
  */
 const FORM_DATA_ENTRY = `
   module.exports = ${HOST}.chunksOf ? require("./form_data.js") : FormData;
@@ -56,7 +57,7 @@ export async function compileProcessor(entry: string | null, folder: string, isC
   }
   const forNode = await bundle(entry, folder, isConfined, "node");
   if (forNode.refused.size === 0) return forNode;
-  // Try the packages' browser builds. That of axios, for example, needs none of the forbidden Node modules.
+  // Try the packages' browser builds, which may need no forbidden Node modules, as is the case for axios.
   const forBrowsers = await bundle(entry, folder, isConfined, "browser").catch(() => forNode);
   return forBrowsers.refused.size < forNode.refused.size ? forBrowsers : forNode;
 }
@@ -98,7 +99,7 @@ async function bundle(entry: string, folder: string, isConfined: boolean, host: 
   const usesStreams = Object.entries(metafile.inputs).some(
     ([input, { imports: all }]) =>
       all.some(({ path }) => path.startsWith("node:stream")) &&
-      // If the code has no `fetch`, a form must be a step's body, which needs streams.
+      // Without a `fetch` in the code, a form-data object must be meant as a step's body, which needs streams.
       (sources.has(resolve(folder, input)) || (FORM_DATA.test(input) && !/\bfetch\b/.test(code))),
   );
   return { code, map: textOf(".map"), sources, paths, refused, usesFs, usesStreams };

@@ -22,7 +22,7 @@ export interface InitOutput {
   readonly read: readonly string[];
 }
 
-/** A suffix for `host.open`: a folder's path followed by it returns the folder's files as a JSON list. */
+/** Append this to a folder's path to make `host.open` return the folder's files as a JSON list. */
 export const LISTING = "\0";
 
 export async function job(

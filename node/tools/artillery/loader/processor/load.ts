@@ -46,11 +46,11 @@ import { type InitInput, type InitOutput, LISTING } from "./init-job.ts";
 import { RunFiles } from "./run-files.ts";
 import { Survey } from "./survey.ts";
 
-/** The time limit for loading the processor. Load threads load it again, and are replaced if they exceed this. */
+/** The time limit for loading the processor. A load thread that takes longer to load it is replaced. */
 const INIT_TIMEOUT_MS = 60_000;
-/** The time limit for the last user, `before` and `after`. It is long because Artillery has no limit. */
+/** How long to wait for `before`, `after` and the last virtual user. It is long because Artillery has no limit. */
 const LONGEST_USER_MS = 3_600_000;
-/** The bundle leaves out these parts of `config`, which only the loader reads. */
+/** These keys of `config` are not sent to the agents, because only the loader reads them. */
 const OF_THE_LOADER = ["phases", "environments", "payload", "processor", "ensure", "includeFiles"];
 
 /** @throws PlanError if the file is refused; LoadswarmError for a faulty processor */
@@ -257,7 +257,7 @@ function noteUnavailable({ refused, usesFs }: Compiled, code: string, at: Place)
   if (writer !== undefined) at.note(`calls ${writer}, which throws, because a processor cannot write files`);
 }
 
-/** Refuses values that differ between agents. Agents that publish a file share a run only if their plans match. */
+/** Refuses machine-specific and random values, because agents that publish a file must all produce the same plan. */
 function checkShared(config: string, sent: Variables, at: Place): void {
   const own = [...Object.keys(sent), ...variablesIn(config)].find((name) => OF_ONE_MACHINE.test(name));
   const varying = own ?? /\{\{\s*(\$random\w+)/.exec(config)?.[1];
@@ -267,7 +267,7 @@ function checkShared(config: string, sent: Variables, at: Place): void {
     );
 }
 
-/** Warns about unknown template functions. A name in `code` is accepted, as it may be added to `context.funcs`. */
+/** Warns about unknown template functions, except names in the processor's `code`, which may define them. */
 function checkTemplateCalls(flows: unknown, fakes: readonly string[], code: string, at: Place): void {
   const known = [...Object.keys(FUNCTIONS), "$template", ...fakes];
   for (const [, name] of JSON.stringify(flows).matchAll(/\{\{\s*(\$\w+)\s*\(/g))

@@ -10,13 +10,13 @@ import { LIMITS } from "../../../../plan/defaults.ts";
 /** Matches one string, or several in a row such as the arguments of `path.join`. */
 const STRINGS = /(?:(?:"[^"\n]*"|'[^'\n]*'|`[^`\n]*`)\s*,\s*)*(?:"[^"\n]*"|'[^'\n]*'|`[^`\n]*`)/g;
 const BEFORE_A_PATH = /__dirname|\b(?:join|resolve|read(?:File|dir)\w*|createReadStream)\(/;
-/** A folder named in the code is sent only if it has at most this many files. A larger one is probably a mismatch. */
+/** A folder named in the code is sent only if it has at most this many files. A larger one is probably a wrong guess. */
 const MAX_GUESSED_FILES = 100;
 
 export class RunFiles {
   /** The bytes by absolute path. */
   readonly contents = new Map<string, Uint8Array>();
-  /** Set if a file exists but may not be sent to the agents. */
+  /** The error about a file that exists but may not be sent to the agents, or null. */
   refusal: LoadswarmError | null = null;
   readonly #folder: string;
   readonly #isConfined: boolean;
@@ -63,7 +63,7 @@ export class RunFiles {
       const bases = new Set([dirname(module), this.#folder, process.cwd()]);
       const withoutImports = code.replace(/(?:\brequire\(|\bfrom|\bimport\(?)\s*(["']).*?\1|^\s*\/\/.*/gm, "");
       for (const { 0: list, index } of withoutImports.matchAll(STRINGS)) {
-        // Accept a folder only where a path is likely. Words such as "data" often match a folder by chance.
+        // Accept a folder only after text such as `join(`, because words such as "data" often match one by chance.
         const isPath = BEFORE_A_PATH.test(withoutImports.slice(Math.max(0, index - 40), index + "`${__dirname".length));
         const parts = Array.from(
           list.matchAll(/(["'`])(?:\$\{[^}]*\})?(.*?)(?:[^/]*\$\{.*?)?\1/g),

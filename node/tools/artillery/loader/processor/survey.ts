@@ -1,4 +1,4 @@
-// Walks the flows of an Artillery file that runs as a script. It refuses what cannot run, and lists what they need.
+// Validates the flows of an Artillery file that runs as a script, and lists the files, functions and URLs they use.
 
 import { METHODS } from "../../../../plan/protocols/http.ts";
 import { isMap } from "../../../../plan/syntax/is-map.ts";
@@ -60,7 +60,7 @@ export class Survey {
     }
   }
 
-  /** Warns about each variable that `test` mentions only inside templates. Only a processor could define it. */
+  /** Warns about variables that `test` uses in templates but never defines. Call this only if there is no processor. */
   checkVariables(test: unknown): void {
     const words = new Set([
       "target",

@@ -25,7 +25,7 @@ const TOO_LARGE = `the value has more than ${LIMITS.valueLength} characters or i
 /** Receives the results of evaluating a response. The sender of the request passes it as `EvaluationSink.caller`. */
 export interface Receiver {
   readonly variables: Variables;
-  /** The value is null if the capture has failed. */
+  /** Receives a captured value for the variable at index `slot`. The value is null if the capture failed. */
   onValue(slot: number, value: unknown): void;
   /** `failure` is the reason to fail the iteration, or null if the iteration may continue. */
   onEvaluated(failure: string | null): void;

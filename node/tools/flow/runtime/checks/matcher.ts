@@ -11,7 +11,7 @@ export type Test = (value: unknown, variables: Variables) => boolean;
 export interface Subject {
   /** True for JSON, where a value equals a literal only if the types match. Otherwise "1" also equals 1. */
   readonly isTyped: boolean;
-  /** True if the value is a list of matches. A single-value test must then hold for all, and fails if there are none. */
+  /** True if the value is a list of all matches. A test such as `gt` must then hold for each, and fails on an empty list. */
   readonly isMany: boolean;
 }
 

@@ -11,9 +11,7 @@ export type Escape = (value: string) => string;
  */
 export type EscapeContext = (before: string) => Escape | null;
 
-/**
- * The placeholder for an earlier variable. It cannot be confused with literal text, because no template may contain it.
- */
+/** Stands for an earlier variable in the `before` text of an `EscapeContext`. No template may contain this literally. */
 export const SLOT = "{{}}";
 
 /** Matches the reserved characters that encodeURIComponent leaves unescaped, and the slash that it escapes. */
@@ -65,8 +63,8 @@ export function inBody(format: BodyFormat, template: string): EscapeContext {
 }
 
 /**
- * Yields the escape of each variable in a JSON template. Outside a string there is none, because the value is itself
- * JSON: a number, an object or the whole document.
+ * Yields the escape function for each variable in a JSON template. A variable outside a string gets null, because its
+ * value is itself JSON: a number, an object or the whole document.
  */
 function* jsonEscapes(template: string): Generator<Escape | null, undefined> {
   const parsed = parseTemplate(template);

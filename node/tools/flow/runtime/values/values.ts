@@ -76,7 +76,7 @@ export function numberOf(value: unknown): number {
   return typeof value === "string" && NUMERIC.test(value) ? Number(value) : Number.NaN;
 }
 
-/** The strings "false" and "0" are false, because cells, headers and environment variables are always text. */
+/** The strings "false" and "0" are false, because CSV cells, headers and environment variables are always text. */
 export function isTruthy(value: unknown): boolean {
   if (typeof value === "string") return value !== "" && value !== "false" && value !== "0";
   return Array.isArray(value) ? value.length > 0 : Boolean(value);

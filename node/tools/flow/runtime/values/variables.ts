@@ -19,12 +19,12 @@ const require = createRequire(import.meta.url);
 export interface Variables {
   /** The number of the iteration, which is unique within its scenario across the whole swarm. */
   readonly k: number;
-  /** This number selects the row of a data table. It equals `k`, except in executors whose `k` has gaps. */
+  /** Selects the row of a data table. It equals `k`, except in executors that skip some iteration numbers. */
   readonly row: number;
   /** The number of the VU that runs the iteration. */
   readonly vu: number;
   readonly run: string;
-  /** The values in the slots that `Scope` hands out. A slot is null while it has no value. */
+  /** The values of the variables, at the indexes that `Scope` assigns. A variable without a value is null. */
   readonly slots: unknown[];
   /** Returns the iteration's row of a table, or -1 if a unique table has none left. */
   rowOf(table: Table, name: string): number;
@@ -47,7 +47,7 @@ const READERS: Readonly<Record<Builtin | typeof TIMESTAMP, Reader>> = {
 
 /**
  * The variables that one scenario's templates may use. A step's variable shadows a data field, which shadows a
- * built-in. Slots are assigned first to the variables of setup, then to those of vuSetup.
+ * built-in. Each variable gets an index in `Variables.slots`, starting with those of setup and then of vuSetup.
  */
 export class Scope {
   /** The first `lastingCount` slots keep their values from one iteration of a VU to the next. */
@@ -75,12 +75,12 @@ export class Scope {
     return this.#slotCount;
   }
 
-  /** Maps each variable that a step captures or sets to its slot. */
+  /** Maps each variable that a step captures or sets to its index in `Variables.slots`. */
   get named(): ReadonlyMap<string, number> {
     return this.#named;
   }
 
-  /** Returns a slot for the state of a step, such as the round of a loop. It is null when an iteration begins. */
+  /** Reserves an index in `Variables.slots` for a step's state, such as a loop counter. Each iteration starts it at null. */
   newSlot(): number {
     return this.#slotCount++;
   }
@@ -138,7 +138,7 @@ export class Scope {
     // If the row holds a connection's credentials, the VU keeps that row, because it logs in only once.
     const keepsRow = logsInWith(this.#scenario, data) || connectsWith(this.#plan, this.#scenario, data);
     const ownRow = keepsRow ? this.#uniqueVu() : null;
-    // In sequence, rows are selected by iteration number, so the swarm as a whole reads the table in order.
+    // By default the iteration's number selects the row, so that all agents together read the table in order.
     if (order === undefined && file === undefined && ownRow === null)
       return ({ row }) => rows[row % rows.length]![column];
     const { openTables } =

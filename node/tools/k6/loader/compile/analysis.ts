@@ -1,6 +1,6 @@
 // Finds the calls that may block, such as `http.get()`, and the functions that contain them. Blocking functions are
-// tracked through variables and well-known callbacks. If one escapes tracking, for example into an object, every
-// unknown call is assumed to block. That costs little, because the compiled code waits only if a call did block.
+// tracked through variables and well-known callbacks. If a blocking function escapes tracking, such as into an object,
+// every unknown call is assumed to block. That is cheap, because the compiled code waits only if a call did block.
 
 import type { AnyNode } from "acorn";
 import { BUILT_IN_MODULES } from "../../runtime/modules.ts";
@@ -44,11 +44,11 @@ const NEVER_FUNCTIONS = new Set(
 );
 
 export class Analysis {
-  /** The calls and accessor uses that may block. The value is true if the code at that position can wait. */
+  /** The calls, getters and setters that may block. The value is true if the compiler can insert a wait there. */
   readonly calls = new Map<AnyNode, boolean>();
   /** The functions that contain a call that may block. Includes the program node if its top level does. */
   readonly functions = new Set<AnyNode>();
-  /** The generators that contain a call that may block. For them, it is `next()` that blocks. */
+  /** The generators that contain a call that may block. Calling their `next()` may block too. */
   readonly generators = new Set<AnyNode>();
   /** The functions with a blocking call in a default parameter. Their parameters must be moved into the body. */
   readonly parameters = new Set<AnyNode>();
@@ -203,7 +203,7 @@ export class Analysis {
 
   #extend(subclass: ClassNode): void {
     this.hasBlockingFields ||= subclass.body.body.some((each) => each.type === "PropertyDefinition" && !each.static);
-    // `super()` is not tracked, so the blocking constructor counts as escaped.
+    // `super()` calls are not tracked, so from here on any unknown call is assumed to block.
     this.hasEscaped = true;
     this.#reach(subclass);
   }

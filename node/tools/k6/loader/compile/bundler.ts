@@ -32,10 +32,10 @@ const LOWERED = {
   decorators: false,
 };
 
-/** esbuild's test for `__esModule`. It is replaced, because k6 uses a CommonJS `exports.default` regardless. */
+/** esbuild's test for `__esModule`. We replace it, as k6 uses a CommonJS `exports.default` even without that flag. */
 const DEFAULT_EXPORT_TEST = "isNodeMode || !mod || !mod.__esModule ?";
 
-/** With these features off, esbuild turns class fields into statements in the constructor, which can wait. */
+/** With these features off, esbuild moves class fields into the constructor, where blocking calls can be compiled. */
 const WITHOUT_FIELDS = Object.fromEntries(
   ["field", "private-field", "static-field", "private-static-field", "static-blocks"].map((name) => [
     `class-${name}`,

@@ -5,10 +5,10 @@ import { proxiedSchemeOf } from "../../../../engine/base/proxy-choice.ts";
 import { trustSystem } from "../../../../engine/base/system-trust.ts";
 import { proxiesIn } from "../../plan/proxy-rules.ts";
 
-/** With a larger limit, a wrong URL would use more memory and time before it is refused. */
+/** A higher limit would let a wrong URL use more memory and time before it is refused. */
 export const MAX_MODULE_BYTES = 16 * 1024 * 1024;
 
-/** With a longer timeout, an unresponsive server would hold up the command for longer. */
+/** A longer timeout would let an unresponsive server hold up the command for longer. */
 const TIMEOUT_MS = 30_000;
 
 export interface Download {

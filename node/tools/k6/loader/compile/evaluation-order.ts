@@ -3,10 +3,10 @@
 
 import type { Metafile } from "esbuild";
 
-/** Matches the start of a module that esbuild wrapped in a function. Captures the function's and the file's name. */
+/** Matches the start of a module that esbuild wrapped in a function. Captures the function's name and the file name. */
 const WRAPPER = /^var ([\w$]+) = (?:\/\* @__PURE__ \*\/ )?__(?:commonJS|esm)\d*\(\{\n\s*("(?:[^"\\]|\\.)*")\(/gm;
 
-/** Inserts calls of the wrapped modules, on the blank line before a file's comment so the source map stays valid. */
+/** Calls each wrapped module at the right point. The calls go on blank lines, so that the source map stays valid. */
 export function inOrderOfImports(code: string, { inputs }: Metafile, entry: string): string {
   const wrappers = new Map([...code.matchAll(WRAPPER)].map(([, name, file]) => [JSON.parse(file!) as string, name!]));
   if (wrappers.size === 0 || wrappers.has(entry)) return code;

@@ -6,7 +6,7 @@ import { FIRST_IN_SCENARIO, FIRST_ITER } from "../../runtime/contract.ts";
 import type { Edits } from "./edits.ts";
 import { isGlobal, nameOf } from "./syntax.ts";
 
-/** These comparisons tell the first iteration from all others. `N` stands for the iteration's number. */
+/** Matches comparisons that test for the first iteration, such as `N === 0`, where `N` is the iteration's number. */
 const TESTS = /^(N [!=]==? 0|0 [!=]==? N|N (>|<=) 0|0 (<|>=) N|N (<|>=) 1|1 (>|<=) N)$/;
 
 /** `globals` is the name of the VU's global object in the compiled code. */

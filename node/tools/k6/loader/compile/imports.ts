@@ -37,7 +37,7 @@ function problem(code: "PLAN_INVALID" | "SCRIPT_FAILED", text: string, hint: str
 export class Imports implements Plugin {
   readonly name = "k6";
   readonly modules = new Set<string>();
-  /** The files that our jslib replacements import, by specifier. All VUs share one instance of each. */
+  /** Maps the specifiers that our built-in versions of jslib.k6.io libraries import to files. VUs share these modules. */
   readonly libraries = new Map<string, string>();
   /** The contents of modules that do not exist on disk, keyed by a made-up path. */
   readonly texts = new Map<string, Uint8Array>();
@@ -58,8 +58,7 @@ export class Imports implements Plugin {
     this.#hidesPatterns = hidesPatterns;
     if (text !== undefined) this.texts.set(entry, text);
     if (required.length === 0) return;
-    // The `try` stops esbuild from failing on a missing module. It then throws at run time, where a script can catch
-    // it.
+    // Inside `try`, a missing module does not fail the build. It throws at run time, where the script can catch it.
     const loaders = required
       .map((name) => JSON.stringify(name))
       .map((name) => `${name}() { try { return require(${name}); } catch (error) { throw error; } }`);
@@ -161,7 +160,7 @@ function loaderOf(path: string): "js" | "ts" | "json" {
 
 async function loadFile(path: string, given: Uint8Array | undefined): Promise<OnLoadResult> {
   try {
-    // Allow undecodable characters in comment lines, where they usually are and where k6 accepts them.
+    // Accept invalid UTF-8 in comment lines, as k6 does. That is where it usually occurs.
     const contents = decodeText(given ?? (await readFile(path)), (text) => !/^(?!\s*(\/[/*]|\*)).*\ufffd/m.test(text));
     // As in k6, a script from standard input may be TypeScript.
     return { contents, loader: given !== undefined && extname(path) === "" ? "ts" : loaderOf(path) };

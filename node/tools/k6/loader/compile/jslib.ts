@@ -24,8 +24,8 @@ export async function readJslib(library: string): Promise<string> {
 }
 
 /**
- * Returns the path of a file that a jslib replacement imports. To save memory, the file is loaded once for all VUs of a
- * thread. It skips our compiler, so it cannot import k6's modules or wait for a callback.
+ * Returns the path of a file that a built-in jslib library imports. To save memory, all VUs of a thread share one copy.
+ * The file is not compiled like a script, so it cannot import k6's modules or call a blocking callback.
  */
 export function sharedFile(specifier: string): string {
   return fileURLToPath(new URL(specifier, FILES.url));

@@ -40,9 +40,9 @@ export class LinkingRewriter {
   readonly #replacedNames = new Set<string>();
   readonly #declarations = new Set<string>();
   readonly #modules: ModuleRewriter;
-  /** The constructor names in assignments such as `Date.now = …`. Each is replaced by the VU's own copy. */
+  /** The constructor nodes in assignments such as `Date.now = …`. Each is rewritten to the VU's copy of the constructor. */
   readonly #ownConstructors = new Set<AnyNode>();
-  /** Maps the value in each assignment to a standard prototype to a guard call that runs before it. */
+  /** For assignments such as `Array.prototype.map = f`, maps the node `f` to the code of a check that runs first. */
   readonly #guards = new Map<AnyNode, string>();
   readonly #listed = new Set<AnyNode>();
   readonly #usesOpen: boolean;

@@ -1,11 +1,11 @@
-// Rewrites syntax in which the compiled code cannot wait into plain statements and calls, which can. This covers
-// default parameters, and syntax that consumes a generator, such as `for of` and spread.
+// Rewrites syntax in which a blocking call cannot be awaited into plain statements and calls. This covers default
+// parameters, and syntax that consumes a generator, such as `for of` and spread.
 
 import type { AnyNode } from "acorn";
 import type { Edits } from "./edits.ts";
 import { endOfArrow, type FunctionNode, isGlobal, nameOf, type Of } from "./syntax.ts";
 
-/** Moves the parameters into the body, where a default value can wait. */
+/** Moves the parameters into the function's body, where a blocking call in a default value can be awaited. */
 export function lowerParameters(edits: Edits, node: FunctionNode, $: string): void {
   const { params, body } = node;
   const names = params.map(({ type }, i) => `${type === "RestElement" ? "..." : ""}${$}p${i}`);
@@ -20,7 +20,7 @@ export function lowerParameters(edits: Edits, node: FunctionNode, $: string): vo
   edits.wrap({ start, end: node.end }, "", ");}");
 }
 
-/** Rewrites syntax that consumes an iterator, so that `next` is called from code that can wait. */
+/** Rewrites syntax that consumes an iterator into explicit calls of `next`, which can be awaited if they block. */
 export function lowerIteration(edits: Edits, node: AnyNode, $: string): void {
   const collect = (items: AnyNode | null | undefined, max = "1 / 0"): void => {
     if (!items || /^(ArrayExpression|Literal|SpreadElement)$/.test(items.type)) return;
@@ -63,7 +63,7 @@ function lowerLoop(edits: Edits, { left, right, body }: Of<"ForOfStatement">, $:
   edits.wrap(body, `{ if (${isCursor} && ${$}ends(${item})) break; ${statement};`, "}");
 }
 
-/** Returns the functions that lowered iterations call. They are compiled as a part of the script. */
+/** Returns the helper functions that the code from `lowerIteration` calls. They are compiled as part of the script. */
 export function iterationHelpers($: string): string {
   return `
 function ${$}Cursor() {}

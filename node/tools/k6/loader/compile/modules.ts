@@ -20,7 +20,7 @@ export class ModuleRewriter {
   readonly #edits: Edits;
   readonly #options: ModuleOptions;
   readonly #declarations: Set<string>;
-  /** For named imports from a module that the script patches: maps the local name to code that reads the export anew. */
+  /** If the script patches a module, maps each name imported from it to code that reads the export's current value. */
   readonly #liveImports = new Map<string, string>();
 
   /** Statements that must run before the script are added to `declarations`. */

@@ -10,7 +10,7 @@ export function vusMayMakeCode(syntax: Syntax, fileOf: (statement: AnyNode) => s
   // Ignore uses inside `catch`. Babel's runtime has one there as a fallback for engines without `globalThis`.
   const uses = nodes.filter((node) => makesCode(node) && !isInCatch(node));
   if (uses.length === 0) return false;
-  // Reaching any part of an imported file counts as reaching all of it, as links through objects are not tracked.
+  // If any statement of an imported file is reachable, assume all are, as references through objects are not tracked.
   const files = Map.groupBy(program.body as AnyNode[], fileOf);
   files.delete(fileOf(program.body.findLast((statement) => !statement.type.startsWith("Export"))!));
   const reached = new Reach(syntax).from(

@@ -1,5 +1,5 @@
-// Guesses which values are HTTP responses, so that only code that copies or lists a response is rewritten. Other
-// scripts compile as in earlier releases, which agents need in order to recognise their script during an upgrade.
+// Guesses which values are HTTP responses, so that only code that copies a response or lists its properties is
+// rewritten. Other scripts must compile as in earlier releases, or an upgraded agent would not recognise its script.
 
 import type { AnyNode } from "acorn";
 import { builtInOf } from "./analysis.ts";

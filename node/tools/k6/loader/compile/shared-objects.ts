@@ -5,7 +5,7 @@ import type { AnyNode } from "acorn";
 import { STANDARD } from "../../runtime/program/realm.ts";
 import { type Binding, nameOf, type Of } from "./syntax.ts";
 
-/** A VU that changes one of these objects gets a copy of its own. */
+/** The built-in objects that are copied for a VU if the script changes them. */
 export const COPIED_NAMES: readonly string[] = ["JSON", "Math"];
 
 /** Libraries set these properties for their own purposes, and nothing else depends on them. */

@@ -26,7 +26,7 @@ export interface Binding {
 
 export interface Syntax {
   readonly program: Program;
-  /** Every node comes before its children. */
+  /** All nodes of the syntax tree, with each node before its children. */
   readonly nodes: readonly AnyNode[];
 }
 
@@ -92,7 +92,7 @@ export function endOfArrow(code: string, arrow: FunctionNode): number {
   return UP_TO_ARROW.lastIndex;
 }
 
-/** Libraries find the global object with `Function("return this")()`. */
+/** Returns true for `Function("return this")`, which libraries call to find the global object. */
 export function asksForGlobalObject(call: AnyNode): boolean {
   const [text] = call.type === "CallExpression" || call.type === "NewExpression" ? call.arguments : [];
   return text?.type === "Literal" && RETURNS_THIS.test(String(text.value));

@@ -84,7 +84,7 @@ export class WaitingRewriter {
     }
   }
 
-  /** Rewrites `yield*` so that the inner generator's "blocked" marker is passed up to the outer generator. */
+  /** Rewrites `yield*` so that when the inner generator blocks on a call, the outer generator blocks too. */
   #delegation(operand: AnyNode): void {
     // esbuild wraps the operand in its `__yieldStar` helper, which supports async generators.
     const callee = operand.type === "CallExpression" ? operand.callee : undefined;
@@ -114,7 +114,7 @@ export class WaitingRewriter {
     edits.replace(body.end - 1, body.end, "}.apply(this, arguments)); }");
   }
 
-  /** Replaces the standard methods that take callbacks by versions that can wait. */
+  /** Replaces standard methods that take callbacks, such as `forEach`, by versions that wait for a blocking callback. */
   #member(node: Of<"MemberExpression">): void {
     const [$, edits] = [this.#$, this.#edits];
     const name = nameOf(node);

@@ -36,7 +36,7 @@ export const FEATURES: Readonly<Record<string, string>> = {
   "async-metric-context": "keep groups and tags across await and in callbacks, and let group() take an async function",
 };
 
-/** The options that define the load. Setting one in a higher-priority source discards all from lower ones. */
+/** The options that define the load. If a source sets one, all four are discarded from sources of lower priority. */
 const LOAD = ["duration", "iterations", "stages", "scenarios"];
 
 const readerOf = ({ type }: Option) => (type === undefined ? anything : READERS[type]);
@@ -72,7 +72,7 @@ function merged({ exported, variables, flags, k6 }: OptionSources, warn: Warn, k
   else delete options.features;
   if (features.includes("merge-run-tags")) options.tags = Object.assign({}, ...layers.map(({ tags }) => tags));
   if (k6 === undefined) return options;
-  // With a log file, agents forward more log lines. They need only this flag, not the file's name.
+  // When the log goes to a file, agents send more log lines. They need only a boolean, not the file's name.
   if ([flags["console-output"] ?? variables["K6_CONSOLE_OUTPUT"]].flat().at(-1)) options.consoleOutput = true;
   // Since k6 2.1, --vus alone gives each VU an iteration.
   const isAlone = layers.slice(2).some((layer) => "vus" in layer) && !LOAD.slice(0, 3).some((name) => name in options);

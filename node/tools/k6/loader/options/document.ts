@@ -27,7 +27,7 @@ export interface ScriptDocument {
   readonly blobs: ReadonlyMap<string, Uint8Array>;
 }
 
-/** The default matches k6. */
+/** The default timeout of setup() and teardown(), as in k6. */
 const PHASE_TIMEOUT = "1m";
 
 /** The document has undefined entries, which JSON.stringify is meant to drop. @throws OptionError */
@@ -61,7 +61,7 @@ export function documentOf(parts: ScriptParts, warn: Warn): ScriptDocument {
   return { document: { name, script, files: Object.fromEntries(files), scenarios, tls, hosts, thresholds }, blobs };
 }
 
-/** Decides `rampsAsK6`. k6's way of ramping is opt-in, so that stored plans keep their load. */
+/** True if a scenario ramps VUs. The plan then sets `rampsAsK6`, which is opt-in so that stored plans keep their load. */
 function hasRamp(scenarios: Entries): boolean {
   return Object.values(scenarios).some((scenario) => (scenario as Entries).executor === "ramping-vus");
 }

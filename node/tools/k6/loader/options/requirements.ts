@@ -8,7 +8,7 @@ import type { Entries } from "./values.ts";
 const GRACE = "30s";
 const MAX_DURATION = "10m";
 
-/** A VU is reserved from one instant until another. */
+/** A number of VUs that a scenario needs between two points in time. */
 interface Reservation {
   readonly fromMs: number;
   readonly untilMs: number;
@@ -50,7 +50,7 @@ function reservationsOf(scenario: Entries): { endMs: number; reserved: Reservati
   return { endMs, reserved: [{ fromMs: 0, untilMs: endMs, vus }] };
 }
 
-/** A VU that is ramped down stays reserved for `rampDownMs`, and is not reserved twice if it returns meanwhile. */
+/** Returns when `ramping-vus` needs each VU. A stopped VU is kept for `rampDownMs`, and reused if needed meanwhile. */
 function rampOf(
   startVus: number,
   stages: readonly (readonly [ms: number, target: number])[],

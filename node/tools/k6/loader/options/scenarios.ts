@@ -6,7 +6,7 @@ import type { Warn } from "./combine.ts";
 import { inSegment } from "./segment.ts";
 import { type Entries, OptionError } from "./values.ts";
 
-/** A plan requires these values, and k6 has defaults for them. */
+/** k6's defaults for the scenario keys that a loadswarm plan requires. */
 const DEFAULTS: Readonly<Record<string, Entries>> = {
   "shared-iterations": { vus: 1, iterations: 1 },
   "per-vu-iterations": { vus: 1, iterations: 1 },

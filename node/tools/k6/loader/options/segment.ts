@@ -4,7 +4,7 @@ import { sum } from "../../../../core/summary/sums.ts";
 import { readDuration } from "../../../../plan/syntax/units.ts";
 import { type Entries, OptionError } from "./values.ts";
 
-/** The largest common denominator of the segments' fractions. Computing a share takes time proportional to it. */
+/** Limits the common denominator of the segments' fractions, because `sharesOf` takes time proportional to it. */
 const MAX_PLACES = 1_000_000;
 
 const COUNTS = ["vus", "startVUs", "preAllocatedVUs", "maxVUs"];
@@ -66,7 +66,7 @@ function scaled(scenario: Entries, sequence: Sequence): Entries {
   };
 }
 
-/** Distributes `count` items as k6 does: each goes to the longest segment that is not ahead of its share. */
+/** Deals `count` items to the segments as k6 does: each goes to the longest segment that is not over its quota so far. */
 function sharesOf(count: number, { lengths }: Sequence): number[] {
   const places = sum(lengths);
   const order = lengths.map((_, i) => i).sort((a, b) => lengths[b]! - lengths[a]!);

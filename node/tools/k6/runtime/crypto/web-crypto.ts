@@ -34,7 +34,7 @@ function withOwnProperties(result: unknown): unknown {
   return result;
 }
 
-/** Every promise of `subtle` passes through `track`, so that the caller can keep the iteration open until it settles. */
+/** Creates `crypto`. Each promise of `crypto.subtle` is passed to `track`, so that the iteration can wait for it. */
 export function createWebCrypto(track: Track = (promise) => promise) {
   const { webcrypto } = crypto;
   const native = webcrypto.subtle as unknown as Record<string, Method>;

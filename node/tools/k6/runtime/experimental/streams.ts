@@ -6,7 +6,7 @@ import * as web from "node:stream/web";
 export interface StreamLoop {
   /** Runs script code as a separate task of the event loop, so that the code may make blocking calls. */
   callBack(task: () => unknown): Promise<unknown>;
-  /** Keeps the iteration open until the promise has settled. */
+  /** Keeps the VU's iteration from ending until the promise has settled. */
   track<T>(promise: Promise<T>): Promise<T>;
 }
 
@@ -15,7 +15,7 @@ const AWAITED_METHODS = ["pull", "cancel", "write", "close", "abort"];
 
 export function createStreamsModule(loop: StreamLoop) {
   function adapted(source: Record<string, unknown> = {}): object {
-    // Keep the iteration open until the pending microtasks have run, because the stream calls `source` from them.
+    // Keep the iteration from ending before pending microtasks have run, as the stream calls `source` from them.
     void loop.track(Promise.resolve());
     const methods = [...AWAITED_METHODS, "start"].flatMap((name) => {
       const method = source[name];

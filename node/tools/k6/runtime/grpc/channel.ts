@@ -19,7 +19,7 @@ export class Channel {
   readonly vu: Vu;
   readonly destination: Destination;
   readonly params: ConnectParams;
-  /** The HTTP/2 client pools by scenario key and VU number. These two replace them to give a channel its own pool. */
+  /** The HTTP/2 client pools connections by scenario and VU. Using these two keys instead gives a channel its own pool. */
   readonly poolKey: string;
   readonly poolNumber = channels++;
   /** The calls in progress. Calls of an interrupted iteration stay in the list, with `isStale` true. */
@@ -42,12 +42,12 @@ export class Channel {
   }
 }
 
-/** One gRPC call. The session sends it by calling `carry`, and this object relays the driver's events to the session. */
+/** One gRPC call. The VU's `Session` sends it by calling `carry`, and gets the HTTP/2 client's events through it. */
 export abstract class ChannelCall implements Caller, Sink {
   readonly vu: number;
   readonly scenarioKey: string;
   protected readonly channel: Channel;
-  /** The session's sink. It is null before the session sends the request (it may await the lease) and after the end. */
+  /** Receives the call's events. Null until the session sends the request, which it may delay, and after the call ends. */
   protected sink: Sink | null = null;
   readonly #epoch: number;
 
@@ -101,7 +101,7 @@ export abstract class ChannelCall implements Caller, Sink {
 
   protected abstract onEnd(exchange: Exchange): void;
 
-  /** `text` is the message as JSON, which only `loadswarm debug` reads. */
+  /** Builds the call's HTTP request. `text` is the message as JSON, which only `loadswarm debug` reads. */
   protected requestOf(path: string, step: Step, text: string | null): ScriptRequest {
     const { origin, http, network } = this.channel.destination;
     const { headers } = step;

@@ -64,8 +64,8 @@ export class Destination {
   }
 
   /**
-   * Returns the operation that records a call, with k6's gRPC tags. The `name` tag defaults to `path`. The caller
-   * passes its own `scope`, because a client stays connected when a later scenario reuses its VU.
+   * Returns the `Operation` that records a call's metrics with k6's gRPC tags. The `name` tag defaults to `path`.
+   * `scope` is a parameter because a client stays connected when a later scenario reuses its VU.
    */
   operationOf(scope: Scope, step: Step, path: string, tags: TagSet): CallOperation {
     let operation = step.operations.get(tags);
@@ -82,7 +82,7 @@ export class Destination {
   }
 }
 
-/** As in gRPC's clients, an address may begin with the name of a resolver, and its default port is 443. */
+/** Converts a gRPC address to an origin. It may have a prefix such as `dns:///`, and the default port is 443. */
 function originOf(address: string, isPlain: boolean): string {
   const authority = address.replace(/^(?:dns|passthrough):(?:\/\/\/)?(?!\d+$)/, "").replace(/^(?=:\d+$)/, "localhost");
   const port = /:\d+$/.test(authority) ? "" : ":443";

@@ -1,4 +1,4 @@
-// Records the metrics of a script's gRPC calls. Calls with the same tags share one operation.
+// Records the metrics of a script's gRPC calls. Calls with the same tags are recorded by one `Operation`.
 
 import type { Call, Driver, Exchange, PreparedRequest, Sink } from "../../../../engine/base/driver.ts";
 import { NO_EVALUATION } from "../../../../engine/session/evaluation.ts";
@@ -58,7 +58,7 @@ export class CallOperation extends Operation {
   }
 }
 
-/** Records only the bytes of connecting and reflection, which are not calls. A failure is thrown to the script. */
+/** Records only the traffic of `connect` and of server reflection. A failure is thrown to the script, not counted. */
 export class ConnectOperation extends Operation {
   override readonly isTraced = false;
   override readonly ifUnread = "fail";

@@ -32,7 +32,7 @@ export class ScriptStream extends ChannelCall implements StreamUser {
   /** The error with which the client ended the stream early, or null if it has not done so. */
   #ownError: GrpcError | null = null;
 
-  /** Starts the stream, and keeps the iteration open until the stream has ended. */
+  /** Starts the stream, and keeps the VU's iteration from ending before the stream does. */
   constructor(channel: Channel, path: string, rpc: Rpc, params: CallParams, tags: TagSet) {
     super(channel);
     const { destination, vu } = channel;

@@ -7,7 +7,7 @@ import { attribute, descendants, documentOf, elementsAlong, matching, type Node 
 export type Property = (node: Node, page: Page) => unknown;
 export type Properties = Readonly<Record<string, Property>>;
 
-/** Defines a property for each space-separated entry: `name` reads the lower-cased attribute, `name:attr` reads `attr`. */
+/** Defines a property for each word of `names`. `fooBar` reads the attribute `foobar`, and `foo:attr` reads `attr`. */
 function reflecting(names: string, read: (value: string | undefined, page: Page) => unknown): Properties {
   return Object.fromEntries(
     names.split(" ").map((entry): [string, Property] => {

@@ -84,7 +84,7 @@ function oneLine(text: string): string {
 
 type Compressor = (body: string | Buffer) => Buffer;
 
-/** Brotli's default quality is a hundred times slower than the one that k6 uses. */
+/** Use k6's Brotli quality. Node's default quality is a hundred times slower. */
 const BROTLI = { params: { [constants.BROTLI_PARAM_QUALITY]: 6 } };
 
 const COMPRESSORS: ReadonlyMap<string, Compressor> = new Map<string, Compressor>([

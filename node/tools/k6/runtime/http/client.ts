@@ -12,9 +12,9 @@ import { areEqual, asksForWebSocket, sendable } from "./headers.ts";
 import { ScriptOperation } from "./operation.ts";
 import { type ParsedUrl, parseUrl } from "./url.ts";
 
-/** Limits the operations cached per tag set. Only generated methods or lists of expected statuses exceed it. */
+/** Limits the `Operation` objects cached per set of tags. Only generated methods or expected statuses exceed it. */
 const MAX_OPERATIONS_PER_SET = 16;
-/** A full URL cache is cleared after this many misses. Clearing more often creates more garbage for unique URLs. */
+/** A full URL cache is cleared after this many misses. A lower value would create more garbage when URLs are unique. */
 const MISSES_PER_REFILL = 16 * MAX_CACHED_URLS;
 /** The encoded request is kept for each URL only if its body is at most this long. */
 const MAX_CACHED_BODY_LENGTH = 4096;
@@ -34,12 +34,12 @@ export class Target {
   /** This is the URL as the script wrote it. */
   readonly text: string;
   readonly url: ParsedUrl;
-  /** The target that was requested after this one. Only cached targets are linked, or the chain would leak memory. */
+  /** The URL that was last requested after this one. Only cached URLs are linked, or the chain would leak memory. */
   next: Target | null = null;
   isCached = false;
   tags: TagSet | null = null;
   operation: ScriptOperation | null = null;
-  /** Only cached targets have their own `Step`. All others share `HttpClient`'s `#firstUse`. */
+  /** The header cache of this URL. URLs that are not cached have none, and share `HttpClient.#firstUse`. */
   step: Step | null = null;
   #site: URL | null = null;
 
@@ -96,7 +96,7 @@ export class HttpClient {
     scope.context.protocols.driverOf("http").clientOf(this.#http);
   }
 
-  /** Throws an InvalidRequest if the text is not a URL. `previous` is the target that the VU asked for last. */
+  /** Parses `url` or finds it in the cache, or throws an InvalidRequest. `previous` is the VU's last requested URL. */
   targetOf(url: string, previous: Target | null = null): Target {
     // Try the URL that followed `previous` last time. Comparing a newly built string is faster than a Map lookup.
     const expected = previous?.next ?? null;
@@ -120,7 +120,7 @@ export class HttpClient {
     return target;
   }
 
-  /** Returns the operation that records this request. The `name` tag defaults to the URL. */
+  /** Returns the `Operation` that records this request's metrics. The `name` tag defaults to the URL. */
   operationOf({ method, target }: Hop, tags: TagSet, expected: ExpectedStatuses | null): ScriptOperation {
     const latest = target.operation;
     if (target.tags === tags && latest!.method === method && latest!.expected === expected) return latest!;
@@ -157,7 +157,7 @@ export class HttpClient {
       timeoutMs,
       keepBody,
       keepHeaders: true,
-      // Use the shared step for a large body, because the drivers keep each step's last body in memory.
+      // The HTTP client caches the last body of each `Step`, so all large bodies share one `Step` to save memory.
       step: body === null || body.length <= MAX_CACHED_BODY_LENGTH ? step : this.#firstUse,
       http: step.needsHttp1 ? this.#http1 : this.#http,
       network: this.#network,
@@ -167,7 +167,7 @@ export class HttpClient {
   }
 }
 
-/** A hash table of 16-bit fingerprints of recent URLs. In a smaller one, repeated URLs would evict each other more. */
+/** A hash table of 16-bit fingerprints of recent URLs. A smaller table would make repeated URLs evict each other. */
 const recentHashes = new Uint16Array(2 ** 15);
 
 /**
@@ -183,7 +183,7 @@ function wasSeenLately(url: string): boolean {
   return before === (hash & 0xffff);
 }
 
-/** Returns true if the script or its tags may use OCSP. Only then is it requested, as it enlarges TLS handshakes. */
+/** Returns true if the script or its tags may use OCSP. OCSP is requested only then, as it enlarges TLS handshakes. */
 function readsOcsp({ script, tags }: Scope): boolean {
   const { table } = tags;
   const isTag = table.isSelectedBy("ocsp_status") || table.recorder.sampler?.systemTags.has("ocsp_status") === true;

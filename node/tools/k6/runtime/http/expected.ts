@@ -23,7 +23,7 @@ export class ExpectedStatuses {
 
 const known = new Map<string, ExpectedStatuses>();
 
-/** Returns the same object for equal ranges, because cached operations are looked up by this object's identity. */
+/** Returns the same object for equal ranges, because `HttpClient.operationOf` compares these objects by identity. */
 function interned(bounds: readonly number[]): ExpectedStatuses {
   const key = bounds.join();
   if (!known.has(key)) {

@@ -10,7 +10,7 @@ interface Step {
   readonly text: string;
   /** True if the step follows a `|`. The pipe stops a preceding `#` from applying this step to each array element. */
   readonly isPiped: boolean;
-  /** This is the member name without its escapes, or null if the step is anything other than a plain name. */
+  /** The member name with its escapes removed, or null if the step is not a plain name. */
   readonly name: string | null;
   /** The array index if `name` consists of digits, and otherwise null. */
   readonly index: number | null;

@@ -43,7 +43,7 @@ export function areEqual(a: readonly string[], b: readonly string[]): boolean {
   return true;
 }
 
-/** Returns the headers as they are sent. As in k6, the client alone decides how a body is framed. */
+/** Returns the headers to send. As in k6, a script cannot set `Content-Length` or `Transfer-Encoding`. */
 export function sendable(headers: readonly string[], onLeftOut: (name: string) => void): string[] {
   const sent: string[] = [];
   for (let i = 0; i < headers.length; i += 2) {

@@ -1,4 +1,4 @@
-// Records k6's HTTP metrics for a script's requests. Requests with the same tags share one operation.
+// Records k6's HTTP metrics for a script's requests. Requests with the same tags share one `ScriptOperation`.
 
 import type { Driver, Exchange, PreparedRequest, Setup } from "../../../../engine/base/driver.ts";
 import { decoded } from "../../../../engine/javascript/decoding.ts";
@@ -43,7 +43,7 @@ export function durationOf({ startMs, endMs, writtenMs, setup }: Exchange): numb
   return Math.max(0, endMs - startMs - setup.blockedMs - setup.connectingMs - setup.tlsMs);
 }
 
-/** In k6, the time that a request is blocked includes connecting. */
+/** Returns k6's `http_req_blocked`, which includes the time for connecting and for the TLS handshake. */
 function blockedMsOf({ blockedMs, connectingMs, tlsMs }: Setup): number {
   return blockedMs + connectingMs + tlsMs;
 }
@@ -54,7 +54,7 @@ interface Selection {
   readonly outcomeTags: readonly string[];
 }
 
-/** Caches the `Selection` per scenario, because a script with ids in its URLs creates an operation per request. */
+/** Caches the `Selection` per scenario, because URLs that contain ids create a `ScriptOperation` per request. */
 const selections = new WeakMap<TagTable, Selection>();
 
 function selectionOf(table: TagTable): Selection {
@@ -70,14 +70,14 @@ export class ScriptOperation extends Operation {
   readonly method: string;
   /** The statuses that count as success. If null, no status counts as a failure. */
   readonly expected: ExpectedStatuses | null;
-  /** `record` sets `failure` and `decodedBody` for each exchange, and the caller reads them immediately afterwards. */
+  /** `record` sets `failure` and `decodedBody` for each request, and the caller reads them immediately afterwards. */
   failure: Failure | null = null;
   decodedBody: Buffer | null = null;
   readonly #table: TagTable;
   readonly #outcomeTags: readonly string[];
-  /** The phases that a threshold filters by tag. They need extra series, as phases are normally kept per scenario. */
+  /** The timings, such as `connecting`, that a threshold filters by tag. Other timings are kept only per scenario. */
   readonly #selectedPhases: Selection["phases"];
-  /** Caches the arena slot of each status, as a flat list: status, slot, status, slot and so on. */
+  /** Caches where each status's metrics are stored (its slot), as a flat list: status, slot, status, slot and so on. */
   readonly #slots: number[] = [];
   /** Caches the tag set of each status. It is only used if there are `#outcomeTags` or `#selectedPhases`. */
   #sets: Map<number, TagSet> | null = null;
@@ -150,7 +150,7 @@ export class ScriptOperation extends Operation {
     observer?.onUnsent(this, "other", failure.message);
   }
 
-  /** Lists a failed check among the failures, with this response as its sample. */
+  /** Adds a failed check to the run's list of failures, with this response as an example. */
   explainFailedCheck(name: string, request: PreparedRequest, exchange: Exchange): void {
     this.failures.scriptCheck(name, request, exchange);
   }

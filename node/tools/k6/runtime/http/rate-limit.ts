@@ -57,7 +57,7 @@ class RateLimit {
     this.#delay = null;
   };
 
-  /** Returns this thread's share of `rps`. If that drops to 0, the last share stays for iterations that still finish. */
+  /** Returns this thread's fraction of `rps`. If it drops to 0, the last value is kept, so running iterations can finish. */
   #shareAt(nowMs: number): number {
     const { plan, context, startAtMs } = this.#scope;
     const stripe = nowMs < this.#refreshAtMs ? undefined : context.timing?.stripe?.();
@@ -67,7 +67,7 @@ class RateLimit {
   }
 }
 
-/** Returns the fraction of the run's planned VUs that a stripe has. */
+/** Returns the fraction of the run's planned VUs that belong to `stripe`, one thread's part of the load. */
 export function shareOf({ scenarios }: Pick<Plan, "scenarios">, stripe: Stripe, elapsedMs: number): number {
   let [own, all] = [0, 0];
   for (const { executor, startTimeMs } of scenarios) {
@@ -75,7 +75,7 @@ export function shareOf({ scenarios }: Pick<Plan, "scenarios">, stripe: Stripe, 
     if (sinceMs < 0 || sinceMs >= executorDurationMs(executor)) continue;
     const vus = hasVuTime(executor) ? vusAt(executor, sinceMs) : plannedVus(executor);
     all += vus;
-    // An arrival-rate scenario is split by stripe width, because its iterations go to all threads even with few VUs.
+    // An arrival rate sends iterations to all threads even if it has few VUs, so use the thread's fraction of the load.
     own += "curve" in executor ? (vus * stripe.width) / CIRCLE : ownedBelow(stripe, vus);
   }
   return all === 0 ? 0 : own / all;

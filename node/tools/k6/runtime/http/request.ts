@@ -51,12 +51,12 @@ export class ScriptRequest implements Hop {
   readonly method: string;
   readonly target: Target;
   body: string | Buffer | null = null;
-  /** This is the body before it was compressed. */
+  /** The body before compression. */
   plainBody: string | Buffer | null = null;
   headers: readonly string[];
   tags: TagSet;
   timeoutMs = DEFAULT_TIMEOUT_MS;
-  /** This is null if neither the request nor the script sets a limit. */
+  /** The most redirects to follow, or null if neither the request nor the script sets a limit. */
   redirects: number | null;
   responseType: ResponseType;
   expected: ExpectedStatuses | null;

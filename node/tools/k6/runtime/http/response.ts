@@ -137,7 +137,7 @@ export class Response extends LazyFields {
       Object.defineProperty(this.prototype, name, { enumerable: true });
   }
 
-  /** Adds a failed check on a response to the run's failures, unless an error status already lists the request there. */
+  /** Adds a failed check on a response to the run's failures. Skips error statuses, which are listed there already. */
   static explainFailedCheck(response: unknown, name: string): void {
     if (typeof response !== "object" || response === null || !(#transfer in response)) return;
     const answer = response.#answer();

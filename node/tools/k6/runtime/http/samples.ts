@@ -26,7 +26,7 @@ interface Outcome extends Readonly<Record<"proto" | "tls" | "ip" | "ocsp", strin
   readonly series: SeriesHandle;
 }
 
-/** Limits the outcomes whose series are cached per operation, because the list is searched linearly. */
+/** Limits the cached `Outcome` objects per `ScriptOperation`, because the list is searched linearly. */
 const MAX_OUTCOMES = 32;
 const known = new WeakMap<ScriptOperation, Outcome[]>();
 
@@ -37,7 +37,7 @@ export function sampleRequest(sampler: Sampler, ended: Ended): void {
   const status = failure === null ? exchange!.status : 0;
   const failed = operation.expected === null ? Number.NaN : Number(!ExpectedStatuses.has(operation.expected, status));
   let series: SeriesHandle | undefined;
-  // Do not cache the series of failures or of names beyond the limit (`OTHER`), as their tag values are unbounded.
+  // Skip the cache for failures, and for requests whose name overflowed to `OTHER`, as their tags have endless values.
   if (failure !== null || operation.name === OTHER) series = seriesOf(sampler, ended, status, failed);
   else {
     const outcomes = known.get(operation) ?? known.getOrInsert(operation, []);

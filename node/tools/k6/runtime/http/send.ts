@@ -47,13 +47,13 @@ export function responseTo(request: ScriptRequest, isBlocking = false): Promise<
     });
     const { scope, script } = request.sender.vu;
     if (script.options.rps > 0 && scope !== null) startInTurn(whole, scope, script.options.rps);
-    // Only a blocking request may be deferred. After an async one, the script could change its cookies meanwhile.
+    // Only a blocking request may be sent later. After an async call, the script runs on and could change its cookies.
     else if (isBlocking) startInStage(whole);
     else whole.start();
   });
 }
 
-/** Turns an InvalidRequest into a response, and rethrows other errors. It logs, since k6 counts no such request. */
+/** Turns an InvalidRequest into a response, and rethrows other errors. The error is logged, as no metric counts it. */
 export function invalidResponseOf({ vu }: Sender, error: unknown): Response {
   if (!(error instanceof InvalidRequest) || vu.script.options.throws) throw error;
   vu.log("warn", `Request failed: ${maskUrl(vu.script.describe(error))}`);

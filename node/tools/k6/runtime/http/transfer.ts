@@ -30,7 +30,7 @@ export class Transfer implements Caller, Staged {
   exchange: Exchange | null = null;
   decodedBody: Buffer | null = null;
   failure: Failure | null = null;
-  /** This is the `cookie` header of the first request. */
+  /** The `cookie` header of the first request, before any redirect. */
   firstCookie: string | null = null;
   readonly #onEnd: (transfer: Transfer) => void;
   readonly #epoch: number;

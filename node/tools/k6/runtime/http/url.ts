@@ -19,9 +19,9 @@ export interface Credentials {
 export interface ParsedUrl {
   /** The URL in its escaped form, with any credentials and fragment. */
   readonly href: string;
-  /** This is `href` with the credentials masked, which is the default `name` tag. */
+  /** `href` with the credentials masked. It is the default `name` tag. */
   readonly name: string;
-  /** This is `href` without the credentials. */
+  /** `href` without the credentials. */
   readonly bare: string;
   readonly origin: string;
   /** The path includes the query. */

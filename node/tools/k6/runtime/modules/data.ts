@@ -22,7 +22,7 @@ export function dataModule(vu: Vu): object {
     if (typeof build !== "function")
       throw new Error("a function is expected as the second argument of SharedArray's constructor");
     return sharedArray(vu.script, key, () => {
-      // Skip the warning for VU 0, because the publisher has already warned about that VU's arrays.
+      // Do not warn for VU 0, because its SharedArrays already got their warnings when the script was published.
       if (vu.id !== 0 && !vu.script.source.isInspected)
         vu.script.logOnce("warn", builtByThreadsText(key, "the publisher has not seen it"));
       return build();

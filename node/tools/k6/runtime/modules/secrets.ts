@@ -9,7 +9,7 @@ export function secretsModule(vu: Vu): object {
     const files = [fileNameOfSecret(name, source), name, fileNameOfSecret(name)];
     const file = files.find((each) => Object.hasOwn(resources.secrets, each));
     if (file !== undefined) return resources.secrets[file]!;
-    // The publisher runs the init code without the agents' secrets.
+    // Secrets exist only on agents, so the init code gets "" when it runs for the script to be published.
     vu.script.hasReadAgentValue = true;
     if (isInspected) return "";
     throw new Error(`The secret "${name}" does not exist. Put a file with that name into each agent's --secrets-dir.`);

@@ -28,7 +28,7 @@ interface StreamRequest extends PreparedRequest {
   onSent(end: () => void): void;
 }
 
-/** Caches the operations by tag set and HTTP method. */
+/** Caches the objects that record requests, by tag set and HTTP method. */
 const operations = new WeakMap<TagSet, Map<string, ScriptOperation>>();
 
 export function sseModule(vu: Vu): object {

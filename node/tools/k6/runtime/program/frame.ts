@@ -18,7 +18,7 @@ export class Frame extends Box {
     this.hasFailed = false;
   }
 
-  /** The body awaits the result of this method after a call that blocked. */
+  /** After a call has blocked, the compiled function awaits the result of this method. */
   wait(line: number): Promise<unknown> {
     if (suspension.lostLine >= 0) throw this.turns.findUnawaited();
     this.line = line;
@@ -36,7 +36,7 @@ export class Frame extends Box {
     throw this.turns.findUnawaited();
   }
 
-  /** The body passes the value of each `return` through this method. */
+  /** The compiled function passes the value of each `return` through this method. */
   ret(value: unknown): this {
     if (suspension.promise !== undefined) throw this.turns.findUnawaited();
     this.value = value;
@@ -58,7 +58,7 @@ export class Frame extends Box {
   }
 }
 
-/** Suspends a constructor. The new object serves as the token, because a subclass uses the result as its `this`. */
+/** Suspends a constructor that blocked. The new object is the suspension token, as a subclass needs it as `this`. */
 function suspendNew(body: Promise<unknown>, line: number, getSelf: () => unknown): unknown {
   let self: unknown;
   try {
@@ -71,8 +71,8 @@ function suspendNew(body: Promise<unknown>, line: number, getSelf: () => unknown
 }
 
 /**
- * The frame of a function that the script declared async. As in k6, the caller waits until the function reaches its
- * first `await`, and then gets the promise. The code after each `await` runs as a separate turn (see `Turns`).
+ * Tracks one call of a function that the script declared async. As in k6, the caller waits until the function reaches
+ * its first `await`, and then gets the promise. The code after each `await` is queued in `Turns`.
  */
 export class AsyncFrame extends Frame {
   readonly #result = Promise.withResolvers<unknown>();
@@ -80,7 +80,7 @@ export class AsyncFrame extends Frame {
   #wakeCaller: ((result: Box) => void) | undefined;
   #isRejected = false;
 
-  /** The compiler turns the script's `await x` into an await of `pause(x)`, which resumes in a new turn. */
+  /** The compiler rewrites `await x` to await `pause(x)`, which resumes only when no other code of the VU is running. */
   pause(operand: unknown): Promise<unknown> {
     const { turns } = this;
     const unawaited = turns.findUnawaited();
@@ -104,7 +104,7 @@ export class AsyncFrame extends Frame {
     this.value = this.turns.findUnawaited() ?? thrown;
   }
 
-  /** The body calls this method last, however it ends. */
+  /** The compiled function calls this last, whether it returns or throws. */
   done(): void {
     if (this.#isRejected) this.#result.reject(this.value);
     else this.#result.resolve(this.value);

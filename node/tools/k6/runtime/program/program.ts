@@ -43,7 +43,7 @@ export class Instance {
     return result instanceof Promise ? result.then(() => {}) : undefined;
   }
 
-  /** Calls a function of the script. The result is a promise if it blocks, is async or has to wait for its turn. */
+  /** Calls a function of the script. The result is a promise if it blocks, is async or must wait for other code of the VU. */
   call(fn: unknown, ...args: unknown[]): unknown {
     return this.#turns.call(fn as (...args: unknown[]) => unknown, args);
   }

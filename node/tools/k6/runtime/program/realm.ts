@@ -15,7 +15,7 @@ const SHARED_NAMES = `AggregateError Array ArrayBuffer BigInt BigInt64Array BigU
 
 const STANDARD_OBJECTS = Object.fromEntries(SHARED_NAMES.map((name) => [name, Reflect.get(globalThis, name)]));
 
-/** The most recently started VU. During inspection and `handleSummary`, it is the only VU. */
+/** The most recently started VU. While a script is loaded or runs `handleSummary`, there is only one VU. */
 export const latest: { host: Pick<VuHost, "globals"> } = { host: { globals: {} } };
 
 /** The fallback `Function` and `eval`. A VU whose iterations may generate code gets its own pair instead. */

@@ -35,7 +35,7 @@ export class Support {
     return this.#host.require(specifier);
   }
 
-  /** Imports a k6 extension. Release 0.4 lacks this method, but still runs scenarios that do not use the extension. */
+  /** Imports a k6 extension. Agents of release 0.4 lack this method, but can run scenarios that use no extension. */
   extension(specifier: string): Record<string, unknown> {
     return this.import(specifier);
   }
@@ -51,7 +51,7 @@ export class Support {
     };
   }
 
-  /** Returns `require` for a file with computed module names. Missing modules are noted for the publisher to bundle. */
+  /** Returns `require` for a file with computed module names. Missing modules are noted, for the loader to bundle them. */
   requireIn(folder: string, fallback: Callable): Callable {
     return (specifier) => {
       const text = String(specifier);

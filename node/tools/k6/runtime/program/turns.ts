@@ -74,7 +74,7 @@ export class Turns {
     this.#onFree = undefined;
   }
 
-  /** Calls the function in a turn of its own. The result is a promise if the function blocks or has to queue. */
+  /** Calls `fn` when no other code of the VU is running. The result is a promise if `fn` blocks or has to wait. */
   call(fn: (...args: unknown[]) => unknown, args: unknown[]): unknown {
     if (this.halted !== undefined) throw this.halted;
     if (this.#isTaken) {
@@ -92,7 +92,7 @@ export class Turns {
     return this.#succeed(result);
   }
 
-  /** Runs the function in a turn that is already taken, and reports its outcome before the next turn begins. */
+  /** Runs `fn` after `take` has granted the turn, reports the outcome, and then calls `release`. */
   run(fn: () => unknown, resolve: (value: unknown) => void, reject: (error: unknown) => void): void {
     const end = (report: (outcome: unknown) => void, outcome: unknown): void => {
       const error = this.findUnawaited();
@@ -141,7 +141,7 @@ export class Turns {
   /** Waits until no code is running and no promise callback is due. Returns undefined if that is already the case. */
   idle(): Promise<void> | undefined {
     if (this.halted !== undefined) return undefined;
-    // A promise may never settle, so the VU also counts as idle if no turn has started since the last `#drain`.
+    // A promise may never settle, so the VU also counts as idle if no callback has run since the last `#drain`.
     const isQuiet = this.outstanding === 0 || this.#drainedCount === this.#takenCount;
     return isQuiet && !this.#isTaken ? undefined : this.#drain();
   }

@@ -56,7 +56,7 @@ export class EventLoop {
   /** Incremented whenever a `run` or `runInit` ends, so that leftover callbacks can detect that they are stale. */
   #epoch = 0;
   #isRunning = false;
-  /** This counts the calls into the script, the timers and the asynchronous operations that have not ended. */
+  /** Counts the calls into the script, the timers and the asynchronous operations that have not ended. */
   #holds = 0;
   #hasPromises = false;
   /** True while the init code is under way, which may compute for longer than an iteration. */
@@ -76,7 +76,7 @@ export class EventLoop {
     return this.#epoch;
   }
 
-  /** True if the script has used promises in this `run`. It must then resume alone, so rejections can be attributed. */
+  /** True if this `run` has used promises. The VU then resumes outside a batch, so a rejection can be traced to it. */
   get hasPromises(): boolean {
     return this.#hasPromises;
   }
@@ -123,7 +123,7 @@ export class EventLoop {
     this.#delays = null;
   }
 
-  /** Notes that the script of this loop is about to continue. */
+  /** Call this just before the VU's script continues, so that an unhandled rejection is attributed to this VU. */
   markActive(): void {
     // oxlint-disable-next-line typescript/no-this-alias
     latest = this;

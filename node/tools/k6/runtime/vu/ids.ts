@@ -15,13 +15,13 @@ interface Piece extends IdBlock {
 }
 
 /**
- * k6 only creates as many VUs as its scenarios need at once, and scripts index their data by `__VU`. If a scenario's
- * block of ids exceeds that number, the excess VUs get lower ids that are unused at the time. All other ids stay the
- * same, so they cannot collide with those of agents of the previous release, which use only the blocks.
+ * Assigns `__VU` ids. k6 creates only as many VUs as its scenarios need at once, and scripts index data by `__VU`. So
+ * if a scenario's range of ids goes above that number, the excess VUs get lower ids that are free at the time. Other
+ * ids stay the same, so they cannot collide with those of agents of the previous release, which use only the ranges.
  */
 export class VuIds {
   readonly #scenarios: readonly Scenario[];
-  /** The pieces are in the order in which their scenarios start. */
+  /** The id ranges of all scenarios, in the order in which the scenarios start. */
   readonly #pieces: Piece[] = [];
   readonly #unplanned: readonly ((vu: number) => number)[];
 

@@ -9,7 +9,7 @@ export const MAX_CUSTOM_METRICS = 1000;
  */
 export const MAX_TAG_SETS = 20_000;
 
-/** A scenario remembers this many parsed URLs in each thread. Others are parsed for each request. */
+/** A scenario caches this many parsed URLs in each thread. Further URLs are parsed again for each request. */
 export const MAX_CACHED_URLS = 4096;
 
 /** A thread remembers the original positions of this many exceptions, because a source map is slow to search. */

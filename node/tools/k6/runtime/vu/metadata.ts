@@ -3,7 +3,7 @@
 import type { Sampler } from "../../../../engine/recording/sampler.ts";
 import { pairsOf } from "../../../../metrics/samples/sample.ts";
 
-/** These are the parts of a VU that metadata is made of. */
+/** The parts of a VU that its metadata is built from. */
 interface Source {
   readonly id: number;
   readonly iteration: number;

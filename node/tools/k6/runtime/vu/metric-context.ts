@@ -24,7 +24,7 @@ export function captureContext(vu: Vu): Context | undefined {
   };
 }
 
-/** Returns a version of the function that runs in the current context. It may block. */
+/** Binds `fn` to the VU's current group, tags and metadata. `fn` may block. */
 export function inContext<A extends unknown[]>(vu: Vu, fn: (...args: A) => unknown): (...args: A) => unknown {
   const context = captureContext(vu);
   if (context === undefined) return fn;

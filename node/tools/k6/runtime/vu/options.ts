@@ -11,20 +11,20 @@ export interface VuOptions {
   readonly httpDebug: string;
   readonly redactsHttpDebug: boolean;
   readonly keepsMetricContext: boolean;
-  /** This is null if the script leaves the limit at k6's default. */
+  /** Null if the script leaves the limit at k6's default. */
   readonly maxRedirects: number | null;
   readonly minIterationDurationMs: number;
   readonly noConnectionReuse: boolean;
   readonly noCookiesReset: boolean;
   readonly noVUConnectionReuse: boolean;
-  /** With 0, requests are not limited. */
+  /** The limit on requests per second, or 0 for no limit. */
   readonly rps: number;
   readonly tags: Readonly<Record<string, string>>;
   readonly throws: boolean;
   readonly userAgent: string | null;
 }
 
-/** The publisher has validated the options, so one of the wrong type simply takes its default. */
+/** The options were validated when the script was loaded, so a value of the wrong type just gets the default. */
 export function vuOptionsOf(options: Readonly<Record<string, unknown>>): VuOptions {
   const { batch, batchPerHost, features, httpDebug, maxRedirects, minIterationDuration, rps, tags, userAgent } =
     options;

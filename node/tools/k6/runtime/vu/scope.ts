@@ -20,13 +20,13 @@ export class Scope {
   /** The scenario is null in `setup`, `teardown` and `handleSummary`. */
   readonly scenario: Scenario | null;
   readonly tags: TagSet;
-  /** The run started at this swarm time. */
+  /** When the run started, in epoch milliseconds by the clock that all agents share. */
   readonly startAtMs: number;
   /** Records the failures of the script's function itself, such as exceptions, as opposed to those of its requests. */
   readonly failures: StepFailures;
   /** If true, each iteration is also recorded with the tags that its VU has at its end. */
   readonly tagsIterations: boolean;
-  /** If true, `sleep` returns at once. An observer is still told the requested duration. */
+  /** If true, `sleep` returns at once. `context.observer` is still told the requested duration. */
   skipsThinking = false;
   readonly #untagged: TagSet;
 

@@ -12,15 +12,15 @@ import { type VuOptions, vuOptionsOf } from "./options.ts";
 export interface ScriptSource {
   readonly bundle: Bundle;
   readonly env: Readonly<Record<string, string>>;
-  /** These are k6's options by their own names. They are empty while the publisher inspects the script. */
+  /** The script's options, under k6's names. Empty if `isInspected` is true. */
   readonly options: Readonly<Record<string, unknown>>;
   readonly resources: RunResources;
-  /** True while the publisher inspects the script. */
+  /** True while the loader runs the init code to learn the script's options, before any run exists. */
   readonly isInspected: boolean;
   readonly missingModules?: Set<string>;
   /** Returns the bytes of a file, or throws. */
   readFile(path: string): Uint8Array;
-  /** Receives the file of each SharedArray that the script builds. */
+  /** Receives the serialised rows of each SharedArray that the script builds. */
   onRows?(name: string, file: Uint8Array): void;
 }
 
@@ -76,7 +76,7 @@ export class Script {
     return isMentioned;
   }
 
-  /** Records a read of an unset variable. Literal `__ENV.NAME` reads are skipped, as those are sent if the user set them. */
+  /** Records a read of an unset variable, except a literal `__ENV.NAME`, which would have been sent had it been set. */
   readonly noteUnset = (name: string): void => {
     this.#namedVariables ??= new Set(Array.from(this.source.bundle.code.matchAll(/__ENV\.(\w+)/g), ([, one]) => one!));
     if (!this.#namedVariables.has(name)) this.unsetVariables.note(name);

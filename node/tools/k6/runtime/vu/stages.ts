@@ -4,7 +4,7 @@
 
 import { pulse } from "../../../../engine/base/pulse.ts";
 
-/** A VU's work item for a stage. It is skipped if it is stale, which means that its iteration has ended. */
+/** A VU's request that is started or resumed in a batch. It is skipped if `isStale`, meaning its iteration has ended. */
 export interface Staged {
   readonly isStale: boolean;
   resume(): void;
@@ -12,10 +12,10 @@ export interface Staged {
 }
 
 let resuming: Staged[] = [];
-/** The requests to start after all scripts of this stage have resumed. It is null outside a stage. */
+/** The requests to start once all scripts of the current batch have resumed. Null between batches. */
 let starting: Staged[] | null = null;
 
-/** Resumes `work` in the next stage, or at once if `isAlone` says that no other response can be waiting. */
+/** Resumes `work` with the next batch of VUs, or at once if `isAlone` says that no other response can be waiting. */
 export function resumeInStage(work: Staged, isAlone = false): void {
   if (isAlone && resuming.length === 0 && !work.isStale) return work.resume();
   if (resuming.push(work) > 1) return;

@@ -18,7 +18,7 @@ export class TagTable {
   readonly #selected = new Map<string, Set<string>>();
   readonly #metricsByAllTags: ReadonlySet<string>;
   readonly #sets = new Map<string, TagSet>();
-  /** The number of cached links between tag sets. Links are counted because many values can mask to the same set. */
+  /** Counts the results that `TagSet.with` has cached. Counting sets would not do, as masking maps many values to one. */
   #entries = 0;
 
   constructor({ arena, observer }: SessionContext, thresholds: readonly Threshold[], code: string) {
@@ -36,7 +36,7 @@ export class TagTable {
     return this.#entries >= MAX_TAG_SETS;
   }
 
-  /** Counts a new entry. Returns false beyond twice `MAX_TAG_SETS`, which generated tag names can reach. */
+  /** Counts a new cache entry. Returns false above twice `MAX_TAG_SETS`, which only generated tag names can reach. */
   admits(): boolean {
     return this.#entries++ < 2 * MAX_TAG_SETS;
   }
@@ -80,7 +80,7 @@ export class TagTable {
 export class TagSet {
   readonly table: TagTable;
   readonly tags: readonly Tag[];
-  /** The requests with these tags are recorded by these operations. */
+  /** The `Operation` objects that record requests with these tags. */
   readonly operations: Operation[] = [];
   #next: Map<string, Map<string, TagSet>> | null = null;
   #checkSlots: Map<string, number> | null = null;
@@ -117,7 +117,7 @@ export class TagSet {
     return slot;
   }
 
-  /** Returns the slot of a check that has been recorded with these tags before. */
+  /** Returns where the check `name` with these tags is stored, or undefined if it has not been recorded yet. */
   knownCheckSlot(name: string): number | undefined {
     return this.#checkSlots?.get(name);
   }

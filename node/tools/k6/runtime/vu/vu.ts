@@ -35,7 +35,7 @@ const RETURNED: Outcome = { kind: "returned", result: undefined };
 
 export class Vu implements VuHost, LoopOwner {
   readonly script: Script;
-  /** This is `__VU`. It is 0 for the VUs that inspect the script and run its phases. */
+  /** The value of `__VU`. It is 0 while the script is loaded, and in `setup`, `teardown` and `handleSummary`. */
   readonly id: number;
   readonly globals: Record<string, unknown>;
   readonly loop: EventLoop;
@@ -43,9 +43,9 @@ export class Vu implements VuHost, LoopOwner {
   scope: Scope | null = null;
   session: Session | null = null;
   tags: TagSet | null = null;
-  /** This is the path of the current group, such as `::shop::pay`. */
+  /** The path of the current group, such as `::shop::pay`. */
   group = "";
-  /** This is `__ITER`, and -1 before the first iteration. */
+  /** The value of `__ITER`, or -1 before the first iteration. */
   iteration = -1;
   iterationInScenario = -1;
   iterationInTest = -1;
@@ -59,7 +59,7 @@ export class Vu implements VuHost, LoopOwner {
   readonly #modules: Record<string, Record<string, unknown>> = {};
   #listener: Listener | null = null;
   #sampler: Sampler | null = null;
-  /** This is `__ENV` as the init code has left it, without the variables of any scenario. */
+  /** `__ENV` as the init code left it, without the variables of any scenario. */
   #env: unknown;
 
   constructor(script: Script, id: number, builtins: Builtins) {
@@ -148,7 +148,7 @@ export class Vu implements VuHost, LoopOwner {
     if (!this.isMuted && this.isRunning) this.script.source.resources.log({ level, text });
   }
 
-  /** Stops the script without telling the listener. The caller ends the calls of the session. */
+  /** Stops the script without telling the listener. The caller must abort the VU's requests. */
   interrupt(): void {
     this.#listener = null;
     this.loop.cancel();

@@ -1,5 +1,5 @@
-// Holds one WebSocket connection of a script for both of k6's modules. It opens the connection through the session,
-// holds messages back while the lease has lapsed, queues what arrives, and records k6's metrics.
+// Holds one WebSocket connection of `k6/ws` or `k6/websockets`. It connects through the VU's session, delays writes
+// while the agent may not send load, queues what arrives, and records k6's metrics.
 
 import { monotonicMs } from "../../../../engine/base/clock.ts";
 import type { Exchange } from "../../../../engine/base/driver.ts";
@@ -122,7 +122,7 @@ export class Link implements Caller, Adopter, Waiter {
     this.#ping();
   }
 
-  /** Begins the closing handshake after the held writes. */
+  /** Begins the closing handshake, after any postponed writes have been sent. */
   close(code: number, reason: string): void {
     if (this.isHolding) this.#hold(() => this.#connection!.close(code, reason));
     else this.#connection!.close(code, reason);
@@ -133,7 +133,7 @@ export class Link implements Caller, Adopter, Waiter {
     this.#onEvent();
   }
 
-  /** Ends the session. A connection that is still open is closed with this code. */
+  /** Ends the link and records `ws_session_duration`. A connection that is still open is closed with `code`. */
   end(code: number = CODES.GOING_AWAY): void {
     if (this.isEnded) return;
     this.isEnded = true;

@@ -44,11 +44,11 @@ class Socket {
   readonly #listeners = new Map<string, Listener[]>();
   /** These are the listeners of the current event that have not been called yet. */
   readonly #calls: (() => unknown)[] = [];
-  /** A handler such as `onmessage` runs in the metric context in which the socket was made. */
+  /** Calls a handler such as `onmessage` with the group and tags that the VU had when it created the socket. */
   readonly #callHandler: (handler: Listener, event: object) => unknown;
   #state: number = STATES.CONNECTING;
   #binaryType = "blob";
-  /** This closes a socket whose `close` was called while it was connecting. */
+  /** Set if `close` was called while connecting. It closes the socket once the handshake is done. */
   #closeOnOpen: (() => void) | null = null;
   #isDispatching = false;
 

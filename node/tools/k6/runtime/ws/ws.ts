@@ -26,7 +26,7 @@ export function wsModule(vu: Vu): object {
   };
 }
 
-/** Any handler may block, so every method that calls one is a generator for `resume`. */
+/** Runs one `ws.connect` call. Any handler may block, so methods that call handlers are generators run by `resume`. */
 class SocketLoop {
   readonly #vu: Vu;
   readonly #url: string;
@@ -34,7 +34,7 @@ class SocketLoop {
   readonly #handlers = new Map<string, Handler[]>();
   readonly #delays = new Set<Delay>();
   #wake: (() => void) | null = null;
-  /** The code is null while the socket is open. */
+  /** The code that the socket was closed with, or null while it is open. */
   #closeCode: number | null = null;
 
   constructor(vu: Vu, url: string, { tags }: SocketParams) {
@@ -119,7 +119,7 @@ class SocketLoop {
     yield* this.#emit("close", code);
   }
 
-  /** Returns the object that the script gets. It hides the link, which leads to the session. */
+  /** Returns the socket object that the script gets. It keeps `#link`, and so loadswarm's internals, out of reach. */
   #socket(): object {
     const link = this.#link;
     const whileOpen = (write: () => void): unknown =>
