@@ -54,7 +54,7 @@ const OPTION_NAMES: ReadonlySet<string> = new Set(
   Object.values(COMMAND_SPECS).flatMap((commandSpec) => commandSpec.options.map((spec) => spec.name)),
 );
 
-/** An option that is only ever a flag has no variable. */
+/** The options that can also be set through a LOADSWARM_* environment variable. */
 const VARIABLE_NAMES = Object.values(COMMAND_SPECS).flatMap(({ options }) =>
   options.filter((spec) => !("flagOnly" in spec && spec.flagOnly)).map((spec) => spec.name),
 );

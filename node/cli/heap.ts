@@ -5,8 +5,8 @@ import { setFlagsFromString } from "node:v8";
 
 /**
  * Tunes V8 to keep the main thread's heap small. Call this before importing anything large, because it does not shrink
- * a heap that has already grown. With 60,000 frames from test/hostile, the main thread grows by 31 MiB instead of 55.
- * Decoding 3,000 members takes up to twice as long, and the frames of a quiet swarm take no longer.
+ * a heap that has already grown. Under 60,000 network frames from test/hostile, the main thread grows by 31 MiB instead
+ * of 55. The cost: decoding a list of 3,000 members takes up to twice as long. Routine frames are not slowed down.
  */
 export function boundHeap(): void {
   // Each semi-space of the young generation stays at 1 MiB instead of growing to 16. The old generation is collected
@@ -15,7 +15,7 @@ export function boundHeap(): void {
   setFlagsFromString("--heap-growing-percent=30");
   // Few objects survive a young-generation collection, so waking four helper threads costs more than it saves.
   setFlagsFromString("--no-parallel-scavenge");
-  // Load threads need rare collections, so they start with the 16 MiB semi-spaces that they would grow to anyway.
+  // Load threads should collect garbage rarely, so start them with the 16 MiB semi-spaces that they would reach anyway.
   setFlagsFromString("--min-semi-space-size=16");
 }
 

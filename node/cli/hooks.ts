@@ -12,7 +12,7 @@ import type { Invocation } from "./invocation.ts";
 
 export interface OutChoice {
   readonly out: readonly string[];
-  /** If false, `experimental-prometheus-rw` is left to the local agents, which push their own series. */
+  /** If false, the local agents handle `--out experimental-prometheus-rw` by pushing loadswarm's series instead of k6's. */
   readonly pushesK6Series: boolean;
   /** For `run`, the number of local agents and their load threads. For `publish`, access to the swarm's members. */
   readonly swarm: { readonly agents: number; readonly workers: number } | { members(): Promise<readonly Member[]> };
@@ -31,8 +31,8 @@ export interface CommandHooks {
     values: SourceValues & { readonly "allow-target"?: readonly string[] },
   ): FollowOptions["afterRun"];
   /**
-   * Creates a follower that writes the outputs of `--out` or does other work for the tool. The caller must publish the
-   * returned plan in place of `loaded`.
+   * Creates the `Follower` that tracks the run and writes the `--out` outputs or does other work for the tool. The
+   * caller must publish the returned plan in place of `loaded`.
    */
   follow?<L extends LoadedPlan>(
     loaded: L,
@@ -44,7 +44,7 @@ export interface CommandHooks {
   unfollowedWarning?(loaded: LoadedPlan): string | null;
   /** Replaces `debug` for a tool that does not run in load threads. Resolves to the exit code. */
   debug?(plan: Plan, guard: GuardPolicy, values: Invocation<"debug">["values"], io: Io): Promise<number>;
-  /** Returns the plan document for one step of `breakpoint`. With this hook, `breakpoint` raises users instead of a rate. */
+  /** Returns the plan for one step of `breakpoint`. If this hook is set, `breakpoint` increases users, not a rate. */
   withUsers?(document: Document, users: number, durationMs: number): object;
   /** Returns the plan for a text that `convert` recognises as neither HAR nor curl. */
   convert?(file: string, text: string, invocation: Invocation<"convert">, hint: string): Promise<object>;

@@ -19,6 +19,6 @@ export interface Adaptation {
   readonly usesK6Names?: boolean;
   /** Replaces the command's own loading of the test, to support options that `run` has no flag for. */
   load?(swarm?: Pick<SourceValues, "swarmZones">): Promise<Loaded>;
-  /** Returns the options for following the run that differ from the command's own. */
+  /** Returns overrides for `usual`, the options with which the command would follow the run. */
   follow?(loaded: Loaded, usual: FollowOptions): Partial<FollowOptions>;
 }

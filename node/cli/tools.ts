@@ -9,9 +9,9 @@ import type { CommandHooks, OwnCommand } from "./hooks.ts";
 export interface CommandTool extends Pick<LoaderTool, "kind" | "traits" | "hasFile"> {
   /** `plan-capacity` and `up --for` size a swarm by these figures. */
   readonly cost: Cost;
-  /** Set if this tool's files name no hosts, zones or program, so that `run` can start its agent during loading. */
+  /** Set if this tool's tests name no hosts, zones or external program, so `run` can start its agent while they load. */
   readonly startsAgentEarly?: true;
-  /** Changes what loadswarm's own commands do with such a test. */
+  /** Returns hooks that change how loadswarm's own commands handle this tool's tests. */
   hooks?(): CommandHooks;
   /** The subcommand that accepts the tool's own command line, such as `loadswarm k6`. `summary` is its help line. */
   readonly command?: { readonly summary: string; load(): Promise<OwnCommand> };

@@ -9,7 +9,7 @@ import { BASELINE, KUBE_CONTEXT, OUTPUTS } from "./common-options.ts";
 const NAMESPACE = { name: "k8s://NAMESPACE", required: true } as const;
 const CONTEXT = { ...KUBE_CONTEXT, help: "context of the kubeconfig (default: the current one)" } as const;
 
-/** An option of `up` that is not given keeps its last value, so none of them has a default here. */
+/** These options have no defaults here, because an omitted option keeps its value from the previous `up`. */
 export const UP = {
   summary: "start a swarm in a Kubernetes namespace, or change it, and wait until it is ready",
   positionals: [NAMESPACE],

@@ -281,7 +281,7 @@ export const COMMAND_SPECS = {
       ["loadswarm convert curl http://localhost:8080/orders -d item=7", "Convert a curl command."],
     ],
     options: [
-      // Released versions also read --environment from LOADSWARM_ENVIRONMENT and the config file.
+      // For backward compatibility, --environment is also read from LOADSWARM_ENVIRONMENT and the config file.
       { ...ENVIRONMENT, flagOnly: false },
       ...ARTILLERY_INPUTS,
       ENV,

@@ -117,7 +117,7 @@ export const OUTPUTS = [
   },
   { name: "all-steps", type: "boolean", default: false, help: "list every step and failure in the text summary" },
 ] as const satisfies readonly OptionSpec[];
-/** These are flags only, because a variable or a config file with `max-worse` is meant for `compare`. */
+/** Read only from flags, because `max-worse` in the environment or a config file is meant for `loadswarm compare`. */
 export const BASELINE = [
   flag(
     "baseline",

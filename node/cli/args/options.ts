@@ -24,7 +24,7 @@ export interface CommandSpec {
   readonly mostUsed?: readonly string[];
   /** The help shows these command lines, each with what it does. */
   readonly examples?: readonly (readonly [line: string, purpose: string])[];
-  /** Options that this command reads only from flags. Their variables and config entries are for other commands. */
+  /** Options that this command reads only from flags, ignoring their environment variables and config entries. */
   readonly flagsOnly?: readonly OptionSpec[];
 }
 

@@ -6,7 +6,7 @@ import { toolOf } from "../tools.ts";
 
 /** The search ends when the highest rate that passed is within this fraction of the lowest that failed. */
 const PRECISION = 0.04;
-/** The rate is raised at most this often to reach the maximum. That leaves five of twelve steps for bisecting. */
+/** The rate reaches `maxRate` in at most this many increases, which leaves five of twelve steps for bisecting. */
 const MAX_RAISES = 6;
 /** A target that fails even at this fraction of the starting rate is considered down. */
 const MIN_FRACTION_OF_START = 1 / 64;
@@ -19,12 +19,12 @@ export interface Tried {
 }
 
 export interface Bounds {
-  /** The rate is 0 if no step has passed. */
+  /** The highest rate that passed, or 0 if no step has passed. */
   readonly sustainedRate: number;
   readonly firstFailingRate: number | null;
 }
 
-/** The load of the first step and the highest load. For a locustfile they are users, and otherwise rates. */
+/** The load of the search's first step and its upper limit: numbers of users for a locustfile, otherwise rates. */
 export interface Range {
   readonly start: number;
   readonly max: number;

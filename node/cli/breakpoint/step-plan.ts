@@ -1,12 +1,12 @@
-// Derives the plan of one step from the user's plan: the same flows at one constant rate, with the thresholds that can
-// judge any rate.
+// Derives the plan for one step of a breakpoint search. It runs the user's scenarios at one constant rate, without the
+// thresholds that depend on the rate.
 
 import { type Document, replaceExecutors } from "../../loader/overrides.ts";
 import { formatDuration } from "../../plan/syntax/units.ts";
 import type { Plan, Threshold } from "../../plan/types.ts";
 import { toolOf } from "../tools.ts";
 
-/** A lower bound on a count or a throughput would fail in every step whose rate is below the plan's own rate. */
+/** Returns true for a lower bound on a count or throughput, which would fail whenever the search tries a low rate. */
 function dependsOnRate(
   { metric, aggregator, comparison }: Threshold,
   isFraction: (metric: string) => boolean,

@@ -1,4 +1,4 @@
-// Judges one step by its summary, and sums up the steps of a search as `loadswarm.breakpoint/1`.
+// Decides whether a step of a breakpoint search passed, and builds the JSON result (`loadswarm.breakpoint/1`).
 
 import type { Summary } from "../../core/summary-type.ts";
 import { peakAgents } from "../../summary/agents.ts";
@@ -29,7 +29,7 @@ export interface Step extends Tried {
   /** `limitedBy` and `reason` are set if the step failed. */
   readonly limitedBy?: "target" | "generator";
   readonly reason?: string;
-  /** The most frequent failure is present if the step failed because of `failedFraction`. */
+  /** The most frequent cause of failure. Set only if the step failed because `failedFraction` was too high. */
   readonly topFailure?: string;
 }
 
@@ -80,7 +80,7 @@ export function whyDisturbed(summary: Summary): string | null {
   return isSaturated(summary) ? null : whyRateNotMet(summary);
 }
 
-/** More than half of the seconds must be rated `bottleneck`, because a brief stall also gets that rating. */
+/** A brief stall also marks a second as `bottleneck`, so more than half of the run's seconds must be marked. */
 function isSaturated({ series, errors, iterations }: Summary): boolean {
   const judged = series.filter(({ generator }) => generator !== undefined);
   const isBusy = judged.filter(({ generator }) => generator === "bottleneck").length > judged.length / 2;

@@ -9,7 +9,7 @@ import { type Pushes, pushesOf, type PushSettings } from "./pushes.ts";
 export interface Workload {
   readonly demand: Demand;
   readonly cost: Cost;
-  /** This is the number of request steps in the plan. */
+  /** The number of request steps in the plan. */
   readonly steps: number;
   readonly scenarios: number;
   /** The most workers per agent that the test allows, or null if the agent decides. */
@@ -40,7 +40,7 @@ export interface Limit {
   readonly limit: number;
   /** The utilisation is `need / limit`. */
   readonly used: number;
-  /** The origin says whether the figures are assumed, set, computed or simulated. */
+  /** Where the figures come from: "assumed", "set", "computed" or "simulated". */
   readonly origin: string;
 }
 
@@ -62,7 +62,7 @@ export interface Capacity {
 
 /** This many cores per node are reserved for the kubelet, the system and the agent's main thread. */
 const RESERVED_CORES = 1;
-/** The estimate uses at most this fraction of any limit, because shares are uneven while agents join and leave. */
+/** The estimate uses at most this fraction of any limit, because load is uneven while agents join and leave. */
 const HEADROOM = 0.7;
 /** A swarm of fewer agents cannot distinguish a crashed agent from a network partition. */
 const MIN_AGENTS = 3;
@@ -80,8 +80,8 @@ const OWN_FILES = 300;
 /** Resident memory of an agent, not counting its workers. Measured with 1 to 8 load threads. */
 const AGENT_MIB = 130;
 /**
- * Memory per request step: `AGENT_STEP_KIB` in the agent and `WORKER_STEP_KIB` in each load thread, measured with 5,000
- * checked steps. The thread's 13 kB is rounded up, because sketches grow with the spread of response times.
+ * Memory per request step of a plan, in the agent and in each load thread, measured with 5,000 checked steps. The
+ * thread's measured 13 kB is rounded up, because histograms grow when response times vary.
  */
 const AGENT_STEP_KIB = 42;
 const WORKER_STEP_KIB = 20;
@@ -112,7 +112,7 @@ export function capacityFor(workload: Workload, machines: Machines, push: PushSe
 /** Returns the smallest number of agents that keeps every limit within the headroom. */
 function minAgentsFor(workload: Workload, machines: Machines, workers: number): number {
   const alone = limitsOf(workload, machines, workers, 1).filter(({ name }) => name !== MEMBERS);
-  // Every need except the agent's own file descriptors is divided evenly among the agents.
+  // Each resource's usage divides evenly among the agents, except for the fixed `OWN_FILES` of each agent.
   const needed = alone.map(({ used }) => Math.ceil(used / HEADROOM - 1e-9));
   return Math.max(MIN_AGENTS, ...needed);
 }

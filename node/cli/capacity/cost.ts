@@ -13,9 +13,9 @@ export interface Cost {
   readonly workerMiB: number;
   /** A VU, or an iteration in flight, takes this much memory with its connection. */
   readonly vuKiB: number;
-  /** The default connection pool, for scenarios that do not set one. */
+  /** How connections are reused in scenarios that do not set `http.pool`. */
   readonly pool: "shared" | "per-vu" | "per-iteration";
-  /** This is set if the workers are the tool's own processes. */
+  /** Set if the tool sends load from processes of its own, as Locust does, instead of from load threads. */
   readonly processes?: {
     /** One process is assumed to hold this many VUs. */
     readonly maxVus: number;

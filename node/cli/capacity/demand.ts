@@ -9,7 +9,7 @@ import { type Given, averageOf, durationMsOf } from "./iteration.ts";
 /** Each field is its own maximum over the run, because it may peak at a different time than the request rate. */
 export interface Demand {
   readonly iterationsPerSecond: number;
-  /** This many iterations are in flight at the assumed latency, including those in a think step. */
+  /** The number of iterations in progress at the assumed latency, including those that are in a think-time pause. */
   readonly iterationsInFlight: number;
   readonly requestsPerSecond: number;
   /** This many connections are in use at the assumed latency. */

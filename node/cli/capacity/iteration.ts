@@ -18,7 +18,7 @@ export interface Given {
 
 const NOTHING: Average = { requests: 0, roundTrips: 0, thinkMs: 0 };
 const ONE_REQUEST: Average = { requests: 1, roundTrips: 1, thinkMs: 0 };
-/** A plan's `count: { min, max }` is parsed to this expression. */
+/** The plan parser turns a loop's `count: { min, max }` into the expression that this matches. */
 const RANDOM_COUNT = /^randomInt\((\d+), ?(\d+)\)$/;
 
 /** A scenario that runs the user's code has no steps to count, so it is assumed to send one request. */

@@ -17,7 +17,7 @@ export interface PushSettings {
 export interface PushingSwarm extends PushSettings {
   readonly agents: number;
   readonly workers: number;
-  /** Without a test, the estimate is for `USUAL_TEST`. */
+  /** The size of the test. Defaults to `USUAL_TEST`. */
   readonly test?: { readonly steps: number; readonly scenarios: number } | undefined;
 }
 
@@ -30,13 +30,13 @@ export interface Pushes {
 }
 
 const USUAL_TEST = { steps: 20, scenarios: 3 };
-/** Series that an agent pushes. To compare with real agents, run `npm run bench -- dashboards`. */
+/** Series pushed per agent, per scenario and per worker. To check them, run `npm run bench -- dashboards`. */
 const AGENT = { numbers: 70, histograms: 3 };
 const SCENARIO = { numbers: 7, histograms: 7 };
 const WORKER_SERIES = 2;
 /** Series per step: a request count, a check, and more if the step fails. A quarter of the steps are assumed to fail. */
 const STEP = { numbers: 2.5, histograms: 1.25 };
-/** When request names are omitted, all steps of a scenario together take as many series as this many named steps. */
+/** If metrics omit request names, a scenario's steps share series. These cost as much as this many named steps. */
 const UNNAMED_STEPS = 1.6;
 /** One series takes this many bytes in a compressed push. */
 const SERIES_BYTES = 36;
@@ -56,7 +56,7 @@ export function pushesOf(swarm: PushingSwarm): Pushes {
   const unnamed = UNNAMED_STEPS * test.scenarios;
   const steps = isLean(swarm) ? Math.min(unnamed, test.steps) : test.steps;
   const numbers = AGENT.numbers + WORKER_SERIES * workers + SCENARIO.numbers * test.scenarios + STEP.numbers * steps;
-  // With lean detail, all scenarios share the histograms of the request phases, except that of the waiting time.
+  // With `--metrics-detail lean`, scenarios share one histogram per request phase, except for the waiting phase.
   const ofScenarios = isLean(swarm) ? SCENARIO.histograms + 2 * test.scenarios : SCENARIO.histograms * test.scenarios;
   const histograms = AGENT.histograms + ofScenarios + STEP.histograms * (isClassic ? unnamed : steps);
   const seriesPerAgent = Math.min(MAX_SERIES, Math.round(numbers + histograms * (isClassic ? CLASSIC_SERIES : 1)));

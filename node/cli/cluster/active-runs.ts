@@ -1,4 +1,4 @@
-// Asks the swarm of `up` for its active runs, and stops them.
+// Lists and stops the active runs of a swarm that `loadswarm up` created.
 
 import { setTimeout as sleep } from "node:timers/promises";
 import { type Call, fetchRuns, fetchSummary, type RunEntry } from "../../client/client.ts";
@@ -8,7 +8,7 @@ import { LoadswarmError } from "../../common/errors.ts";
 import { hasEnded } from "../../summary/exit-code.ts";
 import type { KubeObject } from "./objects.ts";
 
-/** How long to wait for a stopped run to finish its iterations and teardown. Longer would delay a forced removal. */
+/** How long a stopped run gets to finish its iterations and teardown. A higher value would delay `down --force`. */
 const END_WITHIN_MS = 100_000;
 const POLL_MS = 500;
 /** Time for commands that follow a run to fetch its final summary. They poll every one to five seconds. */
@@ -26,7 +26,7 @@ export async function activeRuns(client: FailoverClient, own: readonly KubeObjec
   return runs.filter(({ state }) => state === "scheduled" || state === "running");
 }
 
-/** Stops the runs, and waits until commands that follow them can have fetched the summaries. @throws LoadswarmError */
+/** Stops the runs, then gives commands such as `watch` time to fetch the final summaries. @throws LoadswarmError */
 export async function stopRuns(client: FailoverClient, runs: readonly RunEntry[], signal: AbortSignal): Promise<void> {
   const caller = (request: Call) => client.call(request);
   await caller({ method: "POST", path: "/api/v1/stop" });

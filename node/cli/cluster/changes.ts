@@ -53,7 +53,7 @@ export function changeLines(change: Change): string[] {
   return lines.length === 0 ? ["no setting changes"] : [...lines, "no pod is replaced"];
 }
 
-/** Returns why a run would lose load through the change, or null if it would go on. */
+/** Returns why the change would make an active run lose load, or null if the change is harmless. */
 export function harmOf(change: Change): string | null {
   const { before, after, own } = change;
   const dropped = (key: "allowTargets" | "tolerations" | "meshFrom") =>

@@ -4,7 +4,7 @@ import { EXIT } from "../../common/errors.ts";
 import type { Io } from "../../common/io.ts";
 import { printableLines } from "../../common/printable.ts";
 
-/** Resolves to the exit code. `left` says what remains if the work is interrupted. */
+/** Runs `work` and resolves to the exit code. On Ctrl-C, prints the lines in `left`, which say what is left behind. */
 export async function untilInterrupted(
   io: Io,
   left: readonly string[],

@@ -35,7 +35,7 @@ const TEST = "/test";
 const OPERATOR = "/etc/loadswarm/operator";
 /** The pod also gets each Secret's variables with this prefix, so that `publish` knows which to pass to the test. */
 const ENV_PREFIX = "TEST_VARIABLE_";
-/** A process that was killed exits with this code. */
+/** The exit code of a process that was killed with SIGKILL. */
 const KILLED = 137;
 /** A CronJob skips a run that cannot start within this time. Otherwise the load could start hours late. */
 const STARTING_DEADLINE_SECONDS = 120;
@@ -95,7 +95,7 @@ function keyOf(path: string, index: number): string {
     .slice(-200)}`;
 }
 
-/** Other files are stored as base64, because YAML parsers differ on control characters, line ends and indentation. */
+/** Text that is not plain is stored as base64, as YAML parsers differ on control characters, line ends and indents. */
 function isPlainText(content: Buffer): boolean {
   return isUtf8(content) && !/^\s|[^\P{C}\n\t]|[\u2028\u2029]/u.test(content.toString());
 }

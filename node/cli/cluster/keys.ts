@@ -1,4 +1,4 @@
-// Makes the Secrets of a swarm that it still lacks. A key that exists is never replaced, because agents are using it.
+// Creates the Secrets that a swarm still lacks. Existing keys are never replaced, because agents are using them.
 
 import { randomBytes } from "node:crypto";
 import { loadswarmText, type Place, placeText } from "../../client/kubernetes/failures.ts";
@@ -19,7 +19,7 @@ export interface Keys {
   readonly operator: string;
 }
 
-/** Keys that all sites of a swarm share, in base64 as in a Secret. The API token is not shared. */
+/** Keys that all clusters of one swarm share, in base64 as in a Secret. The API token is not shared. */
 export interface SharedKeys {
   readonly swarm: string;
   readonly operator: string;
@@ -49,7 +49,7 @@ export function secretIn(objects: readonly KubeObject[], name: string): KubeObje
   return objects.find(({ kind, metadata }) => kind === "Secret" && metadata.name === name);
 }
 
-/** `existing` are the objects of the namespace. @throws LoadswarmError CONFIG_INVALID */
+/** Generates the Secrets that are missing from `existing`, the namespace's objects. @throws LoadswarmError CONFIG_INVALID */
 export function keysBeside(existing: readonly KubeObject[], shared?: SharedKeys): Keys {
   const found = (name: string) => secretIn(existing, name);
   const encoded = (text: string): string => Buffer.from(text).toString("base64");

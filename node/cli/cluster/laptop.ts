@@ -3,7 +3,7 @@
 import { shellWord } from "../../client/command-text.ts";
 import type { Place } from "../../client/kubernetes/failures.ts";
 
-/** Three agents of this size fit on two cores, of which Kubernetes reserves one. Each may burst to a whole core. */
+/** Pod size for a laptop. Three agents fit on two cores, of which Kubernetes reserves one. Each may burst to a core. */
 export const LAPTOP_SIZE = { millicores: 250, memoryMiB: 768 };
 
 export function isOnLaptop({ context }: Place): boolean {

@@ -10,7 +10,7 @@ import { type Observed, problemOfPod } from "./pod-problems.ts";
 const MAX_REASONS = 10;
 const MAX_NAMES = 20;
 
-/** `agents` are the pods that have joined the swarm. Resolves to one line for each reason. */
+/** Resolves to one line per reason why nodes have no agent. `agents` are the pods that have joined the swarm. */
 export async function missingAgents(
   kubectl: Kubectl,
   observed: Observed,

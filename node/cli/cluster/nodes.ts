@@ -1,10 +1,10 @@
-// Reads from the nodes why they cannot run an agent.
+// Inspects Kubernetes nodes to find out why they cannot run an agent.
 
 import type { Kubectl } from "../../client/kubernetes/kubectl.ts";
 import { list } from "./namespace.ts";
 import { conditionOf, type Fields, type KubeObject } from "./objects.ts";
 
-/** Kubernetes lets every DaemonSet tolerate the taints that it sets itself for a cordon or for pressure. */
+/** Taints that Kubernetes puts on a cordoned node or one under resource pressure. Every DaemonSet tolerates them. */
 const TOLERATED_BY_DAEMON_SETS = /^node\.kubernetes\.io\/(unschedulable|\w+-pressure)$/;
 
 /** Resolves to an empty list if the user may not list nodes, which is the case for the `admin` role. */

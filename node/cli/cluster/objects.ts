@@ -13,12 +13,12 @@ export interface KubeObject extends Fields {
   metadata: { name: string; labels?: Record<string, string>; annotations?: Record<string, string> } & Fields;
 }
 
-/** The package's folder has the Dockerfile and `k8s/`. */
+/** The root folder of the installed package, which contains the Dockerfile and `k8s/`. */
 export const PACKAGE = fileURLToPath(new URL("../../../", import.meta.url));
 export const MANAGED_BY = "app.kubernetes.io/managed-by";
 /** Annotation on the pod template that hashes the configuration, so that pods restart when the configuration changes. */
 export const CHECKSUM = "loadswarm.io/checksum";
-/** Labels for the pods of Jobs. The name is not `loadswarm`, or the agents' Services would select these pods. */
+/** Labels for the pods of Jobs. With the name `loadswarm`, the agents' Services would select these pods too. */
 export const JOB_LABELS = { "app.kubernetes.io/name": "loadswarm-job", "app.kubernetes.io/part-of": "loadswarm" };
 export const API_SERVICE = "loadswarm-api";
 export const USER_IDS = ["runAsUser", "runAsGroup", "fsGroup"];
@@ -58,7 +58,7 @@ export function withoutUserIds(context: Fields): Fields {
   return Object.fromEntries(Object.entries(context).filter(([name]) => !USER_IDS.includes(name)));
 }
 
-/** Names the first few objects in a message. */
+/** Formats the names of the first three objects for use in a message. */
 export function someOf(objects: readonly KubeObject[]): string {
   const named = objects.slice(0, 3).map(nameOf).join(", ");
   return objects.length > 3 ? `${named} and ${objects.length - 3} more` : named;

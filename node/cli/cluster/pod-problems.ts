@@ -29,12 +29,12 @@ export interface Problem {
 
 /** How long a fatal problem must persist before `up` fails. A registry may fail once, and a status may be stale. */
 const LASTING_MS = 10_000;
-/** An autoscaler looks for pods without a node every 10 s, and may wait for more of them before it responds. */
+/** How long to wait for an autoscaler. It looks for unscheduled pods every 10 s, and may wait to batch them. */
 const AUTOSCALER_MS = 40_000;
 /** The cluster autoscaler and Karpenter record these events for a pod when they add a node for it. */
 const ADDS_NODE = /^(TriggeredScaleUp|Nominated)$/;
 const PULL_FAILED = /^(ErrImagePull|ImagePullBackOff|InvalidImageName|ErrImageNeverPull)$/;
-/** Matches all warnings except the scheduler's (outdated once the pod has a node) and failed probes (normal at start). */
+/** Matches pod warnings, except the scheduler's (stale once the pod has a node) and failed probes (normal at start). */
 const OF_A_NODE = /^(?!\d+\/\d+ nodes|\w+ probe )/;
 
 /** Returns the most important problem. A problem that affects at most `tolerated` pods does not make `up` fail. */

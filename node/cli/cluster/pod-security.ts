@@ -17,7 +17,7 @@ export function namespaceFor(name: string, { mesh }: Site): KubeObject {
 }
 
 /**
- * Returns the namespace that must be applied, or nothing if the level of the existing one can stay.
+ * Returns the Namespace object to apply if its Pod Security level must change, and otherwise an empty list.
  * @throws LoadswarmError USAGE, UNAUTHORIZED
  */
 export async function relabelled(

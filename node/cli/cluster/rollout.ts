@@ -15,7 +15,7 @@ import { CHECKSUM, type KubeObject, MANAGED_BY } from "./objects.ts";
 import { isScalingUp, type Observed, type Problem, problemOf } from "./pod-problems.ts";
 import type { Site } from "./sites.ts";
 
-/** Up to a tenth of the agents may be missing. With more missing, Kubernetes would not finish a rolling update either. */
+/** `up` succeeds with up to a tenth of the agents missing, the same margin that the rolling update allows. */
 const MISSING_ONE_IN = 10;
 /**
  * `up` stops waiting for the last few agents after this long without progress. That covers the kubelet's first retry of
@@ -49,14 +49,14 @@ export interface Waiting {
 export interface Formed {
   /** These pods have joined the swarm. */
   readonly pods: readonly KubeObject[];
-  /** The number of members at other sites. */
+  /** The number of swarm members outside this cluster. */
   readonly others: number;
 }
 
 interface State {
   readonly progress: string;
   readonly problem: Problem | null;
-  /** This is set when the swarm lacks at most a few agents. */
+  /** Set once all agents, or all but a tolerated few, have joined the swarm. */
   readonly formed?: Formed;
   /** `formed` is accepted as the result after this long without progress. */
   readonly acceptAfterMs?: number;
@@ -68,14 +68,14 @@ export function pollIntervalMs(pods: number): number {
   return Math.min(5000, Math.max(1500, 15 * pods));
 }
 
-/** The client uses the swarm's own token, because one in the user's environment belongs to another swarm. */
+/** Returns a client that uses the token stored in the cluster. A token in the user's environment is for another swarm. */
 export function swarmClient({ place }: Kubectl, io: Io): FailoverClient {
   const to = `k8s://${place.namespace}`;
   const { context } = place;
   return new FailoverClient(() => podDirectory(to, context, null, io), { address: { to, context } });
 }
 
-/** `missing` has a line for each reason why nodes have no agent. @throws LoadswarmError UNREACHABLE */
+/** Waits until the pods form one swarm. `missing` says why some nodes have no agent. @throws LoadswarmError UNREACHABLE */
 export async function untilOneSwarm(waiting: Waiting): Promise<Formed & { readonly missing: readonly string[] }> {
   const { kubectl, timeoutMs, say, signal } = waiting;
   /** When each progress message and each kind of problem was first seen. A repeated one does not count as progress. */
@@ -190,7 +190,7 @@ async function failureOf(kubectl: Kubectl, { progress, problem, observed }: Stat
   }
   const readLog = (pod: string) => kubectl.run(["logs", pod, "--container=agent", "--tail=5"]).catch(() => "");
   const log = problem.crashedPod === undefined ? "" : await readLog(problem.crashedPod);
-  // If no pod is ready, the nodes' own reasons would only repeat the problem.
+  // If no pod is ready, omit the reasons per node, because they would only repeat `problem.text`.
   const nodes = ready.length > 0 || observed?.pods.length === 0 ? missing : [];
   return new LoadswarmError("UNREACHABLE", problem.text, [...nodes, `${log}${problem.hint}`, next].join("\n"));
 }

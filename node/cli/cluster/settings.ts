@@ -22,7 +22,7 @@ import { givenSite, type Site } from "./sites.ts";
 
 /** The settings are stored in the cluster as JSON, so fields may be added but not renamed or removed. */
 export interface Settings extends Site, Placement, PushSettings {
-  /** Null means this version's image, from the repository that the chart names. */
+  /** Null means the default image: the repository in the Helm chart's values, tagged with this version. */
   readonly image: string | null;
   readonly isDaemonSet: boolean;
   /** The size of the Deployment. If `isDaemonSet` is true, the Deployment runs in addition to the DaemonSet. */
@@ -61,7 +61,7 @@ export const DEFAULTS: Settings = {
 
 /** The lowest --memory that is accepted. An idle agent uses half of it. */
 const MIN_MEMORY_MIB = 256;
-/** No larger swarm has been simulated, so a larger number is most likely mistyped. */
+/** The highest --agents accepted. No larger swarm has been simulated, so a larger number is most likely a typo. */
 const MAX_AGENTS = 10_000;
 
 /** Returns the settings that the flags change. @throws LoadswarmError USAGE, CONFIG_INVALID */
@@ -114,7 +114,7 @@ function givenPushes(values: Invocation<"up">["values"]): PushSettings {
   };
 }
 
-/** Says how much the agents push, because receivers have quotas. There is no line if they push nothing. */
+/** Returns a line on how many metrics the agents push, as receivers have quotas. Empty if remote write is off. */
 export function pushLines(settings: Settings, agents: number, test?: PushingSwarm["test"]): string[] {
   const workers = Math.ceil(settings.millicores / 1000);
   return settings.remoteWriteUrl === "" ? [] : [pushesSentence({ ...settings, agents, workers, test })];
@@ -158,7 +158,7 @@ export async function sizeFor(file: string, settings: Settings, io: Io): Promise
   const { cost } = toolOf(plan);
   const cores = settings.millicores / 1000;
   const machines = {
-    // The estimate leaves one core of a node to the system.
+    // Add one core, because `capacityFor` reserves one core of each node for the system.
     nodeCores: Math.ceil(cores) + 1,
     nodes: null,
     requestsPerCore: (cost.requestsPerCore * cores) / Math.ceil(cores),

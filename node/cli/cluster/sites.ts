@@ -13,16 +13,16 @@ const MODES_HINT =
 const MESH_PORT = 7400;
 /** An agent refuses to start if its zone name is longer. */
 const MAX_ZONE_LENGTH = 100;
-/** How many addresses to offer for --join. More would not speed up a join, and fewer might all become stale. */
+/** How many addresses to suggest for --join. A higher value would not speed up a join, a lower one risks all going stale. */
 const JOIN_ADDRESSES = 3;
 export const MESH_POLICY = "networkpolicy/loadswarm-mesh";
 
 export interface Site {
-  /** If this is empty, each pod has the zone of its node. */
+  /** If empty, each agent takes the zone of its Kubernetes node. */
   readonly zone: string;
   readonly join: readonly string[];
   readonly mesh: (typeof MODES)[number];
-  /** If this is empty, any address may connect to an exposed mesh. */
+  /** CIDR blocks that may connect to the agents with `--mesh pod` or `--mesh node`. Empty allows any address. */
   readonly meshFrom: readonly string[];
 }
 
@@ -57,7 +57,7 @@ function checkBlock(block: string): void {
   throw usageError(`--mesh-from ${JSON.stringify(block)} is not a CIDR block`, hint);
 }
 
-/** Checks that the new settings fit those that the cluster has kept. @throws LoadswarmError USAGE */
+/** Checks --mesh, --join and --mesh-from for conflicts, including stored values. @throws LoadswarmError USAGE */
 export function checkSite(site: Site): void {
   if (site.mesh === "closed" && site.join.length > 0)
     throw usageError("--join needs --mesh pod, node or outbound", `${MODES_HINT} --join '' joins no site.`);

@@ -63,7 +63,7 @@ function configOf(settings: Settings, operator: string): KubeObject {
     LOADSWARM_OPERATORS: operator,
     LOADSWARM_API_TOKEN_FILE: TOKEN_FILE,
     LOADSWARM_API_HOST: API_SERVICE,
-    // With this, `kubectl exec POD -- loadswarm status` needs no flag.
+    // This variable lets `kubectl exec POD -- loadswarm status` work without --token-file.
     LOADSWARM_TOKEN_FILE: TOKEN_FILE,
     ...(remoteWriteUrl !== "" && { LOADSWARM_REMOTE_WRITE_URL: remoteWriteUrl }),
     ...(intervalMs !== undefined && { LOADSWARM_REMOTE_WRITE_INTERVAL: `${intervalMs}ms` }),

@@ -17,8 +17,8 @@ import { warnAboutVus } from "../vu-warning.ts";
 import { warn } from "../warnings.ts";
 
 /**
- * After an uncaught exception, the agent leaves gracefully so that its share is taken over at once. It exits anyway
- * after this long.
+ * After an uncaught exception, the agent leaves the swarm gracefully, so that the other agents take over its load at
+ * once. If leaving takes longer than this, the process exits anyway.
  */
 const CRASH_LEAVE_TIMEOUT_MS = 10_000;
 
@@ -35,7 +35,7 @@ export async function command({ values, io }: Invocation<"agent">): Promise<numb
   try {
     const plan = await planAtStart(values, io);
     const agent = await startAgent({ ...configOf(values, plan), ...storageOf(values, io) });
-    // libp2p does not catch every failure of a link, and such a failure must not stop the load.
+    // libp2p does not catch every failure of a peer connection, and those failures must not stop the load.
     process.on("unhandledRejection", (cause) =>
       agent.log.error({ err: cause }, "unhandled promise rejection; continuing"),
     );
@@ -138,7 +138,7 @@ async function planAtStart(values: Invocation<"agent">["values"], io: Io): Promi
   const own = { target, env, zones, ...programsIn(values), "target-url": defaultTarget, "min-agents": minAgents };
   const loaded = await loadSource(values.publish, { ...own, "max-files-size": values["max-files-size"] }, io, "agent");
   checkPlanAtStart(loaded);
-  // Estimate the swarm's threads: the run starts with `minAgents` agents, which usually have this agent's options.
+  // Estimate the swarm's load threads by assuming `minAgents` agents, each with as many threads as this agent.
   warnAboutVus(loaded.plan, loaded.plan.start.minAgents * (values.workers ?? usableCores()), io);
   return loaded;
 }

@@ -37,7 +37,7 @@ const POLL_MS = 500;
 const MAX_PAUSE_AFTER_PASS_MS = 1000;
 /** How many times to repeat a step that missed its rate although the agents had spare capacity. */
 const MAX_REPEATS = 4;
-/** Exit codes with which a step counts as passed or failed. Any other exit code ends the search. */
+/** Exit codes of a step's run that count as a pass or a failure. Any other exit code ends the search. */
 const JUDGED: readonly number[] = [EXIT.pass, EXIT.thresholdsFailed, EXIT.rateNotMet];
 
 type Start = (document: string) => Promise<RunSource>;
@@ -102,7 +102,7 @@ async function withGenerator(
   });
 }
 
-/** Adds each step to `steps` as it ends, and resolves to the exit code. */
+/** Runs the search, appending each finished step to `steps`. Resolves to the exit code. */
 async function search(
   { values, io }: Invocation<"breakpoint">,
   { plan, document }: LoadedPlan,
@@ -148,7 +148,7 @@ async function search(
         warn(`giving up, because the step at ${level} missed load ${repeats + 1} times; ${cause}`, io);
         return EXIT.rateNotMet;
       }
-      // In a very short step, a single stall looks like saturation. So repeat the first step that blames the generator.
+      // In a short step, one stall looks like saturation, so repeat the first step that is limited by the generator.
       const isFirstBlame = step.limitedBy === "generator" && !wasSaturated;
       wasSaturated ||= isFirstBlame;
       repeats = disturbance !== null || isFirstBlame ? Math.min(MAX_REPEATS, repeats + 1) : 0;

@@ -24,7 +24,7 @@ import { checkOutputs } from "../output/outputs.ts";
 import { textTable } from "../output/text-table.ts";
 import { warn } from "../warnings.ts";
 
-/** The most rows in the table: five for the run as a whole, and the rest for the steps that changed most. */
+/** The table's row limit: five rows for the run as a whole, and the rest for the steps that changed most. */
 const MAX_ROWS = 25;
 
 export async function command({ values, positionals, io }: Invocation<"compare">): Promise<number> {

@@ -16,7 +16,7 @@ import type { Invocation } from "../invocation.ts";
 import { COMMAND_TOOLS } from "../tools.ts";
 import { warn } from "../warnings.ts";
 
-/** A HAR file holds the responses too, so it may be far larger than its plan. V8's strings end at 512 MiB. */
+/** A HAR file includes responses, so it may be far larger than a plan. V8 cannot hold a string above 512 MiB. */
 const MAX_HAR_BYTES = 256 * 1024 * 1024;
 const HINT = "Give an Artillery file in YAML or JSON, a HAR file, a file with a curl command, or - for stdin.";
 

@@ -24,7 +24,7 @@ import { warn } from "../warnings.ts";
 
 type Values = Invocation<"job">["values"];
 
-/** A CronJob adds 11 characters to its name, and the name of a Job must fit into a label. */
+/** A CronJob appends 11 characters to its name to name each Job, and a Job's name is limited to 63 characters. */
 const MAX_NAME_LENGTH = 52;
 /** `kubectl apply` without --server-side copies an object into an annotation of at most this size. */
 const MAX_ANNOTATION_BYTES = 256 * 1024;
@@ -106,7 +106,7 @@ function withPortablePaths(values: Values): Values {
   return { ...values, ...Object.fromEntries(paths) };
 }
 
-/** Turns non-default options back into flags. Paths such as --python are left out, since the image has its own. */
+/** Turns non-default options back into flags. Program paths such as --python are omitted, as the image sets them. */
 function argumentsOf(values: Values): string[] {
   return PUBLISHED_BY_JOB.filter(({ name }) => !(name in programsIn({}))).flatMap(({ name, type, default: usual }) => {
     const value: unknown = values[name];
@@ -125,7 +125,7 @@ function nameOf(planName: string): string {
   return OF_THE_SWARM.test(name) ? `${name}-test` : name;
 }
 
-/** Reads the variables in the Secrets, which a test may need to load. They are never printed. Null if unreadable. */
+/** Reads variables from the Secrets, as loading the test may need them. They are never printed. Null if unreadable. */
 async function variablesOf(
   secrets: readonly string[],
   kubectl: () => Promise<Kubectl>,

@@ -12,7 +12,7 @@ import type { Invocation } from "../invocation.ts";
 import { loadSource } from "../source/load-source.ts";
 import { toolOf } from "../tools.ts";
 
-/** The lowest default for SNAT ports among the cloud providers. A plan that needs more gets a note. */
+/** The lowest default number of SNAT ports per node among cloud providers. A note is printed if a plan needs more. */
 const MIN_SNAT_PORTS = 64;
 /** Matches the origins that are reached without NAT: private addresses, and names within a cluster or network. */
 const PRIVATE =

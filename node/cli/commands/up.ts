@@ -28,7 +28,7 @@ const RIGHTS: readonly Right[] = [
   ["list", "pods"],
   ["create", "pods/portforward"],
 ];
-/** Server-side apply stores no copy of the object in an annotation. --force-conflicts overrides `kubectl scale`. */
+/** Server-side apply avoids copying each object into an annotation. --force-conflicts overrides `kubectl scale`. */
 const APPLY = ["apply", "--server-side", "--force-conflicts", "--field-manager=loadswarm"];
 
 export async function command(invocation: Invocation<"up">): Promise<number> {
@@ -152,7 +152,7 @@ function runningIn(own: readonly KubeObject[]): Settings | null {
   return { ...DEFAULTS, ...storedIn(own), replicas: spec.replicas, image: spec.template.spec.containers[0].image };
 }
 
-/** Settings that no flag gives keep their value in the cluster, including a size set by `kubectl scale`. */
+/** Merges the flags with the stored settings. Omitted flags keep their value, even a size set by `kubectl scale`. */
 async function settingsOf(
   { values, io }: Invocation<"up">,
   place: Place,

@@ -8,13 +8,13 @@ const MAX_TEXT_CHARS = 2000;
 const MAX_TEXT_LINES = 40;
 const MAX_BINARY_BYTES = 128;
 const BYTES_PER_LINE = 16;
-/** Masking looks this far beyond the part that is shown, so that a credential at the cut is still recognised. */
+/** This much text past the truncation point is masked too, so that a credential that is cut in half is recognised. */
 const MASKED_MARGIN = 4096;
 
 /** Matches control characters that indicate binary data. ESC is not among them, because logs use it for colour. */
 // oxlint-disable-next-line no-control-regex
 const BINARY = /[\0-\x06\x0e-\x1a\x1c-\x1f]/;
-/** Text in a single-byte encoding has a few bytes that are invalid UTF-8. Above this share, the body counts as binary. */
+/** A body counts as binary if more than this fraction is invalid UTF-8. Text in Latin-1 has a few invalid bytes. */
 const MAX_INVALID_SHARE = 0.1;
 
 export interface Style {

@@ -80,7 +80,7 @@ export function messageLines(start: string, fields: readonly string[], body: str
   return body.length === 0 ? [start, ...head] : [start, ...head, "", ...body];
 }
 
-/** Lists the phases that the request went through. Some drivers cannot tell connecting from sending. */
+/** Formats the duration of each phase of a request. Some protocols cannot time connecting and sending separately. */
 export function timingsOf({ setup, startMs, writtenMs, firstByteMs, endMs }: Exchange): string {
   const phases: [string, number][] = [];
   if (setup) phases.push(["blocked", setup.blockedMs], ["connecting", setup.connectingMs]);

@@ -51,7 +51,7 @@ const VARIABLE = /\{\{\s*(\w+)\s*\}\}/g;
 
 export class Secrets implements Masking {
   readonly #variables: ReadonlySet<string>;
-  /** Maps each credential that has been seen to the name of a header that would carry it. */
+  /** Maps each credential seen so far to a header name, so that `maskCredentials` can treat it as a header's value. */
   readonly #seen = new Map<string, string>();
   readonly #maskValues: Mask;
   #request = NO_REQUEST;

@@ -20,12 +20,12 @@ interface Tally {
   failed: number;
 }
 
-/** A step that has begun. */
+/** A step that has started, with what has been seen of it so far. */
 interface Begun {
   readonly step: ObservedStep;
   readonly title: string;
   request: PreparedRequest | null;
-  /** The latest response in a chain of redirects. Whether it is the final one is known only at the next event. */
+  /** The latest response in a chain of redirects. Only the next event shows whether it was the final response. */
   hop: Exchange | null;
   /** The step's checks that have been reported so far. */
   readonly checks: Check[];
@@ -49,7 +49,7 @@ export class Transcript implements Observer {
   /** The titles of the sections that have failed. */
   readonly #failed = new Set<string>();
   #title = "";
-  /** Lines not yet printed. A response waits for its captures, which reveal which of its values must be masked. */
+  /** Output not yet printed. A response is held back until its captures are known, as captured secrets must be masked. */
   #pending: (() => readonly string[])[] = [];
 
   constructor(write: (text: string) => void, style: Style, plan: Plan) {
@@ -146,12 +146,12 @@ export class Transcript implements Observer {
   onCheck(given: string, passed: boolean, actual: string | null): void {
     count(this.#tallies.check, passed);
     const step = this.#step;
-    // The check of a script belongs to no step, and has nothing to show but its name.
+    // A script's check belongs to no step, so print only its name and result.
     if (step === undefined) return this.#print([`  ${passed ? "✓" : "✗"} check ${this.#style.masking.text(given)}`]);
     const reported = this.#current!.checks;
     const check = step.checks.find((one) => one.name === given && !reported.includes(one))!;
     reported.push(check);
-    // The default name of a check repeats the name of its step.
+    // A check's default name starts with the step's name, so strip that prefix.
     const name = check.name.startsWith(`${step.name}: `) ? check.name.slice(step.name.length + 2) : check.name;
     this.#pending.push(() => [`  ${checkLine({ ...check, name }, passed, actual, this.#style)}`]);
   }
@@ -196,7 +196,7 @@ export class Transcript implements Observer {
     this.#current = begun;
   }
 
-  /** A script names its requests by their URLs, which may hold credentials. */
+  /** Masks the title of a script's request, because the title is a URL, which may contain credentials. */
   #titleOf({ step, title }: Begun): string {
     return this.#planned.has(step.name) ? title : this.#style.masking.text(title);
   }

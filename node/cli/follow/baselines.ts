@@ -17,7 +17,7 @@ export interface BaselineOptions {
   readonly "max-worse"?: number | null;
   /** If given, baselines whose load differs from this plan's are refused before the run starts. */
   readonly plan?: Plan;
-  /** Undefined for a run on this machine. */
+  /** The client for the swarm, or undefined for a run on this machine. */
   readonly client?: FailoverClient;
 }
 

@@ -17,7 +17,7 @@ const RETRY_MS = 1000;
  */
 const OTHER_REQUEST_FRACTION = 1 / 3;
 
-/** The returned source's methods throw an `OverdueError` at the deadline. Tests pass a shorter `overdueMs`. */
+/** Wraps `source` so that its methods throw an `OverdueError` at the deadline. Tests pass a shorter `overdueMs`. */
 export function bounded(source: RunSource, io: Io, note: (text: string) => void, overdueMs = OVERDUE_MS): RunSource {
   const deadline = new Deadline(note, overdueMs, () => source.isOutOfReach?.() === true);
   const { logs, samples, setupData } = source;
@@ -26,7 +26,7 @@ export function bounded(source: RunSource, io: Io, note: (text: string) => void,
   let hasSignal = false;
   let isStopDue = false;
 
-  /** On the first Ctrl-C, resolve to `instead`, so that stopping the run does not wait for a stalled request. */
+  /** Awaits `pending`, but resolves to `instead` on the first Ctrl-C, so that a stalled request cannot delay the stop. */
   const unlessSignalled = async <T>(pending: Promise<T>, instead: T | null): Promise<T> => {
     const { promise, resolve } = Promise.withResolvers<T>();
     const undo = io.onInterrupt(() => {

@@ -1,7 +1,7 @@
-// Serves a swarm's console on this machine, and passes each request to an agent that responds.
+// Serves a swarm's web console on this machine, and forwards each request to an agent that responds.
 //
-// The token is added here, so the browser never has it. That makes this server as powerful as the token, so it listens
-// on loopback and refuses the pages of other origins, as an agent without tokens does.
+// The proxy adds the API token, so the browser never sees it. Anyone who reaches the proxy has the token's rights, so
+// it listens on loopback only and refuses cross-origin requests, as an agent without tokens does.
 
 import { createServer, type IncomingHttpHeaders, type IncomingMessage, type Server } from "node:http";
 import { isAllowedRequest } from "../../api/same-origin.ts";
@@ -34,7 +34,7 @@ export function consoleProxy(client: FailoverClient): Server {
 
 async function respond(client: FailoverClient, request: IncomingMessage): Promise<RawResponse> {
   const { method = "GET", url: path = "", headers } = request;
-  // Anything but a path could change the host to which the token is sent.
+  // Accept only a path, because an absolute URL could send the token to another host.
   if (!path.startsWith("/") || !isAllowedRequest(method, headers))
     return refusal(
       403,

@@ -1,13 +1,13 @@
-// Limits how long a command follows a run, and tells the user what it is waiting for.
+// Limits how long a command follows a run, and tells the user what the command is waiting for.
 //
-// Each request has a timeout, but a client tries up to 64 agents in turn and gives one that is alive a minute. So only
-// a limit on the whole wait lets the command end at a stated time.
+// Timeouts per request are not enough, because a client tries up to 64 agents in turn and waits a minute for a live
+// one. Only a limit on the total wait lets the command end at a predictable time.
 
 import { LoadswarmError } from "../../common/errors.ts";
 import type { Summary } from "../../core/summary-type.ts";
 import { hasEnded } from "../../summary/exit-code.ts";
 
-/** How long the command keeps waiting after a run should have ended. Collecting the results takes at most half of it. */
+/** How long the command keeps waiting after a run should have ended. Collecting results takes at most half this time. */
 export const OVERDUE_MS = 60_000;
 /** `OVERDUE_MS` is counted in this many timer ticks, so time in which the command is suspended does not count. */
 const TICKS = 60;
@@ -57,7 +57,7 @@ export class Deadline {
     });
   }
 
-  /** Moves the deadline to the run's expected end. If that is unknown, the deadline applies to the next summary. */
+  /** Moves the deadline to the run's expected end. If the end is unknown, the deadline limits the wait for the next summary. */
   heard(summary: Summary): void {
     const { state, phase, durationSeconds, endsWithinSeconds } = summary;
     const last = this.#last;

@@ -22,10 +22,10 @@ import { type LogPage, logPrinter } from "./script-log.ts";
 
 /** The summary is polled once a second, which is how often agents report. */
 const POLL_MS = 1000;
-/** Polling speeds up once the local agent has finished its part, because the run is then about to end. */
+/** The shorter polling interval used once the local agent has finished sending load, as the run is about to end. */
 const ENDING_POLL_MS = 200;
 
-/** The polling interval grows by `POLL_MS` for every this many steps and checks. 5,000 steps make a 3 MB summary. */
+/** The polling interval grows by `POLL_MS` per this many steps and checks, since 5,000 steps make a 3 MB summary. */
 const ROWS_PER_POLL = 2000;
 const MAX_POLL_INTERVALS = 5;
 
@@ -37,19 +37,19 @@ export interface RunSource {
   readonly plan?: string | undefined;
   /** Undefined for a run in this process. */
   readonly address?: SwarmAddress;
-  /** A live summary may lack its tables if the caller says from when it has some. */
+  /** `tablesAtSeconds` is the run time of the caller's copy of the large tables. A live summary may then omit them. */
   summary(tablesAtSeconds?: number): Promise<Summary>;
-  /** Returns the lines that the run has logged after a position. */
+  /** Returns the lines that the run has logged after the position `after`. */
   logs?(after: number): Promise<LogPage>;
   /** As in k6, the lines of `console.debug` are shown only on request. */
   readonly showsDebug?: boolean;
   /** Returns the JSON text that the run's setup returned. */
   setupData?(): Promise<string | null>;
   readonly samples?: SampleSource;
-  /** Undefined if this command joined a run that another command started. */
+  /** Exchanges messages with the run's child processes. Undefined if another command started the run. */
   readonly messages?: MessageSource | undefined;
   stop(): Promise<void>;
-  /** Resolves when the agent in this process has finished its part of the run. A remote source has no such promise. */
+  /** Resolves when the agent in this process has finished sending load. Undefined for a remote run. */
   readonly ending?: Promise<void>;
   /** Returns true while a request is being repeated because no agent has served it. */
   isOutOfReach?(): boolean;
@@ -67,7 +67,7 @@ export interface FollowOptions extends OutputOptions, BaselineOptions {
   readonly onInterrupt: SignalPolicy["onInterrupt"];
   /** The command reads these files, so no output may overwrite them. */
   readonly inputs?: readonly string[];
-  /** Runs after the run has ended. It resolves to true if it has printed a summary in place of the text summary. */
+  /** Called after the run has ended. Resolves to true if it printed a summary that replaces our text summary. */
   readonly afterRun?:
     | ((summary: Summary, io: Io, setupData: () => Promise<string | null>) => Promise<boolean>)
     | undefined;
@@ -75,7 +75,7 @@ export interface FollowOptions extends OutputOptions, BaselineOptions {
   readonly beside?: ((source: RunSource) => Companion) | undefined;
   /** Replaces the exit code of a run that has ended. */
   readonly exitCodeOf?: ((summary: Summary, usual: number) => number) | undefined;
-  /** Returns the reasons why `exitCodeOf` fails a run, if the summary lacks them. They come first in the verdict. */
+  /** Returns extra reasons for a failure that `exitCodeOf` decides. They are listed first in the run's verdict. */
   readonly reasonsOf?: ((summary: Summary) => readonly string[]) | undefined;
   /** Replaces the progress display. */
   readonly progress?: Progress | undefined;
@@ -90,8 +90,8 @@ export interface Follower {
   /** Prints a message without disturbing the progress display. */
   note(text: string): void;
   /**
-   * Follows the run, writes the summary and the output files, and resolves to the exit code. `onInterrupt` replaces the
-   * option of that name. @throws LoadswarmError UNREACHABLE if all agents vanish, OUTPUT_FAILED
+   * Follows the run, writes the summary and the output files, and resolves to the exit code. `onInterrupt` overrides
+   * `FollowOptions.onInterrupt`. @throws LoadswarmError UNREACHABLE if all agents vanish, OUTPUT_FAILED
    */
   finish(source: RunSource, onInterrupt?: SignalPolicy["onInterrupt"]): Promise<number>;
 }
@@ -172,12 +172,12 @@ export async function follower(options: FollowOptions, io: Io): Promise<Follower
   return { note: (text) => progress.note(text), finish };
 }
 
-/** Prints the baseline's warnings, for when our text summary, which would show them, is not printed. */
+/** Prints warnings about the baseline. Needed only when our text summary, which includes them, is not printed. */
 function warnOfBaseline(summary: Summary, io: Io): void {
   for (const warning of warningsOf(summary)) if (warning.topic === "baseline") warn(warningText(warning), io);
 }
 
-/** Adds the variables that the test read as unset but that are set in this shell, which the agents cannot know. */
+/** Lists in `unsentVariables` the variables that were unset for the test but are set in this shell. Agents cannot tell. */
 function withUnsentVariables(summary: Summary, env: Io["env"]): Summary {
   // LOADSWARM_* variables are never meant for a test.
   const names = summary.unsetVariables?.filter((name) => env[name] !== undefined && !name.startsWith("LOADSWARM_"));
@@ -235,8 +235,8 @@ async function untilEnded(
     if (printLogs !== null) await interrupts.unlessExiting(printLogs());
     progress.update(summary);
     if (hasEnded(summary)) return summary;
-    // Each poll takes a few milliseconds of CPU from the load. A local run signals its end, so it is polled only when
-    // the progress display needs an update.
+    // Each poll takes a few milliseconds of CPU away from sending load. A local run reports its end through
+    // `source.ending`, so poll it only when the progress display needs an update.
     const pacedMs = pollIntervalMs(summary, pollMs);
     const nextMs = source.ending === undefined ? pacedMs : Math.max(pacedMs, Math.ceil(progress.untilNextMs()));
     if (isStopping || !interrupts.shouldStop)
@@ -257,7 +257,7 @@ async function untilEnded(
   return null;
 }
 
-/** The progress display shows no tables, so those of a large run are fetched only now and then, for a partial summary. */
+/** Refetches a large run's tables only occasionally. Only a partial summary needs them, not the progress display. */
 function withOlderTables(source: RunSource): RunSource {
   let latest: Summary | null = null;
   return { ...source, summary: async () => (latest = withTablesOf(latest, await source.summary(tablesAtOf(latest)))) };

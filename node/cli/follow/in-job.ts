@@ -16,7 +16,7 @@ interface Variables {
   readonly "env-prefix": string | null;
 }
 
-/** Adds the variables with --env-prefix to --env. A Job cannot list a Secret's keys or values in its arguments. */
+/** Adds the variables that start with --env-prefix to --env, since a Job cannot list a Secret's keys in its arguments. */
 export function withPrefixedVariables<V extends Variables>(values: V, io: Io): V {
   const prefix = values["env-prefix"];
   if (!prefix) return values;
@@ -36,7 +36,7 @@ export async function publishOwnRun(client: FailoverClient, publication: Publica
   return published;
 }
 
-/** Retries until an agent responds, since the client does not retry its first contact. Publishing reports any error. */
+/** Retries until an agent responds, as the client never retries its first request. Errors surface later, on publishing. */
 export async function untilReachable(client: FailoverClient): Promise<void> {
   for (const sinceMs = performance.now(); performance.now() - sinceMs < FIRST_CONTACT_MS; await sleep(RETRY_MS)) {
     const outcome: unknown = await fetchMembers((request) => client.call(request)).catch((error: unknown) => error);

@@ -1,4 +1,4 @@
-// Keeps the best summary of a run that a client has seen, for the case that all agents vanish before the run ends.
+// Keeps the most complete summary of a run seen so far, in case all agents vanish before the run ends.
 
 import type { Summary } from "../../core/summary-type.ts";
 
@@ -11,7 +11,7 @@ export function betterOf(earlier: Summary | null, later: Summary): Summary {
   return earlier !== null && work(earlier) > work(later) ? earlier : later;
 }
 
-/** Returns true if `summary` lacks the results of agents that `earlier` had, as after a timeout in collecting them. */
+/** Returns true if `summary` covers fewer agents and less work than `earlier`, as when collecting results timed out. */
 export function lacksAgents(summary: Summary, earlier: Summary | null): boolean {
   return betterOf(earlier, summary) !== summary && summary.agents.reported < earlier!.agents.reported;
 }

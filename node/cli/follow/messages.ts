@@ -7,10 +7,10 @@ import { LoadswarmError } from "../../common/errors.ts";
 import type { Letter, MailPage, MailRequest } from "../../engine/base/mail-schema.ts";
 import { MailSide } from "../../engine/base/mail-side.ts";
 
-/** The interval for polling the members. It is the longest delay of a new agent's first message. */
+/** How often the list of agents is polled. A new agent's first message is delayed by up to this long. */
 const MEMBERS_MS = 2000;
 const RETRY_MS = 200;
-/** The pause between attempts to open a stream doubles up to this time, since some agents and proxies never allow one. */
+/** The longest pause between attempts to open a stream. The pause doubles, as some agents and proxies refuse streams. */
 const MAX_OPEN_PAUSE_MS = 300_000;
 /** After the run has ended, reading an agent's last messages is retried for this long. */
 const LAST_READ_MS = 5000;
@@ -126,7 +126,7 @@ export class RunMessages {
     line.isSending = false;
   }
 
-  /** Returns null after a pause if the request has failed, so that the caller can repeat it. */
+  /** Sends a request to an agent. On failure, pauses and returns null, so that the caller can retry. */
   async #ask(member: string, request: MailRequest): Promise<MailPage | null> {
     const page = await this.#source.exchange(member, request).catch(unlessExpected);
     return page ?? sleep(RETRY_MS, null);

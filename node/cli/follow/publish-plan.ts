@@ -54,7 +54,7 @@ export async function publishPlan(client: FailoverClient, publication: Publicati
   // is also false for our own run if the response to an earlier attempt was lost.
   const runsBefore = await fetchRuns(caller).catch(unlessRefused);
   const failuresBefore = client.failures;
-  // A permit already contains an idempotency key.
+  // A permit (the operator's signature on the plan) already contains an idempotency key, so generate none.
   const ownKey = permit === null ? newJoinKey() : null;
   const response = await post(caller, { ...publication, key: key ?? ownKey }, permit, client.address);
   if (typeof response.run !== "string") {
@@ -67,7 +67,7 @@ export async function publishPlan(client: FailoverClient, publication: Publicati
   return { response, joined: known?.state ?? (hasLostRace ? "scheduled" : null) };
 }
 
-/** Ignores a refusal. The requests before publishing only improve messages, so publishing can go on without them. */
+/** Turns a refusal into null. The requests made before publishing only improve messages, so they may fail. */
 function unlessRefused(error: unknown): null {
   if (error instanceof RefusedError) return null;
   throw error;
@@ -80,7 +80,7 @@ async function upload(caller: (call: Call) => Promise<unknown>, blobs: LoadedPla
   }
 }
 
-/** Returns the timeout for an upload at 100 kB per second. An agent responds only once its peers have the files too. */
+/** Returns an upload's timeout, assuming only 100 kB/s, as an agent copies the files to its peers before responding. */
 export function transferMs(sizeBytes: number): number {
   return 15_000 + Math.ceil(sizeBytes / 100);
 }

@@ -56,7 +56,7 @@ export function watchingClient(values: ClientValues, io: Io, note: (text: string
   });
 }
 
-/** `plan` is the name of the run's plan, if an agent has confirmed that the run exists. */
+/** Creates the `RunSource` for a run on a swarm. `plan` is the plan's name, if an agent has confirmed the run exists. */
 export function swarmSource(client: FailoverClient, run: string, plan?: string): RunSource {
   const caller = (request: Call) => client.call(request);
   // Try each agent only once, since this is polled anyway. Do not retry an error response, as all agents would give it.
@@ -70,7 +70,7 @@ export function swarmSource(client: FailoverClient, run: string, plan?: string):
         return Array.isArray(page["lines"]) ? (page as unknown as LogPage) : none;
       } catch (error) {
         if (!(error instanceof LoadswarmError)) throw error;
-        // The next poll asks again.
+        // Ignore the error, because the next poll fetches the same lines.
         return none;
       }
     },

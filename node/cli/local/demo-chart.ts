@@ -21,7 +21,7 @@ export interface SpanRate extends Span {
   /** The rate is the mean number of hits per second. */
   readonly rate: number;
   readonly held: boolean;
-  /** If the span's rate is too low but still counts as held, the number of arrivals dropped as late that excuse it. */
+  /** If the span missed its rate but counts as `held`, the number of iterations dropped as late that explain the gap. */
   readonly droppedLate: number;
 }
 

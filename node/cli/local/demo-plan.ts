@@ -9,17 +9,17 @@ export const AGENTS = 3;
 export const KILL_AT_S = 8;
 /** A new agent is started at this second of the run. */
 export const JOIN_AT_S = 12;
-/** By this second, the survivors carry the killed agent's share. The takeover guarantee allows 3 s after a crash. */
+/** By this second, the other agents must have taken over the killed agent's load. The guarantee is 3 s after a crash. */
 const TAKEN_OVER_AT_S = 12;
-/** By this second, the new agent carries load. The seamless scaling guarantee allows 5 s. */
+/** By this second, the new agent must be sending load. loadswarm guarantees that within 5 s of the join. */
 const JOINED_AT_S = 17;
 /**
- * A span's mean rate may be off by this fraction. The guarantee is 1 %, and the rest allows for the target's timing on
- * a busy machine.
+ * The mean rate in each of `demoSpans` may be off by this fraction. loadswarm guarantees 1 %, and the rest allows for
+ * imprecise timing at the target on a busy machine.
  */
 export const TOLERANCE = 0.03;
 
-/** A span's rate may be too low by this fraction if the missing arrivals were dropped and counted as late. */
+/** The mean rate may be too low by this fraction, if the missing iterations were counted as dropped for being late. */
 export const MAX_LATE = 0.1;
 
 export const ANNOUNCEMENT = `At ${KILL_AT_S} s one of the ${AGENTS} agents is killed. Its share of the load is missing until the

@@ -1,11 +1,11 @@
-// Chooses the programs of the agents that a command starts on this machine.
+// Chooses the external programs, such as Python or JMeter, for the agents that a command starts on this machine.
 
 import type { Io } from "../../common/io.ts";
 import { ENGINE_TOOLS } from "../../engine/threads/tools.ts";
 import type { Plan } from "../../plan/types.ts";
 import { type NamedPrograms, programsIn } from "../../tools/flags.ts";
 
-/** Finds the program that the plan needs, such as Python. Others are null. @throws LoadswarmError CONFIG_INVALID */
+/** Finds the one program that the plan needs, and sets the others to null. @throws LoadswarmError CONFIG_INVALID */
 export function localPrograms(plan: Plan | null, named: NamedPrograms, io: Io): Required<NamedPrograms> {
   if (plan?.program === undefined) return programsIn({});
   const name = plan.program as keyof NamedPrograms;

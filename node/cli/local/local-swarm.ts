@@ -13,7 +13,7 @@ import { warn } from "../warnings.ts";
 import type { AgentProcesses } from "./spawn-agents.ts";
 import { type RunningAgent, startAgent } from "./start-agent.ts";
 
-/** The agents have this long to agree on a view before a plan is published. */
+/** The agents have this long to find each other and agree on the membership before a plan is published. */
 const JOIN_TIMEOUT_MS = 20_000;
 
 type Options = readonly [...typeof ENGINE, ...typeof PUSH, typeof AGENTS, typeof MAX_FILES_SIZE];

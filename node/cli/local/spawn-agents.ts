@@ -10,9 +10,9 @@ import { keepText, readLines } from "../../engine/child/output.ts";
 import { agentCompileCache, MALLOC } from "../heap.ts";
 
 const MAIN = fileURLToPath(new URL("../../main.ts", import.meta.url));
-/** A child process has this long to print its ready line. */
+/** A child agent has this long to print the line of JSON which says that it is ready. */
 const READY_MS = 20_000;
-/** A child gets SIGKILL this long after SIGTERM, which leaves time for the view change of a graceful leave. */
+/** A child gets SIGKILL this long after SIGTERM, which gives it time to leave the swarm gracefully. */
 const LEAVE_MS = 8000;
 const MAX_TAIL = 4000;
 
@@ -38,7 +38,6 @@ export function withoutSettings(env: SpawnOptions["env"]): SpawnOptions["env"] {
   );
 }
 
-/** Represents a child process whose agent is ready. */
 export class AgentProcess {
   readonly name: string;
   readonly member: string;
@@ -107,7 +106,7 @@ export class AgentProcesses {
   /** Starts an agent on free loopback ports. @throws LoadswarmError INTERNAL with the end of the agent's stderr */
   async start({ env, name, join, flags }: SpawnOptions): Promise<AgentProcess> {
     const args = ["agent", "--listen", "127.0.0.1:0", "--api", "127.0.0.1:0", "--name", name, "--json", ...flags];
-    // Store no history, because these temporary agents must not add runs to that of the user's own agents.
+    // Store no history, so that these temporary agents add no runs to the history of the user's own agents.
     if (!flags.includes("--state-dir")) args.push("--history-runs", "0");
     if (join.length > 0) args.push("--join", join.join(","));
     if (this.#isEnding)

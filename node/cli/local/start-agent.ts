@@ -26,9 +26,9 @@ export interface RunningAgent {
   samples(run: string): SampleSource;
   messages(run: string): MessageSource;
   stop(run: string): Promise<unknown>;
-  /** Resolves when this agent's part of the run has ended. */
+  /** Resolves when this agent has finished its work for the run. */
   untilOver(run: string): Promise<void>;
-  /** Leaves the swarm gracefully, after other agents have taken over this agent's share. */
+  /** Leaves the swarm gracefully, after other agents have taken over this agent's load. */
   leave(): Promise<void>;
 }
 

@@ -41,7 +41,7 @@ export function destinationOf(file: string): Destination {
 
 /** Throws the file system error that writing would meet now. It changes nothing and leaves nothing behind. */
 export function checkWritable({ path, stats, isStream }: Destination): void {
-  // Opening and closing a pipe would signal end-of-file to its reader.
+  // Only check a pipe's permissions, because opening and closing it would signal end-of-file to its reader.
   if (stats?.isFIFO()) return fs.accessSync(path, fs.constants.W_OK);
   const { O_WRONLY, O_NONBLOCK, O_NOCTTY } = fs.constants;
   if (stats !== undefined || isStream) fs.closeSync(fs.openSync(path, O_WRONLY | O_NONBLOCK | O_NOCTTY));
@@ -68,7 +68,7 @@ function mayWriteInPlace(stats: Destination["stats"], error: unknown): boolean {
   return stats !== undefined && NOT_REPLACEABLE.has((error as NodeJS.ErrnoException).code ?? "");
 }
 
-/** Writes a file beside `path` with the owner and mode in `stats`, passes its name to `use`, and removes what is left. */
+/** Writes a temporary file beside `path` with the owner and mode in `stats`, calls `use` with it, and cleans up. */
 function withTemporary(
   path: string,
   stats: Destination["stats"],

@@ -28,7 +28,7 @@ export function shortfallText(reason: string): string {
   return `below the plan: ${reason}`;
 }
 
-/** Returns the current second. After the run, returns the last but one interval, because the last is incomplete. */
+/** Returns the data point of the current second. After the run, returns the second-to-last point, as the last is incomplete. */
 function latestOf({ current, series, state }: Summary): SeriesPoint | undefined {
   return current ?? (state === "running" ? undefined : series.at(-2));
 }

@@ -6,11 +6,11 @@ import { listedAgentsText } from "../../summary/agents.ts";
 import { onOneLine } from "../../summary/failures.ts";
 import { counted } from "../../summary/format.ts";
 
-/** A rate below this fraction of the plan counts as behind. Callers also allow one iteration for rounding at low rates. */
+/** A rate below this fraction of the planned rate is too slow. Callers also allow one iteration for rounding. */
 export const MIN_RATE_FRACTION = 0.95;
-/** The load is judged over this many seconds. With more, a reason would stay on the screen long after a recovery. */
+/** The load is judged over this many seconds. A higher value would keep a warning on screen long after a recovery. */
 const WINDOW_SECONDS = 4;
-/** Missing load is reported only if this many seconds in the window are behind, so a single stall is ignored. */
+/** Missing load is reported only if this many of the last `WINDOW_SECONDS` were too slow, so one stall is ignored. */
 const MIN_SECONDS_BEHIND = 2;
 
 const DROP_TEXTS: ReadonlyMap<string, string> = new Map([
@@ -20,10 +20,10 @@ const DROP_TEXTS: ReadonlyMap<string, string> = new Map([
 ]);
 
 export class LiveShortfall {
-  /** Earlier counts of dropped iterations. They are cumulative, so the recent drops are the difference between two. */
+  /** Snapshots of the cumulative counts of dropped iterations. Recent drops are the difference between two snapshots. */
   readonly #ledgers: { atSeconds: number; dropped: Summary["iterations"]["dropped"] }[] = [];
 
-  /** Call this with each summary of a run. Returns why load is missing, or null. Any names are at the end of the text. */
+  /** Call this with each summary. Returns why load is missing, or null. Names of hosts or zones come last in the text. */
   reasonOf(summary: Summary): string | null {
     if (summary.state !== "running" || summary.phase !== undefined) return null;
     const drops = this.#recentDrops(summary);
@@ -33,7 +33,7 @@ export class LiveShortfall {
       missed > 0 || missedIn(points.map((point) => [point.plannedVUs ?? 0, lostVUs(point, summary)])) > 0;
     const [refusal] = summary.refusals ?? [];
     const [reason = "", count = 0] = drops[0] ?? [];
-    // A refused target will not fix itself, so report it without waiting for a full window of seconds.
+    // A refused target is a permanent problem, so report it at once instead of waiting for `WINDOW_SECONDS` of data.
     if (refusal !== undefined && (reason === "refused_target" || (isBehind && count === 0)))
       return `an agent's --allow-target does not cover ${refusal.target}`;
     if (!isBehind) return null;
@@ -47,7 +47,7 @@ export class LiveShortfall {
   /** Returns how many iterations were dropped lately for each reason, the most frequent first. */
   #recentDrops({ durationSeconds, iterations: { dropped } }: Summary): [reason: string, count: number][] {
     const ledgers = this.#ledgers;
-    // The time series lags behind the drop counts, so look at the drops of twice the window.
+    // The time series lags behind the drop counts, so count drops over twice `WINDOW_SECONDS`.
     const untilSeconds = durationSeconds - 2 * WINDOW_SECONDS;
     ledgers.splice(
       0,

@@ -17,7 +17,7 @@ export interface OutputFile {
   readonly flag: string;
   /** `-` means stdout. */
   readonly file: string;
-  /** The value of the option that prints to stdout, if that is not `-`. */
+  /** The value that makes `flag` print to stdout, if it is not `-`. */
   readonly toStdout?: string;
 }
 
@@ -71,7 +71,7 @@ function overwritten(
   if (!stats?.isFile()) return null;
   const input = inputs.find((each) => isSameFile(stats, statsOf(each === "-" ? 0 : each)));
   if (input !== undefined) return `${input === "-" ? "the file on stdin" : input}, which this command reads`;
-  // A key cannot be made again, so it is protected even from a command that does not use it.
+  // A lost key cannot be recovered, so protect key files even if this command does not use them.
   return isKey(path) ? "a key file" : null;
 }
 

@@ -26,11 +26,11 @@ export interface OutputOptions extends OutputFiles, Pick<TextOptions, "trendCell
   readonly "summary-mode"?: string;
   /** The text summary is left out if this is false. */
   readonly hasText?: boolean;
-  /** If true, the verdict line is printed even without our text summary, to end another tool's summary. */
+  /** If true, the pass/fail line is printed even without our text summary, as the last line of another tool's summary. */
   readonly endsWithVerdict?: boolean;
   /** If true, an empty line separates the text summary from the progress display above it. */
   readonly followsProgress?: boolean;
-  /** If true, a failed output does not change the run's verdict. For commands whose exit code is not the run's. */
+  /** If true, failing to write an output does not mark the run as failed. For commands such as `report`. */
   readonly keepsVerdict?: boolean;
 }
 
@@ -43,7 +43,6 @@ const FORMATS = {
   markdown: async (summary) => (await import("../../summary/markdown.ts")).markdown(summary),
 } as const satisfies Record<keyof OutputFiles, (summary: Summary, listsAll: boolean) => string | Promise<string>>;
 
-/** Returns the requested formats, each with its file. */
 function requested(options: OutputOptions): (OutputFile & { format: keyof OutputFiles })[] {
   return (Object.keys(FORMATS) as (keyof OutputFiles)[]).flatMap((format) => {
     const file = options[format] ?? null;

@@ -11,9 +11,9 @@ import { unguarded } from "./guarded-stream.ts";
 import { type Figure, liveFigures, shortfallText } from "./live-figures.ts";
 import { LiveShortfall } from "./live-shortfall.ts";
 
-/** Without a terminal, a progress line is printed at this interval. A shorter one would flood CI logs. */
+/** Without a terminal, a progress line is printed at this interval. A lower value would flood CI logs. */
 const LINE_EVERY_MS = 5000;
-/** A line is printed even if the poll comes this much too early. Otherwise it would wait for the next poll. */
+/** A progress line may be printed this much before it is due. Otherwise an early poll would delay it by a whole poll. */
 const EARLY_MS = 50;
 
 /** The time and the live figures take this many rows below the bars. */
@@ -27,7 +27,7 @@ const NO_WRAP = "\x1b[?7l";
 
 export interface Progress {
   update(summary: Summary): void;
-  /** Returns the time until the display needs its next update. Polling a running run any sooner is wasted. */
+  /** Returns the time until the display needs its next update. There is no point in polling the run any sooner. */
   untilNextMs(): number;
   /** Prints a message without corrupting the progress bars. */
   note(text: string): void;
@@ -100,7 +100,7 @@ class BarProgress implements Progress {
     if (this.#byScenario.size === 0 && names.length + FIGURE_ROWS > (this.#stream.rows || Infinity))
       return this.#lines.update(summary);
     const width = Math.max(...names.map((name) => printable(name).length));
-    // The conditions come first, because a narrow terminal cuts off the end of the line.
+    // Put conditions such as "no quorum" first, because a narrow terminal cuts off the end of the line.
     const conditions = [...(summary.phase === undefined ? [] : [stateText(summary)]), ...conditionsOf(summary)];
     for (const [name, scenario] of Object.entries(summary.scenarios)) {
       const payload = {
@@ -216,7 +216,7 @@ function remainingOf({ state, phase, scenarios, plannedSeconds, durationSeconds 
   return done === 0 ? [] : [`about ${left(Math.min(limitS, durationSeconds * (1 / done - 1)))}`];
 }
 
-/** Returns what currently makes the load differ from the plan's. */
+/** Returns notes on why the load currently differs from the plan: a lost quorum, or a `scale` command. */
 function conditionsOf({ noQuorum, changes = [], durationSeconds }: Summary): string[] {
   const change = changes.findLast(({ atSeconds }) => atSeconds <= durationSeconds);
   const isAsPlanned = change === undefined || (change.factor === 1 && change.vus === undefined);

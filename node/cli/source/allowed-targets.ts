@@ -16,7 +16,7 @@ import { warn } from "../warnings.ts";
 
 type Hosts = Pick<Plan, "targets" | "proxy" | "proxies" | "observe" | "hosts">;
 
-/** An allow-list replaces the default of loopback only, so these are added to remembered or confirmed hosts. */
+/** Loopback is allowed by default, but an allow-list replaces that default, so these addresses are added to the list. */
 const LOOPBACK = ["127.0.0.0/8", "::1"];
 
 /**
@@ -42,7 +42,7 @@ export async function allowedTargets(plan: Hosts, given: readonly string[], io: 
   return [...LOOPBACK, ...remembered, ...missing];
 }
 
-/** Returns the hosts that agents connect to. If `hosts` may remap the targets, the agents check those themselves. */
+/** Returns the hosts that agents connect to. Targets are omitted if `hosts` may remap them, as agents check those later. */
 function hostsOf({ targets, proxy, proxies, observe, hosts }: Hosts): string[] {
   const urls = [...(hosts === undefined ? targets : []), proxy?.replace(/\/\/.*@/, "//"), observe?.url];
   const names = urls.flatMap((url) => (url === undefined ? [] : [new URL(url).hostname.replace(/^\[|\]$/g, "")]));
@@ -50,7 +50,7 @@ function hostsOf({ targets, proxy, proxies, observe, hosts }: Hosts): string[] {
   return [...new Set([...names, ...ofProxies])];
 }
 
-/** Returns the hosts that `allow` blocks but would permit if they were added. An unresolvable name fails later. */
+/** Returns the hosts that are blocked only because `allow` lacks them. An unresolvable name fails later, in the run. */
 async function notAllowed(hosts: readonly string[], allow: readonly string[]): Promise<string[]> {
   const guard = new TargetGuard(allow.length === 0 ? { loopbackOnly: true } : { allow });
   const isBlocked = (by: TargetGuard, host: string): Promise<boolean> =>

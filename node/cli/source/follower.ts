@@ -1,4 +1,4 @@
-// Makes the follower of a run that `run` or `publish` is about to start, with the outputs of `--out` if it has any.
+// Creates the `Follower` that shows the progress and results of `run` or `publish`, and writes any `--out` outputs.
 
 import { usageError } from "../../common/errors.ts";
 import type { Io } from "../../common/io.ts";
@@ -23,7 +23,7 @@ export async function followerOf<L extends LoadedPlan>(
   return { loaded, ...(await follower(options, io)) };
 }
 
-/** Warns if the test only works fully while a command follows the run, which this command will not do. */
+/** Warns if the test needs a command to stay attached during the run. Called by commands that do not stay attached. */
 export function warnIfUnfollowed(loaded: LoadedPlan, io: Io): void {
   const warning = toolOf(loaded.plan).hooks?.().unfollowedWarning?.(loaded) ?? null;
   if (warning !== null) warn(warning, io);

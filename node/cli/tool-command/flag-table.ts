@@ -80,7 +80,7 @@ function valueOf({ name, value, bare }: PeerFlag, written: string | undefined, s
   throw usageError(`--${name} needs a value`, `Write --${name} ${value}. ${seeHelp}`);
 }
 
-/** Returns a section of a help text. It also takes our own options, such as `SWARM_FLAGS`. */
+/** Formats flags as a section of a help text. `flags` may also be loadswarm's own options, such as `SWARM_FLAGS`. */
 export function flagSection(title: string, flags: readonly PeerFlag[]): string {
   const rows = flags.map((flag) => {
     const value = flag.value === undefined ? "" : flag.bare === undefined ? ` ${flag.value}` : `[=${flag.value}]`;

@@ -12,7 +12,7 @@ import type { Invocation } from "../invocation.ts";
 
 const REPORTS = COMMAND_SPECS.run.options.filter(({ name }) => ["junit", "markdown"].includes(name));
 
-/** The command line of every other tool gains these flags, unless the tool has one of the same name. */
+/** Flags added to commands such as `loadswarm k6`. If the tool has a flag of the same name, the tool's flag wins. */
 export const SWARM_FLAGS: readonly OptionSpec[] = [
   ...CLIENT,
   OPERATOR_KEY,
@@ -34,8 +34,8 @@ export type Destination =
   | { readonly command: "publish"; readonly values: Invocation<"publish">["values"] };
 
 /**
- * Returns the arguments that are left for the tool. Only the flag --to selects a swarm, and never a variable, because the
- * tool's own command would have run on this machine. `theirs` has the tool's long flags without their dashes.
+ * Separates loadswarm's flags from the tool's arguments (`rest`). `theirs` has the tool's long flags without dashes.
+ * Only the flag --to selects a swarm, never a variable, because the tool's own command would have run locally.
  * @throws LoadswarmError USAGE, CONFIG_INVALID
  */
 export async function takeSwarmFlags(
@@ -66,7 +66,7 @@ export async function takeSwarmFlags(
     const hint = misplaced === "allow-target" ? allowTargetHint(ours) : usual;
     throw usageError(`--${misplaced} cannot be used with --to`, hint);
   }
-  // A variable such as LOADSWARM_RATE must not change what the tool's own options say.
+  // Only options in `flags` have variables, so that LOADSWARM_RATE, for example, cannot override the tool's options.
   const options = all.map((spec) => (flags.includes(spec) ? spec : { ...spec, flagOnly: true }));
   const known = new Set(Object.values(COMMAND_SPECS).flatMap((spec) => spec.options.map(({ name }) => name)));
   const { values } = await resolveOptions(command, { summary: "", positionals: [], options }, [], known, ours, io.env);

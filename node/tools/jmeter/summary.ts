@@ -1,4 +1,4 @@
-// Adds to a summary how far the thread groups have come, from which agents learn when the next one starts.
+// Adds the progress of each JMeter thread group to a summary. Agents use it to decide when to start the next group.
 
 import type { Summary } from "../../core/summary-type.ts";
 import type { Merged } from "../../core/summary/merge-reports.ts";

@@ -10,7 +10,7 @@ import { INTERNAL_PREFIX, PROCESS_CRASH } from "../../metrics/series/series.ts";
 import { BOUNDS, type SketchData } from "../../metrics/sketch.ts";
 import type { LocustPlan } from "./plan/types.ts";
 
-/** Multiplying a sketch bucket's upper bound by this gives the middle of the bucket. */
+/** Multiplying a histogram bucket's upper bound by this gives the middle of the bucket. */
 const TO_MIDDLE = 2 ** (-1 / 128);
 
 export function locustOf({ readings }: Merged, plan: LocustPlan): Pick<Summary, "locust"> {
@@ -47,7 +47,7 @@ function groups<S extends Parameters<typeof tagOf>[0], const T extends readonly 
   return [...byKey].sort(([a], [b]) => compareText(a, b)).map(([key, series]) => [JSON.parse(key), series]);
 }
 
-/** Rounds as Locust does for its percentiles: to a whole millisecond, and from 100 ms on to two digits. */
+/** Rounds times as Locust does for percentiles: to a whole millisecond, and from 100 ms on to two significant digits. */
 function timesOf({ index, count, min, max }: SketchData): LocustResults["entries"][number]["times"] {
   const counts = new Map<number, number>();
   for (const [i, bucket] of index.entries()) {

@@ -107,13 +107,13 @@ function checkOutputs(files: Readonly<Record<string, string | undefined>>, input
     try {
       mkdirSync(dirname(file), { recursive: true });
     } catch {
-      // The check below says why the file cannot be written.
+      // Ignore the error, because `checkFiles` below reports why the file cannot be written.
     }
   }
   checkFiles(outputs, inputs, io);
 }
 
-/** Combines several companions into one. If the `end` of one fails, the others still finish. */
+/** Combines several side tasks of a run into one. If the `end` of one task fails, the others still finish. */
 function together(companions: readonly Companion[]): Companion {
   return {
     update: (summary) => companions.forEach((each) => each.update?.(summary)),

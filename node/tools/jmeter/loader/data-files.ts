@@ -1,4 +1,4 @@
-// Finds the data files, scripts and jars that a plan reads, which travel with the run.
+// Finds the data files, scripts and jars that a JMeter plan reads, so that they can be sent to the agents.
 
 import { globSync } from "node:fs";
 import { isAbsolute, relative, resolve } from "node:path";
@@ -25,7 +25,7 @@ type Named = Inspection["files"][number];
 
 export const isScript = ({ kind }: Pick<Named, "kind">): boolean => /JSR223|BeanShell|BSF/.test(kind);
 
-/** Returns the files that a name can mean. A part that is known only during the run matches any text. */
+/** Returns the existing files that `name` may refer to. A `${…}` reference in the name is treated as a wildcard. */
 function candidatesOf(name: string, folders: readonly string[]): string[] {
   const pattern = name.replace(REFERENCE, "*");
   if (pattern === name) return folders.map((folder) => resolve(folder, name)).filter(isFile);
@@ -35,7 +35,7 @@ function candidatesOf(name: string, folders: readonly string[]): string[] {
 }
 
 /**
- * Returns the `paths` of the files that elements name, and in `open` the names that cannot be resolved before the run.
+ * Resolves the files that the plan's elements name to `paths`. `open` lists the names that are only known at run time.
  * @throws LoadswarmError PLAN_UNREADABLE if a file is missing
  */
 export function filesOfElements(named: readonly Named[], { plan, cwd }: Folders): { paths: string[]; open: Named[] } {

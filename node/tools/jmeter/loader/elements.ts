@@ -14,7 +14,7 @@ const MAX_DEPTH = 200;
 const SAVE_AGAIN = "Open the file in JMeter, and save it again.";
 
 export interface Element {
-  /** The tag in the file: JMeter's short name of a class, or the full name of a plug-in's. */
+  /** The element's XML tag: JMeter's short name for the class, or the full class name for a plug-in. */
   readonly kind: string;
   readonly name: string;
   readonly place: Place;

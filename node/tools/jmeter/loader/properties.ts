@@ -11,7 +11,7 @@ export const FILE_FLAGS = ["-p", "-q", "-S"];
 
 export interface Properties {
   readonly values: ReadonlyMap<string, string>;
-  /** Maps the path at which JMeter looks for each file to the path of its content. */
+  /** The properties files. Maps the path where JMeter will look for a file to the local path that has its content. */
   readonly files: ReadonlyMap<string, string>;
 }
 
@@ -23,7 +23,7 @@ function entriesOf(file: string): [string, string][] {
 /** @throws LoadswarmError PLAN_UNREADABLE */
 export function propertiesOf(flags: readonly Flag[], home: string, cwd: string): Properties {
   const files = new Map<string, string>();
-  // Ship the user's copies in the working directory, where they take precedence over those of an agent's JMeter.
+  // Put the user's copies of these files in the working directory, where they override those of an agent's JMeter.
   for (const name of ["user.properties", "system.properties"]) {
     const source = [join(cwd, name), join(home, "bin", name)].find(isFile);
     if (source !== undefined && entriesOf(source).length > 0) files.set(join(cwd, name), source);

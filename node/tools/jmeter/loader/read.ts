@@ -1,4 +1,4 @@
-// Turns a .jmx file into a plan, with the files that travel to the agents.
+// Turns a .jmx file into a loadswarm plan, together with the files that are sent to the agents.
 
 import { readFileSync } from "node:fs";
 import { dirname, isAbsolute, relative, resolve, sep } from "node:path";
@@ -126,7 +126,7 @@ function checkOptions(name: string, { options, origin }: Context): void {
   if (bare !== undefined) throw new LoadswarmError("USAGE", `--env ${bare} has no value`, "Write -e PROPERTY=VALUE.");
 }
 
-/** `open` has the names of files that may be missing on the agents. */
+/** Warns about files that agents write locally or may lack. `open` lists file names that are only known at run time. */
 function warnAboutFiles(elements: readonly Element[], open: Inspection["files"], { warn }: Context): void {
   for (const { name } of elements.filter((each) => each.kind === "ResultCollector" && propertyOf(each, "filename")))
     warn(`each agent writes its own file for the listener "${name}"; loadswarm jmeter -l FILE writes one for all`);
@@ -204,7 +204,7 @@ function variablesReadBy(texts: readonly string[], shell: Context["env"]): Recor
   return Object.fromEntries(sent.map((name) => [name, shell[name]!]));
 }
 
-/** `sources` maps the path that each file has for JMeter to the path of its content. */
+/** Attaches files to the plan. `sources` maps the path where JMeter looks for a file to the local path to read. */
 function withFiles(
   document: object,
   sources: ReadonlyMap<string, string>,

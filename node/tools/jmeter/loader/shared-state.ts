@@ -1,4 +1,4 @@
-// Finds what the threads of a plan share through the memory of one JVM, which several agents cannot share.
+// Finds state that a JMeter plan's threads share within one JVM, such as locks, which does not work across agents.
 
 import { LoadswarmError } from "../../../common/errors.ts";
 import type { Layout } from "../plan/types.ts";
@@ -24,7 +24,7 @@ const CODE: readonly (readonly [RegExp, string])[] = [
 /** Matches code that may use the JVM-wide values that agents synchronise with each other (SharedValues.java). */
 const VALUES = /\bprops\b|\$\{__setProperty\(|\bJMeterUtils\b|\bbsh\.(shared|system)\b|\bgetNumberOfThreads\b/;
 const READ = String.raw`\b(?:props|bsh\.shared|JMeterUtils)\b[^;\n]{0,200}?`;
-/** Matches a read of a JVM-wide value, or an assignment of one to a variable up to a later use of that variable. */
+/** Matches a read of a JVM-wide value, either direct or stored in a variable that is used later. */
 const READ_THEN = String.raw`(?:${READ}|\b(\w+)\s*=[^;\n=]{0,100}${READ}[;\n][^]{0,5000}?\b\1\s*)`;
 const WRITE =
   /\$\{__setProperty\(|\b(props|JMeterUtils)\.(put|setProperty)\b|\b(props|bsh\.shared)(\[[^\]\n]*\]|\.\w+)\s*([-+]?=(?![=~])|\+\+|--)/;
@@ -75,7 +75,7 @@ export function sharedStateOf(
   return { refused: [...new Set(sentences)], usesValues };
 }
 
-/** @throws LoadswarmError PLAN_INVALID if there is any sentence */
+/** @throws LoadswarmError PLAN_INVALID if `sentences`, the descriptions of shared state, is not empty */
 export function refuseSharedState(sentences: readonly string[]): void {
   if (sentences.length === 0) return;
   const more = sentences.length > MAX_LISTED ? `; and ${sentences.length - MAX_LISTED} more` : "";

@@ -9,9 +9,9 @@ import { readText, type Schema, struct } from "../../../plan/syntax/schema-kit.t
 import { scenariosOf, startsOf } from "./scenarios.ts";
 import { type JmeterPlan, type JmeterSettings, settingsOf } from "./types.ts";
 
-/** JMeter has no timeout for setUp and tearDown groups, but the swarm needs one in case an agent hangs. */
+/** The timeout for setUp and tearDown groups. JMeter has none, but the swarm needs one in case an agent hangs. */
 const PHASE_TIMEOUT_MS = 3_600_000;
-/** A sequence numbers a data file or counter. Each takes memory per thread, on every agent and in backup messages. */
+/** Limits a group's data files and counters. Each takes memory per thread, on every agent and in backup messages. */
 const MAX_SEQUENCES = 1000;
 /** The number of threads is limited because every agent holds the schedule of all threads of a group. */
 const MAX_THREADS = 1_000_000;

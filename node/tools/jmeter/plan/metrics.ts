@@ -4,5 +4,5 @@ import { INTERNAL_PREFIX } from "../../../metrics/series/series.ts";
 
 /** A counter of the JMeter threads that have finished and will not run again. */
 export const STOPPED_THREADS = `${INTERNAL_PREFIX}stopped_threads`;
-/** The minimum of this gauge is the time of the run at which the first agent started the group. */
+/** A gauge of when each agent started the thread group, in run time. Its minimum is the group's start in the swarm. */
 export const GROUP_START = `${INTERNAL_PREFIX}group_start`;

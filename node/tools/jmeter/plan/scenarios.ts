@@ -26,7 +26,7 @@ export function scenariosOf(layout: Layout): Scenario[] {
     let name = group.name || "Thread Group";
     while (names.has(name)) name += ` ${i + 1}`;
     names.add(name);
-    // A group that may end early gets a dummy pool, because only a run with a pool accepts more work once idle.
+    // Add an unused shared counter if the group may end early, since an idle run accepts more work only if it has one.
     const sequences = Math.max(group.sequences, Number(endsEarly && loops === undefined));
     const common = { name, startTimeMs: 0, gracefulStopMs: GRACEFUL_STOP_MS, flow: [], sequences };
     if (loops !== undefined) {
@@ -40,7 +40,7 @@ export function scenariosOf(layout: Layout): Scenario[] {
   });
 }
 
-/** Describes the VU time of a group without a loop count. */
+/** Returns the start time and executor for a thread group that runs for a duration instead of a number of loops. */
 export function timedScenario(group: ThreadGroup, startMs: number): Pick<Scenario, "startTimeMs" | "executor"> {
   const { curve, threads, endMs = FOREVER_MS + curve.at(-1)![0] } = group;
   const [firstMs, startVUs] = curve[0]!;

@@ -11,7 +11,7 @@ export function settingsOf(plan: JmeterPlan): JmeterSettings {
   return plan.jmeter!;
 }
 
-/** Paths are keys of `Plan.files`, or folders among them. */
+/** Each path is a key of `Plan.files`, or a folder that contains such files. */
 export interface JmeterSettings {
   readonly file: string;
   readonly cwd: string;
@@ -28,7 +28,7 @@ export interface JmeterSettings {
   readonly layout: Layout;
 }
 
-/** What JMeter found in the file (runtime/java/loadswarm/Script.java). Each agent checks that it finds the same. */
+/** The plan's structure as JMeter read it (runtime/java/loadswarm/Script.java). Each agent checks that it reads the same. */
 export interface Layout {
   readonly serial: boolean;
   readonly setup: boolean;
@@ -36,7 +36,7 @@ export interface Layout {
   readonly groups: readonly ThreadGroup[];
 }
 
-/** The times count from the start of the group. */
+/** A JMeter thread group. Its times are relative to the start of the group. */
 export interface ThreadGroup {
   readonly name: string;
   readonly threads: number;

@@ -1,4 +1,4 @@
-// Records the batches of a JVM as series, like the requests of any other run.
+// Records the batches of results that a JMeter process sends as metrics, like the requests of any other run.
 
 import type { Phase } from "../../../engine/base/resources.ts";
 import type { ChildBatch } from "../../../engine/child/contract.ts";
@@ -12,7 +12,7 @@ import type { Plan } from "../../../plan/types.ts";
 import { GROUP_START, STOPPED_THREADS } from "../plan/metrics.ts";
 import type { GroupStarts } from "./group-starts.ts";
 
-/** `error` is JMeter's message for a sample that has failed, and `failure` that of its first failed assertion. */
+/** `error` is JMeter's message for a failed sample. `failure` is the message of the sample's first failed assertion. */
 type SampleKey = readonly [
   kind: "sample",
   scenario: number,
@@ -23,7 +23,7 @@ type SampleKey = readonly [
   failure: string | null,
 ];
 
-/** This comes from java/loadswarm/Results.java. The scenario is -1 in setup and teardown. */
+/** Aggregated results for one key, as sent by java/loadswarm/Results.java. The scenario is -1 in setup and teardown. */
 interface Tally {
   readonly key:
     | SampleKey
@@ -101,7 +101,7 @@ export class BatchRecorder {
         if (failure !== null) series.failure(failure);
       };
     }
-    // The loops of setup and teardown are no iterations of the run.
+    // Loops in setup and teardown do not count as iterations of the run.
     if (typeof part === "string" || scenario < 0) return () => {};
     switch (key[0]) {
       case "started":

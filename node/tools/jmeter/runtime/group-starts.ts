@@ -1,4 +1,4 @@
-// Decides when each thread group starts. In a serial plan, the whole swarm must first end the previous group.
+// Decides when each thread group starts. If groups run serially, the previous group must first end on all agents.
 
 import type { Summary } from "../../../core/summary-type.ts";
 import { PROCESS_CRASH } from "../../../metrics/series/series.ts";
@@ -6,12 +6,12 @@ import type { Plan, Scenario } from "../../../plan/types.ts";
 import { startsOf, timedScenario } from "../plan/scenarios.ts";
 import { settingsOf, type ThreadGroup } from "../plan/types.ts";
 
-/** How often each agent polls the swarm. A large swarm polls less often, so that it makes ten polls a second in all. */
+/** Each agent polls the swarm's results every `POLL_MS`. In a large swarm the interval grows, to ten polls a second in all. */
 const POLL_MS = 500;
 const POLL_MS_PER_AGENT = 100;
 /**
  * A lost agent or JVM may never report that its threads have stopped. A group without a fixed end then counts as over
- * once no request has ended for this long. With less, a long pause would start the next group too early.
+ * once no request has ended for this long. A lower value could start the next group during a long pause.
  */
 const QUIET_MS = 30_000;
 

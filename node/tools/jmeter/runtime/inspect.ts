@@ -1,4 +1,4 @@
-// Asks real JMeter what a plan holds. That evaluates the plan's variables, and so runs code of the user.
+// Starts JMeter to find out what a plan contains. This evaluates the plan's variables, and so runs the user's code.
 
 import { LoadswarmError } from "../../../common/errors.ts";
 import type { FromChild } from "../../../engine/child/contract.ts";
@@ -6,7 +6,7 @@ import { MessageProcess } from "../../../engine/child/process.ts";
 import type { Layout } from "../plan/types.ts";
 import { javaCommand, type JavaOptions, searchPathOf } from "./java.ts";
 
-/** JMeter needs a few seconds of CPU time, and the plan's variables may run scripts. */
+/** The time limit is generous, because JMeter needs seconds of CPU time and the plan's variables may run scripts. */
 const TIMEOUT_MS = 300_000;
 
 export interface Inspection {

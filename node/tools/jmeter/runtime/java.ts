@@ -17,8 +17,8 @@ const OPENED = [
 ];
 
 /**
- * Compiles the adapter if needed (in a temporary folder if the cache is read-only), and starts Java. The classes are
- * renamed into place since agents may race. The allow-list needs the `allow` flag on Java 18 to 23; 24 rejects it.
+ * Compiles the adapter if needed (in a temporary folder if the cache is read-only), and starts Java. Classes are moved
+ * into place last, as agents may race. --allow-target needs `$allow` on Java 18 to 23, but Java 24 rejects that flag.
  */
 const START = `java=$1 classes=$2 path=$3 sources=$4; shift 4
 if [ ! -d "$classes" ]; then

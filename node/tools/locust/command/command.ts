@@ -64,7 +64,7 @@ async function run(main: LocustMain, started: Started, destination: Destination,
   const { values } = destination;
   checkOptions(options, given);
   const isLocal = destination.command === "run";
-  // Ignore --expect-workers in a local run. Locust also reads it only on a master that waits for other machines.
+  // Ignore --expect-workers in a local run. Locust, too, uses it only on a master that waits for other machines.
   const minAgents = isLocal ? null : (destination.values["min-agents"] ?? options.expect_workers ?? null);
   const processes = options.processes || 1;
   const isOneProcess = isLocal && destination.values.agents === 1 && processes === 1;

@@ -170,7 +170,7 @@ function filledIn(settings: Written, { fields, classes, options }: FilledLocustF
   };
 }
 
-/** Builds the plan for a submitted form. Inspects the files again, as their shape and classes may depend on the form. */
+/** Builds the plan for a submitted form. Reloads the locustfiles, as their load shape and classes may depend on it. */
 async function load({ inspection }: Started, settings: Written, values: Values, io: Io): Promise<Loaded> {
   const file = inspection.locustfiles;
   const { plan } = parseOrThrow(JSON.stringify({ name: "form", locust: { ...settings, file } }), "the form", null);

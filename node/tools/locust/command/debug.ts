@@ -20,7 +20,7 @@ const TIMEOUT_MS = 600_000;
 
 interface Message {
   readonly start: string;
-  /** A flat list: name, value, name, value and so on. */
+  /** Header names and values, alternating. */
   readonly headers: readonly string[];
   /** The body is in base64. */
   readonly body: string;

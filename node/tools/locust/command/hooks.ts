@@ -13,7 +13,7 @@ export const hooks: CommandHooks = {
 
   withUsers(document, users, durationMs) {
     const { shape: _replaced, ...locust } = document["locust"] as Record<string, unknown>;
-    // The users start within the first fifth of the step.
+    // Choose a spawn rate that starts all users within the first fifth of `durationMs`.
     const spawnRate = Math.ceil((5000 * users) / durationMs);
     return { ...document, locust: { ...locust, users, spawnRate, duration: formatDuration(durationMs) } };
   },

@@ -19,7 +19,7 @@ export interface Started {
   readonly inspection: Inspection;
 }
 
-/** Settings for the master. `workers` is the total number of processes that the current agents will start. */
+/** Settings for Locust's master. `workers` is the total number of Python processes that the current agents will start. */
 export interface MasterJob {
   readonly kind: MasterKind;
   readonly workers: number;

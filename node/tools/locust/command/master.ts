@@ -47,7 +47,7 @@ export async function followAsMaster<L extends LoadedLocustfile>(
   options: LocustFollowOptions,
   io: Io,
 ): Promise<Follower & { loaded: L }> {
-  // `run` and `publish` write their own reports, so they start no master for a file that only listens to test events.
+  // `run` and `publish` write their own reports, so they need no master if the locustfile only listens to test events.
   const isWanted = options.locustReporter !== undefined || given.master?.kind !== "events";
   const { loaded, job } = (isWanted ? await withMaster(given, swarm) : null) ?? { loaded: given, job: null };
   if (job !== null && job.kind !== "events")

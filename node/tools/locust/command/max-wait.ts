@@ -9,7 +9,7 @@ export class MaxWait {
   readonly #seconds: number;
   readonly #io: Io;
 
-  /** As in Locust, 0 seconds mean no limit. */
+  /** `seconds` is the longest wait for `agents` agents. As in Locust, 0 means no limit. */
   constructor(agents: number, seconds: number, io: Io) {
     this.#agents = agents;
     this.#seconds = seconds;

@@ -10,8 +10,8 @@ import { exitCode } from "../../../summary/exit-code.ts";
 import type { LocustMain, MasterJob } from "./locust-main.ts";
 
 /**
- * Returns true if the command should exit with Locust's exit code: the run reached its end or a person stopped it,
- * which Locust treats alike, or the locustfile set its own exit code before any user started.
+ * Returns true if the command should exit with Locust's exit code. That is so if the run finished or a person stopped
+ * it (Locust treats both alike), or if the locustfile set an exit code before any user started.
  */
 export function isComplete(summary: Summary): boolean {
   const code = exitCode(summary);
@@ -20,7 +20,7 @@ export function isComplete(summary: Summary): boolean {
 }
 
 export class Reporter {
-  /** Set before the run if the processes that run the users are Locust workers. */
+  /** Set before the run if this command acts as Locust's master, with the agents' processes as its workers. */
   master: MasterJob | null = null;
   readonly #main: LocustMain;
   readonly #isOneProcess: boolean;
@@ -95,7 +95,7 @@ export class Reporter {
     });
   }
 
-  /** Has Locust print its reports and write its files, and resolves to its exit code. */
+  /** Tells Locust to print its reports and write its files, and resolves to Locust's exit code. */
   end(): Promise<number> {
     this.#main.resume(!this.#isOneProcess, this.master);
     this.#main.send({ type: "end" });

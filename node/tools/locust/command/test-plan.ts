@@ -42,7 +42,7 @@ export function checkOutputs(options: Options, inputs: readonly string[], io: Io
     try {
       mkdirSync(dirname(file), { recursive: true });
     } catch {
-      // The check below says why the file cannot be written.
+      // Ignore the error, because `checkFiles` below reports why the file cannot be written.
     }
   }
   checkFiles(outputs, inputs, io);

@@ -6,7 +6,7 @@ import type { Context } from "../../../loader/source.ts";
 import type { MasterKind } from "../plan/types.ts";
 import { runPythonJob } from "../runtime/python.ts";
 
-/** Importing a locustfile may load a model or a large table. This stays below the two minutes allowed for an upload. */
+/** Time limit for importing a locustfile, which may load a large model or table. An upload times out at two minutes. */
 const TIMEOUT_MS = 100_000;
 
 /** The only environment variables that Python inherits when an agent inspects a locustfile. */
@@ -56,7 +56,7 @@ export async function inspect(
   const inherited = origin === "user" ? env : Object.fromEntries(VARIABLES_ON_AGENT.map((name) => [name, env[name]]));
   const own = Object.entries(settings.env ?? {}).map(([name, value]) => [name, String(value)]);
   return runPythonJob<Inspection>({
-    // For an upload, use the Python that the agent has found, because the loading process may not search for files.
+    // For an upload, use the agent's Python directly, as the loading process is not allowed to search for files.
     python: origin === "upload" ? options.python! : findPython(options.python, env),
     module: "inspect_file",
     cwd,

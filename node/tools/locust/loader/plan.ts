@@ -14,7 +14,7 @@ import { targetsOf } from "./hosts.ts";
 import type { Inspection, Written } from "./inspection.ts";
 
 export interface LoadedLocustfile extends LoadedPlan {
-  /** What the locustfile expects of a master. It is added to the plan only when a command acts as that master. */
+  /** What the locustfile needs from Locust's master. Added to the plan only when a command acts as the master. */
   readonly master?: NonNullable<Inspection["master"]> & Pick<Inspection, "locustfiles">;
 }
 
@@ -92,7 +92,7 @@ export function noMasterWarning({ master }: LoadedLocustfile): string | null {
   );
 }
 
-/** Returns the CA files that `env` names, which are not opened on import. Absolute paths must exist on each agent. */
+/** Returns the CA files named in `env`, which an import does not open. Absolute paths must exist on each agent. */
 function certificatesOf({ env = {} }: Written, cwd: string): string[] {
   const paths = CERTIFICATE_VARIABLES.map((name) => String(env[name] ?? ""));
   return paths.flatMap((path) => (path === "" || isAbsolute(path) ? [] : filesIn(resolve(cwd, path))));

@@ -22,7 +22,7 @@ import {
 } from "../../../plan/syntax/schema-kit.ts";
 import { MASTER_KINDS } from "./types.ts";
 
-/** A load shape with more changes is not recorded in the plan, because every summary iterates over all changes. */
+/** The most user-count changes of a load shape that are stored in a plan, because every summary iterates over them. */
 export const MAX_SHAPE_CHANGES = 2_000;
 const MAX_PROCESSES = 1_024;
 const MAX_NAMES = 1_000;

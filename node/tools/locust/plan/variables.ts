@@ -1,12 +1,12 @@
-// Chooses a locustfile's environment variables on an agent. --env wins, then the agent's value, then the user's.
+// Chooses a locustfile's environment variables on an agent, in this order: --env, the agent's value, the user's shell.
 
 import { MASK, maskValue } from "../../../plan/syntax/secrets.ts";
 
 type Variables = Readonly<Record<string, string | undefined>>;
 
 /**
- * This entry of `locust.env` lists the variables whose value an agent may replace with its own. It is not a separate
- * plan key because agents of release 0.4 would reject that. They run the file with the user's values instead.
+ * The entry of `locust.env` that lists the variables which an agent may override with its own values. It is not a
+ * separate plan key, which agents of release 0.4 would reject. Those agents just keep the user's values.
  */
 export const REPLACEABLE = "LOADSWARM_REPLACEABLE";
 

@@ -41,10 +41,10 @@ const messageOf = (text: string): string => maskCredentials(text, null).slice(0,
 
 export class BatchRecorder {
   readonly #arena: Arena;
-  /** The `tag=value` pairs that thresholds select. They keep their own series even if the file uses too many names. */
+  /** The `tag=value` pairs that thresholds refer to. Their series are kept however many request names there are. */
   readonly #selected: ReadonlySet<string>;
   readonly #shown: (text: string) => string;
-  /** With `resetStats`, the start time of the last ramp. Until that ramp ends, requests count only in the time series. */
+  /** With `resetStats`, when the last ramp of users starts. Until it ends, requests count only in the time series. */
   #resetAfter: number | null;
 
   constructor(arena: Arena, plan: Plan, shown: (text: string) => string) {

@@ -17,13 +17,13 @@ import { pythonCommand } from "./python.ts";
 import { UserSchedule } from "./user-schedule.ts";
 import { createWorkspace, type Workspace } from "./workspace.ts";
 
-/** Limits how often all agents together gather statistics for a live shape. Each agent does so at most once a second. */
+/** The swarm-wide limit on fetching statistics for a running LoadTestShape. Each agent fetches at most once a second. */
 const MAX_GATHERS_PER_SECOND = 10;
 
 export interface LocustRunOptions extends ChildOptions {
   readonly workers: number;
   readonly python: ProgramSettings;
-  /** Gathers the entries of the swarm's `LocustResults`, and counts the agents that took part. */
+  /** Fetches the Locust statistics of the whole swarm (`LocustResults`), and counts the agents that contributed. */
   statisticsOf?(run: string): Promise<{ readonly entries: readonly unknown[]; readonly agents: number }>;
 }
 
@@ -39,7 +39,7 @@ export class LocustRun implements ChildTest {
   readonly #plan: Plan;
   readonly #options: LocustRunOptions;
   readonly #workspace: Workspace;
-  /** This is empty unless the plan divides its load by zones. */
+  /** This agent's zone, or empty if the plan does not divide its load by zones. */
   readonly #zone: string;
   readonly #schedule: UserSchedule;
   /** The state that each process has received from the master, by process index. A replacement process inherits it. */
@@ -64,7 +64,7 @@ export class LocustRun implements ChildTest {
     });
     const wanted = settings.processes ?? (python.isLocal ? 1 : -1);
     this.processes = wanted === -1 ? workers : python.isLocal ? wanted : Math.min(wanted, workers);
-    // In a local run with one process, pass output through as Locust would, because users pipe what their files print.
+    // In a local run with one process, pass output through unchanged, as users may pipe what a locustfile prints.
     if (python.isLocal && settings.quitting)
       this.onOutput = (text, stream, end) => void process[stream].write(printableLines(text) + end);
   }
@@ -94,7 +94,7 @@ export class LocustRun implements ChildTest {
     else if (index === 0) run.retarget((elapsedMs, isLate) => this.#schedule.retarget(message, elapsedMs, isLate));
   }
 
-  /** Keeps sending the swarm's statistics to a live load shape. If a gather fails, the shape keeps the previous ones. */
+  /** Keeps sending the swarm's statistics to the LoadTestShape. If a fetch fails, the shape keeps the previous values. */
   async #shareStatistics(run: RunControl): Promise<void> {
     if (this.#isSharing) return;
     this.#isSharing = true;

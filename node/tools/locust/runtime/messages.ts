@@ -10,12 +10,12 @@ export interface SwarmUsers {
   readonly total: number;
   /** The number that `total` is moving towards. */
   readonly target: number;
-  /** The time at which the latest change of `target` began, once `total` has reached it. Null during the ramp. */
+  /** When the ramp towards `target` began. Null until `total` has reached `target`. */
   readonly spawned: number | null;
   readonly layers: readonly Layer[];
 }
 
-/** This is base64 of 64-bit floats in the machine's byte order. */
+/** An array of 64-bit floats in the machine's byte order, encoded as base64. */
 export type Floats = string;
 
 export interface Batch extends ChildBatch {
@@ -37,11 +37,11 @@ export interface Batch extends ChildBatch {
   readonly completedMs: Floats;
   readonly exitCode: number | null;
   readonly hasUnhandled: boolean;
-  /** With `resetStats`, a batch is cut when a ramp ends. This is then that ramp's `SwarmUsers.spawned`, otherwise null. */
+  /** With `resetStats`, a batch is sent early when a ramp ends. It then has that ramp's start time, otherwise null. */
   readonly spawned: number | null;
 }
 
-/** With "keep", a worker saves its index and its assignment of users for a replacement process (master_link.py). */
+/** With "keep", a process saves its worker index and its users, for its replacement after a crash (master_link.py). */
 export type OwnMessage =
   | Target
   | { readonly kind: "wantsStatistics" }

@@ -12,7 +12,7 @@ import type { Layer, SwarmUsers, Target } from "./messages.ts";
 const AT_ONCE = 1e9;
 
 export class UserSchedule {
-  /** The scenario against which VU time is counted. Its executor is replaced whenever a live shape sets a new target. */
+  /** The scenario used to count planned VU time. Its executor is replaced when a LoadTestShape sets a new user count. */
   readonly metered: { -readonly [K in keyof Scenario]: Scenario[K] };
   readonly #isLive: boolean;
   #scenario: Scenario;
@@ -28,7 +28,7 @@ export class UserSchedule {
     this.#coming = locust!.changes.toReversed();
   }
 
-  /** Replaces the rest of the schedule with a ramp to `target`. An agent that joins late skips its first ramp. */
+  /** Replaces the rest of the schedule with a ramp to `target`. An agent that joined late jumps to its first target. */
   retarget({ kind: _kind, ...target }: Target, elapsedMs: number, isLate: boolean): void {
     const executor = this.#scenario.executor as RampingVusExecutor;
     const before = { atMs: 0, users: vusAt(executor, elapsedMs), spawnRate: AT_ONCE };

@@ -7,7 +7,7 @@ import java.nio.file.*;
 import java.util.List;
 
 final class CoreWaits {
-  /** This many threads of each group are watched. Each costs the reading of a file for every batch. */
+  /** At most this many threads per group are measured, because each costs one file read per batch of results. */
   private static final int MAX_WATCHED = 16;
   private volatile Path file;
   private double readAtMs = Link.nowMs();

@@ -34,7 +34,7 @@ public final class Elements {
 
   private Elements() {}
 
-  /** Returns what one thread gets in place of a node of the plan, which for most nodes is the node itself. */
+  /** Returns the element that a thread uses in place of `node`. Most nodes of the plan are returned unchanged. */
   static Object replace(Object node, User user) {
     Sequence sequence = user.group.sequences.get(node);
     if (sequence != null && node instanceof CSVDataSet csv) return new Rows((CSVDataSet) csv.clone(), sequence, user);
@@ -151,7 +151,7 @@ public final class Elements {
 
   /** Replaces the function `__counter`. JMeter creates one instance for each call in the plan. */
   public static final class CounterFunction extends IterationCounter {
-    /** Collects the instances of the element that is being compiled. */
+    /** Collects the instances that JMeter creates while it compiles one element of the plan. */
     static List<CounterFunction> created;
     Sequence sequence;
     private List<CompoundVariable> parameters;
@@ -206,7 +206,7 @@ public final class Elements {
       } else runs = runsAmong(number + 1) > runsAmong(number);
     }
 
-    /** Returns how many of the first `count` visits run. Like JMeter, it rounds halves down. */
+    /** Returns how many of the first `count` visits run the controller's children. Halves round down, as in JMeter. */
     private double runsAmong(long count) {
       double percent = Math.min(100, settings.getPropertyAsFloat("ThroughputController.percentThroughput"));
       return Math.ceil(percent * count / 100 - 0.5);
@@ -223,7 +223,7 @@ public final class Elements {
     }
   }
 
-  /** Replaces the Constant Throughput Timer. It runs JMeter's timer at this process's share of the rate. */
+  /** Replaces the Constant Throughput Timer. Runs JMeter's timer at this process's fraction of the total rate. */
   private static final class ConstantTimer extends Own implements Timer {
     private final ConstantThroughputTimer total;
     private final ConstantThroughputTimer own = new ConstantThroughputTimer();
@@ -279,13 +279,13 @@ public final class Elements {
     }
   }
 
-  /** Random arrivals that are the same on all agents. They are assigned to the active threads round-robin. */
+  /** Random sample times, identical on all agents. They are assigned to the active threads round-robin. */
   static final class Arrivals {
     /** The list of active threads is recomputed at this interval. */
     private static final int LIST_EVERY_MS = 100;
     private final Group group;
     private final ConstantPoissonProcessGenerator events;
-    /** Holds the rate per second, which `events` reads from it. */
+    /** This timer is used only to hold the rate per second, because `events` reads its rate from a timer. */
     private final PreciseThroughputTimer perSecond = new PreciseThroughputTimer();
     private long count;
     private long listed = -1;
@@ -303,7 +303,7 @@ public final class Elements {
       perSecond.setThroughput(rate);
       for (;;) {
         int[] owned = group.owned;
-        // This process owns no threads any more, so pace the remaining loop at one thread's share of the rate.
+        // All threads have moved to other agents, so pace the last loop at the rate of a single thread.
         if (owned.length == 0) return group.elapsedMs() + 1000 * group.schedule.threads / rate;
         double atMs = 1000 * events.next();
         long number = count++;

@@ -1,4 +1,4 @@
-// Runs this process's part of one thread group. Only the main thread calls it, except for queries from timers.
+// Runs this process's threads of one thread group. Only the main thread calls it, except for queries from timers.
 
 package loadswarm;
 
@@ -11,16 +11,16 @@ import org.apache.jmeter.threads.ThreadGroup;
 import org.apache.jorphan.collections.ListedHashTree;
 
 final class Group {
-  /** One turn starts threads for at most this long, so that reports and orders do not wait for thousands of them. */
+  /** A call of `turn` starts threads for at most this long, so that thousands of them cannot delay messages. */
   private static final int MAX_TURN_MS = 50;
   /** How often the active threads are counted for the throughput timers. Each count visits all threads. */
   private static final int COUNT_EVERY_MS = 100;
-  /** Arrivals later than this are dropped. With more, an agent that takes over would send a longer burst. */
+  /** An arrival this late is dropped. A higher value would cause a longer burst after taking over from an agent. */
   private static final int MAX_LATE_MS = 2000;
 
   final AbstractThreadGroup element;
   final ListedHashTree tree;
-  /** This number is part of the names of the threads. */
+  /** The group's number, which appears in the names of its threads. */
   final int number;
   final List<Pool> pools = new ArrayList<>();
   final Map<Object, Sequence> sequences = new IdentityHashMap<>();
@@ -30,9 +30,9 @@ final class Group {
   /** The index of the scenario, or -1 for a group of setup or teardown. */
   int scenario = -1;
   boolean endsEarly;
-  /** This is null unless the group counts its loops in the swarm. */
+  /** The loops that this agent may still run. Null unless the group has a fixed number of loops to divide. */
   Pool loops;
-  /** The group that JMeter's elements and scripts see. A plug-in's group would count only threads that it started. */
+  /** The group exposed to JMeter's elements and scripts. A plug-in's own group would not count our threads. */
   ThreadGroup visible;
   Elements.Arrivals arrivals;
   volatile double startMs = Double.NaN;
@@ -123,14 +123,14 @@ final class Group {
     if (loops == null) for (User user : users.values()) if (!Ranges.owns(next, user.number)) user.dismiss();
   }
 
-  /** Lets a thread that ran out of rows start again, because another agent has handed over more rows. */
+  /** Lets a thread that ran out of CSV rows start again, because another agent has handed over more rows. */
   void revive(int thread) {
     stopped.clear(thread);
   }
 
   /** Starts the threads that are due. Returns false if this process has nothing more to do for the group. */
   boolean turn(boolean mayStart) {
-    // Remove an ended thread only once its properties are shared, as the next group or teardown may need them.
+    // Keep an ended thread until its properties reach other agents, as the next group or teardown may need them.
     for (User user : users.values())
       if (!Double.isNaN(user.endedAtMs) && worker.shared.isCurrentSince(user.endedAtMs)) remove(user);
     List<Integer> candidates = loops == null ? Arrays.stream(owned).boxed().toList() : loops.held();
@@ -171,7 +171,7 @@ final class Group {
     user.thread.start();
   }
 
-  /** Counts the loops that are left when the run ends. */
+  /** Records the loops that remain at the end of the run as dropped. */
   void dropAll() {
     if (loops == null) return;
     for (int thread : loops.held())

@@ -33,7 +33,7 @@ final class Guard extends ProxySelector {
   /** The hosts that were refused since the last batch. */
   static final Set<String> REFUSED = ConcurrentHashMap.newKeySet();
   private static final Set<String> RESPONDED = ConcurrentHashMap.newKeySet();
-  /** This many hosts that have responded are remembered. Further ones are checked after each sample. */
+  /** The most hosts kept in `RESPONDED`. Hosts beyond this limit are checked again after each sample. */
   private static final int MAX_REMEMBERED = 10_000;
   private static Guard installed;
   private final ProxySelector usual = ProxySelector.getDefault();
@@ -95,7 +95,7 @@ final class Guard extends ProxySelector {
     }
   }
 
-  /** Checks a host after it has responded. Behind a proxy that is the only chance, as sockets see just the proxy. */
+  /** Checks a host after it has responded. Behind a proxy there is no earlier chance: sockets see only the proxy. */
   static void checkResponded(String host) {
     if (RESPONDED.contains(host)) return;
     installed.check(host, true);

@@ -1,4 +1,5 @@
-// Holds this agent's ranges of one pool. plan/schedule/pools.ts explains them, and range-table.ts is the counterpart.
+// Holds this agent's part of a pool: numbers, such as loops or CSV rows, that the swarm uses at most once each. Each
+// thread has a range of rounds, and its round r is its r-th number. See plan/schedule/pools.ts and range-table.ts.
 
 package loadswarm;
 
@@ -8,14 +9,14 @@ import java.util.*;
 final class Pool {
   static final long NONE_LEFT = -1;
   static final long LIMITED = -2;
-  /** The end of a sequence's numbers. It equals `MAX_SCRIPT_NUMBER` in the TypeScript code. */
+  /** The size of a pool that numbers CSV rows or counter values. Equals `MAX_SCRIPT_NUMBER` in TypeScript. */
   static final long SEQUENCE_LENGTH = 1L << 40;
 
   final int threads;
   final long total;
   private LongBuffer next;
   private LongBuffer to;
-  /** The threads that have rounds left, beginning with the one whose next number is lowest. */
+  /** The threads that have numbers left, sorted by their next number. */
   private final TreeSet<Integer> open;
   private long limit = Long.MAX_VALUE;
   private boolean isLimited;
@@ -37,10 +38,10 @@ final class Pool {
     add(thread, 0, (total - thread + threads - 1) / threads);
   }
 
-  /** Returns false, and changes nothing, if the thread still has rounds here. */
+  /** Gives a thread a new range of numbers. Returns false, and changes nothing, if it still has some left. */
   synchronized boolean add(int thread, long from, long end) {
     if (has(thread)) return false;
-    // Empty the range first, so that a crash between these writes cannot make used rounds available again.
+    // Empty the range first, so that a crash between these writes cannot make used numbers available again.
     to.put(thread, 0);
     next.put(thread, from);
     to.put(thread, end);
@@ -49,7 +50,7 @@ final class Pool {
     return true;
   }
 
-  /** Removes a thread, and returns the start and the end of its remaining range of rounds. */
+  /** Takes away a thread's unused range of numbers, and returns the start and the end of that range. */
   synchronized long[] release(int thread) {
     long[] rounds = roundsOf(thread);
     open.remove(thread);
@@ -69,7 +70,7 @@ final class Pool {
     return new ArrayList<>(open);
   }
 
-  /** Returns true if the limit was lowered. */
+  /** Lets each thread take its numbers only below the index `round`. Returns true if the limit was lowered. */
   synchronized boolean setLimit(long round) {
     boolean isLowered = round < limit;
     isLimited &= round == limit;
@@ -86,7 +87,7 @@ final class Pool {
     return isLimited;
   }
 
-  /** Returns the next number of one thread, NONE_LEFT or LIMITED. */
+  /** Takes a thread's next number. Returns NONE_LEFT if it has none, or LIMITED if it has reached `limit`. */
   synchronized long take(int thread) {
     if (!has(thread)) return NONE_LEFT;
     if (next.get(thread) >= limit) {
@@ -101,7 +102,7 @@ final class Pool {
     return thread + threads * round;
   }
 
-  /** Returns the number that `takeLowest` would, or a negative value. */
+  /** Returns the number that `takeLowest` would return, without taking it. Negative if there is none. */
   synchronized long lowest() {
     return open.isEmpty() ? NONE_LEFT : open.first() + threads * next.get(open.first());
   }

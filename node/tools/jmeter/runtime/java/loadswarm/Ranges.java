@@ -1,6 +1,7 @@
-// Applies the core's orders to the pools of a run, and reports what they hold, as plan/schedule/run-ranges.ts does.
+// Tracks which loop and row numbers this agent may use. Applies the agent's orders to add or release ranges of them,
+// and reports what is left, as plan/schedule/run-ranges.ts does.
 //
-// The ranges lie in a mapped file, which outlives a crash of the JVM. Its replacement continues with the next numbers.
+// The ranges are kept in a memory-mapped file, so that after a crash a new JVM continues with the next numbers.
 
 package loadswarm;
 
@@ -17,7 +18,7 @@ final class Ranges {
   private static final int LIMITS = 2;
 
   private final LongBuffer head;
-  /** These are in the order of `poolsOf`. */
+  /** The pools of all thread groups, in the same order as `poolsOf` in the TypeScript code. */
   private final List<Pool> pools = new ArrayList<>();
   private final List<Group> owners = new ArrayList<>();
   private final List<Object> released = new ArrayList<>();
@@ -42,7 +43,7 @@ final class Ranges {
     return file.getChannel().map(MapMode.READ_WRITE, start, (long) Long.BYTES * count).asLongBuffer();
   }
 
-  /** Returns true if the stripe owns the thread (plan/schedule/stripe.ts). */
+  /** Returns true if the thread hashes into `stripe`, this process's part of the load (plan/schedule/stripe.ts). */
   static boolean owns(JsonNode stripe, int thread) {
     long offset = (thread * 2654435769L & 0xffffffffL) - stripe.get("low").asLong();
     return offset >= 0 && offset < stripe.get("width").asLong();
@@ -74,7 +75,7 @@ final class Ranges {
     }
   }
 
-  /** Builds the report on the ranges for the core. The last report releases all remaining ranges. */
+  /** Tells the agent which ranges of numbers this process still holds. The last report releases all of them. */
   Map<String, Object> report(boolean isIdle, boolean isLast) {
     List<Object> held = new ArrayList<>();
     for (int pool = 0; pool < pools.size(); pool++)
@@ -90,8 +91,8 @@ final class Ranges {
   }
 
   /**
-   * Returns true if a release must wait, because the thread needs the sequence to finish its current loop. The core
-   * asks again later. A range that begins at the limit cannot wait, because the backup may have taken it over.
+   * Returns true if a range of rows cannot be released yet, because a thread needs it to finish its loop. The agent
+   * asks again later. A range at or past the pool's limit cannot wait, as a backup agent may have taken it over.
    */
   private boolean isNeededForLoop(JsonNode range) {
     Pool pool = pools.get(range.get("pool").asInt());

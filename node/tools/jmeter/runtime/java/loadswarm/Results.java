@@ -1,4 +1,4 @@
-// Adds up what the threads have done since the last batch, in the form of batches.ts.
+// Aggregates the threads' results since the last batch was sent to the agent, in the format of batches.ts.
 
 package loadswarm;
 
@@ -14,7 +14,7 @@ import org.apache.jmeter.save.*;
 import org.apache.jmeter.testelement.AbstractTestElement;
 
 final class Results {
-  /** Buffered lines of the results file are sent at this length, which is well below the limit of a message. */
+  /** Buffered lines of the results file are sent once they reach this length, well below the message size limit. */
   private static final int MAX_LINES_LENGTH = 1 << 20;
   private static final int MAX_TEXT_LENGTH = 1024;
 

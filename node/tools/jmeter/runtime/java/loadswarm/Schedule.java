@@ -26,15 +26,15 @@ final class Schedule {
   private static final int MAX_THREADS = 1_000_000;
   /** The number of arrivals is limited because every agent holds the time of each one. */
   private static final int MAX_ARRIVALS = 10_000_000;
-  /** Bounds on `threads` for an Open Model group. Fewer give uneven shares. With more, a crash loses more arrivals. */
+  /** Bounds on an Open Model group's `threads`. Too few divide unevenly; too many lose more arrivals in a crash. */
   private static final int MIN_TURNS = 10;
   private static final int MAX_TURNS = 1000;
   private static final int ARRIVALS_PER_TURN = 2;
 
   final int threads;
-  /** This is null unless the group is of the Open Model. */
+  /** The time of each arrival in an Open Model group. Null for other kinds of group. */
   long[] arrivalsMs;
-  /** This is negative if the threads loop until their time is over. */
+  /** The number of loops per thread, or negative if the threads loop until their time is over. */
   final int loops;
   final long[] startsMs;
   final long[] endsMs;
@@ -106,7 +106,7 @@ final class Schedule {
     return simplified(points);
   }
 
-  /** This is the algorithm of Ramer, Douglas and Peucker. It keeps the curve within one thread or 2 %. */
+  /** Simplifies the curve with the Ramer-Douglas-Peucker algorithm, to within one thread or 2 %. */
   private List<long[]> simplified(List<long[]> points) {
     if (points.size() < 3) return points;
     long[] first = points.get(0);

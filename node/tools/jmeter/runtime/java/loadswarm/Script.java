@@ -35,7 +35,7 @@ final class Script {
   final boolean isSerial;
   final boolean tearsDownAfterStop;
   final List<Group> setup = new ArrayList<>();
-  /** The one-thread groups that begin a serial plan. They run with setup, so all agents get their properties. */
+  /** Single-thread groups at the start of a serial plan. They run with setup, so all agents get their properties. */
   final List<Group> leading = new ArrayList<>();
   final List<Group> load = new ArrayList<>();
   /** The groups that have no threads, unless setup changes a property that they depend on. */
@@ -67,7 +67,7 @@ final class Script {
     for (List<Group> groups : List.of(setup, leading, load, teardown))
       for (Group group : groups) scan(group, group.tree.getTree(group.element), true);
     for (Sequence sequence : sequences.values()) sequence.divide(load);
-    // A group that may end early needs a pool to accept more work once idle (see plan/scenarios.ts).
+    // Add an unused pool if the group may end early. An idle run needs one to accept more work (plan/scenarios.ts).
     for (Group group : load) if (group.pools.isEmpty() && group.endsEarly) group.addPool(Pool.SEQUENCE_LENGTH);
   }
 
@@ -85,7 +85,7 @@ final class Script {
                                                                       : property.getStringValue();
   }
 
-  /** Starts the engines before the run. That takes seconds, and Groovy fails on a Java that is too new for it. */
+  /** Starts the script engines before the run, as that takes seconds and Groovy fails on a Java that is too new. */
   void startScriptEngines() {
     for (String language : languages) {
       try {
@@ -178,7 +178,7 @@ final class Script {
     for (int i = 0; i < load.size(); i++) load.get(i).becomeScenario(i);
   }
 
-  /** Finds the sequences that a group uses. An element outside any controller takes one number per loop. */
+  /** Finds the data files and counters that a group uses. Outside a controller, each is used once per loop. */
   private void scan(Group group, HashTree parent, boolean isOncePerLoop) {
     for (Object node : parent.list()) {
       if (!(node instanceof TestElement element)) continue;
@@ -221,7 +221,7 @@ final class Script {
     if (element.getClass() != ThroughputController.class) return null;
     ThroughputController controller = (ThroughputController) element;
     boolean isByNumber = controller.getStyle() == ThroughputController.BYNUMBER;
-    // Each process can apply a percentage on its own. A sequence is needed only for an exact total.
+    // Each process can apply a percentage alone. A swarm-wide count is needed only for an exact total.
     boolean isCounted = !controller.isPerThread() && load.contains(group) && group.schedule.loops > 0;
     return isByNumber || isCounted ? sequence(id.get(), controller.isPerThread()) : null;
   }

@@ -1,7 +1,7 @@
-// Numbers the uses of one data file, counter or throughput controller from 0, each at most once in the swarm.
+// Numbers the uses of one data file, counter or throughput controller from 0, so that no number repeats in the swarm.
 //
-// Setup uses the first numbers. Then each group with a known number of uses gets a block, in which a number follows
-// from the thread and its loop. The other groups share all later numbers round-robin, each through its own pool.
+// Setup uses the first numbers. Then each thread group with a known number of uses gets a block of numbers, computed
+// from thread and loop. The other groups share all later numbers round-robin, each through its own `Pool`.
 
 package loadswarm;
 
@@ -19,14 +19,14 @@ final class Sequence {
     }
   }
 
-  /** If true, each thread counts from 0 for itself. The pool then only lets a thread continue on another agent. */
+  /** If true, each thread counts from 0 on its own. The `Pool` only preserves the count when a thread moves. */
   final boolean isPerThread;
-  /** How often each group uses the sequence in one loop. This is negative if that depends on a controller. */
+  /** How often each group uses this sequence per loop. Negative if that depends on a controller. */
   final Map<Group, Integer> uses = new LinkedHashMap<>();
-  /** This is set if the sequence numbers the rows of a file that is not recycled. */
+  /** The CSV file's name, if this sequence numbers the rows of a file that is not recycled. */
   String singleUseFile;
   private final Map<Group, Part> parts = new HashMap<>();
-  /** The first number of each block. */
+  /** For each group with a known number of uses, the first of the numbers reserved for it. */
   private final Map<Group, Long> blocks = new HashMap<>();
   private long knownTotal;
   private volatile long first;
@@ -66,7 +66,7 @@ final class Sequence {
     return next;
   }
 
-  /** The load continues after the numbers that setup has used, and teardown after those of the load. */
+  /** Makes the load continue after the numbers that setup used, and teardown after the numbers of the load. */
   synchronized void continueAt(long usedBySetup) {
     first = usedBySetup;
     next = Math.max(next, first + knownTotal);
@@ -95,7 +95,7 @@ final class Sequence {
     Part part = parts.get(user.group);
     if (part == null) return isPerThread ? user.count(this) : next++;
     if (isPerThread) return Math.floorDiv(part.pool.take(user.number), part.pool.threads);
-    // Take the lowest number from any group's pool, so that a slow group leaves no rows unused.
+    // Take the lowest number left to any thread group, so that a slow group leaves no rows unused.
     for (Part other : parts.values()) if (other.lowest() < part.lowest()) part = other;
     long taken = part.pool.takeLowest();
     if (taken < 0) return taken;

@@ -1,4 +1,4 @@
-// Carries what setup has left behind to the other agents: properties, variables and the count of used rows.
+// Passes the results of setUp groups to the other agents: properties, variables and the count of used CSV rows.
 
 package loadswarm;
 

@@ -1,7 +1,7 @@
 // Passes what threads change during the load on to the other agents: properties, `bsh.shared` and the thread count.
 //
-// Scripts change objects in place, so each round compares all values with those of the round before. It sends the
-// changes, and gets those of the others (agent/runs/shared-values.ts). The entries of a map are values of their own.
+// Scripts change objects in place, so each exchange compares all values with the previous snapshot. It sends the
+// changes and gets those of other agents (agent/runs/shared-values.ts). Each entry of a map is tracked separately.
 
 package loadswarm;
 
@@ -13,11 +13,11 @@ import org.apache.commons.lang3.reflect.FieldUtils;
 import org.apache.jmeter.threads.JMeterContextService;
 
 final class SharedValues {
-  /** The pause between rounds is at least this many times the scan time, so scans take about 5 % of a core. */
+  /** The pause between exchanges is at least this many times the scan time, so scans take about 5 % of a core. */
   private static final int PAUSE_PER_SCAN = 20;
-  /** All values must fit into one call between agents. */
+  /** The size limit for all shared values together, which must fit into one call between agents. */
   private static final int MAX_MIB = 8;
-  /** The run is aborted if an agent that holds a lease cannot exchange values for this long. */
+  /** The run is aborted if an agent that is allowed to send load cannot exchange values for this long. */
   private static final int MAX_APART_MS = 60_000;
   /** Each process sends its thread count at least every second. A count older than this is from a lost process. */
   private static final int MAX_COUNT_AGE_MS = 5000;
@@ -58,7 +58,7 @@ final class SharedValues {
         (AtomicInteger) FieldUtils.readStaticField(JMeterContextService.class, "NUMBER_OF_ACTIVE_THREADS", true);
   }
 
-  /** Starts the exchange from the current values. With `isAboutStop` it runs even without values, to report a stop. */
+  /** Starts exchanging changes. With `isAboutStop` it does so even if no values are shared, to report a stop. */
   void begin(boolean isAboutStop) {
     if (known == null) known = scan();
     hasRounds |= isOn || isAboutStop;
@@ -70,7 +70,7 @@ final class SharedValues {
     return !hasRounds || currentSinceMs >= atMs;
   }
 
-  /** Sends the changes if a round is due. `runMs`, the time since the run's start, decides which change wins. */
+  /** Sends local changes if an exchange is due. Of two changes, the one with the later run time `runMs` wins. */
   void turn(double runMs, boolean mayBeApart) throws IOException {
     double nowMs = Link.nowMs();
     if (mayBeApart || !hasRounds) apartSinceMs = nowMs;
@@ -96,7 +96,7 @@ final class SharedValues {
     Link.send(Link.object("kind", "share", "after", version, "values", values));
   }
 
-  /** Takes the response to a round. */
+  /** Handles the agent's response to `turn`, which carries the changes made on other agents. */
   void take(JsonNode message) throws IOException {
     version = message.get("version").asLong();
     nextAtMs = Link.nowMs() + Math.max(message.get("pauseMs").asDouble(), PAUSE_PER_SCAN * scanMs);
@@ -148,7 +148,7 @@ final class SharedValues {
     return new Seen(own, Objects.hashCode(own));
   }
 
-  /** An empty text stands for a value that was removed. */
+  /** Returns the changed values, serialised. An empty string stands for a value that was removed. */
   private Map<String, String> changesSince(Map<Place, Seen> before, Map<Place, Seen> now) throws IOException {
     Map<String, String> changes = new LinkedHashMap<>();
     for (Place place : before.keySet()) if (!now.containsKey(place)) changes.put(keyOf(place), "");
@@ -166,7 +166,7 @@ final class SharedValues {
     return changes;
   }
 
-  /** Applies incoming values. A `Place` that maps to itself is a removal. New maps are filled before publishing. */
+  /** Applies incoming values. A `Place` that maps to itself is a removal. Threads see a new map only when filled. */
   @SuppressWarnings("unchecked")
   private void apply(Map<Place, Object> incoming) {
     Map<Place, Object> named = new HashMap<>();
@@ -179,7 +179,7 @@ final class SharedValues {
         Map<Object, Object> map = isNamed ? store : (Map<Object, Object>) held;
         Object key = isNamed ? place.name : place.entry.get(0);
         synchronized (map) {
-          // Keep a local change that was made during this round, because it is newer.
+          // Keep a local change that was made since the last scan, because it is newer.
           if (map.containsKey(key) && !seen(map.get(key), isNamed).equals(known.get(place))) return;
           if (value == place) map.remove(key);
           else if (!(value instanceof MapOf of)) map.put(key, value);

@@ -1,4 +1,4 @@
-// One thread of JMeter. It loops for as long as the swarm gives it loops, and sends only under the agent's lease.
+// One JMeter thread. It loops while the swarm assigns it loops, and pauses while the agent may not send load.
 
 package loadswarm;
 
@@ -18,7 +18,7 @@ import org.apache.jorphan.util.*;
 
 final class User {
   static final ThreadLocal<User> CURRENT = new InheritableThreadLocal<>();
-  /** While a thread waits for the lease or for numbers, it checks at this interval whether it should stop. */
+  /** While a thread waits for permission to send, or for a loop or row, it checks this often whether to stop. */
   private static final int WAIT_MS = 20;
 
   final Group group;
@@ -28,7 +28,7 @@ final class User {
   final int id;
   final Thread thread;
   final CoreWaits waits = new CoreWaits();
-  /** The index of the current loop. It is maintained only if the swarm counts the group's loops. */
+  /** The index of the current loop. It is maintained only if the group has a fixed number of loops. */
   volatile long loop;
   /** This is NaN while the thread runs. */
   volatile double endedAtMs = Double.NaN;
@@ -91,12 +91,12 @@ final class User {
     thread.interrupt();
   }
 
-  /** Returns how often the thread has used a sequence before, in this loop if the swarm counts its loops. */
+  /** Returns the thread's earlier uses of a data file or counter. Resets each loop if the loop count is fixed. */
   long count(Sequence sequence) {
     return counts.merge(sequence, 1L, Long::sum) - 1;
   }
 
-  /** Waits until `take` returns a number. A moved thread's numbers may not have arrived from its old agent yet. */
+  /** Waits until `take` returns a loop or row number. After a move, the old agent may not have sent them yet. */
   long await(Object monitor, LongSupplier take) {
     synchronized (monitor) {
       for (;;) {

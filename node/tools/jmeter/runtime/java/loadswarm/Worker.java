@@ -40,7 +40,7 @@ final class Worker {
   private final SetupData setupData;
   private final BlockingQueue<JsonNode> messages = new LinkedBlockingQueue<>();
   private final Collection<TestStateListener> listeners;
-  /** These groups of setup or teardown have yet to end. The groups of one list run together. */
+  /** The setup or teardown groups that have not ended yet. The groups in one list run concurrently. */
   private final Deque<List<Group>> steps = new ArrayDeque<>();
   private String phase;
   private double phaseAtMs;
@@ -109,7 +109,7 @@ final class Worker {
       own += group.ownActive;
       all += group.allActive;
     }
-    // Count at least one thread, because a thread may finish its loop after its share or group has ended.
+    // Count at least one thread, as a thread may still finish its loop after it has moved or its group has ended.
     return width == 1 || (all == 0 && width > 0) ? width : Math.max(1.0, own) / Math.max(1, all);
   }
 
@@ -119,7 +119,7 @@ final class Worker {
     else results.died(group.scenario, reason);
   }
 
-  /** Reads messages. Lease renewals are applied here, because the main thread may be busy starting threads. */
+  /** Reads messages. Renews the lease (the permission to send load) here, as the main thread may be busy. */
   private void listen() {
     for (;;) {
       JsonNode message = Link.read();
@@ -197,7 +197,7 @@ final class Worker {
     sendBatch(true);
   }
 
-  /** Stops the threads. A leaving agent first finishes its counted loops, because no other agent will run them. */
+  /** Stops the threads. A leaving agent first finishes the loops it has begun, as no other agent will run them. */
   private void end(double graceMs) {
     isEnding = true;
     endByMs = Link.nowMs() + graceMs - CLOSING_MS;

@@ -1,4 +1,4 @@
-"""Maps each user to a position on the circle that the processes' stripes divide (node/plan/schedule/stripe.ts)."""
+"""Maps each user to a position in [0, 2**32). A process runs the users in its interval, or stripe (see stripe.ts)."""
 
 from __future__ import annotations
 
@@ -16,10 +16,10 @@ def holds(stripe: dict[str, int], position: int) -> bool:
 
 
 def position_of(user: int, deals: list[Any]) -> int:
-    """Returns a user's position. A deal `(source, stripes)` spreads the users in `source` round-robin over `stripes`.
+    """Returns a user's position, which decides the worker that runs it. Each worker owns a stripe (an interval).
 
-    Without deals, two workers may split six users four to two, but a file that sends each worker three accounts expects
-    three each. A user still has exactly one position, and so one owner, however the stripes change.
+    A deal `(source, stripes)` spreads the users in `source` round-robin over `stripes`. Otherwise two workers may split
+    six users four to two although each was sent three accounts. A user always has one position, and so one worker.
     """
     position = user * PHI % CIRCLE
     for source, stripes in deals:
@@ -30,10 +30,10 @@ def position_of(user: int, deals: list[Any]) -> int:
 
 
 def runs_of(stripes: list[dict[str, int]]) -> list[list[int]]:
-    """Run-length encodes stripes: returns the start, end and count of each group of adjacent, equal stripes.
+    """Run-length encodes the workers' intervals: returns start, end and count per group of adjacent, equal ones.
 
-    Every worker must know all stripes, since it may take over any user without a message. Sending each worker the full
-    list would be quadratic in the number of workers, whereas equal workers in circle order encode as one group.
+    Every worker must know all intervals, since it may take over any user without a message. Sending each worker the
+    full list would be quadratic in the number of workers, whereas equal workers in sorted order encode as one group.
     """
     runs: list[list[int]] = []
     first_width = 0
@@ -48,7 +48,7 @@ def runs_of(stripes: list[dict[str, int]]) -> list[list[int]]:
 
 
 def stripes_of(runs: list[list[int]]) -> list[dict[str, int]]:
-    """Decodes the result of `runs_of`. Each stripe shrinks by a rounding margin, to lie within the original."""
+    """Decodes the result of `runs_of`. Each interval shrinks by a rounding margin, to lie within the original."""
     stripes = []
     for low, end, count in runs:
         margin = ROUNDING * (count - 1)
@@ -58,5 +58,5 @@ def stripes_of(runs: list[list[int]]) -> list[dict[str, int]]:
 
 
 def unfolded(deals: list[Any]) -> list[Any]:
-    """Expands the master's compact deals, `(sources, runs)`, into the `(source, stripes)` pairs of `position_of`."""
+    """Expands the master's encoded user assignments, `(sources, runs)`, into the pairs that `position_of` takes."""
     return [[source, stripes] for sources, runs in deals for stripes in [stripes_of(runs)] for source in sources]

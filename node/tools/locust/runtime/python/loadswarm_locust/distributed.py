@@ -31,7 +31,7 @@ _NAMES = {name for owners in USES.values() for names in owners.values() for name
 
 
 def use_of_master(files: Iterable[str]) -> dict[str, Any] | None:
-    # Parse only the files that contain one of the names, because parsing is slow and most files contain none.
+    # Parse only files that contain one of the names in `USES` or `SOURCES`, because parsing is slow.
     used = set(_uses_in(Owners(trees_of({*files, *_plugin_files()}, [*_NAMES, *SOURCES]))))
     for kind, owners in USES.items():
         if names := {name for owner, name in used if name in owners.get(owner, ())}:
@@ -52,7 +52,7 @@ def _plugin_files() -> Iterator[str]:
     for name, module in list(sys.modules.items()):
         members = getattr(module, "__dict__", {})
         file = members.get("__file__")
-        # Some releases of Locust import locust_cloud themselves.
+        # Skip locust_cloud too, because some releases of Locust import it even if the user does not.
         is_foreign = isinstance(file, str) and name.split(".")[0] not in ("locust", "locust_cloud", __package__)
         if is_foreign and any(map(_is_from_locust, list(members.values()))):
             yield str(file)

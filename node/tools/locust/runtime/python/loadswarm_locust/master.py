@@ -39,7 +39,7 @@ logger = logging.getLogger("locust.runners")
 
 
 class _MasterOptions(argparse.Namespace):
-    """Shares the options of Locust's `main`, but adds `master`, which would make `main` wait for workers."""
+    """The parsed options with `master` set. Setting it in the original would make `main` wait for workers."""
 
     master = property(lambda _options: True)
 
@@ -149,7 +149,7 @@ class Master(Swarm):
         self._unnumbered[worker.place] = worker.zone or ""
 
     def _number_workers(self) -> None:
-        """Numbers the workers by zone, agent and process. That is the order of their stripes, so deals stay small."""
+        """Numbers workers by zone, agent and process, the order of their intervals, which `runs_of` compresses best."""
         while len(self._ids) < self._expected and time.monotonic() < self._last_hello_at + MAX_SKEW_SECONDS:
             gevent.sleep(0.01)
         for place in sorted(self._unnumbered, key=lambda each: (self._unnumbered[each], each)):
@@ -199,7 +199,7 @@ class Master(Swarm):
         return (self._workers[each.id] for each in self.runner.clients.values() if each.state != runners.STATE_MISSING)
 
     def _stripes(self) -> list[dict[str, int]]:
-        """Returns the stripes in the order of their workers' indexes."""
+        """Returns each live worker's stripe (the interval that selects its users), ordered by worker index."""
         workers = sorted(self._living(), key=lambda worker: self._indexes[worker.place])
         return [worker.stripe for worker in workers if worker.stripe and worker.stripe["width"] > 0]
 
@@ -308,14 +308,14 @@ class Master(Swarm):
             super().stop()
 
     def _finish_worker(self, client_id: str) -> None:
-        # Lets a stopped worker finish. Such workers share one wait loop, because each check scans all workers.
+        # Sends FINISH to a stopped worker. All stopped workers share one wait loop, as each check scans every worker.
         if self._finishing is None or self._finishing.dead:
             self._finishing = self._spawn(self._stop_if_all_end)
         gevent.wait([self._finishing])
         self._tell(client_id, protocol.FINISH, True)
 
     def _stop_if_all_end(self) -> None:
-        # Fires `test_stop` if all workers end. If only some do, their agents are just leaving the swarm.
+        # Fires `test_stop` if all workers are ending. If only some are, their agents are just leaving the swarm.
         while not all(worker.is_ending for worker in self._living()):
             if time.monotonic() > self._last_stop_at + MAX_SKEW_SECONDS:
                 return

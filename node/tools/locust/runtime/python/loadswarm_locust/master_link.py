@@ -29,7 +29,7 @@ _ROUTINE = {"heartbeat", "stats"}
 
 class MasterLink:
     def __init__(self, kind: str, zone: str, kept: dict[str, Any] | None) -> None:
-        """`kept` holds the index and the deals of the process that this one replaces, or None."""
+        """`kept` holds the worker index and user assignments of the process that this one replaces, or None."""
         self.kind = kind
         self.index: int | None = kept["index"] if kept else None
         self.deals: list[Any] = kept["deals"] if kept else []

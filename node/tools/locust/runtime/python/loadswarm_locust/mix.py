@@ -31,7 +31,7 @@ class Mix:
         self._next: Iterator[Any] = iter(())
 
     def classes(self, total: int, layers: list[Any]) -> list[Any]:
-        """Returns a class for each of at least `total` users, or None once only full `fixed_count` classes remain.
+        """Returns the class of each of at least `total` users. It is None if every class has reached its `fixed_count`.
 
         Each layer is (first user number, class names). None in place of the names means all selected classes.
         """

@@ -13,7 +13,7 @@ from typing import Any
 from .loading import describe, own_frames, shown_path
 from .unanswered import ERROR, Answers, request_of
 
-#: A batch carries this many log lines and counts the others. The agent shows fewer still.
+#: Each batch of results carries at most this many log lines, and only counts the rest. The agent shows even fewer.
 MAX_LOG_LINES = 500
 MAX_TEXT_LENGTH = 8192
 #: node/metrics/series/series.ts has the same limit, because a task may make up names without end.

@@ -1,4 +1,4 @@
-"""Drives Locust's local runner by the agent's commands, in place of Locust's own ramp, timer and shape."""
+"""Drives Locust's local runner with the agent's commands, which replace Locust's own ramp, timer and load shape."""
 
 from __future__ import annotations
 
@@ -26,9 +26,9 @@ from .shape import change_of
 from .shape_view import ShapeView
 from .users import Users, logger, note_unhandled
 
-#: Batches also serve as heartbeats. A second holds a whole number of batches, so none spans two intervals.
+#: How often results go to the agent, which also serves as a heartbeat. It divides 1 s, so no batch spans two seconds.
 BATCH_SECONDS = 0.25
-#: An expired lease is checked again after this time: when a stalled process resumes, a renewal may be in the pipe.
+#: An expired lease (permission to send load) is rechecked after this long, as after a stall a renewal may be unread.
 LEASE_RECHECK_SECONDS = 0.01
 #: Other greenlets get a turn after this many users have started.
 USERS_PER_TURN = 100
@@ -66,7 +66,7 @@ class AgentRunner:
         self._mix = Mix(environment.user_classes, loaded.all_classes)
         #: The latest command of the kind "users", or None before the run has begun.
         self._wanted: Any = None
-        #: The total and the stripe that the running users were chosen for.
+        #: The swarm's user count and this process's part of it (`stripe`) when the running users were chosen.
         self._applied: Any = {"total": 0, "stripe": None, "deals": []}
         self._deals: list[Any] = []
         self._spawned = None
@@ -222,7 +222,7 @@ class AgentRunner:
             self._send_batch(spawned=self._spawned)
         self._runner.target_user_classes_count = getattr(self._runner, "user_classes_count", {})
         hook = events.spawning_complete if hasattr(events, "spawning_complete") else events.hatch_complete
-        # Fire the event in a new greenlet, so that a slow listener cannot delay changes of the share or the lease.
+        # Fire the event in a new greenlet, so that a slow listener cannot delay starting or stopping users.
         self._runner.greenlet.spawn(hook.fire, user_count=total)
 
     def _tick_shape(self, shape: Any) -> None:

@@ -63,14 +63,14 @@ def record(environment: Any, duration_ms: float | None = None) -> Any:
                     last = change
                 runner.now = max(runner.now, began + 1)
     except (_DependsOnRun, Exception):
-        # The error may be due to the simulation. If it is a real bug, the live run hits it again and reports it.
+        # Run the shape live instead. The simulation may have caused the error, and a real bug will recur there.
         return "live"
     is_whole = duration_ms is not None and runner.now * 1000 >= duration_ms and len(changes) <= MAX_CHANGES
     return {"changes": changes} if is_whole else "live"
 
 
 class _Only:
-    """A stand-in with only the given attributes. Reading any other means that the shape depends on the run."""
+    """A stub with only the given attributes. Reading another one raises, as the load shape then depends on the run."""
 
     def __init__(self, **known: Any) -> None:
         vars(self).update(known)

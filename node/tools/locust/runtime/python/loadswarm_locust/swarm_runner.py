@@ -22,7 +22,7 @@ LEVELS = {"debug": logging.DEBUG, "warn": logging.WARNING, "error": logging.ERRO
 
 
 class Failure(Exception):
-    """Stands for an exception of which only the `repr` is known. Locust 1.1 writes its `str` into the CSV file."""
+    """Stands in for a remote exception of which only the `repr` is known. Locust 1.1 writes `str` of it to the CSV."""
 
     def __init__(self, text: str, message: str) -> None:
         super().__init__(message)
@@ -93,7 +93,7 @@ class Swarm:
         self._is_over = False
         self._updated_at = time.time()
         type(runner).user_count = property(lambda _runner: self.user_count)
-        # Disable the runner's ramp and shape, which the plan handles. Locust's `main` waits on `shape_greenlet`.
+        # Disable Locust's ramp and load shape, as the plan handles both. `main` still waits on `shape_greenlet`.
         runner.start = lambda *_, **__: None
         runner.start_shape = lambda: setattr(runner, "shape_greenlet", runner.greenlet.spawn(Event().wait))
         runner.stop = runner.quit = lambda *_, **__: self.stop()

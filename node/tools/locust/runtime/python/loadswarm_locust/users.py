@@ -20,7 +20,7 @@ from .results import Results
 #: A user that is stopped during a request gets this long to finish it, so that our count matches the target's.
 REQUEST_GRACE_SECONDS = 0.5
 
-#: Users send a heartbeat at this interval, because blocking clients can delay the batches while requests continue.
+#: Users send a heartbeat at this interval, because blocking clients can delay results while requests continue.
 ALIVE_SECONDS = 1
 
 logger = logging.getLogger("locust.runners")
@@ -44,7 +44,7 @@ class Users:
     def __init__(self, environment: Any, results: Results) -> None:
         self._environment = environment
         self._results = results
-        #: The users by their number in the swarm. One that ends by itself stays here, so that it is not replaced.
+        #: The users by their number in the swarm. A user that ends by itself stays here, so that it is not replaced.
         self.running: dict[int, Any] = {}
         #: When the current iteration of each user's greenlet began. An iteration is a task and the wait after it.
         self._since: dict[Any, float] = {}
@@ -66,7 +66,7 @@ class Users:
             response_length: Any,
             exception: Any = None,
             response: Any = None,
-            # Unused, but naming the three is faster than letting `**_` collect them for every request.
+            # These three are unused, but naming them is faster than letting `**_` collect them for every request.
             context: Any = None,
             start_time: Any = None,
             url: Any = None,

@@ -90,7 +90,7 @@ class AgentWorker(AgentRunner):
             self._final_outcome = super()._outcome()
 
     def _outcome(self) -> tuple[Any, bool]:
-        """The master decides the exit code, except that a file written for one process may set it in a task."""
+        """The master decides the exit code, except that a locustfile written for one process may set it in a task."""
         return self._final_outcome or super()._outcome()
 
     def _end(self) -> None:
