@@ -1,4 +1,4 @@
-// Defines what the console, the agent's API and the process that loads an upload tell each other.
+// Defines the data exchanged by the web console, the agent's API, and the child process that loads an uploaded test.
 
 import type { Diagnostic } from "./diagnostic.ts";
 
@@ -12,7 +12,7 @@ export interface Status {
   readonly members: number;
   readonly unreachable: number;
   readonly quorum: boolean;
-  /** The number of active runs that belong to another swarm. */
+  /** The number of active runs in another swarm, which exists if the agents have formed two swarms and not yet merged. */
   readonly otherSwarmRuns: number;
   /** Other agents that the console offers to switch to if this agent stops responding. */
   readonly others: readonly { readonly name: string; readonly api: string }[];
@@ -20,7 +20,7 @@ export interface Status {
   readonly asksOperators: boolean;
   /** The reason why this agent refuses uploaded scripts, or null if it accepts them. */
   readonly scriptRefusal: string | null;
-  /** This is present if `loadswarm locust` has started the agent. */
+  /** Present if the agent was started by `loadswarm locust`. */
   readonly hasLocustfile?: true;
 }
 

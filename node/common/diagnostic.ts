@@ -15,7 +15,7 @@ export interface Diagnostic extends Partial<Place> {
   readonly message: string;
   /** Only errors have a code. The code determines the command's exit code. */
   readonly code?: ErrorCode;
-  /** Identifies a warning that does not apply to every caller, so that a caller can filter the warning out. */
+  /** Labels a warning that matters to only some callers, so that the other callers can filter it out. */
   readonly topic?: "base-path-skipped" | "target-url-ignored";
   /** The key of a plan or of an Artillery file, such as `scenarios.browse.rate`. It is empty for the whole file. */
   readonly path?: string;
@@ -24,10 +24,10 @@ export interface Diagnostic extends Partial<Place> {
   readonly omitted?: number;
 }
 
-/** A diagnostic of a plan always has a key and a position. */
+/** A diagnostic about a plan file, which always has a key path, a line and a column. */
 export type PlanDiagnostic = Diagnostic & Required<Pick<Diagnostic, "path" | "line" | "column">>;
 
-/** A longer list would scroll the first diagnostic, which often causes the others, off the terminal. */
+/** The most diagnostics to list. More would scroll the first error, which often causes the rest, off the terminal. */
 export const MAX_DIAGNOSTICS = 20;
 
 /** An error at a line of a user's file. Its message begins with the place, and `reason` is the rest. */

@@ -1,4 +1,4 @@
-// Runs esbuild, and stops its child process when idle, which would otherwise hold memory until we exit.
+// Runs esbuild. Its child process is stopped when idle, because it would otherwise hold memory until we exit.
 
 import { type BuildOptions, type BuildResult, build as buildOnce, type SameShape, stop } from "esbuild";
 

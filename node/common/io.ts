@@ -23,9 +23,9 @@ export interface Io {
   onInterrupt(listener: (signal: Interrupt) => void): () => void;
   /** Asks the user a question. The answer is empty if the user cancels. `ask` is absent without a terminal. */
   readonly ask?: ((question: string) => Promise<string>) | undefined;
-  /** Sends a command's fatal error to the library that started it. Returns false if the caller must print the error. */
+  /** Sends a fatal error to the parent process if our Node library started us. On false, the caller must print it. */
   readonly sendError?: ((message: string) => boolean) | undefined;
-  /** Receives the lines that a script logs outside its run, in place of stderr. */
+  /** Receives the lines that a user's script logs before or after its run. Without this, they go to stderr. */
   readonly onScriptLog?: ((line: ScriptLogLine) => void) | undefined;
 }
 
@@ -47,7 +47,7 @@ const DUPLICATE_SIGNAL_MS = 300;
 
 /** Returns the `Io` of the real process. */
 export function processIo(): Io {
-  // The library sets this variable. Delete it, or agents that we start, which also have IPC, would inherit it.
+  // Our Node library sets this variable. Delete it, or the agents that we start, which use IPC too, would inherit it.
   const isCalledByLibrary = process.env["LOADSWARM_LIBRARY"] === "1";
   delete process.env["LOADSWARM_LIBRARY"];
   return {

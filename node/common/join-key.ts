@@ -1,9 +1,9 @@
 // Makes the idempotency keys that loadswarm's own clients send, one for each command.
 
 /**
- * Like any idempotency key, a key with this prefix starts at most one run. But if the same plan is already running, the
- * request returns the existing run, as a request without a key does. Several jobs that publish one plan therefore still
- * share a run.
+ * The prefix of an idempotency key that may join a running test. Like any idempotency key, it starts at most one run.
+ * But if the same plan is already running, the request returns that run, so several jobs that publish one plan share a
+ * run.
  */
 const PREFIX = "join:";
 

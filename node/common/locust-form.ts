@@ -2,7 +2,7 @@
 
 /** An option that the locustfile has added to Locust's parser. */
 export interface OwnOption {
-  /** The name of its value in `parsed_options`. */
+  /** The attribute name of the option's value in Locust's `parsed_options`. */
   readonly dest: string;
   readonly flag: string;
   readonly help: string;
@@ -29,7 +29,7 @@ export interface LocustForm {
 export interface FilledLocustForm {
   readonly fields: LocustFields;
   readonly classes: readonly string[];
-  /** The values that the user has changed, by their `dest`. */
+  /** The option values that the user has changed, keyed by `OwnOption.dest`. */
   readonly options: Readonly<Record<string, unknown>>;
 }
 

@@ -1,4 +1,5 @@
-// Returns the value that represents a bucket: the one with the same relative error to both of the bucket's bounds.
+// Resolves the imports between the program's own files without looking at the disk. Otherwise Node would check the
+// file, its real path and the nearest package.json for each of 2,000 imports, which takes a third of the start-up time.
 
 import { registerHooks } from "node:module";
 

@@ -1,4 +1,4 @@
-// Compresses the result of a script's setup if it is too long for the run's record, whose size is limited.
+// Compresses the result of a script's `setup()` if it is too long for the run record that agents send each other.
 
 import { brotliCompressSync, brotliDecompressSync, constants } from "node:zlib";
 

@@ -2,7 +2,7 @@
 
 import { isUtf8 } from "node:buffer";
 
-/** The message is a reason that can follow "cannot read FILE:", and it ends with the remedy. */
+/** An error whose message gives the reason and then the remedy, worded to follow "cannot read FILE:". */
 export class EncodingError extends Error {}
 
 /** Returns true if every replacement character (U+FFFD) in a text is inside a comment, where it is harmless. */
@@ -49,7 +49,7 @@ export function decodeText(input: Uint8Array, isOnlyInComments?: IsOnlyInComment
   return text.replace(/^\ufeff+/, "");
 }
 
-/** A zero byte alone is no proof, as UTF-8 data may contain one. Only UTF-16 has control bytes in its first line. */
+/** Detects UTF-16 without a BOM. UTF-8 data may have a zero byte too, but has no control bytes in its first line. */
 function looksLikeUtf16(bytes: Buffer): boolean {
   if (!bytes.includes(0)) return false;
   const [firstLine = ""] = bytes.toString("latin1", 0, 4096).trimStart().split(LINE_END, 1);

@@ -1,8 +1,8 @@
-// Builds the address of a trace from the template that a test gives.
+// Builds the URL of a distributed trace from the link template in a test's settings.
 
 const PLACEHOLDER = "{traceId}";
 
-/** Links appear in reports that people share, so a link must not run code or contain a password. */
+/** Accepts only HTTP(S) links without credentials: reports are shared, so a link must not run code or leak a password. */
 export function isTraceLink(template: string): boolean {
   const url = /^https?:\/\//i.test(template) ? URL.parse(template.replaceAll(PLACEHOLDER, "0")) : null;
   return url !== null && url.username + url.password === "" && template.includes(PLACEHOLDER);

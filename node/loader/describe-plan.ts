@@ -14,7 +14,7 @@ import type { Plan, Zone } from "../plan/types.ts";
 export interface Description {
   readonly name: string;
   readonly targets: readonly string[];
-  /** The path that is put before relative URLs. It is empty if the target has none. */
+  /** The path of the target URL, such as `/api`, which prefixes relative URLs. It is empty if there is no path. */
   readonly basePath: string;
   /** The swarm needs at least this many load threads to hold the plan's VUs. */
   readonly minLoadThreads: number;
@@ -22,7 +22,7 @@ export interface Description {
   /** The plan schedules this many iterations. It is null if the number depends on how fast virtual users run. */
   readonly iterations: number | null;
   readonly zones?: readonly Zone[];
-  /** The files that the agents get for a locustfile. */
+  /** For a Locust test, the names of the files that are sent to the agents. */
   readonly files?: readonly string[];
   readonly scenarios: readonly { readonly name: string; readonly executor: string; readonly load: string }[];
 }

@@ -16,7 +16,7 @@ import { proxyNotice } from "./proxy-notice.ts";
 import type { Context, Environment, Origin, Source } from "./source.ts";
 import { LOADER_TOOLS } from "./tools.ts";
 
-/** Says who loads a test, and what it may use. */
+/** Describes the caller of `load`, and what the test that it loads is allowed to use. */
 export interface Caller {
   readonly env?: Environment;
   readonly origin?: Origin;
@@ -29,7 +29,7 @@ export interface Caller {
 }
 
 export interface Loaded extends LoadedPlan {
-  /** The kind of the source that has loaded the test. */
+  /** The `kind` of the `Source` that loaded the test, which tells what sort of input it was. */
   readonly kind: string;
   /** If true, the test has code of the user, so it needs agents that allow scripts. */
   readonly hasCode: boolean;
@@ -95,7 +95,7 @@ async function read(input: Input, context: Context, kind?: string): Promise<Omit
   return { ...loaded, kind: source.kind, plan, blobs, document: canonical };
 }
 
-/** Returns the document with the proxies that its tool would take from the environment, or null if it has none. */
+/** Adds the proxies that the test's own tool, such as k6, would read from the environment. Returns null if none apply. */
 async function withProxies(
   document: Document,
   plan: Plan,

@@ -35,7 +35,7 @@ export function usersOf(vus: number, spawnRate: number | null, lengthMs: number)
   return { executor: "ramping-vus", startVUs: 0, stages };
 }
 
-/** Changes the load of a document, whose parsed form is `plan`. Returns a warning if some of the load stays as it is. */
+/** Applies --rate, --vus and --duration to `document`. Returns a warning if they leave some scenarios unchanged. */
 export function overrideLoad(document: Document, plan: Plan, file: string, values: SourceValues): string | null {
   const { rate = null, duration = null, vus = null } = values;
   if (vus !== null) {
@@ -70,7 +70,7 @@ export function overrideLoad(document: Document, plan: Plan, file: string, value
   return `--rate and --duration change only the arrival-rate scenario; ${others.join(", ")} will run as written`;
 }
 
-/** A ramp keeps its shape, and `rate` sets its peak. The peak is never zero, because a plan without load is invalid. */
+/** Scales a rate curve so that its peak is `rate`. The old peak is never zero, because a plan without load is invalid. */
 function scaleArrivals(
   scenario: Written,
   executor: ArrivalRateExecutor,

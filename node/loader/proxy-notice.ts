@@ -5,8 +5,8 @@ import type { Plan } from "../plan/types.ts";
 type Environment = Readonly<Record<string, string | undefined>>;
 
 /**
- * Returns null if the plan has its own proxy, or if the environment names none for its targets. The notice never shows
- * the variable's value, which may hold a password.
+ * Returns the warning, or null if the plan has its own proxy or no proxy variable applies to its targets. The warning
+ * never shows the variable's value, which may hold a password.
  */
 export function proxyNotice({ proxy, proxies, targets }: Plan, env: Environment): string | null {
   if ((proxy ?? proxies) !== undefined) return null;

@@ -25,7 +25,7 @@ export function readProxies(
   variables: Proxies,
   env: Readonly<Record<string, string | undefined>>,
 ): ReadProxies | null {
-  // A script may need any scheme, because its URLs are known only at run time. A flow reaches only the plan's targets.
+  // A script may need any scheme, since it computes its URLs at run time. A plan's steps reach only its listed targets.
   const needed = plan.hasCode
     ? SCHEMES.filter((scheme) => variables[scheme] !== undefined)
     : plan.targets.flatMap((target) => proxiedSchemeOf(variables, new URL(target)) ?? []);

@@ -11,7 +11,7 @@ import type { Document } from "./overrides.ts";
 
 export type Environment = Readonly<Record<string, string | undefined>>;
 
-/** A test comes from the user of a command, from the --publish of an agent, or from an upload to an agent. */
+/** Where a test came from: a user's command, an agent's --publish flag, or an upload to an agent. */
 export type Origin = "user" | "agent" | "upload";
 
 export type Warning = Omit<Diagnostic, "severity" | "code">;

@@ -1,13 +1,13 @@
-// Declares what the loader needs from a tool.
+// Declares what the loader needs from each kind of test (a tool), such as k6 or Locust.
 
 import { Registry } from "../common/registry.ts";
 import type { PlanTool } from "../plan/tools.ts";
 import type { Source } from "./source.ts";
 
 export interface LoaderTool extends Pick<PlanTool, "kind" | "traits"> {
-  /** Returns true if the name of a file is enough to tell that it is of this kind. */
+  /** Returns true if the file name alone shows that the file belongs to this tool. */
   hasFile?(name: string): boolean;
-  /** Turns the user's files into a plan document. */
+  /** Returns the kinds of input that this tool accepts. Each one turns the user's files into a plan document. */
   sources(): readonly Source[];
 }
 

@@ -4,7 +4,7 @@ import { PROTOCOLS } from "./protocols/protocols.ts";
 import type { PlannedRequest } from "./requests.ts";
 import type { MessageStep, RequestStep } from "./types.ts";
 
-/** An audience is one `subscribe` step whose VUs each get every message, or all steps of a queue group. */
+/** The subscribers that count as one receiver: a `subscribe` step whose VUs each get every message, or a queue group. */
 export interface Audience {
   /** The `subscribe` steps, in the order of the plan. */
   readonly members: readonly PlannedRequest[];
@@ -32,7 +32,7 @@ export function audiencesOf(planned: readonly PlannedRequest[]): Audience[] {
   const all = planned.filter(({ step }) => step.method === "PUBLISH");
   let sets: PlannedRequest[][] = [];
   for (const next of planned.filter(({ step }) => step.method === "SUBSCRIBE")) {
-    // Ignore targets here, because they may be servers of one cluster. If they are not, the totals are still right.
+    // Ignore the steps' targets, which may be servers of one cluster. For separate brokers the totals are still right.
     const group = groupOf(next.step);
     const competes = (other: PlannedRequest): boolean =>
       group !== null && groupOf(other.step) === group && all.some((one) => covers(next, one) && covers(other, one));

@@ -8,7 +8,7 @@ export const DEFAULTS = {
    * exceeded, but a stall does not interrupt the load.
    */
   onMinority: "stop",
-  /** The start delay is added to the lead time that the swarm always needs before a run. */
+  /** An extra wait before a run starts, on top of the time that the agents always need to prepare. */
   delayMs: 0,
   /**
    * The default matches k6. A longer graceful stop lets slow iterations finish but ends the run later, and a shorter
@@ -36,7 +36,7 @@ export const DEFAULTS = {
 
 /** Every agent parses every plan, so these limits cap what a single document can cost the whole swarm. */
 export const LIMITS = {
-  /** The maximum size of a plan in UTF-8. A plan travels in a single frame, and this limit bounds all its parts too. */
+  /** The maximum size of a plan in UTF-8 bytes. A plan is sent to each agent as one message. */
   textBytes: 1_048_576,
   /** The maximum nesting depth of maps and lists, which bounds recursion over the document. */
   depth: 32,
@@ -64,11 +64,11 @@ export const LIMITS = {
   /** The maximum number of rows in all data tables together. */
   rows: 100_000,
   fields: 100,
-  /** The maximum number of columns of a table that travels as a file. */
+  /** The maximum number of columns of a data table that is sent to the agents as a file, not inside the plan. */
   fileFields: 1_000,
   /** Limits the characters that default headers and parameters add to all steps. Each step gets its own copy. */
   defaultsChars: 16_777_216,
-  /** The maximum number of rounds of a loop, even if the count comes from a response. */
+  /** The maximum number of times that a loop repeats, even if the count comes from a response. */
   loopRounds: 1_000_000_000,
   /** The maximum number of branches of one `choose`, and of steps that run in `parallel`. */
   branches: 1_000,
@@ -78,10 +78,10 @@ export const LIMITS = {
   valueLength: 16_777_216,
   randomStringLength: 65_536,
   thresholds: 1_000,
-  /** The maximum number of files that travel with a plan or script. */
+  /** The maximum number of files that are sent to the agents with a plan or script. */
   files: 1_000,
   hosts: 1_000,
-  /** The maximum number of custom metrics of a script. Each keeps a series of its own even after series overflow. */
+  /** The maximum number of custom metrics of a script. Each keeps at least one series, even beyond the series limit. */
   customMetrics: 1_000,
   /** The maximum number of variables in a script's `__ENV`. */
   variables: 1_000,

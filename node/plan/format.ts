@@ -6,13 +6,13 @@ import type { Plan } from "./types.ts";
 
 export interface Format {
   readonly schema: Schema;
-  /** A test whose code computes its URLs needs no target. */
+  /** Whether the document must name a target. A test whose code computes its URLs needs none. */
   readonly target: "required" | "optional" | "none";
-  /** The scenarios have steps, so all names and tags are known before the run. */
+  /** True if the scenarios consist of declared steps and not code, so that all names and tags are known in advance. */
   readonly hasSteps?: true;
   /** The document is generated, not written by a user, so it has no `{{ env.NAME }}` and gets no warnings. */
   readonly isGenerated?: true;
-  /** Describes the key of the document that holds the tool's own settings. */
+  /** Describes the top-level key, such as `locust`, that holds the settings specific to this kind of test. */
   readonly own?: {
     readonly key: string;
     /** The settings under `key` that may use `{{ env.NAME }}`. */

@@ -85,7 +85,7 @@ function parseValue(value: unknown, options: ParseOptions, locate: (problem: Pro
   const environment = environmentOf(value, options.env);
   const unset = format.isGenerated ? [] : fillSettings(value, environment, format);
   if (unset.length > 0) return failed(unset);
-  // A format with an optional target has no steps to rewrite, so --target simply replaces the document's target.
+  // Tests with an optional target, such as Locust's, have no steps to rewrite, so --target simply replaces the target.
   if (format.target === "optional" && options.target !== undefined) delete value["target"];
   const chosen = chooseTarget(value, format.target === "none" ? {} : options);
   const written = validate(chosen.values, tool, environment);

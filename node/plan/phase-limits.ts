@@ -2,10 +2,10 @@
 
 import type { Plan } from "./types.ts";
 
-/** The largest setup result kept in the run's record, which must fit in one frame. A larger result is sent as a file. */
+/** The largest setup result that is stored in the run record, which must fit one message. Larger ones become files. */
 export const MAX_SETUP_DATA_BYTES = 1024 * 1024;
 
-/** The timeout for a plan's setup or teardown. Requests have their own, so only long loops and pauses reach it. */
+/** The timeout for a plan's setup or teardown. Each request has its own timeout, so only loops and pauses reach this. */
 export const FLOW_PHASE_TIMEOUT_MS = 600_000;
 
 /** Returns the timeout of a phase, or null if the plan lacks that phase. A script sets it with k6's options. */

@@ -11,7 +11,7 @@ export type Tags = Readonly<Record<string, string>>;
 export interface PlannedRequest {
   readonly step: RequestStep;
   readonly scenario: Scenario;
-  /** The index is -1 for a step of setup or teardown. */
+  /** The index of `scenario` in the plan, or -1 for a step of setup or teardown. */
   readonly scenarioIndex: number;
   /** This is the place of the step in the document. */
   readonly path: Path;
@@ -45,8 +45,8 @@ export function allRequestsOf(plan: Flows): PlannedRequest[] {
 }
 
 /**
- * Returns the built-in tags that all results of a step have. Series overflow never merges their values into
- * `__other__`. The tag `group` is in `step.tags` instead, because the user sets it.
+ * Returns the built-in tags that all results of a step have. They keep their values even when there are too many series
+ * and other tag values become `__other__`. The tag `group` is in `step.tags` instead, because the user sets it.
  */
 export function builtInTags(scenario: Pick<Scenario, "name">, step: RequestStep): Tags {
   return { scenario: scenario.name, name: step.name, protocol: step.protocol, method: step.method };
@@ -62,7 +62,7 @@ export function scenarioTags(scenario: Scenario): Tags {
   return { ...constantTags(scenario), scenario: scenario.name };
 }
 
-/** Returns, for each tag, the values never merged into `__other__`: constants and values that thresholds select. */
+/** Returns each tag's values that are kept even beyond the series limit: constants, and values that thresholds select. */
 export function reservedValues(plan: Plan): ReadonlyMap<string, ReadonlySet<string>> {
   const reserved = new Map<string, Set<string>>();
   const written = [

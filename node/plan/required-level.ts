@@ -3,10 +3,10 @@
 import { newFeaturesOf } from "./script-settings.ts";
 import type { Plan } from "./types.ts";
 
-/** The lowest protocol level, which is the previous release's. Older agents may not join a swarm. */
+/** The oldest agent protocol version that is supported, that of the previous release. Older agents may not join. */
 export const MIN_PROTOCOL_LEVEL = 3;
 
-/** A feature is something in a plan that agents below `level` would refuse, or would send or check wrongly. */
+/** A plan feature that agents with a protocol level (version) below `level` would refuse or run wrongly. */
 export interface Feature {
   /** This completes the sentence "The plan uses …". */
   readonly name: string;

@@ -14,7 +14,7 @@ export function customMetricsOf({ script }: Settings): ScriptSettings["metrics"]
   return script?.metrics ?? {};
 }
 
-/** Returns true if the agents keep every sample for the command that follows the run. */
+/** Returns true if the agents keep every raw k6 sample, so that the CLI can fetch them for `--out`. */
 export function keepsSamples({ script }: Settings): boolean {
   return script?.samples === true;
 }

@@ -1,4 +1,4 @@
-// Declares what the parser needs from a tool.
+// Declares what the plan parser needs from each kind of test (a tool), such as k6 or Locust.
 
 import { Registry } from "../common/registry.ts";
 import type { Format } from "./format.ts";
@@ -9,7 +9,7 @@ export interface PlanTool {
   readonly kind: string;
   /** The noun for this kind of test in messages. Appending "s" must give its plural. */
   readonly noun: string;
-  /** The parser copies these traits into every plan of this kind. */
+  /** The properties of this kind of test, such as `hasCode`. The parser copies them into every plan of this kind. */
   readonly traits: Traits;
   /** Returns true if a plan document is of this kind. If several tools match, the last in tools/table.ts wins. */
   hasDocument(document: Readonly<Record<string, unknown>>): boolean;

@@ -1,6 +1,6 @@
 // Defines the types of a parsed plan. They are plain data, and every field name includes its unit.
 
-/** Properties of a kind of test that tool-independent code needs to know. A plan of flows sets none of them. */
+/** Properties of a kind of test, such as k6 or Locust, that shared code needs to know. A native YAML plan sets none. */
 export interface Traits {
   /** The test contains the user's code, so only agents that allow scripts run it. */
   readonly hasCode?: true;
@@ -16,7 +16,7 @@ export interface Traits {
   readonly tagsTrafficByIteration?: true;
   /** The number of VUs is decided at run time, so only the agents know how many were planned. */
   readonly hasLiveVus?: boolean;
-  /** The processes of the test exchange messages with the command that follows the run. */
+  /** The test's processes exchange messages with the CLI process that watches the run. */
   readonly hasMessages?: boolean;
   /** The VUs may all stop before their time is over, which ends the run. */
   readonly mayEndEarly?: boolean;
@@ -28,7 +28,7 @@ export interface Traits {
 
 /** A validated, immutable plan. Every agent parses its own copy from the canonical document. */
 export interface Plan extends Traits {
-  /** Names the row of `tools/table.ts` that knows this kind of test. */
+  /** The kind of test, which selects its entry in `tools/table.ts`. */
   readonly kind: string;
   readonly name: string;
   /** The origins that the plan may contact, as `scheme://host:port`. */
@@ -36,11 +36,9 @@ export interface Plan extends Traits {
   readonly start: { readonly minAgents: number; readonly delayMs: number };
   /** Decides whether agents that see no majority stop their load, or continue and possibly exceed the planned rate. */
   readonly onMinority: OnMinority;
-  /** The load is divided among these zones, which are sorted by name. Agents of other zones have no share. */
+  /** The load is divided among these zones, which are sorted by name. Agents in other zones send no load. */
   readonly zones?: readonly Zone[];
-  /**
-   * With `high`, each agent runs a pacer thread that wakes its load threads on time. Otherwise they use a 1 ms timer.
-   */
+  /** With `high`, each agent runs an extra thread that wakes its load threads on time. Otherwise they use a 1 ms timer. */
   readonly precision?: "high";
   readonly scenarios: readonly Scenario[];
   readonly data: Readonly<Record<string, DataTable>>;
@@ -51,7 +49,7 @@ export interface Plan extends Traits {
   readonly files?: Readonly<Record<string, BlobRef>>;
   /** Present for a script. The scenarios then call its exported functions, and there are no steps or targets. */
   readonly script?: ScriptSettings;
-  /** One agent runs these steps before the load starts. Their captures are visible in every flow. */
+  /** One agent runs these steps before the load starts. The variables that they capture are visible in all scenarios. */
   readonly setup?: readonly Step[];
   /** One agent runs these steps after the load has ended, also after a stop or an abort. */
   readonly teardown?: readonly Step[];
@@ -100,7 +98,7 @@ export interface ScriptSettings {
   /** Each timeout is absent if the script does not export that function (`setup` or `teardown`). */
   readonly setupTimeoutMs?: number;
   readonly teardownTimeoutMs?: number;
-  /** If true, agents keep every sample for the command that follows the run. */
+  /** If true, agents keep every raw k6 sample, so that the CLI can fetch them for `--out`. */
   readonly samples?: boolean;
   /** The features that the script uses and that agents of the previous release lack. */
   readonly uses?: readonly string[];
@@ -161,7 +159,7 @@ export interface Scenario {
   readonly flow: readonly Step[];
   /** A VU runs these steps at the start of its first iteration. Their variables and cookies last as long as the VU. */
   readonly vuSetup?: readonly Step[];
-  /** The `unique` tables that the flow reads. The field is absent in a plan without any. */
+  /** The data tables with `order: unique` that `flow` reads. Absent if the plan has no such table. */
   readonly tables?: readonly string[];
   /** Only `vuSetup` reads these tables, so they need a row for each VU instead of each iteration. */
   readonly vuTables?: readonly string[];
@@ -174,7 +172,7 @@ export interface Scenario {
   readonly env?: Readonly<Record<string, string>>;
   /** A VU starts an iteration at most once in this time, as with Locust's `constant_pacing`. */
   readonly pacingMs?: number;
-  /** The number of sequences, the pools from which a child process's VUs take unique row numbers and counters. */
+  /** How many swarm-wide number sequences the test's child processes use, for unique data rows and counters. */
   readonly sequences?: number;
 }
 
@@ -214,7 +212,7 @@ export interface ArrivalRateExecutor {
   readonly maxVUs: number | null;
   /** The number of VUs across the swarm, which take turns and have one connection each. If set, `maxVUs` equals it. */
   readonly connections?: number;
-  /** An arrival that is later than this is made up gradually. The field is absent unless the plan sets it. */
+  /** An arrival that is later than this is queued, and the queue is started gradually. Absent unless the plan sets it. */
   readonly lateLimitMs?: number;
   /** Each stage's `maxVUs` and its end, counted from the scenario's start. Absent if no stage sets `maxVUs`. */
   readonly stageVUs?: readonly { readonly untilMs: number; readonly maxVUs: number | null }[];
@@ -422,7 +420,7 @@ interface Request {
   readonly captures: readonly Capture[];
   /** A step that waits for a message skips every message that fails one of these checks. */
   readonly awaited?: readonly Check[];
-  /** The step's driver records these metrics besides those of every request. */
+  /** The metrics that this step records in addition to those of every request. */
   readonly records?: Readonly<Record<string, CustomMetricType>>;
 }
 
@@ -439,9 +437,9 @@ export interface MessageSettings {
   readonly values?: Readonly<Record<string, string>>;
   /** The step has no body, and sends this many generated bytes instead. */
   readonly sizeBytes?: number;
-  /** Where the stamp that tracks delivery goes: over the start of the payload, or in place of `$STAMP` in the text. */
+  /** Where to put the header (stamp) that lets subscribers track a message: at the payload's start, or at `$STAMP`. */
   readonly stamp?: "start" | "marker";
-  /** Set if the VU starts its next iteration at once. The request then waits out a backoff, to avoid a busy loop. */
+  /** Set if the VU loops without a pause. During a reconnect backoff the request then waits, to avoid a busy loop. */
   readonly waitsForBackoff?: boolean;
   /** This is set if the step subscribes to `values.topic` instead of publishing to it. */
   readonly subscription?: SubscriptionSettings;
@@ -450,7 +448,7 @@ export interface MessageSettings {
 export interface SubscriptionSettings {
   /** If true, the step's subscribers divide the messages among them. Otherwise each of them gets every message. */
   readonly isShared: boolean;
-  /** True if the flow only subscribes. The step must then pause, or the VU would run a busy loop. */
+  /** True if all of the scenario's steps only subscribe. The step must then pause, or the VU would run a busy loop. */
   readonly pauses: boolean;
 }
 
@@ -550,7 +548,7 @@ export interface DataTable {
   readonly fields: readonly string[];
   /** The list is empty if the rows are in `file`, or if the table's own file has not been read yet. */
   readonly rows: readonly (readonly string[])[];
-  /** The order is absent for `sequence`. */
+  /** How iterations pick their rows. Absent for the default, `sequence`. */
   readonly order?: "random" | "unique" | "per-vu";
   /** The rows of a large table are in this entry of `Plan.files`. */
   readonly file?: string;

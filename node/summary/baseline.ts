@@ -16,13 +16,13 @@ import {
 } from "./run-figures.ts";
 import { verdictOf } from "./verdict.ts";
 
-/** The baseline `last` uses this many runs. More runs would estimate the noise better, but would be older. */
+/** The number of earlier runs in the baseline `last`. A higher value would estimate noise better, but use older runs. */
 export const LAST_RUNS = 5;
-/** The baseline `last` searches this many runs. A change that has lasted for nearly all of them becomes the baseline. */
+/** The baseline `last` is chosen from this many runs. A slowdown that lasts for nearly all of them becomes the baseline. */
 export const SEARCHED_RUNS = 20;
-/** With fewer baselines, Student's t for this many is used. The real value is so large that no change would count. */
+/** If there are fewer baseline runs than this, Student's t still assumes this many. Otherwise no change would count. */
 const ENOUGH_RUNS = 5;
-/** With fewer baselines than this, their spread says almost nothing about the noise. */
+/** The fewest baseline runs from whose spread the noise is estimated. */
 const MIN_RUNS_FOR_SPREAD = 3;
 
 /** Compares a run with the comparable runs in `earlier`. `maxWorse` is in percent, and if null the run cannot fail. */
@@ -60,7 +60,7 @@ function changesAgainst(summary: Summary, baselines: readonly Summary[]) {
   const quantiles = new Map<number, number>();
   const quantile = (degrees: number): number =>
     quantiles.getOrInsertComputed(degrees, () => studentQuantile(tail, degrees));
-  // With too few baselines for a spread, estimate the noise by comparing the runs second by second.
+  // If there are too few baseline runs to measure their spread, estimate the noise by comparing runs second by second.
   const paired = baselines.length < MIN_RUNS_FOR_SPREAD ? baselines.flatMap((one) => compare(one, summary)) : [];
   const ofChance = new Set(paired.filter(({ isChance }) => isChance).map((one) => `${one.metric} ${one.statistic}`));
   const changes = pairs.map(({ key, now, before }) => {
@@ -78,7 +78,7 @@ function changeOf(now: Figure, earlier: readonly Figure[], quantile: (degrees: n
   const levels = earlier.map(({ level }) => level);
   const [count, centre] = [levels.length, mean(levels)];
   const isShare = metric.startsWith("http_req_failed");
-  // For durations, ignore this run's own error. Otherwise a step that became erratic would widen its own margin.
+  // For durations, ignore this run's standard error. Otherwise a step that became erratic would widen its own margin.
   const error = Math.max(mean(earlier.map(({ error }) => error)), isShare ? now.error : 0);
   const spread = count < 2 ? 0 : Math.sqrt(varianceOf(levels));
   const ofSpread = spread * quantile(Math.max(count, ENOUGH_RUNS) - 1);
@@ -104,8 +104,8 @@ function notesOnRuns(summary: Summary, earlier: readonly Summary[], usable: read
 }
 
 /**
- * Judges a run against the last comparable runs of `history` (oldest first) that passed. The swarm does not learn that
- * a command failed a run because of its baseline, so the earlier runs are judged again here.
+ * Judges a run against the last comparable runs of `history` (oldest first) that passed. The history does not record
+ * that a run failed against its own baseline, which only the CLI knew, so the earlier runs are judged again here.
  */
 export function judgeByLast(summary: Summary, history: readonly Summary[], maxWorse: number | null): Baseline {
   const passed = history.filter((one) => verdictOf(one).word === "PASSED");

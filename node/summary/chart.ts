@@ -50,7 +50,7 @@ export const TIME_STEPS_S = [1, 2, 5, 10, 15, 30, 60, 120, 300, 600, 900, 1800, 
 /** Coordinates are percentages of the plot, so that a chart fits any width while its labels keep their size. */
 const FULL = 100;
 const MAX_VALUE_TICKS = 4;
-/** This many labels of times, and of marks, fit side by side on a phone. */
+/** The number of time labels, or of event labels, that fit side by side on a phone. */
 const MAX_LABELS = 5;
 
 /** Draws the chart. Hovering over a point shows its values in a tooltip. */
@@ -111,8 +111,7 @@ function shapesOf(
   const parts: number[][] = [];
   for (const [i, value] of line.values.entries()) {
     if (value === null) continue;
-    // Detect a gap by comparing with neighbouring distances, as the last minutes of an active run have shorter
-    // intervals.
+    // A gap is a distance far above its neighbours. No fixed limit works, since a live run's latest points are denser.
     const beside = [i - 1, i + 1].filter((to) => to > 0 && to < atS.length).map((to) => atS[to]! - atS[to - 1]!);
     const isAfterGap = isOverTime && beside.length > 0 && atS[i]! - atS[i - 1]! > 1.5 * Math.max(...beside);
     if (parts.at(-1)?.at(-1) === i - 1 && !isAfterGap) parts.at(-1)!.push(i);

@@ -13,11 +13,11 @@ export const MIN_WORD_COLUMNS = 25;
 const WIDE =
   /[\p{Emoji_Presentation}\u1100-\u115f\u2329\u232a\u2630-\u2637\u268a-\u268f\u2e80-\ua4cf\ua960-\ua97f\uac00-\ud7a3\uf900-\ufaff\ufe10-\ufe19\ufe30-\ufe6f\uff00-\uff60\uffe0-\uffe6\u{16fe0}-\u{1b2ff}\u{1d300}-\u{1d376}\u{1f000}-\u{1faff}\u{20000}-\u{3fffd}]/u;
 
-/** A unit is a colour code or one character. Lines never break inside one. */
+/** Splits text into ANSI colour codes and single characters, inside which a line is never broken. */
 const UNITS = /\u001b\[\d+m|./gsu;
 const ASCII = /^[ -~]*$/;
 
-/** Terminals differ on combining marks and joiners, so each counts as one column, which never underestimates. */
+/** Returns a character's columns. Terminals differ on combining marks and joiners, so count one each, to be safe. */
 function unitWidth(unit: string): number {
   if (unit.startsWith("\u001b")) return 0;
   return WIDE.test(unit) ? 2 : 1;

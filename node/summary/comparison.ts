@@ -20,8 +20,8 @@ export interface Change {
 }
 
 /**
- * The noise is never less than this, because the sketch's buckets give each of the two percentiles an error of up to
- * 0.54 %.
+ * The lower bound on the noise. Percentiles come from histograms, so each of the two compared values may be off by up
+ * to 0.54 %.
  */
 export const MIN_NOISE = 0.011;
 

@@ -38,7 +38,7 @@ export function exitCode(summary: Summary): number {
   if (summary.teardown?.outcome === "failed")
     return hasTimedOut(summary, "teardown") ? EXIT.teardownTimeout : EXIT.scriptFailed;
   if (summary.markedFailed !== undefined) return EXIT.markedFailed;
-  // Check refusals before thresholds: an agent's refusal can fail a threshold, which is not the target's fault.
+  // Check first whether an agent refused a target. That can fail a threshold, which is then not the target's fault.
   if (summary.refusals?.length) return EXIT.rateNotMet;
   if (summary.thresholds.some(isFailing)) return EXIT.thresholdsFailed;
   return whyRateNotMet(summary) === null ? baselineCode(summary) : EXIT.rateNotMet;
@@ -50,7 +50,7 @@ export function baselineCode({ baseline }: Summary): number {
   return baseline?.result === "incomplete" ? EXIT.rateNotMet : EXIT.pass;
 }
 
-/** k6 has exit codes of its own for a script whose phase exceeds its timeout. */
+/** Returns true if a k6 script's setup or teardown timed out, for which k6 has separate exit codes. */
 function hasTimedOut(summary: Summary, phase: "setup" | "teardown"): boolean {
   return followsK6(summary) && summary[phase]?.timedOut === true;
 }

@@ -7,7 +7,7 @@ type Cause = Pick<Failure, "kind" | "status" | "reason">;
 
 const BROKER_REFUSED = "The broker was reached, and refused this. Its log may say more.";
 
-/** These hints go by the text of the reason, and the first match wins. Each names the error kinds that it is for. */
+/** Hints that are chosen by the failure's kind and the text of its reason. The first match wins. */
 const BY_REASON: readonly (readonly [kinds: RegExp, reason: RegExp | string, hint: string])[] = [
   [
     /^tls$/,

@@ -2,7 +2,7 @@
 
 import type { Summary } from "../core/summary-type.ts";
 
-/** k6's conventions decide what counts as a dropped iteration, which tags thresholds select, and some exit codes. */
+/** Returns true for a k6 run, in which k6's rules decide dropped iterations, threshold tags and some exit codes. */
 export function followsK6({ script }: Summary): boolean {
   return script === true;
 }

@@ -1,14 +1,14 @@
-// Separates the tables of a live summary, which grow with the number of series, from its totals and thresholds.
+// Splits a live summary into its totals and its large tables (steps, checks, groups), which are sent less often.
 
 import type { Summary } from "../core/summary-type.ts";
 import { OTHER } from "../metrics/series/series.ts";
 
-/** Returns the time to give as `tablesAt` when the summary after this one is requested. */
+/** Returns the run time that the known tables are from. The next request for a summary passes it as `tablesAt`. */
 export function tablesAtOf(latest: Summary | null): number | undefined {
   return latest?.tablesAtSeconds ?? latest?.durationSeconds;
 }
 
-/** Gives a summary that came without tables those of the one before it. */
+/** If `summary` was sent without its tables of steps, checks and groups, copies them from `earlier`. */
 export function withTablesOf(earlier: Summary | null, summary: Summary): Summary {
   if (summary.tablesAtSeconds === undefined || earlier === null) return summary;
   const { steps, checksByGroup, groups, overflow } = earlier;
@@ -17,7 +17,7 @@ export function withTablesOf(earlier: Summary | null, summary: Summary): Summary
   return { ...summary, steps, checks, ...Object.fromEntries(present) };
 }
 
-/** The checks stay unless some of their names were folded, because most stand in the script. */
+/** Removes the large tables. Checks are usually few, so they stay, unless their names overflowed into `OTHER`. */
 export function withoutTables(summary: Summary, tablesAtSeconds: number): Summary {
   const { checksByGroup: _a, groups: _b, overflow: _c, ...rest } = summary;
   return { ...rest, steps: {}, checks: OTHER in rest.checks ? {} : rest.checks, tablesAtSeconds };

@@ -4,14 +4,14 @@ import type { SeriesPoint, Summary } from "../core/summary-type.ts";
 import { intervalS } from "./chart.ts";
 import { counted } from "./format.ts";
 
-/** The longest time from a lost agent's last report until the other agents have taken over its share. */
+/** The longest time from a lost agent's last report until the other agents have taken over its part of the load. */
 const TAKEOVER_S = 10;
-/** A cause that explains this much of a loss is named as the only one. */
+/** If one cause explains at least this fraction of the unsent load, it is reported as the only cause. */
 const SOLE_FRACTION = 0.9;
 /** If an interval has less load per agent than this, a single agent may have owned all of that load. */
 const MIN_LOAD_PER_AGENT = 2;
 
-/** Amounts in iterations or VU-seconds. `dropped` was reported by running agents, and `lost` by no agent. */
+/** Unsent load, in iterations or VU-seconds. Running agents reported `dropped`, and no agent accounted for `lost`. */
 export interface Loss {
   readonly dropped: number;
   readonly lost: number;
@@ -25,12 +25,12 @@ export interface LossCause {
   readonly isSole: boolean;
 }
 
-/** Returns null if most of the loss is the generator's, and nothing more is known about it. */
+/** Returns the main cause of the unsent load, or null if the generator mostly fell behind for no known reason. */
 export function mainCause(summary: Summary, loss: Loss): LossCause | null {
   const { lost, shortOfCpu = [] } = summary.agents;
   const { ofAgents, whileHalted, hasLostMajority } = explainedBySeries(summary, loss);
   const agents = Math.min(loss.lost, ofAgents);
-  // If a CPU shortage cost the quorum, blame the CPU, because that is what the user can fix.
+  // If the swarm lost its quorum because agents were short of CPU, blame the CPU, which is what the user can fix.
   const quorum = shortOfCpu.length > 0 && !hasLostMajority ? 0 : Math.min(loss.lost - agents, whileHalted);
   const all = loss.dropped + loss.lost;
   const rest = all - agents - quorum;
@@ -46,7 +46,7 @@ export function mainCause(summary: Summary, loss: Loss): LossCause | null {
   return shortOfCpu.length === 0 ? null : cause("cpu", `${counted(shortOfCpu.length, "agent")} short of CPU`, rest);
 }
 
-/** Returns the loss due to lost agents' shares (`ofAgents`), and the rest while no agent sent load (`whileHalted`). */
+/** Returns the unsent load that belonged to lost agents (`ofAgents`), and that missed while all stood still (`whileHalted`). */
 function explainedBySeries(
   { series, agents }: Summary,
   { lost, loadIn }: Loss,
@@ -57,7 +57,7 @@ function explainedBySeries(
   const widthS = intervalS(series.map(({ t }) => t));
   const losses = series.filter((point) => point.lost !== undefined);
   const countIn = (points: readonly SeriesPoint[]): number => points.reduce((sum, point) => sum + point.lost!, 0);
-  // If no view has removed a lost agent, no other agent takes over its share, so it counts as gone throughout.
+  // If the swarm never removed a lost agent, no other agent took over its load, so it counts as gone throughout.
   const undeclared = Math.max(0, agents.lost - countIn(losses));
   let [ofAgents, whileHalted] = [0, 0];
   for (const point of series) {

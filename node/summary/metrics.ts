@@ -118,7 +118,7 @@ const PROTOCOL_LABELS: ReadonlyMap<string, string> = new Map([
   ["socket", "TCP/UDP"],
 ]);
 
-/** Returns the protocol of a step as people write it. Summaries of 0.1.0 name none, and called every step HTTP. */
+/** Returns a step's protocol for display. Summaries from version 0.1.0 have no `protocol`, so the default is HTTP. */
 export function protocolOf({ protocol = "http" }: Summary["steps"][string]): string {
   return PROTOCOL_LABELS.get(protocol) ?? protocol.toUpperCase();
 }

@@ -15,8 +15,8 @@ import { type LossCause, mainCause } from "./loss-causes.ts";
 /** The generator may miss this fraction of the iterations, VU time or requests before the rate counts as not met. */
 export const MAX_MISSED_FRACTION = 0.01;
 /**
- * The generator may drop only this fraction if its verdict is `bottleneck`. The verdict uses the same limit
- * (node/metrics/self-diagnosis.ts).
+ * A stricter limit on dropped iterations, which applies if the generator was diagnosed as the `bottleneck`. The
+ * diagnosis uses the same limit (node/metrics/self-diagnosis.ts).
  */
 const MAX_BOTTLENECK_DROPPED_FRACTION = 0.001;
 /**
@@ -37,7 +37,7 @@ interface Shortfall {
 
 const because = (what: string, detail: string, brief = what): Shortfall[] => [{ text: `${what}: ${detail}`, brief }];
 
-/** A name may have spaces, so it is clipped here to leave room for the words that follow it. */
+/** Shortens a name for the headline. Later clipping works word by word, so it would miss a long name with spaces. */
 const briefName = (name: string): string => clipped(printable(name), MIN_WORD_COLUMNS);
 
 function unsent(fraction: number, text: string, cause: LossCause | null = null): Shortfall[] {
@@ -49,7 +49,7 @@ function unsent(fraction: number, text: string, cause: LossCause | null = null):
   return [{ text, brief, fraction }];
 }
 
-/** Names the main cause if it is known not to be lost agents. The `usual` text would wrongly blame crashes. */
+/** Returns the main cause if one is known. For lost agents or an unknown cause, returns the `usual` text about crashes. */
 function explained(cause: LossCause | null, usual: string): string {
   return `${cause === null || cause.kind === "agents" ? usual : `main cause: ${cause.text}`}: see the agents' logs`;
 }
@@ -88,7 +88,7 @@ function refusals({ refusals = [] }: Summary): Shortfall[] {
   });
 }
 
-/** Reports zones that lost all agents. No tolerance applies, as a small zone's whole load may be within it. */
+/** Reports zones that lost all agents, however little load was lost, since a small zone may have under 1 % of it. */
 function emptyZones({ zones = {}, iterations, vuTime }: Summary): Shortfall[] {
   if (iterations.started >= iterations.scheduled && !vuTime?.lostSeconds) return [];
   const lost = (zone: string): string => `the zone ${zone} lost all its agents`;
@@ -97,7 +97,7 @@ function emptyZones({ zones = {}, iterations, vuTime }: Summary): Shortfall[] {
   );
 }
 
-/** After a thread crash no loss is tolerated, because even drops at the plan's limits may result from the crash. */
+/** Reports a thread crash if any load was missed, because even drops at the plan's limits may result from the crash. */
 function crashedThreads({ failures = [], iterations, vuTime }: Summary): Shortfall[] {
   const crashes = failures.filter(({ kind }) => kind === THREAD_CRASH);
   if (crashes.length === 0 || (iterations.completed >= iterations.scheduled && !vuTime?.lostSeconds)) return [];
@@ -156,7 +156,7 @@ function lostVuTime(summary: Summary): Shortfall[] {
     const what = `${name} ${count > 1 ? "kept ending" : "ended"} (${onOneLine(reason)})`;
     return because(what, `that happened ${timesText(count)}, and ${share} were not run${others}`);
   }
-  // A VU waits when no row is left, so the exhausted table is the likely cause, not the agents.
+  // A VU waits when a `unique` data table has no row left, so that table is the likely cause, and not the agents.
   if (failedIterations?.dataExhausted) return unsent(fraction, `${share} were not run`);
   const reason = `${share} were lost by the generator`;
   const causes = followsK6(summary) ? `${LOST_CAUSES}, or to load threads that the script blocked` : LOST_CAUSES;

@@ -25,7 +25,7 @@ export function outcomeOf(summary: Summary): Outcome {
     return summary.noQuorum ? { text: `${text}, no quorum`, tone: "bad" } : { text, tone: "" };
   }
   const code = exitCode(summary);
-  // Another tool's command line may have judged the run by its own rules.
+  // If the command imitates another tool, such as Locust, `summary.outcome` follows that tool's rules.
   if (summary.outcome?.result === "passed") return outcomeOfPass(summary);
   if (summary.outcome?.result === "incomplete" && code === EXIT.pass) return { text: "finished", tone: "warn" };
   if (summary.outcome !== undefined && code === EXIT.pass) return { text: "failed", tone: "bad" };

@@ -40,7 +40,7 @@ import { warningText } from "./warnings.ts";
 import { number, sentence } from "./words.ts";
 import { selectZones, zoneColumns } from "./zones.ts";
 
-/** The maximum rows of a table. Rendering must be quick, because an agent's lease is renewed on the same thread. */
+/** The most rows of a table. Slow rendering would block the agent's main thread, which keeps the load running. */
 const MAX_ROWS = 100;
 
 const LATENCY_NOTE =

@@ -19,9 +19,9 @@ export interface Figure {
 
 /** The chance that noise alone makes a comparison report a change. It is divided among all figures (Bonferroni). */
 export const FALSE_ALARMS = 0.02;
-/** A percentile counts only if this many samples lie above it. With fewer, single slow responses would decide. */
+/** A percentile is compared only if this many samples lie above it. A lower value would let single responses decide. */
 const MIN_SAMPLES_ABOVE = 5;
-/** The peak of the planned load is measured in intervals, so it may differ by this factor for the same plan. */
+/** Two runs count as having the same load if their peaks differ by at most this factor, since peaks are sampled. */
 const MAX_LOAD_RATIO = 1.1;
 
 const FRACTIONS = { med: 0.5, "p(90)": 0.9, "p(95)": 0.95, "p(99)": 0.99, "p(99.9)": 0.999 } as const;
@@ -89,7 +89,7 @@ export function isSameLoad(a: Summary, b: Summary): boolean {
   const [ofA, ofB] = [Object.values(a.scenarios), Object.values(b.scenarios)];
   if (!areSameScenarios(ofA, ofB) || changesOf(a) !== changesOf(b)) return false;
   if ([...ofA, ...ofB].every(({ load }) => load !== undefined)) return true;
-  // A peak of 0 is unknown, because summaries of 0.1.0 have no number of VUs.
+  // Treat a peak of 0 as unknown, because summaries from version 0.1.0 do not record the number of VUs.
   return (["target", "plannedVUs"] as const).every((field) => {
     const [x, y] = [a, b].map(({ series }) => series.reduce((max, point) => Math.max(max, point[field] ?? 0), 0));
     return x === 0 || y === 0 || Math.max(x! / y!, y! / x!) <= MAX_LOAD_RATIO;

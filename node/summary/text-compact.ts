@@ -1,4 +1,4 @@
-// Renders the results of the compact text summary. What went well takes a line at most, and details appear for what did not.
+// Renders the results of the compact text summary. Each good result takes at most a line, and problems get details.
 
 import type { Metric, Summary } from "../core/summary-type.ts";
 import { packed, padded, widthOf } from "./columns.ts";

@@ -79,7 +79,7 @@ export function zoneLines(untrusted: Summary, style: Style): string[] {
   return [...tableLines("ZONES", head, names, rows, style), ...leftOutLines(selection, "zone", style)];
 }
 
-/** A name that leaves no room for its figures gets a line of its own. */
+/** Lays out a table. A name that is too long to fit beside its figures goes on a line of its own. */
 function tableLines(heading: string, head: string[], names: string[], rows: string[][], style: Style): string[] {
   const widths = head.map((title, i) => rows.reduce((most, row) => Math.max(most, widthOf(row[i]!)), title.length));
   const figures = (row: readonly string[]): string =>

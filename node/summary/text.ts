@@ -1,5 +1,5 @@
-// Renders the text summary between two lines with the verdict. The full form has k6's layout (thresholds, checks, custom
-// metrics, requests, execution, network), followed by the failures, the ledger, the errors and the warnings.
+// Renders the text summary, with the verdict as its first and last line. The full form has k6's layout (thresholds,
+// checks, custom metrics, requests, execution, network), then the failures, iteration counts, errors and warnings.
 
 import { printable } from "../common/printable.ts";
 import type { Metric, Summary } from "../core/summary-type.ts";
@@ -119,7 +119,7 @@ function compactSections(summary: Summary, style: Style, untrusted: Summary): st
         ["run", [summary.run]],
         ["agents", [agentsText(summary, style, "")]],
       ];
-  // The failures list every error, so the "errors" line is needed only if it has advice about the plan.
+  // The list of failures shows every error, so the "errors" line is needed only if it adds advice about the plan.
   const isExplained = failures.length > 0 && summary.errors.every(({ kind }) => adviceFor(kind) === null);
   return [
     subject([...run, ...subjectOf(summary)], style),
@@ -186,7 +186,7 @@ function metricsOf({ metrics }: Summary, matches: (name: string) => boolean): Na
   return Object.entries<Metric>(metrics).filter(([selector]) => matches(baseName(selector)));
 }
 
-/** Returns the lines of a total that has a field of its own in the summary, and of its selections by tags. */
+/** Returns the lines of a total such as `http_reqs`, followed by those of its submetrics, such as `http_reqs{name:x}`. */
 function total(summary: Summary, style: Style, name: string, ...figures: string[]): string[] {
   const tagged = metricsOf(summary, (each) => each === name).filter(([selector]) => selector !== name);
   return [...line(name, ...figures), ...metricLines(tagged, style, name)];

@@ -9,9 +9,9 @@ import { clock, counted, number } from "./words.ts";
 
 /** While a run is in progress, the agents' reports are up to one second old. */
 const REPORT_AGE_S = 1;
-/** Current rates are means over this time. A shorter one would make low rates jump. */
+/** Current rates are averaged over this time. A lower value would make low rates jump around. */
 const CURRENT_S = 3;
-/** The charts show all marks, but their legend lists only this many of the latest. */
+/** The charts mark every event, such as a lost agent, but their legend lists only this many of the latest. */
 const MAX_LISTED_MARKS = 12;
 
 type Field = Exclude<keyof SeriesPoint, "generator">;

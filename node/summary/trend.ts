@@ -45,7 +45,7 @@ export interface RunTrend {
 
 /** A change counts only with `MIN_RUNS_BEFORE` runs before it, and once it has lasted for `MIN_RUNS_AFTER` runs. */
 const [MIN_RUNS_BEFORE, MIN_RUNS_AFTER] = [3, 2];
-/** The runs on each side for the t-test. The narrow window avoids nearby outliers, the wide one finds smaller changes. */
+/** The t-test compares this many runs on each side. The low value avoids outliers, the high one finds small changes. */
 const WIDTHS = [4, 12];
 /** A relative change smaller than this is not reported, however significant it is. */
 const MIN_CHANGE = 0.05;

@@ -74,7 +74,7 @@ const NO_REQUEST = "no request was sent";
 /** With these errors the target sent no response. */
 const NO_RESPONSE: ReadonlySet<string> = new Set(["timeout", "refused", "reset", "dns", "tls"]);
 
-/** One stall of the machine can mark up to this many points of the time series as `bottleneck`. */
+/** The most points of the time series that one brief stall of the machine can flag as `bottleneck`. */
 const MAX_STALLED_POINTS = 2;
 
 /** The line of the verdict fits a terminal of this width. */
@@ -98,7 +98,7 @@ export function withOutcome(summary: Summary, code = exitCode(summary), reasons:
 }
 
 export function verdictOf(summary: Summary): Verdict {
-  // Recompute a stored pass, because earlier releases stored one even for runs that never tested the target.
+  // Recompute a stored "passed" outcome, because earlier releases stored it even if the run never tested the target.
   const isJudged = summary.outcome !== undefined && summary.outcome.result !== "passed";
   const { outcome } = isJudged ? summary : withOutcome(summary, summary.outcome?.exitCode);
   if (outcome === undefined) {
@@ -291,11 +291,11 @@ function untested(summary: Summary): Reason[] {
   );
 }
 
-/** Returns true if a saturated generator slowed the VUs. VUs have no schedule, so no drop would show that. */
+/** Returns true if a saturated generator slowed the VUs. VUs have no schedule, so no dropped iteration shows that. */
 function wereVusSlowed({ vuTime, generator, series }: Summary): boolean {
   if (vuTime === undefined || generator.verdict !== "bottleneck") return false;
   const judged = series.filter((point) => point.generator !== undefined);
-  // Count strained points too: VUs that delay each other synchronise, so the thread idles while all of them pause.
+  // Count "strained" too. Overloaded VUs tend to synchronise, so the thread looks idle while they all pause.
   const saturated = judged.filter((point) => point.generator !== "ok").length;
   return saturated > Math.max(MAX_STALLED_POINTS, judged.length / 2);
 }

@@ -71,7 +71,7 @@ function loadChanges({ changes = [] }: Summary): string[] {
   return all.length === 0 ? [] : [all.join(", ")];
 }
 
-/** Worse figures are listed here only if they do not fail the run. Otherwise the verdict lists them as reasons. */
+/** Returns the baseline's notes, and its regressions unless they fail the run, in which case the verdict lists them. */
 function baselineNotes({ baseline }: Summary): string[] {
   if (baseline === undefined) return [];
   return [
@@ -103,7 +103,7 @@ function warnThresholds(summary: Summary): string[] {
     .map((result) => `${result.metric} '${result.expression}' is not met: ${measuredText(result, summary)}`);
 }
 
-/** A script's selectors cannot be checked in advance, so warn of empty ones. Per-scenario metrics lack many tags. */
+/** Warns of k6 thresholds on per-scenario metrics whose tags matched nothing. Such metrics lack many of k6's tags. */
 function unmeasuredSelectors(summary: Summary): string[] {
   if (!followsK6(summary) || !hasEnded(summary) || summary.iterations.completed === 0) return [];
   const selectors = summary.thresholds

@@ -40,7 +40,7 @@ export function convertCurlText(text: string, file: string): Conversion {
   }
 }
 
-/** `file` is null for a command that was given as arguments. */
+/** Converts parsed commands to a plan. `file` is their source file, or null if they came from the command line. */
 export function convertCurl(commands: readonly Command[], file: string | null): Conversion {
   const notes: string[] = [];
   const calls = commands.flatMap(({ words, line }) => {

@@ -15,7 +15,7 @@ import {
   takeSharedHeaders,
 } from "./recorded.ts";
 
-/** A shorter gap between requests is the browser's own work, not a pause of its user. */
+/** The shortest gap between requests that becomes think time. A shorter gap is the browser's work, not the user's. */
 const MIN_THINK_MS = 100;
 /** The maximum number of HAR entries that one note lists. */
 const MAX_LISTED = 5;

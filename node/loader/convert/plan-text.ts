@@ -26,7 +26,7 @@ export function filled(key: string, value: object): Record<string, unknown> {
   return Object.keys(value).length === 0 ? {} : { [key]: value };
 }
 
-/** Strings with control characters get double quotes, because YAML reads escapes only there. */
+/** Formats a plan as YAML. Strings with control characters get double quotes, because YAML reads escapes only there. */
 export function planText(plan: unknown): string {
   const document = new Document(plan, { aliasDuplicateObjects: false });
   visit(document, {

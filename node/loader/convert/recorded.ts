@@ -25,7 +25,7 @@ export function isPlanMethod(method: string): boolean {
   return METHOD_NAME.test(method);
 }
 
-/** `origin` is the plan's first target. */
+/** Converts a request to a step. A URL on `origin`, the plan's first target, is written as a relative path. */
 export function stepOf({ method, url, headers, keys }: Recorded, origin: string): Values {
   const kept = new Map<string, string>();
   for (const [written, value] of headers) {

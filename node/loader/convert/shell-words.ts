@@ -132,13 +132,13 @@ function unescaped(escape: string): string {
   return C_CHARACTERS[kind] ?? ("\\'\"?".includes(kind) ? kind : escape);
 }
 
-/** cmd removes the carets, and the program then splits its command line at the blanks outside quotes. */
+/** Splits as Windows does: cmd removes the `^` escapes, and then the program splits at the blanks outside quotes. */
 function splitForCmd(text: string): Command[] {
   const commands = new Commands(text);
   let [isQuotedForCmd, isQuoted, isEscaped, quoteAt] = [false, false, false, 0];
   for (let at = 0; at < text.length; at++) {
     const hasCaret = text[at] === "^" && !isQuotedForCmd;
-    // A caret at the end of a line is a continuation, so a line break in a value is a caret and two line breaks.
+    // A `^` at the end of a line continues the line. A line break inside a value is written as `^` and two line breaks.
     if (hasCaret && text[++at] === "\n" && text[at + 1] !== "\n") continue;
     if (hasCaret && text[at] === "\n") at++;
     const character = text[at] ?? "";

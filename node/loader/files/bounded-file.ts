@@ -6,7 +6,7 @@ import { decodeText, type IsOnlyInComments } from "../../common/text-encoding.ts
 const STDIN = 0;
 /** A read is retried at this interval if another process has made the shared stdin non-blocking. */
 const RETRY_MS = 10;
-/** Input of unknown size is read in parts of this size. Larger parts would read further beyond the limit. */
+/** Input of unknown size is read in chunks of this size. A higher value would read further past the size limit. */
 const PART_BYTES = 64 * 1024;
 
 /**

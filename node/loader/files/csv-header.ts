@@ -8,11 +8,11 @@ import { type Cell, type CsvError, type CsvRecord, isEmpty, readRecords, type Ta
 export const SEPARATORS = [",", ";", "\t"];
 /** The number of non-empty lines searched for the header. This limits the length of a title above the header. */
 const MAX_HEADER_LINES = 20;
-/** The number of records used to rank a candidate header. More would take longer and rarely change the result. */
+/** The number of records used to rank a candidate header. A higher value would be slower and rarely change the rank. */
 const SAMPLE_RECORDS = 20;
 /** Limits the bytes parsed for each candidate header, in case a quote or a line never ends. */
 const SAMPLE_BYTES = 32_768;
-/** Excel reads a first line such as `sep=;` as the name of the separator, and pads that line when it saves the file. */
+/** Matches a first line such as `sep=;`, which tells Excel the separator. Excel pads that line when it saves the file. */
 const SEP_LINE = /^("?)sep=([^"\r\n])\1[,;\t ]*$/i;
 
 export interface Header {
@@ -118,7 +118,7 @@ function showsSeparator({ cells, separator }: Reading): boolean {
   );
 }
 
-/** The first line can always be the header. A later line needs several names, and only one-cell lines above it. */
+/** Accepts the first line always. A later line must have several names, and each line above it at most one value. */
 function looksLikeHeader({ cells, title }: Reading): boolean {
   if (title.length === 0) return true;
   const names = filled(cells);
@@ -157,7 +157,7 @@ function countWanted({ cells, title }: Reading, wanted: ReadonlySet<string>): nu
   );
 }
 
-/** Returns true if a line of the title may really be the header or a data row, which must not be dropped silently. */
+/** Returns true if a line above the header, taken for a title, may be part of the table and must not be dropped. */
 function hasRowAbove({ cells, tail, title }: Reading): boolean {
   if (tail.followsEmptyLine) return false;
   const width = filled(cells).length;

@@ -64,7 +64,7 @@ export function surveyRecords<S extends Survey>(
   };
   const read = attempt(true);
   if (!read.isOneColumn && (read.error === null || read.isPadded)) return read;
-  // Retry without padding, where a quote after a blank is plain text, as in RFC 4180.
+  // Parse again with strict RFC 4180 rules, under which a quote that follows a blank is plain text.
   const literal = attempt(false);
   return literal.error === null ? literal : read;
 }
@@ -88,7 +88,7 @@ class RecordList implements Survey {
   }
 }
 
-/** Returns the values of the records. Blanks around an unquoted value are kept, unless the file is padded. */
+/** Returns the values of the records. Blanks around an unquoted value are kept, unless `Padding` finds padding. */
 export function valuesOf(records: readonly CsvRecord[]): string[][] {
   const padding = new Padding();
   for (const [record, { cells }] of records.entries()) {
@@ -103,7 +103,7 @@ export function isEmpty(cell: Cell): boolean {
   return cell.value === "";
 }
 
-/** Detects padding: a blank beside a separator in the first record, or after every separator in the other records. */
+/** Detects a file written as `a, b`: the first record has a blank beside a separator, or the rest after every one. */
 class Padding {
   #isInFirstRecord = false;
   /** Null until a record other than the first has a cell after a separator. */

@@ -20,7 +20,7 @@ export interface Tail {
   readonly line: number;
 }
 
-/** The offsets of a cell. The scanner uses the object again for the next record. */
+/** The byte offsets of a cell. The scanner reuses this object for the next record. */
 export interface Span {
   /** The offsets of the cell's raw text, from one separator to the next. */
   from: number;
@@ -168,7 +168,7 @@ export class CsvScanner {
   }
 }
 
-/** Unicode has blanks outside ASCII too, such as the no-break space. */
+/** Returns true if a byte may be part of white space, which includes non-ASCII characters such as the no-break space. */
 function mayBeBlank(byte: number): boolean {
   return byte <= 0x20 || byte >= 0x80;
 }

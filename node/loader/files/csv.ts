@@ -9,13 +9,13 @@ import { type ReadTable, unpacked } from "./read-table.ts";
 
 export type CsvResult = { readonly ok: true; readonly table: DataTable } | CsvError;
 
-/** Parses a CSV text with a header into a table. `findHeader` explains `wanted`. */
+/** Parses a CSV text with a header into a table. `wanted`, the column names that the plan uses, helps find the header. */
 export function parseCsv(text: string, wanted: ReadonlySet<string> = new Set()): CsvResult {
   const read = readCsv(text, wanted);
   return read.ok ? { ok: true, table: unpacked(read) } : read;
 }
 
-/** Like `parseCsv`, but the rows are packed, so that millions of them take little time and memory. */
+/** Parses CSV into a table whose rows are packed in one buffer, so that millions of rows take little time and memory. */
 export function readCsv(text: string, wanted: ReadonlySet<string>): ReadTable | CsvError {
   const found = findHeader(text.replace(/^\ufeff/, ""), wanted);
   if (!found.ok) return found;

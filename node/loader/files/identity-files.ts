@@ -11,10 +11,10 @@ import { parseTemplate } from "../../plan/syntax/template.ts";
 import type { TlsSettings } from "../../plan/types.ts";
 import { readBlob } from "./blobs.ts";
 
-/** Only the first rows are checked, at about 1 ms each. A bad certificate in a later row fails its requests. */
+/** The number of rows whose certificates are checked, at about 1 ms each. A bad later row fails its requests instead. */
 const CHECKED_ROWS = 1_000;
 
-/** Requires an extension, so that a bare Base64 key (it has no dot) is not taken for a path and shown in an error. */
+/** Matches a file name. The extension is required, or a bare Base64 key would count as a path and appear in an error. */
 const FILE_NAME = /^[^\r\n]{1,1000}\.\w{1,8}$/;
 
 /**

@@ -23,7 +23,7 @@ class JsonError extends Error {
   }
 }
 
-/** The fields are the keys of all objects. A value that is not a string becomes its JSON text. */
+/** Parses JSON into a table with a column for each key of any object. A non-string value is stored as its JSON text. */
 export function readJsonTable(text: string): ReadTable | CsvError {
   const writer = new TableWriter();
   const columns = new Set<string>();
@@ -54,7 +54,7 @@ export function readJsonTable(text: string): ReadTable | CsvError {
   return { ok: true, fields: fieldNames([...columns]), rowCount, bytes: writer.finish(), isText };
 }
 
-/** An export such as `{ "users": [...] }` would otherwise be read as a table of one row. */
+/** Rejects an export such as `{ "users": [...] }`, which would otherwise be read as a table of one row. */
 function refuseWrapper(row: Record<string, unknown>, at: number): void {
   const isTable = (value: unknown): boolean => Array.isArray(value) && typeof value[0] === "object";
   const key = Object.keys(row).find((each) => isTable(row[each]));

@@ -24,8 +24,8 @@ export interface TableFile {
 }
 
 /**
- * Returns the document with the inlined tables, and the other tables as packed files. A table is inlined whenever it
- * fits, because a run without files needs no preparation.
+ * Returns the document with the small tables inlined, and the other tables as binary files. A table is inlined whenever
+ * it fits, because agents then have no files to fetch before the run.
  * @throws LoadswarmError PLAN_INVALID
  */
 export function withTableFiles(
@@ -59,7 +59,7 @@ export function withTableFiles(
   }
 }
 
-/** Estimates the document's size with its `files` entries. Each is measured as empty, plus nine digits for its size. */
+/** Estimates the document's size once `names` are listed under `files`, allowing nine digits for each file's size. */
 function sizeWithFiles(document: string, names: readonly string[]): number {
   const empty = Object.fromEntries(names.map((name) => [name, new Uint8Array(0)]));
   return Buffer.byteLength(withBlobs(document, empty).document) + 9 * names.length;

@@ -97,13 +97,13 @@ export function refuseGiven(
   throw new FlagError(flag, `${flag} is only for ${onlyFor}`, hints.get(given.name) ?? "Leave the flag out.");
 }
 
-/** Returns the values of `env.NAME`. */
+/** Returns the values for `{{ env.NAME }}`: the system's variables, overridden by those given with -e. */
 export function variablesOf({ env = [] }: SourceValues, system: Environment): Environment {
   const hint = "Write -e NAME=VALUE. An environment of an Artillery file is chosen with --environment NAME.";
   return { ...system, ...givenVariables(env, hint) };
 }
 
-/** As in k6, `-e NAME` without a value sets an empty one. */
+/** Parses the values of `-e NAME=VALUE`. As in k6, `-e NAME` alone sets the variable to the empty string. */
 export function givenVariables(entries: readonly string[], hint = "Write -e NAME=VALUE."): Record<string, string> {
   const given = entries.map((entry) => {
     const [name = "", ...value] = entry.split("=");

@@ -1,4 +1,4 @@
-// Decides which environment variables a script gets. k6 passes all of them, but here they are sent to every agent.
+// Picks the environment variables that a script gets. k6 passes all of them, but we must send them to every agent.
 
 export type Variables = Readonly<Record<string, string>>;
 
@@ -37,7 +37,7 @@ export function usesOf(compiled: string): VisibleUses {
   return { names, isComputed, patterns: isComputed ? patternsIn(code) : [] };
 }
 
-/** A pattern needs this many literal characters. Fewer, such as `_`, would send unrelated variables to the agents. */
+/** The fewest literal characters in a pattern. A lower value would let `_` match, and leak unrelated variables. */
 const MIN_FIXED_LENGTH = 3;
 
 /** Builds a pattern for each computed `__ENV[…]` key. Literal parts must match, and other parts are wildcards. */
@@ -51,7 +51,7 @@ function patternsIn(code: string): RegExp[] {
       .join("");
     if (source.replaceAll("*", "").length < MIN_FIXED_LENGTH) return [];
     if (inner === undefined) return [new RegExp(`^${source.replace(/\*+/g, "\\w*")}$`)];
-    // Wildcards match only the script's string literals, or `${user}_secret` would match other programs' secrets.
+    // Limit wildcards to the script's string literals. Otherwise `${user}_secret` would match other programs' secrets.
     const words = new Set(Array.from(code.matchAll(/["'`](\w{1,64})["'`]/g), ([, word]) => word));
     return [new RegExp(`^${source.replace(/\*+/g, `(?:${[...words].join("|")})`).toUpperCase()}$`)];
   });

@@ -121,7 +121,7 @@ export const MIN_AGENTS = option(
 
 export const DRY_RUN = toggle("dry-run", "check everything, describe the load and send nothing");
 
-/** These options write results, so they work only in commands that follow a script's run. */
+/** These options write results to files or servers, so only commands that wait for a script's run accept them. */
 export const SCRIPT_OUTPUTS = [
   flag("summary-export", "string", "FILE", "write the summary of a script in the format of k6's --summary-export"),
   flag(

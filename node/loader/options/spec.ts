@@ -22,15 +22,13 @@ interface Types {
 export interface OptionSpec {
   readonly name: string;
   readonly type: keyof Types;
-  /**
-   * Null means that the option has no default. A list or URL default is the text a user would type, or an empty list.
-   */
+  /** The default value, or null for none. For a list or URLs, it is the text that a user would type, or an empty list. */
   readonly default: string | number | boolean | readonly string[] | null;
   readonly help: string;
   /** The help shows this placeholder for the option's value. Boolean options have none. */
   readonly value?: string;
   readonly short?: string;
-  /** The option has this value if its flag is last or is followed by another flag. */
+  /** The value to use if the flag is given without one, that is, as the last argument or just before another flag. */
   readonly bare?: string;
   readonly min?: number;
   readonly max?: number;
@@ -68,7 +66,7 @@ export type Values<T extends { readonly options: readonly OptionSpec[] }> = {
   readonly [O in T["options"][number] as O["name"]]: ValueOf<O>;
 };
 
-/** A namespace is a DNS label. The name of a workload or a pod may follow it. */
+/** Matches `k8s://NAMESPACE[/NAME]`. NAMESPACE is a DNS label, and NAME is the name of a workload or a pod. */
 const IN_KUBERNETES = /^[kK]8[sS]:\/\/([a-z\d](?:[a-z\d-]{0,61}[a-z\d])?(?:\/[a-z\d][a-z\d.-]*)?)\/?$/;
 const SIZE = /^(\d+(?:\.\d+)?) ?(?:([KMG])(i?)B?|B)?$/i;
 

@@ -16,7 +16,7 @@ const MAX_FILES = 2000;
 const FLAGS = `rate duration vus spawn-rate connections requests iterations method header body timeout http2 insecure
   target env tag environment min-agents zones trace trace-link rate-per-connection payload-size`.split(/\s+/);
 
-/** Matches a source map in another folder. The bundler is a native program, so it could read any such file. */
+/** Matches a reference to a source map in another folder. It is refused, because esbuild could read any file this way. */
 const DISTANT_SOURCE_MAP = /[#@] sourceMappingURL=(?!data:)\S*?[/\\%:]/;
 
 const FORM_HINT = "Send the fields source, options and file, as docs/console.md describes.";

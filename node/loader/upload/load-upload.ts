@@ -15,10 +15,10 @@ import { restrictionsOf } from "../../engine/sandbox/restrictions.ts";
 
 const PROGRAM = fileURLToPath(new URL("./main.ts", import.meta.url));
 
-/** Each process takes a core and about 150 MB, so further uploads wait for their turn. */
+/** The most uploads that are loaded at once. Each child process takes a core and about 150 MB, so the rest wait. */
 const MAX_RUNNING = 2;
 const MAX_WAITING = 16;
-/** The time covers the transfer and a script's init code, which may itself take a minute. */
+/** The time limit for one upload. It covers the transfer and a script's init code, which alone may take a minute. */
 const TIMEOUT_MS = 120_000;
 /** Limits the output of the child process. A valid result holds one plan, and is far shorter. */
 const MAX_RESULT_LENGTH = 2 ** 27;
@@ -111,6 +111,6 @@ function yieldToAgent(pid: number | undefined): void {
   try {
     if (pid !== undefined) setPriority(pid, constants.priority.PRIORITY_BELOW_NORMAL);
   } catch {
-    // The agent's own priority is already lower, or the process has ended.
+    // Ignore the error. Either the agent already runs at a lower priority, or the child has exited.
   }
 }

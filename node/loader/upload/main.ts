@@ -14,11 +14,11 @@ import { describePlan, descriptionText } from "../describe-plan.ts";
 import { load } from "../load.ts";
 import { isInside, unpack } from "./form.ts";
 
-/** More lines of a script's log would only make the response larger. */
+/** The most lines of a script's log to include in the response, which keeps the response small. */
 const MAX_LOG_LINES = 100;
 const FOLDER = process.cwd();
 
-// The permission model forbids the network too, but its error would not tell the user what to do.
+// Node's permission model already blocks the network, but replace `fetch` to give the user a clearer error.
 globalThis.fetch = () => Promise.reject(new Error("an agent downloads nothing for an upload"));
 
 // Make `existsSync` return false instead of throwing for forbidden paths, which import searches may try.

@@ -17,7 +17,7 @@ export class Collector {
   readonly #origin: string;
   readonly #pool: Dispatcher;
   readonly #timeoutMs: number;
-  /** Exports go to the first of these paths. */
+  /** The URL paths to try. Exports go to the first, and the order is reversed after a 404 or 405. */
   readonly #paths: string[];
   readonly #headers: Record<string, string>;
   #isClosed = false;

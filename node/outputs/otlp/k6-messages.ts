@@ -17,7 +17,7 @@ export interface Naming {
   readonly hasOneRateCounter: boolean;
 }
 
-/** Returns the bucket of a value, for `Totals`. */
+/** Returns the index of the histogram bucket that `value` falls into. */
 export function boundOf(value: number): number {
   let bucket = 0;
   while (bucket < BOUNDS.length && value > BOUNDS[bucket]!) bucket++;

@@ -24,7 +24,7 @@ const UNITS: Readonly<Record<Meter["unit"], string>> = { "": "", seconds: "s", b
 type Pairs = readonly (readonly [name: string, value: string])[];
 
 export interface PartialSuccess {
-  /** The number is 0 if the collector accepted everything and only sent a warning. */
+  /** The number of points that the collector rejected. It is 0 if the collector only sent a warning. */
   readonly rejectedPoints: number;
   readonly reason: string;
 }

@@ -1,4 +1,4 @@
-// Exports metrics by OTLP over HTTP: it reads the meters every few seconds and posts them to the collector.
+// Exports metrics by OTLP over HTTP: it reads the agent's metrics every few seconds and posts them to the collector.
 // There is no queue, because counts are cumulative and a failed export loses only time resolution.
 
 import { Cardinality } from "../../metrics/catalogue/cardinality.ts";
@@ -36,11 +36,11 @@ export type OtlpEvent =
   | { readonly kind: "recovered" }
   | ({ readonly kind: "partial" } & PartialSuccess);
 
-/** An agent that is leaving waits at most this long for the collector. */
+/** At shutdown, the agent waits at most this long for the collector to accept the last export. */
 const DRAIN_MS = 3000;
 /** If this many exports are pending, the next one fails immediately instead of accumulating in memory. */
 const MAX_CONCURRENT_EXPORTS = 2;
-/** A partial success usually repeats with every export, so it is reported at most once in this interval. */
+/** OTLP's "partial success" response usually repeats with every export, so it is logged at most once in this interval. */
 const PARTIAL_INTERVAL_MS = 60_000;
 const REASON_LENGTH = 300;
 

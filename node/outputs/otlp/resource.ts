@@ -3,7 +3,7 @@
 
 import type { Environment } from "./collector-settings.ts";
 
-/** The specification discards the whole list if one entry is invalid, and asks for a warning. */
+/** Returns the attributes. As the specification asks, one invalid entry discards the whole list and causes a warning. */
 export function resourceOf(env: Environment, warn: (text: string) => void): Record<string, string> {
   const name = env["OTEL_SERVICE_NAME"];
   const service = name ? { "service.name": name } : {};

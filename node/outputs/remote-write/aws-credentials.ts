@@ -22,7 +22,7 @@ export class AwsCredentials {
     this.#region = region;
   }
 
-  /** `role` is assumed with the credentials that are found. @throws LoadswarmError CONFIG_INVALID */
+  /** Finds credentials, and uses them to assume the IAM `role` if one is given. @throws LoadswarmError CONFIG_INVALID */
   source(role: string | null): Source {
     const { AWS_WEB_IDENTITY_TOKEN_FILE: file, AWS_ROLE_ARN: own, AWS_PROFILE: profile } = this.#env;
     const found =
@@ -71,7 +71,7 @@ export class AwsCredentials {
     return this.#assumed(role, first, profile);
   }
 
-  /** EKS Pod Identity and ECS serve credentials in the same way. */
+  /** Gets credentials from the container credentials endpoint, which both EKS Pod Identity and ECS provide. */
   #ofContainer(): Source | null {
     const env = this.#env;
     const path = env["AWS_CONTAINER_CREDENTIALS_RELATIVE_URI"];

@@ -7,7 +7,7 @@ import { signedHeaders } from "./aws-signature.ts";
 import { CachedCredentials } from "./cloud-credentials.ts";
 import type { CloudIdentity } from "./receiver-settings.ts";
 
-/** `role` is a second role to assume. Throws CONFIG_INVALID if the environment names no region or no credentials. */
+/** Signs pushes, as the IAM `role` if given. Throws CONFIG_INVALID if the environment has no region or no credentials. */
 export function awsIdentity(url: URL, env: NodeJS.ProcessEnv, role: string | null = null): CloudIdentity {
   const ofHost = /\baps-workspaces(?:-fips)?\.([a-z\d-]+)\./.exec(url.hostname)?.[1];
   const given = ofHost ?? (env["AWS_REGION"] || env["AWS_DEFAULT_REGION"]);

@@ -20,7 +20,7 @@ export function signedHeaders(url: URL, body: Uint8Array, keys: Keys, place: str
   const { RequestSigner } = require("aws4") as typeof import("aws4");
   const request = { method: "POST", path: url.pathname + url.search, body: Buffer.from(body), region, service };
   const signer = new RequestSigner(
-    // The sender sets the content type and the length itself.
+    // Stop aws4 from adding Content-Type and Content-Length, because the HTTP request sets those itself.
     { ...request, headers, doNotModifyHeaders: true },
     { accessKeyId: keys.id, secretAccessKey: keys.secret },
   );

@@ -95,7 +95,7 @@ export function parsedReply(text: string): Record<string, unknown> {
   }
 }
 
-/** After undici has rejected an invalid header, later requests on its pool never settle, so values are checked first. */
+/** Validates a credential for use in a header. Once undici rejects a header, later requests on that pool hang. */
 export function credential(value: unknown, name: string): string {
   if (typeof value === "string" && /^[\x21-\x7e]+$/.test(value)) return value;
   throw new Error(`the cloud's credentials have no valid ${name}`);

@@ -49,7 +49,7 @@ export function writePoints(writer: Writer, { series, points }: Entry, fields: P
 /** Grafana and Prometheus's OTLP receiver use this name for the label of an exemplar. */
 export const TRACE_LABEL = "trace_id";
 
-/** Writes a series' exemplars into the open TimeSeries message. Versions 1.0 and 2.0 each pass their `writeLabel`. */
+/** Writes a series' exemplars into the open TimeSeries message. `writeLabel` differs between the protocol versions. */
 export function writeExemplars(writer: Writer, entry: Entry, field: number, writeLabel: (id: string) => void): void {
   for (const { traceId, durationMs, endMs } of entry.exemplars ?? []) {
     writer.uint32(tag(field, BYTES)).fork().uint32(tag(1, BYTES)).fork();
@@ -73,7 +73,7 @@ function writeStart(writer: Writer, field: number | null, startMs: number, atMs:
 /** Writes the fields of a Histogram message, which have the same numbers in both versions. */
 function writeHistogram(writer: Writer, { value, atMs }: Point): void {
   if (value === STALE) {
-    // The zeros must be written explicitly, because count and zero count are oneofs of an integer and a float.
+    // Write `count` and `zero_count` although they are 0, because each is a protobuf oneof of an integer and a float.
     writer.uint32(tag(1, VARINT)).uint32(0);
     writeNumber(writer, 3, STALE);
     writer.uint32(tag(6, VARINT)).uint32(0);

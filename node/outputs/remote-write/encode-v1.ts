@@ -17,7 +17,7 @@ export function encodeV1(batch: Batch): Uint8Array {
     writePoints(writer, entry, V1_FIELDS);
     writer.ldelim();
     if (!entry.exemplars?.length) continue;
-    // Exemplars get a second message: Prometheus 2 reads them before histograms, and drops them if the series is new.
+    // Put exemplars in a second TimeSeries. In the same one, Prometheus 2 would drop those of a new histogram series.
     writer.uint32(tag(V1_FIELDS.series, BYTES)).fork().raw(labels.getOrInsertComputed(entry.series, labelsOf));
     writeExemplars(writer, entry, 3, (id) =>
       writer.uint32(tag(1, BYTES)).string(TRACE_LABEL).uint32(tag(2, BYTES)).string(id),

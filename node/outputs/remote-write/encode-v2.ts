@@ -15,7 +15,7 @@ export function encodeV2(batch: Batch): Uint8Array {
   // The first symbol is always the empty string, which also stands for "no unit".
   const symbols = new Map([["", 0]]);
   const symbol = (text: string): number => symbols.getOrInsert(text, symbols.size);
-  // All series of a meter have the same metadata, so it is encoded once.
+  // All series of one metric have the same metadata, so it is encoded only once.
   const metadata = new Map<Meter, Uint8Array>();
   const series = Writer.create();
   for (const entry of batch.entries) {

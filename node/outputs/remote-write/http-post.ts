@@ -50,7 +50,7 @@ export function createHttpPost(settings: ReceiverSettings, timeoutMs = TIMEOUT_M
     });
     const [status, text] = [response.statusCode, await beginningOf(response.body)];
     if (identity !== undefined && (status === 401 || status === 403)) {
-      // Throw so that the samples stay queued: the token may have expired, or a new role may take minutes to apply.
+      // Throw, so that the push stays queued for a retry: the token may have expired, or a new role may not apply yet.
       identity.forget();
       // Keep only the first line, because AWS then echoes the signed headers, including the session token.
       const reason = `${status} ${text.split(/\n|\\n/)[0]}`.trim();

@@ -22,7 +22,7 @@ export interface K6SeriesOptions {
   readonly hasHistograms: boolean;
   /** The value of the label `instance`, which tells agents apart. If it is empty, the series have only k6's labels. */
   readonly instance: string;
-  /** The limit on k6 series. The gauges for a trend's statistics are not counted separately. */
+  /** The most combinations of metric and tags to keep. A trend counts once, however many gauges it exports. */
   readonly maxSeries: number;
   now(): number;
   onEvent(event: SenderEvent): void;
@@ -30,11 +30,11 @@ export interface K6SeriesOptions {
   onError(error: unknown): void;
 }
 
-/** The final push waits this long for the receiver, or longer in proportion if the push has more than four parts. */
+/** How long the final push waits for the receiver. A push of over four requests waits proportionally longer. */
 const DRAIN_MS = 3000;
-/** A push is encoded in parts of this many totals (about 25 ms each), so that heartbeats can be sent in between. */
+/** A push is split into parts of this many series (25 ms to encode), so that the agent can send heartbeats in between. */
 const TOTALS_PER_PART = 500;
-/** A short pause between parts. The sender treats the parts as a backlog, and its usual pause would add seconds. */
+/** The pause between the parts of one push. The sender's default pause between queued requests would add seconds. */
 const PAUSE_MS = 10;
 const UNITS = { default: "", time: "_seconds", data: "_bytes" } as const;
 
@@ -43,7 +43,7 @@ export class K6Series {
   readonly #options: K6SeriesOptions;
   readonly #http: HttpPost;
   readonly #sender: RemoteWriteSender;
-  /** One series table for each part of a push, by the number of the part. */
+  /** Each part of a push (`TOTALS_PER_PART` series) has its own table, keyed by the part's index. */
   readonly #tables = new Map<number, SeriesTable>();
   #pushing: Promise<void> = Promise.resolve();
   #pending = 0;

@@ -1,5 +1,5 @@
-// Runs an agent's remote write export. It reads the meters every few seconds and passes them to the sender, and it
-// marks all series as stale when the agent leaves.
+// Runs an agent's remote write export. It reads the agent's metrics every few seconds and passes them to the sender.
+// When the agent shuts down, it marks all series as stale.
 
 import { Cardinality } from "../../metrics/catalogue/cardinality.ts";
 import { HEALTH_METERS as M, RUN_METERS } from "../../metrics/catalogue/meters.ts";
@@ -34,9 +34,9 @@ export interface RemoteWriteOptions {
   readonly handOver?: ((pushes: readonly Push[]) => Promise<readonly Push[]>) | undefined;
 }
 
-/** An agent that is leaving waits at most this long for the receiver. */
+/** At shutdown, the agent waits at most this long for the receiver to accept the last pushes. */
 const DRAIN_MS = 3000;
-/** The agent sends less once 429 responses have delayed `MAX_HELD_PUSHES` pushes, or lasted `MAX_HELD_MS`. */
+/** Pushes are throttled once HTTP 429 responses have delayed `MAX_HELD_PUSHES` pushes, or lasted `MAX_HELD_MS`. */
 const MAX_HELD_PUSHES = 4;
 const MAX_HELD_MS = 60_000;
 /** When throttled, the interval grows by `THROTTLED_FACTOR`, and one push in `PUSHES_PER_DETAIL` has all series. */
@@ -96,7 +96,7 @@ export class RemoteWrite {
     ];
   }
 
-  /** Queues the pushes of an agent that has left. Returns false if this agent is leaving too. */
+  /** Takes over the unsent pushes of an agent that has shut down. Returns false if this agent is shutting down too. */
   adopt(pushes: readonly Push[]): boolean {
     if (!this.#isLeaving) this.#sender.adopt(pushes);
     return !this.#isLeaving;
@@ -109,7 +109,7 @@ export class RemoteWrite {
     this.#push();
     const histograms = this.#histograms;
     const enqueueLast = (): void => {
-      // Push again if the receiver has just refused native histograms. In a short run, that was the first push.
+      // If native histograms were refused just now, push again with classic ones. A short run may have no other push.
       if (this.#histograms !== histograms) this.#push();
       this.#guarded(() => this.#sender.enqueue(this.#table.step([], this.#options.now())));
     };
@@ -133,7 +133,7 @@ export class RemoteWrite {
       const histograms = this.#histograms;
       this.#pushes++;
       const all = collect();
-      // A classic histogram takes 14 series, so there is one per scenario instead of one per request.
+      // A classic histogram takes 14 series, so drop the per-request histograms and keep only the per-scenario ones.
       const readings = histograms === "native" ? all : without(all, ["request"], "histogram");
       const admitted = this.#cardinality.admit(readings, (reading) => seriesOf(reading, histograms));
       this.#keepEndedRuns(admitted);

@@ -34,7 +34,7 @@ export type SenderEvent =
   | { readonly kind: "throttled" | "unthrottled" }
   | { readonly kind: "histogramsMissing"; readonly histograms: number }
   | { readonly kind: "histogramsOff"; readonly histograms: number }
-  /** The agent is leaving, and these points were dropped since the last warning about them. */
+  /** Sent at shutdown, with the number of points that were dropped since the last warning about dropped points. */
   | { readonly kind: "unreported"; readonly samples: number }
   | { readonly kind: "protocol"; readonly protocol: Protocol; readonly isFallback: boolean };
 
@@ -52,7 +52,7 @@ export interface SenderOptions {
   readonly random?: () => number;
 }
 
-/** The wait for an aborted request to end, so that an HTTP client that ignores the signal cannot block shutdown. */
+/** How long to wait for an aborted request to end, so that a client that ignores the abort cannot block shutdown. */
 const ABORTED_MS = 500;
 /** The maximum pause between pushes after an outage, so that the agents' backlogs do not flood the receiver. */
 const DRAIN_PAUSE_MS = 200;
@@ -141,7 +141,7 @@ export class RemoteWriteSender {
     if (!this.#isRunning) this.#running = this.#run();
   }
 
-  /** Queues the pushes of an agent that has left. */
+  /** Takes over the unsent pushes of another agent that has shut down. */
   adopt(pushes: readonly Push[]): void {
     for (const push of pushes) this.#expired(this.#queue.add(push, this.#isInFlight));
     if (!this.#isRunning) this.#running = this.#run();
@@ -205,7 +205,7 @@ export class RemoteWriteSender {
     }
   }
 
-  /** Takes the native histograms out of the oldest push, which keeps its counters, gauges and stale markers. */
+  /** Removes the native histograms from the oldest push. Its counters, gauges and stale markers are still sent. */
   #dropHistograms(push: Push): void {
     this.#points.rejected += push.histograms;
     if (push.samples === 0) this.#queue.shift();
@@ -215,7 +215,7 @@ export class RemoteWriteSender {
   /** Makes one attempt to send a push and returns the delay in milliseconds before the next attempt. */
   async #send(push: Push): Promise<number> {
     const wanted = this.#protocol ?? this.#candidate;
-    // A push that was encoded while the other version was in use has a body for that version only.
+    // A push that was queued before the version changed has a body only for the old version, so send that body.
     const protocol = push.bodies[wanted] === undefined ? otherThan(wanted) : wanted;
     const response = await this.#post(push.bodies[protocol]!, protocol);
     // If `drain` gave up on this request, the push has already been counted as expired.
@@ -236,7 +236,7 @@ export class RemoteWriteSender {
         this.#settle("1.0", true);
         return 0;
       }
-      // Some 1.0 receivers respond to 2.0 with 400. Try 1.0, but do not fix the version until a push is accepted.
+      // Some 1.0 receivers answer a 2.0 push with 400. Try 1.0 next, but settle on it only once a push is accepted.
       if (outcome.kind === "rejected" && !hasWrittenHeaders(response)) {
         this.#candidate = "1.0";
         return 0;

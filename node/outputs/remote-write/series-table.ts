@@ -90,8 +90,8 @@ export class SeriesTable {
   }
 
   /**
-   * Switches to classic histograms while all other series continue. The native ones end without stale markers, which
-   * the receiver would refuse too.
+   * Switches from native to classic histograms. The native series get no stale markers, because the receiver would
+   * refuse those too. Other series are unaffected.
    */
   useClassic(): void {
     this.#mode = "classic";

@@ -36,7 +36,7 @@ export function planOutput(argument: string, context: OutputContext): PlannedOut
     settings[name] = value!;
   }
   const { FILENAME: file = "file.csv", TIME_FORMAT: format = "unix", SAVE_INTERVAL: interval = "1s" } = settings;
-  // The save interval is only validated. Rows are written as they arrive, which is sooner than usual intervals.
+  // The save interval is validated but not used, because rows are written as soon as they arrive.
   intervalMsOf(interval, "the save interval of --out csv");
   if (!Object.hasOwn(TIME_FORMATS, format))
     throw invalidConfig(
@@ -60,7 +60,7 @@ function csvOutput(file: SampleFile, columns: readonly string[], timeOf: TimeFor
     add(series, atMs, value, metadata) {
       if (atMs !== lastMs) file.setTime(`${timeOf((lastMs = atMs))},`);
       const { start, cells, end } = partsOf(series);
-      // From 1e21 on, toFixed uses an exponent.
+      // From 1e21 upwards, `toFixed` switches to exponent notation, so use BigInt there.
       const number = Math.abs(value) < 1e21 ? value.toFixed(6) : `${BigInt(value)}.000000`;
       file.writeSample(
         start,

@@ -1,4 +1,4 @@
-// Follows a run whose samples go to the outputs of `--out`.
+// Watches a run from the command line, and passes its k6 samples to the outputs that `--out` names.
 
 import {
   type Companion,

@@ -21,7 +21,7 @@ export interface InfluxSettings {
   readonly concurrentWrites: number;
   /** A UDP datagram has at most this size. */
   readonly payloadBytes: number;
-  /** These tags are written as fields. */
+  /** The k6 tags that are written as InfluxDB fields instead of InfluxDB tags, each with its field type. */
   readonly fields: ReadonlyMap<string, FieldKind>;
 }
 

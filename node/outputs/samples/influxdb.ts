@@ -44,7 +44,7 @@ class InfluxOutput implements SampleOutput {
     this.#timer = setInterval(() => this.#send(), settings.intervalMs).unref();
   }
 
-  /** InfluxDB overwrites a point with the same series and time, so a counter fills the nanosecond digits. */
+  /** Adds a point. InfluxDB overwrites points with equal series and time, so a counter makes the nanoseconds differ. */
   add(series: SampleSeries, atMs: number, value: number): void {
     const { precision } = this.#settings;
     const microseconds = microsecondsOf(atMs);
@@ -99,7 +99,7 @@ export function lineStartOf({ metric, tags }: SampleSeries, fields: InfluxSettin
   return `${metric}${tagText} ${fieldText}value=`;
 }
 
-/** The line protocol cannot escape a line break or a backslash before a separator or the end, so both are replaced. */
+/** Escapes a name. The line protocol cannot represent a line break or a trailing backslash, so those are replaced. */
 function escaped(text: string): string {
   return text
     .replace(/\\+(?=[,= \n]|$)/g, (run) => "/".repeat(run.length))

@@ -1,4 +1,4 @@
-// Defines an output of `--out`. It runs in the command that follows the run, and receives the whole swarm's samples.
+// Defines an output of `--out`. It runs in the CLI process that watches the run, and gets the samples of all agents.
 
 import type { Io } from "../../common/io.ts";
 import type { SampleSink } from "../../metrics/samples/sample.ts";

@@ -11,7 +11,7 @@ import { remoteWriteVariables } from "./choice.ts";
 import { type OutputContext, type PlannedOutput, cached } from "./output.ts";
 import { booleanOf } from "./variables.ts";
 
-/** Limits the series, or a push would stall the command for seconds. Each pair of URL and status takes nine. */
+/** The most series to keep, since more would stall the command for seconds. Each pair of URL and status needs nine. */
 export const MAX_SERIES = 20_000;
 
 export function planOutput(argument: string, { io, warn }: OutputContext): PlannedOutput {

@@ -1,4 +1,4 @@
-// Reads the samples of every agent while a run is followed, and passes them to the outputs.
+// Polls every agent for its k6 samples during a run, and passes them to the outputs.
 
 import { setImmediate as nextTurn, setTimeout as sleep } from "node:timers/promises";
 import { BatchDecoder } from "../../metrics/samples/batch.ts";
@@ -7,7 +7,7 @@ import type { SampleSink } from "../../metrics/samples/sample.ts";
 import type { VuGauges } from "../../metrics/samples/vu-gauges.ts";
 import type { SampleOutput } from "./output.ts";
 
-/** The interval for polling each agent. It grows in a large swarm, and an agent with more data is polled at once. */
+/** The interval for polling each agent. It grows with the swarm. An agent that has more data is polled again at once. */
 const POLL_MS = 250;
 const POLL_MS_PER_AGENT = 10;
 const TICK_MS = 1000;

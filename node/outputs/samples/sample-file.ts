@@ -45,7 +45,7 @@ export class SampleFile {
     } catch (cause) {
       throw usageError(`cannot write ${file}: ${fileReason(cause, "write")}`, "Give another file.", cause);
     }
-    // The lowest level takes a third of the CPU time of the default, and its files are about a quarter larger.
+    // Use gzip level 1. It takes a third of the default level's CPU time, and its files are about a quarter larger.
     const gzip = file.endsWith(".gz") ? createGzip({ level: 1, chunkSize: 256 * 1024 }) : null;
     this.#stream = gzip ?? disk;
     const finished =
@@ -60,13 +60,13 @@ export class SampleFile {
     this.#length += this.#chunk.write(text, this.#length);
   }
 
-  /** Sets the ASCII text that `writeSample` puts before the value. The samples of one request share it. */
+  /** Sets the timestamp text that `writeSample` puts before the value. All samples of one request share a timestamp. */
   setTime(text: string): void {
     if (text.length !== this.#time.length) this.#time = Buffer.alloc(text.length);
     this.#time.write(text, "latin1");
   }
 
-  /** Writes one line: `before`, the time, `value` in ASCII, and `after`. Callers encode both ends once per series. */
+  /** Writes one line: `before`, the time, `value` in ASCII, and `after`. Callers cache `before` and `after` per series. */
   writeSample(before: Uint8Array, value: string, after: Uint8Array): void {
     const time = this.#time;
     this.#reserve(before.length + time.length + value.length + after.length);

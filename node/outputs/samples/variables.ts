@@ -21,7 +21,7 @@ export function variablesOf<N extends string>(
   return values;
 }
 
-/** As in k6, a plain number is milliseconds. */
+/** Parses an interval such as `5s`. As in k6, a plain number means milliseconds. */
 export function intervalMsOf(text: string, what: string): number {
   const read = readDuration(/^\d+$/.test(text) ? Number(text) : text);
   if (read.ok && read.value > 0) return read.value;

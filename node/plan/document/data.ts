@@ -59,7 +59,7 @@ const INLINE = struct("A table whose rows are written in the plan.", {
   order: ORDER,
 });
 
-/** Used if no key shows which kind of table is meant. The error then lists all kinds, not the keys of just one. */
+/** The schema for a table whose keys match no kind of table. Its error lists all the kinds. */
 const UNKNOWN = leaf(
   (input) => {
     const file = Object.values(input as object).find((value) => /\.(csv|tsv|jsonl?|ndjson)$/i.test(String(value)));

@@ -252,7 +252,7 @@ const OPTIONS = [
 function scenario(common: Entries): Schema {
   const executors = { ...arrivalExecutors(common), ...vuExecutors(common) };
   const names = Object.keys(executors);
-  // If `executor` is missing or unknown, accept the options of every executor, so that this is the only error.
+  // The fallback for a missing or unknown `executor`. It accepts any executor's options, to avoid follow-up errors.
   const any = struct("A scenario.", {
     executor: leaf(
       (input) => readExecutor(input, names),

@@ -1,4 +1,4 @@
-// The format of the plan that a command makes from a script.
+// Describes the plan document that is generated from a k6 script.
 
 import type { Format } from "../format.ts";
 import { SCRIPT_PLAN } from "./schema.ts";

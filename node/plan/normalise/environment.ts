@@ -40,7 +40,7 @@ const OF_PLAN = [
   "thresholds",
 ];
 const OF_STEP = ["timeout", "think", "to", "qos", "ack", "size", "bodyFile"];
-/** The keys of a scenario that are not plain settings, so `fillSettings` does not substitute them directly. */
+/** The keys of a scenario that hold steps or templates, so `fillSettings` must not replace `env.NAME` in all of them. */
 const NOT_OF_SCENARIO: readonly string[] = [...SCENARIO_FLOWS, "tags", "defaults", ...Object.keys(SCENARIO_SETTINGS)];
 
 /** Yields the maps of a document that hold settings, each with its path and the keys of those settings. */

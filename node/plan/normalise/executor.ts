@@ -158,7 +158,7 @@ function ratePerSecond(input: unknown, timeUnit: unknown): Read<number> {
   return read.ok ? good(read.value) : read;
 }
 
-/** A last stage that lasts forever must hold its level, because an endless ramp would never progress. */
+/** Checks that a last stage that lasts forever keeps the previous target, because an endless ramp would never move. */
 function checkHeld(
   levels: readonly number[],
   stages: readonly { readonly durationMs: number }[],

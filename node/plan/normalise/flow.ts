@@ -1,5 +1,5 @@
-// Converts the written steps of a scenario or a phase into steps, and checks that every variable is defined before it
-// is used. An invalid step is left out, but the steps inside it are still checked and its variables count as defined.
+// Converts the steps of a scenario, setup or teardown into `Step` objects, and checks that every variable is defined
+// before use. An invalid step is dropped, but its nested steps are still checked and its variables count as defined.
 
 import { LIMITS } from "../defaults.ts";
 import type { Written } from "../protocols/protocol.ts";
@@ -14,7 +14,7 @@ import { ms } from "../syntax/units.ts";
 import type { LoopStep, Step } from "../types.ts";
 import { type FlowContext, requestOf } from "./request.ts";
 
-/** `flow` may be any value, because it need not be valid. */
+/** Converts a list of steps. `flow` may be any value, because it may have failed schema validation. */
 export function normaliseFlow(flow: unknown, path: Path, context: FlowContext): Step[] {
   return (Array.isArray(flow) ? flow : []).flatMap((written, i) => stepOf(written, [...path, i], context) ?? []);
 }

@@ -28,7 +28,7 @@ export interface Flows {
   readonly scenarios: ReadonlyMap<string, ScenarioSteps>;
 }
 
-/** What every flow of the plan starts from. */
+/** The state that setup, teardown and every scenario start from when their steps are converted. */
 interface Shared {
   readonly plan: PlanContext;
   readonly defaults: StepDefaults;
@@ -112,7 +112,7 @@ function scenarioOf(written: Written, path: Path, shared: Shared): ScenarioSteps
   };
   const vuSetup = normaliseFlow(written["vuSetup"], [...path, "vuSetup"], context);
   const readByVu = takeUniqueTables(data, context.variables);
-  // Check broker logins after vuSetup, whose variables they may use. Their variables count as read by the flow.
+  // Check broker logins after vuSetup, whose variables they may use. What they read counts as read by `flow`.
   const logins = Object.keys(SCENARIO_SETTINGS).flatMap((key) => templatesOfSettings(scenario[key], [...path, key]));
   context.variables.checkTemplates([...logins, ...shared.identity], true);
   const flow = normaliseFlow(written["flow"], [...path, "flow"], {
@@ -144,7 +144,7 @@ function scenarioOf(written: Written, path: Path, shared: Shared): ScenarioSteps
   };
 }
 
-/** Returns the unique tables that have been read since the previous call. */
+/** Returns the tables with `order: unique` whose columns were used by the steps converted since the previous call. */
 function takeUniqueTables(data: Plan["data"], variables: KnownVariables): string[] {
   const { read } = variables;
   const tables = Object.entries(data).filter(

@@ -12,7 +12,7 @@ import type { StepDefaults } from "./step-defaults.ts";
 import type { StepNames } from "./step-names.ts";
 import type { KnownVariables } from "./variables.ts";
 
-/** The state against which the steps of one scenario or phase are validated. */
+/** The context for validating the steps of one scenario, of setup, or of teardown. */
 export interface FlowContext extends StepContext {
   readonly names: StepNames;
   readonly variables: KnownVariables;
@@ -20,7 +20,7 @@ export interface FlowContext extends StepContext {
   /** The tags of the scenario and of the group that the flow belongs to. */
   readonly tags: Tags;
   readonly group: string | null;
-  /** Scenario tags not yet checked. Each is checked at its first step, as later steps only have more variables. */
+  /** Scenario tags whose variables are not yet checked. One check is enough, since later steps only add variables. */
   readonly uncheckedTags: Map<string, PlacedTemplate>;
   /** True in setup, vuSetup and teardown, where `failOn` defaults to `any`. */
   readonly isStrict: boolean;

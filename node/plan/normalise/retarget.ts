@@ -23,7 +23,7 @@ interface Written {
   readonly selectors: ReadonlyMap<string, Selector>;
 }
 
-/** The steps were written for `from` and are sent to `to`. Both are the same unless the target is replaced. */
+/** A change of target: the steps were written for `from` and are sent to `to`. The two differ only with --target. */
 interface Move {
   readonly from: Target;
   readonly to: Target;
@@ -41,7 +41,7 @@ export function retarget({ values, plan, names, selectors }: Written, replacemen
   const targets = [values["target"]].flat().map((target) => valid(readTarget(target)));
   const from = targets.find(({ origin }) => isHttpTarget(origin)) ?? targets[0]!;
   const thresholds = values["thresholds"] as Record<string, unknown[]> | undefined;
-  // If a threshold selects a masked step name, write the name into the step, so that released plans keep their hash.
+  // If a threshold names a step whose name has masked credentials, rewrite too, so that older plans keep their hash.
   const namesMasked = selectors.values().some(({ tags }) => names.isMasked(tags["name"] ?? ""));
   if (replacement === null && from.basePath === "" && !namesMasked) return null;
   const move = { from, to: replacement ?? from, isReplaced: replacement !== null };

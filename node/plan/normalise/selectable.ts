@@ -70,7 +70,7 @@ export class Selectable {
     return this.#written.get(tag)?.has(tag === "name" ? this.#known.names.resolve(value) : value) === true;
   }
 
-  /** Returns true if the selector's `zone` means the agents' zone, which it does unless the plan has a tag `zone`. */
+  /** Returns true if the selector's `zone` tag selects agents by zone. It does unless the plan has its own tag `zone`. */
   selectsAgents(tags: Tags): boolean {
     return Object.hasOwn(tags, "zone") && !this.#written.has("zone");
   }
@@ -131,7 +131,7 @@ export class Selectable {
       const hint = hintFor(value, new Set(scenarios.map((scenario) => valueOf(scenarioTags(scenario), tag))));
       return bad(`${counted}, and no scenario has these tags with constant values${hint}`);
     }
-    // Request timings (`http_req_*`) are summed per scenario, so every step must match the tags as its scenario does.
+    // `http_req_*` timings are kept per scenario, so each step must match the tags exactly when its scenario does.
     const differs = ({ scenario, scenarioIndex, step }: PlannedRequest): boolean =>
       scenarioIndex >= 0 && has({ ...step.tags, scenario: scenario.name }) !== selected.has(scenario);
     const other = metric.startsWith("http_req_") ? this.#requests.find(differs) : undefined;
@@ -238,7 +238,7 @@ function expects({ protocol, checks }: RequestStep, status: number): boolean {
   return checks.find((check) => check.kind === "status")?.anyOf.includes(status) ?? (status > 0 && status < 400);
 }
 
-/** Rejects a `checks` selector without checks. With only `scenario` and `name` it stays valid, as first released. */
+/** Rejects a `checks` selector for steps without checks, unless it has only `scenario` and `name` (for compatibility). */
 function noCheckError(metric: string, tags: Tags, { requests, where }: Selection): string | null {
   if (metric !== "checks" || requests.some(({ step }) => step.checks.length > 0)) return null;
   const isReleased = Object.keys(tags).every((tag) => tag === "scenario" || tag === "name");

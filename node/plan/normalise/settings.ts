@@ -1,4 +1,4 @@
-// Converts the keys of a document that apply to the whole run: its files, script, connection settings and observer.
+// Converts the keys of a document that apply to the whole run: files, script, connection settings and `observe`.
 
 import { DEFAULTS } from "../defaults.ts";
 import { definitionOf } from "../protocols/protocols.ts";

@@ -16,9 +16,9 @@ interface Entry {
   readonly value: unknown;
   readonly path: Path;
   readonly templates: readonly string[];
-  /** Identifies the last flow in which a step used this default, so that the default is checked once per flow. */
+  /** Identifies the last list of steps that used this default, so that it is checked only once per list. */
   usedIn: KnownVariables["read"] | null;
-  /** The variables of a flow in which a step skipped this default because a variable was not defined yet. */
+  /** Set if a step skipped this default because it needs an undefined variable. Holds the variables known there. */
   skippedIn: KnownVariables | null;
 }
 

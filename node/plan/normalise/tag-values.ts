@@ -17,7 +17,7 @@ export class TagValues {
 
   canGive(template: string, value: string): boolean {
     if (!template.includes("{{")) return template === value;
-    // A value of the maximum length may be truncated, so assume that any template can produce it.
+    // A tag value of the maximum length may have been truncated, so assume that any template can produce it.
     if (value.length >= LIMITS.tagValueLength) return value.length === LIMITS.tagValueLength;
     const parts = this.#partsOf(template);
     const [prefix, suffix] = [literal(parts[0]), literal(parts.at(-1))];

@@ -28,7 +28,7 @@ export class KnownVariables {
   readonly #known: Set<string>;
   /** These are the variables that steps have defined, in order. */
   readonly #defined: string[] = [];
-  /** For each enclosing loop, the variables that its steps define. Any step of the loop sees them in later rounds. */
+  /** For each enclosing loop, the variables that its steps define. Any step of the loop sees them once the loop repeats. */
   readonly #loops: ReadonlySet<string>[] = [];
   readonly #isTimestampBuiltIn: boolean;
 
@@ -92,7 +92,7 @@ export class KnownVariables {
     return !parts.ok || referencesIn(parts.value).every(({ kind, name }) => kind !== "variable" || this.#has(name));
   }
 
-  /** Secrets are allowed only if `isSent` (to the target), because other values can reach results and other agents. */
+  /** Checks templates. Only those sent to the target (`isSent`) may use secrets, as the rest can end up in results. */
   checkTemplates(templates: Iterable<readonly [Path, string]>, isSent: boolean): void {
     for (const [path, text] of templates) {
       const parts = text.includes("{{") ? parseTemplate(text) : null;
@@ -127,7 +127,7 @@ export class KnownVariables {
     const { problems } = this.#context;
     if (!this.read.has(name)) this.read.set(name, path);
     if (this.#has(name) || this.#loops.some((later) => later.has(name))) return;
-    // Finding a hint scans every variable, so skip it once errors are only counted and no longer listed.
+    // Suggesting a name scans every variable, so skip that once there are more errors than will be listed.
     const hint = problems.length < LIMITS.diagnostics ? didYouMean(name, this.#known) : "";
     const isCondition = ["if", "while", "until"].includes(String(path.at(-1)));
     const quotes = isCondition && hint === "" ? `; as text it needs quotes: '${name}'` : "";

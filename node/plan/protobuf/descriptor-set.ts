@@ -23,7 +23,7 @@ export function decodeFileSet(bytes: Uint8Array): readonly FileDescriptor[] {
   return (descriptors["FileDescriptorSet"]!.decode(bytes) as unknown as { file: FileDescriptor[] }).file;
 }
 
-/** Code generation is turned off for these types, because the descriptors may come from an untrusted target. */
+/** Builds the types without protobufjs's code generation, because the descriptors may come from an untrusted target. */
 export function rootOf(files: readonly FileDescriptor[]): Root {
   const { fromDescriptor } = protobuf.Root as unknown as { fromDescriptor(set: object): Root };
   const distinct = [...new Map(files.map((file) => [file.name, file])).values()];

@@ -35,7 +35,7 @@ const SMALL = /^(?:0|[1-9]\d{0,8})$/;
 const MAX_DEPTH = 20;
 const ZEROS = { string: "", bool: false, signed: 0, unsigned: 0, long: "0" } as const;
 
-/** Returns null if the type, or one that it contains, has a map, bytes, a float, a default or a well-known type. */
+/** Describes a type for the fast converter. Returns null if it has a map, bytes, float, default or well-known type. */
 export function plainTypeOf(type: Type, known = new Map<Type, PlainType>()): PlainType | null {
   if (known.has(type)) return known.get(type)!;
   if (type.fullName.startsWith(".google.protobuf.")) return null;
@@ -66,7 +66,7 @@ function kindOf({ type, resolvedType, map, options, declaringField, jsonName }: 
   return type.endsWith("64") ? "long" : null;
 }
 
-/** Returns the message for the encoder, or undefined if the general converter must decide. */
+/** Converts JSON to a message for the encoder. Returns undefined if protobufjs's general converter is needed. */
 export function fromPlainJson(type: PlainType, json: unknown, depth = 0): Values | undefined {
   if (typeof json !== "object" || json === null || Array.isArray(json) || depth > MAX_DEPTH) return undefined;
   const message: Values = {};

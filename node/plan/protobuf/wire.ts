@@ -83,7 +83,7 @@ function slotOf(id: number, scalar: string, message: Type | null): Slot {
   return { id, scalar, message, wireType: message === null ? WIRE_TYPES[scalar]! : LENGTH_DELIMITED };
 }
 
-/** Fields without presence must be absent if they have their default value. ProtoJSON's messages satisfy this. */
+/** Encodes a message. The caller must omit default values of fields without presence, as ProtoJSON parsing does. */
 function writeMessage(type: Type, message: Message, writer: Writer): Writer {
   for (const codec of codecsOf(type).values()) {
     const { field, entry, id } = codec;

@@ -31,7 +31,7 @@ const SHARED_KEYS = {
   declare: optional(flag("If true, the AMQP queue is declared as a durable one before it is used. Default: `false`.")),
 };
 
-/** Assumes that a binding key with wildcards is for a topic exchange, and that each variable expands to one word. */
+/** Matches a binding key against a routing key. Assumes a topic exchange, and that each variable expands to one word. */
 function matches(filter: string, key: string, subscribe: MessageSettings, publish: MessageSettings): boolean {
   const exchange = subscribe.values!["exchange"];
   if (exchange !== publish.values!["exchange"] || exchange?.includes("{{") === true) return false;

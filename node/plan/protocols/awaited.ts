@@ -5,7 +5,7 @@ import type { RequestStep } from "../types.ts";
 import { checksOf, type ExpectOptions } from "./checks.ts";
 import type { PlacedTemplate, Written } from "./protocol.ts";
 
-/** `tests` is the map that may have the keys `json` and `body`, which are written as under `expect`. */
+/** Converts the `json` and `body` keys of `tests`, written as under `expect`, into the checks that a message must pass. */
 export function awaitedOf(name: string, tests: unknown): Pick<RequestStep, "awaited"> {
   const { json, body } = (isMap(tests) ? tests : {}) as ExpectOptions;
   const awaited = checksOf(name, { ...(json && { json }), ...(body && { body }) });

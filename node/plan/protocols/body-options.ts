@@ -81,7 +81,7 @@ export function bodyOptionsOf(step: Written): { readonly bodyOptions?: BodyOptio
   };
 }
 
-/** Reports the headers that two keys would set. `headers` includes those from `auth` and from the defaults. */
+/** Reports each header that two of a step's options would both set. `headers` includes `auth` and default headers. */
 export function headerConflicts({ coding, hmac, aws, digest }: BodyOptions, headers: Written): string[] {
   const setters = [
     ...Object.keys(headers).map((name) => [name, "headers, auth or defaults"]),

@@ -15,7 +15,7 @@ export interface Broker extends Omit<BrokerSyntax, "covers"> {
   readonly protocol: Protocol;
   readonly schemes: Schemes;
   readonly scenarioSchema: Schema;
-  /** Maps each level of `ack` to whether it waits for the broker. The first is the default. */
+  /** Pairs each value of the step's `ack` with whether the step then waits for the broker. The first is the default. */
   readonly acks: readonly (readonly [level: string, awaitsReply: boolean])[];
   /** These levels of `ack` wait for a reply that checks and captures can read. */
   readonly replyAcks?: readonly string[];
@@ -37,8 +37,8 @@ function outline(template: string): string {
 }
 
 /**
- * A step's `message.settings` holds `ack`, the step's broker-specific keys, and the scenario's connection settings, all
- * as written. `message.values` holds the `topic` and every string of those settings, under a path such as
+ * Builds the definition. A step's `message.settings` gets `ack`, the broker-specific keys and the scenario's connection
+ * settings. Its `message.values` gets the `topic` and every string in those settings, keyed by a path such as
  * `headers.trace`.
  */
 export function brokerDefinition(broker: Broker): ProtocolDefinition {

@@ -98,7 +98,7 @@ function jsonCheck(path: string, expected: Expected): Check {
   return { name: `json ${path} is ${clipped(maskedAt(member, expected))}`, kind: "json", path, equals: expected };
 }
 
-/** Returns the element or attribute that an XPath ends with, which tells whether its value is a credential. */
+/** Returns the last element or attribute name in an XPath. Callers use it to decide whether the value is a credential. */
 export function lastNameOf(xpath: string): string {
   return (
     xpath
@@ -130,7 +130,7 @@ function contentTypeCheck(type: string): Check {
   return { name: `content type is ${type}`, kind: "match", source, matcher, expected: `is ${type}` };
 }
 
-/** `field` is the header or JSON member that is checked, which tells whether the expected value is a credential. */
+/** Builds a check. `field` is the header or JSON member checked. If it is a credential, the expected value is masked. */
 function match(subject: string, source: Source, written: Expected, field = ""): Check {
   const { strict, ...matcher }: Tests = isMap(written) ? written : { eq: written as Scalar | null };
   const expected = shortened(wording(matcher, field), MAX_WORDING);

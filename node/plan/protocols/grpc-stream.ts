@@ -47,7 +47,7 @@ export type StreamOptions = {
   readonly expect?: { readonly messages?: unknown };
 };
 
-/** The driver gets these as the `settings` of a step's `message`. */
+/** The options of one gRPC call. The gRPC client reads them from the step's `message.settings`. */
 export type CallSettings = {
   readonly compression?: "gzip" | "deflate" | undefined;
   /** If true, the body is the JSON of a list of messages. */

@@ -188,7 +188,7 @@ function call(step: CallOptions, common: CommonFields, path: Path, context: Step
   };
 }
 
-/** The response of a method that streams is the list of its messages, so a path begins with an index. */
+/** Returns a JSON path lookup for `rpc`. A streamed response is a list of messages, so its paths begin with an index. */
 function selectorOf(rpc: Rpc | null, path: Path, { warnings }: StepContext): Select {
   return (jsonPath, at) => {
     const segments = parseJsonPath(jsonPath);

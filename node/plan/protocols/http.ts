@@ -135,7 +135,7 @@ export const HTTP: ProtocolDefinition<HttpStep> = {
   normalise(step, common, path, { targets, problems }) {
     const key = urlKeyOf(step);
     const { bodyOptions } = bodyOptionsOf(step);
-    // SSE steps use this code too, but their driver cannot answer a Digest challenge.
+    // SSE steps use this code too, but the SSE client cannot answer an HTTP Digest challenge.
     const answersDigest = bodyOptions?.digest !== undefined && step["sse"] === undefined;
     const headers = headersOf(answersDigest ? { ...step, auth: undefined } : step, path, problems);
     if (bodyOptions !== undefined)

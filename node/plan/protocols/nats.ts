@@ -28,7 +28,7 @@ function flawOf(subject: string, subscribes: boolean): string | null {
   return tokens.includes("*") || tokens.includes(">") ? "must be one subject, without the wildcards * and >" : null;
 }
 
-/** Assumes that each variable in a subject expands to one token, which is nearly always true. */
+/** Matches a filter against a subject. Assumes that each variable expands to one token, which is nearly always true. */
 function matches(filter: string, subject: string): boolean {
   const [wanted, tokens] = [filter.split("."), subject.split(".")];
   const fits = wanted.at(-1) === ">" ? tokens.length >= wanted.length : tokens.length === wanted.length;

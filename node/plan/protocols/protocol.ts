@@ -12,7 +12,7 @@ import type { RequestStep } from "../types.ts";
 /** This is a step or a scenario as the user wrote it, after schema validation. */
 export type Written = Readonly<Record<string, unknown>>;
 
-/** A template comes with its path within the step. */
+/** A template string, together with its key path within the step. */
 export type PlacedTemplate = readonly [Path, string];
 
 export interface StepContext {
@@ -20,7 +20,7 @@ export interface StepContext {
   readonly targets: readonly string[] | null;
   /** Returns the plan's protobuf definitions, or null if they are not loaded or are invalid. */
   readonly protos: () => Protos | null;
-  /** These are the valid keys of the step's scenario. */
+  /** The settings of the step's scenario, without those that failed schema validation. */
   readonly scenario: Written;
   readonly problems: Problem[];
   readonly warnings: Problem[];
@@ -52,11 +52,11 @@ export interface ProtocolDefinition<Step extends RequestStep = RequestStep> {
   templates(step: Written): PlacedTemplate[];
   /** `step` has the plan's `defaults` applied, and `own` is the same step without the defaults. */
   normalise(step: Written, common: CommonFields, path: Path, context: StepContext, own?: Written): Step;
-  /** Returns the extra metrics that the driver records for a step, so thresholds can name them. `step` may be invalid. */
+  /** Returns the extra metrics that a step records, so that thresholds can name them. `step` may be invalid. */
   records?(step: Written): NonNullable<RequestStep["records"]>;
-  /** Returns the keys of a scenario, with its `flow`, for a command that was given a URL of this protocol. */
+  /** Builds a scenario, including its steps, for a command that was given a URL of this protocol instead of a plan. */
   scenarioOfUrl?(wanted: UrlRequest): Written;
-  /** Present only for brokers, whose steps are `publish` and `subscribe`. */
+  /** Present only for message brokers, such as MQTT and Kafka, whose steps are `publish` and `subscribe`. */
   readonly broker?: BrokerSyntax;
 }
 

@@ -23,7 +23,7 @@ const SCHEMES: Schemes = new Map([
 const MAX_WORDS = 1_000;
 const VALUE_KEYS = ["value", "bodyFile", "size"];
 
-/** After these commands, the server no longer sends one RESP2 reply for each command. */
+/** Commands that are refused, because after them the server no longer sends exactly one RESP2 reply per command. */
 const UNPAIRED = /^(?:[PS]?(?:UN)?SUBSCRIBE|MONITOR|P?SYNC|REPLCONF|HELLO 3|CLIENT REPLY)(?: |$)/i;
 
 /** A command that is one string is split at its spaces, except for those within a variable. */

@@ -2,7 +2,7 @@
 
 import { integer, optional } from "../syntax/schema-kit.ts";
 
-/** Limits `size`, because each load thread keeps one payload of each size and copies it for every stamped message. */
+/** Limits `size`. Each load thread keeps a payload of each size, and copies it for every message that gets a timestamp. */
 export const MAX_GENERATED_BYTES = 16 * 2 ** 20;
 
 export const SIZE = optional(

@@ -118,7 +118,7 @@ export const SSE: ProtocolDefinition<MessageStep<"sse">> = {
   },
 };
 
-/** Drops `accept-encoding`, since compression delays events, and fixes `accept`, which defaults often set to JSON. */
+/** Adapts headers for a stream. Drops `accept-encoding`, as compression delays events, and sets a suitable `accept`. */
 function forStream(written: Readonly<Record<string, string>>, { readsLines }: SseSettings): Record<string, string> {
   const isKept = ([name, value]: [string, string]): boolean =>
     name.toLowerCase() === "accept"

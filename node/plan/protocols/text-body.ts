@@ -11,7 +11,7 @@ export function declaredCharsetOf({ protocol, headers, body }: RequestStep): str
   return type === undefined ? null : charsetOf(type);
 }
 
-/** Returns the step with its `textBody` if it needs one. */
+/** Adds `textBody` to a step whose body needs a charset other than UTF-8, or is a form with variables. */
 export function withTextBody(step: RequestStep, { form }: Written): RequestStep {
   const hasFields = form !== undefined;
   const charset = charsetToWrite(step, hasFields);
@@ -19,7 +19,7 @@ export function withTextBody(step: RequestStep, { form }: Written): RequestStep 
   return charset !== null || repeats ? { ...step, textBody: { hasFields, charset } } : step;
 }
 
-/** Returns null if UTF-8 gives the right bytes, or if the character set is unknown, which gets a warning elsewhere. */
+/** Returns the charset to encode the body in. Null if UTF-8 gives the same bytes, or if the charset is unknown. */
 function charsetToWrite(step: RequestStep, hasFields: boolean): string | null {
   const label = declaredCharsetOf(step);
   const encoding = label === null ? null : encodingOf(label);

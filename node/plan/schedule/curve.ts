@@ -7,7 +7,7 @@ import { PoissonPositions } from "./poisson.ts";
 const ROUNDING = 1e-6;
 
 interface Leg {
-  /** The start of this leg, in seconds since the start of the curve. */
+  /** The start of this leg (one linear piece of the curve), in seconds since the start of the curve. */
   readonly fromS: number;
   readonly lengthS: number;
   /** The number of arrivals that are due before this leg, which may be fractional. */
@@ -51,7 +51,7 @@ export class RateCurve {
     this.total = Math.max(0, Math.ceil(before - ROUNDING));
     this.#random = poisson === undefined ? null : new PoissonPositions(poisson);
     if (this.#random === null) return;
-    // Correct the total, because a scaled curve may end in the middle of a block of Poisson arrivals.
+    // Poisson arrivals are randomised in blocks. A scaled curve may end inside a block, so recount the total.
     while (this.total > 0 && this.#random.of(this.total - 1) >= before) this.total--;
     while (this.#random.of(this.total) < before - ROUNDING) this.total++;
   }
@@ -104,9 +104,9 @@ export class RateCurve {
   }
 
   /**
-   * Returns the index of the leg that contains arrival k: the last leg with before <= k that has any arrivals. An
-   * arrival that falls exactly on the start of a pause is due after the pause, because it would not exist at all if the
-   * curve ended there.
+   * Returns the index of the leg (linear piece of the curve) that contains arrival k: the last leg with before <= k
+   * that has any arrivals. An arrival exactly at the start of a zero-rate leg is due after that leg, because it would
+   * not exist if the curve ended there.
    */
   #legOf(k: number): number {
     let low = 0;

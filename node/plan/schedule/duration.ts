@@ -19,10 +19,7 @@ export function executorDurationMs(executor: Executor): number {
   }
 }
 
-/**
- * Returns the time from the start of the run until no more iterations start. The result is cached, because it is needed
- * for every frame.
- */
+/** Returns the time from the start of the run until no more iterations start. Cached, since it is needed very often. */
 export function durationMs(plan: Plan): number {
   const known = durations.get(plan);
   if (known !== undefined) return known;

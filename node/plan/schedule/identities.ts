@@ -6,7 +6,7 @@ import type { DataTable, MessageSettings, Plan, Scenario } from "../types.ts";
 
 const LOGIN_KEYS = ["clientId", "username", "password", "token"];
 
-/** Returns a scenario's distinct broker logins. Cached, because it is needed for every variable of every template. */
+/** Returns one step's settings for each distinct broker login in a scenario. Cached, because it is called very often. */
 function messagesOf(scenario: Scenario): readonly MessageSettings[] {
   if (!messages.has(scenario)) {
     const steps = requestsIn([...(scenario.vuSetup ?? []), ...scenario.flow]);

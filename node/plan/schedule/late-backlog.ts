@@ -1,6 +1,6 @@
-// Queues the arrivals that a load thread (the owner) reached too late, and decides when each may be made up, that is,
-// started late. The simulator uses it too. docs/internals/decisions/0003-late-arrivals.md explains why no second gets
-// too many.
+// Queues the arrivals (due iterations) that a load thread, their owner, was too late to start, and decides when each
+// may be made up, that is, started late. The simulator uses it too. docs/internals/decisions/0003-late-arrivals.md
+// explains the rate bound.
 
 import type { ArrivalRateExecutor } from "../types.ts";
 import { curveOf, RateCurve } from "./curve.ts";
@@ -11,41 +11,41 @@ import { CIRCLE } from "./stripe.ts";
 
 /**
  * The default of `lateLimit`. An arrival up to this late starts at once, so no second exceeds 1 + 50/1000 = 1.05 times
- * the rate. A larger value breaks that guarantee.
+ * the rate. A higher value would break that guarantee.
  */
 export const LATE_LIMIT_MS = 50;
 /**
- * After a stall longer than `lateLimit`, the limit is lowered by this margin for the stall's arrivals. They start
- * together and need new connections, which delays them further. With 0, the target could see over 1.05 times the rate.
+ * After a stall longer than `lateLimit`, the overdue arrivals get a limit that is lower by this margin, because they
+ * start together and must open new connections. A margin of 0 would let the target see over 1.05 times the rate.
  */
 const STALL_MARGIN_MS = 25;
-/** Late arrivals are made up at 4 % of the rate. The rest of the 5 % tolerance is left for timers and the network. */
+/** Late arrivals start at up to 4 % of the rate. Of the allowed 5 % excess, the rest is for timers and the network. */
 const MAKE_UP_FRACTION = 0.04;
-/** Delays up to this long are normal timer error. Counting them would keep the make-up rate below its target. */
+/** Delays up to this long are normal timer error. Counting them as stalls would slow the starting of late arrivals. */
 const TIMER_ERROR_MS = 2;
-/** A make-up slot that was missed by more than this is skipped, or missed slots would add to the burst after a stall. */
+/** A slot (a time to start a late arrival) is skipped if missed by more than this, to avoid a burst after a stall. */
 const MAX_SLOT_DELAY_MS = 20;
 /**
- * The backlog holds this many seconds of arrivals, between `MIN_BACKLOG` and `MAX_BACKLOG`. Each second takes 25 s to
- * make up, so a larger value lets a generator fall further behind unnoticed.
+ * The backlog holds this many seconds of arrivals, between `MIN_BACKLOG` and `MAX_BACKLOG`. Catching up on one second
+ * takes 25 s, so a higher value would let a generator fall far behind unnoticed.
  */
 const BACKLOG_SECONDS = 2;
 const MIN_BACKLOG = 4;
 const MAX_BACKLOG = 200_000;
 /**
- * An arrival that has waited this long swaps places with the next arrival that is due. A lower value makes many
- * arrivals slightly late, and a higher value makes a few arrivals very late.
+ * An arrival that has waited this long starts in place of the next arrival that is due, which then waits. A lower value
+ * would make many arrivals slightly late, and a higher value would make a few arrivals very late.
  */
 const EXCHANGE_AFTER_MS = 1000;
 /** The longest delay is recorded for each period of `PERIOD_MS`, and `PERIODS` of them cover at least a second. */
 const PERIOD_MS = 250;
 const PERIODS = 1000 / PERIOD_MS + 1;
-/** Below this rate, the 5 % tolerance is less than one arrival per second. */
+/** Below this rate, the allowed excess of 5 % over the planned rate is less than one arrival per second. */
 const LOW_RATE = 1000 / LATE_LIMIT_MS;
 
-/** All times are swarm times. */
+/** The schedule of the scenario that a backlog belongs to. All times are on the swarm's shared clock. */
 export interface BacklogSchedule {
-  /** The executor as it was planned, without the factors. */
+  /** The executor as it was planned, before the scaling `factors` are applied. */
   readonly executor: ArrivalRateExecutor;
   readonly factors: readonly Factor[];
   readonly segments: readonly Segment[];
@@ -55,7 +55,7 @@ export interface BacklogSchedule {
   readonly hardEndMs: number;
   /** The scenario's `gracefulStop` as planned. It is not shortened when the agent leaves. */
   readonly gracefulStopMs: number;
-  /** The field is absent if no arrival can move to another owner. */
+  /** Settings for handing late arrivals to other agents. Absent if that is not possible in this run. */
   readonly late?: LateOrders | undefined;
 }
 
@@ -70,11 +70,11 @@ export class LateBacklog {
   readonly #limitMs: number;
   #arrivals: Waiting[] = [];
   #first = 0;
-  /** The make-up slots: the instants at which this owner may start a late arrival. Computed when first needed. */
+  /** The slots: the instants at which this thread may start a late arrival. Computed when first needed. */
   #slots: OwnArrivals | null = null;
-  /** While recent delays allow only a fraction of the slots, each slot adds that fraction. A start costs 1. */
+  /** Each slot (a time to start a late arrival) adds 1, or less after recent delays. Starting an arrival costs 1. */
   #credit = 0;
-  /** The arrivals that were due before this time belong to a stall that exceeded the limit. */
+  /** Arrivals due before this time were held up by a stall longer than `#limitMs`, so they count as late. */
   #stalledUntilMs = Number.NEGATIVE_INFINITY;
   /** The longest delay in each recent period. */
   readonly #peaks = Array.from({ length: PERIODS }, () => ({ period: 0, lateMs: 0 }));
@@ -89,13 +89,13 @@ export class LateBacklog {
     return this.#arrivals.length - this.#first;
   }
 
-  /** The arrival that is made up next. */
+  /** The late arrival that has waited longest, and so starts next. */
   get oldest(): Waiting | undefined {
     return this.#arrivals[this.#first];
   }
 
   /**
-   * The time after which no arrival is made up. If the run is stopped or the agent leaves, it is `endMs`. Otherwise it
+   * The time after which no late arrival starts. If the run is stopped or the agent leaves, it is `endMs`. Otherwise it
    * is halfway through the graceful stop, which leaves the other half for the last iterations to finish.
    */
   get deadlineMs(): number {
@@ -104,13 +104,13 @@ export class LateBacklog {
     return isCutShort ? endMs : endMs + Math.max(0, hardEndMs - endMs) / 2;
   }
 
-  /** The scenario is not over before this time, even with an empty backlog. */
+  /** The scenario stays open until this time, even with an empty backlog, since a leaving agent may hand over arrivals. */
   get openUntilMs(): number {
     const { endMs, late } = this.#schedule;
     return Math.max(endMs, Math.min(late?.expectsUntilMs ?? endMs, this.deadlineMs));
   }
 
-  /** Returns true if an arrival that this owner cannot make up should move to another agent instead of being dropped. */
+  /** Returns true if a late arrival that this thread cannot start should go to another agent instead of being dropped. */
   mayMove(nowMs: number): boolean {
     const { startMs, gracefulStopMs, late } = this.#schedule;
     if (late === undefined) return false;
@@ -132,8 +132,8 @@ export class LateBacklog {
   }
 
   /**
-   * Records that a start or a timer was late. The overdue arrivals then start in a burst, here or in other threads of
-   * the machine. That burst uses part of the next second's 5 % tolerance, so fewer make-up slots may be used.
+   * Records that a start or a timer was late. The overdue arrivals then start in a burst, here or in other threads. The
+   * burst uses part of the 5 % by which the next second may exceed the rate, so fewer queued arrivals may start in it.
    */
   onDelay(nowMs: number, lateMs: number): void {
     if (lateMs <= TIMER_ERROR_MS) return;
@@ -152,8 +152,8 @@ export class LateBacklog {
   }
 
   /**
-   * Takes over arrival `k` from another owner, and returns when it was due and whether it was queued. Only
-   * `MAX_BACKLOG` limits it, because it fitted into the other owner's backlog, whose share of the load moves here too.
+   * Takes over late arrival `k` from another agent, and returns when it was due and whether it was queued. The usual
+   * capacity does not apply, only `MAX_BACKLOG`, because that agent's part of the load moves here too.
    */
   adopt(k: number, nowMs: number): { readonly atMs: number; readonly isKept: boolean } {
     const atMs = Math.min(nowMs, this.#schedule.startMs + this.#curve.timeOfMs(k));
@@ -174,12 +174,12 @@ export class LateBacklog {
     return Math.min(this.#slotsFrom(nowMs).peek()?.atMs ?? this.#schedule.endMs, this.deadlineMs);
   }
 
-  /** Returns true if nothing more will be made up, because the deadline has passed or no slot is left before it. */
+  /** Returns true if no more late arrivals can start: the deadline has passed, or no start time is left before it. */
   isClosed(nowMs: number): boolean {
     return nowMs >= this.deadlineMs || (nowMs >= this.#schedule.endMs && this.#slotsFrom(nowMs).peek() === null);
   }
 
-  /** Returns true if the oldest arrival may start now, and uses up the slot. The owner must hold a lease. */
+  /** Returns true if the oldest late arrival may start now, and uses up a slot. Call only while allowed to send load. */
   claimSlot(nowMs: number): boolean {
     if (this.size === 0) return false;
     if (this.#fitsAtOnce(nowMs)) return true;
@@ -227,8 +227,8 @@ export class LateBacklog {
   }
 
   /**
-   * Returns true if the oldest arrival may start without a slot. At low rates slots are many seconds apart, but a
-   * second may hold 1.05 times the rate, rounded up. At one arrival per second, that allows a delay of a whole second.
+   * Returns true if the oldest arrival may start without waiting for a slot, of which low rates have very few. A second
+   * may have 1.05 times the rate, rounded up, so at one arrival per second an arrival may start a whole second late.
    */
   #fitsAtOnce(nowMs: number): boolean {
     const { atMs, wasExchanged } = this.oldest!;
@@ -245,8 +245,8 @@ export class LateBacklog {
   }
 
   /**
-   * Returns this owner's make-up slots. They form a second swarm-wide schedule, divided by the same stripes as the
-   * arrivals. After the scenario's end, slots come at the scenario's mean rate, because a ramp may end at 0.
+   * Returns the times at which this thread may start late arrivals. They form a second swarm-wide schedule, divided
+   * like the arrivals. After the scenario's end it has the scenario's mean rate, because a ramp may end at 0.
    */
   #slotsFrom(nowMs: number): OwnArrivals {
     if (this.#slots !== null) return this.#slots;

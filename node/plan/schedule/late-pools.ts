@@ -1,7 +1,7 @@
-// Represents late arrivals as ranges, so that they can move between agents like fixed iterations (core/handover).
+// Represents late arrivals as `Range`s, so that they can move between agents like fixed iterations (core/handover).
 //
-// Each scenario has a pool of arrivals, numbered after the pools of `poolsOf`. These pools have no `RangeTable`: an
-// engine releases single arrivals that it cannot make up, and puts the arrivals that it receives into a backlog.
+// Each scenario's arrival numbers form a `Pool`, indexed after those of `poolsOf`. These pools have no `RangeTable`: a
+// load engine gives up single arrivals that it cannot start, and queues the arrivals that it receives.
 
 import type { Plan } from "../types.ts";
 import { MAX_SCRIPT_NUMBER, type Pool, poolsOf, type Range } from "./pools.ts";
@@ -33,7 +33,7 @@ export function arrivalOfRange(plan: Plan, { pool, vu, from }: Range): LateArriv
   return { scenario, k: vu + vusOf(plan, scenario) * from };
 }
 
-/** With `connections`, each connection is a VU, so an arrival goes to its owner. Otherwise each arrival is its own VU. */
+/** Returns the number of VUs that share a scenario's arrivals: one per connection if set, or else one per arrival. */
 function vusOf(plan: Plan, scenario: number): number {
   const { executor } = plan.scenarios[scenario]!;
   return ("curve" in executor ? executor.connections : undefined) ?? MAX_SCRIPT_NUMBER;

@@ -1,8 +1,8 @@
 // Describes when an agent was allowed to send load. The load threads and the simulator check past instants against it.
 
 /**
- * The load threads stop if the main thread has not renewed their lease for this long, because the main thread may be
- * stalled.
+ * The main thread must renew the load threads' permission to send (their lease) within this time. Otherwise they stop,
+ * because the main thread may be stalled.
  */
 export const LEASE_RENEWAL_MS = 1000;
 
@@ -14,7 +14,7 @@ export interface Lease {
   /** The latest gap lies between `lapsedAtMs` and `renewedAtMs`. The agent sent nothing in it. */
   readonly lapsedAtMs: number;
   readonly renewedAtMs: number;
-  /** At the last renewal it was known that no other agent could have taken over this agent's share since this time. */
+  /** As of the last renewal, no other agent can have taken over this agent's part of the load since this time. */
   readonly shareKeptSinceMs: number;
 }
 
@@ -27,14 +27,14 @@ export const UNBOUNDED: Lease = {
   shareKeptSinceMs: Number.POSITIVE_INFINITY,
 };
 
-/** Returns the time from which this agent certainly owned its share again after the latest gap in its lease. */
+/** Returns the time from which this agent's part of the load was certainly its own again, after its lease lapsed. */
 export function ownedAgainFromMs({ renewedAtMs, shareKeptSinceMs }: Lease): number {
   return Math.min(renewedAtMs, shareKeptSinceMs);
 }
 
 /**
- * If the lease lapses for at most this long, the gap's arrivals are made up, provided that no other agent took them. A
- * stall can last a second longer than its gap, so a larger value would overflow the backlog of late arrivals.
+ * If the lease lapses for at most this long, the arrivals missed meanwhile start late, unless another agent took them.
+ * A higher value would overflow the queue of late arrivals, since a stall can last a second longer than the lapse.
  */
 const MAX_KEPT_GAP_MS = 1000;
 
@@ -48,7 +48,7 @@ export function skippedUntilMs(lease: Lease): number {
   return lease.renewedAtMs - lease.lapsedAtMs <= MAX_KEPT_GAP_MS ? ownedAgainFromMs(lease) : lease.renewedAtMs;
 }
 
-/** Returns true if the agent is known to have owned its share at a past instant. Only the latest gap is known. */
+/** Returns true if no other agent can have had this agent's part of the load at `atMs`. Knows only the latest lapse. */
 export function ownedShareAt(lease: Lease, atMs: number): boolean {
   return atMs <= lease.untilMs && (atMs <= lease.lapsedAtMs || atMs >= ownedAgainFromMs(lease));
 }

@@ -1,5 +1,5 @@
-// Remembers which stripe one load thread owned at each past instant of a scenario. No two threads of a swarm own the
-// same position at the same instant, so work that is tied to a position and an instant is divided without messages.
+// Remembers a load thread's stripe (its interval of the positions that divide the load) at each past instant. Stripes
+// never overlap, so work that is tied to a position and an instant is divided among threads without messages.
 
 import { type Lease, ownedAgainFromMs } from "./lease.ts";
 import { mergeSegments, type Segment, stripeAt } from "./schedule.ts";
@@ -36,7 +36,7 @@ export class Ownership {
     this.#segments = mergeSegments(this.#segments, segments);
   }
 
-  /** Records any new gap in the lease and returns the lease's end. Call it often: a lease knows only its latest gap. */
+  /** Records any new lapse of the agent's lease, and returns its expiry. Call it often: a lease knows only its last lapse. */
   followLease(): number {
     const lease = this.#lease();
     const { generation, lapsedAtMs, untilMs } = lease;
@@ -49,15 +49,15 @@ export class Ownership {
     return (this.#leasedUntilMs = untilMs);
   }
 
-  /** Returns the stripe that the thread owned when the scenario started, which must be in the past. */
+  /** Returns the thread's stripe (its part of the load) at the start of the scenario, which must be in the past. */
   firstStripe(): Stripe {
     return this.followLease() < this.startMs ? NOTHING : this.periodAt(this.startMs).stripe;
   }
 
-  /** Returns every stripe that the thread owned from one past instant until just before another. */
+  /** Returns each stripe (part of the load) that the thread owned from `fromMs` until just before `toMs`, both past. */
   stripesBetween(fromMs: number, toMs: number): Stripe[] {
     this.followLease();
-    // An agent that joined late may have no segments as early as `fromMs`.
+    // An agent that joined late may not know how the load was divided as early as `fromMs`.
     if (fromMs < (this.#segments[0]?.fromMs ?? fromMs)) return [NOTHING];
     let period = this.periodAt(fromMs);
     const stripes = [period.stripe];
@@ -68,7 +68,7 @@ export class Ownership {
     return stripes;
   }
 
-  /** Returns the stripe at `atMs` and when it may next change. `followLease` must have been called since `atMs`. */
+  /** Returns the thread's part of the load at `atMs`, and when it may next change. Call `followLease` after `atMs` first. */
   periodAt(atMs: number): { readonly stripe: Stripe; readonly untilMs: number } {
     let untilMs = this.#segments.find(({ fromMs }) => fromMs > atMs)?.fromMs ?? Number.POSITIVE_INFINITY;
     for (const { fromMs, toMs } of this.#gaps) {

@@ -1,7 +1,7 @@
 // Defines pools, the sequences of numbers that a run uses at most once each, and the ranges of them that agents hold.
 //
-// With V VUs, number n of a pool belongs to VU n mod V, and is that VU's round floor(n / V). When a scenario starts,
-// each load thread gets all rounds of the VUs in its stripe, without any message. If a VU later moves to another agent,
+// With V VUs, number n of a pool belongs to VU n mod V, and floor(n / V) is called its round. When a scenario starts,
+// each load thread gets all rounds of the VUs that it runs, without any message. If a VU later moves to another agent,
 // its remaining rounds move with it (core/handover).
 
 import type { Executor, Plan, Scenario } from "../types.ts";
@@ -12,12 +12,12 @@ import { hasVuTime } from "./vu-time.ts";
 
 /** The upper bound of a script's iteration numbers. It exceeds the iterations that any plan may have. */
 export const MAX_SCRIPT_NUMBER = 2 ** 40;
-/** A `unique` table this small is divided in full at the start. Holding rows in reserve would hand them out too slowly. */
+/** A `unique` data table with at most this many rows is divided up at once. A reserve would be handed out too slowly. */
 const MAX_ROWS_WITHOUT_RESERVE = 100;
 
 export interface Pool {
   /**
-   * The numbers are fixed iterations, the `iterationInTest` of a script's VUs, rows of the `unique` table, late
+   * What the numbers stand for: fixed iterations, a script's `iterationInTest`, rows of a `unique` data table, late
    * arrivals (late-pools.ts), or one of `Scenario.sequences`.
    */
   readonly kind: "iterations" | "numbers" | "rows" | "arrivals" | "sequence";
@@ -25,13 +25,13 @@ export interface Pool {
   readonly table?: string;
   readonly vus: number;
   readonly total: number;
-  /** If this is false, the ranges never go to another agent. */
+  /** If false, the unused numbers of this pool never move to another agent. */
   readonly isMovable: boolean;
-  /** True if each VU logs in with a row of a `unique` table. Such a VU keeps its row, and moves only if its agent goes. */
+  /** True if each VU logs in with its own row of a `unique` table. Such a VU changes agent only if its agent leaves. */
   readonly hasVuRows?: boolean;
 }
 
-/** The rounds from <= r < to of one VU. `pool` is an index into `poolsOf`. */
+/** One VU's r-th numbers (its rounds) in a pool, for from <= r < to. `pool` is an index into `poolsOf`. */
 export interface Range {
   readonly pool: number;
   readonly vu: number;
@@ -39,53 +39,53 @@ export interface Range {
   readonly to: number;
 }
 
-/** An instruction from the core to the engine about ranges. Each is applied once, in the order of its fields. */
+/** An instruction from the swarm logic (core/) to the load engine to move `Range`s. Its fields apply once, in order. */
 export interface Order {
   readonly sequence: number;
-  /** The engine returns all remaining rounds of these VUs to the core. */
+  /** The load engine gives back all unused numbers of these VUs. */
   readonly release: readonly Pick<Range, "pool" | "vu">[];
-  /** For each range, the engine returns that many of the VU's next rounds to the core, and keeps the rest. */
+  /** For each range, the load engine gives back the VU's next `to - from` numbers, and keeps the rest. */
   readonly lend?: readonly Range[];
-  /** For each pool, the first round that may not begin. It is Infinity if there is no limit. */
+  /** For each pool, no VU may use its r-th number if r is at or above this limit. Infinity means no limit. */
   readonly limits: readonly number[];
   readonly add: readonly Range[];
 }
 
-/** This is the part of an assignment that moves ranges. */
+/** The part of an `Assignment` that moves unused iterations and data rows between agents. */
 export interface RangeOrders {
   /** The engine has not confirmed these orders yet. */
   readonly orders: readonly Order[];
-  /** True if the agent is leaving. The engine then returns its remaining rounds to the core instead of dropping them. */
+  /** True if the agent is leaving. The load engine then gives back its unused numbers instead of dropping them. */
   readonly handsOver: boolean;
-  /** True if there are other members. An engine that has run out of iterations then stays open until the end. */
+  /** True if the swarm has other agents. A load engine that has run out of iterations then waits, as it may get more. */
   readonly isInSwarm: boolean;
   readonly late?: LateOrders | undefined;
 }
 
 /** Tells the backlogs of late arrivals whether this agent or another agent is leaving. */
 export interface LateOrders {
-  /** True if this agent is leaving. It then hands over the late arrivals that it has not made up. */
+  /** True if this agent is leaving. It then passes the late arrivals that it has not started to other agents. */
   readonly handsOver: boolean;
   /** A leaving agent may hand over late arrivals until this swarm time, so the scenario must stay open until then. */
   readonly expectsUntilMs: number;
 }
 
-/** This part of a snapshot tells the core which ranges its engine has. It never leaves the agent. */
+/** The load engine's report to the swarm logic (core/) about its unused numbers. It never leaves the agent. */
 export interface RangeReport {
-  /** The sequence of the last order that was applied. */
+  /** The `sequence` of the last `Order` that was applied. */
   readonly applied: number;
   readonly held: readonly Range[];
-  /** VUs that have used up their own shared iterations and now take from the agent's other VUs. The ranges are empty. */
+  /** Empty ranges for the VUs that have used up their own shared iterations and now take those of the agent's other VUs. */
   readonly usedUp?: readonly Range[];
-  /** The ranges that the engine returns to the core. Each is reported once, and the engine then forgets it. */
+  /** The ranges that the load engine gives back. Each is reported once, and the engine then forgets it. */
   readonly released: readonly Range[];
-  /** For each pool, whether a thread has run into its limit or has no numbers left. */
+  /** For each pool, true if a load thread has reached the limit in `Order.limits` or has no numbers left. */
   readonly isLimited: readonly boolean[];
   /** True if the engine is done, unless it gets more iterations. */
   readonly isIdle: boolean;
 }
 
-/** The engine adds its report to a snapshot in this field. */
+/** The load engine attaches its `RangeReport` to a snapshot of the results in this field. */
 export interface WithRanges {
   readonly ranges?: RangeReport | undefined;
 }

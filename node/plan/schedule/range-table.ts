@@ -1,20 +1,20 @@
-// Stores one agent's ranges of one pool in shared memory, which survives the crash of a thread.
+// Stores an agent's unused numbers of one pool (such as iterations) in shared memory, which survives a thread's crash.
 //
-// Load threads take numbers while the main thread adds and releases ranges. Each VU's next round changes only by an
-// atomic operation, so a round is either taken or released, and never both.
+// Load threads take numbers while the main thread adds and releases ranges. Each VU's round, the index of its next
+// number, changes only atomically, so a number is either taken or released, and never both.
 
 import type { Pool, Range, RangeOrders } from "./pools.ts";
 import type { Stripe } from "./stripe.ts";
 import { BY_NUMBER } from "./vu-placement.ts";
 
-/** `take` returns `NONE_LEFT` if no round is left, and `LIMITED` if all remaining rounds are beyond the limit. */
+/** `take` returns `NONE_LEFT` if no number is left, and `LIMITED` if all remaining numbers are beyond `setLimit`. */
 export const NONE_LEFT = -1;
 export const LIMITED = -2;
 
-/** A sentinel. As a VU's next round it means that the VU is not held, and as the limit it means no limit. */
+/** A sentinel. In `#next` it means that the VU is not on this agent, and in `#limit` it means no limit. */
 const CLOSED = 2n ** 62n;
 
-/** Indexes into `#words`. `VERSION` rises when a range is added or released. `DEALT` starts one flag per thread. */
+/** Indexes into `#words`. `VERSION` counts changes to the ranges. From `DEALT` on, each thread has a flag for `deal`. */
 const VERSION = 0;
 const CURSOR = 1;
 const IS_LIMITED = 2;
@@ -33,16 +33,16 @@ export class RangeTable {
   readonly #limit: BigInt64Array;
   readonly #next: BigInt64Array;
   readonly #to: BigInt64Array;
-  /** For each VU, the index of the thread that runs it plus 1, or 0 if the agent does not hold it. */
+  /** For each VU, the index of the thread that runs it plus 1, or 0 if the VU is not on this agent. */
   readonly #holders: Int32Array;
   readonly #words: Int32Array;
-  /** `#held` caches the VUs that were held at `#version`. `#open` is the subset that may have rounds left. */
+  /** `#held` caches the VUs that were on this agent at `#version`. `#open` is the subset that may have numbers left. */
   #held: readonly number[] = [];
   #open: number[] = [];
   #version = 0;
   readonly #onLimited: () => void;
 
-  /** `onLimited` is called when the core needs a report at once. */
+  /** `onLimited` is called when the table's state must be reported at once, for example when numbers have run out. */
   constructor(pool: Pool, memory: SharedArrayBuffer, onLimited = (): void => {}) {
     const { vus } = pool;
     this.pool = pool;
@@ -75,7 +75,7 @@ export class RangeTable {
     Atomics.store(this.#words, IS_IN_SWARM, Number(isInSwarm));
   }
 
-  /** Forbids starting `round` and later rounds. A thread that is taking a number right now may still take one more. */
+  /** Stops each VU from taking its `round`-th number or later ones. A thread that is taking one now may still get it. */
   setLimit(round: number): void {
     const limit = round === Number.POSITIVE_INFINITY ? CLOSED : BigInt(round);
     if (Atomics.exchange(this.#limit, 0, limit) !== limit) Atomics.store(this.#words, IS_LIMITED, 0);
@@ -85,18 +85,18 @@ export class RangeTable {
     return Atomics.load(this.#words, DEALT + thread) === 1;
   }
 
-  /** Gives a thread all rounds of the VUs in its stripe at the scenario's start. Later calls for it do nothing. */
+  /** At a scenario's start, gives a thread all numbers of the VUs that `stripe` assigns to it. Runs once per thread. */
   deal(thread: number, stripe: Stripe, placement = BY_NUMBER): void {
     if (Atomics.exchange(this.#words, DEALT + thread, 1) === 1) return;
     const { vus, total } = this.pool;
     for (const vu of placement.between(stripe, 0, vus))
       this.#store(vu, 0, Math.max(0, Math.ceil((total - vu) / vus)), thread);
     Atomics.add(this.#words, VERSION, 1);
-    // Report at once, because a crash loses these iterations until the core has told the backup agent about them.
+    // Report at once, because a crash would lose these iterations until another agent has a backup of the report.
     if (this.pool.kind === "iterations" && this.isInSwarm) this.#onLimited();
   }
 
-  /** Returns false, and changes nothing, if the VU still has rounds here. */
+  /** Gives a VU a range of numbers. Returns false, and changes nothing, if the VU still has unused numbers here. */
   add({ vu, from, to }: Range, thread: number): boolean {
     if (this.left(vu) > 0) return false;
     this.#store(vu, from, to, thread);
@@ -105,19 +105,19 @@ export class RangeTable {
     return true;
   }
 
-  /** Removes and returns a VU's next `count` rounds. Returns null unless more than `count` rounds would remain. */
+  /** Removes a VU's next `count` numbers and returns their range. Returns null unless more than `count` would remain. */
   lend(vu: number, count: number): Pick<Range, "from" | "to"> | null {
     if (this.left(vu) <= 2 * count) return null;
     const from = Number(Atomics.add(this.#next, vu, BigInt(count)));
     return { from, to: from + count };
   }
 
-  /** Tells the core that a thread needs more rounds. Further calls do nothing until the limit or the ranges change. */
+  /** Signals that a thread needs more numbers. Further calls do nothing until the limit or the ranges change. */
   askForMore(): void {
     if (Atomics.exchange(this.#words, IS_LIMITED, 1) === 0) this.#onLimited();
   }
 
-  /** Removes a VU, and returns the rounds that it had left or null. */
+  /** Removes a VU from this agent, and returns the range of its unused numbers, or null if there are none. */
   release(vu: number): Pick<Range, "from" | "to"> | null {
     if (Atomics.exchange(this.#holders, vu, 0) === 0) return null;
     const from = Number(Atomics.exchange(this.#next, vu, CLOSED));
@@ -127,8 +127,8 @@ export class RangeTable {
   }
 
   /**
-   * Removes a VU at the end of its scenario, and returns the number of rounds to count as dropped. Without a lease,
-   * rounds beyond the limit are not counted, because the backup agent may have taken them over.
+   * Removes a VU at the end of its scenario, and returns how many unused numbers to count as dropped. If the agent had
+   * lost its lease (permission to send), numbers beyond the limit do not count: another agent may have taken them.
    */
   drop(vu: number, hadLease: boolean): number {
     const rounds = this.left(vu) > 0 ? this.release(vu) : null;
@@ -136,7 +136,7 @@ export class RangeTable {
     return rounds === null ? 0 : Math.max(0, Math.min(rounds.to, limit) - rounds.from);
   }
 
-  /** Returns the VUs that the agent holds in ascending order, including those that have no rounds left. */
+  /** Returns the VUs on this agent in ascending order, including those that have no numbers left. */
   vus(): readonly number[] {
     const { version } = this;
     if (version === this.#version) return this.#held;
@@ -161,7 +161,7 @@ export class RangeTable {
     return Math.max(0, Number(Atomics.load(this.#to, vu) - Atomics.load(this.#next, vu)));
   }
 
-  /** Returns true if any VU has a round left, whatever the limit. */
+  /** Returns true if any VU has an unused number, even one beyond the limit of `setLimit`. */
   hasAny(): boolean {
     this.vus();
     while (this.#open.length > 0 && this.left(this.#open.at(-1)!) === 0) this.#open.pop();
@@ -208,7 +208,7 @@ export class RangeTable {
     return LIMITED;
   }
 
-  /** Set the next round to `CLOSED` while the end changes, or a thread could combine the old round with the new end. */
+  /** Sets a VU's range. `#next` is `CLOSED` meanwhile, so that no thread combines the old start with the new end. */
   #store(vu: number, from: number, to: number, thread: number): void {
     Atomics.store(this.#next, vu, CLOSED);
     Atomics.store(this.#to, vu, BigInt(to));

@@ -2,7 +2,7 @@
 
 import { type Stripe, StripeWalk, type Walk } from "./stripe.ts";
 
-/** Returns the numbers of the VUs that a stripe owns, in ascending order. The cost is linear in their count. */
+/** Returns, in ascending order, the VUs that fall in `stripe`, one thread's part of the load. Takes linear time. */
 export function usersOf(stripe: Stripe, users: number): number[] {
   const own: number[] = [];
   const walk = new StripeWalk(stripe);
@@ -10,7 +10,7 @@ export function usersOf(stripe: Stripe, users: number): number[] {
   return own;
 }
 
-/** Iterates in order over the arrivals of the VUs that a stripe owns. */
+/** Iterates in order over the arrivals of those VUs that fall in `stripe`, one thread's part of the load. */
 export class RoundRobinWalk implements Walk {
   readonly #users: number;
   readonly #own: readonly number[];

@@ -1,5 +1,5 @@
-// Applies the core's orders to the range tables of one run, and reports what they hold. The load engine and the
-// simulator both use it.
+// Applies `Order`s, which move unused iterations and data rows between agents, to a run's `RangeTable`s, and reports
+// what the tables contain. The load engine and the simulator both use it.
 
 import type { Plan } from "../types.ts";
 import { poolsOf, type Range, type RangeOrders, type RangeReport } from "./pools.ts";
@@ -10,14 +10,14 @@ export class RunRanges {
   readonly memories: readonly SharedArrayBuffer[];
   readonly tables: readonly RangeTable[];
   readonly #threads: number;
-  /** For each pool, whether its numbers are shared iterations. */
+  /** For each pool of numbers, true if it holds the iterations of a `shared-iterations` scenario. */
   readonly #isShared: readonly boolean[];
   #applied: number;
   #limits: readonly number[] = [];
   #released: Range[] = [];
   /** Counts the added ranges, to assign them to the threads in round-robin order. */
   #added = 0;
-  /** These late arrivals have come from the core, and no backlog has them yet. */
+  /** Late arrivals that were received from other agents, and that `takeLate` has not yet passed on. */
   readonly #late: Range[] = [];
 
   /** Orders with a sequence number up to `applied` are skipped, because an earlier process may have applied them. */
@@ -32,7 +32,7 @@ export class RunRanges {
     this.#applied = applied;
   }
 
-  /** Applies new orders, and returns true if the core expects a report. An order that only raises limits needs none. */
+  /** Applies new orders. Returns true if they must be confirmed with a report, which merely raising a limit need not. */
   apply(ranges: RangeOrders): boolean {
     for (const table of this.tables) table.follow(ranges);
     let isAwaited = false;
@@ -63,7 +63,7 @@ export class RunRanges {
     return this.#late.splice(0);
   }
 
-  /** Gives a late arrival back to the core with the next report. */
+  /** Gives up a late arrival, so that the next `report` offers it to other agents. */
   releaseLate(range: Range): void {
     this.#released.push(range);
   }
@@ -82,7 +82,7 @@ export class RunRanges {
     );
   }
 
-  /** Reports the ranges to the core. The last report of a run, with the state "done", releases all remaining rounds. */
+  /** Reports the unused numbers on this agent. The last report of a run, with the state "done", gives them all back. */
   report(state: "busy" | "idle" | "done"): RangeReport {
     const held: Range[] = [];
     const usedUp: Range[] = [];

@@ -9,7 +9,7 @@ import { plannedVus } from "./vu-ids.ts";
 export interface Factor {
   readonly fromMs: number;
   readonly factor: number;
-  /** The scenarios named in `ramp` follow the ramp, and ignore their stages and `factor`. */
+  /** If set, the scenarios that it names change their VUs as it says, and ignore their stages and `factor`. */
   readonly ramp?: Ramp;
 }
 
@@ -22,12 +22,12 @@ export interface Ramp {
   readonly spawnRate: number;
 }
 
-/** The maximum number of scenarios in a ramp. It is limited because agents send all of a run's scaling steps. */
+/** The maximum number of scenarios in a `Ramp`. It keeps small the messages that list all of a run's scaling steps. */
 export const MAX_RAMPED_SCENARIOS = 100;
 
 /**
- * The maximum number of scaling steps in one run. A hello carries the steps of up to 100 runs and may contain at most
- * 50,000 protobuf messages (`node/wire/bounds.ts`).
+ * The maximum number of scaling steps in one run. The `hello` message between agents carries the steps of up to 100
+ * runs, and may contain at most 50,000 protobuf messages (`node/wire/bounds.ts`).
  */
 export const MAX_FACTORS = 200;
 export const MAX_FACTOR = 1000;

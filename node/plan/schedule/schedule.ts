@@ -1,5 +1,5 @@
-// Computes when one owner's arrivals are due, by combining the plan's rate curve with the stripes that the owner holds
-// over time.
+// Computes when the arrivals of one owner (a load thread or agent) are due, by combining the plan's rate curve with the
+// stripes, or parts of the arrivals, that it owns over time.
 
 import type { Plan } from "../types.ts";
 import type { RateCurve } from "./curve.ts";
@@ -7,7 +7,7 @@ import type { RangeOrders } from "./pools.ts";
 import type { Factor } from "./scaling.ts";
 import { type Stripe, StripeWalk, type Walk } from "./stripe.ts";
 
-/** From swarm time `fromMs` until the next segment begins, the owner holds `stripe`. */
+/** From `fromMs` until the next segment begins, a load thread or agent owns `stripe`, its part of the arrivals. */
 export interface Segment {
   readonly fromMs: number;
   readonly stripe: Stripe;
@@ -19,23 +19,23 @@ export interface Assignment {
   readonly plan: Plan;
   /** The swarm time at which the run starts. */
   readonly startAtMs: number;
-  /** No iteration starts at or after this instant. It is the end of the plan, a stop, or the run's `notAfter`. */
+  /** No iteration starts at or after this instant: the plan's end, the time of a stop, or the run's `notAfter` deadline. */
   readonly endAtMs: number;
   /** The time that iterations in flight at `endAtMs` have to finish. If absent, the plan's `gracefulStop` applies. */
   readonly graceMs?: number | undefined;
-  /** The segments are sorted by time. The first one also applies to all earlier instants. */
+  /** This agent's part of the load over time, sorted by time. The first segment also applies to all earlier instants. */
   readonly segments: readonly Segment[];
   /** The scaling steps of the run. The field is absent if the run was never scaled. */
   readonly factors?: readonly Factor[];
-  /** If true, the agent keeps sending its share of the load even while its lease has lapsed. */
+  /** If true, the agent keeps sending its part of the load even when it has lost contact with the swarm's majority. */
   readonly ignoresLease?: boolean;
   /** The JSON text that the run's setup returned. The field is absent if there is none. */
   readonly setupData?: string;
-  /** The field is absent if no work of the run can move between agents. */
+  /** Orders that move unused iterations and data rows between agents. Absent if the run has none that can move. */
   readonly ranges?: RangeOrders | undefined;
 }
 
-/** Returns the stripe that applies at `nowMs`. The first segment also applies to all earlier instants. */
+/** Returns the part of the arrivals that is owned at `nowMs`. The first segment also applies to all earlier instants. */
 export function stripeAt(segments: readonly Segment[], nowMs: number): Stripe {
   let stripe = segments[0]?.stripe ?? { low: 0, width: 0 };
   for (const segment of segments) if (segment.fromMs <= nowMs) stripe = segment.stripe;
@@ -48,7 +48,7 @@ export function mergeSegments(known: readonly Segment[], update: readonly Segmen
   return [...known.filter(({ fromMs }) => fromMs < firstMs), ...update];
 }
 
-/** Returns true if `after` lacks a position that `before` has, at any instant from `fromMs` to `toMs`. */
+/** Returns true if, at any instant from `fromMs` to `toMs`, `before` owns some part of the load that `after` does not. */
 export function losesPositions(
   before: readonly Segment[],
   after: readonly Segment[],
@@ -64,7 +64,7 @@ export function losesPositions(
   });
 }
 
-/** Returns segments in which the owner gains each new position `lagMs` later, but still loses positions on time. */
+/** Returns segments in which any added part of the load begins `lagMs` later, while removed parts still end on time. */
 export function withLaterGains(segments: readonly Segment[], lagMs: number): Segment[] {
   const delayed = segments.map(({ fromMs, stripe }) => ({ fromMs: fromMs + lagMs, stripe }));
   const instants = new Set([...segments, ...delayed].map(({ fromMs }) => fromMs).sort((a, b) => a - b));
@@ -78,15 +78,15 @@ export function withLaterGains(segments: readonly Segment[], lagMs: number): Seg
   });
 }
 
-/** An arrival of this owner: its number in the swarm-wide sequence and the swarm time at which it is due. */
+/** An iteration that is due: `k` is its number across the whole swarm, and `atMs` its time on the swarm's clock. */
 export interface Arrival {
   readonly k: number;
   readonly atMs: number;
 }
 
 /**
- * Produces an owner's arrivals in order. An arrival belongs to the owner of the segment that applies at the arrival's
- * own time. Owners whose segments agree therefore never duplicate or miss an arrival, wherever a boundary falls.
+ * Yields the arrivals of one load thread or agent in order. The segment that applies at an arrival's own time decides
+ * who owns it. So owners whose segments agree never duplicate or miss an arrival, wherever a boundary falls.
  */
 export class OwnArrivals {
   #curve: RateCurve;
@@ -95,7 +95,7 @@ export class OwnArrivals {
   #segment = -1;
   #walk: Walk | null = null;
   readonly #walkOf: (stripe: Stripe) => Walk;
-  /** The first arrival of the next segment, at which the walk over the current segment ends. */
+  /** The number of the next segment's first arrival. `#walk`, which iterates over the current segment, stops there. */
   #endK = 0;
   #k = Number.POSITIVE_INFINITY;
   /** All arrivals with a lower number than this have been consumed or permanently skipped. */
@@ -104,7 +104,7 @@ export class OwnArrivals {
   #skippedUntilMs: number;
   #next: Arrival | null = null;
 
-  /** Arrivals due before swarm time `nowMs` are skipped, because their previous owner has handled them. */
+  /** Arrivals due before `nowMs` are skipped, because another load thread or agent has handled them. */
   constructor(
     curve: RateCurve,
     startAtMs: number,
@@ -120,7 +120,7 @@ export class OwnArrivals {
     this.retarget(segments);
   }
 
-  /** Returns the owner's next arrival without consuming it, or null if the known segments hold no more. */
+  /** Returns the next arrival without consuming it, or null if the known segments contain no more. */
   peek(): Arrival | null {
     const k = this.#k;
     if (k === Number.POSITIVE_INFINITY) return null;

@@ -1,13 +1,13 @@
-// Reserves spare iteration numbers for script VUs whose ranges were lost along with every agent that knew them.
+// Reserves spare iteration numbers for a script's VUs whose own numbers were lost with every agent that tracked them.
 //
-// No agent can then tell which numbers of those ranges were used, so ranges never hand out a spare number.
+// Nobody can then tell which of those were used. Spare numbers are safe, because they are never assigned normally.
 
 import { position } from "./stripe.ts";
 
-/** The lowest spare number. With a lower value, scripts that index a large table by iteration number would skip rows. */
+/** The lowest spare number. A lower value would make scripts that index a large table by iteration number skip rows. */
 const FIRST_SPARE = 10_000_000;
 
-/** One number of each pair is spare, chosen pseudo-randomly. Otherwise `% length` could skip half of a table's rows. */
+/** Picks one number of each consecutive pair pseudo-randomly. Always picking odd ones would skew `n % rows.length`. */
 export function spareNumber(index: number): number {
   return FIRST_SPARE + 2 * index + (position(index) >>> 31);
 }

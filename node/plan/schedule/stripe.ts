@@ -16,7 +16,7 @@ export const CIRCLE = 2 ** 32;
 export interface Stripe {
   readonly low: number;
   readonly width: number;
-  /** For a load thread's stripe, the stripe of its agent, which contains it. */
+  /** Set for a load thread's stripe: the stripe of the whole agent, which contains it. */
   readonly within?: Stripe;
 }
 
@@ -73,7 +73,7 @@ export function widestGap(within: Stripe, taken: readonly Stripe[]): Stripe {
   return widest;
 }
 
-/** Iterates in order over the arrivals of one owner. */
+/** Iterates in order over the numbers of the arrivals that one load thread or agent owns. */
 export interface Walk {
   /** Moves to the first owned arrival >= `from` and returns it, or Infinity if there is none. */
   seek(from: number): number;

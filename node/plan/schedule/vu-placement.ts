@@ -6,8 +6,8 @@ import { owns, type Stripe, StripeWalk } from "./stripe.ts";
 export type EarlierNumbers = (vu: number) => readonly number[];
 
 /**
- * A VU runs on the agent whose stripe contains the position of the VU's number, and usually in the thread whose stripe
- * contains it. But a script's variables cannot move between threads. So a VU that an earlier scenario used on the same
+ * A VU's number hashes to a position, and the VU runs on the agent and thread whose stripe (interval) contains that
+ * position. But a script's variables cannot move between threads. So a VU that an earlier scenario used on the same
  * agent stays in its old thread, even if its number has changed.
  */
 export class VuPlacement {
@@ -17,14 +17,14 @@ export class VuPlacement {
     this.#earlierNumbers = earlierNumbers;
   }
 
-  /** Returns true if the thread with this stripe runs the VU. */
+  /** Returns true if `vu` runs in the thread whose part of the load is `stripe`. */
   owns(stripe: Stripe, vu: number): boolean {
     const { within } = stripe;
     if (this.#earlierNumbers === undefined || within === undefined) return owns(stripe, vu);
     return owns(within, vu) && owns(stripe, this.#earlierNumbers(vu).find((number) => owns(within, number)) ?? vu);
   }
 
-  /** Lists the VUs from <= v < to of the thread with this stripe, in ascending order. */
+  /** Lists, in ascending order, the VUs from <= v < to that run in the thread whose part of the load is `stripe`. */
   *between(stripe: Stripe, from: number, to: number): Generator<number> {
     const walk = new StripeWalk(this.#earlierNumbers === undefined ? stripe : (stripe.within ?? stripe));
     for (let vu = walk.seek(from); vu < to; vu = walk.next()) if (this.owns(stripe, vu)) yield vu;

@@ -8,11 +8,11 @@ import { type Factor, factorsOf, type Ramp } from "./scaling.ts";
 export type VusExecutor = ConstantVusExecutor | RampingVusExecutor;
 
 /**
- * A ramp's VU time is summed in this many steps per interval of the time series. More steps are more accurate but slow
- * down each summary. Agents that disagreed on this number would report VU time as lost.
+ * A ramp's VU time is summed in this many steps per interval of the time series. A higher value would be more accurate
+ * but slow down each summary. All agents must use the same value, or they would report VU time as lost.
  */
 const RAMP_STEPS_PER_INTERVAL = 20;
-/** A ramp from scaling a running test is summed in this many steps in all. All agents must agree on this number. */
+/** When a user changes the VUs of a running test, the ramp's VU time is summed in this many steps on every agent. */
 const SPAWN_STEPS = 100;
 
 /** Returns true if the executor keeps a planned number of VUs busy for a planned time. */

@@ -1,10 +1,10 @@
-// Gives each zone of a plan a fixed stripe. Stripes do not depend on the view, so load never moves between zones.
+// Gives each zone of a plan a fixed stripe, its part of the load, so that load never moves between zones.
 
 import type { Plan } from "../types.ts";
 import { CIRCLE, cut, position, type Stripe } from "./stripe.ts";
 import { plannedVus } from "./vu-ids.ts";
 
-/** Above this many VUs, zone stripes are not aligned: an error of two or three VUs is not worth the sorting. */
+/** Above this many VUs, `alignedTo` is skipped, because being off by two or three VUs does not justify its sorting. */
 const MAX_ALIGNED_VUS = 10_000;
 
 const known = new WeakMap<Plan, ReadonlyMap<string, Stripe>>();
@@ -16,15 +16,15 @@ export function stripesOfZones(plan: Plan): ReadonlyMap<string, Stripe> {
     const counts = new Set(
       scenarios.map(({ executor }) => ("curve" in executor ? (executor.connections ?? 0) : plannedVus(executor))),
     );
-    // All scenarios share the same stripes, so align them only if all scenarios have the same number of VUs.
+    // The zones' boundaries apply to all scenarios, so fit them to whole VUs only if all have the same number of VUs.
     const stripes = counts.size === 1 ? alignedTo([...counts][0]!, proportional) : proportional;
     return new Map(stripes.map((stripe, i) => [zones[i]!.name, stripe]));
   });
 }
 
 /**
- * With few VUs the positions are uneven, so stripes of 70/20/10 % may hold 70, 19 and 11 of 100 VUs. This moves each
- * boundary just far enough to correct the counts, unless a zone's weight is too small for even one VU.
+ * Moves each zone boundary just far enough that the zones get the right numbers of VUs. Otherwise weights of 70/20/10
+ * may give 70, 19 and 11 of 100 VUs. Does nothing if a zone's weight is too small for even one VU.
  */
 function alignedTo(vus: number, stripes: readonly Stripe[]): readonly Stripe[] {
   const before = stripes.map(({ low }) => Math.round((vus * low) / CIRCLE));

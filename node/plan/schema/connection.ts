@@ -60,7 +60,7 @@ export const TLS = struct(
   tlsConflicts,
 );
 
-/** The error does not repeat the value, because a proxy's URL may hold a password. */
+/** Validates a proxy URL. The error does not repeat the value, because it may contain a password. */
 function readProxy(input: unknown): Read<unknown> {
   const url = typeof input === "string" ? URL.parse(input.replace(SECRET, "secret")) : null;
   const isOrigin = url?.protocol === "http:" && url.pathname === "/" && url.search === "" && url.hash === "";

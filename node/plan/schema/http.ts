@@ -5,9 +5,9 @@ import { bad, good, type Read, shown } from "../syntax/read-result.ts";
 import { flag, integer, leaf, list, oneOf, optional, struct } from "../syntax/schema-kit.ts";
 import { DURATION_PATTERN, readPositiveDuration } from "../syntax/units.ts";
 
-/** A deeper pipeline would measure the target's queue instead of the target. */
+/** The most pipelined requests per connection. A higher value would measure the target's queue, not the target. */
 const MAX_PIPELINING = 100;
-/** Limits `streams`, because the open streams are searched for every frame. Servers allow 100 to 250 by default. */
+/** Limits HTTP/2 `streams`, since each frame searches the open streams. Servers allow 100 to 250 by default. */
 const MAX_STREAMS = 1_000;
 /** Browsers follow at most this many redirects. */
 export const MAX_REDIRECTS = 20;

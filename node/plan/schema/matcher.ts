@@ -70,7 +70,7 @@ export const FLAGS = optional(
   leaf(readFlags, { type: "string" }, "The flags of `regex`: some of `i`, `m`, `s` and `u`, as in JavaScript."),
 );
 
-/** The flag `u` makes some patterns invalid, so the two keys are checked together. */
+/** Checks `regex` together with its `flags`, because the flag `u` makes some patterns invalid. */
 export function flagErrors({ regex, flags }: Readonly<Record<string, unknown>>): string[] {
   if (flags === undefined || !readFlags(flags).ok) return [];
   if (regex === undefined) return ["has flags, but no regex"];

@@ -51,7 +51,7 @@ export const SCRIPT = struct("The k6 script whose functions the scenarios run.",
   ),
 });
 
-/** A scenario of a script has these keys in place of a flow. Its tags are plain text, and k6 allows any name. */
+/** The keys that a k6 script's scenario has instead of steps. Its tags are plain text, and k6 allows any name. */
 export const SCRIPT_SCENARIO = {
   exec: leaf(readText(LIMITS.nameLength), { type: "string" }, "The exported function that an iteration calls."),
   env: optional(ENV),

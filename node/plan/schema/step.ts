@@ -20,9 +20,7 @@ import { TOKEN, positiveDuration } from "./expect.ts";
 import { scalarJson } from "./matcher.ts";
 import { tags } from "./tags.ts";
 
-/**
- * These headers frame the message. The generator sets them, because a wrong value could desynchronise the connection.
- */
+/** These headers frame the HTTP message. Only the client sets them, since a wrong value could corrupt the connection. */
 const FRAMING_HEADERS = ["content-length", "connection", "te", "trailer"];
 
 export function readTemplate(max: number): (input: unknown) => Read<unknown> {

@@ -6,7 +6,7 @@ import { type Schema, dictionary, leaf, readScalar, readText } from "../syntax/s
 import { parseTemplate } from "../syntax/template.ts";
 import { scalarJson } from "./matcher.ts";
 
-/** Results get these tags without the plan's help. Each maps to the hint for a plan that sets it. */
+/** The tags that results get automatically. Each maps to the hint in the error for a plan that tries to set it. */
 export const BUILT_IN_TAGS: ReadonlyMap<string, string> = new Map([
   ["scenario", "it holds the name of the scenario"],
   ["name", "write name on the step itself, outside tags"],

@@ -7,7 +7,7 @@ import { type Read, bad, good, shown } from "../syntax/read-result.ts";
 import { dictionary, leaf, readText } from "../syntax/schema-kit.ts";
 import type { Zone } from "../types.ts";
 
-/** With weights in this range, even the zone with the smallest weight gets a non-empty stripe. */
+/** With weights in this range, even the zone with the smallest weight gets a non-zero part of the load. */
 const MIN_WEIGHT = 0.001;
 const MAX_WEIGHT = 10_000;
 

@@ -5,7 +5,7 @@ import { isMap, mapValues } from "./is-map.ts";
 import { NESTED_FLOWS } from "./step-tree.ts";
 
 /**
- * Maps under these keys keep the user's order. That order determines the order of results, the bytes that are sent, or
+ * Maps under these keys keep the user's order, because it determines the order of results, the bytes that are sent, or
  * the default value of a protobuf enum.
  */
 const ORDERED = ["scenarios", "thresholds", "protos"];

@@ -24,7 +24,7 @@ export type Expression =
   | { readonly kind: "operator"; readonly operator: Operator; readonly args: readonly Expression[] }
   | { readonly kind: "call"; readonly name: FunctionName; readonly args: readonly Expression[] };
 
-/** A secret's name is a file name, which in Kubernetes may also contain dots and hyphens. */
+/** Matches one token. `secret.NAME` may contain dots and hyphens, because NAME is a file name in a Kubernetes Secret. */
 const TOKEN =
   /secret\.\w[\w.-]*|env\.[A-Za-z_]\w*|[A-Za-z_]\w*|\d+(?:\.\d+)?(?:[eE][+-]?\d+)?|'(?:[^'\\]|\\.)*'|"(?:[^"\\]|\\.)*"|[=!<>]=|&&|\|\||\}\}|\S|$/sy;
 const BLANKS = /\s*/y;

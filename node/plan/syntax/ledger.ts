@@ -1,9 +1,9 @@
 // Names the metrics that a run's publishers and subscribers record about the messages between them.
 
-/** The length in ASCII of the stamp that lets subscribers time and count a message. Smaller payloads get no stamp. */
+/** The size of the ASCII header (stamp) that lets subscribers time and count a message. Shorter payloads get none. */
 export const STAMP_BYTES = 32;
 
-/** A placeholder in a message, which is replaced with the stamp when the message is sent. */
+/** A placeholder in a message. At sending, it is replaced with the stamp that lets subscribers time and count it. */
 export const STAMP_MARKER = "$STAMP";
 
 /** A plan with a `subscribe` step has these metrics. */
@@ -20,14 +20,14 @@ export const E2E_ERROR = "message_e2e_error";
 
 /** Internal series from which the summary is computed. They are not shown. Times count from the start of the run. */
 export const LEDGER_SERIES = {
-  /** This trend has the time of each stamped message whose step succeeded. */
+  /** A trend of the times of the successful publishes that subscribers can track. */
   published: "loadswarm.published_at",
   /** These trends have the times at which subscribers began and ceased to listen. */
   joined: "loadswarm.joined_at",
   left: "loadswarm.left_at",
-  /** This counts the stamped messages that a subscriber had not seen before. */
+  /** Counts the trackable (stamped) messages that a subscriber received for the first time. */
   distinct: "loadswarm.distinct",
-  /** This counts the received messages that have the stamp of another run. */
+  /** Counts the received messages that were published by another run. */
   foreign: "loadswarm.foreign",
   clockError: "loadswarm.clock_error",
 } as const;

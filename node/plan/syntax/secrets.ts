@@ -28,7 +28,7 @@ export function isCredentialName(name: string): boolean {
   return LAST_WORD.test(words.at(-1) ?? "") || ENDING.test(joined) || words.some((word) => ANY_WORD.test(word));
 }
 
-/** A name with one of these words, such as `UNABLE_TO_VERIFY_LEAF_SIGNATURE` or `ExpiredToken`, is an error code. */
+/** A name with one of these words, such as `ExpiredToken`, is an error code and not the name of a credential. */
 const FAILURE_WORD =
   /^(?:err|error|unable|cannot|no|not|bad|wrong|invalid|illegal|incorrect|malformed|missing|unknown|unsupported|expired|revoked|duplicate|failed)$/;
 /** Matches a word that may be a token: over 20 characters, or at least 6 with a digit, unlike a status or version. */

@@ -3,7 +3,7 @@
 import type { Threshold } from "../types.ts";
 import { type Read, bad, good } from "./read-result.ts";
 
-/** Returns true if the plan gives `tag` exactly this value. Commas and quotes in a known value are not syntax. */
+/** Returns true if the plan gives `tag` exactly this value. Commas and quotes in that value are then taken literally. */
 export type IsKnown = (tag: string, value: string) => boolean;
 
 type TagList = Pick<Threshold, "tags">;
@@ -11,9 +11,9 @@ type TagList = Pick<Threshold, "tags">;
 const TAG = /^\s*(["']?)([\w.-]+)\1\s*:/;
 /** A comma ends a value only if another tag follows it. */
 const SEPARATOR = /,(?=\s*(["']?)[\w.-]+\1\s*:)/g;
-/** As in the first release, `,scenario:` or `,name:` always ends an unquoted value, even a known one. */
+/** For compatibility with older plans, `,scenario:` or `,name:` ends any unquoted value, even one that `isKnown` accepts. */
 const HARD_SEPARATOR = /,\s*(?:scenario|name)\s*:/;
-/** The values of these tags are made from URLs and expected values, so commas are common in them. */
+/** The tags whose values may contain unquoted commas, because they are built from URLs and expected values. */
 const NAMES = ["name", "check"];
 
 export function readTagList(text: string, isKnown: IsKnown = () => false): Read<TagList> {

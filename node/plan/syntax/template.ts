@@ -16,7 +16,7 @@ export const BUILTINS = {
 
 export type Builtin = keyof typeof BUILTINS;
 
-/** A built-in variable added after the first release. For compatibility, a column or capture of this name wins. */
+/** The name of the built-in variable `timestamp`. So that older plans work, a column or capture of this name overrides it. */
 export const TIMESTAMP = "timestamp";
 
 /** One `{{ … }}`. A single name is always a variable, even `true` or `env`. `text` is the expression's source. */

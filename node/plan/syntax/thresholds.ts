@@ -94,7 +94,7 @@ export const OBSERVED_METRICS: DeclaredMetrics = new Map([
   ["target_memory", "gauge"],
 ]);
 
-/** The fraction of a flow's iterations that ended early. It is recorded only for a plan with a threshold on it. */
+/** The metric for the fraction of iterations that ended early. It is recorded only if a threshold uses it. */
 export const ITERATION_FAILED = "iteration_failed";
 
 /** A custom metric's name follows k6's rule. */

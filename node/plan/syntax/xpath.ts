@@ -12,7 +12,7 @@ export interface XPathOptions {
 }
 
 export interface XPathValue {
-  /** Only a node set has nodes, and they are in no particular order. */
+  /** Present only if the result is a node set. The nodes are in no particular order. */
   readonly nodes?: readonly object[];
   stringValue(): string;
 }

@@ -17,7 +17,7 @@ import { sharedLogins } from "./logins.ts";
 
 type Values = Readonly<Record<string, unknown>>;
 
-/** gRPC calls always use HTTP/2 and the built-in client, and have neither redirects nor cookies. */
+/** The `http` settings that gRPC ignores. It always uses HTTP/2 and the built-in client, without redirects or cookies. */
 const NOT_FOR_CALLS = ["client", "pipelining", "redirects", "cookies"];
 
 export function* withoutEffect(document: Values, plan: Plan): Generator<Problem> {
@@ -33,7 +33,7 @@ export function* withoutEffect(document: Values, plan: Plan): Generator<Problem>
     yield* unusedSettings(document, scenario, own);
   if (plan.protos !== undefined && requests.every(({ step }) => step.protocol !== "grpc"))
     yield noEffect(["protos"], "the plan has no gRPC call");
-  // `plan.thresholds` is in the document's order, so `next` walks it in step with the document.
+  // `plan.thresholds` has the same order as the document's thresholds, so `next` is the index of the current one.
   let next = 0;
   for (const [selector, list] of Object.entries((document["thresholds"] ?? {}) as Record<string, unknown[]>)) {
     const isUnchecked = coversNoCheck(plan.thresholds[next]!, requests);
