@@ -3,7 +3,7 @@
 /**
  * These are the kinds of data that an agent may discard.
  * - ballots: proposals for the next view.
- * - roll_calls: heartbeats with one more distinct set of excluded members.
+ * - roll_calls: heartbeats, when one window has too many distinct sets of excluded members.
  * - members: member records, mostly of agents that left long ago.
  * - runs: ended runs that were forgotten.
  * - reports: results from non-members, for unknown runs, or too large for a link.

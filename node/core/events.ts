@@ -109,7 +109,7 @@ export type In =
       readonly factor: number;
       readonly ramp?: Omit<Ramp, "from"> | undefined;
     }
-  /** A client that has the tables of an earlier summary says from when in the run, and may then get a folded one. */
+  /** `tablesAtMs` is the run time of the tables that the client already has. The summary may then have merged series. */
   | { readonly kind: "summarise"; readonly token: number; readonly run: RunId; readonly tablesAtMs?: number }
   /** This agent's load engine sends a report about once a second during a run. */
   | { readonly kind: "report"; readonly snapshot: Snapshot }
@@ -119,7 +119,7 @@ export type In =
   | { readonly kind: "preloaded"; readonly run: RunId }
   /** Answers a `runPhase` effect. */
   | { readonly kind: "phaseEnded"; readonly run: RunId; readonly phase: Phase; readonly result: PhaseResult }
-  /** A script has called `test.abort()` on this agent, or with `isFinished` a locustfile `runner.quit()`. */
+  /** A script on this agent has called `test.abort()`. If `isFinished` is set, a locustfile has called `runner.quit()`. */
   | {
       readonly kind: "abort";
       readonly run: RunId;
@@ -150,7 +150,7 @@ export type Reply =
   | { readonly kind: "missingZones"; readonly zones: readonly string[] };
 
 export type Effect =
-  /** The shell sends the frame to a linked peer or to any member, and dials first if there is no link. */
+  /** The shell (the I/O code around the core) sends the frame to a peer or member, and dials first if there is no link. */
   | { readonly kind: "send"; readonly to: MemberId; readonly frame: Frame }
   /** The shell sends the frame to all agents at once through gossipsub. This is for rare, urgent messages. */
   | { readonly kind: "broadcast"; readonly frame: Frame }
@@ -190,7 +190,7 @@ export type Effect =
       readonly setupData: string | null;
       readonly timeoutMs: number;
     }
-  /** The phase is no longer wanted, because the run was stopped or another member has taken the phase over. */
+  /** The setup or teardown is no longer wanted, because the run was stopped or another member has taken it over. */
   | { readonly kind: "cancelPhase"; readonly run: RunId; readonly phase: Phase }
   /** A run that was prepared is over, including its teardown, so the shell may drop its files. */
   | { readonly kind: "release"; readonly run: RunId }

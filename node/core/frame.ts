@@ -13,19 +13,14 @@ export type Bitset = Uint32Array;
 
 export interface Lineage {
   readonly id: LineageId;
-  /** The lineage was founded at this time, by its founder's clock. */
+  /** When the swarm was founded, by the clock of the agent that founded it. */
   readonly bornMs: number;
 }
 
-/**
- * The sender's status is part of every membership frame, so that a peer notices when it is behind or in another
- * lineage.
- */
+/** Every membership frame carries its sender's status, so that a peer notices when it is behind or in another swarm. */
 export interface PeerStatus {
   readonly lineage: LineageId;
-  /**
-   * The lineage was founded at this time, by its founder's clock. Of two idle lineages, agents follow the older one.
-   */
+  /** When the sender's swarm was founded, by its founder's clock. Of two swarms without runs, agents join the older one. */
   readonly bornMs: number;
   /** The sender's activity: 2 while a run is scheduled or running, otherwise 0. A busy swarm never merges into another. */
   readonly rank: 0 | 2;
@@ -40,9 +35,9 @@ export interface PeerStatus {
   readonly runs?: number;
   /** The frame was sent at this swarm time. */
   readonly sentAtMs: number;
-  /** The sender enters idle mode in this window unless it learns of activity first. */
+  /** The sender enters idle mode (rare heartbeats) in this time window, unless it learns of activity first. */
   readonly idleFrom: number;
-  /** The last window covered by any long lease that the sender knows of. It is absent once that window has passed. */
+  /** The last time window of any known lease that link failures do not shorten. Absent once that window has passed. */
   readonly longLeaseUntil?: number;
 }
 
@@ -52,14 +47,14 @@ export interface ViewMember {
   readonly incarnation: number;
   /** The weight is the member's capacity in whole units, and is at least 1. */
   readonly weight: number;
-  /** The member has a share from this window on. */
+  /** The member has a share of the load from this time window on. */
   readonly fromWindow: number;
 }
 
-/** A view is an agreed set of members. Within a lineage, two views with the same number are identical. */
+/** A view is an agreed set of members. Within one swarm, two views with the same number are identical. */
 export interface View {
   readonly number: number;
-  /** Shares follow this view from this window on. */
+  /** The load is divided according to this view from this time window on. */
   readonly fromWindow: number;
   /** The members are sorted by ascending id. */
   readonly members: readonly ViewMember[];
@@ -106,8 +101,8 @@ export interface HeartbeatTerms {
 }
 
 /**
- * This message lists the members that sent a heartbeat in one window, under the same view and with the same set of
- * excluded members and the same terms.
+ * Lists the members that sent identical heartbeats in one time window: with the same view, the same excluded members
+ * and the same `HeartbeatTerms`.
  */
 export interface Heartbeat extends HeartbeatTerms {
   readonly view: number;
@@ -217,13 +212,13 @@ export interface Query {
   readonly sinceMs?: number;
   /** For a long run, the sender already has the recent per-second points before this second. */
   readonly fromSecond?: number;
-  /** The sender needs only totals and thresholds, so series may be folded (metrics/series/folding.ts). */
+  /** The sender needs only totals and thresholds, so series may be merged into fewer (metrics/series/folding.ts). */
   readonly isFolded?: boolean;
 }
 
 /** A part is the combined results of some members of a view. It includes each member's report at most once. */
 export interface Part {
-  /** The queried members that this part accounts for. */
+  /** The queried members whose responses are included here. */
   readonly heard: Bitset;
   /**
    * Among the `heard` members, `reported` marks those whose own report is in the totals, and `done` marks those that
@@ -246,7 +241,7 @@ export interface Part {
 /** The response to a query. Any `reports` in the same frame are replicas for members that did not respond themselves. */
 export interface QueryResponse {
   readonly id: number;
-  /** If this is true, the response is incomplete. More reports or another part follow, possibly late. */
+  /** True if the response is incomplete. More reports or another `Part` follow, possibly late. */
   readonly more?: boolean;
   readonly part?: Part;
 }
@@ -284,8 +279,8 @@ export interface Receipt {
   readonly view: number;
   readonly members: Bitset;
   /**
-   * The members knew the decision by this time. An agent sends 0 for itself and the receiver fills in the time, because
-   * the frame may be held back until the agent's sandbox has the decision too.
+   * The members knew the decision by this time. For itself an agent sends 0, and the receiver fills in the time of
+   * arrival, because the frame may be held back until the sender's script process has the decision too.
    */
   readonly byMs: number;
 }

@@ -1,17 +1,17 @@
 // Defines every bound and delay of the swarm machine, with the consequence of changing it. The protocol that uses them
 // is described in docs/internals/membership.md.
 
-/** Swarm time is divided into windows of this length. Shares change only on window boundaries. */
+/** Swarm time is divided into windows of this length. The load is redivided only on window boundaries. */
 export const WINDOW_MS = 500;
 
 /** A renewed lease is sent to the load threads only when it has grown by at least this much. */
 export const LEASE_STEP_MS = 100;
 
 /**
- * An agent may generate load for this many windows after it saw the heartbeats of a majority. An isolated agent then
- * stops, and the other members must wait as long before they take over a silent member's share. A shorter lease
- * recovers sooner but stops load needlessly more often when the network or the machines stall. With ten windows,
- * takeover in large swarms can take 7.2 s.
+ * The lease: an agent may generate load for this many windows after it saw the heartbeats of a majority. An isolated
+ * agent then stops, and the other members must wait as long before they take over its load. A lower value would speed
+ * up recovery, but stop load needlessly more often when the network or the machines stall. A value of 10 would let a
+ * takeover in a large swarm take 7.2 s.
  */
 export const LEASE_WINDOWS = 9;
 
@@ -40,14 +40,14 @@ export { LEASE_RENEWAL_MS } from "../plan/schedule/lease.ts";
 /** A view takes effect this many windows after its ballot opens. It must be agreed and known to all members by then. */
 export const ACTIVATION_WINDOWS = 4;
 /**
- * Replaces `ACTIVATION_WINDOWS` during a run while members are short of CPU. Agreeing then takes over 2 s, and arrivals
- * would have no owner meanwhile. With a larger value, two leaves in a row would exceed `SLOW_LEAVE_TIMEOUT_MS`.
+ * Replaces `ACTIVATION_WINDOWS` during a run while members are short of CPU. Agreeing then takes over 2 s, and no agent
+ * would send some of the load meanwhile. A higher value would make two leaves in a row exceed `SLOW_LEAVE_TIMEOUT_MS`.
  */
 export const SLOW_ACTIVATION_WINDOWS = 8;
 
 /**
- * A view that only removes lost members takes effect this many windows after its ballot opens. No share shrinks, so the
- * members need not all switch at once.
+ * A view that only removes lost members takes effect this many windows after its ballot opens. No member has to give up
+ * load, so the members need not all switch at once.
  */
 export const LOSS_ACTIVATION_WINDOWS = 2;
 
@@ -76,20 +76,20 @@ export const UNSTABLE_MS = 400;
 /**
  * While the requested view keeps changing, one member may open a ballot in the first window and twice as many in each
  * following window. After this many windows, counted from the first request, the cycle restarts with one member. A
- * larger value wastes fewer windows when the chosen members are gone, and more when their ballots compete.
+ * higher value would waste fewer windows when the chosen members are gone, but more when their ballots compete.
  */
 export const OPENING_CYCLE_WINDOWS = 4;
 /**
  * A change that admits more agents than this is large: only a few members may open a ballot for it, and each agent
- * gossips it in full only once. With a larger value, ballots become most of the work of forming a swarm.
+ * gossips it in full only once. A higher value would make ballots most of the work of forming a swarm.
  */
 export const MAX_SMALL_CHANGE = 10;
-/** An agent that waits to be admitted links to at least this many members. With one, a crash would cut it off. */
+/** An agent that waits to be admitted links to at least this many members, so that one crash cannot cut it off. */
 export const MIN_CONTACTS = 2;
 /**
- * An agent that is waiting to join and has more than `MAX_NEWCOMER_LINKS` links closes those unused for
- * `NEWCOMER_SPARE_LINK_MS`. With fewer links it would redial seeds, and with more, all newcomers would load the first
- * members.
+ * An agent that waits to join and has more than `MAX_NEWCOMER_LINKS` links closes those that have been unused for
+ * `NEWCOMER_SPARE_LINK_MS`. A lower limit would make it redial its seeds. A higher limit would let the newcomers
+ * overload the first members.
  */
 export const MAX_NEWCOMER_LINKS = 4;
 export const NEWCOMER_SPARE_LINK_MS = 2000;
@@ -113,14 +113,14 @@ export const SILENT_ROUND_TRIPS = 8;
  */
 export const DEGRADED_MS = 1000;
 /**
- * Replaces `DEGRADED_MS` when there is only one neighbour. It must be no longer than `PAIR_EXTRA_WINDOWS` allows, and
- * no shorter than the delay of a packet that is lost three times in a row.
+ * Replaces `DEGRADED_MS` when there is only one neighbour. A higher value would need a higher `PAIR_EXTRA_WINDOWS`. The
+ * value must be at least the delay of a packet that is lost three times in a row.
  */
 export const DEGRADED_ALONE_MS = 2000;
 /**
  * An agent that has recently heard less than this fraction of its neighbours considers itself isolated and suspects
- * nobody. With a higher value, healthy members that lost many neighbours could not suspect them. A lower one has no
- * effect.
+ * nobody. A higher value would stop healthy members that lost many neighbours from suspecting them. A lower value would
+ * make no difference.
  */
 export const ISOLATED_BELOW = 0.25;
 /**
@@ -135,14 +135,14 @@ export const STALL_MS = 1000;
  * `lastsMs`, its silence timeout grows by `factor` times that delay, and by at most `SILENT_MS`.
  */
 export const LATE_MEMBER = { minMs: 200, factor: 2, lastsMs: 3000 } as const;
-/** The silence timeout grows by this multiple of the delay of the agent's own turns. */
+/** The silence timeout grows by this multiple of the delay of the agent's own event loop. */
 export const LAG_FACTOR = 3;
 
 /** These values decide when an agent is short of CPU, and how far the swarm then stretches its timeouts. */
 export const SLOWDOWN = {
-  /** Timer delays below this are ignored. With a smaller value, garbage collections would count as a CPU shortage. */
+  /** Timer delays below this are ignored. A lower value would count garbage collections as a CPU shortage. */
   lateMs: 100,
-  /** The agent is short of CPU when its delays add up to this. With less, a busy moment would slow down a takeover. */
+  /** Delays that add up to this mean a CPU shortage. A lower value would let a busy moment slow down a takeover. */
   debtMs: 600,
   /** One delay counts for at most this much. It is below `debtMs`, so that a single stall is never a shortage. */
   maxCountedMs: 500,
@@ -154,8 +154,8 @@ export const SLOWDOWN = {
   factors: [2, 4, 8, 16],
   margin: 8,
   /**
-   * A requested factor applies for `holdWindows` times that factor, which outlasts the stretched silence timeout, and
-   * for at least `minHoldWindows`. With larger values, takeover would stay slow for longer after the CPU is back.
+   * A requested factor applies for `holdWindows` * factor windows, which outlasts the stretched silence timeout, and
+   * for at least `minHoldWindows`. Higher values would keep takeovers slow for longer after the CPU shortage.
    */
   holdWindows: 3,
   minHoldWindows: 10,
@@ -174,15 +174,16 @@ export const PRESENCE_WINDOWS = 2;
  */
 export const UNREACHABLE_EXTRA_WINDOWS = 2;
 /**
- * A member that sends no heartbeat for this many windows is excluded even if its links work, because its share could
- * otherwise be missing indefinitely. For the same time after a new view, the absence of a member's former observers
- * counts against it. The value must not exceed `HEARTBEATS_KEPT`. A smaller one excludes members that are merely late.
+ * A member that sends no heartbeat for this many windows is excluded even if its links work, because its load could
+ * otherwise be missing indefinitely. For as long after a new view, a member without recent heartbeats is also excluded
+ * if all its former observers are gone. The value must not exceed `HEARTBEATS_KEPT`. A lower value would exclude
+ * members that are merely late.
  */
 export const MUTE_WINDOWS = 20;
 /**
- * Removals within this many windows count as one failure, during which a member's previous observers still count. With
- * a smaller value, new observers would first have to wait out the silence timeout. With a larger one, a few remaining
- * old observers would decide for longer.
+ * Members that are removed within this many windows count as one failure. During that time, suspicions from a member's
+ * observers in earlier views still count. A lower value would make new observers wait out the silence timeout first. A
+ * higher value would let a few remaining old observers decide for longer.
  */
 export const ONE_LOSS_WINDOWS = 4;
 /**
@@ -209,7 +210,7 @@ export const QUIET_FLUSH_MS = 500;
 /** The first update after a quiet period waits only this long, for other updates that occur with it. */
 export const FLUSH_SOON_MS = 5;
 /**
- * An agent whose turns come late is short of CPU, so it extends its batching by this multiple of the delay, up to
+ * An agent whose timers fire late is short of CPU, so it extends its batching by this multiple of the delay, up to
  * `QUIET_FLUSH_MS`. Handling failures takes up to five times as many frames as normal operation. Without this backoff,
  * a host that barely copes with normal operation would never recover.
  */
@@ -270,11 +271,12 @@ export const FRAME_LISTS = {
   commits: 64,
 } as const;
 
-/** An agent without a run that sees no majority for this long founds a new lineage. */
+/** An agent without a run that sees no majority for this long founds a new swarm. */
 export const DISSOLVE_MS = 10_000;
 /**
- * Replaces `DISSOLVE_MS` while the agent's runs are still being prepared. After it, those runs start only if a majority
- * survives elsewhere. So a shorter time would let a brief outage lose a run, and a longer one blocks new plans.
+ * Replaces `DISSOLVE_MS` while the agent's runs are still being prepared. Once the agent has founded a new swarm, those
+ * runs start only if a majority survives elsewhere. A lower value would let a brief outage lose a run, and a higher
+ * value would block new plans for longer.
  */
 export const DISSOLVE_PREPARING_MS = 30_000;
 /** The minimum interval between two requests for the same peer's full state. */
@@ -284,8 +286,8 @@ export const MAX_OPEN_PULLS = 2;
 /** The minimum interval between two requests for the state of another swarm that has an active run. */
 export const PULL_APART_EVERY_MS = 10_000;
 /**
- * An agent remembers this many other busy swarms. Beyond that it forgets them all, then pulls from and logs each one
- * again.
+ * An agent remembers this many other swarms that have runs. Beyond that it forgets all of them, and fetches and logs
+ * each one's state again.
  */
 export const APART_KEPT = 16;
 /**
@@ -303,7 +305,7 @@ export const LEAVE_TIMEOUT_MS = 8000;
 export const SLOW_LEAVE_TIMEOUT_MS = 11_000;
 /**
  * An agent that is told to leave while it is still joining stays this long, enough to open a first link or finish a
- * vote. With less, a run that only this agent knows could be lost, or the load that the vote gives it.
+ * vote. A lower value could lose a run that only this agent knows, or the load that the vote assigns to this agent.
  */
 export const LEAVE_JOINING_MS = 2000;
 /**
@@ -328,22 +330,19 @@ export const SAMPLES_KEPT = 8;
  * seconds.
  */
 export const STAMPS_KEPT = 128;
-/** An agent that has a share corrects its swarm time once in this many windows. */
+/** An agent that has a share of the load corrects its swarm time once in this many windows. */
 export const FOLLOW_WINDOWS = 4;
 /** One correction moves swarm time by at most this much. That amounts to 500 ppm, which is more than clocks drift. */
 export const SLEW_MS = 1;
 
 /** The clocks of two machines are assumed to drift apart by at most this fraction of the elapsed time. */
 export const DRIFT = 500e-6;
-/**
- * An agent may join only if its interval for swarm time is at most this wide. Otherwise its share would start at the
- * wrong time.
- */
+/** An agent may join only if it knows swarm time to within this much. Otherwise its load would start at the wrong time. */
 export const MAX_CLOCK_UNCERTAINTY_MS = 500;
 
 /**
  * A clock that is this far behind is considered to have been paused. A smaller error is corrected gradually, and is
- * within the delay that arrivals are allowed.
+ * within the delay that is tolerated for the start of an iteration.
  */
 export const BEHIND_MS = 50;
 /** After a pause, the clock counts as caught up once it is within this distance of the neighbours' time. */
@@ -383,8 +382,8 @@ export const RESTART_DAMPING = {
   maxMs: 60_000,
 } as const;
 /**
- * A restarted agent remembers this many of its earlier ids even if no known view lists them. With fewer, a crash loop
- * could lose a vote.
+ * A restarted agent remembers this many of its earlier ids even if no known view lists them. A lower value could lose
+ * the agent's vote in a crash loop.
  */
 export const RECENT_PREDECESSORS = 3;
 
@@ -395,8 +394,8 @@ export const RECENT_PREDECESSORS = 3;
 export const WEIGHT_UNITS = 100;
 
 /**
- * Assignments keep past shares for this long, so that an arrival that is handled slightly late keeps the owner that it
- * had when it was due.
+ * Assignments keep the past division of the load for this long, so that an iteration that starts slightly late stays
+ * with the agent that owned it when it was due.
  */
 export const PAST_SHARES_MS = 2000;
 
@@ -410,22 +409,22 @@ export const DRAIN_GRACE_MS = 4000;
 /** A leaving agent waits up to this long for its engine's last report. The whole leave must fit Kubernetes's 30 s. */
 export const LATE_DRAIN_MS = 15_000;
 /**
- * A run that has ended waits this much longer for the last report of an agent that is still alive. With less, a slow
- * agent would count as lost. The command line waits for 60 s.
+ * A run that has ended waits this much longer for the last report of an agent that is still alive. A lower value would
+ * count a slow agent as lost. The command line waits for 60 s.
  */
 export const LATE_REPORT_MS = 30_000;
 
 /** Collecting results (a gather) returns what it has after this long. That allows two retries and a response in 2 s. */
 export const GATHER_TIMEOUT_MS = 1700;
 /**
- * All members have this long to respond to the first query of a gather. The remaining time is used to fetch missing
- * results by other routes.
+ * When results are collected, all members have this long to respond to the first query. The rest of `GATHER_TIMEOUT_MS`
+ * is used to fetch missing results by other routes.
  */
 export const QUERY_TIMEOUT_MS = 800;
 /**
- * The first query stays open for this many extra round trips, which covers a few hops in each direction with some
- * packet loss. A smaller value repeats queries whose responses are already on their way: for half of 500 members at 8,
- * and for two thirds of 1,875 at 12.
+ * The first query for results stays open for this many extra round trips, which covers a few hops in each direction
+ * with some packet loss. A lower value would repeat queries whose responses are already on their way. A value of 8 did
+ * so for half of 500 members, and 12 for two thirds of 1,875.
  */
 export const TIMEOUT_ROUND_TRIPS = 24;
 /**
@@ -479,25 +478,25 @@ export const CONFIRM_TIMEOUT_MS = 2200;
 /** The quorum check before a new run is repeated at this interval if it fails, as it does while a new view spreads. */
 export const CONFIRM_AGAIN_MS = 250;
 /**
- * Publishing a plan waits at most this long for the members to start their load threads. With less, a busy machine
- * would lose the run's first seconds. With more, the command line would give up on the agent first.
+ * Publishing a plan waits at most this long for the members to start their load threads. A lower value would lose the
+ * run's first seconds on a busy machine. A higher value would outlast the command line's own timeout.
  */
 export const MAX_WARM_UP_WAIT_MS = 20_000;
-/** While members start their threads, they are polled at this interval, or at an eighth of the wait so far if longer. */
+/** While members start their threads, they are polled at this interval. It grows to an eighth of the time waited. */
 export const WARM_UP_POLL_MS = 100;
 /**
- * A newcomer that is not ready for the swarm's runs delays joining for at most this long. With less, a slow agent would
- * get load that it cannot send. With more, an agent that never gets ready would stay unnoticed for longer.
+ * A newcomer that is not ready for the swarm's runs delays joining for at most this long. A lower value would give a
+ * slow agent load that it cannot send. A higher value would hide an agent that never gets ready for longer.
  */
 export const MAX_JOIN_WAIT_MS = 30_000;
 /** Replaces `MAX_JOIN_WAIT_MS` if at most one member is staying. It must be well below the pods' `minReadySeconds`. */
 export const MAX_URGENT_JOIN_WAIT_MS = 5000;
-/** Intervals of a time series that are older than this are gathered again only if they change. */
+/** Intervals of a time series that are older than this are cached, and fetched again only if they change. */
 export const SETTLED_MS = 5000;
 
 /**
- * A run's monitors check its `abortOnFail` thresholds at this interval. A shorter one aborts sooner, but each check
- * costs a gather.
+ * A run's `abortOnFail` thresholds are checked at this interval. A lower value would abort sooner, but each check
+ * queries all members for their results.
  */
 export const ABORT_CHECK_EVERY_MS = 2000;
 
@@ -543,8 +542,9 @@ export const TRANSFER_BURST_BYTES = 8_000_000;
  */
 export const MAX_TRANSFER_BYTES = 32_000_000;
 /**
- * A follower of a run gets new tables after this long for each series that can be folded, and folded results in between.
- * This bounds what tables cost per second. A shorter time makes them fresher, and costs every agent more.
+ * A client that watches a run gets the detailed tables once per (this time * the number of mergeable series), and
+ * merged series in between. That bounds the tables' cost per second. A lower value would make them fresher, but cost
+ * more CPU.
  */
 export const TABLES_PER_SERIES_MS = 10;
 /** A series takes at least 32 bytes of a transfer, so no complete report has more than this many. */
@@ -554,7 +554,7 @@ export const MAX_HELD_SERIES = MAX_TRANSFER_BYTES / 32;
  * hops on shared links. A larger value causes a delay only when a member is silent.
  */
 export const TIMEOUT_TRANSFERS = 4;
-/** The most that large results add to a timeout. A gather has two such timeouts, and the command line waits a minute. */
+/** The most that large results add to a query timeout. Collecting results may take two, and the CLI waits a minute. */
 export const MAX_TRANSFER_TIMEOUT_MS = 25_000;
 /** Until a run's first results arrive, their size is estimated at this many bytes per request step. */
 export const ASSUMED_STEP_BYTES = 500;
@@ -632,14 +632,14 @@ export const PREPARE_TIMEOUT_MS = 600_000;
  */
 export const STRAGGLER_MS = 5000;
 /**
- * The member that directs a run's setup polls the others at a quarter of the time it has waited so far, within these
- * bounds. A shorter interval starts the next phase sooner and costs more queries.
+ * The member that coordinates a run's setup polls the others. The interval is a quarter of the time waited so far,
+ * within these bounds. Lower values would start the next phase sooner and cost more queries.
  */
 export const MIN_DIRECTOR_POLL_MS = 100;
 export const MAX_DIRECTOR_POLL_MS = 3000;
 /**
- * A prepared run starts at least this long after its start time is chosen, because collecting results has already used
- * part of that turn. With less, a lone agent on a busy machine misses its first arrival.
+ * A prepared run starts at least this long after its start time is chosen, because processing the members' responses
+ * has already used some of that time. A lower value would make a lone, busy agent miss its first iteration.
  */
 export const MIN_PREPARED_LEAD_MS = 50;
 /** When a member is found not ready, the others take over its load this much later, so that all know of it by then. */
@@ -659,8 +659,8 @@ export const LOGS = {
   /** For the limits below, a long line counts as one line per this many characters. */
   unitLength: 200,
   /**
-   * An agent that is alone takes this many lines per second. Every line crosses every link, so the rate of a whole
-   * swarm is this value divided by its size, but at least `minPerSecond`.
+   * An agent that is alone accepts `perSecond` lines per second. Every line crosses every link, so the limit for a
+   * whole swarm is `perSecond` divided by its size, but at least `minPerSecond`.
    */
   perSecond: 2000,
   minPerSecond: 20,
@@ -684,14 +684,14 @@ export function startOf(window: number): number {
 
 /** These values control when an overloaded agent lowers its weight and when it raises it again. */
 export const CAPACITY = {
-  /** Reports are accumulated until they cover this many arrivals, because fewer are not significant. */
+  /** Reports are accumulated until they cover this many scheduled iterations, because fewer are not significant. */
   minArrivals: 20,
   /**
    * Reports are accumulated for at most this long. An agent with too few arrivals in that time is never found to be
    * overloaded.
    */
   accumulateMs: 5000,
-  /** A report is bad if more than this fraction of its arrivals was late. The `bottleneck` verdict starts at 0.1 %. */
+  /** A report is bad if more than this fraction of its iterations was late. The `bottleneck` verdict starts at 0.1 %. */
   badRate: 0.02,
   /**
    * The weight is lowered after this many consecutive bad reports (one per second), so that a single hiccup changes
@@ -710,15 +710,15 @@ export const CAPACITY = {
   goodMs: 10_000,
   /** A weight that overloaded the agent is not tried again for this long. */
   retryMs: 60_000,
-  /** If lowering the weight leaves the agent more than this fraction of its share, all members must be saturated. */
+  /** If an agent lowers its weight and keeps more than this fraction of its load, all members are taken to be saturated. */
   futile: 0.97,
 } as const;
 
 /** These values control how an agent that joins under heavy load ramps up to its full share. */
 export const RAMP_IN = {
   /**
-   * Below this many iterations per second and thread, an agent takes its whole share at once. Cold code is fast enough
-   * there, and each step costs a view.
+   * Below this many iterations per second and thread, a new agent takes its whole share at once. Code that is not yet
+   * optimised is fast enough at such rates, and each step of a ramp-up needs a new view.
    */
   fromPerSecond: 2000,
   /**
@@ -733,37 +733,39 @@ export const RAMP_IN = {
   carryMs: 1000,
 } as const;
 
-/** These bounds apply to the ranges that members hand to each other (core/handover). */
+/** Limits for handing over a VU's remaining iterations or table rows (its ranges) to other members (core/handover). */
 export const HANDOVER = {
   /**
-   * An agent reserves the iterations that it will start in the next `aheadMs`, and renews that every second. A crash
-   * loses them. With less, VUs would wait whenever the backup is slow. Lost `numbers` only leave a gap, so more are
-   * reserved.
+   * An agent reserves the iterations of the next `aheadMs`, at least `minRounds` per VU, and renews that every second.
+   * A crash loses them. Lower values would make VUs wait whenever the backup peer is slow. Losing a script's iteration
+   * `numbers` only leaves a gap, so more of those are reserved.
    */
   iterations: { aheadMs: 2500, minRounds: 2 },
   numbers: { aheadMs: 10_000, minRounds: 16 },
-  /** The reservation is multiplied by `growth` when a thread has used it up, and otherwise by at least `decay` a second. */
+  /** A used-up reservation is multiplied by `growth`. Otherwise it keeps at least the fraction `decay` each second. */
   growth: 4,
   decay: 0.7,
   maxRounds: 2 ** 30,
-  /** Iteration numbers and table rows move this long before their VU. Keep it below the 2 s notice of a new view. */
+  /** Iteration numbers and table rows move to another agent this long before their VU. Keep it below a view's 2 s notice. */
   earlyMs: 1000,
   /**
-   * After a leaving agent has stopped, the others wait this long for its late arrivals. It is below the 2 s notice of a
-   * leave, so that they learn of the leave before their engines finish. A larger value would make the run end later.
+   * After a leaving agent has stopped, the others wait this long for its overdue iterations. The value is below the 2 s
+   * notice of a leave, so they learn of the leave before their engines finish. A higher value would delay the run's
+   * end.
    */
   lateMs: 1500,
   /** The speed of VUs is measured over at least this time, because a shorter one often has no iteration at all. */
   minSampleMs: 500,
-  /** A message holds at most this many ranges (about 200 kB). A backup gets one message, so further VUs have no backup. */
+  /** A message holds at most this many ranges (about 200 kB). Only one is sent to the backup peer, so further VUs have none. */
   maxRanges: 20_000,
   /** An unacknowledged message is resent at this interval. It is shorter than a window, so that every window retries. */
   retryMs: 400,
   /** A backup's list of ranges is valid for this long. That must exceed the time it takes to remove a silent agent. */
   validMs: 15_000,
   /**
-   * An agent that still has a lease this long after its list expired may choose another backup. No view can have
-   * removed it in time for a takeover, because the members that locked such a view would have stopped their heartbeats.
+   * An agent may choose another backup peer if it still has a lease this long after its last list of iterations
+   * expired. The old backup cannot have taken over. That needs a view without the agent, and the members that locked
+   * such a view would have stopped the heartbeats that renew the lease.
    */
   voidAfterMs: (LOCKED_WINDOWS + LEASE_WINDOWS + 2) * WINDOW_MS,
 } as const;

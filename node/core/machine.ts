@@ -339,7 +339,7 @@ export class SwarmMachine {
     const isNonMember = this.#membership.agreement.view.positionOf(peer.id) < 0;
     const yields = this.#membership.yieldsTo(peerStatus, this.#activity());
     if (!yields || !this.#membership.follow(lineage, frame, peer.id, peerStatus.sentAtMs)) return "elsewhere";
-    // The runs of the new lineage are in the same frame or arrived before it.
+    // The runs of the new swarm are in the same frame or arrived before it.
     this.runs.lineage = lineage.id;
     this.#time.adopt(peerStatus.sentAtMs, localMs);
     this.#nowMs = this.#time.swarmMs(localMs);
@@ -368,16 +368,17 @@ export class SwarmMachine {
   // --- Timers ---
 
   /**
-   * Returns this agent's activity, as in `PeerStatus.rank`. A run that is being prepared has no planned end, so it
-   * counts only until no majority has been seen for `forMs`. The default is shorter than the wait before founding a new
-   * swarm, or the first agent to found one would be pulled back by the others, which still look busy.
+   * Returns 2 if this agent has a run and otherwise 0, as in `PeerStatus.rank`. A run that is being prepared has no
+   * planned end, so it stops counting once no majority has been seen for `forMs`. By default that happens before agents
+   * found a new swarm. Otherwise the first founder would be pulled back into the old swarm, which would still look
+   * busy.
    */
   #activity(forMs = DISSOLVE_PREPARING_MS - DISSOLVE_MS): ReturnType<Runs["activity"]> {
     const hasWaited = this.#nowMs >= this.#membership.majorityMs + forMs;
     return hasWaited && !this.runs.hasStarted(this.#nowMs) ? 0 : this.runs.activity(this.#nowMs);
   }
 
-  /** Does the work that depends on time. `dueMs` is the local time by which this turn should have happened. */
+  /** Does the work that depends on time. `dueMs` is the local time by which this call should have happened. */
   #turn(dueMs: number, localMs: number): void {
     const idle = this.#activity(DISSOLVE_PREPARING_MS) !== 2;
     const hasWork = this.runs.hasWork(this.#nowMs);
@@ -398,7 +399,7 @@ export class SwarmMachine {
     this.#assignments.renewLease(this.#time, this.#nowMs);
     if (this.#nowMs >= this.#dueMs) this.#doWhatIsDue(localMs);
     this.#gossip.turn(localMs, localMs - dueMs);
-    // Check the activity again, because the agent may have founded a new swarm, which has no run, in this turn.
+    // Call `#activity` again, because the code above may have founded a new swarm, which has no run.
     this.#restarts.store(idle || this.#activity(DISSOLVE_PREPARING_MS) !== 2, this.#nowMs);
     this.#scheduleWake(localMs);
   }
@@ -411,8 +412,7 @@ export class SwarmMachine {
     this.#emitResplit();
     this.#weightController.beginWindow(this.#nowMs);
     if (this.#time.isFarOff(localMs)) this.#membership.hasRequestedJoin = false;
-    // The clock may step while the agent has no share or may not generate load, because nothing depends on its time
-    // then.
+    // The clock may jump while the agent generates no load, because nothing depends on its time then.
     const isFree = !this.#membership.hasRequestedJoin || this.#membership.agreement.widthAt(this.#nowMs) === 0;
     if (!isFree && window % FOLLOW_WINDOWS !== 0) return;
     this.#followTime(isFree, localMs);
@@ -444,7 +444,7 @@ export class SwarmMachine {
     const mayExit = this.#leaving.turn(this.#nowMs, () => handovers.isHandedOver(this.#nowMs));
     if (this.#leaving.atMs() !== wasAtMs) this.#assignments.assignAll(this.#nowMs);
     if (mayExit) {
-      // The other members may need this agent's latest lock or adoption to reach a quorum.
+      // Flush before exiting: the others may need this agent's latest vote or acknowledgement of a view for a quorum.
       this.#gossip.flushNow(localMs);
       this.#assignments.handOver(this.#nowMs);
       this.#results.flushReplicas();
@@ -467,7 +467,7 @@ export class SwarmMachine {
     );
   }
 
-  /** Emits the `resplit` event when the shares actually change, not when the change is agreed. */
+  /** Emits the `resplit` event when the load is actually redivided, not when the change is agreed. */
   #emitResplit(): void {
     const followed = this.#membership.agreement.followed(this.#nowMs);
     if (followed === this.#followed) return;

@@ -25,18 +25,12 @@ export interface MemberRecord {
   readonly weight: number;
   /**
    * The newest view that the agent had adopted when it wrote this record. If that view does not list the agent, this
-   * proves that the agent has given up its share.
+   * proves that the agent has stopped its share of the load.
    */
   readonly view: number;
-  /**
-   * The member's share starts at this time, which is set by the view that admits it. The value is Infinity before that
-   * view.
-   */
+  /** The member has a share of the load from this time on. The value is Infinity until a view admits the member. */
   readonly fromMs: number;
-  /**
-   * The member's share ends at this time, which is set by the view that removes it. The value is Infinity before that
-   * view.
-   */
+  /** The member's share of the load ends at this time. The value is Infinity until a view removes the member. */
   readonly untilMs: number;
   /** The dead agents that this member replaced by restarting. Absent unless it restarted during a run. */
   readonly predecessors?: readonly Predecessor[];
@@ -68,10 +62,7 @@ export interface RunSpec {
   readonly level?: number;
 }
 
-/**
- * The control register is the mutable part of a run. `mergeControl` combines two versions, and a stop survives every
- * merge.
- */
+/** The mutable part of a run. `mergeControl` combines two versions, and a stop survives every merge. */
 export interface RunControl {
   readonly sequence: number;
   readonly author: MemberId;
@@ -104,11 +95,11 @@ export interface Decision {
   readonly fromMs: number;
   /** `previousMs` is the `decidedAtMs` of the latest change of the rate that the author knew, or 0. */
   readonly rate?: { readonly factor: number; readonly previousMs: number };
-  /** Where members may have sent load without knowing of the change. Absent while such a member may still be sending. */
+  /** The load that members may have sent without knowing of the change. Absent while such a member may still be sending. */
   readonly misses?: readonly Miss[];
 }
 
-/** In this period, a member may have used this stripe without knowing of a decision. */
+/** In this period, a member that did not know of a `Decision` may have sent `stripe`, a part of the load. */
 export interface Miss {
   readonly memberHash: number;
   readonly stripe: Stripe;
@@ -125,7 +116,7 @@ export interface Abort {
   readonly exception?: true;
 }
 
-/** One attempt at setup or teardown. The run's director names the member, and that member adds the result. */
+/** One attempt at setup or teardown. The run's coordinator (`Director`) names the member, which adds the result. */
 export interface PhaseRecord {
   /** Attempts are numbered from 1. */
   readonly attempt: number;

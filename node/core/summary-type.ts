@@ -257,7 +257,7 @@ export interface Summary {
   refusals?: { agent: string; target: string }[];
   /** This is present while the run has not ended and the agent that made the summary has no quorum. */
   noQuorum?: true;
-  /** This is present if steps, groups and computed checks are left out or older than the rest. It says from when. */
+  /** Present if the steps, groups and computed checks are omitted or older than the rest. It is the time of their data. */
   tablesAtSeconds?: number;
   /** Set if the client lost all agents before the run ended, and wrote the last summary that it had. */
   partial?: true;

@@ -23,7 +23,7 @@ const MAX_WAIT_MS = 3000;
 const MAX_ADDRESSES = 4096;
 /**
  * The maximum number of linked non-members. Joiners become members within 3 s, and those over the limit retry every
- * second. Each link takes 0.2 MiB, and its queued data as much again.
+ * second. Each link takes 0.2 MiB, plus another 0.2 MiB for its queued data.
  */
 export const MAX_NON_MEMBERS = 128;
 /** A non-member keeps its link for at least this long before another non-member can evict it. */

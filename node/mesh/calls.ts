@@ -83,7 +83,7 @@ function channelOf(stream: Stream): Channel {
   return byteStream(stream, { maxBufferSize: 2 * CHUNK_BYTES });
 }
 
-/** Wraps a libp2p stream as a Node.js `Duplex`. Little should be in flight, so it aborts if data piles up either way. */
+/** Wraps a libp2p stream as a Node.js `Duplex`. It expects little data, and aborts if a read or write buffer fills. */
 function duplexOf(stream: Stream): Duplex {
   const end = (): void => abort(stream, new Error("the stream has ended"));
   const duplex = new Duplex({

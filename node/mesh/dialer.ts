@@ -16,7 +16,7 @@ import type { Reachable } from "./network.ts";
 import { NotAtRelaysError, Routes, type Topology } from "./routes.ts";
 
 /**
- * The time between dial rounds, with +-50 % jitter. Shorter rounds repair links sooner; longer ones spare the network
+ * The interval of the dial loop, with +-50 % jitter. A lower value would repair links sooner, but burden the network
  * after a mass crash.
  */
 const ROUND_MS = 1000;
@@ -27,11 +27,11 @@ const REDISCOVER_MS = 5000;
  * load.
  */
 const REDISCOVER_NAMES_MS = 60_000;
-/** The most seed addresses dialled per round. They are chosen at random from what may be thousands of pods. */
+/** The most seed addresses dialled in one pass. They are chosen at random from what may be thousands of pods. */
 const SEEDS_PER_ROUND = 8;
 /**
- * A round ends when this many seeds have responded. Each handshake costs both sides about 20 ms, and agents that each
- * link to three random others are almost surely connected (Fenner and Frieze, 1982).
+ * One pass over the seeds ends when this many have responded. Each handshake costs both sides about 20 ms, and agents
+ * that each link to three random others are almost surely connected (Fenner and Frieze, 1982).
  */
 const LINKS_PER_ROUND = 3;
 /**
@@ -176,9 +176,7 @@ export class Dialer {
     this.#timer = setTimeout(() => this.#round(), ROUND_MS * (0.5 + Math.random()));
   }
 
-  /**
-   * Runs discovery alongside the dial rounds. Unresponsive DNS can take minutes, and links must be repaired meanwhile.
-   */
+  /** Runs discovery alongside the dial loop. Unresponsive DNS can take minutes, and links must be repaired meanwhile. */
   async #discoverOnce(): Promise<void> {
     this.#discovering = true;
     try {

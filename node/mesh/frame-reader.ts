@@ -59,7 +59,7 @@ async function whilePaused<T>(stream: Stream, entering: Promise<T>): Promise<T> 
   return result;
 }
 
-/** Waits for the rest of a frame. With `hasTimeout`, used while memory is reserved for it, the wait is limited. */
+/** Waits for the rest of a frame. `hasTimeout` limits the wait, and is set while memory is reserved for the frame. */
 async function untilArrived(inbox: Inbox, sizeBytes: number, hasTimeout: boolean): Promise<void> {
   const giveUp = (): void =>
     inbox.fail(new MalformedStream(`a frame of ${sizeBytes} bytes did not arrive within ${LARGE_FRAME_MS} ms`));

@@ -21,7 +21,7 @@ import { readBeforeClosing } from "./write-errors.ts";
 
 export type Host = Libp2p<{ identify: Identify; pubsub: GossipSub; parts: { components: unknown } }>;
 
-/** The only gossipsub topic. It carries runs and their control registers. */
+/** The only gossipsub topic. It carries run records, including their starts, stops and rate changes. */
 export const TOPIC = "loadswarm/1/runs";
 
 /**

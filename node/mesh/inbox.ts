@@ -39,10 +39,7 @@ export class Inbox {
     return first.subarray(0, sizeBytes);
   }
 
-  /**
-   * Scripts and locustfiles send their load from other processes, so this process can limit its heap and save up to 30
-   * MB. That is not done with several agents, because merging their results creates too much garbage for a small heap.
-   */
+  /** Resolves when more bytes may have arrived. Throws if the stream has failed or ended. */
   more(): Promise<void> {
     if (this.#error !== null) throw this.#error;
     if (this.#stream.remoteWriteStatus !== "writable" && this.#stream.readBufferLength === 0)

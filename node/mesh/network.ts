@@ -1,4 +1,4 @@
-// Defines the network interface that the shell uses, and a no-op implementation for a swarm of one agent.
+// Defines the network interface that the agent uses, and a no-op implementation for a swarm of one agent.
 
 import type { Duplex } from "node:stream";
 import type { TimeoutScale } from "../core/agreement/failure-detector/slowdown.ts";
@@ -14,7 +14,7 @@ export interface Network {
   /** This agent's own addresses, which other agents can dial. */
   readonly addresses: readonly string[];
   readonly blobs: BlobNetwork;
-  /** The history, the samples, the shared values and the messages of runs each have a protocol of their own. */
+  /** One protocol each for the history of runs (`calls`), metric samples, and the values and messages that scripts share. */
   readonly calls: CallNetwork;
   readonly samples: CallNetwork;
   readonly values: CallNetwork;
@@ -100,7 +100,7 @@ export interface GossipCounters {
   readonly mesh: number;
 }
 
-/** The callbacks through which a network reports events to the shell and looks up membership. */
+/** The callbacks through which a network reports events to the agent and looks up membership. */
 export interface NetworkEvents {
   /** Returns true if the peer is in the agreed view. */
   isMember(peer: MemberId): boolean;

@@ -39,16 +39,16 @@ const MAX_POINTS = 1000;
 /** The maximum number of series in one message. Longer lists travel in slices. */
 const MAX_LISTED_SERIES = 10_000;
 
-/** The maximum number of texts in the table of one list of series. */
+/** The maximum number of entries in the string table of one list of series. */
 const MAX_STRINGS = 100_000;
 
 /**
- * The maximum number of protobuf messages in one frame. A hello for 10,000 members during a mass failure has about
- * 30,000. Decoding one costs 1 to 8 us.
+ * The maximum number of protobuf messages in one frame. The full state of 10,000 members during a mass failure has
+ * about 30,000. Decoding one message costs 1 to 8 us.
  */
 export const MAX_MESSAGES = 50_000;
 /**
- * The maximum number of entries in all numeric lists of a frame, mostly sketch buckets. A report on a plan of 500
+ * The maximum number of entries in all numeric lists of a frame, mostly histogram buckets. A report on a plan of 500
  * requests has one to two million. If such a report were refused, agents would block each other as hostile.
  */
 export const MAX_NUMBERS = 4_000_000;
@@ -68,7 +68,7 @@ export const LIMITS: Readonly<Record<string, number>> = {
   "Absences.fromMs": MAX_ABSENCES,
   "Absences.untilMs": MAX_ABSENCES,
   "Control.decisions": MAX_DECISIONS,
-  // Each miss is encoded as five numbers.
+  // Each `Miss` is encoded as five numbers.
   "Decision.misses": 5 * MAX_MISSES,
   "Frame.receipts": MAX_RECEIPTS,
   "Receipt.membersGaps": MAX_POSITIONS,

@@ -33,13 +33,13 @@ import {
   peerStatusFromWire,
 } from "./views.ts";
 
-/** The maximum size of a frame. A hello for 10,000 members needs about 4 MB. */
+/** The maximum size of a frame. The full state of a swarm of 10,000 members needs about 4 MB. */
 export const MAX_FRAME_BYTES = 8 * 1024 * 1024;
 
 type Draft = { -readonly [Part in keyof Frame]: Frame[Part] };
 
 /**
- * Encodes a frame. With an authority, this agent's member record is signed and other records carry their known
+ * Encodes a frame. If `authority` is given, this agent's member record is signed and other records carry their known
  * signatures. A record without a known signature is omitted.
  */
 export function encodeFrame(frame: Frame, authority: Authority | null = null): Uint8Array {
@@ -101,7 +101,7 @@ export function* decodeInSlices(
     throw cause instanceof LoadswarmError ? cause : invalid("a frame is not valid protobuf", cause);
   }
   const frame: Draft = {};
-  // The peer status is decoded first, because it gives the base window to which other window numbers are relative.
+  // Decode the peer status first, because the frame's time window numbers are offsets from the time in that status.
   const peerStatus = message(wire, "peerStatus");
   if (peerStatus !== null) frame.peerStatus = peerStatusFromWire(peerStatus);
   addViews(frame, wire, baseOf(frame.peerStatus));

@@ -1,4 +1,4 @@
-// Converts the decisions of a run and their receipts to and from their wire form.
+// Converts a run's decisions (changes of rate or participants) and their acknowledgements to and from wire form.
 
 import type { Receipt } from "../core/frame.ts";
 import type { Decision, Miss } from "../core/records.ts";

@@ -1,4 +1,4 @@
-// Converts handovers to and from their wire form, in which the ranges are one list of numbers.
+// Converts `Handover` messages to and from their wire form, in which the iteration ranges are one list of numbers.
 
 import { type Handover, HANDOVER_KINDS } from "../core/frame.ts";
 import { choice, count, counts, identifier, invalid, type Loose, MAX_TIME_MS, number } from "./check.ts";
@@ -10,7 +10,7 @@ export function handoverToWire(handover: Handover): Loose {
   return { ...handover, kind: HANDOVER_KINDS.indexOf(handover.kind), ranges };
 }
 
-/** Decodes a handover. The core checks that the ranges lie within their pools, because only it knows the plan. */
+/** Decodes a handover of iterations. The core checks the bounds of its ranges, because only the core knows the plan. */
 export function handoverFromWire(wire: Loose): Handover {
   const numbers = counts(wire, "ranges");
   if (numbers.length % NUMBERS_PER_RANGE !== 0) throw invalid("a handover has an incomplete range");

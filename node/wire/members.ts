@@ -1,4 +1,4 @@
-// Converts member records to and from their wire form. With an authority, each record carries its member's signature.
+// Converts member records to and from their wire form. Given an `Authority`, each carries its member's signature.
 
 import type { MemberRecord } from "../core/records.ts";
 import { MAX_WORKERS } from "./bounds.ts";
@@ -27,10 +27,7 @@ const MIN_WEIGHT = 0.001;
 /** The number of signatures that are verified between yields, which takes about 10 ms. */
 const SLICE = 64;
 
-/**
- * Encodes a member record. With an authority, a record without a known signature is omitted, as no peer would accept
- * it.
- */
+/** Encodes a member record. If `authority` knows no signature for it, it is omitted, as no peer would accept it. */
 export function memberToWire(member: MemberRecord, authority: Authority | null): Loose[] {
   const signature = authority?.signatureOf(member);
   if (signature === null) return [];
@@ -39,7 +36,7 @@ export function memberToWire(member: MemberRecord, authority: Authority | null):
 }
 
 /**
- * Decodes member records. With an authority, only records signed by their member are kept. The generator yields
+ * Decodes member records. If `authority` is given, only records signed by their member are kept. The generator yields
  * periodically, because verifying thousands of signatures takes half a second.
  */
 export function* membersFromWire(

@@ -168,7 +168,7 @@ function sketchFromWire(wire: Loose | null): SketchData {
   return {
     index,
     count: times,
-    // The sum is rounded to the sketch's grid whatever a peer sends, because only sums on that grid add up exactly.
+    // Round a peer's sum to the fixed precision of histograms (`onGrid`), because only such sums add up exactly.
     sum: onGrid(number(wire, "sum", 0, MAX_SUM_MS)),
     min: number(wire, "min", 0, MAX_SUM_MS),
     max: number(wire, "max", 0, MAX_SUM_MS),

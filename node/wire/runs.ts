@@ -126,8 +126,8 @@ export function forgottenFromWire(wire: Loose): ForgottenRun {
 }
 
 /**
- * Caches validated plans by hash, because every hello repeats the plans of all runs. The references are weak because a
- * parsed plan can take 8 MiB.
+ * Caches validated plans by hash, because every full-state frame repeats the plans of all runs. The references are weak
+ * because a parsed plan can take 8 MiB.
  */
 const knownPlans = new Map<string, WeakRef<Plan>>();
 const MAX_KNOWN_PLANS = 64;

@@ -221,7 +221,7 @@ function latenciesFromWire(wire: Loose | null): SketchData {
   return packedSketch(bucketsFromWire(wire, 0, BUCKETS - 1), onGrid(ms("sum")), ms("min"), ms("max"));
 }
 
-/** Returns the packed buckets of a sketch, and throws unless all of them lie between `first` and `last` inclusive. */
+/** Returns the packed buckets of a histogram, and throws unless all of them lie between `first` and `last` inclusive. */
 function bucketsFromWire(wire: Loose, first: number, last: number): string {
   const { buffer, byteOffset, byteLength } = bytes(wire, "buckets");
   const packed = Buffer.from(buffer, byteOffset, byteLength).toString("latin1");

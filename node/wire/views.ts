@@ -31,10 +31,7 @@ import {
   required,
 } from "./check.ts";
 
-/**
- * The window length used to compute a frame's base. It is part of the wire format and independent of the core's
- * windows.
- */
+/** The length of a time window, as used by `baseOf`. It is part of the wire format, so it does not follow `WINDOW_MS`. */
 const BASE_MS = 500;
 /** A window number above this is invalid: 2^40 half seconds are 17,000 years. */
 const MAX_WINDOW = 2 ** 40;
@@ -46,7 +43,7 @@ const MAX_SLOWDOWN = 64;
 const RANKS = [0, 0, 2] as const;
 const KINDS = ["none", "silent", "closed"] as const;
 
-/** Returns a frame's base: the window to which its other window numbers are relative. */
+/** Returns the time window in which a frame was sent. The frame's other window numbers are offsets from this base. */
 export function baseOf(peerStatus: Frame["peerStatus"]): number {
   return peerStatus === undefined ? 0 : Math.floor(peerStatus.sentAtMs / BASE_MS);
 }

@@ -1,11 +1,12 @@
-// Holds one agent's state in one lineage, and connects its parts. docs/internals/membership.md explains them by example.
+// Holds one agent's state in one lineage (a swarm's sequence of member lists, or views), and connects the parts below.
+// docs/internals/membership.md explains them by example.
 //
 //   failure-detector/  turns silence and closed links into suspicions, and suspicions into the excluded members.
 //   consensus/         votes on the next view, which drops the excluded members and admits those that ask to join.
 //   lease/             counts heartbeats, to say until when this agent may send load and when another's stripe is free.
 //
-// Input is only recorded, and `turn` draws the conclusions. A wrong suspicion costs a view but never causes too much
-// load, because that depends on the lease and the ballots alone. Try any change on the simulator in sim/.
+// Input is only recorded, and `turn` draws the conclusions. A wrong suspicion causes a needless view but never too much
+// load, because the load depends on the lease and the ballots alone. Try any change on the simulator in sim/.
 
 import type { Segment } from "../../plan/schedule/schedule.ts";
 import { assert } from "../assert.ts";
@@ -36,7 +37,7 @@ import { type Step, Timeline } from "./lease/timeline.ts";
 /** A shared default for lists that a frame omits, which avoids allocating an empty array for every frame. */
 const EMPTY_LIST: readonly never[] = [];
 
-/** Combines the consensus, failure detection and lease state that one agent keeps for one lineage. */
+/** Combines one agent's consensus, failure detection and lease state for one swarm. */
 export class Agreement {
   readonly lineage: Lineage;
   readonly idleMode: IdleMode;
@@ -60,20 +61,20 @@ export class Agreement {
   #commits: Commit[] = [];
   readonly #adopted: Adopted[] = [];
   #window = Number.NEGATIVE_INFINITY;
-  /** The window of this agent's last heartbeat, or the window in which it adopted the view if that is later. */
+  /** The time window in which this agent last sent a heartbeat or adopted a view. */
   #sentWindow: number;
   /** The timeout factor that this agent requests for its lack of CPU, and whether any of its runs needs a lease. */
   #ownSlowdown = 1;
   #needsLease = false;
   /** This agent has been receiving heartbeats in its current role (member or non-member) since this window. */
   #hearsSinceWindow: number;
-  /** True if input has arrived since the last turn that may change the desired view, a ballot or the planned shares. */
+  /** True if input that may change the desired view, a ballot or the load shares has arrived since the last `turn`. */
   #isStale = true;
   /** This agent's position in the current view, or -1 while it is not a member. */
   #position: number;
-  /** Dead agents that this agent replaced by restarting. Until it is a member, it votes in place of the newest one. */
+  /** The dead agents that this restarted agent replaces. Until it is admitted, it votes in place of the newest. */
   #predecessors: readonly MemberId[] = [];
-  /** No turn is needed before this swarm time unless new input arrives. */
+  /** `turn` has nothing to do before this swarm time unless new input arrives. */
   #nextTurnMs = Number.NEGATIVE_INFINITY;
 
   constructor(
@@ -149,7 +150,7 @@ export class Agreement {
     return hasUpdates || this.#dependsOnShortLease(nowMs) || this.idleMode.isActivating(nowMs);
   }
 
-  /** Returns true if the short lease applies and needs quick heartbeats. During a CPU shortage, only if a run needs it. */
+  /** Returns true if the lease is shortened, so heartbeats are urgent. In a CPU shortage, a run must also need the lease. */
   #dependsOnShortLease(nowMs: number): boolean {
     const window = windowOf(nowMs);
     if (!this.#lease.isShort(window)) return false;
@@ -242,7 +243,7 @@ export class Agreement {
     return stripeOfShare(this.#self, this.#timeline.at(nowMs)).width;
   }
 
-  /** Returns the newest view in effect, or an older one while this agent waits to take over load. Null if there is none. */
+  /** Returns the newest view in effect. While this agent waits to take over load, returns the earlier view, or null. */
   followed(nowMs: number): AgreedView | null {
     return this.#timeline.at(nowMs).followed;
   }
@@ -252,7 +253,7 @@ export class Agreement {
     return this.#timeline.at(nowMs).holders.some((holder) => holder.id === id);
   }
 
-  /** Returns the swarm time since which `segments()` is reliable, meaning that no other member took over part of it. */
+  /** Returns the swarm time from which `segments()` is reliable. Before it, others may have taken over this agent's load. */
   shareKeptSinceMs(): number {
     return this.#timeline.keptSinceMs;
   }
@@ -265,7 +266,7 @@ export class Agreement {
     return this.#timeline.segments();
   }
 
-  /** Returns true if a quorum of the newest view has sent a heartbeat under it, and so can go on by itself. */
+  /** Returns true if a quorum has sent heartbeats under the newest view, so that the view works without this agent. */
   isAdoptedByQuorum(): boolean {
     const { view } = this;
     const adopted = emptyBitset(view.size);
@@ -340,7 +341,7 @@ export class Agreement {
   }
 
   /**
-   * Advances the state to `nowMs` for a turn that was due at `dueMs`. Returns true if the planned shares changed.
+   * Advances the state to `nowMs`. `dueMs` is when the call was due. Returns true if the planned load shares changed.
    *
    * New input is evaluated only if `decides` is true. The results can only be sent with the next frame, so evaluating
    * the input any earlier would waste CPU time.
@@ -397,7 +398,7 @@ export class Agreement {
     return isChanging && isEmpty(this.#suspicions.excluded());
   }
 
-  /** Returns true if input has arrived that no turn has evaluated yet. */
+  /** Returns true if input has arrived that `turn` has not evaluated yet. */
   isUndecided(): boolean {
     return this.#isStale;
   }
@@ -445,7 +446,7 @@ export class Agreement {
     this.#heartbeatDebounce.setPending(this.idleMode.isHeartbeatWindow(window) ? window : null);
   }
 
-  /** Leaves idle mode. The current window is started again, so that the next turn sends a heartbeat at once. */
+  /** Leaves idle mode. Resetting `#window` makes the next call of `turn` send a heartbeat at once. */
   #becomeActive(nowMs: number): void {
     this.#failureDetector.becomeActive(nowMs);
     this.#window = Number.NEGATIVE_INFINITY;
@@ -463,8 +464,8 @@ export class Agreement {
   }
 
   /**
-   * Passes the sets of present and mute members on to `Suspicions`. Presence is unknown in idle mode, and for a few
-   * windows after idle mode ends or this agent joins.
+   * Tells `Suspicions` which members have sent heartbeats recently (`present`) and which have long sent none (`mute`).
+   * Presence is unknown in idle mode, and for a few windows after idle mode ends or this agent joins.
    */
   #updatePresence(): void {
     const window = this.#window;
@@ -534,7 +535,7 @@ export class Agreement {
     }
   }
 
-  /** A restarted agent votes to remove its predecessor only if the change also admits it, since a quorum may need it. */
+  /** A restarted agent votes to remove its dead predecessor only if it is admitted too, since a quorum may need its vote. */
   #keepsVote({ removed, added }: ViewChange, voter: number): boolean {
     if (voter === this.#position || this.#requests.isLeaving(this.#self)) return true;
     return !removed.includes(voter) || added.some(({ id }) => id === this.#self);
@@ -557,7 +558,7 @@ export class Agreement {
     this.#watchNeighbours(nowMs);
     for (const { id } of commit.change.added) this.#failureDetector.reset(id, nowMs);
     this.requestsChanged();
-    // The new view may shrink this agent's share immediately, so the next turn is due now.
+    // The new view may shrink this agent's share of the load immediately, so `turn` must run now.
     this.#nextTurnMs = Number.NEGATIVE_INFINITY;
     // A heartbeat for a past window would claim that the view was adopted earlier than it was. If the window has
     // changed since the last turn, the next turn sends the heartbeat.

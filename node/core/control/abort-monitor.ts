@@ -80,7 +80,7 @@ export class AbortMonitor {
     return this.#runs.active(nowMs).filter(({ control, spec }) => control.startAtMs !== null && mayEndEarly(spec.plan));
   }
 
-  /** Returns whether this agent is one of the members that monitor the run. An agent that is too old for it never is. */
+  /** Returns whether this agent is one of the members that monitor the run. Agents too old for the run are never chosen. */
   isMonitor(run: RunId): boolean {
     const { agreement } = this.#membership;
     const spec = this.#runs.get(run)?.spec ?? {};

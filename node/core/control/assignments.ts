@@ -17,8 +17,8 @@ import { Decisions } from "./decisions.ts";
 import type { GracefulLeave } from "./graceful-leave.ts";
 
 /**
- * The engine's lease ends this much earlier than the real one, which is more than its clock's rounding. The engine
- * still sends an arrival that is due exactly at the lease's end, and the next owner may send that arrival too.
+ * The engine's lease ends this much earlier than the agent's, a margin that exceeds the rounding of the engine's clock.
+ * Otherwise both this engine and the next owner could start an iteration that is due exactly at the lease's end.
  */
 const LEASE_MARGIN_MS = 0.01;
 
@@ -82,7 +82,7 @@ export class Assignments {
       // forwarding below skips the sender.
       if (merged.control.stopAtMs !== null && received.control.stopAtMs !== merged.control.stopAtMs)
         this.#out.send(from, { runs: [merged] });
-      // The run continues in another lineage, so this agent's assignment ends now.
+      // The run continues in another swarm, so this agent's assignment ends now.
       if (known !== undefined && !this.#runs.isOurs(merged)) this.#assign(known, nowMs);
       // A run that ended before this agent learned of it needs no assignment.
       if (known !== undefined || nowMs < endAtMs(merged)) this.#assign(merged);
@@ -90,9 +90,10 @@ export class Assignments {
     if (changed.length > 0) this.#out.spread({ runs: changed }, from);
     for (const run of changed) {
       const duplicate = this.#runs.duplicateToEnd(run, nowMs);
-      // `Publisher` handles a duplicate that is waiting or has started, because a single member must decide that case.
+      // Leave a duplicate run that is waiting or has started to `Publisher`, because a single member must decide that
+      // case.
       if (duplicate === null || nowMs >= (duplicate.control.startAtMs ?? Number.NEGATIVE_INFINITY)) continue;
-      // Every agent that knows both runs withdraws the same one, so the withdrawal is not announced.
+      // Every agent that knows both duplicates withdraws the same run, so the withdrawal need not be announced.
       const gone = this.#runs.merge(withdrawn(duplicate), nowMs);
       if (gone !== null) this.#assign(gone);
     }
@@ -175,7 +176,8 @@ export class Assignments {
     const share = this.#segmentsOf(run);
     if (share === null) return;
     const own = this.decisions.narrowed(run, share);
-    // If this engine started late, delay its takeovers by that lag, or it would repeat arrivals that others have sent.
+    // If this engine started late, it also takes over load `lagMs` later, or it would repeat iterations of other
+    // agents.
     const lagMs = this.#startsMs.getOrInsert(run.spec.id, startAtMs) - startAtMs;
     const segments = lagMs > 0 ? withLaterGains(own, lagMs) : own;
     assertWithin(segments, share);
@@ -207,7 +209,7 @@ export class Assignments {
   }
 }
 
-/** The first segment is exempt from the order check, because its time may be later after swarm time has jumped back. */
+/** Asserts that `segments` are ordered and within `share`. The first may be out of order if swarm time jumped back. */
 function assertWithin(segments: readonly Segment[], share: readonly Segment[]): void {
   segments.forEach(({ fromMs, stripe }, i) => {
     assert(i < 2 || segments[i - 1]!.fromMs <= fromMs, "the segments of an assignment go forward in time");

@@ -23,7 +23,7 @@ interface Seen extends Counted {
   bad: number;
 }
 
-/** The weight, share and members from just before the weight was lowered. */
+/** This agent's weight, its fraction of the load and the swarm's members just before the weight was lowered. */
 interface Before {
   readonly weight: number;
   readonly share: number;
@@ -87,9 +87,8 @@ export class Capacity {
   }
 
   /**
-   * Returns whether the last decrease moved no load away because the other members lowered their weights too. Further
-   * decreases would then change the view for nothing. A share that has grown because members left does not count as
-   * such a case.
+   * Returns true if the last weight decrease moved no load away, because the other members lowered their weights too.
+   * Further decreases would then change the view for nothing. Members that have left since are not compared.
    */
   #movedNothing(share: number, view: AgreedView): boolean {
     const before = this.#before;
@@ -107,7 +106,7 @@ export class Capacity {
   #raise(nowMs: number): number | null {
     if (this.#weight >= this.#fullWeight) return null;
     const next = Math.min(this.#fullWeight, this.#weight * (1 + CAPACITY.step));
-    // Weights just below the ceiling are avoided too.
+    // Also avoid weights just below `#ceiling`, the last weight that overloaded this agent.
     if (next > this.#ceiling * (1 - CAPACITY.step / 2) && nowMs < this.#ceilingUntilMs) return null;
     this.#before = null;
     this.#notBeforeMs = nowMs + CAPACITY.pauseMs;
@@ -122,9 +121,9 @@ export class Capacity {
 }
 
 /**
- * Returns the factor that reduces this agent's share to about `kept` of its size. Lowering a weight also lowers the
- * total, so an agent with over half of the load needs a smaller factor. Other agents use `kept`, since all may be
- * saturated.
+ * Returns the weight factor that shrinks this agent's `share` of the load to about `kept` times its size. Lowering a
+ * weight also lowers the total, so an agent with over half of the load needs a factor below `kept`. An agent with a
+ * smaller share simply uses `kept`, since all agents may be saturated.
  */
 function weightFactor(kept: number, share: number): number {
   return share <= 0.5 || share >= 1 ? kept : (kept * (1 - share)) / (1 - share * kept);

@@ -1,8 +1,8 @@
-// Makes sure that no arrival is sent twice when members learn late of a "decision": a change of a run's rate, or of
+// Makes sure that no iteration starts twice when members learn late of a "decision": a change of a run's rate, or of
 // which members take part. Each decision is tracked until every member with load has it or has lost its lease.
 //
-// Decisions are stored in the run's record. Members gossip receipts, which say by when each of them knew a decision,
-// and skip every stripe that another member may have used before it knew (misses.ts).
+// Decisions are stored in the run's record. Members gossip receipts, which say by when each of them knew a decision.
+// They skip every part of the load that another member may have sent before it knew (misses.ts).
 
 import type { Segment } from "../../plan/schedule/schedule.ts";
 import type { Step } from "../agreement/lease/timeline.ts";
@@ -35,7 +35,7 @@ export interface Deps {
 
 interface Tracked {
   readonly receipts: Receipts;
-  /** This agent's shares since the decision arrived. They are copied because `Agreement` soon forgets old steps. */
+  /** This agent's load shares since the decision arrived. They are copied because `Agreement` soon forgets old steps. */
   steps: readonly Step[];
   hasQuorum: boolean;
 }
@@ -79,8 +79,8 @@ export class Decisions {
   }
 
   /**
-   * Sends a new peer the decisions that it may lack. Later decisions are forwarded at once. So a peer always has a
-   * member's decisions before it gets the heartbeat that lets it take over load from that member.
+   * Sends a newly linked peer the changes to runs (decisions) that it may lack. Later ones are forwarded at once. So a
+   * peer always has a member's decisions before it gets the heartbeat that lets it take over load from that member.
    */
   linkUp(peer: MemberId, nowMs: number): void {
     const { out, runs, membership } = this.#deps;
@@ -136,7 +136,7 @@ export class Decisions {
     const { receipts, steps, hasQuorum } = this.#track(run, decision);
     const zoning = zoningOf(run.spec, this.#deps.membership.members);
     if (hasQuorum) return missesOf(run, decision, steps, receipts.knownByMs, zoning);
-    // Until a quorum has the decision, do not send more because of it: a member that takes over might not know of it.
+    // Raise no load until a quorum knows of the change, because a member that takes over the load might not know of it.
     const { fromMs, mayRaise } = divergenceOf(run, decision);
     return mayRaise ? [wholeCircle(fromMs, NEVER)] : missesOf(run, decision, steps, new Map(), zoning);
   }
@@ -154,13 +154,13 @@ export class Decisions {
     this.#hasNews = false;
     while (all.length > 0) {
       const frame = { receipts: all.splice(0, MAX_RECEIPTS) };
-      // Skip excluded members, because a member that does not have the decision yet may take over their load.
+      // Send no receipts to excluded members: a member that does not know the decision yet may take over their load.
       for (const peer of out.links) if (!agreement.isExcluded(peer)) out.send(peer, frame);
     }
   }
 
   /**
-   * Stores the final list of skipped stripes in the run's record, for agents that join later. Only the oldest member
+   * Stores in the run's record which parts of the load were skipped, for agents that join later. Only the oldest member
    * does so, because it has seen the most views. Returns true if the run has changed.
    */
   #close(run: RunRecord, nowMs: number): boolean {

@@ -1,5 +1,5 @@
-// Leaves the swarm gracefully. The share moves to other members first, then iterations finish and results are handed
-// over. After that the agent may exit.
+// Leaves the swarm gracefully. First this agent's share of the load moves to other members. Then its iterations finish
+// and its results are handed over. After that the agent may exit.
 
 import {
   DRAIN_MS,
@@ -25,7 +25,7 @@ export class GracefulLeave {
   readonly #runs: Runs;
   readonly #results: Results;
   #begunMs = NEVER;
-  /** This agent's share ends at this swarm time. */
+  /** This agent's share of the load ends at this swarm time. */
   #atMs = NEVER;
   #isDone = false;
   /** True once a quorum is known to have adopted a view without this agent. */
@@ -43,7 +43,7 @@ export class GracefulLeave {
     this.#membership.leave();
   }
 
-  /** Returns when this agent's share ends, or Infinity if that is not known yet. */
+  /** Returns when this agent's share of the load ends, or Infinity if that is not known yet. */
   atMs(): number {
     return this.#atMs;
   }
@@ -57,7 +57,7 @@ export class GracefulLeave {
     return isAgreed ? this.#atMs + DRAIN_MS : Number.NEGATIVE_INFINITY;
   }
 
-  /** Advances the leave. Returns true once, when the agent may exit. `isHandedOver` delays that up to the drain time. */
+  /** Advances the leave. Returns true once, when the agent may exit. It waits up to `DRAIN_MS` for `isHandedOver`. */
   turn(nowMs: number, isHandedOver = (): boolean => true): boolean {
     if (this.#begunMs === NEVER || this.#isDone) return false;
     if (this.#atMs === NEVER) this.#atMs = this.#endMs(nowMs);
@@ -91,8 +91,8 @@ export class GracefulLeave {
   }
 
   /**
-   * Returns true if the leave should wait briefly. A pending vote may still admit this agent and give it load that
-   * nobody would send. Or the agent has just started, and may be the only one that knows a run.
+   * Returns true if the leave should wait briefly, for one of two reasons. A pending vote may still admit this agent
+   * and give it load that nobody would send. Or the agent has just started, and may be the only one that knows a run.
    */
   #isStillJoining(nowMs: number): boolean {
     const { agreement, hasRequestedJoin } = this.#membership;
@@ -123,8 +123,8 @@ export class GracefulLeave {
         .filter((run) => this.#runs.isOurs(run) && this.#results.hasReported(run.spec.id, id))
         .every((run) => this.#results.isDone(run.spec.id, id));
     if (!isHandedOver()) return false;
-    // A run that was stopped before its first report may still have sent load. That holds even for a stop time just
-    // before the start, because the stop may have arrived late.
+    // A run that was stopped before its first report may still have sent load. Even a stop time just before the run's
+    // start does not rule that out, because the stop may have arrived late.
     const mayHaveSent = (run: RunRecord): boolean =>
       endAtMs(run) > run.control.startAtMs! || nowMs < run.control.startAtMs! + FIRST_REPORT_MS;
     const tookPart = (run: RunRecord): boolean => this.#runs.isOurs(run) && endAtMs(run) > fromMs && mayHaveSent(run);

@@ -1,8 +1,8 @@
-// Computes the arrivals that members may send because they missed a decision, and removes those from this agent's
-// share.
+// Computes the load that members may send because they missed a change to a run (a "decision"), and removes that load
+// from this agent's share.
 //
-// A member that missed a change in who takes part uses a different stripe than the others expect. A member that missed
-// a rate change is ahead or behind in the arrival numbers, which matters once another member takes over its stripe.
+// A member that missed a change in who takes part sends a different part of the load than the others expect. A member
+// that missed a rate change is ahead or behind in the iteration numbers, which matters once another member takes over.
 
 import { curveOf } from "../../plan/schedule/curve.ts";
 import { factorAt, factorsOf, scaled } from "../../plan/schedule/scaling.ts";
@@ -20,7 +20,7 @@ import { hash32 } from "../view/rings.ts";
 const NEVER = Number.POSITIVE_INFINITY;
 const WHOLE: Stripe = { low: 0, width: CIRCLE };
 
-/** A member that missed the decision may deviate from `fromMs` on, at up to `maxFactor` times the planned rate. */
+/** A member that missed a change to the run may deviate from `fromMs` on, at up to `maxFactor` times the planned rate. */
 interface Divergence {
   readonly fromMs: number;
   readonly maxFactor: number;
@@ -34,7 +34,7 @@ export function divergenceOf(run: RunRecord, decision: Decision): Divergence {
   if (rate === undefined) return { fromMs: decision.fromMs, maxFactor: 0, mayRaise: false };
   const factors = scaling?.factors ?? [];
   const sinceMs = (atMs: number): number => Math.max(0, Math.ceil(atMs - startAtMs));
-  // A rate change replaces earlier ones that its author had not seen, and the previous one if that had not begun yet.
+  // A rate change replaces earlier changes that its author had not seen, and the previous change if it had not begun.
   const replaced = decisions.filter((one) => {
     if (one === decision || one.rate === undefined) return false;
     if (one.decidedAtMs === rate.previousMs) return factorAt(factors, sinceMs(one.fromMs)) !== one.rate.factor;
@@ -55,7 +55,7 @@ export function isOverruled({ control: { decisions = [] } }: RunRecord, decision
   return atMs !== decision.decidedAtMs;
 }
 
-/** Returns the stripes that members may use while they lack the decision. `knownByMs` says when each member had it. */
+/** Returns the parts of the load that members may send until they learn of `decision`, at the times in `knownByMs`. */
 export function missesOf(
   run: RunRecord,
   decision: Decision,
@@ -96,7 +96,7 @@ function absencesBefore(absences: readonly Absence[], decidedAtMs: number): Abse
     .map((one) => (one.untilMs - RETURN_LEAD_MS < decidedAtMs ? one : { ...one, untilMs: NEVER }));
 }
 
-/** Returns a miss that covers all arrivals, so that no member sends anything in that period. */
+/** Returns a `Miss` that covers the whole load, so that no member sends anything from `fromMs` to `untilMs`. */
 export function wholeCircle(fromMs: number, untilMs: number): Miss {
   return { memberHash: 0, stripe: WHOLE, fromMs, untilMs };
 }
@@ -106,7 +106,7 @@ export function bounded(misses: readonly Miss[]): readonly Miss[] {
   return [misses.reduce((a, b) => wholeCircle(Math.min(a.fromMs, b.fromMs), Math.max(a.untilMs, b.untilMs)))];
 }
 
-/** Extends each miss until the run has passed the arrival number that a member still at the old rate may have reached. */
+/** Extends each `Miss` until the run has passed the iteration that a member still at the old rate may have reached. */
 export function untilCaughtUp(run: RunRecord, decision: Decision, misses: readonly Miss[]): readonly Miss[] {
   if (decision.rate === undefined || misses.length === 0) return misses;
   const [startAtMs, factors] = [startMsOf(run), run.control.scaling?.factors ?? []];
@@ -128,7 +128,7 @@ export function untilCaughtUp(run: RunRecord, decision: Decision, misses: readon
   return misses.map((miss) => ({ ...miss, untilMs: endsMs.get(miss.untilMs)! }));
 }
 
-/** Removes the stripes of `misses` from `segments`. The member `self` keeps a stripe that no other member has used. */
+/** Removes the load in `misses` from `segments`. The member `self` keeps load that only it may have sent. */
 export function withoutMisses(segments: Segment[], misses: readonly Miss[], self: MemberId | null): Segment[] {
   if (misses.length === 0) return segments;
   const ownHash = self === null ? null : hashOf(self);
@@ -136,7 +136,7 @@ export function withoutMisses(segments: Segment[], misses: readonly Miss[], self
   for (const atMs of instantsFrom(segments[0]!.fromMs, [...segments, ...misses])) {
     const current = misses.filter(({ fromMs, untilMs }) => fromMs <= atMs && atMs < untilMs);
     const whole = stripeAt(segments, atMs);
-    // Our own miss is harmless only while our stripe is unchanged, since each thread then knows what it has sent.
+    // Ignore this agent's own misses only while its stripe is unchanged, because each thread then knows what it sent.
     const foreign = current.filter(({ memberHash, stripe }) => memberHash !== ownHash || !isSame(stripe, whole));
     const stripe = isSame(gapIn(whole, foreign), whole) ? whole : gapIn(whole, current);
     if (narrowed.length === 0 || !isSame(stripe, narrowed.at(-1)!.stripe)) narrowed.push({ fromMs: atMs, stripe });

@@ -45,7 +45,7 @@ export class Publisher {
   /** Returns what `publish` would return, but stores no run. */
   draft(input: Extract<In, { kind: "publish" }>, nowMs: number, stays: boolean, waitedMs = 0): Published {
     const { plan, document, planHash, keyHash, permit, level } = input;
-    // Count a short wait towards the delay before the start. A long wait shows a busy swarm, which needs the full
+    // Subtract a short wait from the delay before the start. A long wait indicates a busy swarm, which needs the full
     // delay.
     const askedAtMs = waitedMs <= this.#startLeadMs / 2 ? nowMs - waitedMs : nowMs;
     const startAtMs = askedAtMs + Math.max(this.#leadMs(plan), input.leadMs ?? 0);
@@ -115,7 +115,7 @@ export class Publisher {
     // Without a majority, the members that generate the load would receive the change long after it was due.
     if (!this.#membership.agreement.seesMajority(nowMs)) return { kind: "noQuorum" };
     const sinceMs = (atMs: number | null) => (startAtMs === null || atMs === null ? 0 : Math.ceil(atMs - startAtMs));
-    // Keep earlier rate changes that take effect before this one can have reached about half of the members.
+    // Keep the earlier rate changes that take effect before about half of the members can have received the new one.
     const changed = changedFrom(
       scaling?.factors ?? [],
       sinceMs(fromMs),
@@ -190,7 +190,7 @@ export class Publisher {
     return this.#membership.agreement.lineage.id;
   }
 
-  /** Applies a change by this agent to a run's control register and returns the merged run. */
+  /** Applies a change by this agent to `run.control` and returns the merged run. */
   amend(run: RunRecord, change: Partial<RunControl>, nowMs: number): RunRecord {
     const sequence = run.control.sequence + 1;
     const control = { ...run.control, ...change, sequence, author: this.#self };

@@ -1,7 +1,7 @@
 // Holds back a new run until a quorum has responded to a query. An agent notices the loss of most members only after
-// about two seconds. A run that it accepted in that time would send nothing, and would keep the agent in its lineage.
+// about two seconds. A run accepted in that time would send nothing, and would keep the agent from joining a new swarm.
 //
-// For a plan of flows the same query starts the members' load threads, and the run is also held until those are warm.
+// If the plan needs no preparation, the same query starts the members' load threads, and the run waits for those too.
 
 import type { In } from "../events.ts";
 import { CONFIRM_AGAIN_MS, CONFIRM_TIMEOUT_MS, MAX_WARM_UP_WAIT_MS, WARM_UP_POLL_MS } from "../limits.ts";
@@ -89,8 +89,8 @@ export class QuorumGate {
     if (request.confirmedAtMs !== null) return this.#decideWhenWarm(request, request.confirmedAtMs, nowMs, localMs);
     if (!agreement.hasQuorum(nowMs)) return false;
     if (!this.#isConfirmed(request)) {
-      // A large, slow swarm may miss the deadline, so accept a lease instead. One from before a loss has expired by
-      // now.
+      // A large, slow swarm may miss the deadline, so a lease counts too. Any lease from before a failure has expired
+      // by now.
       if (localMs >= request.deadlineMs && !agreement.hasLease(nowMs)) return false;
       if (localMs < request.deadlineMs) {
         if (localMs >= request.queryAtMs) this.#query(request, CONFIRM_AGAIN_MS, nowMs, localMs);

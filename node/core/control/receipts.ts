@@ -7,7 +7,7 @@ import { fits, listed, positionsOf } from "../view/bitset.ts";
 import type { Chain } from "../view/chain.ts";
 import type { AgreedView } from "../view/view.ts";
 
-/** Times are rounded up to this step, so that most members share one receipt. That can skip up to one more step of load. */
+/** Times are rounded up to this step, so that most members fit in one receipt. Up to this much more load may be skipped. */
 const STEP_MS = 250;
 
 export class Receipts {

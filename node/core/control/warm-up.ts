@@ -1,8 +1,8 @@
 // Keeps load away from this agent until it can send it. Load threads start only when a run needs them, which takes a
 // fraction of a second on an idle machine and many seconds on a busy one.
 //
-// Before a plan of flows is published, the members start their threads (quorum-gate.ts). A newcomer asks to join only when
-// it is ready for the swarm's runs, so the members keep their shares until then.
+// Before a plan that needs no preparation is published, the members start their threads (quorum-gate.ts). A newcomer
+// asks to join only when it is ready for the swarm's runs, so the members keep their shares of the load until then.
 
 import { MAX_JOIN_WAIT_MS, MAX_URGENT_JOIN_WAIT_MS } from "../limits.ts";
 import type { Membership } from "../membership/membership.ts";
@@ -61,7 +61,7 @@ export class WarmUp {
     return true;
   }
 
-  /** Wait less if only one member is staying, because its runs end if it leaves before this agent has asked to join. */
+  /** Wait less if only one member remains, because the runs end if that member leaves before this agent asks to join. */
   #maxWaitMs(): number {
     const { agreement, members } = this.#deps.membership;
     const staying = agreement.view.ids.filter((id) => members.get(id)?.state === "alive");

@@ -24,9 +24,7 @@ export class WeightController {
   #canCarry: number;
   /** The fraction of its capacity that the agent requests. It is 1 except while the agent ramps up after joining. */
   #fraction = 1;
-  /**
-   * The agent's share has matched the requested fraction since this time. The value is null while it does not match.
-   */
+  /** Since when the agreed view has given this agent the weight that it requested, or null while the two differ. */
   #carriesSinceMs: number | null = null;
 
   constructor(self: MemberId, threads: number, membership: Membership, runs: Runs) {
@@ -50,7 +48,7 @@ export class WeightController {
     this.#capacity.forget(run);
   }
 
-  /** Starts ramp-in if the load per thread is high. Call this just before the agent requests to join or rejoin. */
+  /** Starts at a reduced weight if the load per thread is high. Call this just before the agent asks to join or rejoin. */
   beforeJoinRequest(nowMs: number): void {
     const { agreement } = this.#membership;
     if (agreement.isMember()) return;

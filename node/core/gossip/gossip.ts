@@ -39,10 +39,7 @@ export interface Deps {
   sendState(peer: MemberId): void;
 }
 
-/**
- * `Gossip` keeps its times on the local clock, which does not jump when the agent switches to another lineage's swarm
- * time.
- */
+/** `Gossip` keeps its times on the local clock, which does not jump when the agent adopts another swarm's time. */
 export class Gossip {
   readonly #out: Outbox;
   readonly #membership: Membership;
@@ -59,13 +56,13 @@ export class Gossip {
   /** This agent last checked for pending decisions and updates at this time. */
   #checkedMs = LONG_AGO;
   #linksCheckedMs = LONG_AGO;
-  /** True if the swarm was in idle mode at this agent's last turn. */
+  /** True if the swarm was in idle mode at the last call of `turn`. */
   #isIdle = false;
   /** Member records were last gossiped at this time. While they are spreading, differing digests are normal. */
   #memberUpdateMs = LONG_AGO;
   /** This agent last pulled the state of a peer because of a differing digest at this time. */
   #comparedMs = LONG_AGO;
-  /** For each other swarm that has an active run, its digest when this agent last requested its state. */
+  /** For each other swarm with an active run, that swarm's digest when this agent last requested its state. */
   readonly #apart = new Map<LineageId, number>();
   #pulledApartMs = LONG_AGO;
 
@@ -149,8 +146,8 @@ export class Gossip {
     else if (isFirst) this.#sendUndecided(peer, localMs);
     peer.clock.sentAtMs = peerStatus.sentAtMs;
     peer.clock.receivedMs = localMs;
-    // Time is learned only from members that already have a share. A joining agent's clock may be hours off, and agents
-    // that join together would otherwise take each other's time for the swarm's.
+    // Time is learned only from members whose view has taken effect. A joining agent's clock may be hours off, and
+    // agents that join together would otherwise mistake each other's time for swarm time.
     if (echo === undefined) return "ownLineage";
     // A restarted agent also takes the time from former members, because all current members may be dead.
     const { view, chain } = this.#membership.agreement;
@@ -189,7 +186,7 @@ export class Gossip {
       if (activity === 2) this.#suspectSwitchedMember(peer.id, this.#time.swarmMs(localMs));
       return;
     }
-    // The first echo is sent at once, because a newcomer must know swarm time before it may join.
+    // Echo the peer's first timestamp at once, because a newcomer must know swarm time before it may join.
     const echo = peer.clock.echoes === 0 ? this.#time.echo(peer.clock, localMs) : null;
     if (echo !== null) this.#out.send(peer.id, { peerStatus: this.peerStatus(localMs), echo });
     const ownView = this.#membership.agreement.view.number;
@@ -208,7 +205,7 @@ export class Gossip {
     }
   }
 
-  /** Requests a peer's newer view. A non-member is asked only if no member is linked, since it is not trusted otherwise. */
+  /** Requests a peer's newer view. Non-members are not trusted, so they are asked only if no member is linked. */
   #pullView(peer: Peer, peerStatus: PeerStatus, localMs: number): void {
     const isUseful = this.#membership.hasVote(peer.id) || !this.#peers.keys().some((id) => this.#isMember(id));
     if (isUseful && !this.#awaitsState(peerStatus, localMs)) this.#pull(peer, localMs);
@@ -226,8 +223,8 @@ export class Gossip {
 
   /**
    * Treats a member that moved to another swarm, while this swarm was idle, as if its link had closed. The member has
-   * already given up its share (see `Membership.follow`), which would otherwise go unsent for the silence timeout plus
-   * a whole lease. This applies only with a majority, because nobody could take over without one.
+   * already stopped its share of the load (see `Membership.follow`). Nobody would otherwise send that share for the
+   * silence timeout plus a whole lease. This needs a majority, because nobody could take over without one.
    */
   #suspectSwitchedMember(id: MemberId, nowMs: number): void {
     const { agreement } = this.#membership;
@@ -264,7 +261,7 @@ export class Gossip {
     );
   }
 
-  /** Sends pending updates and closes unneeded links. `lateMs` is how late this turn came. */
+  /** Sends pending updates and closes unneeded links. `lateMs` is how long after its due time this call came. */
   turn(localMs: number, lateMs: number): void {
     this.#lateMs = Math.max(this.#lateMs, lateMs);
     const { agreement } = this.#membership;
@@ -290,8 +287,8 @@ export class Gossip {
       this.#flushAtMs = Number.POSITIVE_INFINITY;
     }
     const soonMs = localMs + FLUSH_SOON_MS;
-    // Flush sooner during a view change: it takes effect at a fixed time, and load is lost unless all have acknowledged
-    // it.
+    // Flush sooner during a view change. It takes effect at a fixed time, and load is lost unless all members
+    // acknowledge it.
     const isHurried = this.#membership.agreement.isMovingShares(this.#time.swarmMs(localMs));
     const batchMs = isHurried ? FLUSH_MS : this.#batchMs;
     const everyMs = isUrgent || isHurried ? batchMs : QUIET_FLUSH_MS;
@@ -374,7 +371,8 @@ export class Gossip {
   #flush(localMs: number): void {
     this.#flushedMs = localMs;
     this.#flushAtMs = Number.POSITIVE_INFINITY;
-    // Batch for longer only if two intervals in a row were late. After a single stall, a pending vote must hurry.
+    // Batch for longer only if timers were late in two intervals in a row. After a single stall, a pending vote is
+    // urgent.
     const lastingMs = Math.min(this.#lateMs, this.#lateBeforeMs);
     this.#batchMs = Math.min(QUIET_FLUSH_MS, this.#slowdown.scale(FLUSH_MS) + FLUSH_LATE_FACTOR * lastingMs);
     this.#lateBeforeMs = this.#lateMs;

@@ -14,7 +14,7 @@ export interface Peer {
   peerStatus: PeerStatus | null;
   heardMs: number;
   pulledMs: number;
-  /** The peer has not yet responded to the last pull. */
+  /** The peer has not yet responded to the last request for its full state. */
   owesState: boolean;
   /** How often this agent pulled the peer's state without joining the peer's swarm, which may lack a majority. */
   failedPulls: number;

@@ -149,7 +149,7 @@ export class TimeSync {
 
   /**
    * Returns whether the local clock was just paused, perhaps for longer than is known yet. No load can be sent on
-   * schedule until that is settled.
+   * schedule until the length of the pause is known.
    */
   isCatchingUp(localMs: number): boolean {
     return localMs < this.#caughtUpMs;
@@ -181,15 +181,15 @@ export class TimeSync {
   }
 
   /**
-   * Moves the offset towards the nearest edge of the interval that the neighbours agree on, by at most `SLEW_MS`. With
-   * `mayStep` (the agent sends no load) it jumps instead, and goes to the interval's middle if the interval is narrow
-   * and no wider than the best one so far. Returns whether the offset changed.
+   * Moves the clock offset by at most `SLEW_MS` towards the nearest edge of the interval that the neighbours agree on.
+   * If `mayStep` is true (the agent sends no load), the offset jumps instead. It then jumps to the interval's middle if
+   * the interval is narrow and no wider than the best one so far. Returns whether the offset changed.
    */
   follow(mayStep: boolean, localMs: number): boolean {
     const interval = this.#agreedInterval(localMs);
     if (interval === null) return false;
     const widthMs = interval.high - interval.low;
-    // The offset is far outside the interval, so most other clocks were paused and the earlier error bound is invalid.
+    // An offset far outside the interval means that most other clocks were paused, so reset the error bound.
     if (this.#distanceMs(interval) > MAX_CLOCK_UNCERTAINTY_MS) this.#uncertaintyMs = Number.POSITIVE_INFINITY;
     const isBetter = mayStep && widthMs <= Math.min(MAX_CLOCK_UNCERTAINTY_MS, this.#uncertaintyMs);
     const target = isBetter
@@ -276,7 +276,7 @@ export class TimeSync {
     return Math.max(0, low - this.#offsetMs, this.#offsetMs - high);
   }
 
-  /** Adopts the swarm time of another lineage and discards the samples, which were measured in the old one. */
+  /** Adopts the time of another swarm and discards the samples, which were measured in the old swarm. */
   adopt(sentAtMs: number, localMs: number): void {
     this.#offsetMs = sentAtMs - localMs;
     this.#uncertaintyMs = Number.POSITIVE_INFINITY;

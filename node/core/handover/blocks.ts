@@ -10,8 +10,8 @@ import type { MemberId } from "../records.ts";
 import type { Owners } from "./owners.ts";
 
 /**
- * Each block is twice as large as the previous one, within these bounds. Small blocks make VUs wait for more round
- * trips, and the unused rest of a large block leaves a gap in the numbers.
+ * Each block of iteration numbers is twice as large as the previous one, within these bounds. Smaller blocks would make
+ * VUs wait for more round trips, and the unused rest of a large block leaves a gap in the numbers.
  */
 const MIN_BLOCK = 32;
 const MAX_BLOCK = 2 ** 20;
@@ -19,14 +19,14 @@ const MAX_BLOCK = 2 ** 20;
 export class Blocks {
   readonly #pools: readonly Pool[];
   readonly #send: (to: MemberId, message: Omit<Handover, "run">) => void;
-  /** The pools in which a VU was waiting for a number at the engine's latest report. */
+  /** The indexes of the number sequences (`#pools`) for which a VU was waiting at the engine's latest report. */
   #wanted: number[] = [];
   #block = MIN_BLOCK;
   #requests = 0;
   #requestedAtMs = Number.NEGATIVE_INFINITY;
-  /** The members that are waiting for a block, keyed by the VU from whose range the engine will cut the block. */
+  /** The members that wait for a block of iteration numbers, keyed by the VU whose numbers the engine will take it from. */
   readonly #asking = new Map<string, MemberId[]>();
-  /** The member that gets each block, keyed by the block's VU and end. */
+  /** The member that gets each block of numbers, keyed by the block's VU and end. */
   readonly #requesters = new Map<string, MemberId>();
 
   constructor(pools: readonly Pool[], send: (to: MemberId, message: Omit<Handover, "run">) => void) {
@@ -34,12 +34,12 @@ export class Blocks {
     this.#send = send;
   }
 
-  /** Blocks are recognised by their size, because a VU's own range of iteration numbers is practically endless. */
+  /** A block (numbers requested by an agent) is recognised by its size, since a VU's own range is practically endless. */
   isBlock({ pool, from, to }: Range): boolean {
     return this.#pools[pool]!.kind === "numbers" && to - from <= MAX_BLOCK;
   }
 
-  /** Returns the member to which a block goes, or null if this agent has requested it. */
+  /** Returns the member that requested this block of numbers, or null if this agent did. */
   requesterOf(range: Range): MemberId | null {
     return this.#requesters.get(`${keyOf(range)} ${range.to}`) ?? null;
   }
@@ -52,14 +52,14 @@ export class Blocks {
     }
   }
 
-  /** Call this with the ranges of a transfer. If a block has arrived, a larger one may be requested without delay. */
+  /** Call this with ranges received from a peer. Once a requested block has arrived, a larger one may be requested at once. */
   received(ranges: readonly Range[]): void {
     if (!ranges.some((range) => this.isBlock(range))) return;
     this.#block = Math.min(MAX_BLOCK, 2 * this.#block);
     this.#requestedAtMs = Number.NEGATIVE_INFINITY;
   }
 
-  /** Requests a block of each pool in which VUs are waiting. Requests go to the owners of the planned VUs in turn. */
+  /** Requests more iteration numbers wherever VUs wait for them. The members that run the planned VUs are asked in turn. */
   request(own: readonly Range[], owners: Owners, nowMs: number): void {
     if (!owners.staysHere || nowMs < this.#requestedAtMs + HANDOVER.retryMs) return;
     for (const pool of this.#wanted.filter((wanted) => !own.some((range) => range.pool === wanted))) {
@@ -74,7 +74,7 @@ export class Blocks {
     }
   }
 
-  /** Returns the block that the engine should cut for a request. It comes from the range that is furthest behind. */
+  /** Returns the iteration numbers that the engine should give to `requester`, from the VU that is furthest behind. */
   cutFor(requester: MemberId, wanted: readonly Range[], held: readonly Range[]): Range[] {
     return wanted.slice(0, 1).flatMap((block) => {
       const own = held.filter((range) => range.pool === block.pool && !this.isBlock(range));

@@ -52,7 +52,7 @@ export class Handovers {
     this.#deps = deps;
   }
 
-  /** Returns the instructions that tell the engine which ranges to take or give up, or null if the run has no ranges. */
+  /** Tells the engine which ranges of iterations to take or give up. Returns null if the run has nothing to hand over. */
   ordersOf(run: RunRecord): RangeOrders | null {
     if (!this.#hasRanges(run)) return null;
     const { membership, leavesAtMs } = this.#deps;
@@ -62,7 +62,7 @@ export class Handovers {
     return { orders, handsOver, isInSwarm: view.size > 1, ...(hasArrivals(run) && { late: this.#lateOrdersOf(run) }) };
   }
 
-  /** Decides whether late arrivals are handed over. An agent that leaves well after the run's end sends them itself. */
+  /** Decides whether overdue iterations are handed over. An agent that leaves well after the run's end runs them itself. */
   #lateOrdersOf(run: RunRecord): LateOrders {
     const { membership, leavesAtMs } = this.#deps;
     const isInTime = (untilMs: number): boolean => untilMs < endAtMs(run) + HANDOVER.lateMs;
@@ -80,8 +80,8 @@ export class Handovers {
   }
 
   /**
-   * Extracts the ranges from an engine's snapshot, and returns the rest for the swarm, with an idle engine marked as
-   * done. Returns null if the engine was already idle, because a later report would move the run's reported end.
+   * Takes the iteration ranges out of an engine's snapshot and returns the rest for the swarm. An idle engine is marked
+   * as done. Returns null if the engine was already idle, because a later report would move the run's reported end.
    */
   report(run: RunRecord, { ranges, ...snapshot }: Snapshot & WithRanges): Snapshot | null {
     if (!this.#hasRanges(run)) return snapshot;
@@ -110,7 +110,7 @@ export class Handovers {
       if (run === undefined) this.#runs.delete(id);
       if (run === undefined || !this.#isUnderWay(run, nowMs) || !handover.needsTurns()) continue;
       const ownersAt = (atMs: number) => new Owners(membership, run, handover.isClosed || atMs >= leavesAtMs(), atMs);
-      // No backup for a leaver, which hands over its ranges itself, or with `hold`, where the backup may be
+      // A leaving agent hands over its work itself, so it needs no backup peer. With `hold`, that peer may be
       // unreachable.
       const keepsBackup = membership.own().state === "alive" && run.spec.plan.onMinority !== "hold";
       handover.turn(run, ownersAt, isReady(run), keepsBackup, nowMs);
@@ -118,12 +118,12 @@ export class Handovers {
     }
   }
 
-  /** Shares change on window boundaries, so one turn in each window is enough. */
+  /** The load is redivided only at the start of a time window, so `turn` needs to run once per window. */
   nextMs(nowMs: number): number {
     return this.#underWay(nowMs).length > 0 ? startOf(windowOf(nowMs) + 1) : Number.POSITIVE_INFINITY;
   }
 
-  /** Returns true once this leaving agent has no range left that another member could take. */
+  /** Returns true once this leaving agent has no iterations left that another member could take. */
   isHandedOver(nowMs: number): boolean {
     return this.#underWay(nowMs).every(({ run, handover }) => handover.isEmpty() || !this.#hasRecipient(run));
   }

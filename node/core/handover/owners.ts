@@ -1,4 +1,4 @@
-// Finds the member that should hold a VU's ranges now.
+// Finds the member that should now hold a VU's ranges, which are the iterations or table rows that the VU has left.
 
 import { owns, position, type Stripe } from "../../plan/schedule/stripe.ts";
 import { assert } from "../assert.ts";
@@ -8,7 +8,7 @@ import { type Group, groupsIn, stripesIn, zoningOf } from "../membership/run-str
 import type { MemberId, RunRecord, RunSpec } from "../records.ts";
 import { canRun } from "../view/levels.ts";
 
-/** Returns true if the agent may be sent ranges of a run: it is a member, is not leaving, and can run the plan. */
+/** Returns true if the agent may take over iterations of a run: it is a member, is not leaving, and can run the plan. */
 export function isRecipient({ agreement, members }: Membership, id: MemberId, spec: RunSpec): boolean {
   const member = agreement.view.memberOf(id);
   if (member === undefined || !canRun(member, spec) || agreement.isExcluded(id)) return false;
@@ -16,15 +16,15 @@ export function isRecipient({ agreement, members }: Membership, id: MemberId, sp
 }
 
 export class Owners {
-  /** The other members that may be sent ranges of this run. */
+  /** The other members that may take over iterations of this run. */
   readonly recipients: readonly MemberId[];
   readonly #self: MemberId;
   readonly #ids: readonly MemberId[];
   readonly #isRecipient: readonly boolean[];
   readonly #stripes: readonly Stripe[];
-  /** A VU never leaves its zone, so each zone has its own recipients. */
+  /** The members of each zone, and those of them that may take over iterations. A VU never leaves its zone. */
   readonly #groups: readonly (Group & { readonly recipients: readonly MemberId[]; readonly isOwn: boolean })[];
-  /** True if this agent can run ranges itself. */
+  /** True if this agent can still run iterations itself. */
   readonly staysHere: boolean;
 
   /** `isClosed` is true if this agent will start no more iterations of the run. */
@@ -45,14 +45,14 @@ export class Owners {
     }));
     this.recipients = this.#groups.flatMap(({ recipients }) => recipients);
     this.#stripes = stripesIn(view, this.#groups);
-    // Check the newest view too, because a newcomer whose clock is slightly behind may already be receiving ranges.
+    // Check the newest view too, because a newcomer whose clock is slightly behind may already be receiving iterations.
     const isMember = view.positionOf(this.#self) >= 0 || newest.positionOf(this.#self) >= 0;
     this.staysHere = !isClosed && isMember && !absent.has(this.#self);
   }
 
   /**
-   * Returns the member that should get a VU's ranges, which is the one whose stripe contains the VU, or null to keep
-   * them. If that member cannot take them, this agent keeps them if it can run them, and otherwise picks another
+   * Returns the member that should get a VU's remaining iterations, or null if this agent keeps them. Normally that is
+   * the VU's owner. If the owner cannot take them, this agent keeps them if it can run them, or else picks another
    * member.
    */
   destinationOf(vu: number): MemberId | null {
@@ -72,7 +72,7 @@ export class Owners {
     return this.staysHere && isOwn ? null : (recipients[vu % recipients.length] ?? null);
   }
 
-  /** Returns false for a VU of another zone, whose ranges this agent may keep as a backup but must not run. */
+  /** Returns false for a VU of another zone. This agent may back up that VU's iterations but must not run them. */
   isInOwnZone(vu: number): boolean {
     return this.#groups.some(({ stripe, isOwn }) => isOwn && owns(stripe, vu));
   }

@@ -15,7 +15,7 @@ import { firstRemoved, type Pair } from "./removal.ts";
 
 const NO_LIMIT = Number.POSITIVE_INFINITY;
 
-/** A list of ranges that was sent to the backup. */
+/** A list of future iterations that was sent to the backup peer. */
 interface Sent {
   readonly sequence: number;
   readonly ranges: ReadonlyMap<string, Range>;
@@ -25,7 +25,7 @@ interface Sent {
 }
 
 export class Reservation {
-  /** For each pool, the first round that the engine must not start. */
+  /** For each of `#pools`, the first round (a VU's own iteration index) that the engine must not start. */
   limits: readonly number[];
   readonly #pools: readonly Pool[];
   readonly #spec: RunSpec;
@@ -35,11 +35,11 @@ export class Reservation {
   #acknowledged: Sent | null = null;
   #pending: Sent | null = null;
   #sequence = 0;
-  /** For each pool, the number of rounds to reserve. */
+  /** For each of `#pools`, how many upcoming iterations per VU this agent reserves for itself. */
   #ahead: readonly number[];
-  /** Each VU's next round in an earlier report, for measuring how fast the VUs advance. */
+  /** Each VU's next iteration as of an earlier report, for measuring how fast the VUs advance. */
   #before = { atMs: 0, rounds: new Map<string, number>() };
-  /** True if a report has arrived since the last list was sent. */
+  /** True if the engine has reported since the last list of iterations was sent to the backup peer. */
   #isStale = false;
 
   constructor(run: RunRecord, membership: Membership, send: (to: MemberId, message: Omit<Handover, "run">) => void) {
@@ -51,12 +51,12 @@ export class Reservation {
     this.#ahead = pools.map(() => 0);
   }
 
-  /** Returns true if the backup may hold a part of the range. */
+  /** Returns true if some iterations of `range` may be listed with the backup peer. */
   covers(range: Range): boolean {
     return this.#sent().some(({ ranges }) => overlap(range, ranges.get(keyOf(range))));
   }
 
-  /** Estimates how many iterations each VU will start in the next seconds. `startsMs` has each pool's start time. */
+  /** Estimates how many iterations each VU will start in the next seconds. `startsMs` has the start of each of `#pools`. */
   measure({ held, isLimited }: RangeReport, atMs: number, startsMs: readonly number[]): void {
     const { rounds, atMs: beforeMs } = this.#before;
     const isSampled = atMs - beforeMs >= HANDOVER.minSampleMs;
@@ -77,8 +77,8 @@ export class Reservation {
   }
 
   /**
-   * Drops the backup if a view has removed the backup or this agent, or if the last list expired long ago. Returns the
-   * ranges that the backup may have taken over, which this agent must give up.
+   * Gives up the backup peer if a view has removed it or this agent, or if the last list sent to it expired long ago.
+   * Returns the ranges of iterations that the backup may have taken over, which this agent must not run.
    */
   follow(nowMs: number): Range[] {
     if (this.#pair === null) return [];
@@ -94,7 +94,7 @@ export class Reservation {
     return removed === "primary" || removed === "unknown" ? sent.flatMap(({ ranges }) => [...ranges.values()]) : [];
   }
 
-  /** Resends a list that the backup has not acknowledged. The backup accepts it only if `view` is its current view. */
+  /** Resends the iteration list until the backup peer acknowledges it, which requires `view` to be that peer's view. */
   repeat(nowMs: number): void {
     const pending = this.#pending;
     if (pending === null || nowMs < pending.sentAtMs + HANDOVER.retryMs) return;
@@ -106,8 +106,9 @@ export class Reservation {
   }
 
   /**
-   * Sends the backup a new list if one is due. `kept` holds the ranges that stay on this agent, as the engine reported
-   * them under the current limits. `isUrgent` is true if other ranges cannot move until the backup has released them.
+   * Sends the backup peer a new list of future iterations if one is due. `kept` holds the ranges that stay on this
+   * agent, as the engine reported them under the current limits. `isUrgent` is true if other ranges cannot move to
+   * another member until the backup has released them.
    */
   renew(kept: readonly Range[], isUrgent: boolean, nowMs: number): void {
     if (this.#pending !== null || !(this.#isStale || isUrgent)) return;
@@ -122,7 +123,7 @@ export class Reservation {
       const current = this.limits[pool]!;
       limits[pool] = Math.max(current === NO_LIMIT ? 0 : current, reached[pool]! + Math.ceil(this.#ahead[pool]!));
     }
-    // Lower the engine's limits first. Rounds may be listed with the backup only after the engine has confirmed that.
+    // Lower the engine's limits first. Iterations may be listed with the backup only once the engine cannot start them.
     if (limits.some((limit, pool) => limit < this.limits[pool]!)) {
       this.limits = this.limits.map((current, pool) => Math.min(current, limits[pool]!));
       return;

@@ -1,4 +1,4 @@
-// Moves the ranges of one run between this agent's engine and the other members.
+// Moves one run's ranges (iterations or table rows that a VU has left) between this agent's engine and other members.
 //
 // A range is in one place at a time: in the engine, in a transfer to one member, or in `#loose` between the two. A
 // transfer is never redirected, because its first recipient may already be running it.
@@ -24,7 +24,7 @@ interface Transfer {
 }
 
 export class RunHandover {
-  /** Instructions to take or give up ranges, which the engine has not confirmed yet. */
+  /** Instructions to take or give up ranges of iterations, which the engine has not confirmed yet. */
   orders: readonly Order[] = [];
   /** True after the engine's last report. */
   isClosed = false;
@@ -43,14 +43,14 @@ export class RunHandover {
   #sequence = 0;
   #hasNewOrders = false;
   #limits: readonly number[];
-  /** These ranges are neither in the engine nor on their way to a member. */
+  /** Ranges of iterations that are neither in the engine nor on their way to a member. */
   #loose: Range[] = [];
-  /** Ranges that our backup may have taken over. They are removed from whatever the engine gives back. */
+  /** Iterations that this agent's backup peer may have taken over. They are cut from the ranges that the engine returns. */
   #forfeited: Range[] = [];
   readonly #transfers = new Map<number, Transfer>();
   /** The sender and sequence number of each transfer received, so that a repeated transfer is not applied twice. */
   readonly #received = new Set<string>();
-  /** The members that this agent backs up, each with its latest list of ranges. */
+  /** The members that this agent backs up, each with the iterations to take over if that member crashes. */
   readonly #backups = new Map<MemberId, Pair & { readonly message: Handover }>();
 
   constructor(run: RunRecord, membership: Membership, out: Outbox) {
@@ -63,26 +63,26 @@ export class RunHandover {
     this.#limits = this.#reservation.limits;
   }
 
-  /** Returns true if this agent holds no range, and all its transfers to current members have been acknowledged. */
+  /** Returns true if this agent holds no iterations, and all its transfers to current members have been acknowledged. */
   isEmpty(): boolean {
     const { view } = this.#membership.agreement;
     const isSending = this.#transfers.values().some(({ to }) => view.positionOf(to) >= 0);
     return !isSending && this.#applied >= this.#awaited && this.#held.length + this.#loose.length === 0;
   }
 
-  /** Returns false if this run can hand over only late arrivals and none is pending, which is the usual case. */
+  /** Returns false if `turn` has nothing to do. That is usual for runs that only ever hand over overdue iterations. */
   needsTurns(): boolean {
     return this.#limits.length + this.#loose.length + this.#transfers.size > 0;
   }
 
-  /** Returns true once after orders have been added. */
+  /** Returns true if `orders` has grown since the last call. */
   takeNewOrders(): boolean {
     const hasNewOrders = this.#hasNewOrders;
     this.#hasNewOrders = false;
     return hasNewOrders;
   }
 
-  /** Processes the engine's report on its ranges. `report` is undefined if the engine's process died and lost them. */
+  /** Processes the engine's report on its iteration ranges. `report` is undefined if the engine died and lost them. */
   report(run: RunRecord, report: RangeReport | undefined, isLast: boolean, atMs: number): void {
     this.#held = report?.held ?? [];
     this.#usedUp = report?.usedUp ?? [];
@@ -128,8 +128,8 @@ export class RunHandover {
   }
 
   /**
-   * Moves each range one step towards its owner. `isReady` is true if the engine has the run, and `keepsBackup` is false
-   * if this agent should do without a backup.
+   * Moves each range of iterations one step towards the member that should run it. `isReady` is true if the engine has
+   * the run. `keepsBackup` is false if this agent should not back up its ranges with a peer.
    */
   turn(
     run: RunRecord,
@@ -144,13 +144,12 @@ export class RunHandover {
     const endsMs = this.#startsMs(run).map(
       (startMs, pool) => startMs + executorDurationMs(run.spec.plan.scenarios[this.#pools[pool]!.scenario]!.executor),
     );
-    // Keep late arrivals even after the end, but not once the engine is closed, or finished agents would swap them
-    // forever.
+    // Overdue iterations outlast the run's end. A finished agent drops them, or agents would pass them around forever.
     const keepsLate = !this.isClosed || this.#membership.own().state === "left";
     const now = ownersAt(nowMs);
     const isNeeded = (range: Range): boolean => {
       if (this.#isLate(range)) return keepsLate;
-      // Drop the unused rest of a block when leaving. That only leaves a gap in the iteration numbers.
+      // When leaving, drop the unused rest of a requested block of iteration numbers. That only leaves a gap.
       const isLeftOver = !now.staysHere && this.#blocks.isBlock(range) && this.#blocks.requesterOf(range) === null;
       return nowMs < endsMs[range.pool]! && !isLeftOver;
     };
@@ -174,9 +173,9 @@ export class RunHandover {
     const mayAdd = (range: Range): boolean =>
       isCurrent && isReady && !this.isClosed && (this.#blocks.isBlock(range) || now.isInOwnZone(range.vu));
     const add = this.#route(destinationOf, mayAdd);
-    // Drop ranges that have no recipient, or the last agent of a zone would wait in vain before it exits.
+    // Drop iterations that no member can take, or the last agent of a zone would wait in vain before it exits.
     if (run.spec.plan.zones !== undefined && !keepsBackup && this.isClosed) this.#loose = this.#loose.filter(moves);
-    // Also release moving VUs that have used up their range, because the new owner may get more rounds for them.
+    // Also release moving VUs that have no iterations left here, because the new owner may receive more for them.
     const usedUp = isCurrent ? this.#usedUp.filter((range) => isNeeded(range) && moves(range)) : [];
     this.#order([...moving.filter((range) => !reservation.covers(range)), ...usedUp], add);
     for (const [sequence, transfer] of this.#transfers) {
@@ -208,7 +207,7 @@ export class RunHandover {
     };
   }
 
-  /** Turns `#loose` ranges into transfers, and returns the ranges for the engine, which holds at most one range per VU. */
+  /** Starts transfers for the `#loose` ranges that move. Returns the ranges for the engine, which holds one per VU at most. */
   #route(destinationOf: (range: Range) => MemberId | null, mayAdd: (range: Range) => boolean): Range[] {
     const [add, loose] = [[] as Range[], this.#loose.splice(0).sort((a, b) => a.from - b.from)];
     if (loose.length === 0) return add;
@@ -246,7 +245,7 @@ export class RunHandover {
     if (changesTables || limits.some((limit, pool) => limit < before[pool]!)) this.#awaited = this.#sequence;
   }
 
-  /** Takes over the ranges of removed members that this agent backs up, and drops any that our backup may have taken. */
+  /** Takes over the iterations of removed members that this agent backs up. Drops those its own backup may have taken. */
   #followViews(nowMs: number): void {
     const forfeited = this.#reservation.follow(nowMs);
     if (forfeited.length > 0) {
@@ -258,7 +257,7 @@ export class RunHandover {
     for (const [primary, pair] of this.#backups) {
       const { agreement } = this.#membership;
       const removed = firstRemoved(pair, agreement, nowMs);
-      // Wait until the removed member's lease has certainly ended, because it may still run its reserved rounds.
+      // Wait until the removed member's lease has certainly ended, because it may still be running its iterations.
       const mayRun = (agreement.followed(nowMs)?.number ?? 0) <= pair.view || agreement.isHolder(primary, nowMs);
       if (removed === "neither" || (removed === "primary" && mayRun)) continue;
       this.#backups.delete(primary);
@@ -266,7 +265,7 @@ export class RunHandover {
     }
   }
 
-  /** Adds ranges to `#loose`, without the rounds that our backup may have taken over. */
+  /** Adds ranges to `#loose`, without the iterations that this agent's backup peer may have taken over. */
   #keep(ranges: readonly Range[]): void {
     const forfeited = Map.groupBy(this.#forfeited, keyOf);
     for (const range of ranges) {

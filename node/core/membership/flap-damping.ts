@@ -1,5 +1,5 @@
-// Implements flap damping. An agent that is lost repeatedly waits before it rejoins, because every join and loss moves
-// the shares of all members.
+// Implements flap damping. An agent that is lost repeatedly waits before it rejoins, because every join and loss
+// redivides the load among all members.
 
 import { DAMPING } from "../limits.ts";
 

@@ -1,5 +1,5 @@
-// Stores the member records: what each agent declares about itself, and the period in which the agreed views gave it a
-// share.
+// Stores the member records: what each agent declares about itself, and from when until when it had a share of the
+// load.
 
 import { type Dropped, nothingDropped } from "../dropped.ts";
 import type { ViewMember } from "../frame.ts";
@@ -26,14 +26,15 @@ export function merged(a: MemberRecord, b: MemberRecord): MemberRecord {
   const [older, newer] = a.incarnation < b.incarnation ? [a, b] : [b, a];
   if (lacksDeparture(newer, older))
     return revised(newer, newer.state, Math.min(newer.fromMs, older.fromMs), older.untilMs);
-  // If the agent was never removed, the newer record inherits the share's start time. A removal resets the times.
+  // If the agent was never removed, the newer record inherits `fromMs`. A removal resets both times.
   const continues = newer.fromMs === NEVER && older.untilMs === NEVER;
   return continues ? revised(newer, newer.state, older.fromMs, newer.untilMs) : newer;
 }
 
 /**
- * Returns true if a leaver's newer record lacks share times that the older record has. That happens if the agent left
- * while cut off and missed its removal, or if a peer was in another swarm and forgot when the share started.
+ * Returns true if the newer record of an agent that left lacks a `fromMs` or `untilMs` that the older record has. That
+ * happens if the agent left while cut off and missed its removal, or if a peer was in another swarm and forgot
+ * `fromMs`.
  */
 function lacksDeparture(newer: MemberRecord, older: MemberRecord): boolean {
   if (newer.state !== "left" || older.untilMs === NEVER) return false;
@@ -158,7 +159,7 @@ export class Members {
     this.#put(record, this.#records.get(record.id));
   }
 
-  /** Removes an agent's record, for example because it belongs to another lineage. */
+  /** Removes an agent's record, for example because it belongs to another swarm. */
   forget(id: MemberId): void {
     const known = this.#records.get(id);
     if (known === undefined) return;
@@ -170,7 +171,7 @@ export class Members {
 
   /**
    * Returns whether an agent that `view` removes at `atMs` already knows of its removal and has requested to rejoin. If
-   * so, its old share times are cleared, and a later view sets the start of its next share.
+   * so, its `fromMs` and `untilMs` are cleared, and a later view sets the new `fromMs`.
    */
   resetIfRejoining(record: MemberRecord, view: number, atMs: number): boolean {
     if (record.state !== "alive" || record.view < view) return false;
@@ -178,10 +179,7 @@ export class Members {
     return true;
   }
 
-  /**
-   * Updates the share times of all records from several views that were learned at once. The views are ordered oldest
-   * first.
-   */
+  /** Updates `fromMs` and `untilMs` of all records from several views that were learned at once, given oldest first. */
   catchUp(views: readonly AgreedView[]): void {
     for (const record of this.all()) {
       const last = views.findLastIndex((view) => view.positionOf(record.id) >= 0);
@@ -197,8 +195,8 @@ export class Members {
   }
 
   /**
-   * Prepares for a switch to another lineage. Current members are forgotten. Departed members are kept with an empty
-   * share period, because they took no part in the other lineage's runs.
+   * Prepares for a switch to another swarm. Current members are forgotten. Departed members are kept with `fromMs`
+   * equal to `untilMs`, because they took no part in the other swarm's runs.
    */
   leaveLineage(self: MemberId): void {
     for (const record of this.all()) {
@@ -208,14 +206,12 @@ export class Members {
     }
   }
 
-  /**
-   * Returns the members that a view has admitted and none has removed, in id order. Their shares need not have started.
-   */
+  /** Returns the members that a view has admitted and none has removed, in id order. They may not be sending load yet. */
   present(nowMs: number): MemberRecord[] {
     return this.during(nowMs, NEVER);
   }
 
-  /** Returns the members whose share period overlaps [fromMs, untilMs), in id order. */
+  /** Returns the members that had a share of the load at some time in [fromMs, untilMs), in id order. */
   during(fromMs: number, untilMs: number): MemberRecord[] {
     return this.all()
       .filter((member) => member.fromMs < member.untilMs && member.fromMs < untilMs && member.untilMs > fromMs)

@@ -42,7 +42,7 @@ export class Membership {
   /** These members have departed since the last call of `takeGone`. */
   readonly #gone: MemberId[] = [];
   readonly #neighbours: Neighbours;
-  /** The share start times of members that a view has readmitted, but whose new record has not arrived yet. */
+  /** The `fromMs` of each member that a view has readmitted, but whose new record has not arrived yet. */
   readonly #admitted = new Map<MemberId, { readonly incarnation: number; readonly fromMs: number }>();
   readonly #damping = new FlapDamping();
   /** When this agent will ask to rejoin. It is Infinity unless the rejoin is being delayed after repeated failures. */
@@ -89,10 +89,10 @@ export class Membership {
   // --- Member records ---
 
   /**
-   * Merges member records of this lineage. `from` is null for records that come with a newly followed lineage.
-   * Otherwise a non-member's record is accepted only from that agent itself or from a member, so that an outsider
-   * cannot inject thousands of joiners or records. Recent members may also relay each other's records, which show that
-   * they have released their shares.
+   * Merges member records. `from` is null for records that come with the state of a swarm that this agent is switching
+   * to. Otherwise a non-member's record is accepted only from that agent itself or from a member, so that an outsider
+   * cannot inject thousands of records. Recent members may also relay each other's records, which show that they have
+   * stopped their load.
    */
   take(records: readonly MemberRecord[], nowMs: number, from: MemberId | null = null): void {
     const isMember = from === null || this.hasVote(from);
@@ -111,7 +111,7 @@ export class Membership {
       if (member !== undefined && wasLostElsewhere(received, this.#agreement.view.number)) continue;
       const record = asAgreed(received, member);
       if (record.id === this.#self) {
-        // Ignore what peers say about this agent, but outbid a higher incarnation, which would override our own
+        // Ignore what peers say about this agent. But exceed a higher incarnation, which would override its own
         // updates.
         if (record.incarnation > this.own().incarnation) this.#renew({}, record.incarnation + 1);
         continue;
@@ -212,7 +212,7 @@ export class Membership {
   }
 
   /**
-   * Switches to another lineage and prepares to join it, or resumes membership if its view still lists this agent.
+   * Switches to another swarm and prepares to join it, or resumes membership if its view still lists this agent.
    * Returns whether the agent switched. `from` is trusted even if it is not a member, because acknowledgements of views
    * are gossiped only once, and this agent needs those of dead members too.
    */
@@ -225,7 +225,7 @@ export class Membership {
     const hasVote = isListed || (this.hasVote(this.#self, chain.current) && !this.#formerLineages.find(lineage));
     if (!showsMajority(chain, state.heartbeats ?? []) && !(hasVote && state.peerStatus?.rank === 2)) return false;
     if (isListed) return this.#rejoin(lineage, state.members ?? [], from, nowMs);
-    // Refuse a view older than the one we remember from this lineage, because we could then vote twice in one view. A
+    // Refuse a view older than the one we remember from this swarm, because we could then vote twice in one view. A
     // newer view is safe, and replaces the remembered state.
     if (chain.current.number < (this.#formerLineages.find(lineage)?.view.number ?? 0)) return false;
     this.#switchLineage(
@@ -234,7 +234,7 @@ export class Membership {
     );
     this.take(state.members ?? [], nowMs);
     this.#agreement.take(state, nowMs);
-    // The members of that lineage already know this state, so it is not gossiped back.
+    // The members of that swarm already know this state, so it is not gossiped back.
     this.#agreement.takeUpdates();
     this.#updates.clear();
     this.#renew({ view: chain.current.number, fromMs: NEVER, untilMs: NEVER });
@@ -243,7 +243,7 @@ export class Membership {
   }
 
   /**
-   * Rejoins a lineage that this agent left. The agent has sent nothing there since, so to the members it looks stalled
+   * Rejoins a swarm that this agent left. The agent has sent nothing there since, so to the members it looks stalled
    * and partitioned, and it resumes in short-lease mode. An agent that does not remember its votes, as after a restart,
    * must not rejoin. `from` is trusted only if it was a member.
    */
@@ -273,7 +273,7 @@ export class Membership {
     this.#noteAllReplaced(nowMs);
   }
 
-  /** Requests to join, or announces a rejoin. Call this once the lineage's swarm time is known accurately enough. */
+  /** Requests to join, or announces a rejoin. Call this once swarm time is known accurately enough. */
   requestJoin(): void {
     this.hasRequestedJoin = true;
     this.#updates.add(this.#self);
@@ -284,7 +284,7 @@ export class Membership {
     return this.members.all().filter(({ id }) => id !== this.#self || this.hasRequestedJoin);
   }
 
-  /** Records that a peer of this lineage sent a frame. `idleFrom` comes from its `PeerStatus`. */
+  /** Records that a peer of this swarm sent a frame. `idleFrom` comes from its `PeerStatus`. */
   heard(peer: MemberId, nowMs: number, idleFrom: number): void {
     this.#agreement.heard(peer, nowMs, idleFrom);
     this.#neighbours.heard(peer);
@@ -304,8 +304,8 @@ export class Membership {
     if (frame.chain !== undefined && this.#mayFollowAgain(frame.chain))
       this.follow(this.#agreement.lineage, frame, from, nowMs);
     const longLeaseUntil = frame.peerStatus?.longLeaseUntil;
-    // Accept news of a long lease from any peer. It can only delay a takeover, and must spread with its sender's
-    // frames.
+    // Accept `longLeaseUntil` from any peer. It can only delay a takeover, and must spread wherever the peer's frames
+    // do.
     if (longLeaseUntil !== undefined) this.#agreement.slowdown.hearOfLongLease(longLeaseUntil, windowOf(nowMs));
     if (frame.members !== undefined) this.take(frame.members, nowMs, from);
     if (frame.chain !== undefined) this.#catchUp(frame.chain, from, nowMs);
@@ -325,9 +325,9 @@ export class Membership {
   }
 
   /**
-   * Catches up with this agent's own lineage. If the commits since its view are no longer available, the agent restarts
-   * in the newest view without a share, which is safe under any view that it skipped. It never does so while it sees a
-   * majority in its current view.
+   * Catches up with the views of this agent's own swarm. If the commits since its view are no longer available, the
+   * agent skips to the newest view and sends no load, which is safe whatever the skipped views were. It never skips
+   * while it sees a majority in its current view.
    */
   #catchUp(data: ChainData, from: MemberId, nowMs: number): void {
     const { agreement } = this;
@@ -375,14 +375,14 @@ export class Membership {
     return this.#agreement.view.positionOf(id) >= 0;
   }
 
-  /** Returns when this agent last saw a majority of its lineage, or entered that lineage. */
+  /** Returns when this agent last saw a majority of its swarm, or entered that swarm. */
   get majorityMs(): number {
     return this.#majorityMs;
   }
 
   /**
-   * Advances time and returns whether the shares changed. An agent without a run that sees no majority for
-   * `DISSOLVE_MS` founds a new lineage.
+   * Advances time and returns whether the division of the load changed. An agent without a run that sees no majority
+   * for `DISSOLVE_MS` founds a new swarm.
    */
   turn(dueMs: number, nowMs: number, isIdle: boolean, roundTripMs = 0, decides = true): boolean {
     const changed = this.#agreement.turn(dueMs, nowMs, roundTripMs, decides);
@@ -421,10 +421,7 @@ export class Membership {
     return new Agreement(this.#self, lineage, chain, this.#pendingChanges, nowMs, this.#out.dropped);
   }
 
-  /**
-   * Discards the records of the current members, which are valid only in this lineage. Departed members are kept as
-   * history.
-   */
+  /** Discards the records of the current members, which are valid only in this swarm. Departed members are kept as history. */
   #forgetLineage(): void {
     this.#formerLineages.leave(this.#agreement, this.hasRequestedJoin);
     this.members.leaveLineage(this.#self);
@@ -463,8 +460,8 @@ export class Membership {
   }
 
   /**
-   * Acknowledges this agent's removal, which tells the members that its share is released. Unless it chose to leave, it
-   * requests to rejoin.
+   * Acknowledges this agent's removal, which tells the members that they may take over its load. Unless the agent chose
+   * to leave, it requests to rejoin.
    */
   #removed(view: AgreedView, how: "left" | "lost", nowMs: number): void {
     if (how === "left") return this.#renew({ view: view.number });

@@ -83,7 +83,7 @@ export class PendingChanges implements ViewRequests {
 
   /**
    * Returns whether a join request is still valid. A removed member must have seen its removal before it can rejoin.
-   * The state is checked because a leaver is still in `#pending` during the turn that removes it.
+   * `state` is checked because a leaving agent stays in `#pending` until the view that removes it has been applied.
    */
   #mayJoin({ id, view, state }: MemberRecord): boolean {
     const last = this.#chain?.newestWith(id);

@@ -1,4 +1,4 @@
-// Divides the circle among the members of a view for one run: by the plan's zones, and then by the members' weights.
+// Divides one run's load, modelled as a circle, into stripes: by the plan's zones, and then by the members' weights.
 //
 // A view does not list zones. They come from the members' signed records, and an agent keeps its zone for as long as it
 // has its id, so all agents that have those records compute the same stripes.
@@ -33,7 +33,7 @@ export function zoningOf(spec: Pick<RunSpec, "plan" | "level">, members: Pick<Me
   return zones && { zones, stripes: stripesOfZones(spec.plan), zoneOf };
 }
 
-/** The members at `positions` in a view divide `stripe` among themselves. If there are none, nobody sends its load. */
+/** The members at `positions` in a view share `stripe`, a part of the load. If there are none, nobody sends that part. */
 export interface Group {
   readonly stripe: Stripe;
   readonly positions: readonly number[];
@@ -47,7 +47,7 @@ export function groupsIn({ members }: AgreedView, absent: ReadonlySet<MemberId>,
   return Array.from(zoning.stripes, ([zone, stripe]) => ({ stripe, positions: byZone.get(zone) ?? [] }));
 }
 
-/** Returns the stripe of each position of the view. */
+/** Returns each member's part of the load, by position in the view. */
 export function stripesIn({ members }: AgreedView, groups: readonly Group[]): Stripe[] {
   const stripes = members.map(() => EMPTY_STRIPE);
   for (const { stripe, positions } of groups) {

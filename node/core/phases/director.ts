@@ -26,7 +26,7 @@ import type { AgreedView } from "../view/view.ts";
 
 const NEVER = Number.POSITIVE_INFINITY;
 
-/** The members' responses to a poll. A member that is in `reported` but not in `ready` has refused the run. */
+/** The members' responses to a readiness poll. A member that is in `reported` but not in `ready` has refused the run. */
 export interface Poll {
   readonly view: AgreedView;
   readonly heard: ReadonlySet<MemberId>;
@@ -37,7 +37,7 @@ export interface Poll {
   readonly zoneOf: (id: MemberId) => string | undefined;
 }
 
-/** What the director waits for: members to be ready ("start"), latecomers ("absences"), or the load to end ("drain"). */
+/** What is being waited for: members to be ready ("start"), late members ("absences"), or the load to end ("drain"). */
 type Awaited = "start" | "absences" | "drain";
 
 export type Change = Partial<RunControl> | null;
@@ -61,7 +61,7 @@ export class Director {
     this.leadMs = leadMs;
   }
 
-  /** Returns the first member in the run's hash order that can run the plan, is not considered lost and `fits`. */
+  /** Returns the first member, ordered by a hash with the run's id, that can run the plan, is not lost and satisfies `fits`. */
   first({ spec }: RunRecord, fits: (id: MemberId) => boolean = () => true): MemberId | undefined {
     const agreement = this.#agreement();
     const { view } = agreement;
@@ -168,7 +168,7 @@ export class Director {
       return this.#attempt(run, "setup", poll, nowMs);
     const startAtMs = nowMs + Math.max(MIN_PREPARED_LEAD_MS, this.leadMs, plan.start.delayMs);
     if (startAtMs + durationMs(plan) > spec.notAfterMs) return null;
-    // Include members that were just removed, because they keep their share for as long as their lease may last.
+    // Include members that were just removed, because they keep their part of the load while their lease may last.
     const sharing = new Set([...view.ids, ...(this.#agreement().followed(nowMs)?.ids ?? [])]);
     const absent = [...sharing].filter((id) => !ready.has(id)).map((member) => ({ member, fromMs: 0, untilMs: NEVER }));
     if (absent.length === 0) this.#settledView = view;

@@ -70,7 +70,7 @@ export class Logs {
     const fresh = lines.filter((line) => {
       if (line.member === this.#self || line.atMs <= (this.#newestMs.get(line.member) ?? 0)) return false;
       this.#newestMs.set(line.member, line.atMs);
-      // The rate is doubled because the notices and the bursts of the members come on top of it.
+      // Allow twice the rate, because the members also send bursts and notices about dropped lines.
       return this.#others.take(line, 2 * swarmRate(size), nowMs);
     });
     this.#spread(fresh, from);

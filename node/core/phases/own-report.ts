@@ -35,7 +35,7 @@ export class OwnReport {
   #unready: string | null = null;
   /** Only the first error is kept, so that a message that varies cannot add a series with every scrape. */
   #scrapeError: string | null = null;
-  /** By interval: the engine's newest point, the values that this class adds to it, and whether it must be sent again. */
+  /** By interval: the engine's newest point, the values that this class adds to it, and whether the point must be resent. */
   readonly #points = new Map<number, Point>();
   readonly #added = new Map<number, Observed & Pick<Point, "vus">>();
   readonly #changed = new Set<number>();
@@ -126,7 +126,7 @@ export class OwnReport {
     this.#changed.add(index);
   }
 
-  /** Lists the hosts that this agent refused. That must happen here, because merged series no longer show the agent. */
+  /** Lists the hosts that this agent refused. This is done before merging, since merged series do not name the agent. */
   #refusedHosts(series: readonly Series[]): Refusal[] {
     const from = (metric: string): number =>
       positionOf(series, { metric, tags: [], value: { type: "counter", sum: 0 } });

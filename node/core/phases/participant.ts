@@ -25,7 +25,7 @@ export class Participant {
   #readyAtMs = LONG_AGO;
   /**
    * After this agent has answered "not ready" during the run, the others may be about to take over its load. So it
-   * sends nothing until this time, unless the run's record already says when it is left out.
+   * sends nothing until this time, unless the run's record already lists its absence.
    */
   #heldUntilMs = LONG_AGO;
   #hasGivenReason = false;
@@ -73,7 +73,7 @@ export class Participant {
     return this.isReady && nowMs >= this.#heldMs(run);
   }
 
-  /** Returns the time before which this agent takes no share, whatever the views say. */
+  /** Returns the time before which this agent sends no load, whatever the views say. */
   readyFromMs(run: RunRecord): number {
     const fromMs = Math.max(this.#readyAtMs, this.#heldMs(run));
     return fromMs <= startMsOf(run) ? LONG_AGO : fromMs;
@@ -84,7 +84,7 @@ export class Participant {
     return Math.min(this.#heldUntilMs, absence?.fromMs ?? Number.POSITIVE_INFINITY);
   }
 
-  /** Starts the setup or teardown if the run's record assigns it to this agent, and cancels one that it no longer does. */
+  /** Starts the setup or teardown if the run's record assigns it to this agent, and cancels it if that changes. */
   follow(run: RunRecord, nowMs: number): void {
     const { id, plan } = run.spec;
     const wanted = PHASES.find((phase) => this.#isWanted(run, phase, nowMs));

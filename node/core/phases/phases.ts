@@ -25,7 +25,7 @@ import { Participant } from "./participant.ts";
 import { segmentsWithout, isComputable } from "./shares.ts";
 import { ZoneReport } from "./zone-report.ts";
 
-/** A member's record arrives without an event, so a share that needs the member's zone is recomputed at this interval. */
+/** While a member's zone is unknown, the load is reassigned at this interval, since no event announces its record. */
 const RECORD_POLL_MS = 50;
 
 export interface Deps {
@@ -35,7 +35,7 @@ export interface Deps {
   readonly runs: Runs;
   readonly membership: Membership;
   readonly results: Results;
-  /** Changes a run's control register and announces it. */
+  /** Changes `run.control` and announces the change. */
   amend(run: RunRecord, change: Partial<RunControl>): void;
   /** Sends the load engine new assignments for all runs. */
   reassign(): void;
@@ -62,7 +62,7 @@ export class Phases {
     this.#deps = deps;
   }
 
-  /** Records how long before the start the engines need a run that was published on this agent. */
+  /** Records the minimum delay before the start that the engines need for a run that was published on this agent. */
   published(run: RunId, leadMs: number): void {
     const { director } = this.#track(run);
     director.leadMs = Math.max(director.leadMs, leadMs);
@@ -157,7 +157,7 @@ export class Phases {
     return segmentsWithout(run.control.absences ?? [], self, participant.readyFromMs(run), agreement, nowMs, zoning);
   }
 
-  /** Returns whether this agent is the one that scrapes the target now: the first in hash order that has a share. */
+  /** Returns whether this agent scrapes the target now. That is the task of the first ready member in hash order. */
   isObserver(run: RunRecord, nowMs: number): boolean {
     const { self, runs, membership } = this.#deps;
     const { startAtMs, absences = [] } = run.control;
@@ -190,7 +190,7 @@ export class Phases {
     return Math.min(this.#nextMs, this.#reassignAtMs);
   }
 
-  /** Passes any finished collection of results to the run's director, because each one shows which members are ready. */
+  /** Passes collected results to `Director`, which schedules the run's phases, since they show which members are ready. */
   gathered(run: RunRecord, gather: Gather, summary: Summary, nowMs: number): void {
     const { self, results, membership, amend } = this.#deps;
     if (!needsPreparation(run.spec) || !this.#directs(run, nowMs) || !results.hasQuorum(gather)) return;
@@ -203,8 +203,7 @@ export class Phases {
       heard: idsOf(collected.heard, true),
       ready: idsOf(collected.ready ?? EMPTY_BITSET, this.answer(run.spec.id, nowMs)),
       reported: idsOf(collected.reported, results.hasReported(run.spec.id, self)),
-      // Start the teardown after a while even if a report is missing, because the wait for that report would outlast
-      // it.
+      // Start the teardown after a while even if a report is missing, or the teardown's deadline would pass first.
       isDrained: summary.phase === "teardown" || nowMs >= closedAtMs(run) + PHASE_SLACK_MS / 3,
       zoneOf: (id) => membership.members.get(id)?.zone,
     };
@@ -261,7 +260,7 @@ export class Phases {
     const { id } = known.spec;
     const { director } = this.#track(id);
     if (!this.#directs(known, nowMs)) {
-      // Poll, because there is no event for gaining a lease or for the loss of the current director.
+      // Poll, because no event signals that this agent has gained a lease or that the member directing the run is lost.
       const waitMs = director.first(known) === self ? MIN_DIRECTOR_POLL_MS : WINDOW_MS;
       this.#nextMs = Math.min(this.#nextMs, nowMs + waitMs);
       return;

@@ -1,5 +1,5 @@
 // Computes this agent's share of a run that has zones or leaves out unready members. All members know the same views,
-// zones and unready members, so every arrival still has exactly one owner.
+// zones and unready members, so every iteration still has exactly one owner.
 
 import type { Segment } from "../../plan/schedule/schedule.ts";
 import type { Stripe } from "../../plan/schedule/stripe.ts";
@@ -13,7 +13,7 @@ import type { AgreedView } from "../view/view.ts";
 
 const EMPTY_STRIPE: Stripe = { low: 0, width: 0 };
 
-/** Returns the stripes of member `self` over time. It has none before `readyFromMs` or during its `absences`. */
+/** Returns the part of the load of member `self` over time. It is empty before `readyFromMs` and during `absences`. */
 export function segmentsWithout(
   absences: readonly Absence[],
   self: MemberId,
@@ -46,7 +46,7 @@ export function segmentsWithout(
   return segments;
 }
 
-/** Returns false while the zone of any member is unknown, because a guess could give an arrival two owners. */
+/** Returns false while the zone of any member is unknown, because a guess could give an iteration two owners. */
 export function isComputable({ view, followed, holders }: Share, zoning?: Zoning): boolean {
   const views = new Set([view, followed, ...holders.map((holder) => holder.view)]);
   return views.values().every((one) => one === null || knowsZones(one, zoning));

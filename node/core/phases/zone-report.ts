@@ -30,7 +30,7 @@ export class ZoneReport {
     });
   }
 
-  /** Returns the snapshot unchanged in a swarm in which no agent has a zone. */
+  /** Adds the per-zone series to the snapshot. Returns it unchanged if no agent in the swarm has a zone. */
   addTo(snapshot: Snapshot, run: RunRecord): Snapshot {
     if (!this.#membership.members.hasZones) return snapshot;
     const { totals } = snapshot;

@@ -35,7 +35,7 @@ export class Restarts {
     this.#isCounted = inherited === null;
   }
 
-  /** Takes over the predecessor's vote once this agent is back in its swarm. Call this before building the turn's frames. */
+  /** Takes over the dead predecessor's vote once this agent is back in its swarm. Call this before building frames. */
   resume(nowMs: number): void {
     const { agreement, hasRequestedJoin } = this.#membership;
     const state = this.#state;
@@ -49,7 +49,7 @@ export class Restarts {
     this.#agreement = agreement;
   }
 
-  /** Has the shell store the state if it has changed, before any frame of this turn is sent. Without a run, none is kept. */
+  /** Requests that a changed state be written to disk before any pending frame is sent. Without a run, none is kept. */
   store(isIdle: boolean, nowMs: number): void {
     const { agreement } = this.#membership;
     if (isIdle || this.#membership.hasLeft()) return this.#forget();
@@ -72,7 +72,7 @@ export class Restarts {
     });
   }
 
-  /** Returns true if the predecessor's stored vote is yet to be taken over. A member has its own vote and needs none. */
+  /** Returns true if this agent has yet to take over its dead predecessor's vote. A member has its own vote instead. */
   #isBehindState(): boolean {
     const { agreement } = this.#membership;
     return agreement !== this.#agreement && agreement.lineage.id === this.#state?.lineage && !agreement.isMember();
@@ -80,7 +80,7 @@ export class Restarts {
 
   /**
    * Returns true if this agent knows the run's start and rate changes that its predecessor knew. Perhaps only dead
-   * agents knew them, and the survivors would then repeat arrivals. So this agent does not vote until it has learnt
+   * agents knew them, and the survivors would then repeat iterations. So this agent does not vote until it has learnt
    * them.
    */
   #knows({ id, startAtMs, rateChanges }: KnownRun): boolean {
@@ -104,7 +104,7 @@ export class Restarts {
     this.#out.push({ kind: "joinPostponed", restarts: this.#restartsMs.length, forMs: untilMs - nowMs });
   }
 
-  /** Deletes the stored state, unless it is another swarm's: a restarted agent is alone at first and still needs it. */
+  /** Deletes the stored state. A state of another swarm is kept, because a restarted agent needs it to return there. */
   #forget(): void {
     if (this.#isJoinPostponed) this.#membership.hastenJoin();
     this.#isJoinPostponed = false;

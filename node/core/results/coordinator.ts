@@ -1,5 +1,5 @@
-// Coordinates the gathers that this agent starts. It queries all members for a run's results over existing links, and
-// then retries the missing members by other routes.
+// Coordinates gathers. In a gather, this agent queries all members for a run's results over existing links, and then
+// retries the missing members by other routes.
 
 import type { Agreement } from "../agreement/agreement.ts";
 import type { Bitset } from "../frame.ts";
@@ -34,7 +34,7 @@ import { PendingQuery, type PendingQueries, type QueryParams } from "./pending-q
 
 const LONG_AGO = Number.NEGATIVE_INFINITY;
 
-/** The retries that a gather has made so far. */
+/** The retries made so far while collecting results. */
 interface Retries {
   /**
    * `dialled` holds the missing members that were dialled. `redialled` holds those that were dialled a second time,
@@ -52,7 +52,7 @@ interface Retries {
 
 export interface Gather extends Retries {
   readonly run: RunId;
-  /** Whether the time series is gathered too. The abort monitor does not need it. */
+  /** Whether the time series is collected too. `AbortMonitor` does not need it. */
   readonly withSeries: boolean;
   readonly lineage: LineageId;
   readonly pendingQuery: PendingQuery;
@@ -65,11 +65,11 @@ export interface Gather extends Retries {
   readonly mayDial: (nowMs: number) => boolean;
   /** From this time on, missing members may be retried by other routes, even if some queries are still open. */
   retryFromMs: number;
-  /** The tokens of the summary requests that are waiting for this gather. */
+  /** The tokens of the summary requests that are waiting for these results. */
   readonly tokens: number[];
-  /** True if the abort monitor is waiting for this gather, to check whether a threshold aborts the run. */
+  /** True if `AbortMonitor` is waiting for these results, to check whether a threshold aborts the run. */
   forAbortMonitor: boolean;
-  /** The run's control register as it was when the members were queried. */
+  /** The value of `run.control` when the members were queried. */
   control?: RunControl;
 }
 
@@ -102,7 +102,7 @@ export class Coordinator {
     this.#roundTripMs = roundTripMs;
   }
 
-  /** Returns a gather in progress that a second request for the same run can share, if there is one. */
+  /** Returns a collection of the run's results that is already in progress and that a second request can share. */
   inProgress(run: RunId, withSeries: boolean, isFolded: boolean): Gather | undefined {
     return [...this.#open].find(
       (one) => one.run === run && (one.withSeries || !withSeries) && (isFolded || !one.pendingQuery.params.isFolded),
@@ -133,7 +133,7 @@ export class Coordinator {
     );
   }
 
-  /** Sends a new query to the members that responded to the gather `before`, extending its deadline if necessary. */
+  /** Queries the members that responded to `before` again, extending the deadline if necessary. */
   again(before: Gather, params: QueryParams, nowMs: number): void {
     const { heard } = before.pendingQuery.collected;
     const timeoutMs = RETRY_TIMEOUT_MS + before.extraMs + this.#roundTripsMs(TIMEOUT_ROUND_TRIPS);
@@ -147,7 +147,7 @@ export class Coordinator {
     );
   }
 
-  /** Removes and returns the gathers that are complete, cannot make further progress, or have timed out. */
+  /** Removes and returns the result collections that are complete, cannot make further progress, or have timed out. */
   finished(nowMs: number): Gather[] {
     const finished: Gather[] = [];
     for (const gather of this.#open) {

@@ -46,8 +46,8 @@ export class FanOut {
   }
 
   /**
-   * Splits the members into at most `maxRanges` ranges and dials one member of each, which responds for its whole
-   * range. Returns the dialled members.
+   * Splits the members into at most `maxRanges` groups and dials one member of each, which responds for its whole
+   * group. Returns the dialled members.
    */
   directly(
     pendingQuery: PendingQuery,

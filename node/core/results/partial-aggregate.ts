@@ -1,6 +1,6 @@
 // Adds up the results of many members as they arrive, and tracks which members are included so that none is counted
-// twice. Parts that were already forwarded are not remembered here: `PendingQueries` ensures that no member is in two
-// parts.
+// twice. A `Part` is the sum of some members' results. Parts that were already forwarded are not remembered here,
+// because `PendingQueries` ensures that no member is in two of them.
 
 import { intervalsOf, mergeIntervals, mergeTotals, NO_TOTALS } from "../../metrics/merge.ts";
 import type { Interval, Totals } from "../../metrics/results.ts";
@@ -22,8 +22,8 @@ import {
 import type { OwnReport } from "./reports.ts";
 
 /**
- * The maximum number of partial results that are stored unsummed, since each holds a time series. Any further ones are
- * summed at once, so a result that covers more members can no longer replace them.
+ * The maximum number of partial results that are stored separately, since each holds a time series. Further ones are
+ * added to the sums at once, and can then no longer be replaced by a result that covers more members.
  */
 export const MAX_APART = 128;
 
@@ -38,9 +38,9 @@ export class PartialAggregate implements Part {
   intervals: readonly Interval[] = [];
   isStale = false;
   readonly #size: number;
-  /** The parts that are included in the member sets but not yet in the sums. Null while parts are summed on arrival. */
+  /** Partial results that are counted in the member sets but not yet summed. Null while they are summed on arrival. */
   #apart: Part[] | null = null;
-  /** Members whose results were discarded for an overlapping part that does not cover them. They are missing again. */
+  /** Members that are missing again, because their results were replaced by an overlapping response without them. */
   readonly #displaced: Bitset;
   /** The members whose results are in the sums. */
   readonly #summed: Bitset;
@@ -57,16 +57,16 @@ export class PartialAggregate implements Part {
   }
 
   /**
-   * Stops summing parts on arrival, because some members are about to be queried again. If two parts contain the same
-   * member, one part must be discarded, as a sum cannot be split. Keeping them separate lets us discard the smaller
-   * part rather than the later one, so one member's second response cannot displace a late part with a hundred members.
-   * The sums are incomplete until `settle` is called.
+   * Stops summing partial results (parts) on arrival, because some members are about to be queried again. If two parts
+   * contain the same member, one must be discarded, as a sum cannot be split. Keeping them separate lets us discard the
+   * smaller part rather than the later one. Otherwise one member's second response could displace a late part with a
+   * hundred members. The sums are incomplete until `settle` is called.
    */
   keepApart(): void {
     this.#apart ??= [];
   }
 
-  /** Adds the parts that were kept separate to the sums. */
+  /** Adds the partial results that `keepApart` has held back to the sums. */
   settle(): void {
     for (const part of this.#apart ?? []) this.#sum(part);
     this.#apart = null;
@@ -85,10 +85,7 @@ export class PartialAggregate implements Part {
     insertAll((this.ready ??= emptyBitset(this.#size)), members);
   }
 
-  /**
-   * Adds a peer's response for the members in `asked`. The part is accepted whole or not at all; returns true if
-   * accepted.
-   */
+  /** Adds a peer's response for the members in `asked`. It is accepted whole or not at all. Returns true if accepted. */
   add(part: Part, asked: Bitset): boolean {
     const { heard, reported, done, failed } = part;
     const isSound = isWithin(heard, asked) && isWithin(reported, heard) && isWithin(done, reported);
@@ -108,8 +105,8 @@ export class PartialAggregate implements Part {
   }
 
   /**
-   * Removes the parts that overlap `members`, provided that none is summed yet and that together they cover fewer
-   * members than `members` does. Returns true if the parts were removed.
+   * Removes the stored partial results that overlap `members`, provided that none is summed yet and that together they
+   * cover fewer members than `members` does. Returns true if they were removed.
    */
   #displaceFor(members: Bitset): boolean {
     if (this.#apart === null) return false;

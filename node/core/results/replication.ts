@@ -18,8 +18,8 @@ interface Budget {
 }
 
 /**
- * Each report goes to only this many of the replicas, in rotation, because decoding reports is expensive. With a value
- * of 1, an agent that crashed together with a neighbour could lose one more second of its results.
+ * Each report goes to only this many of the replicas, in rotation, because decoding reports is expensive. A value of 1
+ * could lose one more second of results when an agent crashes together with a neighbour.
  */
 const REPLICAS_PER_REPORT = 2;
 
@@ -36,9 +36,7 @@ export class Replication {
   /** The sequence number of the last own report that this agent sent, keyed by linked peer and then by run. */
   readonly #replicated = new Map<MemberId, Map<RunId, number>>();
   readonly #budgets = new Map<RunId, Budget>();
-  /**
-   * True if a report was sent while this agent had no share. Peers may have rejected it as coming from a non-member.
-   */
+  /** True if this agent sent a report before a view had admitted it. Peers may have rejected that report. */
   #sentWithoutShare = false;
   /** The peers that sent reports on a run before this agent knew that run, by run. */
   readonly #missed = new Map<RunId, Set<MemberId>>();
@@ -61,8 +59,8 @@ export class Replication {
 
   /**
    * Sends this agent's newest report on a run to a few replicas, within the byte budget, starting with the replica that
-   * is furthest behind. A gather uses the newest copy, so rotating loses less data than updating all replicas less
-   * often. A final report is never delayed.
+   * is furthest behind. After a crash the newest copy is used, so rotating loses less data than updating all replicas
+   * less often. A final report is never delayed.
    */
   replicate(run: RunId): void {
     const own = this.#reports.after(run, this.#self, 0);
@@ -96,7 +94,7 @@ export class Replication {
     }
   }
 
-  /** Replicates the reports that no replica holds, as after a partition. Does nothing until this agent has a share. */
+  /** Replicates the reports that no replica holds, as after a partition. Does nothing until a view admits this agent. */
   replicateMissing(): void {
     if (!this.#hasShare()) return;
     if (this.#sentWithoutShare) this.#replicated.clear();
@@ -131,7 +129,7 @@ export class Replication {
   /**
    * Stores reports that a peer replicates to this agent. Reports on unknown runs are not kept, because they could not
    * be queried. Both the sender and the report's author must have been members. However, a peer may always update its
-   * own stored report, because this agent may have left the peer's lineage since the run ended, and the peer may soon
+   * own stored report, because this agent may have left the peer's swarm since the run ended, and the peer may soon
    * exit.
    */
   take(reports: readonly Report[], from: MemberId): void {
@@ -184,7 +182,7 @@ export class Replication {
 
   #miss(run: RunId, from: MemberId): void {
     const peers = this.#missed.get(run) ?? new Set();
-    // Skipping this is safe: the peer's next report reveals the gap, and the missed reports are requested then.
+    // Not remembering the peer is safe: its next report reveals the gap, and the missed reports are requested then.
     if (!this.#out.links.has(from) || (peers.size === 0 && this.#missed.size >= MAX_ACTIVE_RUNS)) {
       this.#out.dropped.reports++;
       return;

@@ -129,7 +129,7 @@ export class Reports {
     return { totals, points, isStale, isDone: done, atMs };
   }
 
-  /** Returns how many of a member's series a folded gather would merge, rather than send one by one. */
+  /** Returns how many of a member's series a query with `isFolded` would merge, rather than send one by one. */
   foldableCount(run: RunId, member: MemberId): number {
     const held = this.#runs.get(run)?.get(member);
     held?.folding.of(held.series.all);
@@ -177,7 +177,7 @@ function joined(held: readonly Interval[], later: readonly Interval[]): readonly
   return [...earlier, ...later.map(packedPoint)].slice(-RECENT_SECONDS);
 }
 
-/** Drops the per-second intervals that the receiver has. Keeps one per report since `since`, plus 3 in case of a stall. */
+/** Drops the per-second intervals that the receiver has. Keeps one for each report after `since`, plus 3 for a stall. */
 function withNewSeconds(report: Report): Report {
   const { since, snapshot } = report;
   const recent = snapshot.totals.recent?.slice(since - snapshot.sequence - 3);

@@ -22,13 +22,10 @@ interface ServedQuery {
   readonly from: MemberId;
   readonly query: Query;
   readonly scope: Scope;
-  /**
-   * `sentMembers` holds the members whose results were already sent; `nextPartMs` is the earliest time for the next
-   * part.
-   */
+  /** `sentMembers` holds the members whose results were already sent. No further results go out before `nextPartMs`. */
   readonly sentMembers: Uint32Array;
   nextPartMs: number;
-  /** The time after which no more parts are sent. It is Infinity until the final response has been sent. */
+  /** The time after which no more results are sent. It is Infinity until the final response has been sent. */
   closesAtMs: number;
 }
 

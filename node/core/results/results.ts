@@ -40,9 +40,9 @@ export class Results {
   readonly #series = new Series();
   readonly #replication: Replication;
   readonly #transfers: Transfers;
-  /** For each run, the size of the series that its last gather collected, and the time at which that gather ended. */
+  /** For each run, the size of the series that were last collected from the members, and when that collection ended. */
   readonly #gathered = new Map<RunId, { readonly sizeBytes: number; readonly atMs: number }>();
-  /** For each run, the size of the last unfolded gather, and how many of its series folding would have merged. */
+  /** For each run, the size of the last results collected in full detail, and how many of their series could be merged. */
   readonly #whole = new Map<RunId, { readonly sizeBytes: number; readonly foldable: number }>();
 
   /**
@@ -86,10 +86,7 @@ export class Results {
     this.#replication.replicate(run);
   }
 
-  /**
-   * Called when this agent's share has changed. The agent may have been partitioned, so its reports may need
-   * replicating.
-   */
+  /** Called when the load has been redivided. This agent may have been partitioned, so its reports may need replicating. */
   resplit(): void {
     this.#replication.replicateMissing();
   }
@@ -101,7 +98,7 @@ export class Results {
 
   /** Processes a frame's reports, query and query response. The caller must have applied `frame.runs` first. */
   hear(from: MemberId, frame: Frame, nowMs: number): Heard {
-    // Ignore slices from unknown senders, because slices stay in memory until the last one arrives.
+    // Ignore chunks of series from unknown senders, because chunks stay in memory until the last one arrives.
     if (frame.seriesSlice !== undefined && this.#membership.members.get(from) === undefined) return "needsWork";
     const whole = this.#transfers.join(from, frame);
     if (whole === null) return "needsWork";
@@ -136,15 +133,16 @@ export class Results {
     this.#whole.delete(run);
   }
 
-  /** Returns true while a periodic gather should be skipped, because large results would keep the links busy. */
+  /** Returns true while a periodic query for results should be skipped, because large results would keep the links busy. */
   shouldSkipGather(run: RunId, nowMs: number): boolean {
     const last = this.#gathered.get(run);
     return last !== undefined && Math.abs(nowMs - last.atMs) < TIMEOUT_TRANSFERS * transferMs(last.sizeBytes);
   }
 
   /**
-   * Queries all members for a run's results, or joins a gather of that run that is in progress. Similar series are
-   * merged (folded) if `withSeries` is false, or if the client's tables from `tablesAtMs` are still recent enough.
+   * Queries all members for a run's results, or returns such a query that is already in progress. Similar series are
+   * merged (`isFolded`) if `withSeries` is false, or if the client's detailed tables from `tablesAtMs` are still
+   * recent.
    */
   gather(run: RunRecord, withSeries: boolean, nowMs: number, tablesAtMs?: number): Gather {
     const id = run.spec.id;
@@ -171,7 +169,7 @@ export class Results {
     return count > MAX_UNFOLDED && nowMs < (control.startAtMs ?? nowMs) + tablesAtMs + count * TABLES_PER_SERIES_MS;
   }
 
-  /** Returns the extra time that a gather gets for transferring its results, based on their estimated size. */
+  /** Returns the extra time that a query gets for transferring the results, based on their estimated size. */
   #extraMs({ spec: { id, plan }, control }: RunRecord, isFolded: boolean, nowMs: number): number {
     if (control.startAtMs === null || nowMs < control.startAtMs) return 0;
     const sizeBytes = Math.max(
@@ -198,17 +196,14 @@ export class Results {
     );
   }
 
-  /**
-   * Returns true if a quorum responded to the gather, which is required before its result may end a run for all
-   * members.
-   */
+  /** Returns true if a quorum responded to the query, which is required before its result may end a run for all members. */
   hasQuorum(gather: Gather): boolean {
     return this.#coordinator.hasQuorum(gather);
   }
 
   /**
-   * Builds the summary from a finished gather. Returns null, and restarts the gather, if the cached time series is out
-   * of date, or if setup or teardown ended during the gather, so that the responses may lack its results.
+   * Builds the summary from the collected results. Returns null, and queries the members again, if the cached time
+   * series is out of date, or if setup or teardown ended in the meantime, so that the responses may lack its results.
    */
   summary(gather: Gather, run: RunRecord, nowMs: number): Summary | null {
     const { pendingQuery, wanted, withSeries, askedAtMs } = gather;
@@ -228,7 +223,8 @@ export class Results {
       this.#coordinator.again(gather, { ...params, fromPoint: 0, sinceMs: 0, fromSecond: 0 }, nowMs);
       return null;
     }
-    // Do not cache a time series that lacks some members. The next gather would not match it and would have to restart.
+    // Do not cache a time series that lacks some members. The next query would not match it and would have to be
+    // repeated.
     if (!isWithin(wanted, collected.heard)) this.#series.forget(run.spec.id);
     const { atMs } = collected;
     const totals = { ...collected.totals, ...nonEmpty({ recent: all.recent }) };
@@ -237,7 +233,7 @@ export class Results {
       this.#gathered.set(run.spec.id, { sizeBytes, atMs: nowMs });
       if (!params.isFolded) this.#whole.set(run.spec.id, { sizeBytes, foldable });
     }
-    // With a quorum, dead members are removed from the view, so a member that did not respond is only slow.
+    // A quorum would remove dead members from the view. So with a quorum, a member that did not respond is only slow.
     const living = this.hasQuorum(gather) ? new Set(view.ids) : idsOf(collected.heard).add(this.#self);
     const others = { totals, intervals: all.intervals, reported, done: idsOf(collected.done), atMs, living };
     const single = this.#reports.of(run.spec.id, reported, params.isFolded);
@@ -245,9 +241,9 @@ export class Results {
   }
 
   /**
-   * Returns the members that may have taken part in a run. For a run of a lineage that this agent has left, the set is
+   * Returns the members that may have taken part in a run. For a run of a swarm that this agent has left, the set is
    * empty and only the reports show who took part. A member that is too old for the plan will never report, so it is
-   * lost to this run.
+   * marked as lost.
    */
   #membersFor({ spec, control: { lineage } }: RunRecord): Members {
     const { agreement, members } = this.#membership;

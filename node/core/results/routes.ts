@@ -1,5 +1,4 @@
-// Routes a query: each member is reached through the neighbour that is nearest to it over the links that the view
-// implies.
+// Routes a query: each member is reached through the neighbour that is the fewest hops away from it.
 //
 // Members keep links to their neighbours in the view's rings, so a query reaches all members in about log N hops
 // without a new connection. Each hop splits the remaining members among its own links.

@@ -1,4 +1,4 @@
-// Caches the settled part of a run's time series on the querying agent, so that later gathers fetch only new intervals.
+// Caches the older intervals of a run's time series on the querying agent, so that later queries fetch only new ones.
 
 import { packedPoint } from "../../metrics/packed-sketch.ts";
 import { type Interval, intervalMs, LAST_INTERVAL, RECENT_SECONDS } from "../../metrics/results.ts";
@@ -26,8 +26,8 @@ interface Kept {
 const NOTHING: Kept = { fromPoint: 0, sinceMs: 0, members: "", intervals: [], fromSecond: 0, recent: [] };
 
 /**
- * The cache of settled intervals. A sum cannot be corrected, so the whole series is gathered again if a cached interval
- * or the set of reporting members changes.
+ * Caches the intervals older than `SETTLED_MS`. A sum cannot be corrected, so the whole series is fetched again if a
+ * cached interval or the set of reporting members changes.
  */
 export class Series {
   readonly #kept = new Map<RunId, Kept>();

@@ -6,7 +6,7 @@ import type { Snapshot } from "../../metrics/results.ts";
 import type { Series, SeriesValue } from "../../metrics/series/series.ts";
 import type { SketchData } from "../../metrics/sketch.ts";
 
-/** The fixed overhead, in bytes, of a report, a series, a tag and a sketch. */
+/** The fixed overhead, in bytes, of a report, a series, a tag and a histogram (sketch). */
 const REPORT_BYTES = 200;
 const SERIES_BYTES = 32;
 const TAG_BYTES = 4;
@@ -63,7 +63,7 @@ function textBytes(text: string, table: Set<string>): number {
   return 3 + text.length * (/^[ -~]*$/.test(text) ? 1 : 3);
 }
 
-/** Returns the size of a sketch in the packed encoding, which stores a bucket's index only after a gap. */
+/** Returns the size of a histogram in the packed encoding, which stores a bucket's index only after a gap. */
 function packedBytes(sketch: SketchData): number {
   const text = packedTextOf(sketch);
   if (text !== undefined) return SKETCH_BYTES + text.length;
@@ -76,7 +76,7 @@ function packedBytes(sketch: SketchData): number {
   return bytes;
 }
 
-/** Returns the encoded size of a scenario's totals or of a time series point, given the sketches that it contains. */
+/** Returns the encoded size of a scenario's totals or of a time series point, given the histograms that it contains. */
 function fixedBytes(...sketches: SketchData[]): number {
   let bytes = SERIES_BYTES;
   for (const { count } of sketches) {

@@ -43,7 +43,7 @@ export class Transfers {
     this.#out = out;
   }
 
-  /** Sends a frame with at most one report or part. A small frame is sent now; a large frame is queued in slices. */
+  /** Sends a frame with at most one report or partial result. A small frame is sent now; a large one is queued in slices. */
   send(to: MemberId, frame: Frame): void {
     const slices = sliced(frame);
     const link = this.#outgoing.get(to) ?? { queue: [], creditBytes: 0, sentAtMs: Number.NEGATIVE_INFINITY };
@@ -52,7 +52,7 @@ export class Transfers {
       return this.#out.send(to, frame);
     if (bytesOf(queue) + bytesOf(slices) > MAX_TRANSFER_BYTES) {
       this.#out.dropped.reports++;
-      // The requester must learn that no part will come, so that it can count these members as missing.
+      // Tell the requester that no results will come, so that it can count these members as missing.
       const { queryResponse } = frame;
       if (queryResponse !== undefined && queryResponse.more !== true)
         this.#out.send(to, { queryResponse: { id: queryResponse.id } });
@@ -71,7 +71,7 @@ export class Transfers {
 
   turn(nowMs: number): void {
     for (const [peer, link] of this.#outgoing) {
-      // Swarm time can jump back when this agent follows another lineage.
+      // Swarm time can jump back when this agent joins another swarm.
       link.sentAtMs = Math.min(link.sentAtMs, nowMs);
       if (nowMs < dueMs(link)) continue;
       const { frame, sizeBytes } = link.queue.shift()!;
@@ -128,7 +128,7 @@ function bytesOf(slices: readonly Slice[]): number {
   return slices.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0);
 }
 
-/** Splits a frame into frames with about `SLICE_BYTES` of series each. The last frame also carries the report or part. */
+/** Splits a frame into frames with about `SLICE_BYTES` of series each. The last one also carries the other fields. */
 function sliced(frame: Frame): Slice[] {
   const snapshot = frame.reports?.[0]?.snapshot;
   const subject = frame.queryResponse?.id ?? snapshot?.run;

@@ -19,8 +19,8 @@ export function needsPreparation({ plan, document, level }: Pick<RunSpec, "plan"
 }
 
 /**
- * Returns whether a run has got far enough to need its teardown. As in k6, a setup that did not pass is not followed
- * by one. A run that was withdrawn as a duplicate leaves the teardown to the run that remains.
+ * Returns whether a run has got far enough to need its teardown. As in k6, there is no teardown after a setup that did
+ * not pass. A run that was withdrawn as a duplicate leaves the teardown to the run that remains.
  */
 export function needsTeardown({ spec, control }: RunRecord): boolean {
   if (phaseTimeoutMs(spec.plan, "teardown") === null || control.stopAtMs === spec.publishedAtMs) return false;
@@ -60,7 +60,7 @@ function betterAttempt(a: PhaseRecord | undefined, b: PhaseRecord | undefined): 
 
 type Absences = readonly Absence[] | undefined;
 
-/** A member is absent at most once in a run, so two versions of its absence merge into the earlier start and end. */
+/** Merges the periods in which members were not ready. A member has at most one, so the earlier start and end win. */
 export function mergeAbsences(a: Absences, b: Absences): Absences {
   if (a === undefined || b === undefined || a === b) return a ?? b;
   const merged = new Map<string, Absence>();

@@ -21,7 +21,7 @@ import { laterScaling, scalingText, withScaling } from "./scale-factors.ts";
 const CLOSING_GRACE_MS = 2000;
 
 /**
- * Merges two control registers of one run. The merge is commutative, associative and idempotent, and a stop always
+ * Merges two versions of a run's mutable state. The merge is commutative, associative and idempotent, and a stop always
  * survives. A start time wins over none. If two swarms that had not met both set one, the lower value wins: their
  * clocks may differ, but all agents pick the same value.
  */
@@ -192,7 +192,7 @@ export function stoppedByNow(run: RunRecord, nowMs: number): RunRecord {
     : { ...run, control: { ...run.control, stopAtMs: nowMs } };
 }
 
-/** Returns the control register of a newly published run. */
+/** Returns the `control` field of a newly published run. */
 export function firstControl(author: MemberId, startAtMs: number | null, lineage: LineageId | null): RunControl {
   return { sequence: 0, author, startAtMs, lineage, stopAtMs: null, stopReason: null };
 }

@@ -1,4 +1,4 @@
-// Emits one event for each state that a run enters as time passes or its control register changes.
+// Emits one event for each state that a run enters as time passes or its record changes.
 
 import type { RunState, SwarmEvent } from "../events.ts";
 import type { RunId, RunRecord } from "../records.ts";
@@ -14,7 +14,7 @@ export class RunStates {
   }
 
   /**
-   * Returns the state changes since the last call. It skips runs of other lineages and runs that had already ended when
+   * Returns the state changes since the last call. It skips runs of other swarms and runs that had already ended when
    * this agent learned of them.
    */
   changes(nowMs: number): SwarmEvent[] {
@@ -40,10 +40,7 @@ export class RunStates {
     return next;
   }
 
-  /**
-   * A run is watched until its end has been emitted. A run of another lineage is watched only if it was active here
-   * before.
-   */
+  /** A run is watched until its end has been emitted. A run of another swarm is watched only if it was active here before. */
   #isWatched(run: RunRecord): boolean {
     const emitted = this.#emitted.get(run.spec.id);
     return emitted === undefined ? this.#runs.isOurs(run) : !hasEnded(emitted);

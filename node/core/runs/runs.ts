@@ -1,4 +1,4 @@
-// Stores the known runs as a replicated map of immutable specs, each with a control register that only moves forward.
+// Stores the known runs in a replicated map. Each has an immutable `spec`, and a `control` that only moves forward.
 
 import { type Dropped, nothingDropped } from "../dropped.ts";
 import type { ForgottenRun, PeerStatus } from "../frame.ts";
@@ -74,7 +74,7 @@ export class Runs {
     return [...this.#runs.values()];
   }
 
-  /** Returns the active runs that belong to this lineage or have not started yet. */
+  /** Returns the active runs that belong to this swarm or have not started yet. */
   active(nowMs: number): RunRecord[] {
     const active: RunRecord[] = [];
     for (const run of this.#runs.values()) if (this.isOurs(run) && isActive(run, nowMs)) active.push(run);
@@ -82,9 +82,10 @@ export class Runs {
   }
 
   /**
-   * Returns 2 if this agent has a run and otherwise 0, as in `PeerStatus.rank`. It is called for every frame. A run in
-   * `#ceded` counts, which keeps this agent out of the other swarm, where its engine would not send its share. A run
-   * counts from preparation to teardown, so that a minority that is cut off during setup cannot start it too.
+   * Returns 2 if this agent has a run and otherwise 0, as in `PeerStatus.rank`. It is called for every frame. A run
+   * counts from preparation to teardown, so that a minority that is cut off during setup cannot start it too. A run
+   * given up to another swarm (`#ceded`) counts too. That keeps this agent out of that swarm, where it would send no
+   * load.
    */
   activity(nowMs: number): PeerStatus["rank"] {
     for (const run of this.#runs.values())
@@ -124,7 +125,7 @@ export class Runs {
   }
 
   /**
-   * Returns a digest of all known runs, including those of other lineages. Agents that know the same runs have the same
+   * Returns a digest of all known runs, including those of other swarms. Agents that know the same runs have the same
    * digest.
    */
   digest(): number {
@@ -132,7 +133,7 @@ export class Runs {
   }
 
   /**
-   * Returns a digest of this lineage's runs. Peers compare it as part of `PeerStatus.digest`, so its formula is part of
+   * Returns a digest of this swarm's runs. Peers compare it as part of `PeerStatus.digest`, so its formula is part of
    * the protocol.
    */
   lineageDigest(): number {
@@ -158,14 +159,14 @@ export class Runs {
     return this.isOurs(run) || this.#ceded.has(run.spec.id);
   }
 
-  /** Returns whether a run was started in this lineage or has not started yet. */
+  /** Returns whether a run was started in this swarm or has not started yet. */
   isOurs({ control }: RunRecord): boolean {
     return control.lineage === null || control.lineage === this.#lineage;
   }
 
   /** Returns whether one more active run with this plan fits within the limits multiplied by `times`. */
   hasRoomFor(document: string, nowMs: number, times = 1): boolean {
-    // Runs of other lineages count too, because they take the same memory.
+    // Runs of other swarms count too, because they take the same memory.
     const active = this.all().filter((run) => isActive(run, nowMs));
     // Count setup results only for a run published here (`times` is 1). A run that a peer has accepted must be stored.
     const used = times === 1 ? lengthOf(active) : characters(active);
@@ -256,9 +257,9 @@ export class Runs {
 
   /**
    * Returns the run id for a plan that is being published. An idempotency key always names the same run, whatever the
-   * plan. Without a key, the id is that of the plan's active run, or else is made from the plan's hash and the time, so
-   * two agents that get the same plan at once create one run and old runs need not be remembered. With `joins`, a new
-   * key also gets the plan's active run, and later requests without a key can join the run that it creates.
+   * plan. Without a key, the plan's active run is reused, or else an id is made from the plan's hash and the time. So
+   * two agents that get the same plan at once create one run, and old runs need not be remembered. If `joins` is true,
+   * a new key also reuses the plan's active run, or creates a run that later requests without a key can join.
    */
   idFor(name: string, planHash: string, keyHash: string | null, nowMs: number, joins = false): RunId {
     if (keyHash !== null && !joins) {
@@ -344,7 +345,7 @@ export class Runs {
     this.#runs.delete(id);
     this.#ceded.delete(id);
     this.#digests = null;
-    // Use at least the time of publishing, or late gossip about this run could be mistaken for a new run with its id.
+    // Store no time before `publishedAtMs`, or late gossip about this run could be mistaken for a new run with its id.
     this.#forgotten.set(id, Math.max(endAtMs(run), run.spec.publishedAtMs));
     if (this.#forgotten.size > FORGOTTEN_KEPT) this.#forgotten.delete(this.#forgotten.keys().next().value!);
     this.#dropped.runs++;

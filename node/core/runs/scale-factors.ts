@@ -1,4 +1,4 @@
-// Handles the rate changes in a run's control register: how they are built, compared and merged.
+// Builds, compares and merges the rate changes of a run (`control.scaling`).
 
 import { type Factor, factorAt, type Ramp } from "../../plan/schedule/scaling.ts";
 import { vusNow } from "../../plan/schedule/vu-time.ts";

@@ -12,7 +12,7 @@ import { countOf, Readings } from "./readings.ts";
 import { reservedTags } from "./series-table.ts";
 import { sum } from "./sums.ts";
 
-/** A message counts as missing only if all subscribers listened this long after it, and for twice the longest latency. */
+/** A message counts as missing only if all subscribers listened on for this long and for twice the highest latency. */
 const MIN_WAIT_MS = 1000;
 
 export interface DeliveryRow {
@@ -43,7 +43,7 @@ export function deliveryOf(
   const readings = new Readings(recorded);
   const series = errorBoundOf(readings);
   const found = new Map(audiencesOf(planned).map((one) => [one.members[0]!, compareTotals(readings, one, isComplete)]));
-  // If the plan publishes no stamped messages, it may be meant to consume another run's, so none counts as foreign.
+  // If the plan publishes no stamped messages, it may be meant to consume those of another run, so none is foreign.
   const stamps = planned.some(({ step }) => step.method === "PUBLISH" && (step as MessageStep).message.stamp);
   const rows = subscriptions.map((subscription) => {
     const { scenario, step } = subscription;
@@ -102,7 +102,7 @@ function timesIn(readings: Readings, metric: string, steps: readonly PlannedRequ
 
 /** Returns the minimum and maximum number of copies of each message that these subscribers should receive in total. */
 function copiesFor(readings: Readings, { members, group }: Audience): [least: number, most: number] {
-  // Cap the joins at the planned VUs, because a VU that moved to another agent has joined twice.
+  // Count at most the planned VUs as subscribers, because a VU that moved to another agent has subscribed twice.
   const subscribers = members.map((one) =>
     Math.min(timesIn(readings, LEDGER_SERIES.joined, [one]).count, plannedVus(one.scenario.executor) || Infinity),
   );

@@ -1,4 +1,5 @@
-// Merges all agents' reports on a run by adding up totals and series intervals. Percentiles come from merged sketches.
+// Merges all agents' reports on a run by adding up totals and series intervals. Percentiles come from merged
+// histograms.
 
 import { emptyTotals, intervalsOf, mergeIntervals, mergeTotals, NO_TOTALS } from "../../metrics/merge.ts";
 import {

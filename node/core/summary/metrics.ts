@@ -61,7 +61,7 @@ const EMPTY: Readonly<Partial<Record<Reading["type"], Reading>>> = {
 
 const UNSET_GAUGE: Metric = { type: "gauge", value: 0, min: 0, max: 0, noData: true };
 
-/** Maps a summary's `requests` to its duration sketch, which exporters need but the user-facing JSON must not contain. */
+/** Maps a summary's `requests` to its duration histogram, which exporters need but the user-facing JSON must not have. */
 const DURATIONS = new WeakMap<object, () => SketchData>();
 
 export function requestsOf({ readings }: Merged, seconds: number): Summary["requests"] {
@@ -79,7 +79,7 @@ export function requestsOf({ readings }: Merged, seconds: number): Summary["requ
   return requests;
 }
 
-/** Returns the duration sketch for an object that `requestsOf` returned, or undefined for a copy of such an object. */
+/** Returns the duration histogram for an object that `requestsOf` returned, or undefined for a copy of that object. */
 export function durationsOf(requests: Summary["requests"]): SketchData | undefined {
   return DURATIONS.get(requests)?.();
 }
@@ -197,8 +197,8 @@ export function groupsOf({ readings }: Merged): Pick<Summary, "groups"> {
 }
 
 /**
- * Read delays are reported only if they hit `MIN_DELAYED_FRACTION` of the requests and their median is at least
- * `MIN_DELAY_FRACTION` of the p(99) duration. Only then can they determine the p(99).
+ * Delays in reading responses are reported only if they affect `MIN_DELAYED_FRACTION` of the requests and their median
+ * is at least `MIN_DELAY_FRACTION` of the p(99) duration. Only then can they determine the p(99).
  */
 const MIN_DELAYED_FRACTION = 0.01;
 const MIN_DELAY_FRACTION = 0.25;

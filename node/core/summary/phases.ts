@@ -45,7 +45,7 @@ export function phasesOf(
   };
 }
 
-/** Tells a client that follows a run when to stop waiting for its end. */
+/** Tells a client that watches a run when to stop waiting for its end. */
 export function endsWithinOf(run: RunRecord, nowMs: number): Pick<Summary, "endsWithinSeconds"> {
   const { control, spec } = run;
   if (control.stopAtMs === null && (control.startAtMs === null || isForever(durationMs(spec.plan)))) return {};
@@ -90,7 +90,7 @@ function unreadyOf(run: RunRecord, members: Members, { unready }: Merged): Unrea
   ].slice(0, MAX_REFUSALS);
 }
 
-/** Returns the members that have been absent from a run and have not been given a share since. */
+/** Returns the members that were left out of a run as not ready, and have not been given any load since. */
 export function neverReady({ control }: RunRecord): MemberId[] {
   return (control.absences ?? [])
     .filter(({ untilMs }) => untilMs === Number.POSITIVE_INFINITY)

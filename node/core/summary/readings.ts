@@ -91,7 +91,7 @@ export function scenarioSeries(plan: Plan, scenario: Scenario, totals: ScenarioT
     ["dropped_iterations", counter(sum(totals.dropped) - left)],
     ["iteration_duration", trend(totals.iterationDuration)],
     ["pacing_error", trend(totals.pacing)],
-    // A peer's list of phases may be shorter than PHASES.
+    // A peer may report fewer request phases than `PHASES` has.
     ...PHASES.map((phase, i): [string, Reading] => [`http_req_${phase}`, trend(totals.phases[i] ?? EMPTY_SKETCH)]),
   ];
   return values.map(([metric, value]) => ({ metric, tags, value }));
@@ -193,8 +193,9 @@ export class Readings {
   }
 
   /**
-   * Returns the requests made by the iterations that match the tags. Requests inherit their VU's tags, but a tag that
-   * only requests have must match nothing. Iterations have no `group`, except in setup and teardown.
+   * Returns the requests made by the iterations that match the tags. Requests inherit their VU's tags. If no iteration
+   * has the tags, nothing is returned, even if some requests do. Iterations have no `group`, except in setup and
+   * teardown.
    */
   #requestsOfIterations({ group, ...tags }: Tags): RequestSeries {
     const all = this.requests.select(tags);

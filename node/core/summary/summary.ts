@@ -58,9 +58,9 @@ import { unreportedOf } from "./unreported.ts";
 import { type VuLedger, vuLedgerOf } from "./vu-time.ts";
 import { zonesOf } from "./zones.ts";
 
-/** The fraction of due arrivals (0.1 %) that the generator itself may drop before its verdict is `bottleneck`. */
+/** The fraction of due iterations (0.1 %) that the generator itself may drop before its verdict is `bottleneck`. */
 const BOTTLENECK_DROPPED = 0.001;
-/** The generator counts as strained if its p99 pacing error exceeds this, which is two ticks of the 1 ms pacer. */
+/** The generator is strained if the p99 delay of iteration starts exceeds this, which is two ticks of its 1 ms timer. */
 const STRAINED_PACING_MS = 2;
 
 /**
@@ -84,8 +84,8 @@ interface Clock {
 }
 
 /**
- * Summarises a run. `snapshots` are complete reports, one per agent, of agents that are not in `rest`. The reports in
- * `rest` were requested at `askedAtMs`.
+ * Summarises a run. `rest` holds reports that are already summed, which were requested at `askedAtMs`. `snapshots`
+ * holds one complete report for each of the other agents.
  */
 export function summarise(
   record: RunRecord,
@@ -188,7 +188,7 @@ function plannedOf(plan: Plan, { readings }: Merged): Pick<Summary, "plannedSeco
   return { ...planned, ...(targets.length > 0 && { targets }) };
 }
 
-/** Returns the members that have finished. A member that never got a share counts as finished even without a report. */
+/** Returns the members that have finished. A member that never got any load counts as finished even without a report. */
 function doneOf(
   run: RunRecord,
   snapshots: readonly Snapshot[],
@@ -215,7 +215,7 @@ function waitOf(
   nowMs: number,
 ): Wait {
   const fresh = snapshots.filter(({ atMs }) => nowMs - atMs < SILENT_MS).map(({ member }) => member);
-  // After this agent leaves a lineage, it has no records of its members. Only their reports show that they still run.
+  // After this agent leaves a swarm, it has no records of that swarm's members. Only reports show that they still run.
   const isStranger = [...rest.reported, ...fresh].some((id) => !done.has(id) && members.get(id) === undefined);
   const isLiving = (id: MemberId): boolean => {
     const member = members.get(id);
@@ -356,8 +356,9 @@ function stateOf(run: RunRecord, isTaken: boolean, isWaiting: boolean, nowMs: nu
 
 /**
  * Counts the agents that took part in a run. An agent that left counts as lost if its final report is overdue, because
- * up to a second of its work is missing. Once the run has closed, any agent without a final report counts as lost,
- * since without a quorum no view can declare that. If this agent has left the run's lineage, only reports are used.
+ * up to a second of its work is missing. After the deadline for final reports (`isClosed`), any agent without one
+ * counts as lost, since without a quorum no view can declare that. If this agent has left the run's swarm, only reports
+ * are used.
  */
 function agentsOf(
   members: Members,
@@ -459,7 +460,10 @@ function targetOf(scenario: Scenario, elapsedMs: number): number {
   return round(curveOf(scenario.executor).rateAt(elapsedMs - scenario.startTimeMs));
 }
 
-/** The verdict is the worst of those from the run's totals, from the agents' per-second self-diagnosis and from delayed reads. */
+/**
+ * Rates the load generators by the worst of three verdicts: from the run's totals, from the agents' per-second
+ * self-diagnosis, and from delays in reading responses.
+ */
 function generatorOf(run: RunRecord, merged: Merged, iterations: IterationCounts, clock: Clock): Summary["generator"] {
   const delay = readDelayOf(merged);
   const verdict = worstVerdict([
@@ -559,7 +563,7 @@ function liveFiguresOf(
 
 type MemberChanges = Pick<SeriesPoint, "joined" | "left" | "lost">;
 
-/** Counts, for each interval, the members whose share began or ended in it. Agreed views set those times. */
+/** Counts, for each interval, the members that began or stopped sending load in it, as the agreed views say. */
 function memberChangesOf(
   members: Members,
   { startAtMs, elapsedMs }: Clock,
@@ -607,7 +611,7 @@ function meanTarget(scenario: Scenario, fromMs: number, widthMs: number, clock: 
   return round((due * 1000) / widthMs);
 }
 
-/** Collects summary fields from every tool, since a test that was converted to flows still gets its tool's report. */
+/** Collects summary fields from every tool, since a test that was converted to a plan still gets its tool's report. */
 function toolFieldsOf(merged: Merged, plan: Plan): Partial<Summary> {
   const { hasCode } = plan;
   return Object.assign(hasCode ? { hasCode } : {}, ...SUMMARY_TOOLS.map((tool) => tool.summary?.()(merged, plan)));

@@ -1,10 +1,10 @@
-// Adds up numbers and sketches, in time that is linear in their size.
+// Adds up numbers and sketches (mergeable histograms), in time that is linear in their size.
 
 import { BucketReader } from "../../metrics/packed-buckets.ts";
 import { packedTextOf } from "../../metrics/packed-sketch.ts";
 import { BUCKETS, EMPTY_SKETCH, mergeSketch, type SketchData } from "../../metrics/sketch.ts";
 
-/** Up to this many sketches are merged pairwise, which is faster for so few than using `SketchSum`. */
+/** Up to this many histograms are merged pairwise, which is faster for so few than using `SketchSum`. */
 const MAX_PAIRWISE = 8;
 
 export function sum(values: readonly number[]): number {
@@ -14,8 +14,8 @@ export function sum(values: readonly number[]): number {
 }
 
 /**
- * Merges the sketches of any number of items. Merging many in pairs would copy the growing result for each of them.
- * Each sketch is visited only once, because fetching it from memory costs more than adding it.
+ * Merges the histograms of any number of items. Merging many in pairs would copy the growing result for each of them.
+ * Each histogram is visited only once, because fetching it from memory costs more than adding it.
  */
 export function mergeAll<T>(items: readonly T[], sketchOf: (item: T) => SketchData): SketchData {
   if (items.length <= MAX_PAIRWISE) return items.reduce((all, item) => mergeSketch(all, sketchOf(item)), EMPTY_SKETCH);
@@ -48,7 +48,7 @@ class SketchSum {
     for (let i = 0; i < index.length; i++) counts[index[i]! - first]! += count[i]!;
   }
 
-  /** Adds a packed sketch directly, because unpacking it would allocate two temporary arrays. */
+  /** Adds a histogram directly from its packed text, because unpacking it would allocate two temporary arrays. */
   #addPacked(text: string): void {
     this.#cover(0, BUCKETS - 1);
     const counts = this.#counts;

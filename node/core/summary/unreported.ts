@@ -9,9 +9,9 @@ import { round } from "./metrics.ts";
 const MAX_LISTED = 200;
 
 /**
- * Returns each lost agent's unreported period, from its last surviving report to the end of its share. This is an upper
- * bound, as the time of death is unknown. `silent` lists the members that have neither finished nor responded, and
- * `snapshots` holds their reports. Until the run has ended, only members that were removed from the view count.
+ * Returns each lost agent's unreported period, from its last surviving report until its removal or the run's end. This
+ * is an upper bound, as the time of death is unknown. `silent` lists the members that have neither finished nor
+ * responded, and `snapshots` holds their reports. Until the run has ended, only members removed from the view count.
  */
 export function unreportedOf(
   silent: readonly MemberRecord[],
@@ -23,7 +23,7 @@ export function unreportedOf(
   // Skip members whose version is too old for the run: they are "lost" with no `untilMs`, and sent no load.
   const isLost = ({ state, untilMs }: MemberRecord): boolean =>
     state === "lost" ? Number.isFinite(untilMs) : hasEnded;
-  // After this agent leaves a lineage, it has no records of its members, so find them through their reports.
+  // After this agent leaves a swarm, it has no records of that swarm's members, so find them through their reports.
   const known = new Set(silent.map(({ id }) => id));
   const forgotten = snapshots
     .filter(({ member, done }) => hasEnded && !done && !known.has(member))

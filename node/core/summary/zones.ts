@@ -38,7 +38,7 @@ export function zoneSeries({ spec: { plan }, control }: RunRecord, snapshot: Sna
   return [...series.values()];
 }
 
-/** Converts a packed sketch to a plain one, because trends are packed differently from requests on the wire. */
+/** Unpacks a histogram into plain arrays, because trends are packed differently from requests on the wire. */
 function unpacked(reading: Reading): Reading {
   if (reading.type !== "trend") return reading;
   const { index, count, sum, min, max } = reading.sketch;

@@ -1,4 +1,4 @@
-// The chain holds the most recent views of one lineage, together with the commits that prove that each was agreed.
+// The chain holds the most recent views of one swarm, together with the commits that prove that each was agreed.
 
 import { assert } from "../assert.ts";
 import type { Chain as ChainData, Commit } from "../frame.ts";
@@ -46,8 +46,8 @@ export class Chain {
   }
 
   /**
-   * Returns the previous view, newest first. If one failure shrank the swarm over several views, the list continues
-   * back to the last view before that failure.
+   * Returns a list with the previous view. If one failure shrank the swarm over several views, the list continues,
+   * newest first, back to the last view before that failure.
    */
   justBefore(): AgreedView[] {
     const { current } = this;

@@ -1,4 +1,4 @@
-// This file wraps an agreed view and derives its shares, its quorums and the observers of each member.
+// Wraps an agreed view (member list) and derives each member's share of the load, its observers, and the quorums.
 
 import { CIRCLE, cut, type Stripe } from "../../plan/schedule/stripe.ts";
 import { assert } from "../assert.ts";
@@ -59,7 +59,7 @@ export class AgreedView {
     return this.#ids;
   }
 
-  /** Returns the first window of the member that joined last. */
+  /** Returns the time window in which the most recent join took effect. */
   get newestJoinWindow(): number {
     this.#newestJoinWindow ??= this.members.reduce(
       (newest, { fromWindow }) => Math.max(newest, fromWindow),
@@ -99,7 +99,7 @@ export class AgreedView {
     return member;
   }
 
-  /** Returns the stripe of arrivals that the member owns. A non-member gets an empty stripe. */
+  /** Returns the part of the load that the member sends. A non-member gets an empty stripe. */
   stripeOf(id: MemberId): Stripe {
     this.#stripes ??= stripesOf(this.members);
     return this.#stripes[this.positionOf(id)] ?? EMPTY_STRIPE;
@@ -145,7 +145,7 @@ export class AgreedView {
       .map((member, position) => ({ ...member, weight: weights.get(position) ?? member.weight }))
       .filter((_, position) => !removed.has(position));
     const members = [...kept, ...change.added].sort((a, b) => (a.id < b.id ? -1 : 1));
-    // A view must not take effect before the previous one, because the previous view's shares are released only then.
+    // A view must not take effect before the previous view, because the load that view moves is released only then.
     const fromWindow = Math.max(change.fromWindow, this.fromWindow);
     const next = AgreedView.of({ number: this.number + 1, fromWindow, members });
     this.#successor = { key, view: next };

@@ -202,9 +202,7 @@ export class Ballots {
     }
   }
 
-  /**
-   * Returns true if this agent locked a proposal so long ago that it must stop sending heartbeats under the old view.
-   */
+  /** Returns true if this agent locked (accepted) a proposal so long ago that its heartbeats under the old view must stop. */
   isBound(window: number): boolean {
     for (const { ballot, locks } of this.#proposals)
       if (window >= boundFrom(ballot) && has(locks, this.#self)) return true;
@@ -243,8 +241,9 @@ export class Ballots {
   }
 
   /**
-   * Returns true if this agent has not voted yet, a higher ballot proposes the same members, its last vote can no
-   * longer win, or that vote has timed out. The timeout is shorter if this agent now wants a different change.
+   * Returns true if this agent may vote now. That is the case if it has not voted yet, if a higher ballot proposes the
+   * same members, or if its last vote cannot win or has timed out. The timeout is shorter if it now wants another
+   * change.
    */
   #mayVote(window: number, wanted: ViewChange, absent: Bitset): boolean {
     const lastVote = this.#vote;
@@ -258,7 +257,7 @@ export class Ballots {
     return isOutdated || window >= this.#retryWindow || !this.#canWin(lastVote, absent);
   }
 
-  /** Returns true if a ballot is recent enough to be joined instead of opening another. */
+  /** Returns true if a ballot is so recent that this agent should vote in it instead of opening a new one. */
   #isFresh(ballot: number, window: number): boolean {
     return ballot >= window - this.#scaled(1);
   }
@@ -285,7 +284,7 @@ export class Ballots {
     return highest;
   }
 
-  /** Finds a proposal by its hash. If it is unknown, the message is ignored, and the next ballot repeats the change. */
+  /** Finds a proposal by its hash. A message with an unknown hash is ignored, and the next ballot repeats the change. */
   #withDigest({ ballot, changeDigest }: Ballot): Proposal | null {
     for (const one of this.#proposals) if (one.ballot === ballot && one.digest === changeDigest) return one;
     return null;

@@ -63,8 +63,8 @@ export class Proposer {
     // A non-member has no vote.
     if (self < 0) this.#candidate = null;
     else if (this.#isStale) {
-      // Use the longer delay only if no lost member's load is waiting for the view, and no agent is too old to accept
-      // it.
+      // Delay the view for longer only if no lost member's load waits for it and every member's release supports that
+      // delay.
       const isSlow = hasRun && slowdown.isActive && isEmpty(excluded) && view.members.every(knowsSlowActivation);
       const leadWindows = isSlow ? SLOW_ACTIVATION_WINDOWS : ACTIVATION_WINDOWS;
       this.#candidate = candidateOf(view, excluded, window, this.#requests, leadWindows);
@@ -72,10 +72,10 @@ export class Proposer {
     this.#isStale = false;
     const wanted = this.#debounce.ready(this.#candidate, nowMs);
     if (wanted === null) return NO_PROPOSAL;
-    // During a CPU shortage, members hear of joiners so slowly that their candidates look settled but all differ.
+    // During a CPU shortage, news of joiners spreads so slowly that each member settles on a different change.
     const isCheap = wanted.added.length <= (slowdown.isActive ? 1 : MAX_SMALL_CHANGE);
     if (isCheap && this.#debounce.isSettled(nowMs)) return { wanted, mayOpen: true };
-    // Remove lost members first, unless one was restarted: its successor votes only for a change that also admits it.
+    // Remove lost members first, unless one has restarted: the new process votes only for a change that also admits it.
     if (!isEmpty(excluded) && !this.#requests.hasReplaced(view))
       return { wanted: candidateOf(view, excluded, window, NO_REQUESTS), mayOpen: true };
     const turnOf = (ms: number): number => Math.floor(windowOf(ms) / slowdown.scale(1, "capped"));
@@ -90,8 +90,8 @@ export class Proposer {
 }
 
 /**
- * Returns the positions of the members that may open a ballot in this turn, possibly with duplicates. All members
- * compute the same list.
+ * Returns the positions of the members that may open a ballot in the period numbered `turn`, possibly with duplicates.
+ * All members compute the same list.
  */
 function openers(view: AgreedView, turn: number, count: number): number[] {
   return Array.from({ length: count }, (_, draw) => hash32(`${view.number}.${turn}`, draw) % view.size);

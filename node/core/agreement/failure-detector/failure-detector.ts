@@ -96,8 +96,8 @@ export class FailureDetector {
   }
 
   /**
-   * Records a turn that was due at `dueMs`. If this agent stalled for at least `STALL_MS`, all silence timers restart
-   * and the length of the stall is returned. Otherwise the result is 0.
+   * Records a call that was due at `dueMs`. If this agent stalled for at least `STALL_MS`, restarts all silence timers
+   * and returns the length of the stall. Otherwise returns 0.
    */
   turn(dueMs: number, nowMs: number, roundTripMs = 0): number {
     this.#roundTripMs = roundTripMs;
@@ -118,8 +118,8 @@ export class FailureDetector {
     const found: MemberId[] = [];
     const sinceMs = nowMs - this.#timeoutMs();
     if (hearsMajority) {
-      // With barely a majority alive, it is reached only late in each window, so a short gap between majorities does
-      // not count as isolation. After a longer gap, the links need time to recover.
+      // If barely half of the members are alive, their heartbeats form a majority only late in each window. So a short
+      // gap between majorities does not count as isolation. After a longer gap, the links need time to recover.
       if (this.#majorityMs > sinceMs && this.#majorityMs <= this.#isolatedAtMs)
         this.#isolatedAtMs = Number.NEGATIVE_INFINITY;
       this.#majorityMs = nowMs;
@@ -186,7 +186,7 @@ export class FailureDetector {
    */
   #degradedAfterMs(): number {
     const isAlone = this.#watched.size === 1;
-    // With only two members, the other one takes over without a safety margin of one window, so subtract the whole lag.
+    // In a swarm of two, the peer takes over without the usual margin of one window, so subtract the whole lag.
     const lateMs = Math.max(0, Math.min(this.#lagMs, STALL_MS) - (isAlone ? 0 : WINDOW_MS));
     return (isAlone ? DEGRADED_ALONE_MS : DEGRADED_MS) - lateMs;
   }

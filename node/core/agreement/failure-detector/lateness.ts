@@ -11,7 +11,7 @@ export class Lateness {
   #shortAtMs = Number.NEGATIVE_INFINITY;
   #factor = 1;
 
-  /** Records a turn that came `lateMs` after it was due. */
+  /** Records that a timer fired `lateMs` after it was due. */
   note(lateMs: number, localMs: number): void {
     if (lateMs < SLOWDOWN.lateMs) return;
     const leftMs = Math.max(0, this.#debtMs - SLOWDOWN.leak * (localMs - lateMs - this.#lateAtMs));
@@ -23,7 +23,7 @@ export class Lateness {
     this.#shortAtMs = localMs;
   }
 
-  /** Returns the factor by which the swarm should stretch its timeouts for this agent, or 1 if it keeps up. */
+  /** Returns the factor by which the swarm should stretch its timeouts for this agent, or 1 if the agent has enough CPU. */
   factorAt(localMs: number): number {
     return localMs < this.#shortAtMs + SLOWDOWN.lastsMs ? this.#factor : 1;
   }

@@ -45,8 +45,8 @@ export class Slowdown {
 
   /**
    * Records that a heartbeat of `window` grants a long lease, which a link failure does not shorten. Every later frame
-   * carries the lease's end, and receivers pass it on. A member that takes over load has heard later heartbeats from at
-   * least one member of each quorum, so it knows of every long lease that a quorum has granted.
+   * carries the lease's end, and receivers pass it on. Before a member takes over load, it has heard later heartbeats
+   * from at least one member of every possible quorum. It therefore knows of every long lease that was granted.
    */
   grant(window: number): void {
     this.#longLeaseUntil = Math.max(this.#longLeaseUntil, window + LEASE_WINDOWS);

@@ -7,7 +7,7 @@ import type { Tally } from "./tally.ts";
 
 export interface Entry {
   readonly suspicion: Suspicion;
-  /** This is the target's incarnation at the time of the suspicion. A newer incarnation voids the suspicion. */
+  /** The suspected member's incarnation (as in SWIM) when it was suspected. A newer incarnation voids the suspicion. */
   readonly incarnation: number;
   readonly heardMs: number;
 }
@@ -20,7 +20,7 @@ export interface Suspect {
   readonly entries: Map<MemberId, Entry>;
   /** Counts the suspecting observers for the current view and for the views just before it. Null until first needed. */
   tallies: readonly Tally[] | null;
-  /** True if the first pass of `Suspicions.#fixpoint` excluded this member. More suspicions then change nothing. */
+  /** True if the first pass of `Suspicions.#fixpoint` excluded this member. Further suspicions of it can then be skipped. */
   isExcludedInFirstPass: boolean;
   /**
    * Caches whether the member's links count as closed, and until when that holds without new input. Null until first

@@ -25,8 +25,8 @@ export class Suspicions {
   /** Maps each member to the last time at which an observer suspected it as "closed". */
   readonly #closedMs = new Map<MemberId, number>();
   /**
-   * Suspects from which no heartbeat has disproved the latest suspicion. They have a set of their own because every
-   * turn scans them, and there may be thousands of other suspects.
+   * The suspects that have not yet disproved their latest suspicion by a heartbeat. They are kept in a separate set
+   * because `refute` scans them constantly, and there may be thousands of other suspects.
    */
   readonly #unrefuted = new Set<Suspect>();
   #updates: Suspicion[] = [];
@@ -40,8 +40,8 @@ export class Suspicions {
   /** These members of the current view have sent no heartbeat for `MUTE_WINDOWS` windows. */
   #mute: Bitset = EMPTY_BITSET;
   /**
-   * True once the view is old enough that an absent member cannot have failed in the same event as the members that
-   * recent views removed.
+   * False while the view is new. A member without recent heartbeats may then have failed in the same event as the
+   * members that the last views removed.
    */
   #isViewOld = false;
   #excluded: Bitset | null = null;
@@ -90,7 +90,7 @@ export class Suspicions {
     this.#updates.push(entry.suspicion);
   }
 
-  /** Marks the suspect as unrefuted, which also makes the earlier suspicions against it count again. */
+  /** Marks the suspect as not having disproved the suspicion. Earlier suspicions of that member then count again too. */
   #awaitRefutation(suspected: Suspect): void {
     if (suspected.position < 0 || this.#unrefuted.has(suspected)) return;
     this.#unrefuted.add(suspected);
@@ -320,9 +320,9 @@ export class Suspicions {
   }
 
   /**
-   * Excludes each absent member whose observers are all absent or excluded too. Nobody could suspect such a member
-   * until a later view assigned new observers, which would then have to wait a full timeout. While the view is new, the
-   * member's observers in the preceding views are checked in the same way.
+   * Excludes each absent member (one without recent heartbeats) whose observers are all absent or excluded too. Nobody
+   * could suspect that member until a later view assigned new observers, which would then have to wait a full timeout.
+   * While the view is new, the member's observers in the preceding views are checked in the same way.
    */
   #excludeUnheard(excluded: Uint32Array, counting: Bitset): void {
     const { current } = this.#chain;
@@ -335,8 +335,8 @@ export class Suspicions {
   }
 
   /**
-   * A member that disproved a suspicion stays cleared until it is absent. It needs no new heartbeat in each window,
-   * because heartbeats arrive late in a large, quiet swarm.
+   * A member that disproved a suspicion stays cleared until its heartbeats have been missing for several windows. One
+   * missing heartbeat is not enough, because heartbeats arrive late in a large, quiet swarm.
    */
   #isRefuted(suspected: Suspect): boolean {
     return suspected.position >= 0 && !this.#unrefuted.has(suspected) && !this.#isAbsent(suspected.position);

@@ -6,8 +6,8 @@ import { bitsOf, has } from "../../view/bitset.ts";
 import type { AgreedView } from "../../view/view.ts";
 
 /**
- * With fewer observers than this, exactly half is not enough to exclude a member, because two simultaneous false
- * suspicions are too likely.
+ * With at least this many observers, suspicions from exactly half of them exclude a member. A member with fewer
+ * observers needs more than half, because two simultaneous false suspicions are too likely.
  */
 const MIN_OBSERVERS_FOR_HALF = 6;
 

@@ -6,7 +6,7 @@ import { RINGS } from "../../limits.ts";
 import type { Chain } from "../../view/chain.ts";
 import type { AgreedView } from "../../view/view.ts";
 
-/** A member has at most two observers in each ring. */
+/** The members are arranged in `RINGS` rings, and in each ring a member is observed by its two neighbours. */
 const MAX_OBSERVERS = 2 * RINGS;
 
 export class Versions {

@@ -16,7 +16,7 @@ interface ViewAcks {
   readonly since: Uint16Array;
   readonly baseWindow: number;
   missing: number;
-  /** An upper bound of the values in `since`. Once all members have been heard, later heartbeats change nothing. */
+  /** An upper bound of the values in `since`. Once every member has acknowledged, heartbeats after it are skipped. */
   latest: number;
 }
 
@@ -26,9 +26,9 @@ interface ReportedAdoption {
   readonly untilWindow: number;
 }
 
-/** Offsets in `since` start this many windows before the view takes effect. No real acknowledgement comes that early. */
+/** `baseWindow` lies this many windows before the view takes effect. No real acknowledgement comes that early. */
 const EARLY_WINDOWS = 64;
-/** The cache key is view number * `KEY_WINDOWS` + window. This exceeds every window number until the year 10000. */
+/** A cache key is view number * `KEY_WINDOWS` + window. Window numbers stay below this value until the year 10000. */
 const KEY_WINDOWS = 2 ** 40;
 /** View numbers are reduced modulo this value to keep the cache key an exact integer. It exceeds `CHAIN_KEPT`. */
 const KEY_VIEWS = 64;
@@ -89,7 +89,8 @@ export class Acks {
    * the end of `untilWindow`. Returns true if the report was new.
    */
   noteReported(id: MemberId, view: number, untilWindow: number): boolean {
-    // Ignore a report about the oldest remembered view or an earlier one, since the agent may then still use any view.
+    // Ignore a report of the oldest remembered view or an earlier one, because it rules out none of the remembered
+    // views.
     const before = this.#reported.get(id)?.view ?? 0;
     if (view === before || (before === 0 && view <= this.#chain.oldest.number)) return false;
     // Keep the latest report, not the highest, because an earlier one may come from another swarm with other view

@@ -1,6 +1,6 @@
-// Decides when load can be taken over. A member may use a stripe only after each previous owner has acknowledged a
-// newer view or has certainly lost its lease. Silence proves neither. A lease is certainly lost once the members that
-// could still renew it (that neither excluded the owner nor left its view) have lacked a quorum for a whole lease.
+// Decides when load can be taken over. A member may use a stripe (a part of the load) only after each previous owner
+// has acknowledged a newer view or has certainly lost its lease. Silence proves neither. The lease has certainly ended
+// once, for a whole lease period, so many members have excluded the owner or left its view that the rest are no quorum.
 
 import { LEASE_WINDOWS, PAIR_EXTRA_WINDOWS, SHORT_LEASE_WINDOWS } from "../../limits.ts";
 import type { MemberId } from "../../records.ts";
@@ -60,12 +60,13 @@ export class HandoffBarrier {
     return view !== undefined && this.#acks.of(id) <= view.number && !this.#renewals.mayRuleOut(view, window);
   }
 
-  /** Returns the stripes of views before `view` that other members may still use at any time in `window`. */
+  /** Returns the other members that may still send load in `window` under a view older than `view`, with that older view. */
   holders(view: AgreedView, window: number): Holder[] {
     const older = this.#chain.all().filter((one) => one.number < view.number);
     const holders: Holder[] = [];
     for (const id of membersOf(view, older)) {
-      // A member may use its old stripe until it acknowledges, so only acknowledgements before `window` count.
+      // A member may send its old part of the load until it acknowledges, so count only acknowledgements before
+      // `window`.
       const acknowledged = id === this.#self ? view.number : this.#acks.of(id, window);
       if (acknowledged >= view.number) continue;
       const held = older.filter((one) => one.number >= acknowledged && one.positionOf(id) >= 0);

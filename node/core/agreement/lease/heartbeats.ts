@@ -21,8 +21,8 @@ import type { Chain } from "../../view/chain.ts";
 import type { AgreedView } from "../../view/view.ts";
 
 /**
- * A group holds the members that sent a heartbeat in the same window, under the same view and with the same excluded
- * set and terms.
+ * A group holds the members whose heartbeats are identical: they have the same time window, view, excluded members and
+ * `terms` (the slowdown fields).
  */
 export interface HeartbeatGroup {
   readonly view: AgreedView;
@@ -32,7 +32,7 @@ export interface HeartbeatGroup {
   present: Uint32Array;
   /** The number of members in `present`. */
   count: number;
-  /** The window's total heartbeat count at the time when this group last changed. */
+  /** The total number of heartbeats known for `window` when this group last changed. */
   countedIn: number;
   /**
    * Caches the message last sent or received while it still matches the group. `present` is shared with that message
@@ -108,8 +108,8 @@ export class Heartbeats {
   }
 
   /**
-   * Returns the members that sent a heartbeat under `view` in `window` and did not exclude the member at `position`.
-   * With `isLongLease`, only those count that granted a long lease.
+   * Returns the members that sent a heartbeat under `view` in `window` and did not exclude the member at `position`. If
+   * `isLongLease` is true, returns only the members that granted a long lease.
    */
   presentFor(position: number, view: AgreedView, window: number, isLongLease = false): Bitset {
     let only: HeartbeatGroup | null = null;
@@ -127,8 +127,8 @@ export class Heartbeats {
   }
 
   /**
-   * Returns the members of `view` that sent a heartbeat, under any view, in the windows [fromWindow, beforeWindow). With
-   * `isShortOfCpu`, only those count that asked for a slowdown.
+   * Returns the members of `view` that sent a heartbeat, under any view, in the windows [fromWindow, beforeWindow). If
+   * `isShortOfCpu` is true, returns only the members that asked for longer timeouts.
    */
   presentIn(view: AgreedView, fromWindow: number, beforeWindow: number, isShortOfCpu = false): Uint32Array {
     const present = emptyBitset(view.size);
@@ -204,7 +204,7 @@ export class Heartbeats {
   #known(view: AgreedView, window: number, excluded: Bitset, terms: HeartbeatTerms): HeartbeatGroup | undefined {
     const found = this.#window(window);
     const first = found?.groups[0];
-    // Without failures a window has only one group, so the first is checked before hashing.
+    // Without failures all heartbeats of a window are in one group, so check the first group before hashing.
     if (first?.excluded === excluded && first.view === view && isSameTerms(first.terms, terms)) return first;
     return found?.byExcludedHash
       .get(hashOf(excluded))

@@ -20,7 +20,7 @@ export class Lease {
   #majorityWindow = Number.NEGATIVE_INFINITY;
   #longLeaseWindow = Number.NEGATIVE_INFINITY;
   #shortUntilWindow = Number.NEGATIVE_INFINITY;
-  /** The value of `#majorityWindow` when the lease last expired. Only a newer majority can renew the lease. */
+  /** The value of `#majorityWindow` when the lease last expired. Only heartbeats of a later window can renew the lease. */
   #expiredMajorityWindow = Number.NEGATIVE_INFINITY;
 
   /** Returns the newest window with heartbeats from a majority that does not exclude this agent. */
@@ -44,8 +44,8 @@ export class Lease {
 
   /**
    * Returns the load threads' deadline under a long lease, which link failures do not shorten. The deadline may lie
-   * further ahead than usual, because the main thread is known to be late in renewing it. That also applies after the
-   * slowdown has ended, because only then does it become clear whether the CPU shortage is over.
+   * further ahead than usual, because a main thread that is short of CPU renews it late. The extra time continues after
+   * the slowdown has ended, because only then does it become clear whether the CPU shortage is over.
    */
   longUntilMs(nowMs: number, slowdown: TimeoutScale): number {
     const endMs = startOf(this.#longLeaseWindow + LEASE_WINDOWS + 1);
@@ -53,7 +53,7 @@ export class Lease {
     return endMs > nowMs ? Math.min(endMs, nowMs + waitMs) : Number.NEGATIVE_INFINITY;
   }
 
-  /** Returns true if the newest majority is recent enough for idle mode, in which heartbeats travel slowly. */
+  /** Returns true if a majority's heartbeats arrived recently enough for idle mode, in which heartbeats travel slowly. */
   hasRecentMajority(window: number): boolean {
     return window <= this.#majorityWindow + IDLE_MAJORITY_WINDOWS;
   }
@@ -71,8 +71,8 @@ export class Lease {
   }
 
   /**
-   * Returns the swarm time at which the lease ends, or -Infinity if it has expired. The caller must call this in every
-   * window, because the call is what records an expiry.
+   * Returns the swarm time at which the lease ends, or -Infinity if it has expired. Call this in every time window,
+   * because an expiry is recorded only here.
    */
   untilMs(window: number): number {
     if (this.#expiredMajorityWindow >= this.#majorityWindow) return Number.NEGATIVE_INFINITY;

@@ -70,8 +70,8 @@ export class Liveness {
   }
 
   /**
-   * Returns the members of the current view that sent a heartbeat recently, including newcomers that have had no time
-   * to. Heartbeats under any view count, so that lost members do not look present just because the view is new.
+   * Returns the members of the current view that sent a heartbeat recently or have only just joined. Heartbeats under
+   * any view count, so that lost members do not look present just because the view is new.
    *
    * Returns null if presence is unknown, because `sinceWindow` is too recent or the present members are no quorum.
    * Without the quorum check, every agent on a slow network would exclude different members and gossip that set.
@@ -83,9 +83,7 @@ export class Liveness {
     return this.#chain.current.isQuorum(present) ? present : null;
   }
 
-  /**
-   * Returns the members with a heartbeat in this window or the previous one, which is too recent for them to be silent.
-   */
+  /** Returns the members with a heartbeat in this window or the previous one. Those members cannot count as silent. */
   recentSenders(window: number): Bitset {
     return this.#heartbeats.presentIn(this.#chain.current, window - this.#slowdown.scale(1), window + 1);
   }
@@ -96,8 +94,9 @@ export class Liveness {
   }
 
   /**
-   * Returns the members that have sent no heartbeat for `MUTE_WINDOWS` windows. The set is empty if this agent sees no
-   * majority, since it may be isolated itself, or if a slowdown has stretched the normal timeout to nearly that length.
+   * Returns the members that have sent no heartbeat for `MUTE_WINDOWS` windows. Returns none if this agent sees no
+   * majority, since it may be isolated itself, or if a slowdown has stretched the normal timeout close to
+   * `MUTE_WINDOWS`.
    */
   mute(window: number, sinceWindow: number): Bitset {
     const { size } = this.#chain.current;
@@ -133,10 +132,7 @@ export class Liveness {
     if (terms.grantsLongLease) this.#slowdown.grant(window);
   }
 
-  /**
-   * Returns the members with a heartbeat in the given number of windows before `window`, plus those that joined too
-   * recently.
-   */
+  /** Returns the members that sent a heartbeat in the last `windows` windows, or joined too recently to have sent one. */
   #present(window: number, windows: number): Bitset {
     const { current } = this.#chain;
     const present = this.#heartbeats.presentIn(current, window - windows, window);

@@ -87,8 +87,8 @@ export class Renewals {
     const known = cache.window === window ? cache.excluders : null;
     const stayed = this.#stayed(view, window, known);
     if (!view.isQuorum(stayed)) return false;
-    // This check runs often, and a window can have hundreds of groups. The groups are scanned only if the heartbeats
-    // not yet examined could change the result.
+    // This check runs often, and a window can have hundreds of heartbeat groups. Scan them only if the heartbeats not
+    // yet examined could change the result.
     const unseen = this.#heartbeats.countIn(window) - (known === null ? 0 : cache.count);
     if (2 * (count(stayed) - unseen) > view.size) return true;
     removeAll(stayed, this.#excluders(view, position, window, cache));

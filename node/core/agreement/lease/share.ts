@@ -1,7 +1,7 @@
-// Computes the stripe that a member may use while a new view replaces older ones.
+// Computes the stripe (the part of the load) that a member may send while a new view replaces older ones.
 //
-// A new view moves nearly all stripes, and the members learn of it at different times. A member therefore leaves out of its
-// new stripe whatever another member may still use under an older view. No arrival then has two owners.
+// A new view moves nearly all stripes, and the members learn of it at different times. A member therefore leaves out of
+// its new stripe whatever another member may still send under an older view. So no iteration is started twice.
 
 import { type Stripe, widestGap } from "../../../plan/schedule/stripe.ts";
 import { assert } from "../../assert.ts";

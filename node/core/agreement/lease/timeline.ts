@@ -1,4 +1,4 @@
-// The timeline records what determines this agent's share at each time: recent past, present and planned future.
+// Records which view determines this agent's share of the load in the recent past, now and in the planned future.
 
 import type { Segment } from "../../../plan/schedule/schedule.ts";
 import { assert } from "../../assert.ts";
@@ -36,7 +36,7 @@ export class Timeline {
     return this.#steps;
   }
 
-  /** The first step also covers all earlier times, because swarm time can jump back when an agent rejoins its lineage. */
+  /** The first step also covers all earlier times, because swarm time can jump back when an agent rejoins its swarm. */
   at(nowMs: number): Step {
     return this.#steps.findLast((step) => step.fromMs <= nowMs) ?? this.#steps[0]!;
   }
@@ -73,7 +73,7 @@ export class Timeline {
     return this.#steps.length !== before.length || !this.#steps.every(isSame);
   }
 
-  /** Returns the steps as stripe segments for the load engine. The first segment also covers all earlier times. */
+  /** Returns this agent's part of the load over time, for the load engine. The first segment also covers earlier times. */
   segments(): Segment[] {
     return this.#steps.map((step) => ({ fromMs: step.fromMs, stripe: stripeOfShare(this.#self, step) }));
   }
@@ -85,7 +85,7 @@ function instantsOf(views: readonly AgreedView[], nowMs: number): number[] {
   return [...new Set([nowMs, startOf(windowOf(nowMs) + 1), ...starts])].sort((a, b) => a - b);
 }
 
-/** Returns true if the share is this agent's full stripe in `view`. That is final, since holders never come back. */
+/** Returns true if the share is this agent's full stripe in `view`. That is final, because `holders` stays empty. */
 function isWhole(share: Share, view: AgreedView): boolean {
   return share.view === view && share.holders.length === 0;
 }
