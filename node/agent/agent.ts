@@ -69,14 +69,14 @@ import { zonesRefusal, zoneWarnings } from "./zone-checks.ts";
 
 /** A swarm starts a run this long after its publication. A plan reaches 200 agents in well under half a second. */
 const START_LEAD_MS = 2000;
-/** The longest start delay when load threads load slowly. It keeps one stall of the publisher from holding users up. */
+/** The longest start delay that slow-starting load threads can cause. It keeps one stall from delaying a run further. */
 const MAX_START_LEAD_MS = 10_000;
 /**
  * A solo agent starts a run this long after its publication, unless its load threads warm up first. The threads are
  * already running, so a few turns of the event loop are enough.
  */
 const SOLO_START_LEAD_MS = 20;
-/** Time for the load threads to receive the result of `setup`. With less, a busy machine drops the first arrival. */
+/** Time for the load threads to receive `setup`'s result. A lower value would drop the first iteration on a busy host. */
 const LEAD_AFTER_SETUP_MS = 400;
 
 export type { RunView };
@@ -244,7 +244,7 @@ export class Agent {
     return agent;
   }
 
-  /** Returns the multiaddrs on which other agents can reach this agent. */
+  /** Returns the libp2p addresses (multiaddrs) at which other agents can reach this agent. */
   get addresses(): readonly string[] {
     return this.#network.addresses;
   }
@@ -254,7 +254,7 @@ export class Agent {
     return this.#metrics.read();
   }
 
-  /** Returns the name that identifies this swarm in permits. */
+  /** Returns the name that identifies this swarm in permits, which operators sign to allow a run. */
   get swarm(): string {
     return this.#operators.swarm;
   }
@@ -295,7 +295,7 @@ export class Agent {
     const unready = hasNeeds ? await (await this.support()).preparations.beforePublishing(request) : [];
     if (unready.length > 0) return { ok: false, faults: unready };
     const threadsLeadMs = await this.#preload(parsed.plan);
-    // Check the permit again: copying files and loading libraries took time, and it must still cover the whole run.
+    // Check the permit again: copying files and loading libraries took time, and the permit must outlast the run.
     const nowMs = this.#clock.nowMs();
     const hashOfKey = checkPublishRequest(request, this.#operators, nowMs, this.#startLeadMs);
     // Each permit normally creates a separate run. But if the request has no idempotency key and the same plan is still
@@ -403,8 +403,8 @@ export class Agent {
   }
 
   /**
-   * Returns the summary of a run, which is gathered from the whole swarm or read from its history. A live one may lack
-   * its tables if the caller has those from `tablesAtSeconds`. Throws RUN_UNKNOWN.
+   * Returns a run's summary, gathered from the whole swarm or read from the history. While the run is live, the
+   * per-step tables may be omitted if the caller already has those of `tablesAtSeconds`. Throws RUN_UNKNOWN.
    */
   async summary(run: string, tablesAtSeconds?: number): Promise<Summary> {
     return withOutcome(await this.#bestSummary(run, tablesAtSeconds));
@@ -446,7 +446,7 @@ export class Agent {
         log: this.log,
         members: () => machine.memberShares().flatMap(({ member, state }) => (state === "alive" ? [member] : [])),
         record: (run) => machine.runs.get(run),
-        // The history polls until the run has ended, and needs no tables before that.
+        // The history only polls until the run has ended, so Infinity skips the per-step tables until then.
         gather: (run) => this.#gather(run, Number.POSITIVE_INFINITY),
       });
       await this.#history.start();
@@ -493,7 +493,7 @@ export class Agent {
     return reply;
   }
 
-  /** Ramps a run to a number of VUs in the whole swarm, which it then holds. Throws what `scale` throws. */
+  /** Ramps a run to `vus` VUs in the whole swarm and keeps it there. Throws the same errors as `scale`. */
   async ramp(run: string, vus: number, spawnRate: number): Promise<{ factor: number; fromMs: number | null }> {
     const record = this.#shell.machine.runs.get(run);
     if (record === undefined) throw this.#unknownRun(run);
@@ -600,7 +600,7 @@ export class Agent {
     await this.close();
   }
 
-  /** Shuts this agent down immediately, without handing its share over. */
+  /** Shuts this agent down immediately, without handing its share of the load over to other agents. */
   async close(): Promise<void> {
     this.#shell.stop();
     this.#stateFile?.close();

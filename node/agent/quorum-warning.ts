@@ -6,9 +6,7 @@ import { runStateAt } from "../core/runs/run-record.ts";
 import type { Logger } from "./log.ts";
 import type { SwarmClock } from "./runtime/clock.ts";
 
-/**
- * The warning waits this long, because a lease may expire just before its renewal, for example after a peer crashes.
- */
+/** The warning waits this long, as the lease (the right to send load) may lapse briefly, such as after a peer's crash. */
 const GRACE_MS = 1000;
 const NO_MAJORITY =
   "this agent cannot reach a majority of the swarm and sends no load until it can; a plan with `onMinority: hold` would continue";
@@ -16,7 +14,7 @@ const NO_MAJORITY =
 export class QuorumWarning {
   readonly #log: Logger;
   readonly #clock: SwarmClock;
-  /** The lease ends, or has ended, at this local time. */
+  /** The local time at which the lease, this agent's permission to send load, ends or has ended. */
   #untilMs = Number.POSITIVE_INFINITY;
   #isRaised = false;
 

@@ -13,7 +13,7 @@ export async function survivingRun(
   askMembers: () => Promise<unknown>,
   nowMs: () => number,
 ): Promise<{ readonly run: RunRecord; readonly created: boolean }> {
-  // The run exists by now, so a failed round trip must not fail the request.
+  // The run exists by now, so a failure of `askMembers` must not fail the publication.
   if (published.created) await askMembers().catch(() => {});
   const survivor = runs.preferredTo(published.run.spec.id, nowMs());
   return survivor === null ? published : { run: survivor, created: false };

@@ -34,7 +34,7 @@ export async function refusedTargets(
       const isProxied = proxyAddressFor(plan, new URL(target)) !== null;
       return [[host!, isProxied] as const, ...proxies.map((proxy) => [proxy, false] as const)];
     });
-    // A script has no targets, but may have a proxy.
+    // A script's plan lists no targets, but it may name a proxy, which must be checked too.
     const ofProxy = dialledHostsOf({ ...plan, targets: [] }).map((proxy) => [proxy, false] as const);
     const refusals = [...new Map([...all, ...ofProxy])].map(async ([host, isProxied]) => {
       const isSettled = !checksNames || isIP(host) !== 0 || guard.listsName(host);

@@ -1,5 +1,5 @@
-// The agent's interface to the load engine. The engine takes run assignments and reports results once a second. Flows
-// run in threads of this process, each script runs in a sandbox process of its own, and a tool may bring an engine.
+// The agent's interface to the load engine, which takes run assignments and reports results once a second. A plan's
+// steps run in threads of this process, each script runs in its own sandbox process, and a tool may supply an engine.
 
 import { createRequire } from "node:module";
 import type { Assignment } from "../plan/schedule/schedule.ts";
@@ -65,7 +65,7 @@ export class LoadEngine {
   readonly #finished = new Set<string>();
   readonly #closing = new AbortController();
 
-  /** No thread starts until a run is assigned, and no load is sent until there is a lease. */
+  /** No thread starts until a run is assigned, and no load is sent until `setLease` permits it. */
   constructor(options: EngineOptions, spawn: SpawnWorker = spawnThread) {
     this.#clock = new SharedClock(options.clockBaseMs);
     this.#options = {
@@ -96,8 +96,8 @@ export class LoadEngine {
   }
 
   /**
-   * Resolves when every thread has loaded the code that the flows of a plan need. That takes between a millisecond and
-   * seconds, depending on the protocols and the compile cache, so no fixed lead time would do.
+   * Resolves when every thread has loaded the code that the plan's steps need. That takes between a millisecond and
+   * seconds, depending on the protocols and the compile cache, so a fixed delay would not work.
    */
   async preloadFlows(plan: Plan): Promise<void> {
     if (plan.hasCode || this.#closing.signal.aborted) return;
@@ -111,8 +111,8 @@ export class LoadEngine {
   }
 
   /**
-   * Returns how many milliseconds before its start the engine must receive a run that it executes alone. Arrivals need
-   * a lead time because they would otherwise be late, and .proto files because they take time to read.
+   * Returns how many milliseconds before its start the engine must receive a run that it executes alone. Arrival-rate
+   * scenarios need this time or their first iterations would be late, and .proto files take time to read.
    */
   leadMs(plan: Plan): number {
     if (plan.hasCode) return 0;
@@ -121,7 +121,7 @@ export class LoadEngine {
     return Math.max(arrivalsLeadMs, protosLeadMs, warmupLeadMs(plan, this.#options.workers));
   }
 
-  /** Starts a run, or updates the shares, rate and end of a run that is already known. */
+  /** Starts a run. For a run that is already known, updates the rate, the end and this agent's part of the load. */
   assign(assignment: Assignment): void {
     const { run, plan, setupData } = assignment;
     if (this.#closing.signal.aborted || this.#finished.has(run)) return;

@@ -1,49 +1,45 @@
 // The limits of the load engine, each with the consequence of changing it.
 
 /**
- * A thread with late arrivals takes a turn at least this often, so that it notices a stall of the machine even when
- * none of its arrivals is due. With a longer interval, it would catch up in seconds that other threads have filled.
+ * A thread with overdue iterations wakes at least this often, to notice a stall of the machine even when nothing is
+ * due. A higher value would make it catch up during seconds that other threads have already filled.
  */
 export const BACKLOG_TICK_MS = 5;
 
 /**
- * A thread with pending work checks at this interval whether its lapsed lease was renewed. Arrivals that fall due
- * between the renewal and the check start up to this much late. A shorter interval causes more useless wake-ups.
+ * A thread that may not send because its lease expired checks for a renewal at this interval. Iterations that fall due
+ * between the renewal and the check start up to this much late. A lower value would cause more useless wake-ups.
  */
 export const LAPSED_TICK_MS = 10;
 
-/**
- * A run starts at most this many iterations in one turn before sockets are read again. A larger value delays the
- * reading of responses.
- */
+/** The most iterations that a run starts before sockets are read again. A higher value would delay reading responses. */
 export const MAX_STARTS_PER_TURN = 64;
 
 /**
- * At most this many paused VUs resume in one turn. Each delays the reading of the first response by about 10 µs. With a
- * smaller value, the pauses on a busy thread would last longer than planned.
+ * At most this many paused VUs resume in one turn of the event loop. Each delays reading the first response by about 10
+ * µs. A lower value would make pauses on a busy thread last longer than planned.
  */
 export const MAX_WAKE_UPS_PER_TURN = 16;
 
 /**
- * When an iteration ends and an arrival is overdue by more than this, a turn is triggered immediately. Timers have
- * millisecond resolution, so two turns could otherwise be 2 ms apart. A larger value adds as much to the pacing error
- * (measured at 20,000/s: p90 is 1.2 ms, and 1.7 ms without these turns). A smaller value causes many small batches,
- * each of which costs a turn.
+ * If an iteration ends while another is overdue by more than this, the overdue one starts without waiting for a timer,
+ * which could take 2 ms. A higher value would add as much to the pacing error (measured at 20,000/s: p90 is 1.2 ms, and
+ * 1.7 ms with timers alone). A lower value would cause many small batches, each with a fixed cost.
  */
 export const OVERDUE_MS = 0.25;
 
-/** One turn drops at most this many arrivals, which bounds the pause after a machine has slept for hours. */
+/** One call of `turn` drops at most this many overdue iterations. This bounds the pause after a machine slept for hours. */
 export const MAX_DROPS_PER_TURN = 65_536;
 
 /**
- * A thread counts its VU time at this interval. A longer one makes a crashed agent's last report older, and a shorter
- * one causes more wake-ups.
+ * How often a thread adds up the time that its VUs have run. A higher value would make a crashed agent's last report
+ * older, and a lower value would cause more wake-ups.
  */
 export const VU_METER_TICK_MS = 100;
 
 /**
- * A thread that receives a scenario at most this late still counts VU time from the scenario's start. A smaller value
- * makes short runs on a busy machine lose VU time. A larger value hides the downtime of a crashed thread.
+ * A thread that receives a scenario at most this late still counts its VUs as running from the start. A lower value
+ * would make short runs on a busy machine lose VU time. A higher value would hide the downtime of a crashed thread.
  */
 export const VU_START_GRACE_MS = 250;
 
@@ -57,9 +53,9 @@ export const REFUSED_RETRY_MS = 1000;
 export const FULL_TICK_MS = 10;
 
 /**
- * A worker holds at most this many iterations in flight, each of which takes about one socket and 10 kB. Further
- * arrivals are dropped as "no_connection". VUs wait instead, and the iterations that they miss are counted under the
- * same reason.
+ * A load thread has at most this many iterations in flight, each of which takes about one socket and 10 kB. An
+ * arrival-rate scenario drops further iterations as "no_connection". In other scenarios the VUs wait, and the
+ * iterations that they miss are counted under the same reason.
  */
 export const MAX_IN_FLIGHT_PER_WORKER = 10_000;
 
@@ -67,35 +63,36 @@ export const MAX_IN_FLIGHT_PER_WORKER = 10_000;
 export const MAX_KEPT_BODY_BYTES = 16 * 1024 * 1024;
 
 /**
- * The total size of the bodies that one worker keeps for requests in flight. A response that does not fit fails as
- * "too_large", so that many slow responses cannot exhaust the machine's memory. A larger value needs agents with more
- * memory (k8s/ gives two workers 1 GiB). A smaller one rejects concurrent large responses; this value fits 16 of the
- * maximum size.
+ * The total size of the bodies that one load thread keeps for requests in flight. A response that does not fit fails as
+ * "too_large", so that many slow responses cannot exhaust the machine's memory. A higher value would need agents with
+ * more memory (k8s/ gives two threads 1 GiB). A lower value would reject concurrent large responses; this value fits 16
+ * of the maximum size.
  */
 export const MAX_KEPT_BODIES_BYTES = 256 * 1024 * 1024;
 
 /**
- * Each thread takes 40 to 150 ms to load the protobuf code and read a plan's .proto files. With less lead time than
- * this, the first gRPC calls start late.
+ * How long before its start a run with .proto files must reach the engine. Each thread takes 40 to 150 ms to load the
+ * protobuf code and read the files. A lower value would make the first gRPC calls start late.
  */
 export const PROTOS_LEAD_MS = 300;
 
 /**
  * How long before its start an arrival-rate run must reach the engine. The threads have already loaded their code and
- * need under 20 ms. The rest is a margin for slow or busy machines, where the first arrivals would be late.
+ * need under 20 ms. The rest is a margin for slow or busy machines, where the first iterations would start late.
  */
 export const ARRIVALS_LEAD_MS = 70;
 
 /**
- * An unreserved tag value, such as a failure's reason or a rendered variable, is cut to this many characters. A larger
- * value enlarges reports, and a smaller one sums more values that begin alike. Reserved values are as long as the plan
- * makes them, within MAX_KEY_TEXT_LENGTH.
+ * A tag value that is not fixed by the plan, such as a failure's reason or a rendered variable, is cut to this many
+ * characters. A higher value would enlarge reports, and a lower value would merge more values with the same prefix.
+ * Values from the plan (reserved tags) are limited only by MAX_KEY_TEXT_LENGTH.
  */
 export const MAX_TAG_VALUE_LENGTH = 256;
 
 /**
- * The limit on overflow (folded) series per thread, not counting failures. Further series keep only their reserved
- * tags, which bounds memory even if a test generates tag names. Totals and verdicts are exact either way.
+ * The most overflow series per thread, not counting failures. An overflow series sums series that exceed the normal
+ * limit. Beyond this number a series keeps only the tags fixed by the plan, which bounds memory even if a test
+ * generates tag names. Totals and verdicts are exact either way.
  */
 export const MAX_FOLDED_SERIES = 20_000;
 
@@ -110,7 +107,7 @@ export const MAX_LOG_LINES_PER_SECOND = 50;
 export const MAX_LOG_LINE_LENGTH = 8192;
 
 /**
- * How long a VU waits for iteration numbers or unique rows from another agent before it continues without them. With
- * less, a slow handover gives a script large fallback numbers. With more, an agent that gets none idles longer.
+ * How long a VU waits for iteration numbers or unique rows from another agent before it continues without them. A lower
+ * value would give scripts large fallback numbers after a slow handover. A higher value would idle VUs for longer.
  */
 export const MAX_RANGE_WAIT_MS = 2000;

@@ -64,7 +64,7 @@ export function mergeTotals(a: Totals, b: Totals): Totals {
   };
 }
 
-/** Keeps the first distinct refusals in a fixed order, so the result does not depend on the order of merging. */
+/** Merges two lists of refused targets. It keeps the first few in sorted order, so the order of merging is irrelevant. */
 export function mergeRefusals(a: readonly Refusal[], b: readonly Refusal[]): Refusal[] {
   return firstDistinct(
     [...a, ...b],

@@ -12,7 +12,7 @@ export class BucketWriter {
   #length = 0;
   #next = 0;
 
-  /** Begins a sketch of at most `maxBuckets` buckets, whose lowest possible bucket is `first`. */
+  /** Begins a histogram of at most `maxBuckets` buckets, whose lowest possible bucket is `first`. */
   begin(first: number, maxBuckets: number): void {
     if (this.#bytes.length < maxBuckets * MAX_BUCKET_BYTES) this.#bytes = Buffer.alloc(maxBuckets * MAX_BUCKET_BYTES);
     this.#length = 0;
@@ -26,7 +26,7 @@ export class BucketWriter {
     this.#next = bucket + 1;
     if (count < HAS_GAP) this.#bytes[this.#length++] = count | flag;
     else {
-      // Only bogus counts from a peer can add up to more. Clamp the count, so that it can still be decoded.
+      // Only bogus counts from a peer can exceed the largest safe integer. Clamp them, so they can still be decoded.
       const safe = Math.min(count, Number.MAX_SAFE_INTEGER);
       this.#bytes[this.#length++] = (safe & (HAS_GAP - 1)) | flag | MORE;
       this.#varint(Math.floor(safe / HAS_GAP));

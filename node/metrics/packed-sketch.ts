@@ -1,4 +1,4 @@
-// Compresses the sketches that are mostly stored or forwarded without being read: those of time series and requests. A
+// Compresses the histograms (sketches) that are mostly stored or forwarded unread: those of time series and requests. A
 // plain sketch takes at least 16 bytes per bucket, and a packed sketch takes about one byte.
 
 import { BucketReader, BucketWriter } from "./packed-buckets.ts";
@@ -12,7 +12,7 @@ interface Packed extends SketchData {
 
 type Buckets = Pick<SketchData, "index" | "count">;
 
-/** The last two unpacked sketches are kept, because callers read `index` and `count` in turn, often of two sketches. */
+/** Caches the last two unpacked histograms, since callers read `index` and then `count`, often of two histograms. */
 let newer = { text: "", buckets: EMPTY_SKETCH as Buckets };
 let older = newer;
 
@@ -51,7 +51,7 @@ export function packed(sketch: SketchData): SketchData {
   return packedSketch(textOf(sketch), sketch.sum, sketch.min, sketch.max);
 }
 
-/** Returns an equal point whose sketch is packed. */
+/** Returns an equal time series point whose `duration` histogram is stored in packed form. */
 export function packedPoint<P extends { readonly duration: SketchData }>(point: P): P {
   const duration = packed(point.duration);
   return duration === point.duration ? point : { ...point, duration };
@@ -98,7 +98,7 @@ function bucketsOf(text: string): Buckets {
   return newer.buckets;
 }
 
-/** Returns the buckets of a text. `first` is the lowest possible bucket. */
+/** Decodes the buckets that `BucketWriter` packed into `text`. `first` is the lowest possible bucket. */
 export function unpack(text: string, first = 0): Buckets {
   // Each bucket takes at least one byte, so preallocate that many entries. Growing the arrays would create garbage.
   const index = new Array<number>(text.length);

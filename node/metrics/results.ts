@@ -85,7 +85,7 @@ export interface Point {
   readonly bottleneck: number;
   /**
    * `vuMs` is the time that the agent ran VUs of constant-vus and ramping-vus scenarios, in whole VU-milliseconds.
-   * `missedVuMs` is assigned time that it did not run: no lease, no capacity or a refused target. Each is absent if 0.
+   * `missedVuMs` is time that it could not run: no quorum, no capacity or a refused target. Each is absent if 0.
    */
   readonly vuMs?: number;
   readonly missedVuMs?: number;
@@ -120,14 +120,14 @@ export interface Totals {
   readonly recent?: readonly Interval[];
 }
 
-/** The maximum length of `Totals.recent`. Each second adds a sketch to every query response. */
+/** The maximum length of `Totals.recent`. Each second adds a histogram to every response to a query for results. */
 export const RECENT_SECONDS = 120;
 
 export interface MemberLoad {
   readonly member: string;
   /** The utilisation of the agent's busiest load thread in the last second, as a whole number. */
   readonly percent: number;
-  /** The index of the agent's worst verdict in GENERATOR_VERDICTS. */
+  /** The worst self-diagnosis of the agent's load threads, as an index into GENERATOR_VERDICTS. */
   readonly verdict: number;
 }
 

@@ -12,9 +12,7 @@ export interface ThreadLoad {
   /** `started` counts the iterations that started, and `pacingP99Ms` is the 99th percentile of their start delay. */
   readonly started: number;
   readonly pacingP99Ms: number;
-  /**
-   * `scheduled` counts the arrivals that were due, and `missed` those that the thread's own limits kept from starting.
-   */
+  /** `scheduled` counts the iterations that were due, and `missed` those that the thread's own limits kept from starting. */
   readonly scheduled: number;
   readonly missed: number;
   /** The number of times that the process exhausted its CPU quota. */
@@ -27,11 +25,11 @@ export interface ThreadLoad {
 const STRAINED_UTILIZATION = 0.8;
 /** Above this utilisation events queue up in the thread, so measured durations include the generator's own delay. */
 export const BOTTLENECK_UTILIZATION = 0.95;
-/** A thread is strained if its p99 start delay exceeds two ticks of the 1 ms pacer. */
+/** A thread is "strained" if its p99 start delay exceeds this, which is two ticks of its 1 ms timer. */
 const STRAINED_PACING_MS = 2;
 /** With fewer starts than this the p99 start delay is ignored, because a single stall would determine it. */
 const MIN_STARTS = 20;
-/** A thread that misses more than this fraction of its arrivals is the bottleneck. A GC pause can cause fewer misses. */
+/** A thread that misses more than this fraction of its due iterations is the bottleneck. A GC pause may miss fewer. */
 const BOTTLENECK_MISSED = 0.001;
 
 export function verdictOf(load: ThreadLoad): GeneratorVerdict {
@@ -42,14 +40,14 @@ export function verdictOf(load: ThreadLoad): GeneratorVerdict {
   return isLate || utilization > STRAINED_UTILIZATION ? "strained" : "ok";
 }
 
-/** Up to this many missed arrivals in a run are tolerated, because one brief stall of the machine can cause them. */
+/** Up to this many missed iterations in a run are tolerated, because one brief stall of the machine can cause them. */
 const MAX_STALL_MISSES = 4;
-/** `MAX_STALL_MISSES` applies only if the misses are at most this fraction of the run's arrivals. */
+/** `MAX_STALL_MISSES` applies only if the misses are at most this fraction of the run's scheduled iterations. */
 const MAX_STALL_FRACTION = 0.2;
 
 /**
- * Returns true if a run missed more than the `tolerated` fraction of its arrivals. A few misses are always tolerated if
- * they are a small part of the run.
+ * Returns true if a run missed more than the `tolerated` fraction of its scheduled iterations. A few misses are always
+ * tolerated if they are a small part of the run.
  */
 export function isTooMuch(missed: number, scheduled: number, tolerated: number): boolean {
   if (missed <= MAX_STALL_MISSES && missed <= MAX_STALL_FRACTION * scheduled) return false;

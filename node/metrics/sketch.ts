@@ -52,7 +52,7 @@ const halves = new Uint32Array(float.buffer);
 /** The index of the 32-bit half of a double that holds the exponent depends on the machine's byte order. */
 const HIGH = new Uint8Array(new Uint16Array([1]).buffer)[0] === 1 ? 1 : 0;
 
-/** Maps each cell to the bucket of its lowest value. One comparison in `bucketOf` handles the rest of the cell. */
+/** A lookup table from a value's exponent and top mantissa bits (its cell) to the lowest bucket that it can fall in. */
 const CELLS = new Uint16Array(OCTAVES << CELL_BITS);
 for (let cell = 0, bucket = 0; cell < CELLS.length; cell++) {
   const octave = cell >> CELL_BITS;

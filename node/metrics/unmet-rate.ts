@@ -1,4 +1,4 @@
-// Computes the unmet rate: the arrivals per second that were due but that an agent could not send in time.
+// Computes the unmet rate: the iterations per second that were due but that an agent could not start in time.
 
 import { DROP_REASONS, type ScenarioTotals, type Snapshot } from "./results.ts";
 
@@ -10,7 +10,7 @@ const REPORT_EVERY_MS = 1000;
 /** A run no longer counts towards the unmet rate once its latest report is this old. */
 const STALE_MS = 3000;
 
-/** Returns the number of arrivals that were due but not sent because agents had reached their own limits. */
+/** Returns the number of iterations that were due but not started because agents had reached their own limits. */
 export function unmetOf(scenarios: readonly Pick<ScenarioTotals, "dropped">[]): number {
   let unmet = 0;
   for (const { dropped } of scenarios) for (const index of OWN_LIMITS) unmet += dropped[index] ?? 0;
@@ -38,7 +38,7 @@ export class Unmet {
     this.#runs.set(run, { unmet, perSecond: (1000 * (unmet - before.unmet)) / (atMs - before.atMs), atMs, done });
   }
 
-  /** Returns the unmet arrivals per second at the swarm time `nowMs`. */
+  /** Returns the iterations per second that this agent is failing to start, at the swarm time `nowMs`. */
   perSecond(nowMs: number): number {
     let sum = 0;
     for (const [run, { perSecond, atMs, done }] of this.#runs) {

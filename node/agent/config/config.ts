@@ -61,7 +61,7 @@ export interface AgentConfig extends NamedPrograms, ApiAccessConfig {
   readonly otlp?: OtlpConfig | null;
   /** The detail level (`auto`, `full` or `lean`) decides whether metrics carry the names of requests and checks. */
   readonly metricsDetail?: string;
-  /** The files of `planAtStart`, by their SHA-256. The agent keeps them for as long as it lives. */
+  /** The files of `planAtStart`, by their SHA-256. The agent keeps them until it exits. */
   readonly planAtStartBlobs?: ReadonlyMap<string, Uint8Array>;
   /** The agent runs k6 scripts only if this is true. */
   readonly allowScripts?: boolean;
@@ -125,7 +125,7 @@ export interface CheckedConfig {
   readonly apiAccess: ApiAccess;
 }
 
-/** The default of `--max-files-size`. Every agent holds a run's files in memory, so more would need larger pods. */
+/** The default of `--max-files-size`. Agents hold a run's files in memory, so a higher value would need larger pods. */
 export const DEFAULT_MAX_FILES_BYTES = 256 * 1024 * 1024;
 /** Offsets into a file must fit into 31 bits. */
 const MAX_FILES_BYTES = 2 ** 31 - 1;
@@ -230,7 +230,7 @@ function checkMaxFiles(sizeBytes: number): number {
   );
 }
 
-/** Rejects a name or zone that is too long. Peers would refuse it, and with it every message from this agent. */
+/** Rejects a name or zone that is too long, because peers would drop every message from this agent. */
 function checkLength(text: string, flag: string): void {
   if (text.length <= MAX_NAME_LENGTH) return;
   throw invalidConfig(`${flag} has ${text.length} characters`, `shorten it to ${MAX_NAME_LENGTH} characters or fewer`);

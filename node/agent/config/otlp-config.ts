@@ -11,7 +11,7 @@ export interface OtlpConfig {
 export interface CheckedOtlp {
   /** Null if the environment variables name a collector that cannot be used. `warning` then says why. */
   readonly url: string | null;
-  /** The path of `--otlp-url` without `/v1/metrics` appended. It is tried if the collector does not know `url`. */
+  /** The path of `--otlp-url` without `/v1/metrics` appended. It is the fallback if the collector has no route at `url`. */
   readonly givenPath?: string;
   readonly warning?: string;
   readonly intervalMs: number;

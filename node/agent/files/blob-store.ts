@@ -7,7 +7,7 @@ import { collectGarbage } from "../../engine/threads/garbage.ts";
 import type { BlobRef } from "../../plan/types.ts";
 import { sizeText, SLICE_BYTES } from "./limits.ts";
 
-/** The store holds this many times `--max-files-size`, so that files can be uploaded while another run is active. */
+/** The store's capacity as a multiple of `--max-files-size`. It allows an upload while another run is active. */
 const RUNS_OF_ROOM = 2;
 /** A file that no run claims is dropped after this time, which must be long enough to upload the rest of a plan. */
 const UNCLAIMED_MS = 10 * 60_000;
@@ -20,7 +20,7 @@ const MIN_COUNTED_BYTES = 4096;
  */
 const KEPT = { maxBytes: 8 * 1024 * 1024, forMs: 86_400_000 };
 
-/** Garbage collection is forced once this many bytes have been dropped. Less would pause the main thread more often. */
+/** Garbage collection is forced after this many bytes are dropped. A lower value would pause the thread more often. */
 const COLLECT_ABOVE_BYTES = 8 * 1024 * 1024;
 /** The forced garbage collection waits this long, so that the last references to a run's files are gone. */
 const COLLECT_AFTER_MS = 1000;
@@ -59,7 +59,7 @@ export class BlobStore {
     this.#unclaimedMs = unclaimedMs;
   }
 
-  /** Returns the memory that is taken by files and by drafts. */
+  /** Returns the memory taken by stored files and by files that are still being received. */
   get usedBytes(): number {
     return this.#usedBytes;
   }
@@ -219,7 +219,7 @@ export class BlobStore {
   }
 }
 
-/** Returns a draft that only verifies the hash, so that uploading an already stored file takes no memory. */
+/** Returns a `Draft` that only verifies the hash, so that uploading an already stored file takes no memory. */
 function repetitionOf({ sha256, sizeBytes }: BlobRef): Draft {
   const hash = createHash("sha256");
   const draft = {

@@ -16,10 +16,10 @@ export class Download {
   readonly #store: BlobStore;
   readonly #network: BlobNetwork;
   #draft: Draft | null = null;
-  /** The peers that sent parts of the draft. */
+  /** The peers that sent parts of the partial copy in `#draft`. */
   readonly #senders = new Set<string>();
   readonly #corrupt = new Set<string>();
-  /** Whether one copy may combine bytes from several peers. False after such a copy was corrupt, to find the bad peer. */
+  /** Whether one copy may combine bytes from several peers. Turned off after a corrupt copy, to identify the bad peer. */
   #mayMix = true;
   #queue: Promise<unknown> = Promise.resolve();
 

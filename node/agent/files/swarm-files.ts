@@ -15,7 +15,7 @@ import { sizeText } from "./limits.ts";
 
 /** This many other agents get a copy of an upload. More copies would survive more crashes, but slow the upload down. */
 const COPIES = 2;
-/** At most this many keepers are tried. It exceeds `COPIES` because members may have died or joined since the upload. */
+/** How many members are tried as keepers of a file's copies. It exceeds `COPIES` because members may die or join. */
 const MAX_KEEPERS = 6;
 /** This many files of a plan are transferred at once, which hides the round trips of small files. */
 const FILES_AT_ONCE = 4;
@@ -24,7 +24,7 @@ const OFFERS_AT_ONCE = 32;
 /** The pause between rounds of asking the neighbours for a file grows from `MIN_RETRY_MS` to `MAX_RETRY_MS`. */
 const MIN_RETRY_MS = 100;
 const MAX_RETRY_MS = 1000;
-/** A file's keepers are asked only once in this many rounds, so that a large swarm does not overwhelm them. */
+/** The members that store a file's copies are asked only on every nth attempt, so a large swarm cannot overload them. */
 const ROUNDS_PER_KEEPERS = 10;
 /** The timeout for copying a file during an upload or a publication. A millisecond is added for each kilobyte. */
 const MIN_COPY_TIMEOUT_MS = 15_000;
@@ -61,13 +61,13 @@ export class SwarmFiles implements BlobSource {
 
   async keep(file: BlobRef, from: string): Promise<boolean> {
     const sender = this.#others().find(({ id }) => id === from) ?? { id: from, addresses: [] };
-    // Also ask the neighbours: a sender that offers the file to all agents is busy, and they may have it already.
+    // Also ask the neighbours, which may have the file already. The sender may be busy serving all other agents.
     const peers = () => [sender, ...this.#neighbours().filter(({ id }) => id !== from)];
-    // Return false if the store has no room. The sender then tries the next keeper.
+    // Return false if the store has no room. The sender then offers the file to the next member.
     return this.#store.renew(file) || (await this.#find(file, peers).catch(() => false));
   }
 
-  /** Copies a local file to its keepers. Resolves to false if there are other members and none of them took a copy. */
+  /** Copies a local file to `COPIES` other members. Resolves to false if there are other members and none took a copy. */
   async spread(file: BlobRef): Promise<boolean> {
     const keepers = this.#keepersOf(file);
     if (keepers.length === 0) return true;
@@ -169,7 +169,7 @@ export class SwarmFiles implements BlobSource {
     return shuffled(this.#network.linked().map((id) => ({ id, addresses: [] })));
   }
 
-  /** Picks a file's keepers by rendezvous hashing, so a join or leave moves each other keeper by at most one place. */
+  /** Picks the members that keep copies of a file. With rendezvous hashing, a join or leave barely changes the order. */
   #keepersOf({ sha256 }: BlobRef): Reachable[] {
     const seed = Number.parseInt(sha256.slice(0, 8), 16);
     return this.#others()

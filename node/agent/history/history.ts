@@ -14,15 +14,15 @@ import { masked } from "./masking.ts";
 import { Store } from "./store.ts";
 import { bestOf, type Entry, entryOf, exactIdOf, revisionOf, SCHEMA, type StoredRun } from "./stored-run.ts";
 
-/** How often the agent checks whether the history's keepers have changed, and whether it has runs to copy to them. */
+/** How often the agent checks for new runs to copy, and for changes among the keepers (members that store history). */
 const CHECK_MS = 500;
-/** A non-keeper delays offering its runs by a random time of up to this much per member (30 s for 3,000 members). */
+/** Agents that are not keepers of the history wait randomly, up to this long per member, before offering their runs. */
 const STAGGER_PER_MEMBER_MS = 10;
-/** The longest pause before a failed offer of runs is retried. Offers also repeat this often, to replace lost copies. */
+/** The longest pause before retrying a failed copy of runs to peers. Copying repeats this often to replace lost files. */
 const MAX_PAUSE_MS = 600_000;
-/** Each keeper after the first three waits this much longer than the previous one, then checks that a run is stored. */
+/** Keepers after the first `COPIES` are standbys. Each waits this much longer, then stores the run if nobody else has. */
 const STANDBY_MS = 3000;
-/** An open console lists the runs every few seconds, so the keepers' responses are reused for this long. */
+/** An open web console lists the runs every few seconds, so a listing fetched from peers is reused for this long. */
 const LISTING_KEPT_MS = 2000;
 /** The longest time that a final summary waits to be written to disk, and that a listing waits for missing verdicts. */
 const MAX_WAIT_MS = 500;
@@ -107,7 +107,7 @@ export class History {
     return this.read(idOf(record));
   }
 
-  /** Returns the masked plan of a run that the swarm remembers. */
+  /** Returns the plan of a run that is still in memory, with its credentials masked. */
   planOf(record: RunRecord): unknown {
     return masked(record).plan;
   }
@@ -149,7 +149,7 @@ export class History {
     this.#closed.abort();
   }
 
-  /** Gathers and stores a run's final summary if this agent is a keeper, so that unwatched runs are stored too. */
+  /** Gathers and stores a run's final summary if this agent is one of `#keepers`, even if no client asks for it. */
   async #archive(record: RunRecord): Promise<void> {
     const { self, gather } = this.#options;
     const { signal } = this.#closed;
@@ -180,7 +180,7 @@ export class History {
   }
 
   async #write(record: RunRecord, summary: Summary): Promise<void> {
-    // Do not store an empty summary, which an agent gets if it joined after the run and reaches none of its agents.
+    // Do not store an empty summary. An agent gets one if it joined after the run and can reach no participant.
     if (this.#store === null || (summary.agents.reported === 0 && !this.#archiving.has(summary.run))) return;
     const { plan, mask } = masked(record);
     const run: StoredRun = { schema: SCHEMA, publishedAtMs: publishedAtOf(record), summary: mask(summary), plan };

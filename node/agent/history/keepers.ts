@@ -14,9 +14,9 @@ import { bestOf, type Copy, type Entry, exactIdOf, readStoredRun, type StoredRun
 
 /** Each run is kept in this many different directories. */
 export const COPIES = 3;
-/** More keepers would tolerate more shared or unwritable directories, but each listing would query more agents. */
+/** How many members store the history. A higher value would tolerate more bad or shared disks, but slow listings. */
 const MAX_KEEPERS = 8;
-/** A listing skips a keeper that takes longer than this, because clients give up on an agent after a few seconds. */
+/** A listing skips any member that takes longer than this, because clients give up on an agent after a few seconds. */
 const LIST_TIMEOUT_MS = 1000;
 const READ_TIMEOUT_MS = 5000;
 const ORDER_SEED = 0x68697374;
@@ -80,7 +80,7 @@ export class Keepers {
       try {
         if (response !== null) return readStoredRun(response.file);
       } catch {
-        // Try the next holder. This holder has already logged why it could not read its file.
+        // Try the next agent that has a copy. The agent that failed has already logged why it could not read its file.
       }
     }
     return null;
@@ -111,7 +111,7 @@ export class Keepers {
     return !hasFailed;
   }
 
-  /** Sends a keeper the offered runs that it wants. Resolves to its directory's id, or null if it cannot store runs. */
+  /** Offers runs to `keeper` and sends those it asks for. Resolves to its directory's id, or null if it cannot store. */
   async #offer(
     keeper: Reachable,
     copies: readonly Copy[],

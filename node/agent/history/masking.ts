@@ -10,7 +10,7 @@ import { isCredentialName, MASK, maskUrl, maskValue } from "../../plan/syntax/se
 
 /** Shorter credentials are masked in the plan but not in the summary, where they would match ordinary words. */
 const MIN_SEARCHED_CHARS = 6;
-/** `MAX_SEARCHED_VALUES` limits the credentials searched for and `MAX_TEXT_CHARS` each plan string, to bound the time. */
+/** These bound the masking time: the number of credentials to search for, and the length of each string in a plan. */
 const MAX_SEARCHED_VALUES = 100;
 const MAX_TEXT_CHARS = 16_384;
 /** Any value under these keys may be a credential, whatever its name. */

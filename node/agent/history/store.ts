@@ -20,7 +20,7 @@ import {
 
 /** A stored run and its message header must fit into one call to another agent. */
 const MAX_FILE_BYTES = MAX_CALL_BYTES - 4096;
-/** A temporary file of this age was left by an agent that died while it wrote. */
+/** A temporary file older than this was left by an agent that died while writing it. */
 const ABANDONED_MS = 3_600_000;
 /** After a failed write the agent takes no copies for this long, so that other agents store them instead. */
 const RETRY_AFTER_MS = 60_000;

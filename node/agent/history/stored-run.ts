@@ -108,7 +108,7 @@ export function fileNameOf({ run, publishedAtMs, revision, isSuperseded }: Copy)
   return `${safe}.${publishedAtMs}.${revision}${isSuperseded ? ".superseded" : ""}.json`;
 }
 
-/** Returns the best copy of each run, the newest run first. */
+/** Returns the copy with the highest `revision` of each run, the newest run first. */
 export function bestOf<T extends Copy>(copies: readonly T[]): T[] {
   const best = [...Map.groupBy(copies, exactIdOf).values()].map((same) => ({
     ...same.reduce((a, b) => (b.revision > a.revision ? b : a)),

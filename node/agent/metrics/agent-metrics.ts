@@ -60,12 +60,12 @@ export interface MetricsSources {
  */
 const FINISHED_MS = 60_000;
 
-/** A scrape of the target is exported until the next is this long overdue, which means that another agent took over. */
+/** The last scrape of the target is dropped once the next is this long overdue, as another agent has then taken over. */
 const OBSERVATION_GRACE_MS = 5000;
 
 /**
- * An export keeps this many values per tag (cardinality.ts). Series with further values are summed before they are
- * converted to readings. A higher limit would make each push more expensive for a run with many URLs.
+ * The most distinct values per tag in an export (cardinality.ts). Series with further values are summed into one. A
+ * higher limit would make each push more expensive for a run with many URLs.
  */
 const MAX_TAG_VALUES = 500;
 
@@ -79,7 +79,7 @@ interface PhaseSeries {
 
 export class AgentMetrics {
   readonly #sources: MetricsSources;
-  /** This set holds the ids of the runs that are scheduled or running. */
+  /** The ids of the runs that are scheduled or running. */
   readonly #activeRuns = new Set<string>();
   readonly #process = new ProcessReadings(() => this.#activeRuns.size > 0);
   readonly #startMs: number;
@@ -89,7 +89,7 @@ export class AgentMetrics {
   /** A run keeps the detail level of its first export, because changing labels would start new series. */
   readonly #details = new Map<string, Detail>();
   readonly #foldings = new Map<string, Folding>();
-  /** Swarm events are counted by type. */
+  /** The number of swarm events of each type. */
   readonly #events = new Map<string, number>();
   readonly #delivery = Sketch.create();
   readonly #swarmMetrics: SwarmMetrics;
@@ -126,7 +126,7 @@ export class AgentMetrics {
   #gatherFinal(run: string): void {
     if (this.exporterReadings.length === 0) return;
     this.#swarmMetrics.expire(run);
-    // If this read throws, the next push meets the same error and logs it.
+    // Ignore an error from this read: the next push will hit the same error and log it.
     Promise.resolve()
       .then(() => this.read())
       .catch(() => {});

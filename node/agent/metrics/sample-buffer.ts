@@ -7,7 +7,7 @@ import type { SamplePage } from "../../metrics/samples/page.ts";
 export const MAX_BUFFER_BYTES = 64 * 1024 * 1024;
 /** This many bytes are kept after they have been read, in case a second command follows the same run. */
 const MAX_READ_BYTES = 4 * 1024 * 1024;
-/** A larger page would stall the main threads of the agents that encode it. */
+/** The size limit of one response from `read`. A higher value would stall the main thread while it encodes the bytes. */
 const MAX_PAGE_BYTES = 1024 * 1024;
 
 export class SampleBuffer {

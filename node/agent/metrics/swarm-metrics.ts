@@ -15,11 +15,11 @@ import { E2E_ERROR } from "../../plan/syntax/ledger.ts";
 /** The swarm is queried at most this often, however often metrics are read. This allows one query per default push. */
 const REFRESH_MS = 4500;
 /**
- * A gather's cost grows with the number of series, so gathers that only feed dashboards are spaced by this much per
- * series. Even with the maximum number of series, a graph's shortest time window still contains one gather.
+ * Collecting results from the swarm costs more with more series, so queries that only feed dashboards wait this long
+ * per series. Even with the maximum number of series, a graph's shortest time window still contains one query.
  */
 const REFRESH_PER_SERIES_MS = 2.5;
-/** Up to this many agents, dashboards can sum the agents' per-request series. Above it, the reporter merges them. */
+/** Up to this many agents, dashboards sum the per-request series of all agents. Above it, one agent merges them. */
 export const MERGED_ABOVE_MEMBERS = 10;
 
 export type SwarmResults = Pick<
@@ -45,11 +45,11 @@ interface CachedResults {
   atMs: number;
   stepsAtMs: number;
   gathered: SwarmResults | null;
-  /** The highest counts so far are kept per request, so that counters never decrease when a gather misses an agent. */
+  /** The highest counts so far for each request, so that counters never decrease when a query misses an agent. */
   readonly counts: Map<string, { ok: number; fail: number }>;
-  /** The highest count of each bucket so far, so that none decreases. Null until the first gather after a takeover. */
+  /** Each bucket's highest count so far, so none decreases. Null from taking over as reporter until the first result. */
   highest: SketchData | null;
-  /** The exported histogram. It omits what a previous reporter exported, because a repeat would look like a burst. */
+  /** The exported histogram. It omits counts that another agent exported earlier, which would look like a burst. */
   durations: SketchData;
 }
 
@@ -57,7 +57,7 @@ interface RunState {
   /** True once the swarm has exceeded `MERGED_ABOVE_MEMBERS`. Never reset, as dashboards keep using merged series. */
   isLarge: boolean;
   hadOtherReporter: boolean;
-  /** This is null while another agent is the reporter. */
+  /** Null while another agent is the reporter, which exports the run's swarm-wide metrics. */
   cached: CachedResults | null;
 }
 
@@ -119,7 +119,7 @@ export class SwarmMetrics {
   #refresh(run: string, cached: CachedResults, needsSteps: boolean, nowMs: number): void {
     cached.atMs = nowMs;
     if (needsSteps) cached.stepsAtMs = nowMs;
-    // Passing Infinity claims that our per-step tables are up to date, so the gather is folded (summed over steps).
+    // Passing Infinity says that our per-step tables are up to date, so the agents send only sums over all steps.
     this.#summary(run, needsSteps ? undefined : Number.POSITIVE_INFINITY).then(
       (gathered) => {
         const steps = gathered.tablesAtSeconds === undefined ? gathered.steps : (cached.gathered?.steps ?? {});
@@ -158,7 +158,7 @@ function finalReadings(run: string, { requests: { total, failed } }: SwarmResult
 function thresholdReadings(run: string, { thresholds }: SwarmResults, startMs: number): Reading[] {
   return thresholds.map(({ metric, expression, ok, level }) => {
     const labels = [run, labelValue(`${metric}: ${expression}`)];
-    // A warning has a metric of its own, so that it does not set off the alerts on failed thresholds.
+    // Thresholds at level "warn" have a separate metric, so that they do not trigger the alerts on failed thresholds.
     if (level === "warn") return { meter: M.thresholdWarning, labels, value: ok ? 0 : 1, startMs };
     return { meter: M.thresholdOk, labels, value: ok ? 1 : 0, startMs };
   });

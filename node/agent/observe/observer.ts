@@ -1,4 +1,4 @@
-// Scrapes the target's own Prometheus endpoint while the core makes this agent the observer of a run.
+// Scrapes the target's own Prometheus endpoint while this agent is the run's observer, the one agent chosen to do so.
 
 import { unescape } from "node:querystring";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -10,7 +10,7 @@ import type { Plan } from "../../plan/types.ts";
 import { HttpDriver } from "../../protocols/http/driver.ts";
 import { CPU_METRIC, MEMORY_METRIC, type ProcessMetrics, processMetricsIn } from "./process-metrics.ts";
 
-/** An agent checks at this interval whether it has become the observer. */
+/** An agent checks at this interval whether it has been chosen to scrape the target. */
 const POLL_MS = 250;
 /** CPU use is the difference of two scrapes, so the second scrape comes within this time even if the interval is long. */
 const SECOND_SCRAPE_MS = 1000;
@@ -29,7 +29,7 @@ export interface ObserverOptions {
 }
 
 interface Scraped extends ProcessMetrics {
-  /** The monotonic time at which the response began, which is closest to when the target read its counter. */
+  /** The monotonic time of the response's first byte, the best estimate of when the target read its CPU counter. */
   readonly atMs: number;
 }
 

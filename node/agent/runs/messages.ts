@@ -54,7 +54,7 @@ export class AgentMessages {
     });
   }
 
-  /** Opens a stream to the mailbox of one member, for pushed messages. Throws the same errors as `exchange`. */
+  /** Opens a stream on which one member's mailbox pushes messages to the CLI command `follower`. Throws like `exchange`. */
   async open(run: string, member: string, follower: string): Promise<Duplex> {
     if (member !== this.#swarm.self)
       return this.#reach(member, (to) => this.#network.open(to, Buffer.from(JSON.stringify({ run, follower }))));

@@ -1,4 +1,4 @@
-// Carries out the effects by which the core prepares a run, runs its setup and teardown, and releases it.
+// Executes the core state machine's requests to prepare a run, to run its setup and teardown, and to release it.
 
 import type { Effect, In } from "../../core/events.ts";
 import type { RunRecord } from "../../core/records.ts";

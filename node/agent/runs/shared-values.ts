@@ -11,10 +11,10 @@ import type { SharedValue, ValuesRequest, ValuesResponse } from "../../engine/th
 import type { CallNetwork } from "../../mesh/network.ts";
 import type { KnownSwarm } from "../metrics/samples.ts";
 
-/** A process syncs every `MIN_PAUSE_MS`, or less often in a large swarm, so that the hub gets at most 100 per second. */
+/** The pause between syncs is at least `MIN_PAUSE_MS` and grows with the swarm, so one agent serves at most 100 a second. */
 const MIN_PAUSE_MS = 100;
 const PAUSE_MS_PER_MEMBER = 10;
-/** A copy is freed when nobody has used it for this long. */
+/** This agent's copy of a run's shared values is freed after being unused for this long. */
 const UNUSED_MS = 600_000;
 
 const VALUES = v.array(v.strictTuple([v.string(), v.string(), v.number(), v.string()]));
@@ -31,7 +31,7 @@ class Copy {
   readonly id = randomUUID();
   /** Incremented on every change. */
   version = 0;
-  /** The hub's copy has our changes up to the version `sent`, and we have its changes up to `after`. */
+  /** The hub, the agent with the central copy, has our changes up to version `sent`. We have its changes up to `after`. */
   hub = { id: "", sent: 0, after: 0 };
   readonly expiry: NodeJS.Timeout;
   readonly #values = new Map<string, { readonly value: SharedValue; readonly version: number }>();
@@ -86,7 +86,7 @@ export class SharedValues {
     return { version: copy.version, values: copy.since(after), isCurrent, isStopped, pauseMs };
   }
 
-  /** Synchronises `copy` with the hub. Resolves to false if the hub has changed and still lacks some of our values. */
+  /** Syncs `copy` with the hub (the agent with the central copy). Resolves to false if a new hub lacks some of our values. */
   async #exchange(run: string, copy: Copy): Promise<boolean> {
     const { self, runs, members } = this.#swarm;
     const ids = this.#swarm.view().members;

@@ -99,7 +99,7 @@ export class RunSupport {
     if (!(await this.#files.spread(file))) this.#options.log.warn(file, "no other agent took a copy of an upload");
   }
 
-  /** Scrapes the target of a run whenever this agent is its observer, until `stopObserving` is called. */
+  /** Scrapes a run's target whenever this agent is the one chosen to do so, until `stopObserving` is called. */
   observe(run: string, plan: Plan): void {
     if (plan.observe === undefined || this.#observed.has(run)) return;
     const { config, shell, log, nowMs } = this.#options;

@@ -2,7 +2,7 @@
 
 import { monotonicMs } from "../../engine/base/clock.ts";
 
-/** If the wall clock is this far ahead of our clocks, it was set or the machine slept, which pauses monotonic time. */
+/** If the wall clock is this far ahead of local and swarm time, either someone set it or the machine was suspended. */
 const SLEPT_MS = 10_000;
 
 export class SwarmClock {
@@ -19,7 +19,7 @@ export class SwarmClock {
     return monotonicMs() + this.baseMs;
   }
 
-  /** Returns swarm time, which is used in messages to other agents, in output and in logs. */
+  /** Returns swarm time, the clock that all agents share. Messages to other agents, output and logs use it. */
   nowMs(): number {
     return this.localMs() + this.#offsetMs;
   }

@@ -38,7 +38,7 @@ const MAX_TIMER_MS = 2 ** 31 - 1;
 const JOIN_POSTPONED =
   "this agent keeps restarting during a run, so it waits before it takes load again; check its memory limit";
 
-/** A command is an input that the core replies to. The shell adds the token that matches the reply to its caller. */
+/** An input that the core replies to. The shell adds a `token`, by which it finds the caller when the reply comes. */
 type Command =
   | Omit<Extract<In, { kind: "publish" }>, "token">
   | Omit<Extract<In, { kind: "stop" }>, "token">
@@ -92,7 +92,7 @@ export class Shell implements NetworkEvents {
         for (const effect of this.machine.handle(next, this.#options.clock.localMs())) this.#run(effect);
       }
     } catch (error) {
-      // Handle a failed assertion here, because callers may swallow errors. The network would only close the link.
+      // Handle a failed assertion here, because callers may swallow errors. The network layer would just close a link.
       if (!(error instanceof BrokenInvariant)) throw error;
       this.#options.broken(error);
       this.stop();
@@ -115,7 +115,7 @@ export class Shell implements NetworkEvents {
     });
   }
 
-  /** Delays outgoing frames until `released` resolves, because a frame may tell peers to take over this agent's share. */
+  /** Delays messages to peers until `released` resolves, because one may tell them to take over this agent's load. */
   holdFrames(released: Promise<unknown>): void {
     this.#holds++;
     void released.then(() => {

@@ -31,7 +31,7 @@ const FILE_NAME = /^[0-9a-f]{32}\.state$/;
 
 interface Content {
   readonly format: number;
-  /** Identifies the file on disk, to detect copies. A copy may lack later votes, so it must not be used. */
+  /** Identifies the file on disk, to detect a copied file. A copy may lack later Paxos votes, so it must not be used. */
   readonly inode: string;
   readonly state: StableState | null;
   /** The private keys of the agents in `state.agents`. */
@@ -82,7 +82,7 @@ export class StateFile {
     const found = read(this.#path);
     const state = typeof found === "string" ? null : (found?.state ?? null);
     if (typeof found === "object") for (const [id, key] of found?.keys ?? []) this.#keys.set(id, key);
-    // Take over the state only if the file is writable. Otherwise this agent's later votes would not be saved.
+    // Take over the state only if the file is writable. Otherwise this agent's later Paxos votes would not be saved.
     const failure = this.#tryWrite(state);
     this.#hasFailed = failure !== null;
     if (failure !== null) return this.#log.warn(`${asNewMember(failure)}; ${CANNOT_RESUME}`);

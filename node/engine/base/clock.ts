@@ -33,7 +33,7 @@ export function monotonicMs(): number {
 }
 
 const OFFSET = 0;
-/** The lease is stored in two alternating slots of four numbers. A renewal after a lapse fills the unused slot. */
+/** The lease (the right to send load) has two slots of four numbers. A renewal after expiry fills the unused slot. */
 const SLOTS = 1;
 const SLOT_FIELDS = 4;
 const UNTIL = 0;
@@ -72,7 +72,7 @@ export class SharedClock {
     return monotonicMs() + this.#baseMs;
   }
 
-  /** Returns the current swarm time. */
+  /** Returns the current swarm time, the clock that all agents share. */
   nowMs(): number {
     return this.swarmOf(monotonicMs());
   }
@@ -88,14 +88,14 @@ export class SharedClock {
   }
 
   /**
-   * Returns true if the lease is valid at a monotonic instant. The instant must be very recent, because earlier gaps in
-   * the lease are not considered.
+   * Returns true if this agent may send load at a monotonic instant. The instant must be very recent, because only the
+   * current lease is checked, not earlier gaps between leases.
    */
   isLeased(monotonic = monotonicMs()): boolean {
     return monotonic + this.#baseMs <= this.#numbers[this.#slot(Atomics.load(this.#generation, 0)) + UNTIL]!;
   }
 
-  /** Returns the lease with its times converted to swarm time. */
+  /** Returns the lease, the period in which this agent may send load, with its times converted to swarm time. */
   lease(): Lease {
     const generation = Atomics.load(this.#generation, 0);
     const slot = this.#slot(generation);
@@ -126,7 +126,7 @@ export class SharedClock {
       this.#numbers[slot + UNTIL] = untilMs === Number.NEGATIVE_INFINITY ? nowMs : untilMs;
       return;
     }
-    // The lease has lapsed. A late renewal does not reclaim the arrivals that fell due since the lapse.
+    // The lease has expired. A late renewal is not backdated, so it does not cover iterations that were due in the gap.
     if (untilMs <= nowMs) return;
     const next = this.#slot(generation + 1);
     this.#numbers[next + LAPSED_AT] = beforeMs;

@@ -8,7 +8,7 @@ import { readDuration } from "../../plan/syntax/units.ts";
 import { matchesHost } from "./host-pattern.ts";
 import { RequestError } from "./outcome.ts";
 
-/** The options have k6's names, and the publisher has validated them. */
+/** These are k6's options, under k6's names. They were validated when the plan was published. */
 export interface ConnectionOptions {
   readonly blacklistIPs?: readonly string[];
   readonly blockHostnames?: readonly string[];

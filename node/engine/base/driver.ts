@@ -16,7 +16,7 @@ export interface HttpOptions {
   readonly version?: 1.1 | 2 | "auto";
   /** The maximum number of concurrent requests on an HTTP/2 connection, if the target allows it. The default is 1. */
   readonly streams?: number;
-  /** If true, requests share HTTP/2 connections only once the pool has `MAX_UNSHARED_CONNECTIONS`. */
+  /** If true, each request gets its own HTTP/2 connection until the pool has `MAX_UNSHARED_CONNECTIONS`. */
   readonly sharesLast?: boolean;
   /** The pipeline depth for HTTP/1.1. Only methods that are safe to repeat are pipelined. */
   readonly pipelining?: number;
@@ -74,7 +74,7 @@ export interface PreparedRequest {
   readonly body: Body | null;
   /** The timeout covers the time from the call to `send` until the last byte of the response. */
   readonly timeoutMs: number;
-  /** If true, the response body is kept for the sink. Otherwise its bytes are counted and discarded. */
+  /** If true, the response body is kept for `onSettled`. Otherwise its bytes are counted and discarded. */
   readonly keepBody: boolean;
   /** If true, nothing reads the response body after `onSettled` returns, so the driver may reuse its memory. */
   readonly borrowsBody?: boolean;
@@ -128,7 +128,7 @@ export interface Peer {
  * sends until `writtenMs`, waits until `firstByteMs` and receives until `endMs`.
  */
 export interface Exchange {
-  /** The trace id, which the session sets if the request is traced. A failure that is found later refers to it. */
+  /** The trace id, if the request is traced. The caller sets it, so that a check that fails later can name the trace. */
   traceId?: string | undefined;
   /** The response status, or 0 if there was no response. */
   readonly status: number;
@@ -155,8 +155,8 @@ export interface Exchange {
   /** The time at which the driver was called, so any time spent connecting counts as part of the request. */
   readonly startMs: number;
   /**
-   * The setup is null if an open connection was reused. It is absent if the driver cannot measure it, and then no
-   * phases are recorded.
+   * The timings of opening the connection. Null if an open connection was reused. Absent if the driver cannot measure
+   * them, in which case no timing phases are recorded.
    */
   readonly setup?: Setup | null | undefined;
   /** The time at which the request was written to the socket, or 0 if it never was. */
@@ -198,7 +198,7 @@ export interface Sink {
   readonly series?: DriverSeries;
   /** The sending VU. Each VU has its own TCP, UDP and MQTT connections, and HTTP ones if `HttpOptions.pool` says so. */
   readonly vu?: number | undefined;
-  /** The key identifies the run and the scenario that `vu` belongs to. */
+  /** Identifies the run and the scenario that `vu` belongs to. */
   readonly scenarioKey?: string | undefined;
   /** The start of the run in swarm time, and a clock for swarm time. Absent for requests outside a run's load. */
   readonly timing?: { readonly startAtMs: number; readonly clock: { nowMs(): number } } | undefined;

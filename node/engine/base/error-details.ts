@@ -39,7 +39,7 @@ const CLOSED_UNSENT = errorDetail("reset", "connection closed before the request
 const CLOSED_NEW = errorDetail("reset", `${REASON.closedNew} without a response`, "EOF");
 const CLOSED_MIDWAY = errorDetail("reset", "connection closed during the response", "UNEXPECTED_EOF");
 
-/** Returns the error for a closed connection. New ones get their own, since a TLS port closes on plain text. */
+/** Returns the error for a closed connection. A new connection has a distinct error: a TLS port closes on plain text. */
 export function closedDuring(
   request: { writtenMs: number; firstByteMs: number },
   isNewConnection: boolean,

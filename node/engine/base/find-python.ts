@@ -9,7 +9,7 @@ export type { Variables };
 
 const NO_PYTHON = "Install Python 3 and Locust (pip install locust), or name your Python with --python.";
 
-/** Finds the Python of a command that pip installed. pip writes that path in line 1, or in line 2 if it is long. */
+/** Finds the interpreter of a pip-installed script. pip writes its path on line 1, or on line 2 if the path is long. */
 function pythonOfCommand(path: string): string | undefined {
   const start = readFileSync(path, "latin1").slice(0, 2000);
   const named = /^#!(\/\S+)/.exec(start)?.[1];

@@ -1,4 +1,4 @@
-// The gate holds back the requests of a run while the lease has lapsed. Iterations in progress wait at the gate.
+// Holds back a run's requests while the agent has no lease (permission to send load). Running iterations wait here.
 
 import { monotonicMs } from "./clock.ts";
 
@@ -12,7 +12,7 @@ export class Gate {
   readonly #wake: () => void;
   readonly #waiting = new Set<Waiter>();
 
-  /** `wake` schedules a turn of the run, which calls `release` if the gate has opened. */
+  /** `wake` schedules the run's next `turn` call, which calls `release` if the gate has opened. */
   constructor(isOpen: (monotonic: number) => boolean, wake: () => void) {
     this.#isOpen = isOpen;
     this.#wake = wake;
@@ -38,7 +38,7 @@ export class Gate {
     this.#waiting.delete(waiter);
   }
 
-  /** Schedules a turn of the run without adding a waiter, for callers that keep their own list of pending work. */
+  /** Schedules the run's next `turn` call without adding a waiter, for callers that track their own pending work. */
   wake(): void {
     this.#wake();
   }

@@ -175,8 +175,8 @@ export class TargetGuard {
   }
 
   /**
-   * Checks a name that a proxy will resolve. If it does not resolve here, as is common behind a proxy, it must be
-   * allowed by name.
+   * Checks a name that a proxy will resolve. If this agent cannot resolve the name, as is common behind a proxy, the
+   * name itself must be on the allow-list.
    */
   checkProxied(hostname: string, done: (refusal: RequestError | null) => void): void {
     this.#sharedLookup(hostname, (error, addresses) => {

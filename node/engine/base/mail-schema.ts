@@ -24,7 +24,7 @@ const READ = v.object({ follower, after: COUNT, waits: v.boolean() });
 
 /** A message from or to a child process of an agent. `process` is the index of the process, and `data` is base64. */
 export type Letter = v.InferOutput<typeof LETTER>;
-/** Letters numbered from `first`. If `first` is greater than the request's `after`, some letters were dropped. */
+/** Messages numbered from `first`. If `first` is greater than the request's `after`, some messages were dropped. */
 export type MailPage = v.InferOutput<typeof PAGE>;
 /** `follower` is a random id of the requesting command. An agent serves only the first command that asks. */
 export type MailRequest = v.InferOutput<typeof DELIVERY | typeof READ>;

@@ -10,16 +10,16 @@ import { type Letter, type MailPage, MAX_MESSAGE_LENGTH, MAX_PAGE_MESSAGES, read
 const OVERHEAD_LENGTH = 100;
 /** Pushing pauses while more than this many characters are unconfirmed, so that agents' heartbeats are not delayed. */
 const MAX_PUSHED_LENGTH = 128 * 1024;
-/** Each side pushes at least every `KEEPALIVE_MS`, and closes a stream that is silent for `MAX_SILENT_INTERVALS`. */
+/** Each end pushes at least every `KEEPALIVE_MS`, and closes a stream after `MAX_SILENT_INTERVALS` without data. */
 const KEEPALIVE_MS = 2000;
 const MAX_SILENT_INTERVALS = 2;
 
 export class MailSide {
   onLetter: (letter: Letter) => void = () => {};
-  /** Called when letters must be sent by request, because they could not be pushed or their stream has closed. */
+  /** Called when messages must be sent in a request, because they could not be pushed on the stream or it has closed. */
   onUnsent: () => void = () => {};
   received = 0;
-  /** The sequence number of the first letter in `kept`. */
+  /** The sequence number of the first message in `kept`. */
   protected first = 0;
   protected readonly kept: Letter[] = [];
   keptLength = 0;
@@ -31,7 +31,7 @@ export class MailSide {
     return this.#stream !== null;
   }
 
-  /** The letters below this number are confirmed, or are under way on the stream. */
+  /** Messages with a lower sequence number than this are confirmed, or are in flight on the stream. */
   protected get sent(): number {
     return Math.max(this.first, this.#pushed);
   }
@@ -40,13 +40,13 @@ export class MailSide {
     return this.sent < this.first + this.kept.length;
   }
 
-  /** A letter that is not urgent waits for the next push or request. */
+  /** Queues a message for the other end. Unless `isUrgent`, it waits for the next push or request. */
   post(letter: Letter, isUrgent: boolean): void {
     this.kept.push(letter);
     this.keptLength += letter.data.length + OVERHEAD_LENGTH;
     if (!isUrgent || this.#isFlushing) return;
     this.#isFlushing = true;
-    // Push in a microtask, so that letters posted in the same tick are sent together.
+    // Push in a microtask, so that messages posted in the same tick are sent together.
     queueMicrotask(() => {
       this.#isFlushing = false;
       this.#push();
@@ -54,14 +54,14 @@ export class MailSide {
     });
   }
 
-  /** Returns as many of the kept letters as fit into one request or response. */
+  /** Returns as many of the unconfirmed messages as fit into one request or response. */
   page(): MailPage {
     let length = 0;
     const fits = ({ data }: Letter, i: number): boolean => (length += data.length) <= MAX_MESSAGE_LENGTH || i === 0;
     return { first: this.first, letters: this.kept.slice(0, MAX_PAGE_MESSAGES).filter(fits) };
   }
 
-  /** Frees the letters below this number. */
+  /** Frees the messages with a sequence number below `count`, which the other end has received. */
   confirm(count: number): void {
     for (const { data } of this.kept.splice(0, Math.max(0, count - this.first))) {
       this.keptLength -= data.length + OVERHEAD_LENGTH;
@@ -101,7 +101,7 @@ export class MailSide {
     });
   }
 
-  /** Handles one pushed line. Returns false if it is invalid or skips letters, which only a request may do. */
+  /** Handles one pushed line. Returns false if it is invalid or leaves a gap in the sequence, as only a request may. */
   #takePush(line: string): boolean {
     let push;
     try {

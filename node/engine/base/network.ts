@@ -58,7 +58,7 @@ export function networkOf(settings: Settings, inputs: Inputs, localAddresses?: r
   const { insecure = false, resume = true, serverName = null } = tls ?? {};
   const plain = { isInsecure: insecure, resumesSessions: resume, serverName, hosts };
   try {
-    // A client certificate that comes from variables is added for each iteration.
+    // A client certificate that comes from variables is left out here, because each iteration adds its own later.
     const fixed = identityTemplates(tls).length === 0 ? tls : { ca: tls!.ca, cert: undefined, key: undefined };
     const [ca, cert, key] = (["ca", "cert", "key"] as const).map((name) => pemOf(name, fixed?.[name], inputs));
     const pfx = tls?.pfx === undefined ? undefined : pfxOf(tls.pfx, inputs);
@@ -110,7 +110,7 @@ const rulesOfScripts = new WeakMap<object, ConnectionRules>();
 
 function rulesOf(options: ConnectionOptions, ofScript: object): ConnectionRules {
   const { ConnectionRules: Rules } = require("./connection-rules.ts") as typeof import("./connection-rules.ts");
-  // The source addresses of a flow belong to one scenario, so only the rules of a script are shared.
+  // Only scripts share their rules. In a plan without a script, each scenario has its own source addresses.
   if (Object.keys(ofScript).length === 0) return new Rules(options);
   return rulesOfScripts.getOrInsertComputed(ofScript, () => new Rules(options));
 }
@@ -144,7 +144,7 @@ function serversOf(proxies: Proxies, inputs: Inputs): Partial<Record<ProxiedSche
   return Object.fromEntries(servers);
 }
 
-/** Names the file that holds a proxy's `user:password`. A file is used since only the plan is shown and stored. */
+/** Names the run's file that holds a proxy's `user:password`. Unlike the plan, files are never shown or stored. */
 export function loginFileOf(scheme: string): string {
   return `(login for the proxy of ${scheme})`;
 }

@@ -48,7 +48,7 @@ export class ProxySocket extends Duplex {
     super({ allowHalfOpen: false });
     this.#route = route;
     const { guard, target } = route;
-    // The endpoint has already checked a target that is an IP address.
+    // An IP address needs no check here, because `endpointOf` has already checked it against the allow-list.
     if (isIP(target.host) !== 0) this.#connect();
     else guard.checkProxied(target.host, (refusal) => (refusal === null ? this.#connect() : this.destroy(refusal)));
     if (route.onread !== null) this.resume();

@@ -1,10 +1,10 @@
-// Holds the counter by which a load thread shows its watchdog that it makes progress.
+// Holds the counter that a load thread increments to show its watchdog that it is not stuck.
 
 let counter: Int32Array = new Int32Array(1);
 let isLoading: Int32Array = new Int32Array(1);
 let loads = 0;
 
-/** Makes this thread count its pulses in `shared[0]`, and set `flag[0]` while it is loading code. */
+/** Makes `pulse` increment `shared[0]`, and makes this thread set `flag[0]` while it is loading code. */
 export function pulseInto(shared: Int32Array, flag = isLoading): void {
   counter = shared;
   isLoading = flag;

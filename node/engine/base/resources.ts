@@ -9,7 +9,7 @@ export interface RunInputs {
   readonly files: Readonly<Record<string, SharedArrayBuffer>>;
   /** This agent's secrets by name. They must never leave the agent, except in a request to the target. */
   readonly secrets: Readonly<Record<string, string>>;
-  /** The JSON text that setup returned, or null if there is none. For a flow it is an object of its captures. */
+  /** The JSON text that setup returned, or null. If setup is a list of steps, it is an object of their captured values. */
   readonly setupData: string | null;
   /** If true, the load threads report every individual sample in addition to their aggregated results. */
   readonly hasSamples?: boolean;

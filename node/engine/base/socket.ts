@@ -22,7 +22,7 @@ import type { ProxyServer } from "./proxy-choice.ts";
 import { trustSystem } from "./system-trust.ts";
 
 const require = createRequire(import.meta.url);
-/** Only a run with a proxy loads this module. */
+/** The proxy module, which is loaded only when a run uses a proxy. */
 let proxies: typeof import("./proxy-socket.ts") | null = null;
 
 const HTTP_1_1 = ["http/1.1"];
@@ -48,7 +48,7 @@ export interface Endpoint {
   readonly isTls: boolean;
   /** True if the endpoint uses UDP. */
   readonly isDatagram: boolean;
-  /** The host that is dialled is an IP address, or a name that the guard resolves for each connection. */
+  /** The host to connect to: an IP address, or a name that the guard resolves for each connection. */
   readonly host: string;
   readonly port: number;
   /** The target, after the replacements of `hosts`. It differs from `host` and `port` only if there is a proxy. */
@@ -57,8 +57,8 @@ export interface Endpoint {
   readonly guard: TargetGuard;
   readonly network: CompletingNetwork | undefined;
   /**
-   * Says why no connection may be made. IP addresses are checked here, because they never reach the guard's `lookup`,
-   * which checks names.
+   * The reason why no connection may be made, or null. IP addresses are checked when the endpoint is created, because
+   * they never reach the guard's `lookup`, which checks names.
    */
   readonly refusal: RequestError | null;
   /** HTTP/1.1 requests go to this proxy in absolute form. It is null without a proxy and if a tunnel is needed. */
@@ -179,7 +179,7 @@ function secure(endpoint: Endpoint, protocols: readonly string[], transport: Con
   const socket = connectTls({
     ...transport,
     secureContext: (endpoint.context ??= defaultContext(network)),
-    // Only these protocols are offered, because any other would differ from what the plan specifies.
+    // Offer only `protocols` by ALPN, so that the server cannot choose one that the plan did not ask for.
     ...(protocols.length === 0 ? {} : { ALPNProtocols: protocols as string[] }),
     ...verifying(serverName, network),
     ...(session === null ? {} : { session }),

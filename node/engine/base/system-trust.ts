@@ -15,7 +15,7 @@ const BUNDLES = [
   "/etc/ssl/cert.pem",
 ];
 const CERTIFICATE = /-----BEGIN CERTIFICATE-----[^-]*-----END CERTIFICATE-----/g;
-/** The prefix of the environment variables for certificates. Each holds one, because Linux limits a variable's size. */
+/** The prefix of the environment variables that pass certificates, one per variable since Linux limits their size. */
 const VARIABLE = "TRUSTED_CERTIFICATE_";
 
 let isTrusted = false;
@@ -27,7 +27,7 @@ export function trustSystem(): void {
   const tls = process.getBuiltinModule("node:tls");
   const isSandbox = process.permission !== undefined;
   const inherited = Object.entries(process.env).flatMap(([name, pem]) => (name.startsWith(VARIABLE) ? [pem!] : []));
-  // Not on Linux, where this call takes 90 ms to parse hundreds of certificates that Node already has.
+  // Skip this call on Linux, where it takes 90 ms to parse hundreds of certificates that Node already has.
   const ofKeychain = ["darwin", "win32"].includes(process.platform) ? tls.getCACertificates("system") : [];
   const found = [...(isSandbox ? inherited : certificatesInFiles(process.env)), ...ofKeychain];
   if (found.length === 0) return;

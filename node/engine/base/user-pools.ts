@@ -10,7 +10,7 @@ export interface Divisible<P> {
 
 interface ScenarioPools {
   readonly isPerIteration: boolean;
-  /** Each VU has one pool for each shared pool that its requests would otherwise use. */
+  /** For each VU, maps a shared pool to the private pool that the VU uses in its place. */
   readonly users: Map<number, Map<object, { close(): void }>>;
 }
 

@@ -9,7 +9,7 @@ export interface Sleeper {
 }
 
 const waiting: Sleeper[] = [];
-/** How many more sleepers may wake before the event loop must poll the sockets again. */
+/** How many more VUs may resume before the event loop must poll the sockets again. */
 let left = MAX_WAKE_UPS_PER_TURN;
 
 /**

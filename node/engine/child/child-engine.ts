@@ -1,4 +1,4 @@
-// The part of the load engine that runs each test of a tool in child processes of its own.
+// The part of the load engine that runs the tests of an external tool, such as Locust, in child processes.
 
 import type { Assignment } from "../../plan/schedule/schedule.ts";
 import type { Plan } from "../../plan/types.ts";
@@ -44,7 +44,7 @@ export class ChildEngine implements ProcessEngine {
   }
 
   assign(assignment: Assignment, inputs: RunInputs): void {
-    // An agent gets a share only after it has prepared the run.
+    // The run is known here, because an agent is assigned load only after it has prepared the run.
     this.#runs.get(assignment.run)?.assign(assignment, inputs);
   }
 

@@ -20,11 +20,11 @@ import type { Worker } from "./worker.ts";
 
 /** The number of users is compared with the schedule at this interval, counted from the start of the run. */
 const TICK_MS = 100;
-/** Each second's report is delayed this long, so that it includes that second's batches but none of the next. */
+/** Each second's report waits this long, to include the processes' results for that second but none for the next. */
 const REPORT_DELAY_MS = 100;
-/** A process stops its users if the agent is silent for this long, even in a run that needs no lease. */
+/** A process stops its users if the agent is silent for this long, even in a run that ignores the loss of quorum. */
 const MAX_LEASE_MS = 10_000;
-/** If this agent starts at most this long after the run's start, it counts as on time and is metered from that start. */
+/** If this agent starts at most this long after the run's start, it is on time, and VU time counts from that start. */
 const FRESH_START_MS = 250;
 
 /** The state of one child process. If the process crashes, its replacement takes over this state. */
@@ -57,7 +57,7 @@ export class ChildLoad {
   readonly #widthMs: number;
   readonly #isLate: boolean;
   readonly #meteredFromMs: number;
-  /** Null if the plan has no pools, such as a fixed number of iterations. */
+  /** Null unless the agents divide numbers among themselves for this plan, as for a fixed number of iterations. */
   readonly #ranges: ChildRanges | null;
   #timer: NodeJS.Timeout | undefined;
   #reportedSecond = 0;
@@ -109,7 +109,7 @@ export class ChildLoad {
     else this.#tick();
   }
 
-  /** Called when a process has ended. Its users count as running only up to its last batch. */
+  /** Called when a process has ended. Its users count as running only up to the last results that it sent. */
   detach(index: number, crash: string | null): void {
     const part = this.#parts[index]!;
     part.worker = null;
@@ -160,7 +160,7 @@ export class ChildLoad {
     return this.#report.measure(this.#assignment);
   }
 
-  /** Drops a load that has not begun. */
+  /** Stops the timer. This is enough to discard a load that has not begun. */
   cancel(): void {
     clearTimeout(this.#timer);
   }
@@ -219,7 +219,7 @@ export class ChildLoad {
     queueMicrotask(() => listener.onSnapshot(snapshot));
   }
 
-  /** An idle load sends a complete snapshot, as a finished load does, because this may be its last report. */
+  /** A process with no iterations left gets a complete snapshot, as at the end, since this report may be its last. */
   #snapshot(done: boolean): Snapshot & WithRanges {
     const ranges = this.#ranges?.report();
     const snapshot = { ...this.#report.snapshot(this.#host.clock.nowMs(), done || ranges?.isIdle === true), done };

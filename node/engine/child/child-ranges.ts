@@ -1,5 +1,5 @@
-// Passes the core's orders about ranges of iteration numbers to a child process, and its reports back to the core. The
-// process holds the ranges itself, as a sandbox does, so that starting an iteration needs no message.
+// Passes the core's instructions about ranges of iteration numbers to a child process, and the process's reports back
+// to the core. The process stores the ranges itself, so that starting an iteration needs no message.
 
 import { type Lease, ownedShareAt } from "../../plan/schedule/lease.ts";
 import type { Range, RangeReport } from "../../plan/schedule/pools.ts";
@@ -8,19 +8,19 @@ import type { Stripe } from "../../plan/schedule/stripe.ts";
 import type { Worker } from "./worker.ts";
 
 export class ChildRanges {
-  /** Every share that this agent has had in the run, including those that assignments no longer list. */
+  /** Every part of the load that this agent has had in the run, including old ones that assignments no longer list. */
   #shares: readonly Segment[] = [];
   #dealt: Stripe | null = null;
   #sent: Assignment | null = null;
   #latest: RangeReport | undefined;
   #released: Range[] = [];
 
-  /** Sends the orders, and the stripe of VUs that this agent owned at the run's start, whose iterations the process runs. */
+  /** Sends the core's range instructions, and `dealt`: the part of the VUs that this agent owned at the run's start. */
   send(worker: Worker | null, assignment: Assignment, lease: Lease, nowMs: number): void {
     const { startAtMs, segments, ranges } = assignment;
     if (assignment === this.#sent) return;
     this.#shares = mergeSegments(this.#shares, segments);
-    // If the lease had lapsed at the start, only its renewal tells whether other agents took over the share.
+    // If the lease had expired at the start, wait for its renewal, which shows whether other agents took over our VUs.
     if (worker === null || nowMs < startAtMs || (this.#dealt === null && lease.untilMs < startAtMs)) return;
     this.#dealt ??= ownedShareAt(lease, startAtMs) ? stripeAt(this.#shares, startAtMs) : { low: 0, width: 0 };
     this.#sent = assignment;
@@ -32,12 +32,12 @@ export class ChildRanges {
     this.#released = this.#released.concat(report.released);
   }
 
-  /** Makes the next `send` repeat the open orders, which a restarted process needs. */
+  /** Makes the next `send` repeat the pending instructions, which a restarted process needs. */
   resend(): void {
     this.#sent = null;
   }
 
-  /** Gives up the ranges that the process still held. They are lost if it crashed and was not replaced. */
+  /** Stops reporting the iteration numbers that the process still held. They are lost if it crashed for good. */
   forget(): void {
     this.#latest &&= { ...this.#latest, held: [], isIdle: false };
   }

@@ -17,7 +17,7 @@ import type { ChildBatch, ChildTest, RunControl } from "./contract.ts";
 import { Restarts } from "./supervision.ts";
 import { Worker } from "./worker.ts";
 
-/** Even a run that is interrupted leaves its processes this long to stop their users and send their last batch. */
+/** Even when a run is interrupted, its processes get this long to stop their users and send their last results. */
 const MIN_GRACE_MS = 2000;
 
 export interface ChildOptions extends EngineListener, Pick<ToolEngineOptions, "share"> {

@@ -39,7 +39,7 @@ export interface ChildBatch {
   readonly hasStarted: boolean;
   readonly isLast: boolean;
   readonly ranges?: RangeReport;
-  /** True if the core is waiting for this report of `ranges`, or if the process has just become idle or busy. */
+  /** True if the core is waiting for `ranges`, or if the process has just run out of iterations or received more. */
   readonly isUrgent?: boolean;
 }
 
@@ -73,7 +73,7 @@ export interface ChildTest {
   recorderOf(arena: Arena, phase?: Phase): { record(batch: ChildBatch, interval: number, atMs: number): void };
   /** Receives the messages that are specific to the tool. */
   onMessage(message: { readonly kind: string }, index: number, run: RunControl): void;
-  /** Returns a text as the log shows it. */
+  /** Rewrites a text from the process for the log, for example by removing the temporary folder from paths. */
   shown(text: string): string;
   /** This is called when no process is left. */
   remove(): void;

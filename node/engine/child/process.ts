@@ -86,7 +86,7 @@ export class MessageProcess<From = unknown> {
     onOutput: OnOutput | undefined,
     onMessage: (message: From) => void,
   ) {
-    // `detached` gives the program its own process group, so that Ctrl-C misses it and the agent can stop it cleanly.
+    // `detached` gives the program its own process group, so Ctrl-C does not reach it and the agent stops it cleanly.
     const child = spawn(program, args, { cwd, env, stdio: ["ignore", "pipe", "pipe", "pipe", "pipe"], detached: true });
     this.#child = child;
     const cancel = child.pid === undefined ? () => {} : afterOwnExit('kill -s KILL -- "-$1"', String(child.pid));

@@ -4,9 +4,9 @@ import { monotonicMs } from "../base/clock.ts";
 
 /** The delay before the first restart. It doubles with each consecutive restart. */
 const FIRST_DELAY_MS = 500;
-/** The run is aborted when this many processes in a row have ended early, since its test is then the likely cause. */
+/** The run is aborted when this many processes in a row end within `STABLE_MS`, since the test is the likely cause. */
 const MAX_ENDINGS = 5;
-/** A process that has lasted this long did not end early, so rare crashes never add up in a long run. */
+/** A process that lasts this long resets the count of crashes, so rare crashes never add up in a long run. */
 const STABLE_MS = 30_000;
 
 /**

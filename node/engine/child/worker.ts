@@ -11,7 +11,7 @@ import { watchSilence } from "./supervision.ts";
 const MAX_SILENT_SECONDS = 10;
 /** A longer limit applies while a test loads, starts or ends, because that code often blocks, e.g. to fill a database. */
 const MAX_SILENT_SECONDS_WITHOUT_USERS = 300;
-/** After its last batch, a process has this long to close its files and run its exit handlers. */
+/** After sending its last results, a process has this long to close its files and run its exit handlers. */
 const EXIT_MS = 2000;
 
 export class Worker implements MonitoredThread {
@@ -19,7 +19,7 @@ export class Worker implements MonitoredThread {
   readonly ready: Promise<readonly string[]>;
   readonly process: MessageProcess<FromChild>;
   isReady = false;
-  /** The latest batch, or null. */
+  /** The latest report of results from the process, or null. */
   last: ChildBatch | null = null;
   /** A lower bound on how far the child's clock is ahead of this process's monotonic clock. */
   #aheadMs = Number.NEGATIVE_INFINITY;
@@ -31,7 +31,7 @@ export class Worker implements MonitoredThread {
     eventLoopUtilization: (now = this.#time, before?: EventLoopUtilization): EventLoopUtilization => {
       if (before === undefined) return now;
       const [idle, active] = [now.idle - before.idle, now.active - before.active];
-      // A process that sent no batch counts as fully busy, unless its users have yet to start or are ending.
+      // If the process sent no results, it counts as fully busy, unless its users have yet to start or are ending.
       const whenSilent = this.#hasUsers() || (this.#isStarting && !this.#isEnding) ? 1 : 0;
       return { idle, active, utilization: idle + active === 0 ? whenSilent : active / (idle + active) };
     },

@@ -5,9 +5,9 @@
 // evenly, so a part of a block is close to the weights too. Each block starts at a hashed position, which keeps the
 // choices of different steps, and the rows of a table, independent of each other.
 
-/** Weights are rounded to this many positions if they need more. */
+/** The largest sum of the integer weights. Weights that would need a larger sum are rounded. */
 const MAX_POSITIONS = 1_000_000;
-/** The number of strides that `strideOf` tries. With many more, different steps would pick the same best stride. */
+/** How many strides `strideOf` tries. A much higher value would make different steps pick the same best stride. */
 const CANDIDATES = 200;
 
 export class Dealer {
@@ -17,7 +17,7 @@ export class Dealer {
   /** The cumulative weights: branch i owns the positions from `#ends[i - 1]` up to `#ends[i]`. */
   readonly #ends: readonly number[];
 
-  /** `step` is the index of the `choose` step in its flow. Equal arguments give the same choices in every thread. */
+  /** `step` is the index of the `choose` among the plan's steps. Equal arguments give equal choices in every thread. */
   constructor(weights: readonly number[], step: number, seed = 0) {
     let total = 0;
     this.#ends = integersOf(weights).map((weight) => (total += weight));
@@ -33,7 +33,7 @@ export class Dealer {
     return branch;
   }
 
-  /** Returns a gapless number for a visit among those that take `branch`, so that a nested `choose` is exact too. */
+  /** Numbers the visits that take `branch` without gaps, so that a nested `choose` also meets its weights exactly. */
   rankOf(visit: number, branch: number): number {
     const start = branch === 0 ? 0 : this.#ends[branch - 1]!;
     return Math.floor(visit / this.#total) * (this.#ends[branch]! - start) + this.#positionOf(visit) - start;

@@ -7,7 +7,7 @@
 const END_OF_ROW = 0;
 const NO_VALUE = 1;
 const FIRST_TEXT_TAG = 2;
-/** Indexing more rows would make the table larger, and indexing fewer would make a row slower to find. */
+/** The index has one offset per this many rows. A lower value would enlarge the table, a higher one would slow reads. */
 const ROWS_PER_OFFSET = 8;
 const MAX_TAG_BYTES = 5;
 /** Texts up to this size are copied byte by byte, which is faster than calling `Buffer.copy`. */

@@ -16,7 +16,7 @@ import { MAX_RANGE_WAIT_MS } from "../limits.ts";
 
 export const NO_ROW = -1;
 
-/** The reserve rows are released over this fraction of the scenario. With 1, the last rows would come too late. */
+/** Reserve rows become available over this fraction of the scenario. A value of 1 would release the last ones too late. */
 const RELEASE_FRACTION = 0.9;
 
 export class RowSupply {
@@ -26,7 +26,7 @@ export class RowSupply {
   /** Rows below this index are divided among the threads at the start. The remaining rows are the reserve. */
   readonly #firstCount: number;
   readonly #releaseStepMs: number;
-  /** The rows divided at the start. The table is agent-wide if rows move with their VUs, and otherwise per thread. */
+  /** Tracks the rows divided at the start. All threads share it if rows move with their VUs; otherwise it is private. */
   readonly #table: RangeTable;
   readonly #isOwnTable: boolean;
   /** The swarm time at which a VU first found `#table` empty and began to wait for rows. */
@@ -52,7 +52,7 @@ export class RowSupply {
     this.#nextReserved = total;
   }
 
-  /** True if the thread got no rows at the start and more are expected, so the table does not count as used up yet. */
+  /** True if the thread got no rows at the start but expects some, so the data table does not count as used up yet. */
   get isFillingUp(): boolean {
     if (this.#firstRows().vus().length > 0) return false;
     this.#awaitedSinceMs = Math.min(this.#awaitedSinceMs, this.#nowMs());

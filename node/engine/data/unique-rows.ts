@@ -20,7 +20,7 @@ export class UniqueRows {
   /** The VUs that found no row in their latest iteration. */
   readonly #starved = new Set<number>();
 
-  /** `tables` are the agent's range tables for those rows that follow their VUs. */
+  /** `tables` track which rows this agent owns, for data tables whose unused rows move with their VUs between agents. */
   constructor(
     plan: Plan,
     scenario: number,
@@ -65,7 +65,7 @@ export class UniqueRows {
     return false;
   }
 
-  /** Returns true once for each iteration of the VU that found no row. */
+  /** Returns true if the VU found no row in its latest iteration, and clears that flag. */
   wasStarved(vu: number): boolean {
     return this.#starved.delete(vu);
   }

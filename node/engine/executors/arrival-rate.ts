@@ -23,12 +23,12 @@ export interface ArrivalRateLoadOptions extends ScenarioOptions {
   readonly executor: ArrivalRateExecutor;
   readonly factors: readonly Factor[];
   readonly segments: readonly Segment[];
-  /** This worker ignores arrivals that are due before this swarm time. */
+  /** This thread ignores arrivals (scheduled iterations) that are due before this swarm time. */
   readonly fromMs: number;
   readonly clock: Pick<SharedClock, "monotonicOf" | "swarmOf">;
   readonly gracefulStopMs: number;
   readonly late?: LateOrders | undefined;
-  /** Receives the numbers of the late arrivals that another owner should make up. */
+  /** Receives the numbers of overdue iterations that another thread or agent should start instead. */
   onReleased(ks: readonly number[]): void;
 }
 
@@ -42,17 +42,17 @@ export class ArrivalRateLoad implements ScenarioLoad, ArrivalSink {
   readonly #vus: VuNumbers | VuRoundRobin;
   readonly #backlog: VuBacklog;
   readonly #late: LateBacklog;
-  /** The numbers of the late arrivals that were handed over in this turn, to be passed to `onReleased`. */
+  /** The numbers of the overdue iterations given away in this call of `turn`, to be passed to `onReleased`. */
   readonly #released: number[] = [];
-  /** The swarm time at which the stripe or the stage changes, after which `#slots` and `#vus` must be updated. */
+  /** The next swarm time at which the stage or this thread's part of the load changes `#slots` and `#vus`. */
   #stripeUntilMs = Number.NEGATIVE_INFINITY;
-  /** True if the backlog may have arrivals whose connections belong to another worker. */
+  /** True if `#late` may hold overdue iterations whose connection now belongs to another thread. */
   #mayHaveMoved = false;
   #nowMs = 0;
   /** `#epochMs` is swarm time 0 on the monotonic clock. `#steppedToMs` is where swarm time last jumped forward to. */
   #epochMs: number;
   #steppedToMs = Number.NEGATIVE_INFINITY;
-  /** The last lease generation that `#followLease` has handled, and the end of the lease as it last saw it. */
+  /** The last `Lease.generation` that `#followLease` has handled, and the end of the lease at its last call. */
   #generation = 0;
   #leasedUntilMs = Number.NEGATIVE_INFINITY;
   readonly #ended = (iteration: Iteration, endMs: number): void => {
@@ -89,13 +89,12 @@ export class ArrivalRateLoad implements ScenarioLoad, ArrivalSink {
     if (this.#late.size > 0) this.#late.onDelay(nowMs, nowMs - this.#nowMs - BACKLOG_TICK_MS);
     this.#nowMs = nowMs;
     this.#followLease(lease);
-    // The backlog goes first, so that the arrivals keep their order.
+    // Start the iterations that wait for a VU first, so that iterations start in the scheduled order.
     if (this.#backlog.turn(nowMs, limit)) return true;
     const isLeased = nowMs <= lease.untilMs;
     const more = (isLeased && this.#pacer.turn(nowMs, limit, this)) || this.#makeUp(isLeased ? limit : 0);
     if (this.#released.length > 0) this.#options.onReleased(this.#released.splice(0));
-    // Connections are released only once nothing is due, because arrivals from before the stripe change still need
-    // them.
+    // Give up moved connections only when nothing is due: iterations scheduled before the move still need them.
     if (!more && this.#vus instanceof VuRoundRobin && nowMs >= this.#stripeUntilMs) this.#followStripe();
     return more;
   }
@@ -103,7 +102,7 @@ export class ArrivalRateLoad implements ScenarioLoad, ArrivalSink {
   nextAtMs(): number {
     if (!this.#backlog.isEmpty) return this.#nowMs;
     const { openUntilMs } = this.#late;
-    // A turn is also needed at a stripe change with no arrivals left, to close connections that move to another worker.
+    // `turn` must also run when this thread's part of the load changes, to close connections that move elsewhere.
     return Math.min(
       this.#pacer.nextAtMs(),
       this.#nowMs < openUntilMs ? openUntilMs : Number.POSITIVE_INFINITY,
@@ -120,7 +119,7 @@ export class ArrivalRateLoad implements ScenarioLoad, ArrivalSink {
   retarget({ factors, segments, endAtMs, hardEndMs, late }: Retarget, nowMs: number, lease: Lease): void {
     this.#nowMs = nowMs;
     this.#pacer.retarget(segments, this, curveOf(scaled(this.#options.executor, factors)));
-    // An end in the past drops the overdue arrivals, unless this agent is leaving and hands them over to others.
+    // An end time in the past drops overdue iterations, unless this agent is leaving and hands them to others.
     const isStop = endAtMs < this.#endMs && endAtMs <= nowMs && late?.handsOver !== true;
     if (isStop) {
       this.#followLease(lease, false);
@@ -135,9 +134,9 @@ export class ArrivalRateLoad implements ScenarioLoad, ArrivalSink {
     this.#stripeUntilMs = Number.NEGATIVE_INFINITY;
   }
 
-  /** Takes over a late arrival from another thread or agent, and queues it to be started. */
+  /** Takes over the overdue iteration `k` from another thread or agent, and queues it to be started. */
   adopt(k: number, nowMs: number): void {
-    // No turns run while the backlog is empty, so the time since the last turn must not count as a delay.
+    // `turn` may not have run while `#late` was empty, so the time since its last call must not count as a delay.
     if (this.#late.size === 0) this.#nowMs = nowMs;
     const { atMs, isKept } = this.#late.adopt(k, nowMs);
     if (isKept) this.#kept(k);
@@ -178,20 +177,20 @@ export class ArrivalRateLoad implements ScenarioLoad, ArrivalSink {
     else this.#startLate(older, vu, startMs);
   }
 
-  /** Starts a late arrival. The generator caused its delay, so the delay counts as pacing error and not as latency. */
+  /** Starts an overdue iteration. The load generator caused the delay, so it counts as pacing error, not as latency. */
   #startLate({ k, atMs }: Arrival, vu: number, startMs: number): void {
     const { arena, scenario, inFlight, clock } = this.#options;
     arena.waited(scenario, startMs - clock.monotonicOf(atMs));
     inFlight.start(k, vu, null, this.#ended, startMs);
   }
 
-  /** Detects a forward jump of swarm time, as after a pause of the host. Other agents may have covered the gap. */
+  /** Detects a forward jump of swarm time, as after a pause of the host. Other agents may have sent the skipped load. */
   #followClock(): void {
     const { clock } = this.#options;
     const epochMs = clock.monotonicOf(0);
     if (this.#epochMs - epochMs > LATE_LIMIT_MS) {
       this.#steppedToMs = clock.swarmOf(monotonicMs());
-      // Drop the queued late arrivals, because the jump would be counted as their pacing error.
+      // Drop the queued overdue iterations, because the jump would be counted as a delay in starting them.
       while (this.#late.size > 0) this.#giveUp(this.#late.shift());
     }
     this.#epochMs = epochMs;
@@ -210,7 +209,7 @@ export class ArrivalRateLoad implements ScenarioLoad, ArrivalSink {
     this.#mayHaveMoved ||= this.#vus instanceof VuRoundRobin && !this.#vus.ownsVuOf(k);
   }
 
-  /** Starts at most `limit` late arrivals, as fast as the late backlog allows. Returns true if more may be due. */
+  /** Starts at most `limit` overdue iterations, at the rate that `#late` allows. Returns true if more may be due. */
   #makeUp(limit: number): boolean {
     const late = this.#late;
     if (late.size === 0) return false;
@@ -229,14 +228,14 @@ export class ArrivalRateLoad implements ScenarioLoad, ArrivalSink {
       if (vu === null) break;
       const arrival = late.shift();
       arena.takeDeferred(scenario, true);
-      // Record a late start, so that a punctual arrival may wait for this VU instead of being dropped.
+      // Record this start as late, so that an on-time iteration may wait for this VU instead of being dropped.
       this.#backlog.onStart(k, LATE_LIMIT_MS);
       this.#startLate(arrival, vu, startMs);
     }
     return false;
   }
 
-  /** Hands over late arrivals whose connection has moved to another thread, so that no identity logs in twice. */
+  /** Hands over overdue iterations whose connection has moved to another thread, so that no user logs in twice. */
   #passOnMoved(): void {
     const vus = this.#vus;
     if (!this.#mayHaveMoved || !(vus instanceof VuRoundRobin)) return;
@@ -260,11 +259,11 @@ export class ArrivalRateLoad implements ScenarioLoad, ArrivalSink {
     arena.dropped(scenario, intervalAt(atMs), DROP_REASONS.indexOf(reason));
   }
 
-  /** Skips the arrivals that fell due while the lease had lapsed, unless its renewal shows that they are still this agent's. */
+  /** Skips iterations that fell due while the lease had expired, unless the renewal shows that no other agent took them. */
   #followLease(lease: Lease, mayWait = true): void {
     this.#followClock();
     if (lease.generation !== this.#generation) {
-      // The lease records only its latest lapse. If this thread missed several, start from the last end that it saw.
+      // The lease records only its latest expiry. If this thread missed several, start from the last end that it saw.
       const fromMs = lease.generation === this.#generation + 1 ? lease.lapsedAtMs : this.#leasedUntilMs;
       this.#generation = lease.generation;
       if (fromMs <= skippedUntilMs(lease)) this.#pacer.lapse(fromMs, skippedUntilMs(lease), this);
@@ -275,9 +274,9 @@ export class ArrivalRateLoad implements ScenarioLoad, ArrivalSink {
   }
 
   /**
-   * Updates the VU limit for the stripe and stage. This worker owns the VUs 0 <= v < maxVUs whose position lies in its
-   * stripe, and always at least one, because no other worker can take its arrivals. With `connections` no limit is
-   * needed: each connection runs its own arrivals one at a time.
+   * Updates the VU limit for the stage and for this thread's `stripe`, its part of the load. The thread gets the VUs
+   * below `maxVUs` that lie in `stripe`, and at least one, because no other thread can run its iterations. With
+   * `connections` no limit is needed: each connection runs its own iterations one at a time.
    */
   #followStripe(): void {
     const { executor, inFlight, span } = this.#options;

@@ -10,13 +10,13 @@ import type { ScriptNumbers } from "./script-numbers.ts";
 const require = createRequire(import.meta.url);
 
 export interface DataOptions {
-  /** The thread must pass each change of the segments to this object, and call its `followLease` in each turn. */
+  /** Tracks this thread's part of the load over time. Pass it every change, and call its `followLease` in each `turn`. */
   readonly ownership: Ownership | null;
   readonly uniqueRows: UniqueRows | null;
   readonly scriptNumbers: ScriptNumbers | null;
-  /** The agent's range tables of this scenario. */
+  /** The tables of the iteration numbers and data rows that this agent owns in the scenario. */
   readonly tables: readonly RangeTable[];
-  /** Adds the thread's first numbers and rows to the tables. It must be called once the scenario runs under a lease. */
+  /** Adds the thread's initial numbers and rows to `tables`. Call it once the scenario has begun and may send load. */
   readonly deal: (() => void) | null;
 }
 
@@ -41,7 +41,7 @@ function hasUniqueRows({ data }: Plan): boolean {
 export function dataOptionsOf(plan: Plan, index: number, owned: Owned, nowMs: () => number): DataOptions {
   const { thread, tables } = owned;
   const none = { ownership: null, uniqueRows: null, scriptNumbers: null, tables, deal: null };
-  // Skip the pools of fixed iterations, because their executor fills those tables itself.
+  // Skip the tables of scenarios with a fixed iteration count, because their executor fills those tables itself.
   const dealt = tables.filter(({ pool }) => pool.kind !== "iterations");
   if (!plan.numbersIterations && !hasUniqueRows(plan)) return none;
   const owners = require("../../plan/schedule/ownership.ts") as typeof import("../../plan/schedule/ownership.ts");

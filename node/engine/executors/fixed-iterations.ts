@@ -14,9 +14,9 @@ const EMPTY_STRIPE: Stripe = { low: 0, width: 0 };
 
 export interface FixedIterationsLoadOptions extends ScenarioOptions {
   readonly executor: IterationsExecutor;
-  /** The stripe that this worker owns at the start of the scenario, as far as it is known yet. */
+  /** The part of the VUs that this thread owns at the scenario's start. It can still change until then. */
   readonly assigned: Stripe;
-  /** The agent's iterations, and the index of this thread among those that run them. */
+  /** `table` holds the iterations that this agent owns. `thread` is this thread's index in that table. */
   readonly table: RangeTable;
   readonly thread: number;
   readonly clock: Pick<SharedClock, "swarmOf">;
@@ -39,20 +39,20 @@ export class FixedIterationsLoad implements ScenarioLoad {
   /** True if the VUs have no work left. Another agent may still hand over more. */
   #isSettled = false;
   #taken = 0;
-  /** The VUs that will start an iteration in the next turn. */
+  /** The VUs that will start an iteration in the next call of `turn`. */
   readonly #ready = new Set<User>();
   readonly #paced: PacedUsers<User> | null;
-  /** The VUs that have ended an iteration and wait for their pacing. */
+  /** The VUs that have ended an iteration and wait until `pacingMs` allows the next. */
   readonly #pausing = new Set<User>();
   readonly #resume = (user: User): void => {
     if (this.#pausing.delete(user)) this.#ready.add(user);
   };
   #starting = false;
-  /** True if the worker's in-flight limit kept ready VUs from starting in the latest turn. */
+  /** True if the thread's in-flight limit kept ready VUs from starting in the latest call of `turn`. */
   #isFull = false;
   /** True if a ready VU could not start because the iterations that the agent has reserved so far are used up. */
   #isLimited = false;
-  /** `#unleasedMs` is how long the scenario has been without a lease, counted up to the swarm time `#checkedMs`. */
+  /** `#unleasedMs` is how long the scenario could not send load for lack of a lease, up to the swarm time `#checkedMs`. */
   #unleasedMs = 0;
   #checkedMs = 0;
 
@@ -68,7 +68,7 @@ export class FixedIterationsLoad implements ScenarioLoad {
     if (this.isOver(nowMs) || nowMs < this.#span.startMs) return false;
     if (!this.#hasDealt()) {
       if (this.#awaitsLease(nowMs, lease)) return false;
-      // The thread gets no iterations if other agents may have owned its share at the scenario's start.
+      // The thread gets no iterations if other agents may have taken over its VUs at the scenario's start.
       const stripe = ownedShareAt(lease, this.#span.startMs) ? this.#assigned : EMPTY_STRIPE;
       this.#table.deal(this.#options.thread, stripe, this.#options.placement);
     }
@@ -81,7 +81,7 @@ export class FixedIterationsLoad implements ScenarioLoad {
     this.#paced?.release(nowMs, this.#resume);
     this.#isFull = this.#isLimited = false;
     let starts = 0;
-    // A VU whose iteration ends synchronously becomes ready again, but must wait for the next turn.
+    // A VU whose iteration ends synchronously becomes ready again, but must wait for the next call of `turn`.
     let readyCount = this.#ready.size;
     for (const user of this.#ready) {
       if (readyCount-- === 0) break;
@@ -91,7 +91,7 @@ export class FixedIterationsLoad implements ScenarioLoad {
       }
       if (starts++ >= limit) return true;
       this.#isFull = this.#options.worker.inFlight >= MAX_IN_FLIGHT_PER_WORKER;
-      // VUs stay ready and are retried until the gate opens and the worker is below its in-flight limit.
+      // The VUs stay ready, and are retried once the agent may send and the thread is below its in-flight limit.
       const startMs = monotonicMs();
       if (this.#isFull || !this.#options.gate.isOpen(startMs)) return false;
       this.#ready.delete(user);
@@ -112,7 +112,7 @@ export class FixedIterationsLoad implements ScenarioLoad {
     return this.#ready.size > 0 ? nowMs : Math.min(this.#span.endMs, this.#paced?.nextAtMs ?? this.#span.endMs);
   }
 
-  /** Updates the end, and the stripe if the scenario has not started. Later moves of VUs come through `#table`. */
+  /** Updates the end time and, before the start, the VUs that this thread owns. Later changes come through `#table`. */
   retarget({ endAtMs, assigned }: { endAtMs: number; assigned: Stripe }): void {
     this.#span = { ...this.#span, endMs: endAtMs };
     if (!this.#hasDealt()) this.#assigned = assigned;
@@ -124,7 +124,7 @@ export class FixedIterationsLoad implements ScenarioLoad {
     return (this.#isSettled && this.#version === this.#table.version) || (endMs <= startMs && nowMs >= endMs);
   }
 
-  /** If the lease had lapsed at the start, only its renewal tells whether other agents took over the share. */
+  /** If the lease had expired at the start, wait for its renewal, which shows whether other agents took over our VUs. */
   #awaitsLease(nowMs: number, { untilMs }: Lease): boolean {
     return untilMs < this.#span.startMs && nowMs < this.#span.endMs && this.#assigned.width > 0;
   }
@@ -166,14 +166,14 @@ export class FixedIterationsLoad implements ScenarioLoad {
     this.#checkedMs = nowMs;
   }
 
-  /** Returns how many more iterations the VUs would have taken at their pace if the lease had never lapsed. */
+  /** Estimates how many more iterations the VUs would have started if the agent had always been allowed to send load. */
   #missedWithoutLease(taken: number): number {
     if (this.#unleasedMs === 0) return 0;
     const ranMs = this.#checkedMs - this.#span.startMs - this.#unleasedMs;
     return taken === 0 || ranMs <= 0 ? Number.POSITIVE_INFINITY : Math.ceil((taken * this.#unleasedMs) / ranMs);
   }
 
-  /** With shared iterations, a VU may take those of any VU of the agent. */
+  /** Returns true if the VU has iterations left. With shared-iterations, it may take those of any VU on this agent. */
   #hasWork({ vu }: User): boolean {
     const { executor, thread } = this.#options;
     if (this.#table.threadOf(vu) !== thread) return false;
@@ -186,7 +186,7 @@ export class FixedIterationsLoad implements ScenarioLoad {
     const k = executor.kind === "shared-iterations" ? this.#table.take() : this.#table.takeOf(user.vu);
     if (k === LIMITED) this.#isLimited = true;
     if (k < 0) return false;
-    // An infinite resume time keeps a thread that replaces this one after a crash from reusing its unique rows.
+    // Store Infinity as the resume time, so that a replacement for this thread after a crash reuses no unique rows.
     arena.take(scenario, Number.POSITIVE_INFINITY);
     this.#taken++;
     this.#paced?.onStart(user, clock.swarmOf(startMs));
@@ -211,13 +211,13 @@ export class FixedIterationsLoad implements ScenarioLoad {
       this.#pausing.add(user);
       return gate.wake();
     }
-    // If the iteration ended synchronously (its target is blocked), the VU waits for the next turn to avoid recursion.
+    // If the iteration ended synchronously (its target is blocked), leave the VU to the next `turn` to avoid recursion.
     if (!this.#starting && this.#hasWork(user) && gate.isOpen(startMs) && this.#start(user, startMs)) {
-      // If the new iteration ended synchronously, the VU is ready again and needs a turn to be scheduled.
+      // If the new iteration ended synchronously, the VU is ready again, so schedule a call of `turn`.
       if (this.#ready.has(user)) gate.wake();
       return;
     }
-    // A VU with no work left is queued too, so that the next turn can detect that the scenario has finished.
+    // Queue even a VU with no work left, so that the next call of `turn` can detect that the scenario has finished.
     this.#ready.add(user);
     if (!this.#starting) gate.wake();
   }

@@ -1,15 +1,15 @@
-// The pacer decides which arrivals are due. It is pure arithmetic: the caller supplies the time.
+// Decides which arrivals (scheduled iterations) are due. It is pure arithmetic: the caller supplies the time.
 
 import type { RateCurve } from "../../plan/schedule/curve.ts";
 import type { Arrival, OwnArrivals, Segment } from "../../plan/schedule/schedule.ts";
 import { MAX_DROPS_PER_TURN } from "../limits.ts";
 
-/** Receives the arrivals that the pacer has found due. */
+/** Receives the scheduled iterations (arrivals) that the pacer has found due. */
 export interface ArrivalSink {
   /** Returns true if an arrival that was due at `atMs` may no longer start at once. */
   isLate(atMs: number, nowMs: number): boolean;
   start(k: number, atMs: number): void;
-  /** Takes an arrival that has missed its time, to make it up later or to drop it. */
+  /** Takes an iteration that has missed its scheduled time, and either starts it later or drops it. */
   defer(k: number, atMs: number): void;
   drop(reason: "stopped", atMs: number): void;
   /** The pacer calls this before each `start`, `defer` or `drop`. `nextAtMs` is the due time of the following arrival. */
@@ -33,10 +33,7 @@ export class Pacer {
     this.#endAtMs = endAtMs;
   }
 
-  /**
-   * Handles the arrivals due at `nowMs`, starting at most `limit`. Returns true if more are due and another turn is
-   * needed.
-   */
+  /** Handles the iterations due at `nowMs`, starting at most `limit`. Returns true if it must be called again at once. */
   turn(nowMs: number, limit: number, sink: ArrivalSink): boolean {
     let starts = 0;
     for (let drops = 0; drops < MAX_DROPS_PER_TURN;) {
@@ -62,15 +59,15 @@ export class Pacer {
     return this.#next()?.atMs ?? Number.POSITIVE_INFINITY;
   }
 
-  /** Switches to another share or rate curve. This also affects overdue arrivals, which another agent may now own. */
+  /** Changes this thread's part of the load, or the rate curve. Overdue iterations may then belong to another agent. */
   retarget(segments: readonly Segment[], sink: ArrivalSink, curve?: RateCurve): void {
     this.#arrivals.retarget(segments, curve);
     sink.advanced(this.nextAtMs());
   }
 
   /**
-   * Handles a lapse of the lease. Arrivals due after `fromMs` and before `toMs` are skipped, because this agent did not
-   * own them. Unstarted arrivals that were due by `fromMs` are deferred.
+   * Handles a period in which the agent had no lease to send load. Iterations due after `fromMs` and before `toMs` are
+   * skipped, because this agent did not own them. Unstarted iterations that were due by `fromMs` are deferred.
    */
   lapse(fromMs: number, toMs: number, sink: ArrivalSink): void {
     while (this.nextAtMs() <= fromMs) {
@@ -83,7 +80,7 @@ export class Pacer {
     sink.advanced(this.nextAtMs());
   }
 
-  /** Changes the end. After a stop, the unstarted arrivals that were due before it are dropped. */
+  /** Changes the end time. If `isStop`, the unstarted iterations that were due before the new end are dropped. */
   end(endAtMs: number, isStop: boolean, sink: ArrivalSink): void {
     this.#endAtMs = endAtMs;
     if (!isStop) return;

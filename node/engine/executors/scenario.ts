@@ -22,7 +22,7 @@ export interface WorkerLoad {
   isSaturated?: boolean;
 }
 
-/** The options that every executor receives, besides its own settings and this worker's share. */
+/** The options that every executor receives, besides its own settings and this thread's part of the load. */
 export interface ScenarioOptions {
   /** The index of the scenario in the plan. */
   readonly scenario: number;
@@ -31,7 +31,7 @@ export interface ScenarioOptions {
   readonly inFlight: InFlight;
   readonly worker: WorkerLoad;
   readonly gate: Gate;
-  /** A VU of a closed-model executor starts an iteration at most once in this time. */
+  /** In a closed-model executor, the minimum time between the starts of one VU's iterations. */
   readonly pacingMs?: number | undefined;
   /** `keepsIdleVus` and `placement` are copied from the scenario's `Runner`. */
   readonly keepsIdleVus?: boolean | undefined;
@@ -44,23 +44,21 @@ export interface ScenarioOptions {
 
 /** Runs one scenario in one worker. All times are in swarm time. */
 export interface ScenarioLoad {
-  /**
-   * Starts at most `limit` due iterations, and none while the lease has lapsed. Returns true if more are already due.
-   */
+  /** Starts at most `limit` due iterations, and none while `lease` has expired. Returns true if more are already due. */
   turn(nowMs: number, limit: number, lease: Lease): boolean;
   /** Returns when `turn` must be called next, assuming a valid lease, or Infinity if nothing is left to start. */
   nextAtMs(nowMs: number): number;
-  /** Returns true if no more iterations will start, however the shares change. */
+  /** Returns true if no more iterations will start, even if the load is redistributed. */
   isOver(nowMs: number): boolean;
   retarget(retarget: Retarget, nowMs: number, lease: Lease): void;
 }
 
-/** An update to the share, rate or end of a scenario. */
+/** An update to a scenario's rate, its end, or this thread's part of its load. */
 export interface Retarget {
   /** The factors scale the scenario's rate or VU count. Their times are relative to the scenario's start. */
   readonly factors: readonly Factor[];
   readonly segments: readonly Segment[];
-  /** The stripe that this worker owns at the start of the scenario. */
+  /** The part of the VUs that this thread owns at the start of the scenario. */
   readonly assigned: Stripe;
   readonly endAtMs: number;
   /** Iterations in flight are interrupted at this time. */
@@ -90,7 +88,7 @@ export function spanOf(
   return { startMs, endMs, hardEndMs: Math.min(endMs + scenario.gracefulStopMs, runEndAtMs + graceMs) };
 }
 
-/** Returns the time of the next stripe change, or Infinity if there is none. */
+/** Returns when this thread's part of the load next changes, which is the start of the next segment, or Infinity. */
 export function nextChangeMs(segments: readonly Segment[], nowMs: number): number {
   for (let i = 1; i < segments.length; i++) if (segments[i]!.fromMs > nowMs) return segments[i]!.fromMs;
   return Number.POSITIVE_INFINITY;

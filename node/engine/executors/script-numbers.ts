@@ -5,8 +5,8 @@ import { isSpare, spareNumber } from "../../plan/schedule/spare-numbers.ts";
 import { MAX_RANGE_WAIT_MS } from "../limits.ts";
 
 /**
- * Scripts index their data with these numbers, so they count up from 0. They come from the agent's ranges, or are
- * borrowed from another agent. If no agent has any left, `spareNumber` provides a unique fallback.
+ * Scripts index their data with these numbers, so they count up from 0. They come from the ranges of numbers that this
+ * agent owns or borrows from another agent. If no agent has any left, `spareNumber` provides a unique fallback.
  */
 export class ScriptNumbers {
   readonly #table: Pick<RangeTable, "take" | "askForMore">;
@@ -23,12 +23,12 @@ export class ScriptNumbers {
     if (this.#next < 0) this.#next = this.#table.take();
     while (isSpare(this.#next)) this.#next = this.#table.take();
     if (this.#next < 0) this.#table.askForMore();
-    // Only NONE_LEFT starts the timeout. Numbers that await the backup agent's confirmation are certain to come.
+    // Only NONE_LEFT starts the timeout. Numbers that a backup agent has yet to confirm are certain to come.
     this.#emptySinceMs = this.#next === NONE_LEFT ? Math.min(this.#emptySinceMs, nowMs) : Number.POSITIVE_INFINITY;
     return this.#next < 0 && nowMs < this.#emptySinceMs + MAX_RANGE_WAIT_MS;
   }
 
-  /** True if `take` would return a spare number. */
+  /** True if `take` would have to return a fallback number from `spareNumber`. */
   get isEmpty(): boolean {
     return this.#next < 0;
   }

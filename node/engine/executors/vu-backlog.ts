@@ -21,10 +21,10 @@ export interface BacklogHost {
 export class VuBacklog {
   readonly #host: BacklogHost;
   readonly #connections: number | undefined;
-  /** How late recent iterations started. It has one entry per connection, or is a ring buffer without `connections`. */
+  /** How late recent iterations started: one entry per connection if `connections` is set, and otherwise a ring buffer. */
   readonly #lateMs: Float32Array;
   #starts = 0;
-  /** Each connection has its own queue. Without `connections`, any VU will do, so there is only one. */
+  /** One queue of waiting iterations per connection. If `connections` is unset, any VU will do, so there is one queue. */
   readonly #queues = new Map<number, Arrival[]>();
 
   constructor({ connections, maxVUs, stageVUs = [] }: ArrivalRateExecutor, host: BacklogHost) {
@@ -42,7 +42,7 @@ export class VuBacklog {
     this.#lateMs[(this.#connections === undefined ? this.#starts++ : k) % this.#lateMs.length] = lateMs;
   }
 
-  /** Takes an arrival for which no VU is free. */
+  /** Queues or drops a due iteration for which no VU is free. */
   add(arrival: Arrival, nowMs: number): void {
     const key = arrival.k % (this.#connections ?? 1);
     const queue = this.#queues.get(key);

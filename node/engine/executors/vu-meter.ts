@@ -27,13 +27,13 @@ export interface VuMeterOptions {
   readonly widthMs: number;
   /** This thread ran no VUs before this swarm time. */
   readonly fromMs: number;
-  /** Returns the number of this thread's VUs that cannot run now, although it has a lease. */
+  /** Returns the number of this thread's VUs that cannot run now, although the agent is allowed to send load. */
   blocked(): number;
 }
 
 /**
- * Computes VU time from the share and the lease, not from the instants at which timers fire. Otherwise a timer that is
- * 10 ms late would cost a one-second run 1 % of its VU time.
+ * Computes VU time (VUs multiplied by the time they ran) from the assignment and the lease, not from the instants at
+ * which timers fire. Otherwise a timer that is 10 ms late would cost a one-second run 1 % of its VU time.
  */
 export class VuMeter {
   readonly #options: VuMeterOptions;
@@ -67,7 +67,7 @@ export class VuMeter {
     arena.setMeteredUntilMs(index, startAtMs + toMs);
   }
 
-  /** Applies a new share from `nowMs` on. The time before that was run under the old one. */
+  /** Switches to a new assignment at `nowMs`, after counting the time until then under the old assignment. */
   retarget(share: MeteredShare, nowMs: number, lease: Lease): void {
     this.count(Math.min(nowMs, share.endAtMs), lease);
     this.#share = share;

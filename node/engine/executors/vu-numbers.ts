@@ -3,19 +3,19 @@
 import { CIRCLE, owns, type Stripe, StripeWalk } from "../../plan/schedule/stripe.ts";
 
 /**
- * As in the closed model, this worker owns the VU numbers whose position lies in its stripe. Released numbers are
- * reused before new ones are allocated. No two active VUs in this worker share a number. A VU that was active before a
- * stripe change keeps its number, even if another worker owns that number by then.
+ * As in the closed model, this thread owns the VU numbers that lie in its `stripe`, its part of the load. Released
+ * numbers are reused before new ones are allocated. No two active VUs in this thread share a number. A VU that is
+ * active when the stripe changes keeps its number, even if another thread then owns that number.
  */
 export class VuNumbers {
   #stripe: Stripe = { low: 0, width: CIRCLE };
   #walk = new StripeWalk(this.#stripe);
-  /** The lowest number that has not been allocated since the stripe changed. */
+  /** The lowest number that has not been allocated since `#stripe` changed. */
   #next = this.#walk.seek(0);
   readonly #free: number[] = [];
-  /** The numbers of active VUs that predate the stripe. A Set of all active VUs would be expensive (see bag.ts). */
+  /** The VUs still active from before `#stripe` changed. A Set of all active VUs would be expensive (see bag.ts). */
   #carriedOver = new Set<number>();
-  /** These numbers have been allocated and not reported as gone. */
+  /** The numbers that have been allocated and not yet passed to `onGone`. */
   readonly #known = new Set<number>();
   readonly #onGone: (vus: readonly number[]) => void;
 
@@ -25,8 +25,8 @@ export class VuNumbers {
   }
 
   /**
-   * Switches to a new stripe. `inUse` returns the numbers of the active VUs. An empty stripe is ignored, so that a
-   * worker that has lost its share can still number the VUs of its last arrivals.
+   * Switches to a new `stripe`, this thread's part of the VU numbers. `inUse` returns the active VUs. An empty stripe
+   * is ignored, so that a thread that has lost all its load can still number the VUs of its last iterations.
    */
   follow(stripe: Stripe, inUse: () => readonly number[]): void {
     if (stripe.width === 0 || (stripe.low === this.#stripe.low && stripe.width === this.#stripe.width)) return;
@@ -52,7 +52,7 @@ export class VuNumbers {
   release(vu: number): void {
     this.#carriedOver.delete(vu);
     if (!owns(this.#stripe, vu)) this.#leave([vu]);
-    // A higher number will be reached by the stripe walk later.
+    // A number at or above `#next` is not added to `#free`, because `#walk` will reach it later.
     else if (vu < this.#next) this.#free.push(vu);
   }
 

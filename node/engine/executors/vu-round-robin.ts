@@ -3,7 +3,7 @@
 import { usersOf } from "../../plan/schedule/round-robin.ts";
 import type { Stripe } from "../../plan/schedule/stripe.ts";
 
-/** Tracks the VUs 0 <= v < `users` whose position lies in this worker's stripe. */
+/** Tracks those of the VUs 0 <= v < `users` that belong to this thread. */
 export class VuRoundRobin {
   readonly #users: number;
   readonly #onGone: (vus: readonly number[]) => void;

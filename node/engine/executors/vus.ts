@@ -33,13 +33,13 @@ export interface VusLoadOptions extends ScenarioOptions {
 /** A VU that runs in this worker, or did so earlier in the scenario. */
 interface User extends Paced {
   readonly v: number;
-  /** The tick of the VU's last iteration. It ensures that the next iteration has a higher number. */
+  /** The start time of the VU's last iteration, in ticks. It ensures that the next iteration has a higher number. */
   lastTick: number;
   /** The number of iterations that the VU has started in this worker. */
   starts: number;
   /** True while the VU has an iteration in flight. */
   isBusy: boolean;
-  /** True if the VU will start an iteration in the next turn. */
+  /** True if the VU will start an iteration in the next call of `turn`. */
   isReady: boolean;
   /** True if the VU could not start its iteration, because its thread has no unique row yet. */
   waitsForRow: boolean;
@@ -50,11 +50,11 @@ interface User extends Paced {
 }
 
 /**
- * VU v of the swarm runs in the worker whose stripe contains its position. A VU that moves finishes its iteration in
- * the old worker and starts the next one in the new worker.
+ * Each VU of the swarm runs in the thread whose stripe (its part of the load) contains the VU. A VU that moves finishes
+ * its iteration in the old thread and starts the next one in the new thread.
  *
- * The numbers of iterations have gaps (timed-numbers.ts).
- * Data rows need numbers without gaps, so they use v + VUs * (iterations that the VU has started in this worker).
+ * The numbers of iterations have gaps (timed-numbers.ts). Data rows need numbers without gaps, so they use v + VUs *
+ * (iterations that the VU has started in this thread), where v is the VU's number.
  */
 export class VusLoad implements ScenarioLoad {
   readonly #options: VusLoadOptions;
@@ -82,12 +82,12 @@ export class VusLoad implements ScenarioLoad {
     if (!user.isBusy && this.#isOwned(user.v) && !this.#refused.has(user)) this.#makeReady(user);
   };
   /**
-   * `#waiting` counts the VUs that the in-flight limit blocked in the latest turn, and `#starts` counts the iterations
-   * that other VUs have started since.
+   * `#waiting` counts the VUs that the in-flight limit blocked in the latest call of `turn`, and `#starts` counts the
+   * iterations that other VUs have started since.
    */
   #waiting = 0;
   #starts = 0;
-  /** The number of iterations that the whole thread had started by the latest turn. */
+  /** The number of iterations that the whole thread had started at the latest call of `turn`. */
   #threadStarts = 0;
   /** The fraction of an iteration that waiting VUs have missed and that is not yet counted as dropped. */
   #missed = 0;
@@ -99,7 +99,7 @@ export class VusLoad implements ScenarioLoad {
     this.#span = options.span;
     this.#segments = options.segments;
     this.#paced = options.pacingMs === undefined ? null : new PacedUsers(options.pacingMs);
-    // An infinite resume time keeps a thread that replaces this one after a crash from reusing its rows and numbers.
+    // Store Infinity as the resume time, so that a replacement for this thread after a crash reuses no rows or numbers.
     options.arena.setResumeAtMs(options.scenario, Number.POSITIVE_INFINITY);
   }
 
@@ -121,7 +121,7 @@ export class VusLoad implements ScenarioLoad {
     this.#follow(nowMs);
     if (nowMs >= this.#retryAtMs) this.#retryRefused();
     this.#paced?.release(nowMs, this.#resume);
-    // A VU whose iteration ends synchronously becomes ready again, but must wait for the next turn.
+    // A VU whose iteration ends synchronously becomes ready again, but must wait for the next call of `turn`.
     const readyCount = this.#ready.length;
     let taken = 0;
     let isFull = false;
@@ -129,16 +129,16 @@ export class VusLoad implements ScenarioLoad {
       if (taken >= limit) break;
       const startMs = monotonicMs();
       isFull = this.#options.worker.inFlight >= MAX_IN_FLIGHT_PER_WORKER;
-      // VUs stay ready and are retried until the gate opens and the worker is below its in-flight limit.
+      // The VUs stay ready, and are retried once the agent may send and the thread is below its in-flight limit.
       if (isFull || !this.#options.gate.isOpen(startMs)) break;
       const user = this.#ready[taken++]!;
       user.isReady = false;
-      // The pacing of a VU also holds if a change of the stripe or a retry has made it ready.
+      // Enforce `pacingMs` here too, because a retry or a redistribution of VUs can make a VU ready early.
       if (!isEarly(user, nowMs)) this.#start(user, nowMs, startMs);
       else this.#refused.delete(user);
     }
     this.#ready.splice(0, taken);
-    // If the turn ended for a reason other than the in-flight limit, VUs that were already waiting still count as
+    // If the loop ended for a reason other than the in-flight limit, VUs that were already waiting still count as
     // waiting, so they are not counted as newly blocked later.
     this.#countMissed(isFull ? readyCount - taken : Math.min(this.#waiting, readyCount - taken), nowMs);
     return taken === limit && taken < readyCount;
@@ -186,7 +186,7 @@ export class VusLoad implements ScenarioLoad {
     if (missed > 0) arena.dropped(scenario, intervalAt(nowMs), DROP_REASONS.indexOf("no_connection"), missed);
   }
 
-  /** Applies the current stripe and VU count: activates the VUs that were added and retires those that were removed. */
+  /** Applies the current VU count and this thread's part of it: activates added VUs and retires removed ones. */
   #follow(nowMs: number): void {
     const stripe = stripeAt(this.#segments, nowMs);
     const vus = this.#vusAt(nowMs - this.#span.startMs);
@@ -335,11 +335,11 @@ export class VusLoad implements ScenarioLoad {
     }
     if (isRefused) return this.#retryLater(user, nowMs + REFUSED_RETRY_MS);
     if (isEarly(user, nowMs)) return gate.wake();
-    // Usually the VU waits for the next turn, because reading all responses and then writing all requests takes a fifth
-    // less CPU time than alternating. It restarts at once if blocked VUs would otherwise take its place, if ramped-down
-    // VUs make each turn expensive, or if it runs a script, which batches its own work.
+    // Usually the VU waits for the next call of `turn`, because reading all responses and then writing all requests
+    // takes a fifth less CPU time than alternating. The VU restarts at once if blocked VUs would otherwise take its
+    // place, if ramped-down VUs make `turn` expensive, or if it runs a script, which batches its own work.
     const goesOn = this.#waiting > 0 || this.#leaving.length > 0 || Boolean(this.#options.scriptNumbers);
-    // If the iteration ended synchronously (its URL is blocked), the VU waits for the next turn to avoid recursion.
+    // If the iteration ended synchronously (its URL is blocked), leave the VU to the next `turn` to avoid recursion.
     if (
       goesOn &&
       !this.#starting &&
@@ -347,7 +347,7 @@ export class VusLoad implements ScenarioLoad {
       gate.isOpen(startMs)
     ) {
       this.#start(user, nowMs, startMs);
-      // If the new iteration ended synchronously, the VU is ready again and needs a turn to be scheduled.
+      // If the new iteration ended synchronously, the VU is ready again, so schedule a call of `turn`.
       if (user.isReady) gate.wake();
       return;
     }

@@ -1,4 +1,4 @@
-// Decompresses the body of a response for JavaScript. Unlike a flow, k6 and Artillery treat a corrupt body as an error.
+// Decompresses a response body for scripts. Unlike a plan's steps, k6 and Artillery fail on a corrupt body.
 
 import { brotliDecompressSync, gunzipSync, inflateSync, zstdDecompressSync } from "node:zlib";
 import { MAX_KEPT_BODY_BYTES } from "../limits.ts";

@@ -16,7 +16,7 @@ export function hardenRealm(): void {
   // Lock these functions, because a script that replaced one would see the `this` of every call made through it.
   for (const name of ["apply", "bind", "call"]) pin(Function.prototype, name);
   Object.freeze(Reflect);
-  // A script's getter on `Object.prototype` could capture `globalThis` or emitters like `process`. Give them a copy.
+  // Make `globalThis` and emitters inherit a copy of `Object.prototype`, or a script's getter could capture them.
   const copy = Object.create(null, Object.getOwnPropertyDescriptors(Object.prototype)) as object;
   for (const heir of [Object.getPrototypeOf(globalThis), EventEmitter.prototype]) Object.setPrototypeOf(heir, copy);
 }

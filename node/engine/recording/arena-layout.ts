@@ -1,17 +1,17 @@
-// The memory layout of an arena's fixed fields: all Float64 numbers come first, followed by the buckets of all sketches.
+// The layout of the fixed-size part of a thread's shared counters (its arena): Float64 numbers, then histogram buckets.
 
 import { DROP_REASONS, PHASES } from "../../metrics/results.ts";
 import { STATS } from "../../metrics/sketch.ts";
 import { LIMITS } from "../../plan/defaults.ts";
 
-/** The dimensions that determine the size of an arena's fixed fields. */
+/** The dimensions that determine the size of a thread's shared counters for one run. */
 export interface ArenaShape {
   readonly scenarios: number;
   /** The number of time series intervals. Events after the last interval are counted in the last one. */
   readonly intervals: number;
 }
 
-/** Each scenario has sketches for the iteration duration, the pacing error and each request phase. */
+/** Each scenario has a histogram (sketch) for the iteration duration, the pacing error and each request phase. */
 const SKETCHES_PER_SCENARIO = 2 + PHASES.length;
 
 /** The field offsets in a scenario's iteration counts (its ledger). One counter per drop reason follows them. */
@@ -20,16 +20,16 @@ export const COMPLETED = 1;
 export const INTERRUPTED = 2;
 export const RESUME_AT = 3;
 /**
- * These fields count requests that reused a connection and responses that arrived in one chunk. Their phases take zero
- * time, which is so common that it is counted here instead of in the sketches.
+ * These fields count requests that reused a connection and responses that arrived in one chunk. Their connecting or
+ * receiving phases take zero time, which is so common that it is counted here instead of in the histograms.
  */
 export const REUSED_CONNECTIONS = 4;
 export const SINGLE_CHUNK_RESPONSES = 5;
-/** This field is 1 while an arrival has been claimed but is neither started nor dropped yet. */
+/** This field is 1 while the thread has taken a due iteration but has neither started nor dropped it yet. */
 export const CLAIMED = 6;
-/** The VU time of the scenario has been counted up to this swarm time. */
+/** The swarm time up to which the running time of the scenario's VUs has been counted. */
 export const METERED_UNTIL = 7;
-/** `DEFERRED` counts the late arrivals that wait in the backlog now, and `MADE_UP` those that have started from it. */
+/** `DEFERRED` counts the overdue iterations that are queued now, and `MADE_UP` those that were started from that queue. */
 export const DEFERRED = 8;
 export const MADE_UP = 9;
 export const DROPPED = 10;
@@ -43,7 +43,7 @@ export const INTERVAL_VU_MS = 4;
 export const INTERVAL_MISSED_VU_MS = 5;
 export const INTERVAL_FIELDS = 6;
 
-/** The offsets of an arena's sections, in Float64 elements. */
+/** The offsets of the sections in a thread's shared counters, in Float64 elements. */
 export interface Layout {
   /** This section has one flag for each target that a plan may have. */
   readonly refusals: number;

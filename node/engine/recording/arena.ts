@@ -41,13 +41,13 @@ export interface Ledger {
 const MISSED = (["late", "no_connection"] as const).map((reason) => DROP_REASONS.indexOf(reason));
 
 export interface ArenaMemory {
-  /** This holds the fields whose number the plan decides: the ledger, the scenarios' sketches and the intervals. */
+  /** The part whose size the plan determines: iteration counts, each scenario's histograms, and counts per interval. */
   readonly fixed: SharedArrayBuffer;
-  /** This holds the series, and grows with them. */
+  /** The part that holds the metric series. It grows as series are added. */
   readonly series: SharedArrayBuffer;
 }
 
-/** Allocates the memory for a new arena. */
+/** Allocates the shared memory in which one load thread records one run. */
 export function allocateArena(shape: ArenaShape): ArenaMemory {
   const layout = layoutOf(shape);
   return { fixed: new SharedArrayBuffer(layout.floats * 8 + layout.sketches * BUCKETS * 4), series: allocateSeries() };
@@ -63,7 +63,7 @@ export class Arena {
   readonly #layout: Layout;
   readonly #numbers: Float64Array;
   readonly #scenarioSketches: readonly (readonly [Sketch, Sketch])[];
-  /** The sketches of request phases, indexed by scenario and then by position in PHASES. */
+  /** The histograms of request phases, indexed by scenario and then by position in PHASES. */
   readonly #phases: readonly (readonly Sketch[])[];
 
   constructor(shape: ArenaShape, { fixed: memory, series }: ArenaMemory) {
@@ -118,7 +118,7 @@ export class Arena {
     return [...flags.keys()].filter((target) => flags[target] === 1);
   }
 
-  /** Returns the swarm time up to which this worker and its crashed predecessors have counted a scenario's VU time. */
+  /** Returns the swarm time up to which this thread, or a crashed one that it replaced, has counted VU running time. */
   meteredUntilMs(scenario: number): number {
     return this.#numbers[scenario * SCENARIO_FIELDS + METERED_UNTIL]!;
   }
@@ -127,7 +127,7 @@ export class Arena {
     this.#numbers[scenario * SCENARIO_FIELDS + METERED_UNTIL] = atMs;
   }
 
-  /** Counts the VU-milliseconds of this worker's share that it ran, and those that it could not run. */
+  /** Counts the VU-milliseconds that this thread ran, and those that were assigned to it but could not run. */
   vuTime(interval: number, ranMs: number, missedMs: number): void {
     this.#count(interval, INTERVAL_VU_MS, ranMs);
     this.#count(interval, INTERVAL_MISSED_VU_MS, missedMs);
@@ -162,9 +162,7 @@ export class Arena {
     else if (receivingMs > 0) sketches[RECEIVING]!.record(receivingMs);
   }
 
-  /**
-   * Returns the swarm time up to which a scenario's arrivals have been handled, or 0 if the worker has not set it yet.
-   */
+  /** Returns the swarm time up to which a scenario's scheduled iterations have been handled, or 0 if it is not set yet. */
   resumeAtMs(scenario: number): number {
     return this.#numbers[scenario * SCENARIO_FIELDS + RESUME_AT]!;
   }
@@ -174,8 +172,8 @@ export class Arena {
   }
 
   /**
-   * Claims an arrival or iteration that is about to be started or dropped. The next one is due at `resumeAtMs`. A
-   * thread can be terminated only at calls and loops, and there is none between the two stores, so both or neither take
+   * Marks an iteration as taken, just before it is started or dropped. The next one is due at `resumeAtMs`. A thread
+   * can be terminated only at calls and loops, and there is none between the two stores, so both or neither take
    * effect.
    */
   take(scenario: number, resumeAtMs = 0): void {
@@ -184,14 +182,14 @@ export class Arena {
     this.#numbers[at + CLAIMED] = 1;
   }
 
-  /** Counts the claimed arrival as waiting in the backlog of late arrivals. */
+  /** Counts the iteration marked by `take` as overdue and queued to start later. */
   deferred(scenario: number): void {
     const at = scenario * SCENARIO_FIELDS;
     this.#numbers[at + DEFERRED]!++;
     this.#numbers[at + CLAIMED] = 0;
   }
 
-  /** Claims an arrival from the backlog of late arrivals. It is about to be started (`isMadeUp`) or dropped. */
+  /** Takes an iteration from the queue of overdue ones. It is about to be started (`isMadeUp`) or dropped. */
   takeDeferred(scenario: number, isMadeUp: boolean): void {
     const at = scenario * SCENARIO_FIELDS;
     this.#numbers[at + DEFERRED]!--;
@@ -199,17 +197,17 @@ export class Arena {
     if (isMadeUp) this.#numbers[at + MADE_UP]!++;
   }
 
-  /** Records the pacing error of a late arrival that is started from the backlog. */
+  /** Records how late an iteration from the queue of overdue ones was started, as its pacing error. */
   waited(scenario: number, waitMs: number): void {
     this.#scenarioSketches[scenario]![1].record(waitMs);
   }
 
-  /** Removes an arrival from the backlog of late arrivals, because it was handed over to another thread or agent. */
+  /** Removes an iteration from the queue of overdue ones, because it was handed over to another thread or agent. */
   releaseDeferred(scenario: number): void {
     this.#numbers[scenario * SCENARIO_FIELDS + DEFERRED]!--;
   }
 
-  /** Returns the number of late arrivals that wait to be made up, in all scenarios. */
+  /** Returns the number of overdue iterations that are queued to start later, in all scenarios. */
   backlog(): number {
     let waiting = 0;
     for (let at = 0; at < this.#layout.refusals; at += SCENARIO_FIELDS) waiting += this.#numbers[at + DEFERRED]!;
@@ -217,8 +215,8 @@ export class Arena {
   }
 
   /**
-   * Balances the ledger after the writer has exited. A claimed iteration counts as started, all iterations in flight
-   * count as interrupted, and the backlog counts as late.
+   * Makes the counts add up after the writing thread has exited. An iteration marked by `take` counts as started, all
+   * iterations in flight count as interrupted, and queued overdue iterations count as dropped ("late").
    */
   abandon(): void {
     for (let scenario = 0; scenario < this.shape.scenarios; scenario++) {
@@ -295,7 +293,7 @@ export class Arena {
     tls!.record(tlsMs);
   }
 
-  /** Returns how often a phase took zero time and was counted outside its sketch. */
+  /** Returns how often a request phase took zero time, which is counted separately from the phase's histogram. */
   #zerosOf(at: number, phase: number): number {
     if (phase === SENDING) return 0;
     return this.#numbers[at + (phase === RECEIVING ? SINGLE_CHUNK_RESPONSES : REUSED_CONNECTIONS)]!;

@@ -30,7 +30,7 @@ export class RecentSeconds {
     return this.#seconds;
   }
 
-  /** Ends the second that contains `atMs`. `durations` are those of the whole run so far. */
+  /** Records the counts of the second that contains `atMs`. `durations` holds all request durations of the run so far. */
   add(arenas: readonly Arena[], durations: SketchData, verdict: GeneratorVerdict, atMs: number): void {
     const index = Math.floor((atMs - this.#startAtMs) / 1000);
     const previous = this.#seconds.at(-1)?.index ?? index - 1;
@@ -70,7 +70,7 @@ export class RecentSeconds {
     this.#durations = durations;
   }
 
-  /** Returns the mean number of VUs since the last call. It divides by the metered time, which is not exactly 1 s. */
+  /** Returns the mean number of VUs since the last call. It divides by the time actually covered, which is not quite 1 s. */
   #meanVus(arena: Arena, atMs: number): number {
     const { scenarios, intervals } = arena.shape;
     let ranMs = 0;

@@ -31,16 +31,16 @@ const { ENTRY_NEXT, ENTRY_NUMBER, ENTRY_PAGE, FIRST, KEY, NEXT, PAGE_FIELDS, REC
  * methods for that series' type. Those methods allocate no objects. There is one writer, so plain stores suffice.
  */
 export class Recorder {
-  /** Only the recorder of a run whose samples are read has a sampler (sampling-arena.ts). */
+  /** Receives every individual value. Null unless an output needs the run's individual samples (sampling-arena.ts). */
   readonly sampler: Sampler | null = null;
   readonly #memory: SharedArrayBuffer;
   /** Fixed-length views of `#memory`. Length-tracking views are slower, because V8 calls its runtime for the length. */
   #numbers: Float64Array;
   #words: Uint32Array;
   readonly #slots = new Map<string, number>();
-  /** This is the index of the word that will hold the position of the next record. */
+  /** The index in `#words` at which the position of the next series' record will be stored. */
   #link = 2 * FIRST;
-  /** The numbers of series that count against the limits. Series with only reserved tags have no limit. */
+  /** How many series count against each limit. Series whose tags are all fixed by the plan have no limit. */
   #others = 0;
   #reasons = 0;
   readonly #reasonsByStep = new Map<string, number>();
@@ -59,7 +59,7 @@ export class Recorder {
     return this.#mask;
   }
 
-  /** Masks these secrets in unreserved tags from now on. Reserved tags come from the plan, which has no secrets. */
+  /** Masks these secrets in tag values from now on. Tags with `isReserved` come from the plan, which has no secrets. */
   conceal(secrets: Readonly<Record<string, string>>): void {
     if (secrets === this.#secrets) return;
     this.#secrets = secrets;
@@ -67,8 +67,8 @@ export class Recorder {
   }
 
   /**
-   * Returns the slot of a series, and creates the series if needed. This takes a few microseconds. Once the thread has
-   * too many series, a new key is not stored and gets the slot of its overflow series (`foldedKey`).
+   * Returns the slot (position in memory) of a series, and creates the series if needed. This takes a few microseconds.
+   * Once the thread has too many series, a new key gets the slot of a shared overflow series (`foldedKey`).
    */
   intern(key: SeriesKey, type: SeriesType): number {
     const tags = key.tags.map((tag) => (tag.isReserved ? tag : { ...tag, value: this.#mask(tag.value) }));
@@ -166,7 +166,7 @@ export class Recorder {
     const waitingBucket = bucketOf(waitingMs);
     // Locate all buckets before writing to any. This measured faster than alternating between locating and writing.
     const duration = this.#locate(slot + DURATION, bucket);
-    // `OVERALL` holds all durations, so the main thread need not merge every series for the results over time.
+    // `OVERALL` holds the durations of all series, so the main thread need not merge them for the per-interval results.
     const overall = this.#locate(OVERALL, bucket);
     const latency = this.#locate(slot + LATENCY, latencyBucket);
     const waiting = waitingMs >= 0 ? this.#locate(slot + WAITING, waitingBucket) : 0;
@@ -196,7 +196,7 @@ export class Recorder {
     return this.#words[2 * slot + SAMPLE] === 0;
   }
 
-  /** Stores the first sample text of a failure series, even if empty, cut to whole characters in MAX_SAMPLE_BYTES. */
+  /** Stores the first example text of a failure series, even if empty. It is cut to MAX_SAMPLE_BYTES between characters. */
   setSample(slot: number, text: string): void {
     if (this.#words[2 * slot + SAMPLE] !== 0) return;
     const at = this.#store(text, MAX_SAMPLE_BYTES);
@@ -212,7 +212,7 @@ export class Recorder {
     this.#words[2 * slot + VERSION]!++;
   }
 
-  /** Keeps a sampled request if it is among the slowest of the run, or the slowest of its window. */
+  /** Keeps a traced request if it is among the slowest of the run, or the slowest of its time window. */
   trace(slot: number, request: TracedRequest): void {
     const ofRun = placeAmongSlowest(this.#numbers, slot, request.durationMs);
     const ofWindow = placeInWindow(this.#numbers, slot, request.durationMs, request.endMs);
@@ -223,7 +223,7 @@ export class Recorder {
     this.#words[2 * slot + VERSION]!++;
   }
 
-  /** Returns the index of the word that counts a bucket, and adds its page if necessary. */
+  /** Returns the index in `#words` of a histogram bucket. Buckets are allocated in pages, when first needed. */
   #locate(sketch: number, bucket: number): number {
     const link = 2 * (sketch + PAGES) + (bucket >> PAGE_BITS);
     const page = this.#words[link]! || this.#addPage(link);
@@ -236,7 +236,7 @@ export class Recorder {
     return page;
   }
 
-  /** Finds a trend's page in its list, or inserts it. */
+  /** Finds a page (a block of histogram buckets) in a trend's sorted linked list, and inserts it if it is missing. */
   #trendPage(slot: number, number: number): number {
     let link = 2 * (slot + VALUE + PAGES);
     let next = this.#words[link]!;
@@ -252,7 +252,7 @@ export class Recorder {
     return entry + ENTRY_PAGE;
   }
 
-  /** Takes over the records of the crashed thread that this one replaces. */
+  /** Indexes the series that are already in the memory, if this thread replaces one that crashed. */
   #adoptRecords(): void {
     if (this.#words[this.#link] === 0) return;
     this.#refreshViews();
@@ -288,7 +288,7 @@ export class Recorder {
     return at;
   }
 
-  /** Returns the position of zeroed fields. This may replace the views, so callers must read them afterwards. */
+  /** Allocates zeroed fields and returns their position. Read `#numbers` and `#words` afterwards: they may be replaced. */
   #allocate(fields: number): number {
     const at = this.#numbers[TOP]! | 0;
     while ((at + fields) * 8 > this.#memory.byteLength) this.#memory.grow(2 * this.#memory.byteLength);
@@ -305,7 +305,7 @@ export class Recorder {
   }
 }
 
-/** Returns the same key for failures that differ only in `reason`. It includes `name`, even if that is unreserved. */
+/** Returns the same key for failures that differ only in `reason`, so that reasons can be limited per step. */
 function stepOf({ metric, tags }: SeriesKey): string {
   return keyOf({ metric, tags: tags.filter(({ name }) => name !== "reason") });
 }
@@ -315,7 +315,7 @@ function isFolded(key: SeriesKey, type: SeriesType): boolean {
   return type !== "failures" && !isEvictable(key) && key.tags.some(({ isReserved }) => !isReserved);
 }
 
-/** Adds a value to the sum and the extremes of a sketch. */
+/** Adds a value to the sum, minimum and maximum of the histogram at position `sketch`. */
 function include(numbers: Float64Array, sketch: number, value: number): void {
   numbers[sketch + SUM]! += value;
   if (value < numbers[sketch + MIN]!) numbers[sketch + MIN] = value;

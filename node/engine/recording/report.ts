@@ -1,4 +1,4 @@
-// Merges the arenas of an agent's workers into that agent's report on one run.
+// Merges the shared counters (arenas) of an agent's load threads into that agent's report on one run.
 
 import { emptyTotals, mergeRefusals, mergeTotals } from "../../metrics/merge.ts";
 import { packed } from "../../metrics/packed-sketch.ts";
@@ -23,9 +23,9 @@ const TIME_ERROR_MS = 0.01;
 /** This agent's cumulative counts for a run, which it exports as its own metrics. */
 export interface Measured {
   readonly assignment: Assignment;
-  /** These totals have only the scenarios and the refusals. */
+  /** Only `scenarios` and `refusals` are filled in here. */
   readonly totals: Totals;
-  /** All series of all threads. None is folded later, so a count never moves to another key. */
+  /** All series of all threads. None is later merged into an overflow series, so a count never moves to another key. */
   readonly series: readonly Series[];
   /** The diagnosis of each load thread for the latest second of the run. */
   readonly threads: readonly ThreadDiagnosis[];
@@ -68,7 +68,7 @@ export class RunReport {
     this.#recent = this.#widthMs > 1000 ? new RecentSeconds(startAtMs) : null;
   }
 
-  /** Allocates the arena for one more worker. */
+  /** Allocates the shared counters for one more load thread. */
   addArena(): { arena: Arena; memory: ArenaMemory } {
     const memory = allocateArena(this.shape);
     const arena = new Arena(this.shape, memory);
@@ -110,8 +110,7 @@ export class RunReport {
     const points: Point[] = [];
     for (let index = 0; index <= last; index++) {
       const point = this.#point(index);
-      // Every interval is checked for changes, because after a stall the worker drops arrivals of much earlier
-      // intervals.
+      // Check every interval for changes, because after a stall a thread counts drops in much earlier intervals.
       const events = [point.started, point.dropped, point.requests, point.failed, point.vuMs, point.missedVuMs].join();
       if (!done && index < last - 1 && index !== busy && events === this.#sent[index]) continue;
       points.push(point);
@@ -136,8 +135,8 @@ export class RunReport {
   }
 
   /**
-   * Keeps the exported count of started iterations from falling when a refusal turns one into a dropped iteration,
-   * because Prometheus would take that for a restart. The difference counts as interrupted, so it is not in flight.
+   * A refused target turns a started iteration into a dropped one. This keeps the exported start count from falling,
+   * which Prometheus would take for a restart. The difference counts as interrupted, so it is not in flight.
    */
   #neverFalling(totals: Totals): Totals {
     const scenarios = totals.scenarios.map((one, i) => {
@@ -159,7 +158,7 @@ export class RunReport {
     return Math.min(this.shape.intervals - 1, Math.max(0, current));
   }
 
-  /** Merges the scenarios and the refusals of all arenas. */
+  /** Merges the scenario counts and the refused targets of all load threads. */
   #totals(): Totals {
     const none = emptyTotals(this.shape.scenarios);
     const totals = this.#arenas.reduce((sum, arena) => mergeTotals(sum, arena.totals()), none);
@@ -203,7 +202,7 @@ export class RunReport {
     };
   }
 
-  /** Returns VU time in whole milliseconds, so that sums are exact. Missed time is rounded down and run time up. */
+  /** Returns VU time in whole milliseconds, so that sums are exact. `missedVuMs` is rounded down and `vuMs` up. */
   #vuTime(index: number): Pick<Point, "vuMs" | "missedVuMs"> {
     const times = this.#arenas.map((arena) => arena.vuTimeOf(index));
     return nonZero({

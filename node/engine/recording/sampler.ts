@@ -8,14 +8,14 @@ import type { Plan } from "../../plan/types.ts";
 import { monotonicMs } from "../base/clock.ts";
 import type { Exchange } from "../base/driver.ts";
 
-/** A batch holds this many doubles, which is about 700 requests. Smaller ones cost more messages. */
+/** A batch holds this many doubles, which is about 700 requests. A lower value would cost more messages. */
 const BATCH_NUMBERS = 8192;
-/** A batch that is not full is handed on after this time. */
+/** A batch that is not full is posted after this time. */
 const FLUSH_MS = 200;
 /** A thread that has active VUs but no new samples still reports its VU count at this interval. */
 const VUS_INTERVAL_MS = 1000;
 /**
- * A thread hands on at most this many bytes in a second, which is about 150,000 requests, and drops further samples.
+ * A thread posts at most this many bytes of samples per second, which is about 150,000 requests, and drops the rest.
  * Without a limit, a script that adds to a metric in a loop would fill the memory with messages.
  */
 const MAX_BYTES_PER_SECOND = 24 * 1024 * 1024;
@@ -39,7 +39,7 @@ export interface SeriesHandle {
 }
 
 export class Sampler {
-  /** A script sets this, because only it knows which of its metrics are times. */
+  /** The script's custom metrics by name. The script sets this, because only it knows which metrics are times. */
   customMetrics: ReadonlyMap<string, { readonly isTime: boolean }> = new Map();
   /** A script's VU copies its k6 metadata here before it records a check, a group, a custom metric or an iteration. */
   metadata = "";

@@ -1,5 +1,5 @@
-// An arena that also passes what it records to a sampler. It is a subclass of `Arena`, so that runs without samples
-// execute none of this code.
+// An `Arena` (a thread's shared counters) that also passes each recorded value to a `Sampler`. It is a subclass, so
+// that runs without individual samples execute none of this code.
 
 import { DROP_REASONS } from "../../metrics/results.ts";
 import { type MetricType, runTagsOf } from "../../metrics/samples/sample.ts";
@@ -28,7 +28,7 @@ interface Traffic {
 type IterationSeries = Readonly<Record<"duration" | "iterations" | "sent" | "received", SeriesHandle>>;
 
 interface Slot {
-  /** This is null if the slot has no samples. */
+  /** Null if this series produces no samples. */
   readonly series: SeriesHandle | null;
   readonly traffic: Traffic;
   readonly hasMetadata: boolean;
@@ -85,7 +85,7 @@ export class SamplingArena extends Arena {
     this.series.sampler.add(this.#scenarios[scenario]!.dropped, 1);
   }
 
-  /** Hands on the last samples. */
+  /** Posts the remaining samples. */
   close(): void {
     this.series.close();
   }
@@ -197,13 +197,13 @@ class SamplingRecorder extends Recorder {
     traffic.receivedBytes += bytesReceived;
   }
 
-  /** Looks up a slot's series by its stored key, which is masked and folded. A new view is used, as the memory grows. */
+  /** Finds a series by the key stored at `slot`, where secrets are masked. The view is new because the memory may grow. */
   #known(slot: number): Slot {
     const known = this.#slots.get(slot);
     if (known !== undefined) return known;
     const { metric, type, tags: list } = parseKey(new SeriesView(this.#memory).text(2 * slot + KEY));
     const tags: Tags = { group: "", ...Object.fromEntries(list.map(({ name, value }) => [name, value])) };
-    // The results list a WebSocket under its name, whereas k6 tags it with its URL.
+    // Our results identify a WebSocket by the `name` tag, whereas k6's samples use the `url` tag.
     if (metric.startsWith("ws_") && tags["name"]?.includes("://")) {
       tags["url"] ??= tags["name"];
       delete tags["name"];

@@ -13,7 +13,7 @@ export type Mask = (text: string) => string;
 export function maskOf(secrets: readonly string[]): Mask {
   const spellings = spellingsOf(secrets.filter((secret) => secret !== "").flatMap(filtered));
   if (spellings.length === 0) return (text) => text;
-  // Setup may return hundreds of tokens, so index the spellings by prefix to skip those that a text cannot contain.
+  // Setup may return hundreds of tokens, so index all their encodings by prefix to skip those absent from a text.
   const byStart = Map.groupBy(spellings, (spelling) => spelling.slice(0, MIN_PREFIX_CHARS));
   const short = spellings.filter(({ length }) => length < MIN_PREFIX_CHARS);
   return (text) => {
@@ -25,12 +25,12 @@ export function maskOf(secrets: readonly string[]): Mask {
   };
 }
 
-/** Returns each value in each spelling that a request may use or a target may echo, the longest first. */
+/** Returns each value in every encoding that a request may use or a target may echo, the longest first. */
 export function spellingsOf(values: readonly string[]): string[] {
   return [...new Set(values.flatMap((value) => [value, ...escapesOf(value)]))].sort((a, b) => b.length - a.length);
 }
 
-/** Masks every spelling in `text`. All matches are found first, because masking one could break up another. */
+/** Masks each of `spellings` in `text`. All matches are found first, because masking one could break up another. */
 export function maskEchoes(text: string, spellings: readonly string[]): string {
   const ranges: [start: number, end: number][] = [];
   for (const secret of spellings) {

@@ -16,8 +16,8 @@ export interface TypedKey extends SeriesKey {
 type Spelling = [SeriesType, string, ...[string, string, number][]];
 
 /**
- * Returns the text of a key, cut to the size that can be sent to other agents. It includes the type, because the type
- * decides the size of the record.
+ * Serializes a series key, cut to the size that can be sent to other agents. The text includes the type, because the
+ * type determines how much memory the series takes.
  */
 export function spellKey({ metric, tags }: SeriesKey, type: SeriesType): string {
   const spelling: Spelling = [type, clipped(metric, MAX_KEY_TEXT_LENGTH)];
@@ -35,7 +35,7 @@ export function parseKey(text: string): TypedKey {
   return { type, metric, tags: tags.map(([name, value, flag]): Tag => ({ name, value, isReserved: flag === 1 })) };
 }
 
-/** Cuts a list to MAX_TAGS. Unreserved tags are dropped first, because verdicts depend on the reserved ones. */
+/** Cuts a list to MAX_TAGS. Tags with `isReserved` are dropped last, because thresholds depend on them. */
 function fewer(tags: readonly Tag[]): Tag[] {
   let room = MAX_TAGS - tags.filter(({ isReserved }) => isReserved).length;
   return tags.filter(({ isReserved }) => isReserved || room-- > 0).slice(0, MAX_TAGS);

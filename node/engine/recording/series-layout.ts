@@ -1,6 +1,6 @@
-// The memory layout of an arena's series. The memory is append-only: a header, followed by records, texts and pages of
-// sketch buckets in the order in which they were first needed. A position counts Float64 elements from the start, so
-// the Uint32 elements at position `at` begin at index `2 * at`. Position 0 stands for "none".
+// The layout of a thread's series in shared memory. The memory is append-only: a header, followed by records, texts and
+// pages of histogram buckets in the order in which they were first needed. A position counts Float64 elements from the
+// start, so the Uint32 elements at position `at` begin at index `2 * at`. Position 0 stands for "none".
 
 import type { SeriesType } from "../../metrics/series/series.ts";
 import { MAX_SLOWEST, WINDOWS } from "../../metrics/series/traces.ts";
@@ -10,32 +10,32 @@ import { BUCKETS } from "../../metrics/sketch.ts";
 const FIRST_BYTES = 64 * 1024;
 /**
  * This much address space is reserved, which costs no memory. It holds over two million series of requests, so a
- * machine runs out of memory first. With more, the index of a Uint32 element would not be a 32-bit integer.
+ * machine runs out of memory first. A higher value would make Uint32Array indexes exceed 32 bits.
  */
 const MAX_BYTES = 2 ** 33;
 
-/** A page holds the Uint32 counts of 2^PAGE_BITS adjacent buckets, which is one doubling of the value. */
+/** A page holds the Uint32 counts of 2^PAGE_BITS adjacent histogram buckets, which span a factor of two in value. */
 export const PAGE_BITS = 6;
 export const PAGE_BUCKETS = 1 << PAGE_BITS;
 export const PAGE_FIELDS = PAGE_BUCKETS / 2;
 
-/** Sketches and gauges begin with these fields. A gauge has its latest value in place of the sum. */
+/** Histograms and gauges begin with these fields. A gauge has its latest value in place of the sum. */
 export const SUM = 0;
 export const MIN = 1;
 export const MAX = 2;
-/** A sketch of durations continues with the Uint32 position of each of its pages. */
+/** In a histogram of durations, a table follows at this offset, with the Uint32 position of each page of buckets. */
 export const PAGES = 3;
 export const PAGES_PER_SKETCH = BUCKETS / PAGE_BUCKETS;
 export const SKETCH_FIELDS = PAGES + PAGES_PER_SKETCH / 2;
 /**
- * A trend has too many possible pages for such a table, so `PAGES` is the start of a list in ascending order. Each
- * entry has the position of the next one, the number of its page, and the page.
+ * A trend has too many possible pages of buckets for a table, so its `PAGES` field starts a sorted linked list. Each
+ * entry has the position of the next entry, the number of its page, and the page.
  */
 export const ENTRY_NEXT = 0;
 export const ENTRY_NUMBER = 1;
 export const ENTRY_PAGE = 2;
 
-/** The header has the Uint32 position of the first record, the first free position, and a sketch of all durations. */
+/** The header has the Uint32 position of the first record, the first free position, and a histogram of all durations. */
 export const FIRST = 1;
 export const TOP = 2;
 export const OVERALL = 3;
@@ -50,7 +50,7 @@ export const NEXT = 0;
 export const VERSION = 1;
 export const KEY = 2;
 export const SAMPLE = 3;
-/** The value of the series follows. Counters have only this field. */
+/** The offset of the series' value in its record. Counters have only this field. */
 export const VALUE = 2;
 /** A rate stores its hits in `VALUE`. It stores misses instead of a total, so no reader sees hits above the total. */
 export const MISSES = VALUE + 1;
@@ -60,7 +60,7 @@ export const TRACE_ID_AT = 2 * (VALUE + 1);
 /** An entry of a series of traces has four numbers, and a text that is cut to this many bytes (trace-entries.ts). */
 export const TRACE_BYTES = 384;
 export const TRACE_FIELDS = 4 + TRACE_BYTES / 8;
-/** A series of requests has its count in `VALUE`. */
+/** The fields of a series of requests. The request count is in `VALUE`. */
 export const UNANSWERED = VALUE + 1;
 export const SENT = VALUE + 2;
 export const RECEIVED = VALUE + 3;
@@ -68,7 +68,7 @@ export const DURATION = VALUE + 4;
 export const LATENCY = DURATION + SKETCH_FIELDS;
 export const WAITING = LATENCY + SKETCH_FIELDS;
 
-/** `extremes` lists the places in a record that have a minimum and a maximum. */
+/** For each series type: the size of its record, and the offsets of the values that have a minimum and a maximum. */
 export const RECORDS: Readonly<Record<SeriesType, { readonly fields: number; readonly extremes: readonly number[] }>> =
   {
     counter: { fields: VALUE + 1, extremes: [] },
@@ -80,7 +80,7 @@ export const RECORDS: Readonly<Record<SeriesType, { readonly fields: number; rea
     requests: { fields: WAITING + SKETCH_FIELDS, extremes: [DURATION, LATENCY, WAITING] },
   };
 
-/** Allocates the memory for the series of a new arena. */
+/** Allocates the growable shared memory for the series of one load thread. */
 export function allocateSeries(): SharedArrayBuffer {
   const memory = new SharedArrayBuffer(FIRST_BYTES, { maxByteLength: MAX_BYTES });
   const numbers = new Float64Array(memory, 0, HEADER_FIELDS);

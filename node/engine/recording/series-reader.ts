@@ -1,4 +1,4 @@
-// Keeps the sum of the series of an agent's load threads, and reads again only those that have changed.
+// Sums the series of an agent's load threads. It caches the sums, and rereads only the series that have changed.
 
 import {
   compareSeries,
@@ -24,13 +24,13 @@ interface Entry {
   readonly sources: Source[];
   /** This is null if a record has changed since the sum was read. */
   series: Series | null;
-  /** The overflow entry that also sums these records, once this key has been evicted from the reports. */
+  /** Set once this series is over the limit and left out of reports. It is the overflow series that counts it instead. */
   overflow: Entry | null;
 }
 
 interface TrackedRecord extends Source {
   version: number;
-  /** The entry is null until the record is first written to, so a series that was only interned is not reported. */
+  /** Null until the series has its first value, so that a series that was created but never used is not reported. */
   entry: Entry | null;
 }
 
@@ -74,7 +74,7 @@ export class SeriesReader {
   /** The latest tag object of each name. Keys reuse it to save memory, because most tags repeat. */
   readonly #latestTags = new Map<string, Tag>();
   readonly #all = new SortedEntries();
-  /** The entries that have not been evicted. Evicted entries are summed in `#overflows`, by their folded key. */
+  /** The series that are reported individually. Those over the limit are summed in `#overflows`, by `foldedKey`. */
   readonly #kept = new SortedEntries();
   readonly #overflows = new Map<string, Entry>();
   /** These counts tell when the limits on series must be enforced, which is costly because it reads every series. */
@@ -97,7 +97,7 @@ export class SeriesReader {
     return readSketch(headers, OVERALL);
   }
 
-  /** Returns every series of every thread, sorted. Threads with different keys can together exceed the budgets. */
+  /** Returns every series of every thread, sorted. Together they can exceed the limits on the number of series. */
   all(): readonly Series[] {
     this.#scan(false);
     return this.#all.read(this.#seriesOf);
@@ -196,7 +196,7 @@ export class SeriesReader {
   };
 }
 
-/** Appends the records that a thread has published since the last call. */
+/** Appends to `records` the series that the thread has created since the last call. */
 function discover({ view, records }: Thread): void {
   for (;;) {
     const last = records.at(-1);

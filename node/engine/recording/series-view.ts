@@ -12,7 +12,7 @@ import { readEntries } from "./trace-entries.ts";
 
 const { MAX, MIN, PAGE_BUCKETS, PAGE_FIELDS, PAGES, PAGES_PER_SKETCH, SUM, VALUE } = layout;
 
-/** A view follows one thread's memory as it grows. */
+/** Typed-array views of one thread's series memory, which are recreated when the memory grows. */
 export class SeriesView {
   numbers: Float64Array = new Float64Array(0);
   words: Uint32Array = new Uint32Array(0);
@@ -24,16 +24,16 @@ export class SeriesView {
     this.#refresh();
   }
 
-  /** Returns the position that a word holds, and makes sure that the views cover `fields` fields from there. */
+  /** Returns the position stored in `words[link]`, and makes sure that the views cover `fields` fields from there. */
   follow(link: number, fields: number): number {
-    // Try a plain load first. Many links are empty, and an atomic load is slower.
+    // Try a plain load first, because the value is often 0 and an atomic load is slower.
     if (this.words[link] === 0) return 0;
     const at = Atomics.load(this.words, link);
     if (at + fields > this.numbers.length) this.#refresh();
     return at;
   }
 
-  /** Returns the text to which a word points, or "" if it points to none. */
+  /** Returns the text whose position is stored in `words[link]`, or "" if there is none. */
   text(link: number): string {
     const at = this.follow(link, 1);
     if (at === 0) return "";
@@ -50,7 +50,7 @@ export class SeriesView {
   }
 }
 
-/** This is the record of a series in one thread. */
+/** Locates the record of one series in one thread's memory. */
 export interface Source {
   readonly view: SeriesView;
   readonly slot: number;
@@ -96,7 +96,7 @@ function readOne(type: Exclude<SeriesType, "requests">, { view, slot }: Source):
   }
 }
 
-/** The pages of a trend are linked in ascending order. */
+/** Reads a trend's histogram buckets. They are stored in blocks (pages) that are linked in ascending order. */
 function trendBuckets(view: SeriesView, slot: number): Pick<SketchData, "index" | "count"> {
   const index: number[] = [];
   const count: number[] = [];
@@ -113,7 +113,7 @@ function trendBuckets(view: SeriesView, slot: number): Pick<SketchData, "index" 
   return { index, count };
 }
 
-/** The sketches are read first, so that they never hold more requests than the count. */
+/** Reads the histograms before the count, so that they never hold more requests than the count says. */
 function readRequests(sources: readonly Source[]): Requests {
   const waiting = readSketch(sources, layout.WAITING);
   const duration = readSketch(sources, layout.DURATION);
@@ -135,7 +135,7 @@ function readRequests(sources: readonly Source[]): Requests {
   };
 }
 
-/** Returns true if a record's latency sketch equals its duration sketch, as it does unless requests started late. */
+/** Returns true if a record's latency and duration histograms are equal, as they are unless requests started late. */
 function isLatencyDuration({ view, slot }: Source): boolean {
   const [left, right] = [slot + layout.LATENCY, slot + layout.DURATION];
   for (const field of [SUM, MIN, MAX]) if (view.numbers[left + field] !== view.numbers[right + field]) return false;
@@ -150,17 +150,17 @@ function isLatencyDuration({ view, slot }: Source): boolean {
   return true;
 }
 
-/** Returns the index of the first word of a page of the sketch at a position, or 0 if it has not been written. */
+/** Returns the index in `view.words` of a page of buckets of the histogram at `at`, or 0 if that page is not allocated. */
 function pageOf(view: SeriesView, at: number, page: number): number {
   return 2 * view.follow(2 * (at + PAGES) + page, PAGE_FIELDS);
 }
 
 const writer = new BucketWriter();
-/** The counts of one page are added up here if the series has several records. */
+/** Scratch space for adding up one page of histogram buckets from several threads. */
 const sums = new Float64Array(PAGE_BUCKETS);
 
 /**
- * Returns the sum of the sketches at `field` in several records. It touches only pages that have been written. The
+ * Returns the sum of the histograms at `field` in several records. It reads only buckets that have been allocated. The
  * result stays in packed form, because most results are replaced a second later without having been read.
  */
 export function readSketch(sources: readonly Source[], field: number): SketchData {

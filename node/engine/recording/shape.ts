@@ -1,4 +1,4 @@
-// Computes the arena dimensions for a plan: the numbers of scenarios and of time series intervals.
+// Computes the size of a thread's shared counters for a plan: the numbers of scenarios and of time series intervals.
 
 import { intervalMs, LAST_INTERVAL } from "../../metrics/results.ts";
 import { durationMs, endMs } from "../../plan/schedule/duration.ts";

@@ -1,5 +1,5 @@
-// Writes and reads the entries of a series of traces. Unlike the rest of an arena, an entry is overwritten. It has a
-// sequence lock, whose number is odd during a write, so that a reader never mixes two requests.
+// Writes and reads the list of the slowest traced requests. Unlike other series data, its entries are overwritten. Each
+// has a sequence lock, whose number is odd during a write, so that a reader never mixes two requests.
 
 import { MAX_SLOWEST, type TracedRequest, windowOf, WINDOWS } from "../../metrics/series/traces.ts";
 import { TRACE_BYTES, TRACE_FIELDS, VALUE } from "./series-layout.ts";
@@ -26,7 +26,7 @@ export function placeAmongSlowest(numbers: Float64Array, slot: number, durationM
   return durationMs > numbers[fastest + DURATION]! ? fastest : 0;
 }
 
-/** Returns the entry of a request's window if the request is the slowest of that window so far, and otherwise 0. */
+/** Returns the entry to overwrite if this request is the slowest of its time window so far, and otherwise 0. */
 export function placeInWindow(numbers: Float64Array, slot: number, durationMs: number, endMs: number): number {
   const window = windowOf(endMs);
   const at = entryAt(slot, MAX_SLOWEST + (window % WINDOWS));

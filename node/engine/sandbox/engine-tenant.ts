@@ -1,4 +1,4 @@
-// Runs the load and the phases of one script inside its sandbox, as the agent's messages say.
+// Runs one script's load, setup and teardown inside its sandbox process, as the agent's messages direct.
 
 import type { Interval, Snapshot } from "../../metrics/results.ts";
 import { SharedClock } from "../base/clock.ts";
@@ -19,7 +19,7 @@ export class EngineTenant implements Tenant {
   readonly #phases = new Map<number, AbortController>();
   readonly #recent = new ListSender<Interval>();
   readonly #all = new SeriesSender();
-  /** The final snapshot, which waits for the final measurements. */
+  /** The final snapshot. It is held here until `onFinished` provides the final measurements to send with it. */
   #last: Snapshot | null = null;
 
   constructor(settings: EngineSettings, host: TenantHost) {

@@ -1,5 +1,5 @@
-// Sends a list to another process again and again, at a cost that depends only on the entries that have changed. The
-// receiver's unchanged entries stay the same objects.
+// Sends successive versions of a list to another process, at a cost that depends only on the entries that have changed.
+// At the receiver, unchanged entries stay the same objects.
 
 /** A number stands for the entry at that position of the previous list. */
 export type ListChanges<T extends object> = readonly (T | number)[];

@@ -16,7 +16,7 @@ const MAX_CHECKS_OVER_LIMIT = 40;
 const files: Record<string, SharedArrayBuffer> = Object.create(null);
 const host: TenantHost = { files, send };
 let tenant: Tenant | null = null;
-/** These messages arrived while the tenant's code was loading. */
+/** The messages that arrived while the engine or job module (`tenant`) was still loading. */
 const waiting: (ToEngine | ToJob)[] = [];
 
 resolveOwnModulesDirectly();
@@ -38,7 +38,7 @@ function die(): void {
 }
 
 function send(message: FromSandbox): void {
-  // The usage goes first, because the parent may end this process as soon as it has the last answer.
+  // Send the CPU and memory usage first, because the parent may end this process as soon as it has the last answer.
   if (message.kind === "done" || message.kind === "report") sendUsage();
   process.send!(message, () => {});
 }

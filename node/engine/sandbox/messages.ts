@@ -76,7 +76,7 @@ export interface Usage extends OpenCounts {
   readonly residentBytes: number;
 }
 
-/** A sandbox's report. The series and the recent seconds are sent as changes, outside `snapshot` and `measured`. */
+/** A sandbox's report. `recent` and `all` are sent as differences, and are left out of `snapshot` and `measured`. */
 export interface ReportMessage {
   readonly kind: "report";
   readonly snapshot: Snapshot;
@@ -112,7 +112,7 @@ export type FromSandbox =
   | FromEngine
   | FromJob;
 
-/** The part of a sandbox's main thread that depends on its purpose. */
+/** What a sandbox's main thread runs: either a load engine or a single job. */
 export interface Tenant {
   receive(message: ToEngine | ToJob): void;
   /** Ends the threads that run the script, so that their memory is freed. */
@@ -120,7 +120,7 @@ export interface Tenant {
   openCounts?(): OpenCounts;
 }
 
-/** What the main thread of a sandbox offers its tenant. */
+/** What the main thread of a sandbox provides to the engine or job that it runs. */
 export interface TenantHost {
   /** The files that have arrived so far. */
   readonly files: Readonly<Record<string, SharedArrayBuffer>>;

@@ -32,7 +32,7 @@ export function restrictionsOf(hasNetwork: boolean): Restrictions {
       "--permission",
       "--no-warnings",
       "--allow-worker",
-      // Limit the young generation to that of a load thread (threads/spawn.ts). V8 would let it grow to 64 MB.
+      // Give the young generation the same limit as a load thread's (threads/spawn.ts). V8 would let it grow to 64 MB.
       "--max-semi-space-size=4",
       ...(hasNetwork && process.allowedNodeEnvironmentFlags.has("--allow-net") ? ["--allow-net"] : []),
       ...[...new Set(readable)].map((path) => `--allow-fs-read=${path}`),

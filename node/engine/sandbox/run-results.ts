@@ -12,7 +12,7 @@ import { applyChanges } from "./list-changes.ts";
 import type { ReportMessage } from "./messages.ts";
 import { applySeriesChanges } from "./series-changes.ts";
 
-/** What one or several sandboxes have reported. The series are kept apart from the totals. */
+/** What one or several sandboxes have reported. The series are in `reported` and `all`, not inside the totals. */
 interface Results {
   readonly totals: Totals;
   readonly reported: readonly Series[];
@@ -66,7 +66,7 @@ export class RunResults {
     return totals.scenarios.reduce((sum, one) => sum + one.started - one.completed - one.interrupted, 0);
   }
 
-  /** Builds a snapshot with the points in `changed`. It has all points if `changed` is omitted or the run is `done`. */
+  /** Builds a snapshot with the intervals in `changed`, or with all of them if `changed` is omitted or the run is `done`. */
   snapshot(atMs: number, done: boolean, changed?: readonly Point[]): Snapshot {
     const { totals, reported, points } = this.#sum();
     return {

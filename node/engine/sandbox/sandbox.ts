@@ -11,12 +11,12 @@ import { restrictionsOf } from "./restrictions.ts";
 
 /** Files are sent in chunks of this size, so that they block neither lease renewals nor the main thread for long. */
 const CHUNK_BYTES = 1024 * 1024;
-/** A sandbox is killed after this long without a message. With less, an overloaded machine would kill it. */
+/** A sandbox is killed after this long without a message. A lower value would kill sandboxes on an overloaded machine. */
 const MAX_SILENT_SECONDS = 20;
 /** This much of a sandbox's stderr is kept to explain its death. */
 const MAX_STDERR_LENGTH = 4096;
 
-/** The agent and its sandboxes together stay below this share of the memory, so that the kernel need not kill one. */
+/** The agent and its sandboxes together use at most this fraction of the memory, to avoid the kernel's OOM killer. */
 const MEMORY_SHARE = 0.7;
 /** An idle sandbox needs about 100 MiB, so a lower limit would end every script. */
 const MIN_MEMORY_BYTES = 256 * 2 ** 20;
@@ -87,7 +87,7 @@ export class Sandbox {
   send(message: ToSandbox, files: Readonly<Record<string, Uint8Array | SharedArrayBuffer>> = {}): void {
     const missing = Object.entries(files).filter(([name]) => !this.#sentFiles.has(name));
     for (const [name] of missing) this.#sentFiles.add(name);
-    // Send at once if possible. If a message that removes a share were queued, a lease renewal could overtake it.
+    // Send at once if possible. If a message that takes load away were queued, a lease renewal could overtake it.
     if (missing.length + this.#queued === 0) return void this.sendNow(message);
     this.#queued++;
     this.#queue = this.#queue.then(async () => {

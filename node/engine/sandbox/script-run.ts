@@ -18,7 +18,7 @@ import type { EngineSandbox } from "./engine-sandbox.ts";
 import type { FromSandbox } from "./messages.ts";
 import { RunResults } from "./run-results.ts";
 
-/** The longest that a member's lease can last after an assignment, unless a later message renews it. */
+/** The longest that a sandbox may go on sending under its current lease, unless a later message renews the lease. */
 const MAX_LEASE_MS = 1000;
 
 export interface ScriptRunHost {
@@ -32,7 +32,7 @@ export interface ScriptRunHost {
 
 /** The load of the run, from its first assignment to its final report. */
 interface Load {
-  /** Its `segments` keep all past shares, because a restarted sandbox needs the share at each scenario's start. */
+  /** `segments` keeps this agent's past parts of the load too: a restarted sandbox needs those at each scenario's start. */
   assignment: Assignment;
   readonly inputs: RunInputs;
   readonly results: RunResults;
@@ -47,7 +47,7 @@ export class ScriptRun {
   #sandbox: EngineSandbox | null = null;
   #load: Load | null = null;
   #phases = 0;
-  /** True from `prepare` to `release`, while the sandbox is kept for whatever comes next. */
+  /** True from `prepare` to `release`. The sandbox then stays alive between the setup, the load and the teardown. */
   #isHeld = false;
   #isClosed = false;
 
@@ -75,7 +75,7 @@ export class ScriptRun {
       isAborted: false,
       restarts: new Restarts(),
     });
-    // A run that has begun keeps its start, as it does in the sandbox.
+    // A run that has begun ignores a changed start time. The engine in the sandbox applies the same rule.
     const hasBegun = this.#host.clock.nowMs() >= load.assignment.startAtMs;
     const { startAtMs } = hasBegun ? load.assignment : assignment;
     const segments = mergeSegments(load.assignment.segments, assignment.segments);

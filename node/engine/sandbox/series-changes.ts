@@ -1,5 +1,5 @@
-// Sends the series of a run to the agent again and again. A key is sent only once, a value only when it has changed, and
-// the sketches of requests stay packed. The receiver's unchanged series stay the same objects.
+// Sends successive versions of a run's series to the agent. A key is sent only once, a value only when it has changed,
+// and request histograms stay packed. At the receiver, unchanged series stay the same objects.
 
 import { packedSketch, textOf } from "../../metrics/packed-sketch.ts";
 import type { Requests, Series, SeriesKey, SeriesValue } from "../../metrics/series/series.ts";

@@ -58,7 +58,7 @@ export function timedOut(aborted: Exchange | null | undefined, startMs: number, 
     header: () => null,
     body: NO_BODY,
     startMs,
-    // Scripts time a request from `writtenMs`, so this makes the wait for a connection count too.
+    // Scripts time a request from `writtenMs`, so set it to the start to include the wait for a connection.
     writtenMs: startMs,
     firstByteMs: 0,
     endMs,

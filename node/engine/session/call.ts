@@ -1,4 +1,4 @@
-// Carries one request of a session at a time: through the gate, to the driver, and back to the recording and the caller.
+// Handles one request of a VU at a time: waits until load may be sent, calls the driver, and records the result.
 
 import { siteUrlOf } from "../../protocols/http/virtual-host.ts";
 import { monotonicMs } from "../base/clock.ts";
@@ -93,11 +93,11 @@ export class SessionCall implements Sink, Waiter, EvaluationSink {
     this.#isSent = true;
     this.#sentMs = nowMs;
     const call = operation.driver.send(request, this, nowMs);
-    // Do not store `call` if the request settled synchronously. This object is then idle or has the next request.
+    // Do not store `call` if the request settled synchronously: this object is then idle or has the next request.
     if (this.#isSent && this.#call === null) this.#call = call;
   }
 
-  /** Sends the request now that the gate has opened. */
+  /** Sends the request that was held back, now that the agent may send load again. */
   resume(): void {
     if (!this.isIdle) this.send(monotonicMs());
   }

@@ -1,4 +1,4 @@
-// What all sessions of one scenario share within a load thread.
+// What all VUs of one scenario share within a load thread.
 
 import type { Stripe } from "../../plan/schedule/stripe.ts";
 import type { Protocols } from "../../protocols/protocols.ts";
@@ -20,7 +20,7 @@ export interface SessionContext {
   readonly protocols: Protocols;
   readonly gate: Gate;
   readonly observer: Observer | null;
-  /** Only a run with `trace` has this. */
+  /** Set only if the plan has `trace`. */
   readonly tracer?: Tracer | undefined;
   /** Set only for scripts, because only a script's code can keep the thread from reading responses. */
   readonly readDelays?: ReadDelays;
@@ -34,7 +34,7 @@ export interface SessionContext {
     readonly clock: { nowMs(): number };
     /** Returns the part of the load that this thread has now. */
     stripe?(): Stripe;
-    /** Returns every stripe that this thread has owned in a past period of swarm time. Set only for scripts. */
+    /** Returns every part of the load that this thread has had in a past period of swarm time. Set only for scripts. */
     readonly stripesBetween?: ((fromMs: number, toMs: number) => readonly Stripe[]) | undefined;
   };
   /** Returns the index of the time series interval that contains a monotonic instant. */

@@ -1,4 +1,4 @@
-// The interface through which a session judges a response, whatever the checks and captures are written in.
+// The interface that runs a step's checks and captures on a response, whichever tool's syntax they are written in.
 
 import type { Exchange } from "../base/driver.ts";
 
@@ -7,7 +7,7 @@ export const NO_VALUE = "(absent)";
 
 /** Receives the result of each check and capture by its position. A capture that found nothing has the value null. */
 export interface EvaluationSink {
-  /** This is the code that sent the request. The checks of a flow read the variables of their iteration through it. */
+  /** The sender of the request. The checks of a plan's steps read their iteration's variables through it. */
   readonly caller?: object | null;
   onCheck(index: number, passed: boolean): void;
   /** `problem` says why there is no value, if the response does not simply lack it. */

@@ -12,19 +12,19 @@ import { bodyTextOf, shown } from "./sample.ts";
 
 type Kind = ErrorKind | IterationFailure | "test_fail" | "status" | "check" | "missing_capture";
 
-/** At most this many unmasked reasons are cached. More would cost memory, and would rarely be seen again. */
+/** At most this many unmasked reasons are cached. A higher value would spend memory on reasons that rarely recur. */
 const MAX_REMEMBERED_REASONS = 100;
 
 /** Actual values that are shown unmasked even for a check on a credential, because they reveal nothing. */
 const NO_SECRETS: ReadonlySet<string> = new Set([NO_VALUE, "null", "true", "false", '""']);
 
-/** These are the failures that share a status and a kind. */
+/** The failure series that have the same status and kind. */
 interface Cause {
   readonly status: number;
   readonly kind: Kind;
-  /** The slots are keyed by the reason before masking. */
+  /** Maps the reason before masking to its series' slot, the handle that `Recorder.intern` returned. */
   readonly slots: Map<string, number>;
-  /** These slots are keyed by the masked reason. */
+  /** Maps the masked reason to its series' slot. */
   readonly masked: Map<string, number>;
 }
 
@@ -58,7 +58,7 @@ export class StepFailures {
     if (this.#series.failure(slot)) this.#sample(slot, sample, null);
   }
 
-  /** Counts a failed check of a script, whose actual value is unknown, with the response as its sample. */
+  /** Counts a failed check of a script. The checked value is unknown, so the response is stored as the example. */
   scriptCheck(name: string, request: PreparedRequest, exchange: Exchange): void {
     const slot = this.#slotOf(exchange.status, "check", name, null);
     if (this.#count(slot, exchange)) this.#sample(slot, bodyTextOf(exchange), request);
@@ -82,13 +82,13 @@ export class StepFailures {
     if (this.#count(slot, exchange)) this.#sample(slot, bodyTextOf(exchange), request);
   }
 
-  /** Counts a failure, and returns true if it has no sample yet. */
+  /** Counts a failure, and returns true if no example text has been stored for it yet. */
   #count(slot: number, { traceId }: Exchange): boolean {
     if (traceId !== undefined) this.#series.setTraceId(slot, traceId);
     return this.#series.failure(slot);
   }
 
-  /** Stores `text` as the failure's sample. Empty text is skipped, so that a later response can provide the sample. */
+  /** Stores `text` as the example shown for a failure. Empty text is skipped, so that a later response can provide one. */
   #sample(slot: number, text: string, request: PreparedRequest | null): void {
     if (text !== "") this.#series.setSample(slot, shown(text, request, this.#series.mask));
   }

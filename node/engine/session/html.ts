@@ -11,7 +11,7 @@ interface Page {
   document: object | null;
 }
 
-/** Compiles a selector. The result returns the text or attribute of the first match, or with `wantsAll` of all. */
+/** Compiles a selector to a function that returns the first match's text or attribute, or a list if `wantsAll`. */
 export function compileSelector(
   { selector, attribute }: { readonly selector: string; readonly attribute?: string },
   wantsAll: boolean,

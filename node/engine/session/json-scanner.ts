@@ -1,10 +1,10 @@
 // Finds a value in the bytes of a JSON document (RFC 8259) without building the document. The whole document is still
 // validated, so the result is what `JSON.parse` would lead to.
 
-/** A scan takes a fifth of the time of parsing, so a caller that needs more values than this parses the document. */
+/** A scan takes a fifth of the time of `JSON.parse`, so a caller that needs more values than this should parse instead. */
 export const MAX_SCANS = 4;
 
-/** Larger documents are left to `JSON.parse`. Only the part of `TEXT` that was ever used takes physical memory. */
+/** Larger documents are left to `JSON.parse`. `TEXT` has this size, but its unused part takes no physical memory. */
 const MAX_SCANNED_BYTES = 4 * 1024 * 1024;
 /** Documents that are nested more deeply than this are left to `JSON.parse`. */
 const MAX_DEPTH = 1024;
@@ -95,7 +95,7 @@ function reach(steps: number, from: number, to: number, elements: number): numbe
   return to;
 }
 
-/** If a name occurs twice, the last one counts, as in `JSON.parse`. */
+/** Follows the path into an object. If a member name occurs twice, the last one counts, as in `JSON.parse`. */
 function followMember(from: number, path: readonly PathStep[], steps: number): number {
   const { name } = path[steps]!;
   let isFound = false;
@@ -196,7 +196,7 @@ function skipValue(from: number): number {
   }
 }
 
-/** Also skips the space around the colon, and passes INVALID on. */
+/** Skips a colon and the whitespace around it. Returns INVALID if `from` is INVALID or there is no colon. */
 function skipColon(from: number): number {
   if (from === INVALID) return INVALID;
   const at = skipSpace(from);
@@ -253,7 +253,7 @@ function skipNumber(from: number): number {
   return skipDigits(TEXT[at + 1] === PLUS || TEXT[at + 1] === MINUS ? at + 2 : at + 1);
 }
 
-/** There must be at least one digit. */
+/** Skips one or more digits. Returns INVALID if there is none. */
 function skipDigits(from: number): number {
   let at = from;
   while ((TEXT[at]! ^ ZERO) < 10) at++;

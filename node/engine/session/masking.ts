@@ -57,7 +57,7 @@ function maskMembers(text: string): string {
   return masked + text.slice(end);
 }
 
-/** Returns the credentials of a request in each spelling that a target may echo, the longest first. */
+/** Returns the credentials of a request in every encoding that a target may echo, the longest first. */
 function secretsOf(request: PreparedRequest): string[] {
   const { headers, path, message } = withCredentials(request);
   const body =

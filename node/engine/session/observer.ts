@@ -1,4 +1,4 @@
-// An observer sees everything that a session does. `loadswarm debug` prints from one, and load runs have none.
+// An observer sees every request, response and check of a VU. `loadswarm debug` prints from one; load runs have none.
 
 import type { ErrorKind } from "../../metrics/results.ts";
 import type { Protocol } from "../../plan/types.ts";
@@ -25,11 +25,11 @@ export interface Observer {
   /** The value is null if the capture found nothing. */
   onCapture(variable: string, value: string | null, problem?: string | null): void;
   onThink(durationMs: number): void;
-  /** An iteration of a flow has ended as failed at this step. */
+  /** Called when an iteration of a plan's steps has failed and ended at `step`. */
   onFailed?(step: string, reason: string): void;
 }
 
-/** Returns the request with the headers that the driver will add from its jar, its signer and its trace. */
+/** Returns the request with the headers that the driver will add: cookies, signatures and `traceparent`. */
 export function withCredentials(request: PreparedRequest): PreparedRequest {
   const cookie = request.cookies?.headerFor(siteUrlOf(request)) ?? null;
   const added = [

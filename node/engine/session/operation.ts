@@ -1,5 +1,5 @@
-// An operation stands for all requests that share a driver, checks and tags. It records them, and remembers the slots
-// of its series so that the hot path looks up nothing by name.
+// An operation stands for all requests that share a driver, checks and tags. It records them, and caches the handles
+// (slots) of its metric series so that the hot path looks up nothing by name.
 
 import type { ErrorKind } from "../../metrics/results.ts";
 import { CHECKS, REQUESTS, type Tag } from "../../metrics/series/series.ts";
@@ -31,14 +31,14 @@ export class Operation implements ObservedStep {
   /** This is false if there is no check and no capture. */
   readonly isEvaluated: boolean;
   /**
-   * If the target closes an idle connection without reading the request, the iteration is interrupted, the request is
-   * sent once more, or it fails like any other.
+   * What to do if the target closes an idle connection without reading the request: interrupt the iteration, send the
+   * request once more, or count it as an ordinary failure.
    */
   readonly ifUnread: "interrupt" | "resend" | "fail" = "interrupt";
   protected readonly context: SessionContext;
   protected readonly failures: StepFailures;
   protected readonly tags: readonly Tag[];
-  /** These are pairs of an outcome (see `#slotOf`) and its slot. A step sees only a few outcomes. */
+  /** A flat list of pairs: an outcome (see `#slotOf`) and the handle of its series. A step sees only a few outcomes. */
   readonly #slots: number[] = [];
   readonly #checkSlots: number[] = [];
   #series: NamedSeries | null = null;
@@ -130,7 +130,7 @@ export class Operation implements ObservedStep {
     return slot;
   }
 
-  /** Checks are always recorded in order, so the list of their slots has no holes. */
+  /** Returns the handle of a check's series. Checks are always recorded in order, so `#checkSlots` has no holes. */
   #checkSlotOf(index: number): number {
     if (index < this.#checkSlots.length) return this.#checkSlots[index]!;
     const tags = reservedTags({ check: this.evaluation.checks[index]!.name });

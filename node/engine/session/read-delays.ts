@@ -7,7 +7,7 @@ import { monotonicMs } from "../base/clock.ts";
 import type { Exchange } from "../base/driver.ts";
 import type { Recorder } from "../recording/recorder.ts";
 
-/** A busy thread records at this interval that its event loop still turns. A shorter interval would gain little. */
+/** A busy thread notes at this interval that its event loop is not blocked. A shorter interval would gain little. */
 const TICK_MS = 5;
 /** The event loop's idle time is read at most once in this time, which keeps the cost low on a busy thread. */
 const LOOK_UP_MS = 1;
@@ -54,7 +54,7 @@ export function noteWork(nowMs: number): void {
   const sleptMs = idleTime - idleMs;
   lookedAtMs = nowMs;
   idleMs = idleTime;
-  // Over a longer period, require more sleep. A brief sleep may have been followed by a long computation.
+  // If the last check was long ago, require more idle time: a brief sleep may have preceded a long computation.
   const hasJustSlept = sleptMs > (elapsedMs < TICK_MS ? 0 : LOOK_UP_MS);
   if (!hasJustSlept) timer ??= setTimeout(onTimer, Math.max(1, Math.ceil(tickAtMs + TICK_MS - nowMs))).unref();
   else if (nowMs - tickAtMs >= TICK_MS) {

@@ -22,7 +22,7 @@ export interface Iteration extends Bagged {
 export interface Runner {
   /** If true, a VU that is ramped down keeps its state and its connections, because it may be ramped up again. */
   readonly keepsIdleVus?: boolean;
-  /** A runner whose VUs outlast a scenario says in which thread each one runs. */
+  /** Decides which thread runs each VU. It is set by a runner whose VUs are reused across scenarios. */
   readonly placement?: VuPlacement;
   /** Returns iteration `k` of the scenario, which reads the data row `row`. The VU must not be running another. */
   iterationOf(k: number, vu: number, row: number, onEnd: OnEnded): Iteration;

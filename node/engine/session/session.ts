@@ -1,5 +1,5 @@
-// A session is the only way for a VU to send. It checks the target and the lease, keeps the cookies and the calls in
-// flight, and records what happens.
+// A session is the only way for a VU to send. It checks the target and the agent's permission to send (the lease),
+// keeps the cookies and the requests in flight, and records what happens.
 
 import type { ErrorKind } from "../../metrics/results.ts";
 import { CookieJar } from "../../protocols/http/cookies.ts";
@@ -37,8 +37,8 @@ export class Session implements CallOwner {
   /** This is the intended start of the iteration. It is NaN in the closed model, which has no schedule. */
   #intendedMs = Number.NaN;
   /**
-   * This is true until the iteration has sent or paused. Only the first request has a scheduled time, and each later
-   * one is due when it is sent. The executor has checked the lease for a request at the very start of the iteration.
+   * True until the iteration has sent a request or paused. Only the first request has a scheduled time; later ones are
+   * due when sent. A request at the very start skips the lease check, because the executor has just done it.
    */
   #isFirstRequest = false;
 
@@ -75,19 +75,19 @@ export class Session implements CallOwner {
     return nowMs;
   }
 
-  /** Notes that the VU thinks for a while, so that its next request is not taken for the start of the iteration. */
+  /** Notes a think time, so that the latency of the VU's next request is not measured from the iteration's start. */
   think(durationMs: number): void {
     this.#isFirstRequest = false;
     pulse();
     this.context.observer?.onThink(durationMs);
   }
 
-  /** Notes any other kind of wait, so that the VU's next request is not taken for the start of the iteration. */
+  /** Notes a wait other than think time, so that the next request's latency is not measured from the iteration's start. */
   noteWait(): void {
     this.#isFirstRequest = false;
   }
 
-  /** Sends a request as soon as the lease allows it. `caller` may be called back before this method returns. */
+  /** Sends a request as soon as the agent may send load. `caller` may be called back before this method returns. */
   send(operation: Operation, request: PreparedRequest, caller: Caller, nowMs: number): void {
     if (!this.context.targets.has(request.origin)) {
       this.refuse(operation, outsideTargets(request.origin), nowMs);
@@ -156,7 +156,7 @@ export class Session implements CallOwner {
   }
 }
 
-/** `URL.origin` is "null" for every scheme that is not a web scheme. */
+/** Explains why a request to `origin` is not sent. `URL.origin` is "null" for every scheme that is not a web scheme. */
 function outsideTargets(origin: string): Unsendable {
   const reason = origin === "null" ? "the URL is not a valid HTTP URL" : `${origin} is not a target of the plan`;
   return { kind: "blocked", reason: `not sent: ${reason}` };

@@ -6,7 +6,7 @@ import type { Plan } from "../../plan/types.ts";
 import type { Exchange, PreparedRequest } from "../base/driver.ts";
 import type { Recorder } from "../recording/recorder.ts";
 
-/** The value has a version, a trace id, a parent id and flags, of which the lowest bit means sampled. */
+/** Matches a `traceparent` header: version, trace id, parent id and flags. The lowest flag bit means sampled. */
 const TRACEPARENT = /^(?!ff)[\da-f]{2}-(?!0{32})([\da-f]{32})-(?!0{16})[\da-f]{16}-[\da-f]([\da-f])(?:-|$)/;
 const HEADER = "traceparent";
 const VALUE_LENGTH = 55;

@@ -14,7 +14,7 @@ export interface XmlDocument {
 
 interface Page {
   readonly text: string;
-  /** This is null until the text has been parsed, and false if it is not XML that we read. */
+  /** Null until the text has been parsed, and false if it is not well-formed XML or was rejected. */
   xml: XmlDocument | false | null;
   problem: string | null;
 }
@@ -25,7 +25,7 @@ const MAX_NODES = 50_000;
 /** Matches CDATA, comments and processing instructions. An unclosed one runs to the end, to keep the search linear. */
 const UNPARSED = /<!\[CDATA\[(.*?)(?:(\]\]>)|$)|<!--.*?(?:-->|$)|<\?.*?(?:\?>|$)/gs;
 
-/** Compiles an XPath. The result returns the text of the first matching node, or with `wantsAll` those of all. */
+/** Compiles an XPath to a function that returns the text of the first matching node, or a list if `wantsAll`. */
 export function compileXPath(path: string, wantsAll: boolean): (page: Page) => unknown {
   const query = valid(parseXPath(path));
   return (page) => {

@@ -8,8 +8,8 @@ import { Recorder } from "../recording/recorder.ts";
 import { reservedTags, seriesKey } from "../session/keys.ts";
 
 /**
- * Balances the ledger of a thread that has exited, and records the crash as a failure. In a script, each iteration that
- * the thread had in flight is a failure too.
+ * Makes the iteration counts of an exited thread add up, and records the crash as a failure. In a script, each
+ * iteration that the thread had in flight is a failure too.
  */
 export function countCrash(plan: Plan, arena: Arena, memory: ArenaMemory, why: string): LogLine {
   const before = arena.totals().scenarios;

@@ -5,13 +5,13 @@
 import { getHeapSpaceStatistics, setFlagsFromString } from "node:v8";
 import vm from "node:vm";
 
-/** The time between collections, so shorter runs never pay for one. A longer interval lets more garbage pile up. */
+/** The time between forced collections. Shorter runs never have one. A higher value would let more garbage pile up. */
 const INTERVAL_MS = 30_000;
-/** Shrinking a main thread's heap takes at most this share of its time, so a large heap is shrunk less often. */
+/** Shrinking a main thread's heap takes at most this fraction of its time, so a large heap is shrunk less often. */
 const MAX_PAUSED_SHARE = 1 / 200;
 /**
- * A larger old generation is left to V8's incremental collector. On a busy machine, a forced collection could take
- * nearly a second, which would delay the lease renewal and stop the load threads.
+ * An old generation above this size is left to V8's incremental collector. On a busy machine, a forced collection could
+ * take nearly a second, which would delay renewing the agent's lease and so stop the load threads.
  */
 const MAX_SHRUNK_BYTES = 48 * 2 ** 20;
 

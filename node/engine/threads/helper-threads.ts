@@ -4,11 +4,11 @@ import { readdirSync, readFileSync } from "node:fs";
 import { getPriority, setPriority } from "node:os";
 
 /**
- * The helper threads' nice value is raised by this much, which needs no privilege. With 0, the four helpers take four
- * fifths of a shared core from a load thread while a run's code is compiled, and arrivals are dropped in the first
- * second. With 10 or more, a load thread that waits for a helper during garbage collection stalls while other threads
- * keep the cores busy. With two saturated threads on two cores, the longest measured stalls were 12 to 20 ms with 5, 31
- * to 144 ms with 10, and 470 ms with 19.
+ * The helper threads' nice value is raised by this much, which needs no privilege. A value of 0 would let the four
+ * helpers take four fifths of a shared core from a load thread while code is compiled, so iterations would be dropped
+ * in the first second. A value of 10 or more would stall a load thread that waits for a helper during garbage
+ * collection while the cores are busy. With two saturated threads on two cores, the longest measured stalls were 12 to
+ * 20 ms at a value of 5, 31 to 144 ms at 10, and 470 ms at 19.
  */
 export const NICE_INCREMENT = 5;
 

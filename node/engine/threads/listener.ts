@@ -13,11 +13,11 @@ export interface EngineListener {
   onAbort?(run: string, reason: string, isException?: boolean): void;
   /** Reports that a locustfile has ended its run as planned. This agent is already stopping its users. */
   onQuit?(run: string): void;
-  /** Receives masked lines of a run and of its phases, at a limited rate. */
+  /** Receives a run's log lines, including those of setup and teardown, with secrets masked and at a limited rate. */
   onLog?(run: string, lines: readonly LogLine[]): void;
   /** Receives the samples of a run whose inputs ask for them, before its final report or the result of its phase. */
   onSamples?(run: string, batch: SampleBatch): void;
-  /** Reports that a sandbox may still send load for a share that this agent has lost, until `released` resolves. */
+  /** Reports that until `released` resolves, a sandbox may still send load that is no longer assigned to this agent. */
   onReleasing?(released: Promise<unknown>): void;
   /** Reports that a thread crashed or that a plan cannot be executed in full. The engine keeps running. */
   onError(error: Error): void;

@@ -11,8 +11,8 @@ import { maskOf } from "../recording/secret-mask.ts";
 const LEFT_OUT_INTERVAL_MS = 1000;
 
 /**
- * Higher limits apply if a script's console goes to a file, because scripts often export data that way. With even more
- * lines, the core would drop some between two polls by the CLI.
+ * Higher limits apply if a script's console goes to a file, because scripts often export data that way. Still higher
+ * limits would make the agent drop lines between two polls by the CLI.
  */
 const TO_FILE = { burst: 2000, perSecond: 500 };
 const USUAL = { burst: MAX_LOG_BURST_LINES, perSecond: MAX_LOG_LINES_PER_SECOND };
@@ -80,7 +80,7 @@ export class RunLog {
     this.#limiter.leaveOut(lines);
   }
 
-  /** Adds a line of the engine's own, which is never left out. */
+  /** Adds a line from the engine itself, which bypasses the rate limit. */
   say(line: LogLine): void {
     if (this.#batch.push(line) === 1) setImmediate(() => this.#deliver());
   }
@@ -112,7 +112,7 @@ export function cleanerOf(secrets: RunInputs["secrets"]): (text: string) => stri
   };
 }
 
-/** Returns the log of code that runs outside a run. Disposing of it reports the lines that were left out. */
+/** Returns a rate-limited log function for code outside a run. Disposing of it reports how many lines were left out. */
 export function limitedLog(
   secrets: RunInputs["secrets"],
   show: (line: LogLine) => void,

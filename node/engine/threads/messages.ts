@@ -19,7 +19,7 @@ export interface WorkerSettings {
   /** The shared memory that holds the current swarm time offset and lease (clock.ts). */
   readonly clock: SharedArrayBuffer;
   readonly guard: GuardPolicy;
-  /** If true, the thread runs scripts instead of flows. */
+  /** If true, the thread runs JavaScript tests instead of a plan's steps. */
   readonly runsScripts?: boolean;
   /** The index of this thread among the agent's load threads. */
   readonly index: number;
@@ -41,15 +41,15 @@ export interface StartMessage {
   readonly startAtMs: number;
   readonly endAtMs: number;
   readonly graceMs?: number | undefined;
-  /** The shares of this worker over time. */
+  /** This thread's part of the load over time. Each segment gives a part and the time from which it applies. */
   readonly segments: readonly Segment[];
-  /** For each scenario, the stripe that this worker owns when the scenario starts. */
+  /** For each scenario, the part of the load that this thread owns when the scenario starts. */
   readonly assigned: readonly Stripe[];
-  /** For each scenario, the time before which arrivals are already handled or do not belong to this worker. */
+  /** For each scenario, the time before which scheduled iterations are already handled or belong to another thread. */
   readonly fromMs: readonly number[];
-  /** True if no other thread or process has had this worker's share of the run. */
+  /** True if no other thread or process has run this thread's part of the load before. */
   readonly isFirst?: boolean;
-  /** The index of this thread, and the memory of each of the agent's range tables, in the order of `poolsOf`. */
+  /** This thread's index, and the shared tables of the iteration and row numbers that the agent owns, in `poolsOf` order. */
   readonly thread: number;
   readonly ranges: readonly SharedArrayBuffer[];
   readonly factors?: readonly Factor[] | undefined;
@@ -60,7 +60,7 @@ export interface StartMessage {
   readonly memory: ArenaMemory;
 }
 
-/** Updates the end, rate or share of a run that the worker already has. */
+/** Updates a running run in the worker: its end, its rate, or the worker's part of the load. */
 export interface RetargetMessage {
   readonly kind: "retarget";
   readonly run: string;
@@ -72,14 +72,14 @@ export interface RetargetMessage {
   readonly late?: LateOrders | undefined;
 }
 
-/** Passes late arrivals from a worker that cannot make them up, or to the worker that should. */
+/** Carries overdue iterations from a worker that cannot start them, or to the worker that should. */
 export interface LateMessage {
   readonly kind: "late";
   readonly run: string;
   readonly arrivals: readonly LateArrival[];
 }
 
-/** Wakes a worker after swarm time has shifted, because its next arrival may now be due earlier. */
+/** Wakes a worker after swarm time has shifted, because its next iteration may now be due earlier. */
 export interface WakeMessage {
   readonly kind: "wake";
 }
@@ -94,13 +94,11 @@ export interface PreloadMessage {
 
 export type ToWorker = PreloadMessage | StartMessage | RetargetMessage | LateMessage | WakeMessage;
 
-/**
- * Reports that the worker has finished a run: nothing is in flight, nothing more will start, and the arena is final.
- */
+/** Reports that the worker has finished a run: nothing is in flight, nothing more will start, and its counts are final. */
 export interface FinishedMessage {
   readonly kind: "finished";
   readonly run: string;
-  /** How many late arrivals the worker received before it finished. It ignores any that arrive afterwards. */
+  /** How many overdue iterations were handed to the worker before it finished. It ignores any that arrive afterwards. */
   readonly adopted: number;
 }
 

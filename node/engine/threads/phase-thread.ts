@@ -1,4 +1,4 @@
-// The thread that runs one setup or teardown and records its requests in an arena (phase.ts).
+// The thread that runs one setup or teardown and records its requests in shared memory (phase.ts).
 
 import { flushCompileCache } from "node:module";
 import { parentPort, workerData } from "node:worker_threads";

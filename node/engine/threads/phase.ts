@@ -27,7 +27,7 @@ export function failedPhase(error: string): PhaseResult {
   return { outcome: "failed", data: null, error, series: [] };
 }
 
-/** Never rejects. What the phase recorded is returned even if it failed or timed out. */
+/** Runs the setup or teardown, and never rejects. Its metrics are returned even if it failed or timed out. */
 export async function runPhaseInThread(job: PhaseJob, options: PhaseOptions): Promise<PhaseResult> {
   const memory = allocateArena(shapeOf(job.plan));
   const workerData: PhaseSettings = { ...job, isPhase: true, guard: options.guard, memory };

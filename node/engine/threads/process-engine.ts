@@ -30,7 +30,7 @@ export interface ProcessEngine {
   /** Frees what `prepare` has started, as soon as the run's load and phases have ended. */
   release(run: string): void;
   assign(assignment: Assignment, inputs: RunInputs): void;
-  /** Never rejects. */
+  /** Runs the setup or teardown. Never rejects: an error gives a failed result. */
   runPhase(job: PhaseJob, signal: AbortSignal): Promise<PhaseResult>;
   /** Passes the agent's lease and swarm time on to the processes. */
   sendClock(): void;
@@ -68,7 +68,7 @@ export interface ToolEngineOptions extends EngineListener {
   gather?(run: string): Promise<object>;
   /** Exchanges the values that the processes of a run share across the swarm. Never rejects. */
   share?(run: string, request: ValuesRequest): Promise<ValuesResponse>;
-  /** Returns null if the processes of the run exchange no messages with a command. */
+  /** Returns the queue of messages between the run's processes and the CLI, or null if they exchange none. */
   mailboxOf?(run: string): Mailbox | null;
 }
 

@@ -37,12 +37,12 @@ export interface RunDeps {
   readonly protocols: Protocols;
   readonly worker: WorkerLoad;
   readonly clock: SharedClock;
-  /** Schedules a turn as soon as possible. */
+  /** Schedules a call of `turn` as soon as possible. */
   wake(): void;
   notify(notice: Notice): void;
   /** Tells the main thread that a run has used up the iteration numbers that the agent has reserved so far. */
   onLimited?(run: string): void;
-  /** Passes late arrivals to the main thread, so that another thread or agent can start them. */
+  /** Passes overdue iterations to the main thread, so that another thread or agent can start them. */
   onReleased?(message: LateMessage): void;
   readonly runners: Runners;
 }
@@ -66,11 +66,11 @@ export class RunLoad {
   readonly #gate: Gate;
   readonly #resources: ThreadResources;
   readonly #parts: readonly Part[];
-  /** True if the lease had lapsed in the latest turn. */
+  /** True if the lease, the agent's permission to send load, had expired at the latest call of `turn`. */
   #lapsed = false;
-  /** The swarm time of the latest turn. The thread knows its share for certain only up to then. */
+  /** The swarm time of the latest call of `turn`. The thread's part of the load is certain only up to then. */
   #turnMs = Number.NEGATIVE_INFINITY;
-  /** The number of late arrivals that this thread has taken over from other threads or agents. */
+  /** The number of overdue iterations that this thread has taken over from other threads or agents. */
   adopted = 0;
 
   /** `preloaded` holds the resources with which the thread has already loaded the run's script. */
@@ -106,14 +106,14 @@ export class RunLoad {
     return this.#start.startAtMs;
   }
 
-  /** True if the run's turns are timed by the pacer thread (`precision: high`). */
+  /** True if the plan has `precision: high`, so that a separate timer thread decides when `turn` is called. */
   get isPrecise(): boolean {
     return this.#start.plan.precision === "high";
   }
 
   /** Starts due iterations and interrupts those past their graceful stop. Returns true if more are already due. */
   turn(nowMs: number): boolean {
-    // The starts of a turn are divided among the scenarios, so that one that is behind does not starve the rest.
+    // Divide the limit on starts among the scenarios, so that a scenario that is behind does not starve the rest.
     const limit = Math.max(1, Math.floor(MAX_STARTS_PER_TURN / this.#parts.length));
     const lease = this.#lease();
     this.#lapsed = nowMs > lease.untilMs;
@@ -165,7 +165,7 @@ export class RunLoad {
     });
   }
 
-  /** Takes over late arrivals from another owner. */
+  /** Takes over overdue iterations from another thread or agent. */
   adopt(arrivals: readonly LateArrival[], nowMs: number): void {
     this.adopted += arrivals.length;
     for (const { scenario, k } of arrivals) {
@@ -179,7 +179,7 @@ export class RunLoad {
     for (const { inFlight } of this.#parts) inFlight.interrupt(() => true);
   }
 
-  /** Reports what is left of the log. The thread calls this before it says that the run has finished. */
+  /** Flushes the log and the samples. The thread calls this before it reports that the run has finished. */
   close(): void {
     this.#resources.flush();
     if (this.#arena instanceof SamplingArena) this.#arena.close();
@@ -235,7 +235,7 @@ export class RunLoad {
     return { load, inFlight, meter, ownership, deal, span };
   }
 
-  /** Returns a lookup of past stripes. A replacement thread reports none for the time before it started. */
+  /** Returns a lookup of this thread's past parts of the load. A replacement thread reports none before its start. */
   #historyOf(ownership: NonNullable<Part["ownership"]>): (fromMs: number, toMs: number) => Stripe[] {
     const knownFromMs = this.#start.isFirst === true ? Number.NEGATIVE_INFINITY : this.#deps.clock.nowMs();
     return (fromMs, toMs) => (fromMs < knownFromMs ? [{ low: 0, width: 0 }] : ownership.stripesBetween(fromMs, toMs));

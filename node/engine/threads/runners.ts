@@ -22,8 +22,8 @@ export interface Runtime {
   runnersOf(plan: Plan, skipsThinking?: boolean): RunnerFactory;
   /** Runs setup or teardown. It may be omitted if the tool's plans have neither. */
   readonly runPhase?: PhaseRunner;
-  /** Is called in the main thread before any load thread gets the plan, and throws if it cannot be run. */
+  /** Called in the main thread before any load thread gets the plan. Throws if the plan cannot be run. */
   check?(plan: Plan): unknown;
-  /** Is called in each load thread, so that the first iteration waits for no module. */
+  /** Called in each load thread before the run, so that the first iteration need not wait for modules to load. */
   preload?(plan: Plan, protocols: Protocols): void;
 }

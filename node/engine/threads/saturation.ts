@@ -5,8 +5,8 @@ import type { WorkerLoad } from "../executors/scenario.ts";
 
 const SAMPLE_MS = 1000;
 /**
- * A thread is saturated after this many consecutive samples without idle time. With 1, a single stall or JIT
- * compilation at the start of a run would count. With more, a saturated agent would hand over its share later.
+ * A thread is saturated after this many consecutive samples without idle time. A value of 1 would count a single stall
+ * or JIT compilation at the start of a run. A higher value would delay moving load off a saturated agent.
  */
 const MIN_BUSY_SAMPLES = 2;
 

@@ -5,10 +5,10 @@ import { MessageChannel, type MessagePort, Worker } from "node:worker_threads";
 import type { WorkerSettings } from "./messages.ts";
 
 /**
- * The size of a load thread's young generation in MB, which is three times a semi-space of 4 MB. A request's garbage is
- * dead a thousand requests later, so this suffices. By default V8 gradually grows a semi-space to 16 MB, so a thread
- * appears to leak for its first 15 minutes and holds 25 MB more. With a smaller value, the objects of requests in
- * flight would be copied twice.
+ * The size of a load thread's young generation in MB, which is three times a semi-space of 4 MB. This suffices because
+ * a request's objects are garbage a thousand requests later. By default V8 gradually grows a semi-space to 16 MB, so a
+ * thread appears to leak for its first 15 minutes and holds 25 MB more. A lower value would make V8 copy the objects of
+ * requests in flight twice.
  */
 const YOUNG_GENERATION_MB = 12;
 

@@ -1,4 +1,4 @@
-// Builds the context for code that sends outside the schedule of a run, and so needs no lease.
+// Builds the context for code that sends outside a run's schedule, such as setup. It needs no lease from the swarm.
 
 import type { Plan } from "../../plan/types.ts";
 import { Protocols } from "../../protocols/protocols.ts";
@@ -19,7 +19,7 @@ export interface StandaloneOptions {
   readonly resources: RunResources;
   readonly scenario?: number;
   readonly observer?: Observer;
-  /** The arena to record into. By default, a plain `Arena` is created over `memory`. */
+  /** The counters to record into. By default, a plain `Arena` is created over `memory`. */
   readonly arena?: Arena | undefined;
 }
 

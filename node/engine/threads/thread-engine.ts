@@ -29,7 +29,7 @@ export interface ThreadEngineOptions extends EngineListener {
   readonly clockBaseMs: number;
   readonly clock: SharedClock;
   readonly guard: GuardPolicy;
-  /** If true, the threads run scripts instead of flows. Only a sandbox sets this. */
+  /** If true, the threads run JavaScript tests instead of a plan's steps. Only a sandbox sets this. */
   readonly runsScripts: boolean;
   /** Throws if the threads could not execute the plan. */
   compile?(plan: Plan): unknown;
@@ -43,7 +43,7 @@ export interface Beginning {
 }
 
 const REPORT_INTERVAL_MS = 1000;
-/** A sample is taken this long after its second has ended, so that the workers have finished counting that second. */
+/** The counters are read this long after each second has ended, so that the workers have finished counting it. */
 const SAMPLE_DELAY_MS = 5;
 /**
  * Each agent delays its reports by a fixed offset within this range. Simultaneous reports briefly occupy all cores of a
@@ -57,8 +57,8 @@ const REPORT_SPREAD_MS = 900;
 const MIN_DIAGNOSED_MS = 500;
 
 /**
- * If a run reaches this agent at most this late, its first arrivals are still sent or counted as dropped. With less, a
- * busy machine would lose them. With several seconds, the assignment's segments would not reach back far enough.
+ * If a run reaches this agent at most this late, its first iterations are still started or counted as dropped. A lower
+ * value would lose them on a busy machine. Several seconds would reach back beyond what the assignment covers.
  */
 const FRESH_START_MS = 250;
 
@@ -70,25 +70,25 @@ interface Part {
   readonly memory: ArenaMemory;
   readonly fromMs: readonly number[];
   finished: boolean;
-  /** The late arrivals that the thread has been sent since it last started the run. */
+  /** The overdue iterations that have been handed to the thread since it last started the run. */
   late: Range[];
 }
 
 interface Run {
   assignment: Assignment;
-  /** Every share that this agent has had in the run, including those that assignments no longer list. */
+  /** Every part of the load that this agent has had in the run, including old ones that assignments no longer list. */
   shares: readonly Segment[];
-  /** The segments that each thread was last given. */
+  /** The division of this agent's load among its threads, as it was last sent to them. */
   threadShares: ThreadShares;
   readonly report: RunReport;
   readonly ranges: RunRanges;
   readonly beginning: Beginning;
-  /** The fixed iterations of scenarios that started before this swarm time are not run. */
+  /** When a restarted process resumed the run, in swarm time. Fixed iterations of earlier scenarios are not run again. */
   readonly resumedAtMs: number;
   readonly log: RunLog;
   /** The swarm time at which the code of the run aborted it on this agent, or null. */
   abortedAtMs: number | null;
-  /** The parts are indexed by load thread. */
+  /** The state of the run in each load thread, by thread index. */
   readonly parts: Part[];
   timer: NodeJS.Timeout | null;
   /** The swarm time at which the threads were last diagnosed. */
@@ -106,7 +106,7 @@ export class ThreadEngine {
   readonly #preloading: readonly PromiseWithResolvers<void>[][];
   #closed = false;
 
-  /** No thread starts until a run is assigned, and no load is sent until there is a lease. */
+  /** No thread starts until a run is assigned, and no load is sent until the agent has a lease from the swarm. */
   constructor(options: ThreadEngineOptions, spawn: SpawnWorker = spawnThread) {
     this.#options = options;
     this.#clock = options.clock;
@@ -155,7 +155,7 @@ export class ThreadEngine {
     await Promise.all(loading);
   }
 
-  /** Starts a run, or updates the shares, rate and end of one that is known. A finished run must not be assigned. */
+  /** Starts a run, or updates a known run's rate, end and part of the load. A finished run must not be assigned. */
   assign(a: Assignment, beginning: Beginning): void {
     if (this.#closed) return;
     const run = this.#runs.get(a.run);
@@ -173,7 +173,7 @@ export class ThreadEngine {
     run.assignment = { ...run.assignment, endAtMs, graceMs, segments, factors, ranges: a.ranges };
     const isAwaited = a.ranges !== undefined && run.ranges.apply(a.ranges);
     run.shares = mergeSegments(run.shares, a.segments);
-    // Only arrivals could be sent twice. VUs would merely move to another thread a second time.
+    // Delay rebalancing the threads only for arrival rates, where it could start an iteration twice. VUs just move.
     const hasArrivals = run.assignment.plan.scenarios.some(({ executor }) => "curve" in executor);
     const keptUntilMs = hasArrivals ? this.#now() + LEASE_RENEWAL_MS : Number.NEGATIVE_INFINITY;
     run.threadShares = threadShares(segments, this.#threads.count, run.threadShares, keptUntilMs);
@@ -194,7 +194,7 @@ export class ThreadEngine {
     if (isAwaited || isIdle(run)) setImmediate(() => this.#reportNow(run, isAwaited));
   }
 
-  /** The threads computed their sleep times with the old offset of swarm time, so they must be woken when it changes. */
+  /** Wakes the threads after the offset of swarm time has changed, since they computed their sleep with the old one. */
   wake(): void {
     if (this.#runs.size > 0)
       for (let index = 0; index < this.#threads.count; index++) this.#threads.post(index, { kind: "wake" });
@@ -319,9 +319,7 @@ export class ThreadEngine {
     });
   }
 
-  /**
-   * Returns a thread's part of the agent's shares: the current segments, and its stripe at the start of each scenario.
-   */
+  /** Returns one thread's part of the agent's load: over time (`segments`), and at each scenario's start (`assigned`). */
   #sharesOf(index: number, run: Run): { readonly segments: readonly Segment[]; readonly assigned: Stripe[] } {
     const { plan, startAtMs } = run.assignment;
     const weights = new Array<number>(this.#threads.count).fill(1);
@@ -334,7 +332,7 @@ export class ThreadEngine {
     };
   }
 
-  /** Passes each late arrival from the core to the thread that owns its VU, or else to any unfinished thread. */
+  /** Passes each overdue iteration from another owner to the thread that runs its VU, or else to an unfinished thread. */
   #passLate(run: Run): void {
     const late = run.ranges.takeLate();
     if (late.length === 0) return;
@@ -353,8 +351,8 @@ export class ThreadEngine {
   }
 
   /**
-   * Queues late arrivals for the core. Only an agent that is leaving reports them at once. Otherwise an arrival would
-   * bounce back and forth rapidly for as long as the core and the threads disagree on its owner.
+   * Queues overdue iterations that a thread gave up, for the core to reassign. Only a leaving agent reports them at
+   * once. Otherwise one would bounce back and forth for as long as the core and the threads disagree on its owner.
    */
   #released({ run: id, arrivals }: LateMessage): void {
     const run = this.#runs.get(id);
@@ -413,8 +411,8 @@ export class ThreadEngine {
   }
 
   /**
-   * Handles a crashed thread. Its counts are kept, and its replacement continues in the same arena from the first
-   * arrival that was not handled.
+   * Handles a crashed thread. Its counts are kept, and its replacement continues with the same counters from the first
+   * scheduled iteration that was not handled.
    */
   #crashed(index: number, why: string): void {
     for (const { reject } of this.#preloading[index]!.splice(0)) reject(new Error(why));
@@ -426,9 +424,9 @@ export class ThreadEngine {
       const { plan } = run.assignment;
       const line = countCrash(plan, arena, memory, why);
       if (plan.hasCode) run.log.say(line);
-      // The resume time is the rounded time of the next arrival, so half a microsecond is subtracted; a worker's
-      // arrivals are further apart than that. The time is capped at now because it was computed for the old share, and
-      // under a new share other arrivals may be due earlier.
+      // The resume time is when the next iteration is due, but rounded, so subtract half a microsecond; a thread's
+      // iterations are further apart than that. Cap the time at now, because if the load has been redistributed since,
+      // other iterations may be due earlier.
       const fromMs = part.fromMs.map((before, i) => Math.max(before, Math.min(arena.resumeAtMs(i) - 0.0005, nowMs)));
       // The replacement thread writes its own resume time. If it crashes before that, `fromMs` stays unchanged.
       fromMs.forEach((_, i) => arena.setResumeAtMs(i, 0));
@@ -436,7 +434,7 @@ export class ThreadEngine {
     }
   }
 
-  /** Schedules a sample at the end of each second, and a report after this agent's offset into the next second. */
+  /** Schedules reading the counters at the end of each second, and a report `#reportOffsetMs` after that. */
   #scheduleReport(run: Run): void {
     const { startAtMs } = run.assignment;
     const second = Math.max(1, Math.floor((this.#now() - SAMPLE_DELAY_MS - startAtMs) / REPORT_INTERVAL_MS) + 1);
@@ -445,7 +443,7 @@ export class ThreadEngine {
     const waitMs = Math.min(86_400_000, dueMs + SAMPLE_DELAY_MS - this.#now());
     run.timer = setTimeout(() => {
       if (this.#now() < dueMs) return this.#scheduleReport(run);
-      // The sample is dated at the end of the second, so that durations count in the interval that has just ended.
+      // Date the reading just before the second's end, so that durations count in the interval that has just ended.
       const endedMs = dueMs + Math.floor((this.#now() - dueMs) / REPORT_INTERVAL_MS) * REPORT_INTERVAL_MS;
       run.report.sample(endedMs - 1);
       if (!isIdle(run)) this.#diagnose(run, endedMs - 1);

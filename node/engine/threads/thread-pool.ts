@@ -11,7 +11,7 @@ import { PULSE_BYTES, Watchdog, type Watched } from "./watchdog.ts";
 
 /** A thread is replaced no sooner than this after it was spawned, which prevents a tight crash loop. */
 const RESPAWN_INTERVAL_MS = 1000;
-/** `prepare` rejects if the threads in one slot crash this many times before any of them becomes ready. */
+/** `prepare` rejects if a thread and its replacements crash this many times before any of them becomes ready. */
 const MAX_STARTUP_CRASHES = 3;
 
 const FLOW_HUNG = "it hung; check whether the regular expression of a capture backtracks endlessly";
@@ -65,7 +65,7 @@ export class ThreadPool {
   /** Spawns the threads. Does nothing if they are already running. */
   start(): void {
     if (this.#slots.length > 0 || this.#closed) return;
-    // Skip this in a sandbox, which may not read /proc. The agent lowers the sandbox's helper threads instead.
+    // Skip this in a sandbox, which may not read /proc. The agent lowers the priority of a sandbox's threads instead.
     if (!this.#options.settings.runsScripts) lowerHelperThreads();
     this.#slots = Array.from({ length: this.#options.workers }, (_, index) => this.#slot(index));
   }
@@ -124,7 +124,7 @@ export class ThreadPool {
       crashes: 0,
       connections: new OpenCount(),
     };
-    // The rejection may go unobserved, because crashes are also reported through `onError`.
+    // Suppress an unhandled rejection, because crashes are also reported through `onError`.
     slot.ready.promise.catch(() => {});
     this.#populate(slot);
     return slot;

@@ -10,7 +10,7 @@ export interface ThreadResources extends RunResources {
   /** A script is loaded before its setup has run, so this is set later. */
   setupData: string | null;
   isAborted: boolean;
-  /** Reports the lines that were left out, before the thread says that it has finished. */
+  /** Reports how many log lines the rate limit dropped. Call it before the thread reports that it has finished. */
   flush(): void;
 }
 

@@ -1,16 +1,16 @@
-// Divides an agent's share among its load threads.
+// Divides an agent's share of the load among its load threads.
 //
-// A new share moves the borders between the threads, and each thread learns of it at another moment. If the share takes
-// effect at once, one thread may already have sent an arrival that the new borders give to another thread, which would
-// send it again. The borders therefore stay where they are until every thread must have learnt of the change.
+// A new share moves the borders between the threads' parts, and the threads learn of it at different moments. If the
+// borders moved at once, a thread might already have started an iteration that now belongs to another thread, which
+// would start it again. The borders therefore stay where they are until every thread must have learnt of the change.
 
 import { type Segment, stripeAt } from "../../plan/schedule/schedule.ts";
 import { cut, type Stripe } from "../../plan/schedule/stripe.ts";
 
-/** Each thread has a list of segments. All lists have the same times. */
+/** For each thread, its part of the load over time. All threads' lists change at the same instants. */
 export type ThreadShares = readonly (readonly Segment[])[];
 
-/** Returns even shares for `count` threads, except that the borders of `known` stay in place before `keptUntilMs`. */
+/** Splits the agent's load evenly among `count` threads, but keeps the earlier split `known` until `keptUntilMs`. */
 export function threadShares(
   segments: readonly Segment[],
   count: number,
@@ -38,7 +38,7 @@ function overlaps(a: Stripe, b: Stripe): boolean {
   return Math.min(a.low + a.width, b.low + b.width) > Math.max(a.low, b.low);
 }
 
-/** The first and the last thread get the positions that the agent gains, and no position changes its thread. */
+/** Fits the threads' ranges to the agent's new range. Only the outer borders move, so nothing changes its thread. */
 function withSameBorders(parts: readonly Stripe[], { low, width }: Stripe): Stripe[] {
   const inner = parts.slice(1).map((part) => Math.min(Math.max(part.low, low), low + width));
   const borders = [low, ...inner, low + width];

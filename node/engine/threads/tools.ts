@@ -23,7 +23,7 @@ export function runtimeOf(plan: Plan): Runtime {
 }
 
 export function loadRunners(isInSandbox: boolean): Runners {
-  // Load the first matching runtime now, while the thread waits for its plan. It is the most commonly used one.
+  // Load the first matching tool's runtime, which is the most commonly used, while the thread waits for its plan.
   ENGINE_TOOLS.all().find(({ traits }) => (traits.runsInSandbox ?? false) === isInSandbox)!.runtime!();
   return (plan) => runtimeOf(plan).runnersOf(plan);
 }

@@ -5,18 +5,18 @@ export const PULSE_MS = 250;
 
 const CHECK_INTERVAL_MS = 1000;
 /**
- * A thread that computes counts as hung after this many consecutive checks without a pulse. A lower value would end
- * scripts that compute on purpose. Suspending the whole process is harmless, because the checks stop too.
+ * A busy thread counts as hung after this many consecutive checks at which its progress counter has not changed. A
+ * lower value would end scripts that compute on purpose. Suspending the process is harmless: the checks stop too.
  */
 const MAX_SILENT_CHECKS = 5;
-/** The limit on checks without a pulse while a thread loads a script, whose init code may parse large files. */
+/** The number of checks without progress that is allowed while a script loads, as its init code may parse large files. */
 const MAX_SILENT_CHECKS_WHILE_LOADING = 60;
-/** A silent thread counts as hung only if it used this much CPU time per check. Otherwise it may be starved of CPU. */
+/** A thread without progress counts as hung only if it used this much CPU time per check. It may just be starved of CPU. */
 const MIN_CPU_PER_CHECK_MS = 600;
-/** After this many further checks, a silent thread counts as hung even without CPU use, because it may be blocked. */
+/** After this many further checks without progress, a thread counts as hung even without CPU use: it may be blocked. */
 const MAX_EXTRA_CHECKS = 55;
 
-/** A thread's pulse memory has two Int32: the counter, and a flag that is 1 while the thread loads a script. */
+/** A thread shares two Int32 values with the watchdog: a progress counter, and a flag that is 1 while it loads a script. */
 export const PULSE_BYTES = 8;
 export const IS_LOADING = 1;
 

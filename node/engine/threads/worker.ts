@@ -1,4 +1,4 @@
-// A load thread sleeps until iterations are due, starts them, and records their results in the run's arena.
+// A load thread sleeps until iterations are due, starts them, and records their results in shared memory.
 
 import { once } from "node:events";
 import { flushCompileCache } from "node:module";
@@ -31,9 +31,9 @@ import { type ThreadResources, threadResources } from "./thread-resources.ts";
 import { loadRunners, runtimeOf } from "./tools.ts";
 import { IS_LOADING, PULSE_MS } from "./watchdog.ts";
 
-/** Timers have a resolution of one millisecond. Arrivals that fall due between two ticks start at the next one. */
+/** Timers have a resolution of one millisecond. Iterations that fall due between two ticks start at the next one. */
 const TICK_MS = 1;
-/** When an alarm is set, the timer waits this much longer and serves only as a fallback for a missed alarm. */
+/** With `precision: high` an `Alarm` wakes the thread. The timer fires this much later, in case the alarm is missed. */
 const ALARM_GRACE_MS = 2;
 /** A single sleep is capped at this value, so that a start far in the future cannot overflow the timer. */
 const MAX_SLEEP_MS = 60_000;
@@ -42,7 +42,7 @@ const MAX_SLEEP_MS = 60_000;
 const COLLECT_AFTER_MS = 500;
 
 const port = parentPort!;
-// Script threads skip the warm-up code, because scripts are never warmed up. Spare threads never run scripts.
+// Script threads skip the warm-up code. A thread started ahead of time has only `settingsPort`, and runs no script.
 const { runsScripts = false, settingsPort } = workerData as Partial<WorkerSettings> & { settingsPort?: MessagePort };
 const runners = loadRunners(runsScripts);
 const [warmups] = await Promise.all([
@@ -103,7 +103,7 @@ function loop(): void {
 
 /**
  * Handles all queued messages, and returns a swarm time up to which none is pending. After a stall, timers fire before
- * messages are delivered, so a turn could otherwise start arrivals that the agent no longer owns.
+ * messages are delivered, so the thread could otherwise start iterations that now belong to another agent.
  */
 function receiveAll(): number {
   for (;;) {
@@ -137,7 +137,7 @@ function finish(run: RunLoad): void {
   if (runs.size === 0) protocols.close();
   if (holdsFiles) setTimeout(freeFiles, COLLECT_AFTER_MS).unref();
   port.postMessage({ kind: "finished", run: run.run, adopted: run.adopted } satisfies FromWorker);
-  // In a swarm, flows skip `preload`, so write the compile cache now, while the thread is idle.
+  // Write the compile cache now, while the thread is idle, because in a swarm a plan of steps may skip `preload`.
   if (runs.size === 0) flushCompileCache();
 }
 
@@ -167,7 +167,7 @@ async function preload(message: PreloadMessage): Promise<void> {
   } else {
     whileLoading(() => runtimeOf(plan).preload?.(plan, protocols));
   }
-  // Threads are terminated rather than exiting, so what was loaded would otherwise never be cached.
+  // Write the compile cache now, because threads are terminated rather than exiting, which would skip the write.
   flushCompileCache();
   port.postMessage({ kind: "preloaded" } satisfies FromWorker);
 }
@@ -190,7 +190,7 @@ function start(sent: StartMessage): void {
     // A thread that replaces another has not loaded the script yet.
     if (runsScripts && preloaded === undefined) loadScript(message);
     runs.set(message.run, new RunLoad(message, deps, preloaded?.isAborted ? undefined : preloaded));
-    // Find the credentials in setup's result now. For a large result, that would trip the watchdog in an iteration.
+    // Find the credentials in setup's result now. Searching a large result in an iteration would trip the watchdog.
     if (preloaded !== undefined) concealedOf(preloaded);
   });
   warmup?.prepare(message);

@@ -12,7 +12,7 @@ import { TagBudget } from "./tag-budget.ts";
  * only together with their capacity.
  */
 export const MAX_SERIES = 1000;
-/** This part of `MAX_SERIES` is reserved for `__other__` and for metrics whose labels do not come from the plan. */
+/** This many of `MAX_SERIES` are reserved for `__other__` and for metrics whose labels do not come from the plan. */
 const RESERVED = 200;
 
 /** A plan chooses the values of these labels freely, so their cardinality is unbounded. */
@@ -123,7 +123,7 @@ class SeriesBudget {
     return this.#bound(this.#refused.size === 0 ? admitted : addUp(admitted), weightOf);
   }
 
-  /** Enforces the overall limit. With dozens of concurrent runs, even the series that every run has would exceed it. */
+  /** Enforces the overall limit, which dozens of concurrent runs would exceed with their basic series alone. */
   #bound(readings: Reading[], weightOf: (reading: Reading) => number): Reading[] {
     const weight = (some: readonly Reading[]) => some.reduce((sum, one) => sum + weightOf(one), 0);
     this.#omittedGauges = 0;

@@ -15,7 +15,7 @@ export interface Meter {
   readonly isCustom?: true;
 }
 
-/** Every pushed series has these labels, unless their value is empty. /metrics omits them, as Prometheus adds labels. */
+/** Every pushed series has these labels, unless their value is empty. /metrics omits them: the scraper adds its own. */
 export const COMMON_LABELS = ["job", "instance", "node", "zone"] as const;
 
 const RUN = ["run_id"] as const;

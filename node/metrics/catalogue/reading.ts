@@ -13,8 +13,8 @@ export interface Reading {
   /** Additional labels, made from the user's tags. */
   readonly tags?: readonly Label[];
   /**
-   * The value is a number for a counter or gauge. For a histogram it is a sketch in milliseconds, or the sketch of a
-   * trend if the meter is custom.
+   * A number for a counter or gauge. For a histogram, the bucket counts: in milliseconds for a built-in meter, and in
+   * the user's own unit for a custom trend.
    */
   readonly value: number | SketchData;
   /** The time at which a counter or histogram started counting, in milliseconds since the Unix epoch. */

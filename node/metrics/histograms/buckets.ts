@@ -1,10 +1,9 @@
-// Converts both kinds of sketch, latencies and custom trends, to the buckets that native and exponential histograms
-// are made from.
+// Converts our histograms (sketches) of latencies and custom trends to buckets for native and exponential histograms.
 
 import { TREND_BUCKET_OF_ONE } from "../series/trend.ts";
 import { PROMETHEUS_OFFSET, sketchCount, type SketchData } from "../sketch.ts";
 
-/** The Prometheus histogram schema of our sketches (2^6 buckets per doubling), and so the finest that we can export. */
+/** Our histograms have 2^6 buckets per doubling, which is Prometheus's schema 6. No finer schema can be exported. */
 export const FINEST = 6;
 
 /** The buckets of one sign, in ascending order. `count[i]` values fall in the bucket that ends at 2^(index[i] / 64). */
@@ -26,17 +25,15 @@ export interface Buckets {
 }
 
 /**
- * The shift of bucket indexes that converts milliseconds to seconds. A factor of 1000 is 637.81 buckets at schema 6, so
- * rounding to 638 is off by a fifth of a bucket's width, or 0.2 % of a value.
+ * Adding this to a bucket index converts milliseconds to seconds. A factor of 1000 is 637.81 buckets at 64 buckets per
+ * doubling, so rounding to 638 is off by a fifth of a bucket's width, or 0.2 % of a value.
  */
 const TO_SECONDS = -638;
 
-/**
- * The zero threshold lies below the second bucket of every sketch and is a bucket bound in all non-negative schemas.
- */
+/** Latencies up to this many seconds (1 µs) count as zero. A power of two is a bucket bound in all Prometheus schemas >= 0. */
 const ZERO_THRESHOLD = 2 ** -20;
 
-/** A latency sketch is converted to seconds, while a trend keeps its unit. */
+/** Converts a histogram to export buckets. Latencies are converted to seconds, while a custom trend keeps its unit. */
 export function bucketsOf(sketch: SketchData, isTrend: boolean): Buckets {
   const offset = isTrend ? -TREND_BUCKET_OF_ONE : PROMETHEUS_OFFSET + TO_SECONDS;
   const unit = isTrend ? 1 : 1000;

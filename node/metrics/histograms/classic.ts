@@ -22,8 +22,8 @@ export function classicHistogram(
   const { index, count: counts } = sketch;
   let next = 0;
   let below = 0;
-  // A sketch bucket may straddle a bound, which causes an error of at most 1.1 %. Such a bucket counts as above the
-  // bound for latencies, but as below for custom trends, whose values are often whole numbers equal to the bound.
+  // One of our fine buckets may straddle a bound, which causes an error of at most 1.1 %. It counts as above the bound
+  // for latencies, but as below for custom trends, whose values are often whole numbers equal to the bound.
   const isBelow = (bucket: number, bound: number): boolean =>
     isTrend ? bucket <= trendBucketOf(bound) : BOUNDS[bucket]! <= bound * 1000;
   const buckets = (isTrend ? TREND_BOUNDS : CLASSIC_BOUNDS).map((bound) => {

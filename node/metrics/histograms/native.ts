@@ -28,7 +28,7 @@ export interface NativeBuckets {
 /** Receivers limit the number of buckets (160 in Mimir and Grafana Cloud), as do Prometheus' own client libraries. */
 export const MAX_BUCKETS = 160;
 
-/** This is the lowest schema that receivers support. */
+/** The lowest native histogram schema (the coarsest resolution) that receivers support. */
 const COARSEST = -4;
 
 /**

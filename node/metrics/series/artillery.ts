@@ -19,6 +19,6 @@ export interface ArtilleryTotals {
   counters: Record<string, number>;
   /** The event count of each rate metric. Artillery reports these as events per second. */
   rates: Record<string, number>;
-  /** These sketches use the buckets of trend.ts, not latency buckets. */
+  /** These histograms use the buckets of trend.ts, not latency buckets. */
   histograms: Record<string, SketchData>;
 }

@@ -15,7 +15,7 @@ type Scaled = readonly [mantissa: bigint, exponent: number];
 
 /** Every double is a multiple of 2^-1074. */
 const MIN_EXPONENT = -1074;
-/** A sum of 2^76 doubles stays below 2^1100. */
+/** The largest exponent that a sum may have. Even a sum of 2^76 doubles stays below 2^1100. */
 const MAX_EXPONENT = 1100;
 const EXACT = /^-?[1-9a-f][0-9a-f]{0,543}p-?\d{1,4}$/;
 

@@ -4,7 +4,7 @@
 import { compareSeries, foldedKey, isEvictable, sortSeries } from "./merge.ts";
 import { OTHER, type Series, type SeriesKey, type Tag } from "./series.ts";
 
-/** Lists of up to this many series are not folded. Folding makes the live tables of a test update less often. */
+/** Up to this many series are shown individually. More are summed (folded), which makes live tables update less often. */
 export const MAX_UNFOLDED = 100;
 
 /** Series are summed in cached chunks of this size, so a change re-sums only its chunk and then the chunks' sums. */
@@ -15,7 +15,7 @@ interface Chunk {
   readonly sums: readonly Series[];
 }
 
-/** Failures are never folded, because live displays show their names and reasons, and they have their own small limit. */
+/** Returns true if a series may be summed with others. Failures may not: live displays list them, and they are few. */
 export function isFoldable(series: Series): boolean {
   return series.value.type !== "failures" && isEvictable(series);
 }

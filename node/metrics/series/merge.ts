@@ -41,7 +41,7 @@ export function foldedKey({ metric, tags }: SeriesKey): SeriesKey {
   return { metric, tags: tags.map((tag) => (tag.isReserved ? tag : { ...tag, value: OTHER })) };
 }
 
-/** Returns true if a key has an unreserved tag that is not `OTHER`. Only such series count towards the limits. */
+/** Returns true if a series counts towards the limits: it has a tag whose value is neither reserved nor `OTHER`. */
 export function isEvictable({ tags }: SeriesKey): boolean {
   for (const { isReserved, value } of tags) if (!isReserved && value !== OTHER) return true;
   return false;
@@ -122,7 +122,7 @@ function withinBudgets(sorted: readonly Series[]): Series[] {
   const fits = (series: Series): boolean => {
     if (series.value.type !== "failures") return others++ < MAX_SERIES;
     if (reasons === MAX_REASONS) return false;
-    // Identify the step by all tags but `reason`. `foldedKey` would drop a script's request names, merging its steps.
+    // Identify the step by all tags but `reason`. `foldedKey` would not do, as it drops a script's request names.
     const step = keyOf({ metric: series.metric, tags: series.tags.filter(({ name }) => name !== "reason") });
     const before = reasonsByStep.get(step) ?? 0;
     if (before === MAX_REASONS_PER_STEP) return false;
@@ -137,7 +137,7 @@ function withinBudgets(sorted: readonly Series[]): Series[] {
   return withBoundedSamples(folded.length === 0 ? kept : union(kept, sortSeries(folded)));
 }
 
-/** Keeps the samples of only the first `MAX_SAMPLES` non-evictable failures. `MAX_REASONS` limits the other samples. */
+/** Clears the example text of failures beyond the first `MAX_SAMPLES`, except those that `MAX_REASONS` already limits. */
 export function withBoundedSamples(sorted: Series[]): Series[] {
   let seen = 0;
   return sorted.map((series) => {
@@ -184,7 +184,7 @@ export function mergeValues(a: SeriesValue, other: SeriesValue): SeriesValue {
   }
 }
 
-/** Of two values that were set at the same time, the greater one counts as the latest. */
+/** Keeps the latest value of two gauges. If both were set at the same time, the greater value wins. */
 function mergeGauges(a: Gauge, b: Gauge): Gauge {
   const value = a.atMs === b.atMs ? Math.max(a.value, b.value) : a.atMs > b.atMs ? a.value : b.value;
   const atMs = Math.max(a.atMs, b.atMs);
@@ -200,7 +200,7 @@ function mergeTrends(a: Trend, b: Trend): Trend {
 
 function mergeRequests(a: Requests, b: Requests): Requests {
   const duration = mergePacked(a.duration, b.duration);
-  // `latency` differs from `duration` only for an iteration's first request, so most series share one sketch for both.
+  // `latency` differs from `duration` only for an iteration's first request, so most series use one object for both.
   const isShared = a.latency === a.duration && b.latency === b.duration;
   return {
     type: "requests",

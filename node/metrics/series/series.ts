@@ -24,7 +24,7 @@ export interface SeriesKey {
 /** This tag value stands for all the values that were summed because a run had too many series. */
 export const OTHER = "__other__";
 
-/** A run keeps this many series that have an unreserved tag. Each costs memory in every thread and in every report. */
+/** The limit on a run's series with a tag value not fixed by the plan. Each costs memory in every thread and report. */
 export const MAX_SERIES = 5000;
 
 /**
@@ -36,7 +36,7 @@ export const MAX_REASONS = 500;
 /** The limit on reasons per step, status and kind, so that one step's unique messages cannot use up `MAX_REASONS`. */
 export const MAX_REASONS_PER_STEP = 10;
 
-/** At most this many failures with a reserved or `OTHER` reason keep a sample, as samples enlarge every full report. */
+/** At most this many failures that are exempt from `MAX_REASONS` keep an example text, since the texts enlarge reports. */
 export const MAX_SAMPLES = 500;
 
 /** A series has at most this many tags. Further ones are not sent to other agents. */
@@ -64,7 +64,7 @@ export interface Rate {
   readonly total: number;
 }
 
-/** A trend accepts any finite value. Its sketch has the resolution of a latency sketch, but a wider range. */
+/** A trend accepts any finite value. Its histogram has the same resolution as that of latencies, but a wider range. */
 export interface Trend {
   readonly type: "trend";
   /** This sketch uses the buckets of trend.ts, so read its quantiles with `trendQuantile`. */
@@ -162,7 +162,7 @@ export const MAX_ORIGINS = 20;
 export const UNSET_VARIABLES = "loadswarm.unset_variables";
 export const MAX_UNSET_VARIABLES = 100;
 
-/** A trend of the longest time that each response may have waited to be read while a script blocked its thread. */
+/** A trend of how long each response may at most have waited to be read, because a script was blocking the thread. */
 export const READ_DELAY = "loadswarm.read_delay";
 
 /** This trend has the tags `scenario` and `group`, and the user's own. */

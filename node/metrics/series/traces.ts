@@ -17,9 +17,9 @@ export interface TracedRequest {
 /** A summary lists this many of the slowest traced requests. Each adds about 150 bytes to an agent's reports. */
 export const MAX_SLOWEST = 10;
 
-/** The slowest request in each window of this length becomes an exemplar. Shorter ones fill Prometheus's buffer sooner. */
+/** The slowest request in each period of this length is an exemplar. A lower value would fill Prometheus's buffer sooner. */
 const WINDOW_MS = 5000;
-/** The number of recent windows whose exemplars are kept. If pushes are further apart, older exemplars are lost. */
+/** The number of recent `WINDOW_MS` periods whose exemplars are kept. Pushes that are further apart lose older ones. */
 export const WINDOWS = 12;
 
 export const TRACE_ID = /^[\da-f]{32}$/;
@@ -28,7 +28,7 @@ export function windowOf(endMs: number): number {
   return Math.floor(endMs / WINDOW_MS);
 }
 
-/** Returns the slowest requests of all, and the slowest one of each recent window, in descending order of duration. */
+/** Returns the slowest requests overall and the slowest of each recent `WINDOW_MS` period, the longest first. */
 export function keptTraces(all: readonly TracedRequest[]): TracedRequest[] {
   const sorted = all.toSorted((a, b) => b.durationMs - a.durationMs || (keyOf(a) < keyOf(b) ? -1 : 1));
   const distinct = [...new Map(sorted.map((one) => [keyOf(one), one])).values()];

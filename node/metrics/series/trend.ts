@@ -26,7 +26,7 @@ export function trendBucketOf(value: number): number {
   view.setFloat64(0, shift === 0 ? magnitude : magnitude * 2 ** 64);
   const high = view.getUint16(0);
   const octave = (high >>> 4) - 1023 - shift;
-  // Replace the exponent to scale the value into [1, 2), so that the latency sketch's lookup table can be reused.
+  // Replace the exponent to scale the value into [1, 2), so that the lookup table of `bucketOf` can be reused.
   view.setUint16(0, (high & 0xf) | 0x3ff0);
   const bucket = TREND_BUCKET_OF_ONE + octave * PER_OCTAVE + bucketOf(view.getFloat64(0)) + PROMETHEUS_OFFSET;
   return value < 0 ? -bucket : bucket;
@@ -61,7 +61,7 @@ export function trendQuantile(data: SketchData, q: number): number {
   return Math.min(data.max, Math.max(data.min, trendValueOf(data.index[position]!)));
 }
 
-/** Returns the value with the same relative distance to both bounds of a bucket. */
+/** Returns the value that represents a bucket: it has the same relative distance to both of the bucket's bounds. */
 export function trendValueOf(bucket: number): number {
   if (bucket === 0) return 0;
   const steps = Math.abs(bucket) - TREND_BUCKET_OF_ONE - 1;

@@ -5,9 +5,7 @@ import { TargetGuard } from "../../base/guard.ts";
 import { runAlone } from "./run-alone.ts";
 import { startStubServer } from "./stub-server.ts";
 
-/**
- * This many requests get the response parser and the request path compiled. More would slow start-up and gain little.
- */
+/** This many requests make V8 compile the request and response code. A higher value would only slow the start-up. */
 const REQUESTS = 32;
 
 const GET: HttpStep = {

@@ -1,4 +1,4 @@
-// Decides which runs need a warm-up and derives the warm-up plan: the same flows, slower, shorter and sent to a stub
+// Decides which runs need a warm-up and derives the warm-up plan: the same steps, slower, shorter and sent to a stub
 // server.
 
 import { curveOf } from "../../../plan/schedule/curve.ts";
@@ -11,8 +11,8 @@ import { rowOf, type Stub } from "../../../protocols/table.ts";
  */
 export const PASSES = 2;
 /**
- * The duration of one pass. A shorter pass leaves code uncompiled: with 150 ms, a thread that shares one core with the
- * compiler drops about 1,000 arrivals when it starts at 20,000 per second. A longer one delays runs on a single agent.
+ * The duration of one warm-up pass. A lower value would leave code uncompiled: at 150 ms, a thread that shares a core
+ * with the compiler drops about 1,000 iterations at 20,000 per second. A higher value would delay solo runs.
  */
 export const PASS_MS = 250;
 /** The pause between the warm-up and the run, in which connections close and pending compilation finishes. */
@@ -48,7 +48,7 @@ export function warmupLeadMs(plan: Plan, workers: number): number {
   return needsWarmup(plan, 1 / workers) ? WARMUP_LEAD_MS : 0;
 }
 
-/** Returns the plan for one warm-up pass, which the worker runs with the same share as the real run. */
+/** Returns the plan for one warm-up pass. `share` is the worker's fraction of the load, as in the real run. */
 export function warmupOf(plan: Plan, share: number, origin: string): Plan {
   const slower = Math.min(1, MAX_PER_SECOND / (share * initialRequestRate(plan)));
   const scenarios = plan.scenarios.flatMap((scenario): Scenario[] => {
@@ -79,7 +79,7 @@ export function warmupOf(plan: Plan, share: number, origin: string): Plan {
   const data = Object.fromEntries(
     Object.entries(plan.data).map(([name, table]) => [name, table.order === "unique" ? repeating(table) : table]),
   );
-  // Messages go to the same port as requests, under the scheme of their own protocol.
+  // The `tcp:` target lets steps that send raw messages reach the stub server, on the same port as HTTP requests.
   return { ...own, targets: [origin, origin.replace("http:", "tcp:")], scenarios, data, thresholds: [] };
 }
 

@@ -1,4 +1,4 @@
-// Shortly before a run starts, a worker runs its flows against a stub server, so that V8 has optimized the code in
+// Shortly before a run starts, a worker runs its steps against a stub server, so that V8 has optimized the code in
 // time.
 
 import { stripeAt } from "../../../plan/schedule/schedule.ts";
@@ -22,7 +22,7 @@ const MAX_WAIT_MS = 86_400_000;
 /** The parts of a worker that the warm-up uses. */
 export interface WarmupHost {
   readonly clock: SharedClock;
-  /** The worker's runs, started or not. A warm-up pass is added while it lasts and gets turns like any other run. */
+  /** The worker's runs, started or not. An active warm-up pass is added here and is executed like any other run. */
   readonly runs: Map<string, RunLoad>;
   readonly runners: Runners;
   wake(): void;
@@ -49,7 +49,7 @@ export class WarmupRun {
     if (needsWarmup(start.plan, shareOf(start))) this.#schedule(start);
   }
 
-  /** Ends the current pass if the warm-up's time is up. The worker must call this before every turn. */
+  /** Ends the current pass if the warm-up's time is up. The worker must call this each time before it starts iterations. */
   checkDeadline(nowMs: number): void {
     if (nowMs >= this.#untilMs) this.endPass();
   }
@@ -138,7 +138,7 @@ export class WarmupRun {
   }
 }
 
-/** The stub server needs no real secret. */
+/** Replaces each secret with a placeholder, because the stub server needs no real secret. */
 function standInsFor(secrets: Readonly<Record<string, string>>): Record<string, string> {
   return Object.fromEntries(Object.keys(secrets).map((name) => [name, "warm-up"]));
 }
