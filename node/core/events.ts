@@ -32,13 +32,13 @@ export interface SelfDescription {
   readonly api: string;
   /** The weight is the agent's capacity relative to other agents, measured in worker threads. */
   readonly weight: number;
-  /** The minimum delay from publishing to the first arrival, which lets the plan reach all members. 0 for a lone agent. */
+  /** The minimum delay from publishing a plan to its start, so that it reaches all members. It is 0 for a lone agent. */
   readonly startLeadMs: number;
   /** True if the load threads need time to start. The machine then emits `preload` effects and waits for `preloaded`. */
   readonly startsCold?: boolean;
   /** The agent's protocol level (view/levels.ts). The default is 0. */
   readonly level?: number;
-  /** State left by a process that was killed during a run, with signatures by the dead agents that this one replaces. */
+  /** The state left by a process that was killed during a run. `predecessors` proves which dead agents this agent replaces. */
   readonly inherited?: { readonly state: StableState; readonly predecessors: readonly Predecessor[] };
 }
 
@@ -54,7 +54,7 @@ export interface MemberShare {
 
 export interface PhaseResult {
   readonly outcome: PhaseOutcome;
-  /** The JSON text that setup returned, or null. More than `MAX_SETUP_DATA_BYTES` make the setup fail. */
+  /** The JSON text that setup returned, or null. The setup fails if the text is larger than `MAX_SETUP_DATA_BYTES`. */
   readonly data: string | null;
   readonly error: string;
   readonly timedOut?: true;
@@ -109,7 +109,7 @@ export type In =
       readonly factor: number;
       readonly ramp?: Omit<Ramp, "from"> | undefined;
     }
-  /** `tablesAtMs` is the run time of the tables that the client already has. The summary may then have merged series. */
+  /** `tablesAtMs` says how far into the run the client last got its tables. If it is set, the summary may merge series. */
   | { readonly kind: "summarise"; readonly token: number; readonly run: RunId; readonly tablesAtMs?: number }
   /** This agent's load engine sends a report about once a second during a run. */
   | { readonly kind: "report"; readonly snapshot: Snapshot }
@@ -194,7 +194,10 @@ export type Effect =
   | { readonly kind: "cancelPhase"; readonly run: RunId; readonly phase: Phase }
   /** A run that was prepared is over, including its teardown, so the shell may drop its files. */
   | { readonly kind: "release"; readonly run: RunId }
-  /** The shell writes this state to disk before it executes the next effect. If that fails, it invalidates the old file. */
+  /**
+   * The shell writes this state to disk before it executes the next effect. If the write fails, it invalidates the old
+   * file.
+   */
   | { readonly kind: "store"; readonly state: StableState | null }
   /** This agent has restarted so often that it waits `forMs` before it asks to join. */
   | { readonly kind: "joinPostponed"; readonly restarts: number; readonly forMs: number }
@@ -212,7 +215,7 @@ export type SwarmEvent =
       readonly atMs: number;
     }
   | { readonly type: "resplit"; readonly atMs: number; readonly members: number; readonly share: number }
-  /** This swarm met another one while both have active runs. They stay separate until one of them has none. */
+  /** This swarm met another swarm, and both have active runs. They stay separate until one of them has no active run. */
   | { readonly type: "apart"; readonly lineage: LineageId; readonly atMs: number }
   | { readonly type: "run"; readonly run: RunId; readonly state: RunState; readonly atMs: number };
 

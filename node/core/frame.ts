@@ -65,7 +65,7 @@ export interface ViewChange {
   readonly fromWindow: number;
   /** The members that were lost or have left, as ascending positions in the previous view. */
   readonly removed: readonly number[];
-  /** The members are sorted by ascending id. */
+  /** The members that join, sorted by ascending id. */
   readonly added: readonly ViewMember[];
   /** The weight changes are sorted by ascending position in the previous view. */
   readonly reweighed: readonly { readonly position: number; readonly weight: number }[];
@@ -157,7 +157,7 @@ export interface Suspicion {
 export interface Echo {
   /** The `sentAtMs` of the frame that is being echoed. */
   readonly sentAtMs: number;
-  /** The sender held the timestamp for this many milliseconds before returning it. */
+  /** The number of milliseconds between receiving that frame and sending this echo. */
   readonly heldMs: number;
 }
 
@@ -266,7 +266,7 @@ export interface Handover {
   readonly run: RunId;
   readonly kind: (typeof HANDOVER_KINDS)[number];
   readonly sequence: number;
-  /** For "backup", the sender's view and the time until which the ranges may be taken over. Both are 0 for other kinds. */
+  /** In a "backup", `view` is the sender's view, and the ranges may be taken over until `untilMs`. Otherwise both are 0. */
   readonly view: number;
   readonly untilMs: number;
   readonly ranges: readonly Range[];
@@ -279,13 +279,14 @@ export interface Receipt {
   readonly view: number;
   readonly members: Bitset;
   /**
-   * The members knew the decision by this time. For itself an agent sends 0, and the receiver fills in the time of
-   * arrival, because the frame may be held back until the sender's script process has the decision too.
+   * The members knew the decision by this time. An agent sends 0 in its own receipt, and the receiver uses the time of
+   * arrival instead. The reason is that the frame may be held back until the sender's script process has the decision
+   * too.
    */
   readonly byMs: number;
 }
 
-/** The most receipts in one frame. Any more go into another frame. */
+/** The maximum number of receipts in one frame. Further receipts go into another frame. */
 export const MAX_RECEIPTS = 512;
 
 /** A frame is one message between two agents. An absent field is treated as empty. */

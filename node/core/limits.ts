@@ -23,9 +23,9 @@ export const LEASE_WINDOWS = 9;
 export const SHORT_LEASE_WINDOWS = 3;
 
 /**
- * Extra windows to wait before a takeover in a swarm of two. An isolated agent must notice its isolation before its
- * short lease is assumed to have ended, even if no link closes. That takes longer with a single peer, whose brief
- * silence proves nothing.
+ * In a swarm of two, a member waits this many extra windows before it takes over the other's load. A cut-off agent must
+ * notice that it is cut off before its peer assumes that its short lease has ended, even if no link closes. Noticing
+ * takes longer with a single peer, because a brief silence of one peer proves nothing.
  */
 export const PAIR_EXTRA_WINDOWS = 1;
 
@@ -40,8 +40,9 @@ export { LEASE_RENEWAL_MS } from "../plan/schedule/lease.ts";
 /** A view takes effect this many windows after its ballot opens. It must be agreed and known to all members by then. */
 export const ACTIVATION_WINDOWS = 4;
 /**
- * Replaces `ACTIVATION_WINDOWS` during a run while members are short of CPU. Agreeing then takes over 2 s, and no agent
- * would send some of the load meanwhile. A higher value would make two leaves in a row exceed `SLOW_LEAVE_TIMEOUT_MS`.
+ * Replaces `ACTIVATION_WINDOWS` during a run while members are short of CPU. Agreeing on a view then takes over 2 s,
+ * and part of the load would go unsent if the view took effect first. A higher value would make two leaves in a row
+ * exceed `SLOW_LEAVE_TIMEOUT_MS`.
  */
 export const SLOW_ACTIVATION_WINDOWS = 8;
 
@@ -175,9 +176,9 @@ export const PRESENCE_WINDOWS = 2;
 export const UNREACHABLE_EXTRA_WINDOWS = 2;
 /**
  * A member that sends no heartbeat for this many windows is excluded even if its links work, because its load could
- * otherwise be missing indefinitely. For as long after a new view, a member without recent heartbeats is also excluded
- * if all its former observers are gone. The value must not exceed `HEARTBEATS_KEPT`. A lower value would exclude
- * members that are merely late.
+ * otherwise be missing indefinitely. A view also counts as new for this many windows. During that time, a member
+ * without recent heartbeats is excluded if all its former observers are gone. The value must not exceed
+ * `HEARTBEATS_KEPT`. A lower value would exclude members that are merely late.
  */
 export const MUTE_WINDOWS = 20;
 /**
@@ -187,8 +188,8 @@ export const MUTE_WINDOWS = 20;
  */
 export const ONE_LOSS_WINDOWS = 4;
 /**
- * A closed link counts for this long as a hint that the peer's process is gone. This must be shorter than short-lease
- * mode lasts.
+ * A closed link counts for this long as a hint that the peer's process is gone. The time must be shorter than
+ * `SHORT_LEASE_MODE_WINDOWS`.
  */
 export const CLOSED_HINT_MS = 4000;
 /**
@@ -414,7 +415,7 @@ export const LATE_DRAIN_MS = 15_000;
  */
 export const LATE_REPORT_MS = 30_000;
 
-/** Collecting results (a gather) returns what it has after this long. That allows two retries and a response in 2 s. */
+/** Collecting results ends after this long, even if some are missing. That fits two retries and the reply into 2 s. */
 export const GATHER_TIMEOUT_MS = 1700;
 /**
  * When results are collected, all members have this long to respond to the first query. The rest of `GATHER_TIMEOUT_MS`
@@ -423,8 +424,8 @@ export const GATHER_TIMEOUT_MS = 1700;
 export const QUERY_TIMEOUT_MS = 800;
 /**
  * The first query for results stays open for this many extra round trips, which covers a few hops in each direction
- * with some packet loss. A lower value would repeat queries whose responses are already on their way. A value of 8 did
- * so for half of 500 members, and 12 for two thirds of 1,875.
+ * with some packet loss. A lower value would repeat queries whose responses are already on their way. With a value of
+ * 8, half of 500 members were queried twice. With a value of 12, two thirds of 1,875 members were.
  */
 export const TIMEOUT_ROUND_TRIPS = 24;
 /**
@@ -482,7 +483,7 @@ export const CONFIRM_AGAIN_MS = 250;
  * run's first seconds on a busy machine. A higher value would outlast the command line's own timeout.
  */
 export const MAX_WARM_UP_WAIT_MS = 20_000;
-/** While members start their threads, they are polled at this interval. It grows to an eighth of the time waited. */
+/** The interval for polling members that are starting their threads. The interval grows to an eighth of the time waited. */
 export const WARM_UP_POLL_MS = 100;
 /**
  * A newcomer that is not ready for the swarm's runs delays joining for at most this long. A lower value would give a
@@ -516,8 +517,9 @@ export const RINGS = 5;
 export const REPLICAS = 4;
 
 /**
- * An agent sends its replicas this many bytes of reports on one run per second, in total. Larger reports go to one
- * replica after another, so a crash loses more than a second of results once a report exceeds this size.
+ * For each run, an agent sends at most this many bytes of reports per second to all its replicas together. Larger
+ * reports go to one replica after another, so a crash loses more than a second of results once a report exceeds this
+ * size.
  */
 export const MAX_REPLICATED_BYTES_PER_SECOND = 90_000;
 /**
@@ -542,9 +544,9 @@ export const TRANSFER_BURST_BYTES = 8_000_000;
  */
 export const MAX_TRANSFER_BYTES = 32_000_000;
 /**
- * A client that watches a run gets the detailed tables once per (this time * the number of mergeable series), and
- * merged series in between. That bounds the tables' cost per second. A lower value would make them fresher, but cost
- * more CPU.
+ * A client that watches a run gets the detailed tables only at intervals, and merged series in between. The interval is
+ * this time multiplied by the number of series that can be merged, which bounds the cost per second. A lower value
+ * would make the tables fresher, but cost more CPU.
  */
 export const TABLES_PER_SERIES_MS = 10;
 /** A series takes at least 32 bytes of a transfer, so no complete report has more than this many. */
@@ -554,7 +556,7 @@ export const MAX_HELD_SERIES = MAX_TRANSFER_BYTES / 32;
  * hops on shared links. A larger value causes a delay only when a member is silent.
  */
 export const TIMEOUT_TRANSFERS = 4;
-/** The most that large results add to a query timeout. Collecting results may take two, and the CLI waits a minute. */
+/** Large results add at most this much to a query's timeout. It is added twice in all, and the CLI waits a minute. */
 export const MAX_TRANSFER_TIMEOUT_MS = 25_000;
 /** Until a run's first results arrive, their size is estimated at this many bytes per request step. */
 export const ASSUMED_STEP_BYTES = 500;
@@ -609,17 +611,18 @@ export const MAX_WALL_CLOCK_ERROR_MS = 86_400_000;
  */
 export const MEMBERS_KEPT = 10_000;
 
-/** A frame carries this many characters of plans, at up to 3 bytes each. One more plan of 1 MiB still fits the frame. */
+/** A frame carries up to this many characters of plans, each of up to 3 bytes. That leaves room for another 1 MiB plan. */
 export const BATCH_CHARACTERS = 1024 * 1024;
 
 /** No load is generated later than this after a run's originally planned end, however long the run waited to start. */
 export const NOT_AFTER_GRACE_MS = 3_600_000;
 
-/** The error of a phase, the reason of an abort and the reason why an agent is not ready are cut to this length. */
+/** Error texts are cut to this length: why a setup or teardown failed, a run was aborted, or an agent is not ready. */
 export const MAX_REASON_LENGTH = 2000;
 /**
- * The swarm waits this long for a teardown to begin, and this long beyond the timeout of a setup or teardown. It must
- * cover the takeover from a silent member. A larger value keeps clients waiting when no majority is left.
+ * The swarm waits this long for a teardown to begin. It also waits this long beyond the timeout of a setup or teardown.
+ * The value must cover the time needed to replace a silent member. A larger value would keep clients waiting when no
+ * majority is left.
  */
 export const PHASE_SLACK_MS = 15_000;
 /** A setup or teardown fails after this many members have died while running it, because it may be what kills them. */
@@ -649,7 +652,7 @@ export const ABSENCE_LEAD_MS = 1000;
  * that missed the decision has stopped sending that load by then.
  */
 export const RETURN_LEAD_MS = (LEASE_WINDOWS + 1) * WINDOW_MS;
-/** A run's record lists at most this many unready members, at about 70 bytes each. Any further member's load is lost. */
+/** A run lists at most this many members as not ready, at about 70 bytes each. The load of any further one is not sent. */
 export const MAX_ABSENCES = 4096;
 
 /** These values bound the console lines of one run. */
@@ -664,7 +667,7 @@ export const LOGS = {
    */
   perSecond: 2000,
   minPerSecond: 20,
-  /** Unused rate is saved up for a burst of `burstSeconds`, and of at least `minBurst` lines. */
+  /** Unused allowance is saved for a burst. A burst may have `burstSeconds` worth of lines, or `minBurst` if that is more. */
   burstSeconds: 3,
   minBurst: 5,
   /** An agent keeps the newest lines, up to this many. They take at most 2 MB. */
@@ -736,27 +739,36 @@ export const RAMP_IN = {
 /** Limits for handing over a VU's remaining iterations or table rows (its ranges) to other members (core/handover). */
 export const HANDOVER = {
   /**
-   * An agent reserves the iterations of the next `aheadMs`, at least `minRounds` per VU, and renews that every second.
-   * A crash loses them. Lower values would make VUs wait whenever the backup peer is slow. Losing a script's iteration
-   * `numbers` only leaves a gap, so more of those are reserved.
+   * An agent reserves the iterations of the next `aheadMs` for itself, and at least `minRounds` per VU. It renews the
+   * reservation every second, and a crash loses what was reserved. Lower values would make VUs wait whenever the backup
+   * peer is slow. More of a script's iteration `numbers` are reserved, because losing those only leaves a gap.
    */
   iterations: { aheadMs: 2500, minRounds: 2 },
   numbers: { aheadMs: 10_000, minRounds: 16 },
-  /** A used-up reservation is multiplied by `growth`. Otherwise it keeps at least the fraction `decay` each second. */
+  /**
+   * When VUs use up the reserved iterations, the next reservation is `growth` times as large. Otherwise it shrinks each
+   * second to no less than `decay` times its size.
+   */
   growth: 4,
   decay: 0.7,
   maxRounds: 2 ** 30,
-  /** Iteration numbers and table rows move to another agent this long before their VU. Keep it below a view's 2 s notice. */
+  /**
+   * Iteration numbers and table rows move to another agent this long before their VU does. The value must be below the
+   * 2 s that a new view takes to come into effect.
+   */
   earlyMs: 1000,
   /**
-   * After a leaving agent has stopped, the others wait this long for its overdue iterations. The value is below the 2 s
-   * notice of a leave, so they learn of the leave before their engines finish. A higher value would delay the run's
+   * After a leaving agent has stopped, the others wait this long for its overdue iterations. A leave is announced 2 s
+   * ahead, which is longer, so the others learn of it before their engines finish. A higher value would delay the run's
    * end.
    */
   lateMs: 1500,
   /** The speed of VUs is measured over at least this time, because a shorter one often has no iteration at all. */
   minSampleMs: 500,
-  /** A message holds at most this many ranges (about 200 kB). Only one is sent to the backup peer, so further VUs have none. */
+  /**
+   * A message holds at most this many ranges (about 200 kB). The backup peer gets one message, so further VUs have no
+   * backup.
+   */
   maxRanges: 20_000,
   /** An unacknowledged message is resent at this interval. It is shorter than a window, so that every window retries. */
   retryMs: 400,

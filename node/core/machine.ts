@@ -339,7 +339,7 @@ export class SwarmMachine {
     const isNonMember = this.#membership.agreement.view.positionOf(peer.id) < 0;
     const yields = this.#membership.yieldsTo(peerStatus, this.#activity());
     if (!yields || !this.#membership.follow(lineage, frame, peer.id, peerStatus.sentAtMs)) return "elsewhere";
-    // The runs of the new swarm are in the same frame or arrived before it.
+    // We already know the new swarm's runs, or get them from this frame.
     this.runs.lineage = lineage.id;
     this.#time.adopt(peerStatus.sentAtMs, localMs);
     this.#nowMs = this.#time.swarmMs(localMs);

@@ -77,9 +77,9 @@ export interface RunControl {
   readonly stopReason: StopReason | null;
   /** The time of the latest rate change, and all rate factors so far. Absent if the rate was never changed. */
   readonly scaling?: { readonly orderedAtMs: number; readonly factors: readonly Factor[] };
-  /** Why the run was aborted, if not by a threshold. It is merged together with `stopAtMs`. */
+  /** Why the run was aborted, unless a threshold aborted it. A merge takes it from the same record as `stopAtMs`. */
   readonly abort?: Abort;
-  /** The current attempt at the setup. Once the run has a start time, it is the attempt whose result the load uses. */
+  /** The current attempt at the setup. Once the run has a start time, this is the attempt whose data the VUs receive. */
   readonly setup?: PhaseRecord;
   readonly teardown?: PhaseRecord;
   /** Periods in which unready members are left out of the run, sorted by member. Omitted if there are none. */
@@ -116,7 +116,7 @@ export interface Abort {
   readonly exception?: true;
 }
 
-/** One attempt at setup or teardown. The run's coordinator (`Director`) names the member, which adds the result. */
+/** One attempt at setup or teardown. The run's coordinator (`Director`) sets `member`, and that member adds `result`. */
 export interface PhaseRecord {
   /** Attempts are numbered from 1. */
   readonly attempt: number;

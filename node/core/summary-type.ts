@@ -121,7 +121,7 @@ export interface SeriesPoint {
   generator?: GeneratorVerdict;
   /** The mean number of VUs that were planned in the interval but that no agent ran. Absent if 0. */
   lostVUs?: number;
-  /** The highest observed CPU use of the target in percent of one core, and its memory in bytes. See `observe`. */
+  /** The target's highest observed CPU use, in percent of one core, and its highest memory use, in bytes. See `observe`. */
   targetCpu?: number;
   targetMemory?: number;
 }
@@ -220,7 +220,7 @@ export interface Summary {
   targets?: string[];
   /** `shortOfCpu` names up to 200 agents that were short of CPU at some time in the run. It is absent if none was. */
   agents: { planned: number; reported: number; lost: number; coverage: number; shortOfCpu?: string[] };
-  /** Up to 200 lost agents. Each one's results are missing from `afterSeconds` on, for at most `maxSeconds`. */
+  /** Lists up to 200 lost agents. An agent's results are missing from `afterSeconds` on, for at most `maxSeconds`. */
   unreported?: { agent: string; afterSeconds: number; maxSeconds: number }[];
   /**
    * While the run is running, this lists its 200 busiest agents, the busiest first. `load` is the utilisation of an
@@ -257,7 +257,10 @@ export interface Summary {
   refusals?: { agent: string; target: string }[];
   /** This is present while the run has not ended and the agent that made the summary has no quorum. */
   noQuorum?: true;
-  /** Present if the steps, groups and computed checks are omitted or older than the rest. It is the time of their data. */
+  /**
+   * Present if the steps, groups and computed checks are omitted, or are older than the rest of the summary. The value
+   * says how many seconds into the run their data was collected.
+   */
   tablesAtSeconds?: number;
   /** Set if the client lost all agents before the run ended, and wrote the last summary that it had. */
   partial?: true;
@@ -352,8 +355,9 @@ export interface Summary {
     /** Iterations per second, averaged over the run so far, that agents could not start because of their own limits. */
     unmet?: number;
     /**
-     * Present if a script blocked the agents from reading responses often and long enough to inflate the timings.
-     * `requests` counts the affected requests. `med` and `max` are taken over the upper bound of each one's delay.
+     * Present if a script kept the agents from reading responses so often and for so long that the timings are
+     * inflated. `requests` counts the affected requests. `med` and `max` are the median and maximum of their longest
+     * possible delays.
      */
     readDelay?: { requests: number; med: number; max: number };
   };

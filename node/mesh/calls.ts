@@ -11,7 +11,7 @@ import { MAX_CALL_BYTES, type Reachable, type StreamNetwork } from "./network.ts
 import { abort, type Channel, inTime, openStream, readByte, type StreamEvents, writeByte } from "./streams.ts";
 
 const CHUNK_BYTES = 128 * 1024;
-/** The most bytes of requests that an agent receives at once. Further requests are refused, and their senders retry. */
+/** An agent receives at most this many bytes of requests at once. It refuses more, and the senders retry. */
 const MAX_RECEIVING_BYTES = 2 * MAX_CALL_BYTES;
 
 export class Calls implements StreamNetwork {

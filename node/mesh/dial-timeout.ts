@@ -1,4 +1,4 @@
-// The timeout for a dial. It is longer while agents are short of CPU, because redoing a handshake costs more CPU.
+// Times out dials. The timeout is longer while agents are short of CPU, because redoing a handshake costs more CPU.
 
 import { NO_SLOWDOWN, type TimeoutScale } from "../core/agreement/failure-detector/slowdown.ts";
 import type { NetworkEvents } from "./network.ts";

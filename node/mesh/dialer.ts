@@ -22,12 +22,9 @@ import { NotAtRelaysError, Routes, type Topology } from "./routes.ts";
 const ROUND_MS = 1000;
 /** How often an agent that has links dials the seed addresses again. This merges swarms that have not met yet. */
 const REDISCOVER_MS = 5000;
-/**
- * The rediscovery interval when all seeds come from DNS. It is long so that 3,000 pods resolving 3,000 addresses add no
- * load.
- */
+/** Replaces `REDISCOVER_MS` when all seeds come from DNS. It is long because 3,000 pods each resolve 3,000 addresses. */
 const REDISCOVER_NAMES_MS = 60_000;
-/** The most seed addresses dialled in one pass. They are chosen at random from what may be thousands of pods. */
+/** At most this many seed addresses are dialled in one pass. They are picked at random, as there may be thousands. */
 const SEEDS_PER_ROUND = 8;
 /**
  * One pass over the seeds ends when this many have responded. Each handshake costs both sides about 20 ms, and agents
@@ -35,8 +32,9 @@ const SEEDS_PER_ROUND = 8;
  */
 const LINKS_PER_ROUND = 3;
 /**
- * How often (+-50 %) a load balancer's address is redialled, even if it last led to a member or to this agent itself.
- * Otherwise agents behind one load balancer could remain separate swarms forever. A handshake with oneself costs 20 ms.
+ * These set how often (+-50 %) a load balancer's address is redialled, even if it last led to a member or to this agent
+ * itself. Otherwise agents behind one load balancer could remain separate swarms forever. `RECHECK_ALONE_MS` applies
+ * while the agent has no links. A handshake with itself costs an agent 20 ms.
  */
 const RECHECK_MS = 60_000;
 const RECHECK_ALONE_MS = 5000;
@@ -130,7 +128,8 @@ export class Dialer {
 
   #dialWanted(): void {
     const { needsRelay: isBehindRelay, log } = this.#options;
-    // If this agent is behind a relay, treat a relayed link to a directly reachable member as missing, to replace it.
+    // If this agent is behind a relay, a relayed link to a directly reachable member does not count, so it is
+    // redialled.
     const isLinked = (member: Reachable): boolean =>
       this.#links.has(member.id) && !(isBehindRelay && !needsRelay(member) && this.#links.isRelayed(member.id));
     for (const member of this.#wanted.values())
@@ -263,10 +262,7 @@ export class Dialer {
     return peer !== undefined && !this.#options.isAt(peer, address);
   }
 
-  /**
-   * Returns true if the peer is a member and this agent has a link to any agent, through which it can presumably be
-   * reached.
-   */
+  /** Returns true if the peer is a member and this agent has any link, since the peer is then probably reachable. */
   #isReachableMember(peer: string): boolean {
     return this.#links.count() > 0 && this.#options.isMember(peer);
   }

@@ -54,7 +54,7 @@ const DIAL_OPTIONS = { noDelay: true, timeout: CONNECT_TIMEOUT_MS };
  * A disconnected peer's record is deleted after one to two of these intervals. A peer that reconnects sends it again.
  */
 const FORGET_MS = 10_000;
-/** The maximum that a peer may send ahead of this agent's reading. At a 50 ms round trip, 1 MiB allows 20 MB/s. */
+/** A peer may send at most this many bytes that this agent has not read. At a 50 ms round trip, that allows 20 MB/s. */
 const MAX_WINDOW_BYTES = 1024 * 1024;
 /** The read buffer holds the largest frame plus one flow-control window of data after it. */
 export const READ_BUFFER_BYTES = MAX_FRAME_BYTES + MAX_WINDOW_BYTES;
@@ -140,8 +140,7 @@ export async function createHost(
       // The dialer (dialer.ts) redials forever, whereas libp2p would give up after five attempts.
       reconnectRetries: 0,
     },
-    // Disable libp2p's monitor, which aborts a link when a busy agent answers a ping late. No link survived 17 s of
-    // load.
+    // Disable libp2p's monitor, which aborts a link if a ping is answered late. With it, no link survived 17 s of load.
     connectionMonitor: { enabled: false },
     services: {
       // Exposes libp2p's internal components, so that circuits.ts can add the relay transport later.

@@ -2,7 +2,7 @@
 
 import { MAX_FRAME_BYTES } from "../wire/codec.ts";
 
-/** Smaller frames need no memory reservation. One such frame per linked non-member stays below LARGE_FRAMES_BYTES. */
+/** Frames up to this size need no memory reservation. One from every non-member totals less than LARGE_FRAMES_BYTES. */
 export const SMALL_FRAME_BYTES = 32 * 1024;
 /** The memory budget for large frames: one frame of maximum size, or several full states. Decoding doubles the memory. */
 export const LARGE_FRAMES_BYTES = MAX_FRAME_BYTES;

@@ -11,7 +11,7 @@ import { batchWindowUpdates } from "./window-updates.ts";
 
 /** The libp2p protocol id of frame streams. Its version is the version of the wire format. */
 const PROTOCOL = "/loadswarm/frames/1";
-/** The most bytes queued for a slow peer. Beyond that the link is closed, and the peer catches up when it reconnects. */
+/** If more bytes than this are queued for a slow peer, its link is closed. The peer catches up when it reconnects. */
 const MAX_QUEUED_BYTES = 4 * MAX_FRAME_BYTES;
 /** Frames up to this size can skip the queue, because their length prefix fits the two bytes that `#write` encodes. */
 const MAX_DIRECT_BYTES = 2 ** 14 - 1;
@@ -99,10 +99,7 @@ export class Links {
     return nowMs - (this.#openedAtMs.get(connection) ?? nowMs);
   }
 
-  /**
-   * Queues a frame for a peer. Returns false if there is no link; a frame that is dropped and counted still returns
-   * true.
-   */
+  /** Queues a frame for a peer. Returns false only if there is no link, and true even if the frame has to be dropped. */
   send(peer: string, bytes: Uint8Array): boolean {
     const link = this.#links.get(peer);
     if (link === undefined) return false;

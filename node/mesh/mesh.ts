@@ -341,8 +341,7 @@ export class Mesh implements Network {
   async #dropWaiting(peer: string): Promise<void> {
     const waiting = this.#waiting.get(peer);
     if (waiting === undefined) return;
-    // Keep waiting while a connection exists. links.ts drops one whose link fails, but a newer one may have replaced
-    // it.
+    // Keep waiting while a connection exists, because it may still become a link. links.ts drops connections that fail.
     while (this.#host.getConnections().some((one) => one.remotePeer.toString() === peer)) {
       await sleep(LINK_POLL_MS, null, { ref: false });
       if (this.#waiting.get(peer) !== waiting) return;

@@ -14,7 +14,10 @@ export interface Network {
   /** This agent's own addresses, which other agents can dial. */
   readonly addresses: readonly string[];
   readonly blobs: BlobNetwork;
-  /** One protocol each for the history of runs (`calls`), metric samples, and the values and messages that scripts share. */
+  /**
+   * `calls` carries the history of runs, and `samples` carries metric samples. `values` and `messages` carry the data
+   * that scripts share.
+   */
   readonly calls: CallNetwork;
   readonly samples: CallNetwork;
   readonly values: CallNetwork;
@@ -95,7 +98,7 @@ export interface NetworkCounters {
 export interface GossipCounters {
   /** The number of gossip messages that had already been received. */
   readonly duplicates: number;
-  /** `listeners` counts the peers subscribed to the topic, and `mesh` those of them that forward every message here. */
+  /** `listeners` counts the peers subscribed to the topic. `mesh` counts those that forward every message to us. */
   readonly listeners: number;
   readonly mesh: number;
 }

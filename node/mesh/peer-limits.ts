@@ -21,11 +21,9 @@ const FRAMES = { perSecond: 200, burst: 1000 };
  * The byte rate per peer. Decoding takes up to 0.1 s per MiB, and the burst lets a few complete states through at once.
  */
 const FRAME_BYTES = { perSecond: 2 * MIB, burst: 16 * MIB };
-/** The main-thread milliseconds that one peer may use. Normal frames take very few; a one-megabyte plan takes 500. */
+/** One peer may use this many ms of the main thread. Normal frames take very little, and a 1 MB plan takes 500 ms. */
 const WORK = { perSecond: 100, burst: 1500 };
-/**
- * The main-thread milliseconds that all non-members may use together. Beyond that, joiners wait and the load continues.
- */
+/** All non-members together may use this many ms of the main thread. Then they must wait, so that the load goes on. */
 const NON_MEMBER_WORK = { perSecond: 200, burst: 2000 };
 /**
  * The gossip message rate per peer. Run updates are rare, and excess ones are dropped because links also carry them.

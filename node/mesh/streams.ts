@@ -1,4 +1,4 @@
-// Opens, reads and ends the streams that agents use beside their links, with a timeout on every step.
+// Opens, reads and ends the streams that agents use in addition to their links, with a timeout on every step.
 
 import type { Connection, Stream } from "@libp2p/interface";
 import type { ByteStream } from "@libp2p/utils";

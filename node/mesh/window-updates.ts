@@ -4,9 +4,7 @@ import type { Stream, StreamMuxer, StreamMuxerFactory } from "@libp2p/interface"
 
 /** The internal fields of libp2p's yamux stream that this file relies on. */
 interface Windowed {
-  /**
-   * `recvWindow` is how many bytes the sender may have in flight, and `recvWindowCapacity` how many of them are unused.
-   */
+  /** The sender may have `recvWindow` bytes in flight. `recvWindowCapacity` is how many of those are still unused. */
   recvWindow: number;
   recvWindowCapacity: number;
   sendWindowUpdate(): void;

@@ -9,8 +9,9 @@ const PEER_HAS_CLOSED = new Set(["EPIPE", "ECONNRESET"]);
 type Written = (error?: NodeJS.ErrnoException | null) => void;
 
 /**
- * Ignores write errors from a closed peer, so that the reading side closes the connection instead. Node would destroy
- * the socket with its unread bytes, and after a stall those may hold the only copy of the view without that peer.
+ * Ignores write errors from a closed peer, so that the reading side closes the connection instead. Otherwise Node would
+ * destroy the socket with its unread bytes. After a stall, those bytes may hold the only copy of the view that removes
+ * the peer.
  */
 export function readBeforeClosing(connection: MultiaddrConnection): void {
   const { socket } = connection as { readonly socket?: Socket };

@@ -27,7 +27,7 @@ const MIN_WEIGHT = 0.001;
 /** The number of signatures that are verified between yields, which takes about 10 ms. */
 const SLICE = 64;
 
-/** Encodes a member record. If `authority` knows no signature for it, it is omitted, as no peer would accept it. */
+/** Encodes a member record. Returns an empty list if its signature is unknown, because no peer would accept it. */
 export function memberToWire(member: MemberRecord, authority: Authority | null): Loose[] {
   const signature = authority?.signatureOf(member);
   if (signature === null) return [];

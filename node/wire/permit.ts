@@ -31,7 +31,7 @@ export interface Permission {
  */
 const PERMIT = /^1\.(ed25519:[\w-]{43})\.(\d{1,13})\.([0-9a-f]{64})\.([\w-]{86})$/;
 const OPERATOR = /^ed25519:([\w-]{43})$/;
-/** The most verified permits that are cached. The cache matters because every full-state frame repeats all runs. */
+/** At most this many verified permits are cached. The cache matters because every full-state frame repeats all runs. */
 const MAX_CACHED_PERMITS = 1000;
 /** The maximum number of refused runs that are logged. Later ones are only counted. */
 const MAX_LOGGED_RUNS = 100;

@@ -37,7 +37,7 @@ const TYPES: readonly SeriesType[] = ["counter", "gauge", "rate", "trend", "requ
 /** Returns the position of a text in the table, and adds the text if it is new. */
 type Intern = (text: string) => number;
 
-/** Encodes series. Too many tags and too long strings are truncated, or the receiver would refuse the whole frame. */
+/** Encodes series. Excess tags are dropped and long strings are cut, or the receiver would refuse the whole frame. */
 export function seriesToWire(list: readonly Series[]): Loose {
   const positions = new Map<string, number>([["", 0]]);
   const intern: Intern = (string) => {

@@ -12,7 +12,7 @@ import type { MemberId, MemberRecord, Predecessor } from "../core/records.ts";
 
 export const SIGNATURE_BYTES = 64;
 
-/** Twice the number of members that the core keeps, because each member can sign both an "alive" and a "left" record. */
+/** This is twice the number of members that the core keeps, because each can sign an "alive" and a "left" record. */
 const MAX_CACHED_SIGNATURES = 20_000;
 
 /** The cache value for a verified predecessor signature. The signature itself is in the record, so it is not cached. */

@@ -7,7 +7,7 @@ import { levelOf } from "../core/view/levels.ts";
 import { MIN_PROTOCOL_LEVEL } from "../plan/required-level.ts";
 import { planHash } from "./plan-hash.ts";
 
-/** Returns the sender's protocol level if it is too low, or else null. A join request has the sender's member record. */
+/** Returns the sender's protocol level if it is too low, or else null. The level is read from the sender's record. */
 export function tooOldLevel({ members = [] }: Frame, sender: MemberId): number | null {
   const record = members.find(({ id }) => id === sender);
   return record !== undefined && levelOf(record) < MIN_PROTOCOL_LEVEL ? levelOf(record) : null;

@@ -63,7 +63,7 @@ export class Agreement {
   #window = Number.NEGATIVE_INFINITY;
   /** The time window in which this agent last sent a heartbeat or adopted a view. */
   #sentWindow: number;
-  /** The timeout factor that this agent requests for its lack of CPU, and whether any of its runs needs a lease. */
+  /** `#ownSlowdown` is the timeout factor that this agent asks for. `#needsLease` is true if a run needs a lease. */
   #ownSlowdown = 1;
   #needsLease = false;
   /** This agent has been receiving heartbeats in its current role (member or non-member) since this window. */
@@ -150,14 +150,17 @@ export class Agreement {
     return hasUpdates || this.#dependsOnShortLease(nowMs) || this.idleMode.isActivating(nowMs);
   }
 
-  /** Returns true if the lease is shortened, so heartbeats are urgent. In a CPU shortage, a run must also need the lease. */
+  /**
+   * Returns true if the lease is shortened, which makes heartbeats urgent. During a CPU shortage, this counts only if a
+   * run needs the lease and no long lease (one that link failures do not shorten) may still apply.
+   */
   #dependsOnShortLease(nowMs: number): boolean {
     const window = windowOf(nowMs);
     if (!this.#lease.isShort(window)) return false;
     return !this.slowdown.isActive || (this.#needsLease && window > this.slowdown.longLeaseUntil);
   }
 
-  /** Records the timeout factor that this agent requests for its lack of CPU, and whether any of its runs needs a lease. */
+  /** Records by what factor this agent wants timeouts stretched (1 if it has enough CPU), and whether a run needs a lease. */
   setDemands(ownSlowdown: number, needsLease: boolean, nowMs: number): void {
     this.#ownSlowdown = ownSlowdown;
     this.#needsLease = needsLease;
@@ -212,7 +215,10 @@ export class Agreement {
       .map((position) => this.view.memberAt(position).id);
   }
 
-  /** False in idle mode, which any failure soon ends, and for most joining agents, which receive heartbeats late. */
+  /**
+   * Returns false when missing heartbeats are normal: in idle mode, which any failure soon ends, and for most joining
+   * agents, which receive heartbeats late.
+   */
   #expectsHeartbeats(nowMs: number): boolean {
     if (this.idleMode.isIdle(nowMs)) return false;
     if (this.chain.remembers(this.#self) || this.#votingPosition() >= 0) return true;
@@ -243,7 +249,10 @@ export class Agreement {
     return stripeOfShare(this.#self, this.#timeline.at(nowMs)).width;
   }
 
-  /** Returns the newest view in effect. While this agent waits to take over load, returns the earlier view, or null. */
+  /**
+   * Returns the view that this agent's load follows. That is the newest view in effect, unless this agent is still
+   * waiting to take over load from other members. Then it is the earlier view, or null if there is none.
+   */
   followed(nowMs: number): AgreedView | null {
     return this.#timeline.at(nowMs).followed;
   }
@@ -329,7 +338,7 @@ export class Agreement {
 
   /** Records that an agent has reported, in its own member record, that it adopted the view with this number. */
   noteAdoption(id: MemberId, view: number, nowMs: number): void {
-    // The reporting agent's clock may be ahead, so one more window is allowed for.
+    // Add one window, because the reporting agent's clock may be ahead.
     if (this.#acks.noteReported(id, view, windowOf(nowMs) + 1)) this.#isStale = true;
   }
 
@@ -535,7 +544,10 @@ export class Agreement {
     }
   }
 
-  /** A restarted agent votes to remove its dead predecessor only if it is admitted too, since a quorum may need its vote. */
+  /**
+   * Returns false if the change removes the dead member for which this restarted agent votes, but does not admit this
+   * agent. The agent would then lose its vote, which a quorum may need.
+   */
   #keepsVote({ removed, added }: ViewChange, voter: number): boolean {
     if (voter === this.#position || this.#requests.isLeaving(this.#self)) return true;
     return !removed.includes(voter) || added.some(({ id }) => id === this.#self);

@@ -32,7 +32,7 @@ export class Assignments {
   readonly #segmentsOf: (run: RunRecord) => Segment[] | null;
   /** The end of the lease that was last sent to the load engine, in local time. */
   #leaseMs = Number.NEGATIVE_INFINITY;
-  /** When the lease was last checked (swarm time), and the oldest window whose quorum of heartbeats may extend it. */
+  /** `#checkedMs` is the swarm time of the last lease check. Only heartbeats from `#neededWindow` on may extend the lease. */
   #checkedMs = Number.POSITIVE_INFINITY;
   #neededWindow = Number.NEGATIVE_INFINITY;
   /** The start time that the engine was given for each run. Once a run has begun, the engine cannot change that time. */
@@ -90,8 +90,8 @@ export class Assignments {
     if (changed.length > 0) this.#out.spread({ runs: changed }, from);
     for (const run of changed) {
       const duplicate = this.#runs.duplicateToEnd(run, nowMs);
-      // Leave a duplicate run that is waiting or has started to `Publisher`, because a single member must decide that
-      // case.
+      // `Publisher` ends a duplicate run that is waiting or has started, because a single member must make that
+      // decision.
       if (duplicate === null || nowMs >= (duplicate.control.startAtMs ?? Number.NEGATIVE_INFINITY)) continue;
       // Every agent that knows both duplicates withdraws the same run, so the withdrawal need not be announced.
       const gone = this.#runs.merge(withdrawn(duplicate), nowMs);
@@ -176,8 +176,7 @@ export class Assignments {
     const share = this.#segmentsOf(run);
     if (share === null) return;
     const own = this.decisions.narrowed(run, share);
-    // If this engine started late, it also takes over load `lagMs` later, or it would repeat iterations of other
-    // agents.
+    // If this engine started `lagMs` late, delay its takeovers by as much, or it would repeat other agents' iterations.
     const lagMs = this.#startsMs.getOrInsert(run.spec.id, startAtMs) - startAtMs;
     const segments = lagMs > 0 ? withLaterGains(own, lagMs) : own;
     assertWithin(segments, share);

@@ -40,10 +40,10 @@ export class Capacity {
   /** Since this time, no run has had too many late arrivals. */
   #goodSinceMs = Number.POSITIVE_INFINITY;
   #notBeforeMs = Number.NEGATIVE_INFINITY;
-  /** The ceiling is the last weight that overloaded the agent. It is not tried again before `#ceilingUntilMs`. */
+  /** `#ceiling` is the last weight that overloaded the agent. That weight is not tried again before `#ceilingUntilMs`. */
   #ceiling = Number.POSITIVE_INFINITY;
   #ceilingUntilMs = Number.NEGATIVE_INFINITY;
-  /** The state before the last weight change if that was a decrease, and otherwise null. */
+  /** The state before the last weight change. It is null unless that change lowered the weight. */
   #before: Before | null = null;
 
   constructor(self: MemberId, weight: number) {

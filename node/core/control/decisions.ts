@@ -79,8 +79,9 @@ export class Decisions {
   }
 
   /**
-   * Sends a newly linked peer the changes to runs (decisions) that it may lack. Later ones are forwarded at once. So a
-   * peer always has a member's decisions before it gets the heartbeat that lets it take over load from that member.
+   * Sends a newly linked peer the runs whose decisions (such as rate changes) it may lack. Later decisions are
+   * forwarded at once. A peer therefore always has a member's decisions before it gets the heartbeat that lets it take
+   * over that member's load.
    */
   linkUp(peer: MemberId, nowMs: number): void {
     const { out, runs, membership } = this.#deps;
@@ -136,7 +137,7 @@ export class Decisions {
     const { receipts, steps, hasQuorum } = this.#track(run, decision);
     const zoning = zoningOf(run.spec, this.#deps.membership.members);
     if (hasQuorum) return missesOf(run, decision, steps, receipts.knownByMs, zoning);
-    // Raise no load until a quorum knows of the change, because a member that takes over the load might not know of it.
+    // Do not raise the load until a quorum knows of the change, or a member that later takes over might not know of it.
     const { fromMs, mayRaise } = divergenceOf(run, decision);
     return mayRaise ? [wholeCircle(fromMs, NEVER)] : missesOf(run, decision, steps, new Map(), zoning);
   }

@@ -57,7 +57,10 @@ export class GracefulLeave {
     return isAgreed ? this.#atMs + DRAIN_MS : Number.NEGATIVE_INFINITY;
   }
 
-  /** Advances the leave. Returns true once, when the agent may exit. It waits up to `DRAIN_MS` for `isHandedOver`. */
+  /**
+   * Advances the leave, and returns true once, when the agent may exit. The exit waits up to `DRAIN_MS` for
+   * `isHandedOver` to return true.
+   */
   turn(nowMs: number, isHandedOver = (): boolean => true): boolean {
     if (this.#begunMs === NEVER || this.#isDone) return false;
     if (this.#atMs === NEVER) this.#atMs = this.#endMs(nowMs);

@@ -34,7 +34,8 @@ export function divergenceOf(run: RunRecord, decision: Decision): Divergence {
   if (rate === undefined) return { fromMs: decision.fromMs, maxFactor: 0, mayRaise: false };
   const factors = scaling?.factors ?? [];
   const sinceMs = (atMs: number): number => Math.max(0, Math.ceil(atMs - startAtMs));
-  // A rate change replaces earlier changes that its author had not seen, and the previous change if it had not begun.
+  // Find the rate changes that this one replaces: those that its author had not seen, and the previous one if it had
+  // not begun.
   const replaced = decisions.filter((one) => {
     if (one === decision || one.rate === undefined) return false;
     if (one.decidedAtMs === rate.previousMs) return factorAt(factors, sinceMs(one.fromMs)) !== one.rate.factor;
@@ -45,7 +46,7 @@ export function divergenceOf(run: RunRecord, decision: Decision): Divergence {
   return { fromMs, maxFactor: Math.max(...others), mayRaise: rate.factor > Math.min(...others) };
 }
 
-/** Returns true if a concurrent rate change has won over this one, so that missing this one is harmless. */
+/** Returns true if a concurrent rate change has replaced `decision`, so that it is harmless to miss `decision`. */
 export function isOverruled({ control: { decisions = [] } }: RunRecord, decision: Decision): boolean {
   if (decision.rate === undefined) return false;
   const changes = decisions.filter(({ rate }) => rate !== undefined).reverse();
@@ -128,7 +129,7 @@ export function untilCaughtUp(run: RunRecord, decision: Decision, misses: readon
   return misses.map((miss) => ({ ...miss, untilMs: endsMs.get(miss.untilMs)! }));
 }
 
-/** Removes the load in `misses` from `segments`. The member `self` keeps load that only it may have sent. */
+/** Removes from `segments` the load that `misses` cover. The member `self` keeps load that no other member may have sent. */
 export function withoutMisses(segments: Segment[], misses: readonly Miss[], self: MemberId | null): Segment[] {
   if (misses.length === 0) return segments;
   const ownHash = self === null ? null : hashOf(self);
@@ -136,7 +137,8 @@ export function withoutMisses(segments: Segment[], misses: readonly Miss[], self
   for (const atMs of instantsFrom(segments[0]!.fromMs, [...segments, ...misses])) {
     const current = misses.filter(({ fromMs, untilMs }) => fromMs <= atMs && atMs < untilMs);
     const whole = stripeAt(segments, atMs);
-    // Ignore this agent's own misses only while its stripe is unchanged, because each thread then knows what it sent.
+    // Ignore misses that name this agent only while its stripe is unchanged, because only then do its threads know what
+    // they sent.
     const foreign = current.filter(({ memberHash, stripe }) => memberHash !== ownHash || !isSame(stripe, whole));
     const stripe = isSame(gapIn(whole, foreign), whole) ? whole : gapIn(whole, current);
     if (narrowed.length === 0 || !isSame(stripe, narrowed.at(-1)!.stripe)) narrowed.push({ fromMs: atMs, stripe });

@@ -45,7 +45,7 @@ export class Publisher {
   /** Returns what `publish` would return, but stores no run. */
   draft(input: Extract<In, { kind: "publish" }>, nowMs: number, stays: boolean, waitedMs = 0): Published {
     const { plan, document, planHash, keyHash, permit, level } = input;
-    // Subtract a short wait from the delay before the start. A long wait indicates a busy swarm, which needs the full
+    // Count a short wait as part of the start delay. A long wait indicates a busy swarm, which still needs the full
     // delay.
     const askedAtMs = waitedMs <= this.#startLeadMs / 2 ? nowMs - waitedMs : nowMs;
     const startAtMs = askedAtMs + Math.max(this.#leadMs(plan), input.leadMs ?? 0);
@@ -115,7 +115,8 @@ export class Publisher {
     // Without a majority, the members that generate the load would receive the change long after it was due.
     if (!this.#membership.agreement.seesMajority(nowMs)) return { kind: "noQuorum" };
     const sinceMs = (atMs: number | null) => (startAtMs === null || atMs === null ? 0 : Math.ceil(atMs - startAtMs));
-    // Keep the earlier rate changes that take effect before about half of the members can have received the new one.
+    // Keep an earlier rate change if it takes effect too soon for about half of the members to have received the new
+    // one.
     const changed = changedFrom(
       scaling?.factors ?? [],
       sinceMs(fromMs),
@@ -181,7 +182,7 @@ export class Publisher {
     return view.size > 1 ? Number.NEGATIVE_INFINITY : lineage.bornMs + this.#startLeadMs / 2;
   }
 
-  /** Returns true if the only member is leaving. It must not start a run, but can pass a waiting run to any peer. */
+  /** Returns true if this agent is the only member and is leaving. It then starts no run, but may pass one on to a peer. */
   #leavesAlone(): boolean {
     return this.#membership.own().state === "left" && this.#membership.agreement.view.size === 1;
   }

@@ -89,8 +89,8 @@ export class QuorumGate {
     if (request.confirmedAtMs !== null) return this.#decideWhenWarm(request, request.confirmedAtMs, nowMs, localMs);
     if (!agreement.hasQuorum(nowMs)) return false;
     if (!this.#isConfirmed(request)) {
-      // A large, slow swarm may miss the deadline, so a lease counts too. Any lease from before a failure has expired
-      // by now.
+      // A large, slow swarm may not respond in time, so a lease also proves a quorum. A lease from before a failure has
+      // expired by now.
       if (localMs >= request.deadlineMs && !agreement.hasLease(nowMs)) return false;
       if (localMs < request.deadlineMs) {
         if (localMs >= request.queryAtMs) this.#query(request, CONFIRM_AGAIN_MS, nowMs, localMs);

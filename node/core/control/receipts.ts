@@ -7,7 +7,7 @@ import { fits, listed, positionsOf } from "../view/bitset.ts";
 import type { Chain } from "../view/chain.ts";
 import type { AgreedView } from "../view/view.ts";
 
-/** Times are rounded up to this step, so that most members fit in one receipt. Up to this much more load may be skipped. */
+/** Times are rounded up to this step, so that most members share one receipt. Load may be skipped for up to one step longer. */
 const STEP_MS = 250;
 
 export class Receipts {
@@ -31,7 +31,7 @@ export class Receipts {
     return news.length > 0;
   }
 
-  /** Returns all known receipts. A leaving member still sends load, so it is listed under the last view that had it. */
+  /** Returns all known receipts. A leaving member still sends load, so it is listed under its last view as a member. */
   all(self: MemberId, chain: Chain): Receipt[] {
     const known = new Map([[self, 0], ...this.knownByMs]);
     return [...Map.groupBy(known.keys(), (id) => chain.newestWith(id))].flatMap(([view, all]) =>

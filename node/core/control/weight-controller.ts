@@ -24,7 +24,7 @@ export class WeightController {
   #canCarry: number;
   /** The fraction of its capacity that the agent requests. It is 1 except while the agent ramps up after joining. */
   #fraction = 1;
-  /** Since when the agreed view has given this agent the weight that it requested, or null while the two differ. */
+  /** The time since which the agreed view has had the weight that this agent requested, or null while it has another. */
   #carriesSinceMs: number | null = null;
 
   constructor(self: MemberId, threads: number, membership: Membership, runs: Runs) {

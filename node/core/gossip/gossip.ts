@@ -48,19 +48,19 @@ export class Gossip {
   readonly #peers = new Map<MemberId, Peer>();
   #flushedMs = LONG_AGO;
   #flushAtMs = Number.POSITIVE_INFINITY;
-  /** The largest timer delay since the last flush (`#lateMs`), and between the two flushes before (`#lateBeforeMs`). */
+  /** `#lateMs` is the largest timer delay since the last flush. `#lateBeforeMs` is its value at that flush. */
   #lateMs = 0;
   #lateBeforeMs = 0;
   /** Urgent updates are batched for this long before they are sent. */
   #batchMs = FLUSH_MS;
-  /** This agent last checked for pending decisions and updates at this time. */
+  /** The time at which this agent last checked for pending decisions and updates. */
   #checkedMs = LONG_AGO;
   #linksCheckedMs = LONG_AGO;
   /** True if the swarm was in idle mode at the last call of `turn`. */
   #isIdle = false;
   /** Member records were last gossiped at this time. While they are spreading, differing digests are normal. */
   #memberUpdateMs = LONG_AGO;
-  /** This agent last pulled the state of a peer because of a differing digest at this time. */
+  /** The time at which this agent last requested a peer's full state because their digests differed. */
   #comparedMs = LONG_AGO;
   /** For each other swarm with an active run, that swarm's digest when this agent last requested its state. */
   readonly #apart = new Map<LineageId, number>();
@@ -121,7 +121,10 @@ export class Gossip {
     return missedMs;
   }
 
-  /** Records the status of a frame's sender. The frame's membership data applies only if it is of "ownLineage". */
+  /**
+   * Records the status of a frame's sender. The caller may use the frame's membership data only if this returns
+   * "ownLineage".
+   */
   received(peer: Peer, frame: Frame, localMs: number): Origin {
     peer.heardMs = localMs;
     if (frame.hello === true) peer.owesState = false;
@@ -302,10 +305,7 @@ export class Gossip {
     this.#flush(localMs);
   }
 
-  /**
-   * Returns the local time of the next flush. In idle mode there is none, because frames go out with the idle
-   * heartbeat.
-   */
+  /** Returns the local time of the next flush. Returns Infinity in idle mode, where frames go out with the heartbeat. */
   nextMs(): number {
     if (this.#isIdle || this.#peers.size === 0) return Number.POSITIVE_INFINITY;
     return Math.min(this.#flushAtMs, this.#flushedMs + WINDOW_MS);

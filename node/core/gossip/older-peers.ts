@@ -81,8 +81,9 @@ export class OlderPeers {
   }
 
   /**
-   * Returns the peer if its protocol level is lower than ours, and otherwise null. A newcomer whose record has not
-   * arrived also gives null: it needs the runs before it joins, and if it is old, dropping them once does no harm.
+   * Returns the peer if its protocol level is lower than ours, and otherwise null. Also returns null for a newcomer
+   * whose record has not arrived, because a newcomer needs the runs before it joins. If it is too old to read them, it
+   * drops them once, which does no harm.
    */
   #olderPeer(id: MemberId): { readonly incarnation: number } | null {
     const { agreement, members } = this.#membership;

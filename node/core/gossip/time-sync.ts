@@ -38,7 +38,10 @@ interface Interval {
 
 /** The clock synchronisation state for one linked peer. */
 export interface Neighbour {
-  /** The timestamp in the peer's last frame in this swarm (0 if none), and the local time at which that frame arrived. */
+  /**
+   * `sentAtMs` is the timestamp of the peer's last frame (0 if none yet). That frame arrived at the local time
+   * `receivedMs`.
+   */
   sentAtMs: number;
   receivedMs: number;
   echoedMs: number;
@@ -77,7 +80,7 @@ export class TimeSync {
     return swarmMs - this.#offsetMs;
   }
 
-  /** Returns the timestamp for a frame that is sent now, and remembers it for the echo. */
+  /** Returns the timestamp for a frame that is sent now, and remembers it so that a peer's echo can be matched later. */
   stamp(localMs: number): number {
     const sentAtMs = this.swarmMs(localMs);
     this.#stamps.add(sentAtMs, localMs);

@@ -19,14 +19,14 @@ const MAX_BLOCK = 2 ** 20;
 export class Blocks {
   readonly #pools: readonly Pool[];
   readonly #send: (to: MemberId, message: Omit<Handover, "run">) => void;
-  /** The indexes of the number sequences (`#pools`) for which a VU was waiting at the engine's latest report. */
+  /** The indexes into `#pools` of the number sequences that had run out for a VU, as of the engine's latest report. */
   #wanted: number[] = [];
   #block = MIN_BLOCK;
   #requests = 0;
   #requestedAtMs = Number.NEGATIVE_INFINITY;
-  /** The members that wait for a block of iteration numbers, keyed by the VU whose numbers the engine will take it from. */
+  /** The members that wait for a block of iteration numbers. The key names the VU whose range the block will be cut from. */
   readonly #asking = new Map<string, MemberId[]>();
-  /** The member that gets each block of numbers, keyed by the block's VU and end. */
+  /** Maps each block of iteration numbers to the member that requested it. The key is the block's VU and its `to`. */
   readonly #requesters = new Map<string, MemberId>();
 
   constructor(pools: readonly Pool[], send: (to: MemberId, message: Omit<Handover, "run">) => void) {
@@ -34,7 +34,7 @@ export class Blocks {
     this.#send = send;
   }
 
-  /** A block (numbers requested by an agent) is recognised by its size, since a VU's own range is practically endless. */
+  /** Returns true for a block, a short range of iteration numbers that an agent requested. A VU's own range is far longer. */
   isBlock({ pool, from, to }: Range): boolean {
     return this.#pools[pool]!.kind === "numbers" && to - from <= MAX_BLOCK;
   }
@@ -59,7 +59,7 @@ export class Blocks {
     this.#requestedAtMs = Number.NEGATIVE_INFINITY;
   }
 
-  /** Requests more iteration numbers wherever VUs wait for them. The members that run the planned VUs are asked in turn. */
+  /** Requests more iteration numbers if VUs are waiting for some. The members that run the planned VUs are asked in turn. */
   request(own: readonly Range[], owners: Owners, nowMs: number): void {
     if (!owners.staysHere || nowMs < this.#requestedAtMs + HANDOVER.retryMs) return;
     for (const pool of this.#wanted.filter((wanted) => !own.some((range) => range.pool === wanted))) {

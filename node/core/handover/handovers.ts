@@ -110,7 +110,7 @@ export class Handovers {
       if (run === undefined) this.#runs.delete(id);
       if (run === undefined || !this.#isUnderWay(run, nowMs) || !handover.needsTurns()) continue;
       const ownersAt = (atMs: number) => new Owners(membership, run, handover.isClosed || atMs >= leavesAtMs(), atMs);
-      // A leaving agent hands over its work itself, so it needs no backup peer. With `hold`, that peer may be
+      // A leaving agent needs no backup peer, as it hands over its work itself. With `hold`, a backup may be
       // unreachable.
       const keepsBackup = membership.own().state === "alive" && run.spec.plan.onMinority !== "hold";
       handover.turn(run, ownersAt, isReady(run), keepsBackup, nowMs);

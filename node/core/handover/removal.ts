@@ -4,7 +4,7 @@ import type { Agreement } from "../agreement/agreement.ts";
 import { startOf } from "../limits.ts";
 import type { LineageId, MemberId } from "../records.ts";
 
-/** An agent (`primary`) and the neighbour that takes over its iterations if it crashes. Both were members of `view`. */
+/** If the agent `primary` crashes, its neighbour `backup` takes over its iterations. Both were members of `view`. */
 export interface Pair {
   readonly primary: MemberId;
   readonly backup: MemberId;

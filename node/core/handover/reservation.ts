@@ -56,7 +56,10 @@ export class Reservation {
     return this.#sent().some(({ ranges }) => overlap(range, ranges.get(keyOf(range))));
   }
 
-  /** Estimates how many iterations each VU will start in the next seconds. `startsMs` has the start of each of `#pools`. */
+  /**
+   * Estimates how many iterations each VU will start in the next seconds. `startsMs` has a start time per entry of
+   * `#pools`.
+   */
   measure({ held, isLimited }: RangeReport, atMs: number, startsMs: readonly number[]): void {
     const { rounds, atMs: beforeMs } = this.#before;
     const isSampled = atMs - beforeMs >= HANDOVER.minSampleMs;
@@ -94,7 +97,7 @@ export class Reservation {
     return removed === "primary" || removed === "unknown" ? sent.flatMap(({ ranges }) => [...ranges.values()]) : [];
   }
 
-  /** Resends the iteration list until the backup peer acknowledges it, which requires `view` to be that peer's view. */
+  /** Resends the list of iterations until the backup peer acknowledges it. The peer does so only if it has the same `view`. */
   repeat(nowMs: number): void {
     const pending = this.#pending;
     if (pending === null || nowMs < pending.sentAtMs + HANDOVER.retryMs) return;

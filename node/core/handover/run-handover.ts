@@ -45,7 +45,10 @@ export class RunHandover {
   #limits: readonly number[];
   /** Ranges of iterations that are neither in the engine nor on their way to a member. */
   #loose: Range[] = [];
-  /** Iterations that this agent's backup peer may have taken over. They are cut from the ranges that the engine returns. */
+  /**
+   * Iterations that this agent's backup peer may have taken over. They are removed from any ranges that the engine
+   * gives up.
+   */
   #forfeited: Range[] = [];
   readonly #transfers = new Map<number, Transfer>();
   /** The sender and sequence number of each transfer received, so that a repeated transfer is not applied twice. */
@@ -144,7 +147,8 @@ export class RunHandover {
     const endsMs = this.#startsMs(run).map(
       (startMs, pool) => startMs + executorDurationMs(run.spec.plan.scenarios[this.#pools[pool]!.scenario]!.executor),
     );
-    // Overdue iterations outlast the run's end. A finished agent drops them, or agents would pass them around forever.
+    // Overdue iterations may run after the run's end. A finished agent drops them, or they would be passed around
+    // forever.
     const keepsLate = !this.isClosed || this.#membership.own().state === "left";
     const now = ownersAt(nowMs);
     const isNeeded = (range: Range): boolean => {
@@ -175,7 +179,8 @@ export class RunHandover {
     const add = this.#route(destinationOf, mayAdd);
     // Drop iterations that no member can take, or the last agent of a zone would wait in vain before it exits.
     if (run.spec.plan.zones !== undefined && !keepsBackup && this.isClosed) this.#loose = this.#loose.filter(moves);
-    // Also release moving VUs that have no iterations left here, because the new owner may receive more for them.
+    // Also release VUs that move but have no iterations left here, because their new owner may be given more iterations
+    // for them.
     const usedUp = isCurrent ? this.#usedUp.filter((range) => isNeeded(range) && moves(range)) : [];
     this.#order([...moving.filter((range) => !reservation.covers(range)), ...usedUp], add);
     for (const [sequence, transfer] of this.#transfers) {
@@ -188,8 +193,9 @@ export class RunHandover {
   }
 
   /**
-   * Fixed iterations move together with their VU. Iteration numbers and table rows can be used by any VU, so they move
-   * earlier and a newcomer's VUs need not wait for them. That applies only if this agent keeps some for its own VUs.
+   * Returns a function that gives the member to which a range should move, or null if it stays. Fixed iterations move
+   * together with their VU. Iteration numbers and table rows can be used by any VU, so they move earlier, and a
+   * newcomer's VUs need not wait for them. They move early only if this agent keeps some for its own VUs.
    */
   #destinations(now: Owners, soon: Owners): (range: Range) => MemberId | null {
     const early = new Set<number>();
@@ -200,14 +206,17 @@ export class RunHandover {
     return (range) => {
       const { pool, vu } = range;
       if (this.#blocks.isBlock(range)) return this.#blocks.requesterOf(range);
-      // Keep a VU that has its own table row, since it would log in again elsewhere. Move it only if it cannot run
-      // here.
+      // Move a VU that has its own table row only if it cannot run here, because it would log in again on another
+      // agent.
       if (this.#pools[pool]!.hasVuRows === true && now.staysHere && now.isInOwnZone(vu)) return null;
       return (early.has(pool) ? soon : now).destinationOf(vu);
     };
   }
 
-  /** Starts transfers for the `#loose` ranges that move. Returns the ranges for the engine, which holds one per VU at most. */
+  /**
+   * Starts transfers for the `#loose` ranges that belong to other members. Returns the ranges to give to this agent's
+   * engine, which holds at most one range per VU.
+   */
   #route(destinationOf: (range: Range) => MemberId | null, mayAdd: (range: Range) => boolean): Range[] {
     const [add, loose] = [[] as Range[], this.#loose.splice(0).sort((a, b) => a.from - b.from)];
     if (loose.length === 0) return add;
@@ -245,7 +254,10 @@ export class RunHandover {
     if (changesTables || limits.some((limit, pool) => limit < before[pool]!)) this.#awaited = this.#sequence;
   }
 
-  /** Takes over the iterations of removed members that this agent backs up. Drops those its own backup may have taken. */
+  /**
+   * Applies view changes. If a member that this agent backs up was removed, this agent takes over its iterations. If
+   * this agent was removed, it drops the iterations that its own backup may have taken over.
+   */
   #followViews(nowMs: number): void {
     const forfeited = this.#reservation.follow(nowMs);
     if (forfeited.length > 0) {

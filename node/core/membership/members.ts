@@ -105,7 +105,7 @@ export class Members {
   readonly #records: Records;
   /** The digest covers all known records and does not depend on the order in which they arrived. */
   #digest = 0;
-  /** Of the records evicted for lack of space, the one whose member departed last. */
+  /** The record with the latest departure time among those that were evicted for lack of space. */
   #lastEvicted: MemberRecord | null = null;
   /** Maps the id of each dead agent to the id of the latest restarted agent that has replaced it. */
   readonly #replacedBy = new Map<MemberId, MemberId>();

@@ -35,7 +35,7 @@ export class Membership {
   #agreement: Agreement;
   readonly #formerLineages = new FormerLineages();
   #foundings = 0;
-  /** This agent last saw a majority, or started waiting for one, at this time. */
+  /** The time at which this agent last saw a majority, or began to wait for one. */
   #majorityMs: number;
   /** The ids of the changed records that have not been gossiped to the neighbours yet. */
   readonly #updates: Ids;
@@ -111,7 +111,7 @@ export class Membership {
       if (member !== undefined && wasLostElsewhere(received, this.#agreement.view.number)) continue;
       const record = asAgreed(received, member);
       if (record.id === this.#self) {
-        // Ignore what peers say about this agent. But exceed a higher incarnation, which would override its own
+        // Ignore what peers say about this agent. If their incarnation is higher, go above it, or it would override our
         // updates.
         if (record.incarnation > this.own().incarnation) this.#renew({}, record.incarnation + 1);
         continue;
@@ -392,7 +392,8 @@ export class Membership {
     if (nowMs >= this.#rejoinRequestMs) this.#requestRejoin();
     if ((this.#agreement.isMember() && this.#agreement.view.size === 1) || this.#agreement.seesMajority(nowMs))
       this.#majorityMs = nowMs;
-    // Stay in this swarm if it has a run in which we have had a vote, or if we hear a majority that may soon admit us.
+    // Do not found a new swarm if this one has a run and we have had a vote in it, or if its majority may soon admit
+    // us.
     const isBound = !isIdle && !this.isNewcomer();
     const mayJoin = !this.#agreement.isMember() && this.#agreement.hearsMajority(nowMs);
     const waitMs = this.#agreement.slowdown.scale(DISSOLVE_MS, "capped");

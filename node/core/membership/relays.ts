@@ -5,7 +5,7 @@
 import type { MemberId, MemberRecord } from "../records.ts";
 import type { Members } from "./members.ts";
 
-/** As a whole address, this means "reachable only through a relay". As a suffix, it marks the agent's public address. */
+/** On its own, this address means "reachable only through a relay". As a suffix, it marks the agent's public address. */
 export const CIRCUIT = "/p2p-circuit";
 
 /** The number of relays. Each keeps a connection to every outbound-only agent, so one surviving relay is enough. */
@@ -22,7 +22,7 @@ export function publicAddressOf({ addresses }: Addressed): string | undefined {
   return addresses.find((address) => address !== CIRCUIT && address.endsWith(CIRCUIT))?.slice(0, -CIRCUIT.length);
 }
 
-/** Returns the oldest members that have a public address, so that a new member never interrupts a relayed link. */
+/** Returns the relays. They are the oldest members with a public address, so a newcomer never replaces a relay in use. */
 export function relaysAmong(members: Members): MemberRecord[] {
   return members
     .present(Number.MAX_VALUE)

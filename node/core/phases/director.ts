@@ -37,7 +37,7 @@ export interface Poll {
   readonly zoneOf: (id: MemberId) => string | undefined;
 }
 
-/** What is being waited for: members to be ready ("start"), late members ("absences"), or the load to end ("drain"). */
+/** What `Director` waits for: enough ready members ("start"), late members ("absences"), or the end of the load ("drain"). */
 type Awaited = "start" | "absences" | "drain";
 
 export type Change = Partial<RunControl> | null;
@@ -183,7 +183,7 @@ export class Director {
     return member === undefined ? null : { [phase]: { attempt, member, beganAtMs: nowMs } };
   }
 
-  /** Updates which members are left out as not ready. A member that did not respond is unchanged, as it may be sending. */
+  /** Updates which members are left out as not ready. Nothing changes for a silent member, because it may be sending load. */
   #reviseAbsences({ spec, control }: RunRecord, { view, heard, ready }: Poll, nowMs: number): Change {
     const known = new Map(control.absences?.map((absence) => [absence.member, absence]));
     const changed = view.members.flatMap((one): Absence[] => {

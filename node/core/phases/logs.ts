@@ -50,7 +50,7 @@ export class Logs {
     return this.#lines.toSorted((a, b) => a.atMs - b.atMs);
   }
 
-  /** Rate-limits and spreads this agent's lines. `writers` of the swarm's `size` members share the rate. */
+  /** Rate-limits and gossips this agent's lines. The swarm has `size` members, and `writers` of them share its rate. */
   write(lines: readonly Text[], writers: number, size: number, nowMs: number): void {
     const taken: Text[] = [];
     for (const { level, text } of lines) {

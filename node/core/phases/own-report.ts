@@ -35,7 +35,10 @@ export class OwnReport {
   #unready: string | null = null;
   /** Only the first error is kept, so that a message that varies cannot add a series with every scrape. */
   #scrapeError: string | null = null;
-  /** By interval: the engine's newest point, the values that this class adds to it, and whether the point must be resent. */
+  /**
+   * These are keyed by time interval. `#points` has the engine's newest point, and `#added` has the values that this
+   * class adds to it. `#changed` lists the intervals that must be sent again.
+   */
   readonly #points = new Map<number, Point>();
   readonly #added = new Map<number, Observed & Pick<Point, "vus">>();
   readonly #changed = new Set<number>();
@@ -69,7 +72,7 @@ export class OwnReport {
     this.#series = mergeSeries(this.#series, series);
   }
 
-  /** Notes how far this agent's clock may be from its neighbours'. The summary bounds end-to-end latency with it. */
+  /** Records how far this agent's clock may be off. The summary uses that as the error bound of end-to-end latency. */
   noteClockError(value: number, atMs: number): void {
     this.addSeries([
       { metric: LEDGER_SERIES.clockError, tags: [], value: { type: "gauge", value, atMs, min: value, max: value } },

@@ -25,7 +25,7 @@ import { Participant } from "./participant.ts";
 import { segmentsWithout, isComputable } from "./shares.ts";
 import { ZoneReport } from "./zone-report.ts";
 
-/** While a member's zone is unknown, the load is reassigned at this interval, since no event announces its record. */
+/** While a member's zone is unknown, the load is reassigned at this interval, because no event says when it becomes known. */
 const RECORD_POLL_MS = 50;
 
 export interface Deps {
@@ -190,7 +190,7 @@ export class Phases {
     return Math.min(this.#nextMs, this.#reassignAtMs);
   }
 
-  /** Passes collected results to `Director`, which schedules the run's phases, since they show which members are ready. */
+  /** Passes collected results to `Director`, which schedules the run's phases. The results show which members are ready. */
   gathered(run: RunRecord, gather: Gather, summary: Summary, nowMs: number): void {
     const { self, results, membership, amend } = this.#deps;
     if (!needsPreparation(run.spec) || !this.#directs(run, nowMs) || !results.hasQuorum(gather)) return;

@@ -19,7 +19,7 @@ export class Restarts {
   readonly #runs: Runs;
   /** The state that is currently on disk. */
   #state: StableState | null;
-  /** The agreement that has caught up with `#state`. Only this agreement may overwrite the state on disk. */
+  /** The `Agreement` that has caught up with the stored state. No other `Agreement` may overwrite the state on disk. */
   #agreement: Agreement | null = null;
   #runsDigest = 0;
   #restartsMs: readonly number[];
@@ -49,7 +49,7 @@ export class Restarts {
     this.#agreement = agreement;
   }
 
-  /** Requests that a changed state be written to disk before any pending frame is sent. Without a run, none is kept. */
+  /** If the state has changed, requests that it be written to disk before any frame is sent. Without a run, it is deleted. */
   store(isIdle: boolean, nowMs: number): void {
     const { agreement } = this.#membership;
     if (isIdle || this.#membership.hasLeft()) return this.#forget();

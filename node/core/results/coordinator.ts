@@ -133,7 +133,7 @@ export class Coordinator {
     );
   }
 
-  /** Queries the members that responded to `before` again, extending the deadline if necessary. */
+  /** Starts a second query to the members that responded to the query `before`. Extends the deadline if necessary. */
   again(before: Gather, params: QueryParams, nowMs: number): void {
     const { heard } = before.pendingQuery.collected;
     const timeoutMs = RETRY_TIMEOUT_MS + before.extraMs + this.#roundTripsMs(TIMEOUT_ROUND_TRIPS);
@@ -189,7 +189,7 @@ export class Coordinator {
     return roundTrips * this.#roundTripMs();
   }
 
-  /** Returns the members that are considered lost. They are not queried; the peers that hold their reports respond. */
+  /** Returns the members that are considered lost. They are not queried. Peers that hold their reports respond for them. */
   #lost(): Bitset {
     const { agreement } = this.#membership;
     const lost = emptyBitset(agreement.view.size);

@@ -40,7 +40,7 @@ export class PartialAggregate implements Part {
   readonly #size: number;
   /** Partial results that are counted in the member sets but not yet summed. Null while they are summed on arrival. */
   #apart: Part[] | null = null;
-  /** Members that are missing again, because their results were replaced by an overlapping response without them. */
+  /** Members whose results had arrived, but were discarded for a larger, overlapping response that does not include them. */
   readonly #displaced: Bitset;
   /** The members whose results are in the sums. */
   readonly #summed: Bitset;

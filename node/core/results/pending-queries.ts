@@ -49,7 +49,7 @@ export class PendingQuery {
     this.held.set(member, { since: held.since, snapshot: { ...report.snapshot, points: [...points.values()] } });
   }
 
-  /** Lists the reports that peers need not send: those stored earlier, and those that this query received with series. */
+  /** Lists the reports that peers need not send, because they were stored earlier or have already arrived with all series. */
   have(): Query["have"] {
     const arrived = [...this.held.values()].filter(hasAllSeries).map(({ snapshot }) => snapshot);
     if (arrived.length === 0) return this.params.have;
@@ -138,7 +138,7 @@ export class PendingQueries {
     assert(pendingQuery.open > 0, "each request of a query is closed once");
     pendingQuery.open--;
     const position = pendingQuery.view.positionOf(to);
-    // The recipient has also failed if its response lacks its own results, as happens when it does not know the view.
+    // The recipient also counts as failed if it responded without its own results, as when it does not know the view.
     if (position >= 0 && (!hasResponded || has(left, position))) insert(pendingQuery.collected.failed, position);
   }
 }

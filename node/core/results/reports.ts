@@ -177,7 +177,10 @@ function joined(held: readonly Interval[], later: readonly Interval[]): readonly
   return [...earlier, ...later.map(packedPoint)].slice(-RECENT_SECONDS);
 }
 
-/** Drops the per-second intervals that the receiver has. Keeps one for each report after `since`, plus 3 for a stall. */
+/**
+ * Drops the per-second intervals that the receiver already has. Keeps one interval for each report after `since`, and
+ * three more in case the engine stalled.
+ */
 function withNewSeconds(report: Report): Report {
   const { since, snapshot } = report;
   const recent = snapshot.totals.recent?.slice(since - snapshot.sequence - 3);

@@ -6,11 +6,14 @@ import { isSameSketch, type SketchData } from "../../metrics/sketch.ts";
 
 export class SeriesChanges {
   #all: readonly Series[] = [];
-  /** For each series, the sequence number of the last complete report that changed it. Used only for own reports. */
+  /** For each series, the sequence number of the last complete report that changed it. Only this agent's reports use it. */
   #changedIn: readonly number[] = [];
   /** The sequence number of the last report that dropped a series, for example because the series was evicted. */
   #removedIn = 0;
-  /** Series from deltas, merged into `#all` only when read or when they outnumber it. Replicas are rarely read. */
+  /**
+   * Series that arrived in deltas. Replicas are rarely read, so these are merged into `#all` only when `all` is read or
+   * when they outnumber `#all`.
+   */
   #waiting: Series[] = [];
 
   get all(): readonly Series[] {

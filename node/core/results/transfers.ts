@@ -18,7 +18,7 @@ import { listBytes, seriesBytes } from "./size.ts";
 interface Slice {
   readonly frame: Frame;
   readonly sizeBytes: number;
-  /** The query id or run id. Frames with the same subject stay in order; other small frames may skip the queue. */
+  /** The query id or run id. Frames with the same subject stay in order. A small frame with another subject skips the queue. */
   readonly subject: number | string | undefined;
 }
 

@@ -6,12 +6,15 @@ import { hash32 } from "../view/rings.ts";
 
 /** A run keeps this many of its newest decisions. That exceeds `MAX_FACTORS`, and 100 such runs fit into one frame. */
 export const MAX_DECISIONS = 256;
-/** If a decision has more `misses` than this, they become one that covers the whole load. Each takes about 30 bytes. */
+/**
+ * If a decision has more `misses` than this, they are replaced by one that covers the whole load. Each takes about 30
+ * bytes.
+ */
 export const MAX_MISSES = 4096;
 
 type Decisions = RunControl["decisions"];
 
-/** Returns the `decisions` field that makes members acknowledge a change, or nothing if they need not. */
+/** Returns the `decisions` field that makes members acknowledge a change, or `{}` if no acknowledgement is needed. */
 export function toAcknowledge({ onMinority, scenarios }: Plan, decision: Decision): Pick<RunControl, "decisions"> {
   // Missing a rate change is harmless without an arrival-rate scenario, since VUs number their iterations themselves.
   const isHarmless = decision.rate !== undefined && !scenarios.some(({ executor }) => "curve" in executor);
@@ -39,7 +42,7 @@ function union(a: readonly Decision[], b: readonly Decision[]): Decision[] {
     .slice(-MAX_DECISIONS);
 }
 
-/** Picks one of two versions of a decision that different members finalised. Both are safe, so prefer fewer `misses`. */
+/** Two members may finalise a decision differently. Both versions are safe, so this picks the one with fewer `misses`. */
 function preferred(a: Decision, b: Decision): Decision {
   if (a.misses === undefined || b.misses === undefined) return isOpen(a) ? b : a;
   if (a.misses.length !== b.misses.length) return a.misses.length < b.misses.length ? a : b;

@@ -60,7 +60,7 @@ function betterAttempt(a: PhaseRecord | undefined, b: PhaseRecord | undefined): 
 
 type Absences = readonly Absence[] | undefined;
 
-/** Merges the periods in which members were not ready. A member has at most one, so the earlier start and end win. */
+/** Merges the periods in which members were not ready. Each member keeps one period, with the earliest start and end. */
 export function mergeAbsences(a: Absences, b: Absences): Absences {
   if (a === undefined || b === undefined || a === b) return a ?? b;
   const merged = new Map<string, Absence>();

@@ -178,7 +178,7 @@ export class Runs {
     return this.#forgotten.has(id);
   }
 
-  /** Returns the forgotten runs to send to newcomers, which may outlive every agent that knew those runs. */
+  /** Returns the forgotten runs. They are sent to newcomers, because a newcomer may outlive every agent that knew them. */
   forgotten(): ForgottenRun[] {
     return Array.from(this.#forgotten, ([id, endedMs]) => ({ id, endedMs }));
   }

@@ -8,8 +8,8 @@ import type { RunControl, RunRecord } from "../records.ts";
 type Scaling = RunControl["scaling"];
 
 /**
- * Returns the later of two rate changes, which may have been made without knowledge of the earlier one. Any change wins
- * over none.
+ * Returns the later of two rate changes, even if its author did not know the earlier one. If only one exists, returns
+ * that one.
  */
 export function laterScaling(a: Scaling, b: Scaling): Scaling {
   if (a === undefined || b === undefined) return a ?? b;
@@ -48,7 +48,7 @@ export function changedFrom(factors: readonly Factor[], fromMs: number, factor: 
   return isSame ? begun : [...begun, { fromMs, factor }];
 }
 
-/** Adds a ramp to the result of `changedFrom`. It begins with the VUs that the run would have had at `fromMs`. */
+/** Adds a ramp to the result of `changedFrom`. The ramp starts from the number of VUs that the run would have at `fromMs`. */
 export function withRamp(
   { scenarios }: Plan,
   factors: readonly Factor[],

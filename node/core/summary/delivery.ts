@@ -12,7 +12,10 @@ import { countOf, Readings } from "./readings.ts";
 import { reservedTags } from "./series-table.ts";
 import { sum } from "./sums.ts";
 
-/** A message counts as missing only if all subscribers listened on for this long and for twice the highest latency. */
+/**
+ * A message counts as missing only if all subscribers kept listening for at least this long after the last publish, and
+ * for at least twice the highest latency.
+ */
 const MIN_WAIT_MS = 1000;
 
 export interface DeliveryRow {
@@ -43,7 +46,7 @@ export function deliveryOf(
   const readings = new Readings(recorded);
   const series = errorBoundOf(readings);
   const found = new Map(audiencesOf(planned).map((one) => [one.members[0]!, compareTotals(readings, one, isComplete)]));
-  // If the plan publishes no stamped messages, it may be meant to consume those of another run, so none is foreign.
+  // If the plan publishes no stamped messages, it may be meant to consume another run's, so count none as `foreign`.
   const stamps = planned.some(({ step }) => step.method === "PUBLISH" && (step as MessageStep).message.stamp);
   const rows = subscriptions.map((subscription) => {
     const { scenario, step } = subscription;
@@ -70,7 +73,7 @@ export function deliveryOf(
   return { rows: Object.fromEntries(rows), series };
 }
 
-/** Bounds the error of end-to-end latency: twice the largest clock error, for the publisher plus the subscriber. */
+/** Returns the error bound of end-to-end latency. It is twice the largest clock error, since two clocks are used. */
 function errorBoundOf(readings: Readings): Series[] {
   const all = readings.tableOf(LEDGER_SERIES.clockError).all.map(({ value }) => (value as Gauge).max);
   const value = Math.ceil(2000 * Math.max(...all)) / 1000;

@@ -6,7 +6,7 @@ import type { Merged } from "./merge-reports.ts";
 import { compareText, tagOf } from "./series-table.ts";
 import { addCount, sum } from "./sums.ts";
 
-/** A summary lists this many failures and sums the rest, because each may add a response sample to every live update. */
+/** A summary lists this many failures and sums up the rest, because each listed one makes every live update larger. */
 export const MAX_FAILURES = 100;
 
 /** Returns the most frequent failures, followed by the sum of the rest for each kind. */

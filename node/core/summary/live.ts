@@ -33,7 +33,7 @@ export function liveOf(input: LiveInput): Pick<Summary, "current" | "recent"> {
 function recentOf({ run, recent, reportedMs, pointOf }: LiveInput, agents: number): SeriesPoint[] {
   const byIndex = new Map(recent.map((second) => [second.index, second]));
   let end = Math.floor(reportedMs / 1000);
-  // `judged` counts the agents that reported on a second, so include later seconds that all agents have reported.
+  // Also include later seconds that all agents have reported. `judged` is how many agents reported on a second.
   while ((byIndex.get(end)?.judged ?? 0) >= Math.max(1, agents)) end++;
   // Start at `first`, because the agents that are furthest ahead have already discarded the earlier seconds.
   const first = Math.max(0, Math.max(end - 1, recent.at(-1)?.index ?? 0) - RECENT_SECONDS + 1);

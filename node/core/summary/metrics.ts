@@ -61,7 +61,7 @@ const EMPTY: Readonly<Partial<Record<Reading["type"], Reading>>> = {
 
 const UNSET_GAUGE: Metric = { type: "gauge", value: 0, min: 0, max: 0, noData: true };
 
-/** Maps a summary's `requests` to its duration histogram, which exporters need but the user-facing JSON must not have. */
+/** Maps a summary's `requests` to its duration histogram. Exporters need that, but it must stay out of the JSON. */
 const DURATIONS = new WeakMap<object, () => SketchData>();
 
 export function requestsOf({ readings }: Merged, seconds: number): Summary["requests"] {

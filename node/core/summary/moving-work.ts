@@ -1,4 +1,4 @@
-// Detects whether fixed iterations may be in transfer between two agents. During a transfer, both report being done.
+// Detects whether fixed iterations may be in transfer between two agents. Both agents then report that they are done.
 
 import { hasFixedIterations, iterationsDue } from "../../plan/schedule/iteration-shares.ts";
 import type { Members } from "../membership/members.ts";

@@ -14,7 +14,7 @@ import { round } from "./metrics.ts";
 
 type Phases = Pick<Summary, "state" | "phase" | "setup" | "teardown" | "abort" | "unready">;
 
-/** `loadState` ignores setup and teardown. After the load has ended, the run stays `running` until teardown ends. */
+/** `loadState` is the state of the load alone. The returned `state` stays `running` until the teardown has ended. */
 export function phasesOf(
   run: RunRecord,
   members: Members,

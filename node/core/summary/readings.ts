@@ -255,7 +255,7 @@ function isEmpty(reading: Reading): boolean {
   return reading.type === "rate" ? reading.total === 0 : reading.type === "trend" && reading.sketch.index.length === 0;
 }
 
-/** Adds up series of the same type. The sums are exact, so they do not depend on which series were merged earlier. */
+/** Adds up series of the same type. The addition is exact, so the order of merging does not affect the result. */
 function sumOf(series: readonly SeriesOf<Reading>[]): Reading | null {
   const values = series.map(({ value }) => value);
   if (values.length === 0) return null;

@@ -497,7 +497,7 @@ function unmetPerSecond({ scenarios }: Merged, seconds: number): number {
   return seconds === 0 ? 0 : round(unmetOf(scenarios.map(({ totals }) => totals)) / seconds);
 }
 
-/** Returns a point for each of the first `complete` intervals, even if empty, and up to the last reported interval. */
+/** Returns the time series. It has at least `complete` points, and more if later intervals have been reported. */
 function seriesOf(
   run: RunRecord,
   members: Members,
@@ -563,7 +563,7 @@ function liveFiguresOf(
 
 type MemberChanges = Pick<SeriesPoint, "joined" | "left" | "lost">;
 
-/** Counts, for each interval, the members that began or stopped sending load in it, as the agreed views say. */
+/** Counts, for each interval, the members that joined, left or were lost. The times come from the agreed views. */
 function memberChangesOf(
   members: Members,
   { startAtMs, elapsedMs }: Clock,
@@ -611,7 +611,7 @@ function meanTarget(scenario: Scenario, fromMs: number, widthMs: number, clock: 
   return round((due * 1000) / widthMs);
 }
 
-/** Collects summary fields from every tool, since a test that was converted to a plan still gets its tool's report. */
+/** Collects the summary fields of every tool. All are asked, because a converted test still gets its tool's report. */
 function toolFieldsOf(merged: Merged, plan: Plan): Partial<Summary> {
   const { hasCode } = plan;
   return Object.assign(hasCode ? { hasCode } : {}, ...SUMMARY_TOOLS.map((tool) => tool.summary?.()(merged, plan)));

@@ -56,7 +56,7 @@ class SketchSum {
     for (const reader = new BucketReader(text, 0); reader.next();) counts[reader.bucket - first]! += reader.count;
   }
 
-  /** Grows the array by at least its length on both sides, so that it is copied only a few times. */
+  /** Grows `#counts` to cover the buckets `low` to `high`. It adds spare room on both sides, so that copies are rare. */
   #cover(low: number, high: number): void {
     const old = this.#counts;
     const from = old.length === 0 ? low : this.#first;

@@ -24,7 +24,7 @@ export interface ThresholdInput {
 export function evaluateThreshold(threshold: Threshold, input: ThresholdInput): ThresholdResult {
   const { metric, tags, expression, aggregator, level } = threshold;
   const { readings } = input.merged;
-  // A gauge scraped from the target is also recorded as a trend, which serves every aggregator except `value`.
+  // A gauge scraped from the target is also recorded as a trend. Every aggregator except `value` reads that trend.
   const isHistory = OBSERVED_METRICS.has(metric) && aggregator !== "value";
   const source = isHistory ? INTERNAL_PREFIX + metric : readings.sourceOf(metric, tags);
   const reading = readings.read(source, tags);
@@ -35,7 +35,7 @@ export function evaluateThreshold(threshold: Threshold, input: ThresholdInput): 
     { metric: source, aggregator },
     input.seconds,
   );
-  // A threshold with an aggregator that the metric's type lacks can never be checked, so it must not pass.
+  // If the metric's type has no such aggregator, the threshold can never be checked, so it must not pass.
   const isMistyped = reading !== null && value === null && valueOf(reading, threshold, 1) === null;
   const ok = !isMistyped && holds(threshold, value, isCounter, input);
   const result = { metric: selectorOf(threshold), expression, ok, value };
@@ -114,7 +114,7 @@ function zoneHasNoResponses(zone: string, readings: Readings): boolean {
   return read("waiting") === null && count("count") + count("unanswered") > 0 && count("count") === count("failed");
 }
 
-/** Returns the value that a threshold compares, or null if there is no data or the type lacks the aggregator. */
+/** Returns the value to compare, or null if there is no data or the metric's type has no such aggregator. */
 function valueOf(
   reading: Reading | null,
   { metric, aggregator }: Pick<Threshold, "metric" | "aggregator">,

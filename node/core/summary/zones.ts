@@ -80,7 +80,7 @@ export function zonesOf(
       const reading = read(field);
       return reading?.type === "trend" ? [[`http_req_${field}`, { type: "trend", ...trendOf(reading.sketch) }]] : [];
     });
-    // Also check whether any of the zone's agents finished. If losing the zone broke the quorum, no view removed them.
+    // Also check whether any agent of the zone finished. If their loss broke the quorum, they are still in the view.
     const isGone = finished !== null && taking.length > 0 && !own.some(({ id }) => finished.has(id));
     const wasEmpty = weights.has(zone) && (isGone || readings.ofZone(EMPTY_ZONE, { zone }) !== null);
     const peakAgents = peakOf(own);

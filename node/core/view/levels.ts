@@ -10,7 +10,7 @@ import type { AgreedView } from "./view.ts";
 /** The protocol level of this release. Raise it when node/plan/required-level.ts gets a feature that needs more. */
 export const PROTOCOL_LEVEL = 4;
 
-/** Part of the protocol. At ten new incarnations a second, an agent would take 13 years to overflow into the next level. */
+/** This value is part of the protocol. At ten new incarnations a second, an agent would overflow it after 13 years. */
 const INCARNATIONS_PER_LEVEL = 2 ** 32;
 
 export function firstIncarnation(level: number): number {

@@ -145,7 +145,8 @@ export class AgreedView {
       .map((member, position) => ({ ...member, weight: weights.get(position) ?? member.weight }))
       .filter((_, position) => !removed.has(position));
     const members = [...kept, ...change.added].sort((a, b) => (a.id < b.id ? -1 : 1));
-    // A view must not take effect before the previous view, because the load that view moves is released only then.
+    // A view must not take effect before the previous view, because members give up the load that the previous view
+    // takes from them only then.
     const fromWindow = Math.max(change.fromWindow, this.fromWindow);
     const next = AgreedView.of({ number: this.number + 1, fromWindow, members });
     this.#successor = { key, view: next };

@@ -78,7 +78,7 @@ export class Ballots {
   #lock: Proposal | null = null;
   /** This agent casts no further vote in a ballot with this number or a lower one. */
   #floor = Number.NEGATIVE_INFINITY;
-  /** The window of this agent's last vote or lock, and the window from which it may vote for the same change again. */
+  /** This agent last voted or locked in `#votedWindow`. From `#retryWindow` on, it may vote for the same change again. */
   #votedWindow = 0;
   #retryWindow = 0;
   #timeoutWindows = TIMEOUT_WINDOWS;

@@ -63,7 +63,7 @@ export class Proposer {
     // A non-member has no vote.
     if (self < 0) this.#candidate = null;
     else if (this.#isStale) {
-      // Delay the view for longer only if no lost member's load waits for it and every member's release supports that
+      // Let the view take effect later only if no member is excluded (its load would wait) and all members support the
       // delay.
       const isSlow = hasRun && slowdown.isActive && isEmpty(excluded) && view.members.every(knowsSlowActivation);
       const leadWindows = isSlow ? SLOW_ACTIVATION_WINDOWS : ACTIVATION_WINDOWS;
@@ -72,7 +72,8 @@ export class Proposer {
     this.#isStale = false;
     const wanted = this.#debounce.ready(this.#candidate, nowMs);
     if (wanted === null) return NO_PROPOSAL;
-    // During a CPU shortage, news of joiners spreads so slowly that each member settles on a different change.
+    // In a CPU shortage, only one joiner counts as cheap. News spreads slowly then, so members would propose different
+    // joiners.
     const isCheap = wanted.added.length <= (slowdown.isActive ? 1 : MAX_SMALL_CHANGE);
     if (isCheap && this.#debounce.isSettled(nowMs)) return { wanted, mayOpen: true };
     // Remove lost members first, unless one has restarted: the new process votes only for a change that also admits it.

@@ -24,7 +24,7 @@ interface Watched {
   /** The member's silence is measured from this time. */
   heardMs: number;
   reported: Suspicion["kind"];
-  /** `extraMs` extends this member's timeout, because one of its frames arrived late at the time `lateAtMs`. */
+  /** This member's timeout is extended by `extraMs`, because one of its frames arrived late, at the time `lateAtMs`. */
   extraMs: number;
   lateAtMs: number;
 }

@@ -5,7 +5,7 @@ import { SLOWDOWN, SILENT_MS, WINDOW_MS } from "../../limits.ts";
 
 /** All times use the local clock, because swarm time jumps when the agent joins another swarm. */
 export class Lateness {
-  /** A leaky bucket of the recent delays, last updated at `#lateAtMs`. */
+  /** The sum of recent timer delays, which drains over time (a leaky bucket). It was last updated at `#lateAtMs`. */
   #debtMs = 0;
   #lateAtMs = Number.NEGATIVE_INFINITY;
   #shortAtMs = Number.NEGATIVE_INFINITY;

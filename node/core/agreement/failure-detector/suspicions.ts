@@ -40,8 +40,8 @@ export class Suspicions {
   /** These members of the current view have sent no heartbeat for `MUTE_WINDOWS` windows. */
   #mute: Bitset = EMPTY_BITSET;
   /**
-   * False while the view is new. A member without recent heartbeats may then have failed in the same event as the
-   * members that the last views removed.
+   * False while the view is new. During that time, a member without recent heartbeats may have been lost in the same
+   * failure as the members that were just removed.
    */
   #isViewOld = false;
   #excluded: Bitset | null = null;
@@ -296,7 +296,7 @@ export class Suspicions {
     const counting = emptyBitset(size);
     if (this.#present === null) counting.fill(-1);
     else insertAll(counting, this.#present);
-    // All agents process suspects in the same order. If two members suspect each other, the one first in the view
+    // All agents process suspects in the same order. If two members suspect each other, the one with the lower position
     // stays.
     let open = (this.#inOrder ??= this.#ordered());
     for (let isFirst = true, before = 0; isFirst || open.length < before; isFirst = false) {

@@ -9,14 +9,11 @@ import { boundFrom } from "../consensus/ballots.ts";
 
 interface ViewAcks {
   readonly positions: Uint32Array;
-  /**
-   * Holds, by position, the window of each member's first heartbeat as an offset from `baseWindow`, or 0 if there was
-   * none.
-   */
+  /** For each member's position, the window of its first heartbeat under the view minus `baseWindow`, or 0 if it sent none. */
   readonly since: Uint16Array;
   readonly baseWindow: number;
   missing: number;
-  /** An upper bound of the values in `since`. Once every member has acknowledged, heartbeats after it are skipped. */
+  /** An upper bound of the values in `since`. Once all members have acknowledged the view, later heartbeats are skipped. */
   latest: number;
 }
 
@@ -89,12 +86,12 @@ export class Acks {
    * the end of `untilWindow`. Returns true if the report was new.
    */
   noteReported(id: MemberId, view: number, untilWindow: number): boolean {
-    // Ignore a report of the oldest remembered view or an earlier one, because it rules out none of the remembered
-    // views.
+    // Ignore a report that names no view newer than the oldest one in the chain. The agent may still be using any of
+    // them.
     const before = this.#reported.get(id)?.view ?? 0;
     if (view === before || (before === 0 && view <= this.#chain.oldest.number)) return false;
-    // Keep the latest report, not the highest, because an earlier one may come from another swarm with other view
-    // numbers.
+    // Keep the most recent report even if its view number is lower, because an earlier report may be from another
+    // swarm.
     if (view > this.#chain.oldest.number) this.#reported.set(id, { view, untilWindow });
     else this.#reported.delete(id);
     this.#changed();

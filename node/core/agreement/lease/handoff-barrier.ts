@@ -65,8 +65,7 @@ export class HandoffBarrier {
     const older = this.#chain.all().filter((one) => one.number < view.number);
     const holders: Holder[] = [];
     for (const id of membersOf(view, older)) {
-      // A member may send its old part of the load until it acknowledges, so count only acknowledgements before
-      // `window`.
+      // Count only acknowledgements from before `window`, because a member may send its old load until it acknowledges.
       const acknowledged = id === this.#self ? view.number : this.#acks.of(id, window);
       if (acknowledged >= view.number) continue;
       const held = older.filter((one) => one.number >= acknowledged && one.positionOf(id) >= 0);

@@ -44,8 +44,8 @@ export class Lease {
 
   /**
    * Returns the load threads' deadline under a long lease, which link failures do not shorten. The deadline may lie
-   * further ahead than usual, because a main thread that is short of CPU renews it late. The extra time continues after
-   * the slowdown has ended, because only then does it become clear whether the CPU shortage is over.
+   * further ahead than usual, because a main thread that is short of CPU renews it late. This still applies just after
+   * the timeouts have returned to normal, because only then does it become clear whether the CPU shortage is over.
    */
   longUntilMs(nowMs: number, slowdown: TimeoutScale): number {
     const endMs = startOf(this.#longLeaseWindow + LEASE_WINDOWS + 1);

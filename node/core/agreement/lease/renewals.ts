@@ -15,9 +15,7 @@ interface MemberCache {
   /** The member's lease cannot have been renewed in the windows [fromWindow, beforeWindow). */
   fromWindow: number;
   beforeWindow: number;
-  /**
-   * `excluders` holds the members that excluded this member in `window`, as of `count` known heartbeats in that window.
-   */
+  /** `excluders` holds the members that excluded this member in `window`. It was computed from `count` heartbeats. */
   window: number;
   count: number;
   excluders: Uint32Array | null;
@@ -87,8 +85,8 @@ export class Renewals {
     const known = cache.window === window ? cache.excluders : null;
     const stayed = this.#stayed(view, window, known);
     if (!view.isQuorum(stayed)) return false;
-    // This check runs often, and a window can have hundreds of heartbeat groups. Scan them only if the heartbeats not
-    // yet examined could change the result.
+    // This check runs often, and a window can have hundreds of heartbeat groups. Scan the groups only if the heartbeats
+    // that were not examined yet could change the result.
     const unseen = this.#heartbeats.countIn(window) - (known === null ? 0 : cache.count);
     if (2 * (count(stayed) - unseen) > view.size) return true;
     removeAll(stayed, this.#excluders(view, position, window, cache));

@@ -85,7 +85,7 @@ function instantsOf(views: readonly AgreedView[], nowMs: number): number[] {
   return [...new Set([nowMs, startOf(windowOf(nowMs) + 1), ...starts])].sort((a, b) => a - b);
 }
 
-/** Returns true if the share is this agent's full stripe in `view`. That is final, because `holders` stays empty. */
+/** Returns true if `share` is this agent's full stripe in `view`. Once this is true for a view, it stays true. */
 function isWhole(share: Share, view: AgreedView): boolean {
   return share.view === view && share.holders.length === 0;
 }
