@@ -18,7 +18,7 @@ interface Value {
  */
 export const MAX_SCRAPED_SERIES = 3000;
 
-/** Returns a function that renders metrics as text. It remembers which series it exposed, so no counter decreases. */
+/** Returns a function that renders metrics as text. Exposed series are remembered, so that no counter decreases. */
 export function createExposition(): (readings: readonly Reading[]) => Promise<{ type: string; text: string }> {
   const cardinality = new Cardinality(MAX_SCRAPED_SERIES);
   const weightOf = ({ meter }: Reading): number => (meter.type === "histogram" ? CLASSIC_SERIES : 1);
@@ -48,7 +48,7 @@ function valuesOf(reading: Reading): Value[] {
 
 /** Wraps values as a prom-client metric. The library's own classes cannot take counts collected elsewhere. */
 function asMetric({ name, help, type }: Meter, values: readonly Value[]): Metric {
-  // The registry strips `_total` from a counter's `name` in this object and appends it again to each value.
+  // The registry removes `_total` from a counter's `metric.name`, and appends the suffix again on each output line.
   const metric = {
     name,
     help,

@@ -32,14 +32,14 @@ export function hitsPlan(
 ): { plan: string; parameters: HitsParameters } {
   const url = requireTargetUrl(targetUrl, "/tests");
   const parameters = { ...HITS_DEFAULTS, ...readBody(body) };
-  // The `x-test` header makes each plan unique, so identical requests start separate runs even in one millisecond. With
-  // an idempotency key, the header is a hash of the key, because a repeated key must come with the same plan.
+  // The `x-test` header makes each plan unique, so identical requests start separate runs even in one millisecond. If
+  // there is an idempotency key, the header is the key's hash, so that a repeated request gets the same plan.
   const test =
     key === null ? `${new Date().toISOString()} ${randomUUID()}` : createHash("sha256").update(key).digest("hex");
   const headers = { "x-test": test };
   const plan = {
     name: "hits",
-    // `url.origin` would silently drop credentials. Keeping them lets plan validation reject the URL.
+    // Avoid `url.origin`, which silently drops credentials. Plan validation must see the credentials to reject them.
     target: new URL("/", url).href,
     scenarios: {
       hits: {

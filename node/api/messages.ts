@@ -54,7 +54,7 @@ export function messagesRoutes(server: FastifyInstance, agent: () => Agent): voi
   });
 }
 
-/** Sends HTTP upgrade requests through Fastify's usual checks and routes. Returns the set of their open sockets. */
+/** Passes HTTP upgrade requests through Fastify's usual checks and routes. Returns a live set of their sockets. */
 function routeUpgrades(server: FastifyInstance): ReadonlySet<Socket> {
   const sockets = new Set<Socket>();
   // Upgrade only to `PUSH_PROTOCOL`. Clients that offer another protocol, such as h2c, get a normal response.

@@ -29,13 +29,13 @@ const PUBLISH_HEADERS = {
   },
 } as const;
 
-/** These errors already say what to do. The response adds a short hint, or the CLI would append its generic advice. */
+/** These errors already say what to do. They still get a short hint, or the CLI would add its generic advice. */
 const SELF_EXPLAINING = [KEY_REUSED, KEY_SPENT, TOO_LARGE, TOO_MANY_RUNS];
 const NOTHING_STARTED = { hint: "Nothing was started." };
 
 function refusalBody({ faults, needsUpgrade }: Extract<Published, { ok: false }>, text: string): object {
   if (needsUpgrade) return { error: "some agents are too old for the plan", faults, ...NOTHING_STARTED };
-  // Detect a plan whose line breaks `curl -d @plan.yaml` has stripped. A real one-line plan starts with a brace.
+  // `curl -d @plan.yaml` strips line breaks. Detect that mistake: a valid one-line plan would start with a brace.
   const isJoined = /^[^{\n][^\n]*$/.test(text.trim());
   const error = isJoined ? "the plan is one line: send files with curl --data-binary, not -d" : "the plan has errors";
   return { error, faults, ...(SELF_EXPLAINING.includes(faults[0]!) && NOTHING_STARTED) };

@@ -5,9 +5,9 @@ import type { IncomingHttpHeaders } from "node:http";
 import { isLoopback } from "../agent/config/config.ts";
 
 /**
- * Returns false if a browser sent the request for a page of another origin. Non-browser clients send none of the
- * headers checked here. The agent's origin comes from the Host header, because a forwarded port may differ from the
- * bound port. `isOwnName` says whether a non-loopback host name belongs to the agent.
+ * Returns false if a browser sent the request on behalf of a page from another origin. Other clients send no Origin,
+ * Referer or Sec-Fetch headers. The agent takes its own origin from the Host header, because a forwarded port may
+ * differ from the bound port. `isOwnName` says whether a non-loopback host name belongs to the agent.
  */
 export function isAllowedRequest(
   method: string,
@@ -15,7 +15,7 @@ export function isAllowedRequest(
   isOwnName: (name: string) => boolean = () => false,
 ): boolean {
   const { host, origin, referer } = headers;
-  // Block DNS rebinding. The attacker's page then counts as same-origin, and only the Host header gives it away.
+  // Block DNS rebinding, in which an attacker's page counts as same-origin and only the Host header is wrong.
   if (host !== undefined && !isOwnHost(host, isOwnName)) return false;
   if (origin !== undefined && !isUrlOf(host, origin)) return false;
   const isRead = method === "GET" || method === "HEAD";

@@ -61,7 +61,7 @@ const STATUS_OF: Readonly<Record<string, number>> = {
   TARGET_REFUSED: 403,
 };
 
-/** Starts the API server and returns it with its bound origin. Throws ADDRESS_IN_USE. */
+/** Starts the API server and returns it with the URL at which it listens. Throws ADDRESS_IN_USE. */
 export async function serveApi(
   at: HostPort,
   agent: AgentSource,
@@ -127,7 +127,8 @@ async function restrictAccess(
   const { tokenFile, tls, hosts } = apiAccess;
   const authentication = tokenFile === null ? null : new Authentication(await TokenFile.open(tokenFile, log));
   if (authentication !== null) addAudit(server, authentication, log);
-  // With TLS and tokens, any host name is safe. Over plain HTTP, an unlisted name means the ingress was bypassed.
+  // With both TLS and tokens, any host name is safe to accept. Otherwise accept only the configured host names, because
+  // a request for any other name has bypassed the ingress.
   const isOwnName = (name: string) => hosts.includes(name) || (tls !== null && authentication !== null);
   const others = hosts.length === 0 ? "by a loopback address" : "by a name that --api-host lists";
   server.addHook("onRequest", async (request, reply) => {
@@ -150,7 +151,7 @@ export async function serveHealth(at: HostPort, agent: AgentSource): Promise<{ s
 }
 
 function newServer(certificate: Certificate | null = null): FastifyInstance {
-  // Fastify types an HTTPS server differently, although the routes see no difference.
+  // Cast the option, because it would change Fastify's server type. The routes are the same for HTTP and HTTPS.
   const https = certificate === null ? {} : ({ https: certificate } as object);
   const server = fastify({ bodyLimit: BODY_LIMIT_BYTES, forceCloseConnections: true, ...QUICK_START, ...https });
   server.setErrorHandler((error: FastifyError | LoadswarmError, _request, reply) => {

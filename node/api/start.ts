@@ -13,9 +13,9 @@ export type AgentConfig = OwnConfig & { readonly locustForm?: LocustFormHandler 
 
 export interface ServedAgent {
   readonly agent: Agent;
-  /** This is the bound origin of the HTTP API, or null if the API is disabled. */
+  /** The origin (scheme, host and port) at which the HTTP API listens, or null if the API is disabled. */
   readonly apiUrl: string | null;
-  /** This is the bound origin of the health server, or null if the probes have no separate port. */
+  /** The origin at which the health server listens, or null if the probes have no separate port. */
   readonly healthUrl: string | null;
   /** Leaves the swarm gracefully. Other agents take over this agent's part of the load before its servers close. */
   leave(): Promise<void>;

@@ -68,7 +68,8 @@ async function fetchJson(url: URL, guard: TargetGuard, signal: AbortSignal): Pro
 function checkedJson(text: string): string {
   try {
     JSON.parse(text);
-    // In valid JSON, CR and tab can only be white space. Replace them, or the API would escape them and break the JSON.
+    // In valid JSON, CR and tab occur only as white space. Replace them with spaces, because the API escapes control
+    // characters in its responses, which would break the JSON.
     return text.replace(/[\r\t]/g, " ");
   } catch (cause) {
     throw new Error("the body is not JSON", { cause });

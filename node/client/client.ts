@@ -9,13 +9,14 @@ import type { Summary } from "../core/summary-type.ts";
 import { type Endpoint, endpointAt, fetchFrom } from "./endpoint.ts";
 import { type Timeout, whileAlive, whileAwake } from "./liveness-timeout.ts";
 
-/** An agent that takes longer to connect and respond counts as down. Calls with `isGathered` may wait longer. */
+/** An agent counts as down if it takes longer than this to respond. Calls with `isGathered` may wait longer. */
 const TIMEOUT_MS = 3000;
-/** Liveness timeout during an upload. A lower value would abort uploads on slow links; a higher one delays failover. */
-const TRANSFER_PROBE_TIMEOUT_MS = 10_000;
 /**
- * The size limit is generous: a summary of 600 intervals is under 200 kB, and a list of 3,000 members is under 1 MB.
+ * During an upload, the agent must answer each liveness probe within this time. A lower value would abort uploads on
+ * slow links. A higher value would delay the failover to another agent.
  */
+const TRANSFER_PROBE_TIMEOUT_MS = 10_000;
+/** This limit is generous: a summary with 600 time intervals is under 200 kB, and a list of 3,000 members under 1 MB. */
 export const MAX_RESPONSE_BYTES = 16 * 1024 * 1024;
 
 export interface PublishResponse {
@@ -172,7 +173,7 @@ export async function call(agent: string | Endpoint, request: Call): Promise<Rec
   );
 }
 
-/** Copies the bytes if they are in shared memory, as large files are, because `fetch` rejects shared memory. */
+/** Copies bytes out of shared memory, which `fetch` rejects. Large files are kept in shared memory. */
 function unshared(bytes: Uint8Array): Uint8Array<ArrayBuffer> {
   return bytes.buffer instanceof ArrayBuffer ? (bytes as Uint8Array<ArrayBuffer>) : new Uint8Array(bytes);
 }
@@ -204,7 +205,10 @@ export async function fetchMembers(caller: (call: Call) => Promise<Record<string
   throw new LoadswarmError("UNREACHABLE", "the agent's response is not a list of members", VERSION_HINT);
 }
 
-/** Fetches the runs that an agent knows, newest first, and with `withStored` its history too. Throws the same errors as `call`. */
+/**
+ * Fetches the runs that an agent knows, newest first. With `withStored`, the list includes runs that exist only in the
+ * history on disk. Throws the same errors as `call`.
+ */
 export async function fetchRuns(
   caller: (call: Call) => Promise<Record<string, unknown>>,
   withStored = false,

@@ -23,7 +23,7 @@ export function commandText(command: string, { to, context }: SwarmAddress, flag
   return words.filter((word) => word !== "").join(" ");
 }
 
-/** Explains how to configure agents in Kubernetes after they refused a test over a target, a script or a secret. */
+/** Returns advice on configuring Kubernetes agents that refused a test because of its target, script or secret. */
 export function remedyText(
   need: "target" | "script" | "secret",
   { to, context }: SwarmAddress,

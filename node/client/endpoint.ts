@@ -23,7 +23,7 @@ export interface Directory {
   list(): Promise<readonly string[]>;
   /** Connects to an agent. Later calls return the same endpoint until it is closed. */
   open(name: string): Promise<Endpoint>;
-  /** Returns the key that signs plans for this swarm, if the user may have it. */
+  /** Returns the key that signs plans for this swarm, or null if there is none that the user may read. */
   operatorKey?(): Promise<KeyObject | null>;
 }
 

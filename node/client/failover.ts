@@ -21,9 +21,9 @@ const MAX_KNOWN = 64;
 const MAX_UNAVAILABLE = 3;
 
 export interface FailoverOptions {
-  /** The swarm's address as the user gave it, for the commands that hints suggest. */
+  /** The swarm's address as the user gave it. Error hints repeat it in the commands that they suggest. */
   readonly address?: SwarmAddress;
-  /** The token goes only to the origins that the user named, because any member can advertise any address. */
+  /** The API token. It is sent only to origins that the user named, because any member can advertise any address. */
   readonly token?: string | null;
   /** The client gives up when no known agent has responded for this long. */
   readonly giveUpMs?: number;
@@ -50,7 +50,7 @@ export class FailoverClient {
   #hasResponded = false;
   #refreshedAtMs = Number.NEGATIVE_INFINITY;
 
-  /** `agents` is a list of origins, or a function that opens a `Directory` when the first request is sent. */
+  /** `agents` is either a list of origins or a function that opens a `Directory`, which is called at the first request. */
   constructor(agents: readonly string[] | (() => Promise<Directory>), options: FailoverOptions = {}) {
     if (typeof agents !== "function" && agents.length === 0) {
       throw new LoadswarmError("USAGE", "no agent URL was given", "Give one with --to URL.");
@@ -76,7 +76,8 @@ export class FailoverClient {
     const timeout = whileAwake(giveUpMs);
     using _ = { [Symbol.dispose]: timeout.end };
     for (let round = 0; ; round++) {
-      // All agents may be slow from overload, so on a retry each agent's timeout is an equal part of the time left.
+      // On a retry, split the remaining time equally among the agents as their timeout, because all of them may be slow
+      // from overload.
       const leftMs = round === 0 ? 0 : timeout.leftMs();
       const attempt = { ...request, responseTimeoutMs: Math.ceil(leftMs / Math.max(1, this.#known.length)) };
       const outcome = await this.#round((endpoint) => call(endpoint, attempt), isWorthAnotherAgent);
@@ -150,7 +151,10 @@ export class FailoverClient {
     return { error: errors.find(isResponse) ?? errors[0]! };
   }
 
-  /** Yields the agents to try. Lists the directory only if the current agent fails, and adds a listing error to `errors`. */
+  /**
+   * Yields the agents to try. A `Directory` is asked for its list only if there is no current agent, or if the current
+   * agent has failed. If listing fails, the error is added to `errors`.
+   */
   async *#candidates(errors: LoadswarmError[]): AsyncGenerator<string> {
     if (this.#openDirectory === null) return yield* this.#known;
     if (this.#known.length > 0 && this.#silence === null) yield this.current;
@@ -174,7 +178,7 @@ export class FailoverClient {
     return (await this.#directory)?.open(agent) ?? endpointAt(agent, this.#options.token ?? null);
   }
 
-  /** Makes `agent` the current agent. `error` is undefined if it was a different request that saw the old agent fail. */
+  /** Makes `agent` the current agent. `error` is undefined if the old agent failed during a different request. */
   #moveTo(agent: string, error: LoadswarmError | undefined): void {
     const [from, why] = [this.current, this.#silence ?? error];
     // The current agent has not failed, so this is a late response from the previous agent. Do not switch back.
@@ -193,7 +197,7 @@ export class FailoverClient {
       const { members } = await call(this.current, { method: "GET", path: "/api/v1/members" });
       if (!Array.isArray(members)) return;
       const alive = members.filter((member) => member?.state === undefined || member.state === "alive");
-      // Keep unreachable members as a last resort, because it may be the current agent that is partitioned.
+      // Keep unreachable members as a last resort. They may be healthy, while the current agent is the one cut off.
       const usable = [...alive, ...members.filter((member) => member?.state === "unreachable")];
       const origins = usable
         .map((member) => reachableOrigin(member?.api, this.current))
@@ -206,8 +210,9 @@ export class FailoverClient {
 }
 
 /**
- * A 404 is not final after a failover, because an agent that has just joined may not know the run yet. Behind a
- * forwarded port, such an agent may even appear at the same address.
+ * Returns true if the request should be tried on another agent. A 404 is final only for the very first request. Later,
+ * it may come from an agent that has just joined and does not know the run yet. Behind a forwarded port, that new agent
+ * may even have the same address as the old one.
  */
 function isWorthAnotherAgent(error: LoadswarmError, isFirstContact: boolean): boolean {
   return error instanceof RefusedError ? error.status === 404 && !isFirstContact : error.code === "UNREACHABLE";

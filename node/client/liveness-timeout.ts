@@ -2,7 +2,7 @@
 
 import { type Endpoint, fetchFrom } from "./endpoint.ts";
 
-/** The timer's interval. A stall of this process counts as at most two ticks, so the tick should stay short. */
+/** The timer's interval. Keep it short, because a stall of this process still counts as up to two intervals. */
 const TICK_MS = 100;
 const PROBE_EVERY_MS = 1000;
 /** The overall limit: twice the time needed to collect results from the whole swarm at the worst supported latency. */

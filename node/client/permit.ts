@@ -12,7 +12,10 @@ import { makePermit, readOperatorKey } from "../wire/permit.ts";
 import { planHash } from "../wire/plan-hash.ts";
 import type { Call } from "./client.ts";
 
-/** Added to a permit's expiry for start delays and clock skew. A higher value would keep a leaked permit valid longer. */
+/**
+ * A permit is valid this much longer than its run needs, to allow for start delays and clock skew.
+ * A higher value would keep a leaked permit valid for longer.
+ */
 const SLACK_MS = 10 * 60_000;
 
 /**

@@ -46,12 +46,15 @@ const TOOL_PARTS = {
   "node/engine/threads/thread.mjs": /\/runtime\.ts$/,
 };
 
-/** Most runs load these packages, and none reads its own files at run time. All other packages stay in node_modules. */
+/**
+ * These packages are bundled, because most runs load them and they read none of their own files at run time. All other
+ * packages stay in node_modules.
+ */
 const BUNDLED_PACKAGES = new Set(["@jridgewell/trace-mapping", "acorn", "magic-string", "valibot", "yaml"]);
 
 /**
- * These modules read their own constants for each byte of a response. esbuild turns top-level constants into
- * variables, which V8 does not fold into optimised code. A check of 17 kB of JSON then costs a fifth more.
+ * These modules read their top-level constants for each byte of a response. esbuild turns such constants into
+ * variables, which V8 does not inline in optimised code. Checking 17 kB of JSON would then take 20% longer.
  */
 const MODULES_WITH_HOT_CONSTANTS = new Set(["node/engine/session/json-scanner.ts"]);
 
@@ -159,7 +162,7 @@ const program = {
       if (kind === "entry-point" || pluginData !== undefined) return null;
       if (isBuiltin(path)) return { path, namespace: kind === "import-statement" ? "builtin" : "required" };
       if (BUNDLED_PACKAGES.has(path) || !isOwn(importer)) return null;
-      // Resolve the package here: `require` can load an ESM-only package's file, but cannot find it by name.
+      // Resolve the package to a file now. `require` can load an ESM-only package by path, but not by package name.
       const found = await bundler.resolve(path, { kind, resolveDir: PACKAGE, pluginData: {} });
       if (found.errors.length > 0) throw new Error(`the package ${path} is missing`);
       if (LIBP2P_PACKAGES.test(path)) return { path: `./${inPackage(found.path)}${STAND_IN}`, namespace: "libp2p" };

@@ -41,6 +41,7 @@ function inSources(place, line) {
   }
 }
 
-// Map stack traces here, which runs only when a stack is read. Node's source map support would slow every start.
+// Map positions in the bundle to source positions in this hook, which runs only when a stack trace is read. Node's own
+// source map support would slow down every start.
 const format = Error.prepareStackTrace;
 Error.prepareStackTrace = (error, calls) => format(error, calls).replace(PLACE, knownInSources);

@@ -11,11 +11,14 @@ import { program } from "./program.mjs";
 
 const args = process.argv.slice(2);
 const [command = ""] = args;
-/** These commands, and others such as `loadswarm k6`, may run for hours, so restarting Node (50 ms) to tune malloc pays. */
+/**
+ * These commands, and tool commands such as `loadswarm k6`, may run for hours. For them, it is worth the 50 ms that it
+ * takes to restart Node with better malloc settings.
+ */
 const isLongRunning =
   ["agent", "run", "breakpoint"].includes(command) ||
   (/^\w+$/.test(command) && existsSync(new URL(`../tools/${command}/command`, import.meta.url)));
-/** A shell passes these descriptors for `<(…)` or `3>FILE`. Replacing the process would close them. */
+/** A shell passes these file descriptors for `<(…)` or `3>FILE`. `process.execve` would close them. */
 const descriptors = Array.from(args.join(" ").matchAll(/\/(?:dev|proc\/self)\/fd\/(\d{1,3})\b/g), ([, fd]) =>
   Number(fd),
 );

@@ -32,7 +32,7 @@ export interface SourceOptions {
 }
 
 export interface FollowOptions extends SourceOptions {
-  /** Aborting stops the run. The promise then resolves to its summary, or rejects if the run had not begun. */
+  /** Aborting this signal stops the run. The promise then resolves to the summary, or rejects if no run had begun. */
   readonly signal?: AbortSignal;
   readonly html?: string;
   readonly junit?: string;

@@ -11,8 +11,9 @@ type Settings = HttpSettings & Pick<HttpOptions, "pool" | "sharesLast">;
 const SHARED_STREAMS = 100;
 
 /**
- * Returns the scenario's HTTP settings. An arrival-rate executor without `maxVUs` has unlimited requests in flight, so
- * they share HTTP/2 connections. Otherwise each new iteration would open another connection to a stalled target.
+ * Returns the scenario's HTTP settings. An arrival-rate executor without `maxVUs` can have any number of requests in
+ * flight, so its requests share HTTP/2 connections. Otherwise each new iteration would open another connection to a
+ * stalled target.
  */
 export function settingsOf(
   { http, executor }: Scenario,
@@ -24,7 +25,7 @@ export function settingsOf(
   return isHttp2 && isUnbounded && mayShare ? { ...http, streams: SHARED_STREAMS, sharesLast: true } : http;
 }
 
-/** `origins` are the plan's targets, which are the only places that a redirect may lead to. */
+/** `origins` lists the plan's targets. Redirects are followed only to these origins. */
 export function httpOptionsOf(settings: Settings | undefined, origins: ReadonlySet<string>): HttpOptions | null {
   if (settings === undefined) return null;
   const {

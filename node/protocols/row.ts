@@ -15,7 +15,7 @@ export type ProtocolSettings = Pick<PreparedRequest, "http" | "rpc" | "expectedC
 export interface CompiledSettings {
   readonly templates?: Readonly<Record<string, string>>;
   settingsOf(rendered: Readonly<Record<string, string>>): ProtocolSettings;
-  /** Does in advance what would otherwise delay the step's first request. Only load threads call it. */
+  /** Does slow preparation early, so that the step's first request is not delayed. Only load threads call this. */
   readonly preload?: (() => void) | undefined;
 }
 
@@ -56,7 +56,7 @@ export interface Row<P extends Protocol> {
   loadDriver(host: DriverHost): Drivers[P];
   /** Loads what a scenario needs besides the driver, so that no request has to wait for a module. */
   preload?(driver: Drivers[P], scenario: Scenario): void;
-  /** Returns a copy of the step that goes to the local warm-up server. Null if that server lacks the protocol. */
+  /** Copies a step so that it goes to the local warm-up server. Null if that server does not speak the protocol. */
   readonly warmUp: ((step: StepOf<P>, stub: Stub) => RequestStep) | null;
 }
 
@@ -70,7 +70,7 @@ export function compileMessage(
   return { templates: message.values, settingsOf: (values) => ({ message: { ...message, values } }) };
 }
 
-/** Builds the table entry for a protocol whose steps have a bare target as their URL, and all settings in `message`. */
+/** Builds the table entry for a protocol whose step URLs have no path, and whose settings are all in `message`. */
 export function messageRow<D extends RunDriver>(loadDriver: (host: DriverHost) => D) {
   return { hasHttpUrl: false, usesCookies: false, compile: compileMessage, loadDriver, warmUp: null };
 }

@@ -49,8 +49,8 @@ export function rowOf<P extends Protocol>(protocol: P): Row<P> {
 }
 
 /**
- * Replaces the target in a URL with the stub server's origin. A URL that spells its target differently is left alone
- * and then fails as "blocked", like any URL outside the plan's targets.
+ * Replaces the plan's target at the start of a URL with the stub server's origin. If the URL does not start with a
+ * target exactly as written, it is left unchanged, and its request then fails as "blocked".
  */
 function stubUrlOf({ url }: HttpStep, { origin, targets }: Stub): string {
   const target = targets.find((each) => url.startsWith(each) && /^(?:[/?#]|$)/.test(url.slice(each.length)));

@@ -5,7 +5,7 @@ import type { Logger } from "../../agent/log.ts";
 import { TokenBucket } from "../../mesh/token-bucket.ts";
 import { type Authentication, isChange } from "./authentication.ts";
 
-/** Rate limit for logging requests without a valid token, which anyone can send. Further ones are only counted. */
+/** Limits the log lines for requests without a valid token, which anyone can send. The excess is only counted. */
 const ANONYMOUS_LINES = { perSecond: 5, burst: 200 };
 const MAX_TEXT_CHARS = 300;
 const REFUSALS = new Set([401, 403, 429]);
@@ -26,11 +26,11 @@ const ACTIONS: Readonly<Record<string, string>> = {
 export function addAudit(server: FastifyInstance, authentication: Authentication, log: Logger): void {
   const anonymous = new TokenBucket(ANONYMOUS_LINES.perSecond, ANONYMOUS_LINES.burst, performance.now());
   let unlogged = 0;
-  // Use `onSend` because it also runs when the client has disconnected, and the change is made in that case too.
+  // Use `onSend`, which runs even if the client has disconnected. The request still takes effect in that case.
   server.addHook("onSend", async (request, { statusCode: status }, body) => {
     if (!isChange(request) && !REFUSALS.has(status)) return body;
     const action = ACTIONS[`${request.method} ${request.routeOptions.url}`] ?? (isChange(request) ? "other" : "read");
-    // A CLI command sends many messages per second to its run, so log only the first one to each agent.
+    // A CLI command sends many messages per second to its run. Log only the first message that it sends to each agent.
     if (action === "message" && status === 200 && (request.query as { first: number }).first > 0) return body;
     const token = authentication.nameOf(request);
     if (token === null && !anonymous.takeIfAny(1, performance.now())) {

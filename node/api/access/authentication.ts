@@ -15,7 +15,7 @@ const CHALLENGES = ['Bearer realm="loadswarm"', 'Basic realm="loadswarm", charse
 const HINT =
   "give the token with --token-file FILE or LOADSWARM_TOKEN, as `Authorization: Bearer TOKEN`, or as the password in a browser";
 
-/** Route `config` that refuses read-only tokens, for data that only users who may publish should see. */
+/** Pass this as a route's `config` to refuse read-only tokens, if the route returns sensitive data. */
 export const NOT_FOR_READ_ONLY: object = { isRestricted: true };
 
 export class Authentication {
@@ -36,13 +36,14 @@ export class Authentication {
     return this.#known.get(request)?.isReadOnly ?? false;
   }
 
-  /** Resolves to true if the request may proceed. Otherwise the refusal has been sent. */
+  /** Resolves to true if the request may proceed. Otherwise it sends an error response and resolves to false. */
   async admits(request: FastifyRequest, reply: FastifyReply): Promise<boolean> {
     const presented = tokenIn(request.headers.authorization);
     if (presented === null) return refuse(reply, 401, "this API needs a token", HINT);
     const token = await this.#tokens.find(presented);
-    // Past the rate limit, refuse a short token even if it is right, or guessing could go on at full speed. A long
-    // token cannot be guessed, so it is still accepted. That way an attacker cannot keep users from stopping a run.
+    // Once the rate limit is reached, refuse even a correct token if it is short, or guessing could go on at full
+    // speed. A long token cannot be guessed and is still accepted, so an attacker cannot keep users from stopping a
+    // run.
     const nowMs = performance.now();
     const mayBeGuess = token === null || token.isShort;
     if (mayBeGuess && !this.#wrong.takeIfAny(1, nowMs))

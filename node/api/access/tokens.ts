@@ -56,7 +56,8 @@ function wordsOf(line: string): string[] | null {
 }
 
 function readLine([name, token, ...marks]: readonly string[], earlier: readonly Token[]): Token | string {
-  // Reject `TOKEN read-only`. Read as `NAME TOKEN`, it would accept "read-only" as a token and log TOKEN as a name.
+  // Reject a line of the form `TOKEN read-only`. It would be parsed as `NAME TOKEN`, so the word "read-only" would
+  // become a valid token, and the real token would be logged as its name.
   if (/^read[-_]?only$|^ro$/i.test(token!)) return `needs a name and a token before "${READ_ONLY}"`;
   if (marks.length > 1 || (marks.length === 1 && marks[0] !== READ_ONLY))
     return `has something other than "${READ_ONLY}" after its token`;

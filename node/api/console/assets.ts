@@ -55,7 +55,10 @@ async function bundle(): Promise<Map<string, Asset>> {
   return new Map(await Promise.all(entries));
 }
 
-/** Asset paths have no content hash: behind a load balancer, page and script may come from different releases. */
+/**
+ * Registers the routes for the console's script and style sheet. Their paths contain no content hash, because behind a
+ * load balancer the page and its script may come from agents of different releases.
+ */
 export function assetRoutes(server: FastifyInstance): void {
   for (const [extension, type] of Object.entries(TYPES))
     server.get(`/console/main${extension}`, { schema: { hide: true } }, async ({ headers }, reply) => {

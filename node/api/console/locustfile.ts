@@ -24,7 +24,8 @@ export function locustfileRoutes(server: FastifyInstance, handler: LocustFormHan
     if (!filled.success) throw usageError("the body is not the console's form", "reload the page");
     const key = idempotencyKeyOf(request);
     if (key === null) return reply.code(201).send({ run: await handler.start(filled.output) });
-    // Add the form to the key, because the console reuses a key until a start succeeds, even if the form was edited.
+    // Combine the idempotency key with the form's values. The console reuses its key until a run starts, even if the
+    // user has edited the form in between.
     const attempt = JSON.stringify([key, filled.output]);
     const starting = runsByKey.getOrInsertComputed(attempt, () => handler.start(filled.output));
     starting.catch(() => runsByKey.delete(attempt));

@@ -35,9 +35,12 @@ export function statusRoute(
   });
 }
 
-/** Returns why uploaded scripts are refused, or null. They cannot be validated either, as that runs their init code. */
+/**
+ * Returns why this agent refuses uploaded scripts, or null if it accepts them. A refused script is not validated
+ * either, because validation runs the script's init code.
+ */
 export async function scriptRefusalOf(agent: Agent): Promise<string | null> {
   if (agent.asksOperators) return "it runs only scripts that an operator has signed";
-  // An agent always allows the plan given with `--publish`. Pass an empty plan hash, so that this cannot apply.
+  // Pass an empty plan hash, so that the exception for the plan given with `--publish` cannot apply.
   return (await agent.support()).scripts.refusalOf("");
 }

@@ -15,7 +15,7 @@ export const NOT_LOGGED_IN =
   /You must be logged in|\(Unauthorized\)|: Unauthorized|getting credentials|provide credentials/;
 /** Matches one entry of kubectl's log. A multi-line entry has its value between `=<` and ` >`. */
 const LOG_ENTRY = /[EWI]\d{4} \d\d:\d\d:.*(?:\n(?:\t| >).*)*\n?/g;
-/** Only this many final lines of a credential plug-in's output are shown, so a stack trace cannot flood the terminal. */
+/** Limits a credential plug-in's output to its last lines, so that a stack trace cannot flood the terminal. */
 const MAX_ADVICE_LINES = 20;
 
 export function placeText({ namespace, context }: Place): string {
@@ -39,7 +39,7 @@ function linesOf(text: string): string[] {
   return text.split(/\r?\n/).filter((line) => line.trim() !== "");
 }
 
-/** Extracts kubectl's error message from stderr, skipping its log of attempts and any credential plug-in's advice. */
+/** Extracts kubectl's error message from stderr. Skips kubectl's retry log and any credential plug-in's output. */
 export function reasonIn(stderr: string): string {
   const [lines, own] = [linesOf(stderr), linesOf(withoutLog(stderr))];
   const line = own.findLast((each) => /^(error|Unable to|The connection)/i.test(each)) ?? own.at(-1) ?? lines.at(-1);
@@ -62,13 +62,16 @@ export function lastingFailure(stderr: string, place: Place): LoadswarmError | n
   return new LoadswarmError("UNAUTHORIZED", `access to ${placeText(place)} is refused: ${reasonIn(stderr)}`, hint);
 }
 
-/** Returns a credential plug-in's output or `installHint`, without the duplicates from kubectl's retries. */
+/** Returns the lines that a credential plug-in printed, or its `installHint`. Repeated lines are dropped. */
 export function adviceIn(stderr: string): string[] {
   const reason = reasonIn(stderr);
   return [...new Set(linesOf(withoutLog(stderr)))].filter((line) => !line.includes(reason)).slice(-MAX_ADVICE_LINES);
 }
 
-/** `advice` is the credential plug-in's own text. It replaces the hint to log in, as the plug-in may not be installed. */
+/**
+ * Builds the error for a failed login. `advice` is the output of the credential plug-in. If there is any, it replaces
+ * the usual hint to log in again, because the real problem may be that the plug-in is not installed.
+ */
 export function notLoggedIn(reason: string, place: Place, advice: readonly string[] = []): LoadswarmError {
   const remedy = advice.length === 0 ? "Log in to the cluster again, until" : `${advice.join("\n")}\nThen check that`;
   const hint = `${remedy} this works: ${kubectlText(place, "get pods")}`;

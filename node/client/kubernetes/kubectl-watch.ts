@@ -5,9 +5,12 @@ import { printableLines } from "../../common/printable.ts";
 import { withoutLog } from "./failures.ts";
 import type { KubectlProcess } from "./kubectl-process.ts";
 
-/** The timeout once a credential plug-in has printed something, because it may be waiting for the user to log in. */
+/** This timeout applies once a credential plug-in has printed something, as the user may be busy logging in. */
 export const LOGIN_TIMEOUT_MS = 300_000;
-/** Text on stderr is shown as a login prompt if kubectl is still running this much later. Errors end kubectl sooner. */
+/**
+ * If kubectl is still running this long after it wrote to stderr, the text is shown to the user as a login prompt.
+ * After an error message, kubectl would have exited sooner.
+ */
 const PROMPT_AFTER_MS = 300;
 /** After this long without output, a note tells the user what kubectl is waiting for. */
 const NOTE_AFTER_MS = 5000;

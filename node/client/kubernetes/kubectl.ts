@@ -52,7 +52,10 @@ export class Kubectl {
   readonly #io: Io;
   /** This is the command of the context's credential plug-in, if it has one. */
   readonly #plugIn: string | undefined;
-  /** How long the last kubectl call without a prompt took. Added to timeouts, as each call reruns the credential plug-in. */
+  /**
+   * The duration of the last kubectl call that did not prompt the user. It is added to timeouts, because every call
+   * runs the credential plug-in again.
+   */
   #plugInMs = 0;
   #hasLoggedIn = false;
   #lastWarning = "";
@@ -64,7 +67,7 @@ export class Kubectl {
   }
 
   /**
-   * Fixes the kubeconfig context now, because the user may switch to another cluster during a run.
+   * Pins the kubeconfig context now, because the user may switch to another cluster during a run.
    * @throws LoadswarmError CONFIG_INVALID
    */
   static async open(namespace: string, wanted: string | null, io: Io, flag = "--kube-context"): Promise<Kubectl> {
@@ -130,7 +133,7 @@ export class Kubectl {
 
   #failure(stderr: string, shown: string): LoadswarmError {
     const reason = reasonIn(stderr);
-    // A login error is final only before the first success. Later, it may be a brief network failure.
+    // A login error is final only if kubectl has never logged in. Later errors may be brief network failures.
     if (!this.#hasLoggedIn && NOT_LOGGED_IN.test(stderr)) return notLoggedIn(reason, this.place, adviceIn(stderr));
     if (NOT_LOGGED_IN.test(stderr)) this.#warn(adviceIn(stderr).join("\n"), shown);
     return lastingFailure(stderr, this.place) ?? new KubectlError(reason, this.place);
@@ -167,7 +170,7 @@ export class Kubectl {
       else giveUp(new KubectlError("its output is longer than 256 MiB", this.place));
     };
     const file = input === undefined ? undefined : { text: input, mayPrompt: this.#plugIn !== undefined };
-    // After login, detach kubectl so that it survives Ctrl-C. Stopping the run then needs kubectl to reach an agent.
+    // Once logged in, detach kubectl so that it survives Ctrl-C. After Ctrl-C, it is still needed to stop the run.
     const kubectl = new KubectlProcess(args, this.#io.env, !this.#hasLoggedIn, onStdout, file);
     // A credential plug-in may wait without any output, for a browser login or a touch of a hardware key.
     const mayBeLoggingIn = this.#plugIn !== undefined && !this.#hasLoggedIn;

@@ -22,7 +22,7 @@ export function operatorKeyIn(data: Data): KeyObject {
   }
 }
 
-/** Resolves to null if there is no such Secret or the user may not read it, because agents may need no signature. */
+/** Resolves to null if the Secret is missing or forbidden. That is no error, as agents may accept unsigned plans. */
 export async function readOperatorSecret(kubectl: Kubectl): Promise<KeyObject | null> {
   try {
     return operatorKeyIn((await kubectl.get<{ data: Data }>("secret", OPERATOR_SECRET)).data);

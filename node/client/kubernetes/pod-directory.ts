@@ -19,9 +19,12 @@ import {
   type Workload,
 } from "./pods.ts";
 
-/** `list` returns at most this many pods, as each unresponsive pod costs seconds. Untried pods come first next time. */
+/**
+ * `list` returns at most this many pods, because trying an unresponsive pod takes seconds.
+ * Pods that were not tried come first in the next list.
+ */
 const MAX_LISTED = 4;
-/** Of the tokens in the Secret, the one with this name is preferred, so that the audit log does not name another user. */
+/** The name of the token to prefer among those in the Secret, so that the audit log does not name another user. */
 const TOKEN_NAME = "kubernetes";
 
 /** `address` is `k8s://NAMESPACE` or `k8s://NAMESPACE/NAME`. With a `token`, no Secret is read. */
@@ -90,7 +93,10 @@ class PodDirectory implements Directory {
     return [...inOrder.filter(isNamed), ...inOrder.filter((name) => !isNamed(name))].slice(0, MAX_LISTED);
   }
 
-  /** Orders pods so that nodes alternate, with failed nodes last. Older pods go first, as new ones may not have joined. */
+  /**
+   * Orders pods so that consecutive pods are on different Kubernetes nodes, and nodes with a failed pod come last.
+   * Older pods come first, because a new pod may not have joined the swarm yet.
+   */
   #inOrder(names: readonly string[]): string[] {
     const podOf = (name: string): AgentPod => this.#pods.get(name)!;
     const nodeFailedAtMs = new Map<string, number>();
@@ -116,7 +122,7 @@ class PodDirectory implements Directory {
     throw new LoadswarmError("USAGE", `${placeText(place)} does not exist`, hint);
   }
 
-  /** Lists the agents' DaemonSets and Deployments. Returns none on an error, as some users may not list them. */
+  /** Lists the agents' DaemonSets and Deployments. Returns an empty list on error, as the user may lack permission. */
   async #workloads(): Promise<readonly Workload[]> {
     const found = this.#kubectl.get<{ items: Workload[] }>(
       "daemonsets.apps,deployments.apps",
@@ -187,7 +193,10 @@ class PodDirectory implements Directory {
   }
 }
 
-/** Returns the cached endpoint, or opens one. Calling `forget` uncaches it, and returns false if it was already gone. */
+/**
+ * Returns the cached endpoint for `name`, or calls `open` to create one. `open` is given a `forget` function, which
+ * removes the endpoint from the cache and returns false if it had already been removed.
+ */
 function reusing(
   routes: Map<string, Promise<Endpoint>>,
   name: string,

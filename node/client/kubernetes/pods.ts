@@ -3,7 +3,7 @@
 import { LoadswarmError } from "../../common/errors.ts";
 import { kubectlText, loadswarmText, type Place, placeText } from "./failures.ts";
 
-/** The manifests and the chart of every release put this label on the pods of agents, and on no others. */
+/** Only agent pods have this label. The Kubernetes manifests and the Helm chart of every release set it. */
 export const AGENT_SELECTOR = "loadswarm.io/agent=true";
 const DEFAULT_API_PORT = 7480;
 

@@ -56,7 +56,7 @@ export async function startRun(path: string, upload: FormData | string): Promise
   return parsed<{ run: string }>(text).run;
 }
 
-/** Parses JSON and escapes the control characters in its strings, because bidirectional ones would reorder the page. */
+/** Parses JSON and escapes control characters in its strings, as bidirectional controls could reorder the text. */
 export function parsed<T>(text: string): T {
   return JSON.parse(text, (_key, value) => (typeof value === "string" ? printableLines(value) : value));
 }

@@ -3,7 +3,7 @@
 import { useEffect, useRef, useState } from "preact/hooks";
 import { ApiError, fetchText, parsed } from "./api.ts";
 
-/** The poll interval grows by a second for every this many characters, since a large response costs the agent more. */
+/** Each multiple of this response length adds a second to the poll interval, as large responses are costly. */
 const CHARS_PER_EXTRA_SECOND = 100_000;
 const RETRY_MS = 1500;
 /** While a resource stays unchanged and `isAtRest` holds, the poll interval doubles up to this limit. */

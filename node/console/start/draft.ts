@@ -57,12 +57,12 @@ export interface Draft {
   setMain(main: Main): void;
   /** Adds files. If one of them looks like a test, it replaces the text in the editor. */
   add(files: readonly File[]): Promise<void>;
-  /** Swaps a file with the one in the editor. */
+  /** Opens this file in the editor, and moves the file that was being edited to `files`. */
   edit(path: string): Promise<void>;
   remove(path: string): void;
 }
 
-/** The added files. They are too large for session storage, so this variable keeps them while another view is shown. */
+/** Keeps the added files in memory while another view is shown. They are too large for session storage. */
 let kept: ReadonlyMap<string, Blob> = new Map();
 
 export const isEditable = (path: string, { size }: Blob): boolean =>
@@ -84,7 +84,7 @@ export function useDraft(): Draft {
       setMain({ name, text });
     },
     async add(chosen) {
-      // The files of a chosen folder keep their paths within it.
+      // If the user chose a folder, each file is named by its path within that folder.
       const all = chosen.map((file) => [file.webkitRelativePath.replace(/^[^/]*\//, "") || file.name, file] as const);
       const added = all.filter(([path]) => !/(^|\/)\.[^/]*\//.test(path));
       const test = await testAmong(added, main.name);
@@ -101,7 +101,8 @@ async function testAmong(files: readonly (readonly [string, Blob])[], current: s
     const text = await textOf(file);
     if (name === current || TEST.test(text)) return { name, text };
   }
-  // Also open tests for unsupported tools, or the example left in the editor would be validated in their place.
+  // Also open a test for an unsupported tool in the editor. Otherwise the editor would keep its example, and the agent
+  // would validate that example instead of the user's file.
   for (const [name, file] of files) {
     const head = await textOf(file.slice(0, HEAD_BYTES));
     if (OF_OTHER_TOOL.test(`${name}\n${head}`))

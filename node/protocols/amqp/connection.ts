@@ -18,7 +18,7 @@ const require = createRequire(createRequire(import.meta.url).resolve("amqplib"))
 const { Connection } = require("./lib/connection.js") as { Connection: new (socket: Socket) => RawConnection };
 const models = require("./lib/channel_model.js") as { ChannelModel: new (connection: RawConnection) => ChannelModel };
 
-/** The size that RabbitMQ proposes. A larger message is split into several frames. */
+/** The frame size that RabbitMQ proposes. A larger message is split into several frames. */
 const MAX_FRAME_BYTES = 131_072;
 
 /** Without these capabilities, RabbitMQ gives no reason for a refused login and does not report a deleted queue. */

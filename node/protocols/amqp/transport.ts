@@ -12,7 +12,7 @@ import type { TransportEvents, Transports } from "../socket/channel.ts";
 import { openStream } from "../socket/tcp-transport.ts";
 import { amqpErrorOf, hasQueuedFrames, logIn } from "./connection.ts";
 
-/** Spring AMQP's default. With a much lower prefetch, network round trips would limit a subscriber's throughput. */
+/** Spring AMQP uses this default. A much lower value would let network round trips limit a subscriber's rate. */
 const DEFAULT_PREFETCH = 250;
 /** A connection remembers this many queues that it has declared. A forgotten queue is simply declared again. */
 const MAX_DECLARED = 1_000;
@@ -38,7 +38,7 @@ export const AMQP_TRANSPORTS: Transports = {
 
 class AmqpTransport extends LibraryTransport {
   #model!: ChannelModel;
-  /** The channels for publishing. The key is true for the channel in confirm mode. */
+  /** The two channels for publishing. The key says whether the channel uses publisher confirms. */
   readonly #channels = new Map<boolean, Channel>();
   readonly #declared = new Set<string>();
   /** True if the broker returned the current message as unroutable. The broker still sends a confirm in that case. */
@@ -121,7 +121,8 @@ class AmqpTransport extends LibraryTransport {
     }
     this.#isReturned = false;
     (channel as ConfirmChannel).publish(exchange, topic!, content, options as Options.Publish, (error?: Error) => {
-      // Any other error means the channel or connection closed. Their "error" or "close" event reports why.
+      // Errors other than a nack mean that the channel or connection has closed. Ignore them here, because the "error"
+      // or "close" event reports the reason.
       if (error?.message === "message nacked") this.reject(call, NACKED);
       else if (error instanceof Error) return;
       else if (this.#isReturned) this.reject(call, NO_ROUTE);
@@ -145,7 +146,7 @@ class AmqpTransport extends LibraryTransport {
   async #consume(call: MessageCall, receive: (payload: Uint8Array) => void): Promise<void> {
     const { values, settings } = call.request.message!;
     const { exchange, topic } = values!;
-    // Before the subscription is confirmed, a channel error is reported by the awaited call that it rejects.
+    // Handle channel errors only once the subscription is confirmed. Earlier errors reject one of the calls below.
     let isConfirmed = false;
     const channel = (await this.#model.createChannel()).on("error", (error) => isConfirmed && this.lose(error));
     let queue = topic!;

@@ -1,5 +1,5 @@
-// The base class of transports that send through a broker's client library. It counts bytes, and holds a message back
-// if its call ended, or the agent lost its lease to send load, while the library was getting ready.
+// The base class of transports that send through a broker's client library. It counts bytes. It also drops or defers a
+// message if, while the library was getting ready, the call ended or the agent lost its lease to send load.
 
 import type { Socket } from "node:net";
 import { REASON } from "../../common/reasons.ts";
@@ -81,7 +81,7 @@ export abstract class LibraryTransport implements Transport {
     if (!this.isClosed) this.events.onLost(this.detailOf(error));
   };
 
-  /** Fails the call as "not sent" if `send` throws, as the libraries do for an invalid message before writing. */
+  /** Fails the call as "not sent" if `send` throws. The libraries throw for an invalid message before they write. */
   protected attempt(call: MessageCall, send: () => void): void {
     try {
       send();
@@ -94,7 +94,7 @@ export abstract class LibraryTransport implements Transport {
   protected mayContinue(call: MessageCall): boolean {
     if (this.isClosed || this.events.inFlight !== call) return false;
     if (call.mayBegin()) return true;
-    // `mayBegin` has already deferred the call, which will be sent again. `onReply` only frees the connection for that.
+    // `mayBegin` has deferred the call, so it will be sent again later. `onReply` only marks the connection as free.
     this.events.onReply();
     return false;
   }

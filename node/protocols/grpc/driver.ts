@@ -22,7 +22,7 @@ interface Encoded {
   readonly body: Body | null;
   readonly rpc: Rpc;
   readonly messages: readonly Buffer[];
-  /** `unary` is the cached HTTP request of a unary call, and `source` is the gRPC request that it was built from. */
+  /** `unary` caches the HTTP request of a unary call. `source` is the gRPC request that `unary` was built from. */
   unary: PreparedRequest | null;
   source: PreparedRequest | null;
 }
@@ -32,7 +32,7 @@ export class GrpcDriver implements Driver {
   readonly #http2: Driver;
   /** Caches each step's last encoded messages, because a step without variables always sends the same ones. */
   readonly #encoded = new WeakMap<object, Encoded>();
-  /** Services found by server reflection, keyed by the run's `protos` object so that each run asks the target again. */
+  /** Caches services found by server reflection. The key is the `protos` object of a run, so each run asks again. */
   readonly #reflected = new WeakMap<object, Map<string, ReflectedService>>();
 
   constructor(http2: Driver) {

@@ -21,7 +21,7 @@ export class GrpcExchange implements Exchange {
   /** The number of response messages that have arrived. */
   messages = 1;
   readonly http: Exchange;
-  /** The gRPC code derived by the client. Set if the server sent no code, or sent OK for a call that failed. */
+  /** The gRPC code that the client chose, if the server sent no code or sent OK for a call that failed. */
   #derivedCode: number | null = null;
   /** Caches the server's `grpc-status`, which is read several times per call. */
   #sentCode: string | null = null;

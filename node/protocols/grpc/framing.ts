@@ -107,7 +107,10 @@ export class MessageReader {
     return this.#partial !== null;
   }
 
-  /** Passes each complete message to `take`, which must not keep the buffer. Returns the first error, also from `take`. */
+  /**
+   * Passes each complete message to `take`, which must not keep the buffer. Stops at the first error and returns it,
+   * whether it is a framing error or an error that `take` returned.
+   */
   read(response: Exchange, piece: Buffer, take: (message: Buffer) => ErrorDetail | null): ErrorDetail | null {
     for (let at = 0; at < piece.length;) {
       const kept = this.#partial?.bytes();

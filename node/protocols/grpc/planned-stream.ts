@@ -47,7 +47,8 @@ export class PlannedStream implements StreamUser {
     if (intervalMs !== undefined) {
       const nowMs = monotonicMs();
       if (nowMs < this.#dueMs) return this.#pauseFor(this.#dueMs - nowMs);
-      // Keep to the schedule if less than half an interval late. Otherwise restart it from now, to avoid a burst.
+      // Keep to the schedule if this message is less than half an interval late. Otherwise restart the schedule from
+      // now, to avoid a burst of messages.
       this.#dueMs = (nowMs - this.#dueMs < intervalMs / 2 ? this.#dueMs : nowMs) + intervalMs;
     }
     return this.#messages[sent % this.#messages.length]!;

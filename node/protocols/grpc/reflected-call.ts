@@ -86,7 +86,7 @@ export class ReflectedService {
 
   #fail(exchange: Exchange, isUnknown: boolean): void {
     const reason = isUnknown ? "the target does not offer it; list .proto files under protos" : exchange.reason();
-    // The waiting calls were never sent, so "idle_close" (a closed idle connection) cannot apply to them.
+    // Report "idle_close" (the target closed an idle connection) as "reset", because the waiting calls were not sent.
     const kind = exchange.error === "idle_close" ? "reset" : (exchange.error ?? "other");
     this.#failure =
       kind === "blocked"

@@ -16,7 +16,10 @@ export const REFLECTION_PATHS = ["v1", "v1alpha"].map(
 );
 export const UNIMPLEMENTED = String(numberOfCode("UNIMPLEMENTED"));
 
-/** Building the types blocks a load thread for about a second at this size. Google's largest APIs stay below it. */
+/**
+ * Limits the target's protobuf descriptors. At this size, building the types blocks a load thread for about a second.
+ * Even Google's largest APIs are smaller.
+ */
 const MAX_DESCRIPTOR_BYTES = 8 * 1024 * 1024;
 /** Limits the reflection requests, because a target could keep naming new imports forever. */
 const MAX_QUESTIONS = 10_000;
@@ -82,7 +85,7 @@ export class Reflection implements StreamUser {
     this.#digest.update(message);
     try {
       const { files, services, refusal } = ANSWER.decode(Buffer.from(message)) as unknown as Answer;
-      // Fail only if the target does not know `#service` itself. Other missing files or services may never be needed.
+      // Fail only if the target does not know `#service` itself. Any other missing file or service may not be needed.
       if (refusal !== null && this.#asked?.symbol === this.#service)
         return errorDetail("other", `the target does not know the service ${this.#service}`);
       for (const { name } of services?.services ?? []) this.#open.push({ symbol: name });

@@ -7,14 +7,14 @@ import type { AwsSigning } from "../../plan/types.ts";
 const BODY_HASH = "x-amz-content-sha256";
 const ADDED = ["x-amz-date", "x-amz-security-token", BODY_HASH, "authorization"];
 
-/** Signs the request with all of its headers. `bodyHash` is called unless the request has a `BODY_HASH` header. */
+/** Signs the request and all its headers. `bodyHash` is called only if the request has no `BODY_HASH` header. */
 export function signedForAws(request: PreparedRequest, settings: AwsSigning, bodyHash: () => string): PreparedRequest {
   const { region, service, accessKey: accessKeyId, secretKey: secretAccessKey, sessionToken = "" } = settings;
   const own = new Map<string, string>();
   for (let i = 0; i + 1 < request.headers.length; i += 2)
     own.set(request.headers[i]!.toLowerCase(), request.headers[i + 1]!);
-  // Only S3 and OpenSearch Serverless need the body's hash sent as a header. `aws4` is always given that header,
-  // because it cannot hash a body that consists of several buffers.
+  // Only S3 and OpenSearch Serverless require the header with the body's hash. That header is always passed to the
+  // `aws4` library anyway, because the library cannot hash a body that consists of several buffers.
   const sendsHash = service === "s3" || service === "aoss" || own.has(BODY_HASH);
   const unsigned = {
     method: request.method,

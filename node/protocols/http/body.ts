@@ -38,7 +38,7 @@ export class KeptBody {
   #memory: Buffer = NOTHING;
   #length = 0;
 
-  /** With `isBorrowed`, the body uses a reusable buffer from spare-buffers.ts, which `recycle` gives back. */
+  /** If `isBorrowed` is true, the body takes its buffer from spare-buffers.ts, and `recycle` returns it there. */
   constructor(isBorrowed = false) {
     this.#isBorrowed = isBorrowed;
   }

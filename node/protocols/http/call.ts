@@ -125,7 +125,7 @@ export abstract class HttpCall implements Call, Exchange, Expiring {
     return true;
   }
 
-  /** The size limit for the response body. A body that is discarded has none, so only the timeout bounds it. */
+  /** The size limit for the response body. A body that is discarded has no size limit, only the request's timeout. */
   protected get maxBodyBytes(): number {
     return this.request.keepBody ? MAX_KEPT_BODY_BYTES : Number.POSITIVE_INFINITY;
   }

@@ -18,7 +18,7 @@ const THREAD_CLOCK: ThreadClock = { nowMs: monotonicMs, idleMs: () => performanc
 
 const alwaysFits = (): boolean => true;
 
-/** A TLS handshake. It counts against `MAX_HANDSHAKES` until it ends or is found to be waiting for the target. */
+/** A TLS handshake. It counts against `MAX_HANDSHAKES` until it ends, or until it is only waiting for the target. */
 interface Handshake {
   readonly beganMs: number;
   /** The thread's total idle time when the handshake began. */
@@ -28,8 +28,8 @@ interface Handshake {
 
 /**
  * Limits concurrent TLS handshakes, which cost about a millisecond of CPU each. Without a limit, every request that
- * becomes due during the first handshakes would start another one and prolong the stall. A handshake stops counting
- * once the thread has been idle during it, so that a slow or silent target does not get less load.
+ * becomes due during the first handshakes would start another one and prolong the stall. Once the thread has been idle
+ * during a handshake, that handshake no longer counts towards the limit, so a slow target gets the full load.
  */
 export class ConnectQueue<C extends HttpCall> {
   readonly #isTls: boolean;

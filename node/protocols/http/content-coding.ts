@@ -24,12 +24,10 @@ const DECODERS: ReadonlyMap<string, Decoder> = new Map([
   ["zstd", unzstd],
 ]);
 
-/** The output limit when decompressing the start of a body. It must exceed a zstd block, which is only decoded whole. */
+/** Limits the output when only a body's start is decompressed. It must hold a whole zstd block, or none is decoded. */
 const MAX_START_BYTES = 256 * 1024;
 
-/**
- * A body with more codings than this is left undecoded, because stacking them only serves to waste the client's CPU.
- */
+/** A body with more codings than this is not decoded, because so many layers only waste the client's CPU. */
 const MAX_CODINGS = 3;
 
 /**
@@ -82,9 +80,7 @@ function gunzip(body: Buffer, maxOutputLength: number, isPartial: boolean): Buff
   return gunzipSync(body, { maxOutputLength, finishFlush: isPartial ? constants.Z_SYNC_FLUSH : constants.Z_FINISH });
 }
 
-/**
- * Many servers omit the zlib header that "deflate" requires. The low four bits of the first byte show if it is there.
- */
+/** Decodes "deflate" with or without the zlib header, which many servers omit. The first byte tells which it is. */
 function inflate(body: Buffer, maxOutputLength: number, isPartial: boolean): Buffer {
   const options = { maxOutputLength, finishFlush: isPartial ? constants.Z_SYNC_FLUSH : constants.Z_FINISH };
   return (body[0]! & 0x0f) === 8 ? inflateSync(body, options) : inflateRawSync(body, options);

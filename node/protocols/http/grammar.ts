@@ -17,9 +17,7 @@ const TCHAR = /[!#$%&'*+\-.^_`|~0-9A-Za-z]/;
 /** This table is 1 for each byte that is allowed in a token, such as a header name. */
 export const TOKEN = tableOf((byte) => TCHAR.test(String.fromCharCode(byte)));
 
-/**
- * This table is 1 for each byte allowed in a header value or reason phrase: all but control characters other than tab.
- */
+/** This table is 1 for each byte allowed in a header value or reason phrase. Tab is the only allowed control byte. */
 export const VALUE = tableOf((byte) => byte === TAB || (byte >= SPACE && byte !== 0x7f));
 
 /** This table maps a hexadecimal digit to its value, and any other byte to 255. */

@@ -16,17 +16,17 @@ const NEVER = Number.POSITIVE_INFINITY;
 
 /** The target's idle timeout, as estimated from the connections of one pool. */
 export class IdleTimeout {
-  /** The shortest idle time after which the target closed a connection. Reset if a connection clearly outlives it. */
+  /** The shortest idle time after which the target closed a connection. Reset if another stays open clearly longer. */
   learntMs = NEVER;
   /** The longest idle time that a connection is known to have survived. */
   survivedMs = 0;
-  /** The shortest TCP handshake or wait for a response, which is an upper bound on the round-trip time. */
+  /** An upper bound on the round-trip time: the duration of the fastest TCP handshake or response so far. */
   roundTripMs = MAX_ROUND_TRIP_MS;
   /** When a request last failed because the target closed a connection for a reason other than idleness. */
   resetMs = -NEVER;
   /**
-   * An unused idle connection that is kept open to verify `learntMs`. A restart of the target looks like an idle
-   * timeout, and without this check the pool would open needless connections for the rest of the run.
+   * An idle connection that is kept open, unused, to check that `learntMs` is right. A restart of the target looks like
+   * an idle timeout, and a wrong estimate would make the pool open needless connections for the rest of the run.
    */
   witness: IdleTracker | null = null;
 
@@ -130,7 +130,7 @@ export class IdleTracker {
     return (this.#timeout.witness ??= this) === this;
   }
 
-  /** Updates the estimated timeout after the target closed the connection. Returns the error kind for its requests. */
+  /** Updates the estimated timeout when the connection is lost. Returns "idle_close" for an idle timeout, or `kind`. */
   onLost(kind: ErrorKind, nowMs: number): ErrorKind {
     const state = this.#state;
     const timeout = this.#timeout;

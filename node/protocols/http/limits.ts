@@ -29,11 +29,11 @@ export const MAX_COOKIES = 180;
 export const MAX_COOKIE_BYTES = 4096;
 
 /**
- * The idle reaper scans at this interval and closes connections that were unused between two scans, so after 30 to 60
- * s. A higher value would cause errors, because targets close idle connections after a minute or more (load balancers
- * 60 s, nginx 75 s), and a request that races with that close fails. A lower value would make VUs with long pauses
- * reconnect every time, and open new connections whenever a target stalls, whose ports then stay in TIME_WAIT for a
- * minute.
+ * The idle reaper scans at this interval. It closes connections that were unused between two scans, which means after
+ * 30 to 60 s. A higher value would cause errors: targets close idle connections after a minute or more (load balancers
+ * 60 s, nginx 75 s), and a request sent at that moment fails. A lower value would make VUs with long pauses reconnect
+ * every time. It would also open new connections whenever a target stalls, and their ports would then stay in TIME_WAIT
+ * for a minute.
  */
 export const IDLE_SCAN_MS = 30_000;
 
@@ -73,8 +73,8 @@ export const MAX_IDLE_MARGIN_MS = 1000;
 export const MIN_IDLE_MS = 150;
 
 /**
- * A close can count as an idle timeout if it follows the request within a round trip plus this allowance for scheduling
- * delays. A larger value would hide the failures of a target that closes while it handles the request.
+ * A closed connection can count as an idle timeout if it closed within a round trip of the request, plus this allowance
+ * for scheduling delays. A higher value would hide targets that disconnect while handling the request.
  */
 export const IDLE_CLOSE_SLACK_MS = 25;
 
@@ -85,8 +85,8 @@ export const IDLE_CLOSE_SLACK_MS = 25;
 export const MAX_ROUND_TRIP_MS = 300;
 
 /**
- * After a request fails from a close that was not an idle timeout, no close counts as an idle timeout for this long. A
- * shorter time would hide some failures of a target that drops connections now and then.
+ * After a request fails because the target closed a connection for another reason, idle timeouts are not diagnosed for
+ * this long. A lower value would hide some failures of a target that drops connections now and then.
  */
 export const RESET_MEMORY_MS = 10_000;
 
@@ -96,5 +96,5 @@ export const RESET_MEMORY_MS = 10_000;
  */
 export const MIN_OUTLIVED_MS = 250;
 
-/** At this many connection pools, a client drops the empty ones and loses their TLS sessions and timeout estimates. */
+/** A client with this many pools drops those without connections, losing their TLS sessions and timeout estimates. */
 export const MAX_POOLS = 256;

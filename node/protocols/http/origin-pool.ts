@@ -39,7 +39,7 @@ export abstract class OriginPool<Connection extends Pooled, Call extends HttpCal
   /** The connections that belong to this per-VU pool, or null if this is the shared pool. */
   readonly #own: Set<Connection> | null;
 
-  /** Passing `shared` creates a pool for one VU. It has its own connections, and takes all other state from `shared`. */
+  /** If `shared` is given, the new pool serves one VU. It has its own connections, and reuses the state of `shared`. */
   constructor(url: URL, options: PoolOptions, shared: OriginPool<Connection, Call> | null) {
     const { guard, readBuffer, route } = options;
     this.url = url;

@@ -40,7 +40,7 @@ export class Pools<P extends Pool & Divisible<P>> {
 
   of(request: PreparedRequest, sink: Sink): P {
     const { origin, http = NO_OPTIONS, network } = request;
-    // The `host` header only affects the pool with TLS. `origin[4]` is "s" for "https:" but not for "http:".
+    // The `host` header selects the pool only for HTTPS. Testing `origin[4]` tells "https:" from "http:".
     const host = origin[4] === "s" ? hostHeaderOf(request.headers) : null;
     let latest = this.#latest;
     if (

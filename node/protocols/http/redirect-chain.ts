@@ -72,7 +72,7 @@ export class RedirectChain extends LastExchange implements Call, Sink {
     if ("reason" in next) return this.#finish(next);
     const remainingMs = Math.ceil(this.startMs + this.#request.timeoutMs - monotonicMs());
     if (remainingMs <= 0) return this.#finish(OUT_OF_TIME);
-    // Fail the whole exchange if the next request may not be sent now, because it will not be sent later either.
+    // If the agent may not send load now, fail the whole chain, because it cannot be resumed later.
     if (!this.sink.mayBegin()) return this.#finish(HELD_BACK);
     if (this.#answer === null) this.#followed++;
     this.#isFirst = false;

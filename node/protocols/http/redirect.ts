@@ -71,9 +71,7 @@ function dialledOriginOf(url: URL, request: PreparedRequest): string | null {
   return dialled.origin;
 }
 
-/**
- * Header values are read as Latin-1. Like browsers, this treats unescaped non-ASCII bytes as UTF-8 if they are valid.
- */
+/** Decodes a header value, which was read as Latin-1, as UTF-8 if its bytes are valid UTF-8. Browsers do the same. */
 function textOf(value: string): string {
   const bytes = Buffer.from(value, "latin1");
   return isUtf8(bytes) ? bytes.toString() : value;

@@ -6,7 +6,7 @@ import { decompressedStart } from "./content-coding.ts";
 import { SAMPLE_BYTES } from "./limits.ts";
 
 const BAD_REQUEST = 400;
-/** From this status up, the start of the body is kept for the failure report even if the step discards bodies. */
+/** For this status and higher, the body's start is kept for the failure report, even if bodies are discarded. */
 export const FIRST_SAMPLED_STATUS = 400;
 
 /** nginx, Go and Apache answer plain HTTP on a TLS port with status 400 and these words. */

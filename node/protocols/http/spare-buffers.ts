@@ -26,7 +26,7 @@ export function spareSizeFor(sizeBytes: number): number {
 export function takeSpare(sizeBytes: number): Buffer {
   if (!isInRange(sizeBytes)) return Buffer.allocUnsafe(sizeBytes);
   const buffer = spares.get(sizeBytes)!.pop();
-  // Bypass Node's buffer pool, because keeping a slice of that pool would keep all of its memory alive.
+  // Bypass Node's buffer pool, because keeping one slice of that pool would keep the whole pool in memory.
   if (buffer === undefined) return Buffer.allocUnsafeSlow(sizeBytes);
   totalBytes -= sizeBytes;
   return buffer;

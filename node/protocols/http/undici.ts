@@ -80,7 +80,7 @@ export class UndiciDriver implements Driver {
   }
 }
 
-/** The connections to one origin (scheme, host and port) under one TLS server name. */
+/** The connections to one origin (scheme, host and port) that use the same TLS server name. */
 class Origin implements Pool {
   readonly url: string;
   readonly endpoint: Endpoint;
@@ -96,7 +96,7 @@ class Origin implements Pool {
   #keepAlive = "";
   #keepAliveSeconds = -1;
 
-  /** Passing `shared` creates a pool for one VU. It has its own connections, and takes all other state from `shared`. */
+  /** If `shared` is given, the new pool serves one VU. It has its own connections, and reuses the state of `shared`. */
   constructor(url: string, route: Route, guard: TargetGuard, idleReaper: IdleReaper, shared: Origin | null = null) {
     this.url = url;
     this.endpoint = shared?.endpoint ?? endpointOf(new URL(url), guard, () => this.connections(), route);
@@ -198,7 +198,7 @@ class Connection implements ReapableConnection, Renewable {
     this.origin.own?.delete(this);
     this.idle.onClosed();
     this.client.destroy().catch(() => {
-      // This only fails if the client is already destroyed, which is the desired state.
+      // Ignore the error, which only means that the client is already destroyed.
     });
     // Destroy the socket too, because undici has not been given a socket that is still connecting.
     this.socket?.destroy();
@@ -248,7 +248,7 @@ class UndiciCall implements Call, Exchange, Dispatcher.DispatchHandler {
   #sentBefore = 0;
   #receivedBefore = 0;
   #settled = false;
-  /** True once `dispatch` has returned, so a request that starts later has had to wait for its connection. */
+  /** True once undici's `dispatch` has returned. If the request starts after that, it has waited for a connection. */
   #deferred = false;
   readonly #idleTimeoutMs: number | undefined;
   readonly #connection: Connection;

@@ -7,7 +7,7 @@ const PACKAGE = new URL("../../../package.json", import.meta.url);
 
 export const USER_AGENT = `loadswarm/${(JSON.parse(readFileSync(PACKAGE, "utf8")) as { version: string }).version}`;
 
-/** Returns alternating header names and values that include a `user-agent`. Clients cache the result for each step. */
+/** Adds a `user-agent` to a list of alternating names and values if it lacks one. Clients cache the result per step. */
 export function withUserAgent(headers: readonly string[], http?: HttpOptions): readonly string[] {
   if (http?.addsUserAgent === false) return headers;
   for (let i = 0; i < headers.length; i += 2) {

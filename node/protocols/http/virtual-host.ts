@@ -1,4 +1,4 @@
-// Interprets a step's `host` header. The header names the virtual host, and the URL the address to connect to.
+// Interprets a step's `host` header. The header names the virtual host. The URL gives the address to connect to.
 
 import { isIP } from "node:net";
 import type { PreparedRequest } from "../../engine/base/driver.ts";
@@ -21,8 +21,8 @@ export function siteUrlOf({ origin, path, headers }: Pick<PreparedRequest, "orig
 }
 
 /**
- * Returns the name that the `host` header selects for SNI and certificate verification. Returns null if the URL's host
- * applies, which includes a header with an IP address, because SNI cannot carry one (RFC 6066, 3).
+ * Returns the name that the `host` header selects for SNI and certificate verification, or null to use the URL's host.
+ * An IP address in the header also gives null, because SNI cannot carry an address (RFC 6066, 3).
  */
 export function serverNameOf({ origin, headers }: PreparedRequest): string | null {
   if (!origin.startsWith("https:") || hostHeaderOf(headers) === null) return null;

@@ -15,7 +15,10 @@ import { codeOf, kafkaErrorOf } from "./errors.ts";
 import { bindSource, Connection } from "./library.ts";
 import { apiOf, negotiate } from "./versions.ts";
 
-/** Steps have their own timeouts. The library's timeout only detects a broker that stops answering a subscriber. */
+/**
+ * The library's timeout is at least this long. Steps have their own timeouts, so it only detects a broker that stops
+ * answering a subscriber.
+ */
 const MIN_REQUEST_TIMEOUT_MS = 30_000;
 const TIMEOUT_MARGIN_MS = 1000;
 /** Leaders are looked up again after this time, as in the Java client, so that new partitions also get messages. */
@@ -54,7 +57,10 @@ function saslOf({
   return username === undefined ? null : ({ mechanism, username, password } as SASLOptions);
 }
 
-/** The library rejects a whole response if one partition has no leader, but the other partitions can still be used. */
+/**
+ * Recovers the metadata from the library's error. The library rejects a whole response if one partition has no leader,
+ * although the other partitions can still be used.
+ */
 function usablePartOf(error: Error & { response?: Metadata.MetadataResponse }): Metadata.MetadataResponse {
   if (error.response?.topics[0]?.errorCode !== 0) throw error;
   return error.response;
@@ -79,7 +85,7 @@ export class Cluster {
       connectTimeout: timeoutMs + TIMEOUT_MARGIN_MS,
       requestTimeout: Math.max(MIN_REQUEST_TIMEOUT_MS, timeoutMs + TIMEOUT_MARGIN_MS),
       tlsServerName: false,
-      // Renew an expiring login just before a request, because a timer could fire while the agent may not send.
+      // Renew an expiring login just before the next request. A timer could fire while the agent may not send load.
       ...(sasl === null ? {} : { sasl: { ...sasl, lazyReauthentication: true } }),
     };
   }
@@ -146,7 +152,8 @@ export class Cluster {
         this.#connections.get(key) ?? (await this.#connect(key, mapped(network?.hosts, leader), name, guard.lookup))
       );
     } catch (error) {
-      // Report "blocked" as "refused". "blocked" would blame the plan's target and hide the broker's address.
+      // Change the error kind "blocked" to "refused". A "blocked" error would be reported against the plan's target,
+      // and would hide the address that the broker advertised.
       const { kind, reason } = kafkaErrorOf(error);
       throw new RequestError(kind === "blocked" ? "refused" : kind, `${reason} (advertised broker ${leader.key})`);
     }
@@ -202,7 +209,8 @@ export class Cluster {
       const wasOpen = this.#connections.get(key) === connection && this.#connections.delete(key);
       // If the socket is destroyed while connecting, the library keeps waiting until it sees "close".
       if (!wasOpen) connection.emit("close");
-      // Forget the partition leaders, as they may be stale: with acks=0, a broker refuses a record by disconnecting.
+      // Forget the partition leaders, which may have changed. With acks=0, a broker that is no longer the leader can
+      // only refuse a record by disconnecting.
       this.forgetLeaders();
       this.#events.onSocketClosed(socket, wasOpen && this.#connections.size === 0);
     });

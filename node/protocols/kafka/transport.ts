@@ -46,7 +46,7 @@ export const KAFKA_TRANSPORTS: Transports = {
 
 class KafkaTransport extends LibraryTransport {
   readonly #cluster: Cluster;
-  /** The round-robin counter for partitions. It starts at random, or all VUs would begin with the same partition. */
+  /** The round-robin counter for partitions. Its start is random, so that VUs begin with different partitions. */
   #turn = Math.floor(Math.random() * 2 ** 20);
 
   constructor(endpoint: Endpoint, events: TransportEvents, request: PreparedRequest) {
@@ -121,7 +121,7 @@ class KafkaTransport extends LibraryTransport {
     if (acks !== 0) done();
   }
 
-  /** Fails the call. After a Kafka error code or `isOurRefusal`, the connections stay open. Other errors close them. */
+  /** Fails the call. Connections stay open if the broker or this client only refused the request, and close otherwise. */
   #fail(call: MessageCall, error: unknown): void {
     this.#cluster.forgetLeaders();
     const isOurRefusal = error === NO_PARTITION || error === NO_LEADER || error instanceof UnsupportedVersion;

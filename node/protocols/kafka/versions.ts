@@ -24,7 +24,7 @@ const VERSIONS = {
 type Name = keyof typeof VERSIONS;
 type Api<N extends Name> = (typeof VERSIONS)[N][0]["api"];
 
-/** The chosen APIs of each connection. An unsupported API maps to an error text, which is thrown only if it is used. */
+/** The API versions chosen for each connection. An unsupported API maps to an error text, which `apiOf` throws. */
 const chosen = new WeakMap<Connection, Readonly<Record<string, Api<Name> | string>>>();
 
 /** Chooses the API versions per connection, because a cluster's brokers differ during an upgrade. */

@@ -15,7 +15,7 @@ export interface ConnectionSettings {
   readonly will?: { readonly qos?: 0 | 1 | 2; readonly retain?: boolean };
 }
 
-/** Most client libraries have this default. Some brokers refuse a client without a keep-alive. */
+/** Most MQTT client libraries use this default. Some brokers refuse a client without a keep-alive. */
 export const KEEP_ALIVE_SECONDS = 60;
 /** The session expiry for `cleanSession: false`. Without one, an MQTT 5 session ends with its connection. */
 const SESSION_EXPIRY_SECONDS = 3600;
@@ -56,7 +56,8 @@ export function connectPacket({ mqtt, settings = {}, values = {} }: MessageSetti
     cmd: "connect",
     protocolId: "MQTT",
     protocolVersion: version === 5 ? 5 : 4,
-    // The library rejects an empty client id unless `clean` is set. Set it, and let the broker judge the id.
+    // The library rejects an empty client id unless `clean` is set. Set `clean` then, and leave the check to the
+    // broker.
     clean: cleanSession || clientId === "",
     clientId,
     keepalive: keepAliveSeconds,

@@ -9,9 +9,9 @@ type Receive = (payload: Uint8Array) => void;
 
 const MAX_PACKET_ID = 65_535;
 const MAX_SUBSCRIPTION_ID = 268_435_455;
-/** The most messages that a resumed session buffers until its `subscribe` step runs. Further messages are not counted. */
+/** A resumed session buffers up to this many messages until its `subscribe` step runs. Any more are dropped. */
 const MAX_EARLY_MESSAGES = 10_000;
-/** How many messages `#copies` tracks. A late copy of a message that it has forgotten counts as a duplicate. */
+/** `#copies` tracks this many messages. A late copy of a message that was evicted counts as a duplicate. */
 const MAX_COPIED_MESSAGES = 10_000;
 
 const NO_PAYLOAD = Buffer.alloc(0);
@@ -24,7 +24,7 @@ interface Subscription {
 
 type Message = Pick<IPublishPacket, "topic" | "payload" | "retain" | "dup" | "properties">;
 
-/** The id depends only on the filter, so it still matches when another agent or run resumes the MQTT session. */
+/** Derives a subscription id from the topic filter alone, so any agent that resumes the session gets the same id. */
 export function subscriptionIdOf(filter: string): number {
   return (crc32(filter) % MAX_SUBSCRIPTION_ID) + 1;
 }
@@ -100,9 +100,9 @@ export class Session {
   }
 
   /**
-   * Picks the subscriptions that this copy of a message is for, if it has no subscription ids. For the unshared ones, a
-   * broker sends either a single copy or one each (MQTT 5, 3.3.4), so the first copy goes to all of them. Each shared
-   * subscription gets one further copy.
+   * Picks the subscriptions that receive this copy of a message, when the broker sent no subscription ids. A broker
+   * sends either one copy for all non-shared subscriptions or one copy for each (MQTT 5, 3.3.4), so the first copy goes
+   * to all of them. Each further copy goes to one shared subscription.
    */
   #dueOfCopy(matching: Subscription[], payload: Buffer, isResent: boolean): Subscription[] {
     const stamp = stampTextOf(payload);

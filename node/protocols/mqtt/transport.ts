@@ -1,4 +1,4 @@
-// Implements a client of MQTT 3.1.1 and 5 that has one publication or subscription in flight at a time.
+// Implements a client of MQTT 3.1.1 and 5. Only one PUBLISH or SUBSCRIBE is in flight at a time.
 
 import { createRequire } from "node:module";
 import type { Socket } from "node:net";
@@ -126,7 +126,7 @@ class MqttTransport implements Transport {
     this.#send(bytes);
   }
 
-  /** Sends DISCONNECT if the session is established, so that the broker does not publish the will. */
+  /** Sends DISCONNECT if the session is established, so that the broker does not publish the Last Will message. */
   end(): void {
     if (!this.#isAccepted) return this.destroy();
     clearInterval(this.#keepAlive);
@@ -174,7 +174,7 @@ class MqttTransport implements Transport {
   }
 
   #onConnack({ reasonCode, returnCode, sessionPresent, properties }: IConnackPacket, keepAliveSeconds: number): void {
-    // A second CONNACK is an error, because handling it would send the message twice.
+    // A second CONNACK is an error. Handling it like the first would send the pending message twice.
     if (this.#isAccepted) return this.#events.onLost(SECOND_CONNACK);
     const code = reasonCode ?? returnCode ?? -1;
     if (code !== 0) return this.#events.onLost(refusalOf("connack", code));

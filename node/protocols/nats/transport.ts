@@ -41,7 +41,7 @@ function loginOf({ username, password, token, nKey, credentials }: Record<string
   return username === undefined ? () => {} : nats.usernamePasswordAuthenticator(username, password);
 }
 
-/** Returns why JetStream has not stored a message, or null if it has. */
+/** Returns the reason why JetStream did not store a message, or null if the message was stored. */
 function flawOfAcknowledgement(reply: Nats.Msg): ErrorDetail | null {
   try {
     const { error, seq } = reply.json<{ error?: { err_code: number; description: string }; seq?: number }>();
@@ -113,7 +113,7 @@ class NatsTransport extends LibraryTransport {
     const refusals = [AuthorizationError, PermissionViolationError, ProtocolError, UserAuthenticationExpiredError];
     const isRefusal = refusals.some((type) => error instanceof type);
     if (isRefusal) return refusal("-ERR", (error as Error).message);
-    // Remove the quotes around the argument's name, or `withoutValues` would mask the name.
+    // The message quotes an argument's name. Remove the quotes, because `withoutValues` masks all quoted text.
     if (error instanceof nats.InvalidArgumentError)
       return errorDetail("other", withoutValues(error.message.replaceAll("'", "")));
     return errorOf(error);

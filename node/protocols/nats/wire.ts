@@ -12,7 +12,7 @@ import type { Done } from "../broker/transport.ts";
 import type { TransportEvents } from "../socket/channel.ts";
 import { openStream } from "../socket/tcp-transport.ts";
 
-/** Limits the server's INFO line. Even with all the addresses of a cluster, a real one is far shorter. */
+/** Limits the length of the server's INFO line. Real lines are far shorter, even if they list a whole cluster. */
 const MAX_INFO_CHARS = 256 * 1024;
 
 const NOT_NATS = errorDetail("protocol", "the target did not greet as a NATS server does");

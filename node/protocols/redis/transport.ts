@@ -15,7 +15,7 @@ import { openStream } from "../socket/tcp-transport.ts";
 
 const { Redis, AbstractConnector } = createRequire(import.meta.url)("iovalkey") as typeof Valkey;
 
-/** A Redis command. Its arguments are the `values` named by `argumentKeys`, followed by the payload if `hasValue`. */
+/** A Redis command. `argumentKeys` selects its arguments from the step's `values`. `hasValue` appends the payload. */
 interface Command {
   readonly name: string;
   readonly argumentKeys: readonly string[];

@@ -3,10 +3,10 @@
 import type { ErrorDetail } from "../../engine/base/error-details.ts";
 
 const FIRST_DELAY_MS = 100;
-/** The longest backoff. A higher value would spare a target that is down, but fail more messages once it is back. */
+/** The longest delay. A higher value would mean fewer attempts, but more failed messages after the target recovers. */
 const MAX_DELAY_MS = 2000;
 
-/** The first failure is retried at once, because targets also close connections for harmless reasons. */
+/** Exponential backoff. The first retry is immediate, because targets also close connections for harmless reasons. */
 export class Backoff {
   #failures = 0;
   #untilMs = 0;

@@ -21,7 +21,10 @@ export class MessageCall extends HttpCall {
   carrier: Carrier | null = null;
   /** The bytes to send: the request's body, generated filler, or a copy that carries a send time and sequence number. */
   payload: Body = this.request.body ?? "";
-  /** `stream` numbers a published message whose delivery is tracked. `subscription` is set when the call subscribes. */
+  /**
+   * `stream` assigns the sequence number if this message's delivery is tracked.
+   * `subscription` is set if the call subscribes to a topic instead of publishing.
+   */
   stream: Stream | null = null;
   subscription: { readonly subscriber: Subscriber; receive(payload: Uint8Array): void } | null = null;
 
@@ -35,7 +38,7 @@ export class MessageCall extends HttpCall {
     return this.acceptBody(bytes, from, to);
   }
 
-  /** Ends the call after a pause, without a request having been made. */
+  /** Ends the call after `pauseMs` without sending anything, and reports it as skipped. */
   skip(sink: Sink, pauseMs: number): this {
     this.#after(pauseMs, () => this.settle(null) && sink.onSkipped?.());
     return this;

@@ -49,7 +49,7 @@ export interface Transport {
 export interface TransportEvents {
   /** This generated client id is unique, and the same for all of a VU's connections to the target. */
   readonly clientId: string;
-  /** The same object for all of a VU's connections to the target. Use it as a key for state that survives them. */
+  /** This object stays the same when a VU reconnects to the target. Use it as the key for state that must persist. */
   readonly client: object;
   /** Called when the TLS handshake is complete, with its duration. */
   onSecure(tlsMs: number): void;
@@ -69,7 +69,7 @@ export interface TransportEvents {
 
 export class Channel implements Carrier, TransportEvents, Renewable {
   isClosed = false;
-  /** The value of `Pool.turns` (driver.ts) at this channel's last use. It shows how long the channel has been idle. */
+  /** The value of the counter `Pool.turns` (driver.ts) at the last use of this channel, for finding idle channels. */
   lastUsedTurn = 0;
   readonly #transport: Transport;
   readonly #device: Device;
@@ -83,7 +83,7 @@ export class Channel implements Carrier, TransportEvents, Renewable {
   #call: MessageCall | null = null;
   /** The bytes received while no message was in flight. They are attributed to the next message. */
   #unsolicitedBytes = 0;
-  /** The latest subscriber. It counts bytes that arrive between steps, as no further message may ever be sent. */
+  /** The latest subscriber. Bytes that arrive between steps are counted there, as there may be no next message. */
   #subscriber: Subscriber | null = null;
 
   constructor(device: Device, open: (events: TransportEvents) => Transport, onClosed: () => void) {

@@ -1,4 +1,4 @@
-// Holds one VU's state for one target that must survive reconnects.
+// Holds the state that one VU keeps for one target across reconnects.
 
 import { hash } from "node:crypto";
 import { monotonicMs } from "../../engine/base/clock.ts";
@@ -7,7 +7,10 @@ import type { ErrorDetail } from "../../engine/base/error-details.ts";
 import { Backoff } from "./backoff.ts";
 import { Stream, Subscriber } from "./ledger.ts";
 
-/** The most topics tracked per VU. A forgotten topic restarts its sequence numbers, so a loss just then goes unseen. */
+/**
+ * A VU tracks at most this many topics, and then forgets them all. A forgotten topic starts new sequence numbers, so a
+ * message that is lost at that moment is not detected.
+ */
 const MAX_STREAMS = 1_000;
 
 export class Device {
@@ -50,7 +53,7 @@ export class Device {
     return subscribers.get(topic)!;
   }
 
-  /** `error` is null if the VU closed the connection. A timeout adds no backoff, because it already took time. */
+  /** `error` is null if the VU closed the connection. A timeout causes no backoff, as the VU has already waited. */
   onClosed(error: ErrorDetail | null, isReported: boolean): void {
     for (const subscriber of this.#subscribers?.values() ?? []) subscriber.lose();
     if (error === null || error.kind === "timeout") return;
@@ -59,7 +62,7 @@ export class Device {
     if (!isReported && error.kind === "refused") this.unreported = error;
   }
 
-  /** Ends the subscriptions for good. */
+  /** Ends the VU's subscriptions permanently. */
   leave(): void {
     for (const subscriber of this.#subscribers?.values() ?? []) subscriber.leave();
     this.#subscribers = null;

@@ -20,12 +20,12 @@ const SOCKETS: Transports = {
 };
 
 /**
- * Each change of the sending VU is one turn (`Pool.turns`). A connection is closed once it has been idle for this many
- * turns times the number of connections, as its VU is presumably gone. A lower value would disconnect slow VUs.
+ * `Pool.turns` counts how often the sending VU changes. A connection is closed if it stays idle while that count grows
+ * by this value times the number of connections, as its VU is presumably gone. A lower value would disconnect slow VUs.
  */
 const MAX_IDLE_TURNS = 32;
 
-/** How long a `subscribe` step may pause if already subscribed. A lost connection is noticed within this time. */
+/** A `subscribe` step pauses this long if the VU is already subscribed. It then checks for a lost connection. */
 const SUBSCRIBER_PAUSE_MS = 100;
 
 /** The connections from one scenario's VUs to one target. */

@@ -9,7 +9,7 @@ import { fillerOf } from "./filler.ts";
 import { Sequence } from "./sequence.ts";
 import { STREAM_IDS, type Stamp, readStamp, runTagOf, writeStamp } from "./stamp.ts";
 
-/** A subscriber tracks at most this many pairs of publisher and topic. It then forgets the oldest, and may miss a gap. */
+/** A subscriber tracks this many publisher-topic pairs. Beyond that it forgets the oldest pair, and may miss a loss. */
 const MAX_STREAMS = 200_000;
 /**
  * The most gaps in sequence numbers that a subscriber tracks (about 8 MB). Beyond that it forgets old gaps, and can no
@@ -18,8 +18,7 @@ const MAX_STREAMS = 200_000;
 const MAX_GAPS = 100_000;
 /**
  * If messages can arrive out of order, a gap in sequence numbers counts as missing only after a wait. The wait is twice
- * the longest latency, but at least this long, which exceeds the time that Kafka subscribers need to find a new
- * partition.
+ * the longest latency, and at least this long. Kafka subscribers find a new partition in less time than this.
  */
 const MIN_GAP_AGE_MS = 5000;
 
@@ -66,7 +65,8 @@ export class Stream implements Stamp {
 
   /** Returns the request's payload, stamped with the current time. */
   stamped({ body, message }: PreparedRequest): Buffer {
-    // After a failed send, start a new sequence if messages can be reordered. A reused number would look duplicated.
+    // After a failed send, start a new sequence if messages can be reordered. The failed message may still arrive, and
+    // a reused sequence number would then look like a duplicate.
     if (!this.#isConfirmed && !this.#isOrdered) {
       this.stream = newStreamId();
       this.sequence = 0;
@@ -95,7 +95,7 @@ export class Stream implements Stamp {
 export class Subscriber {
   /** True while the VU's connection has the subscription. */
   isActive = false;
-  /** The message callback. It stays the same across reconnects, so a transport can key its read position by it. */
+  /** The message callback. It stays the same across reconnects, so transports can use it as a key for their state. */
   receiver: ((payload: Uint8Array) => void) | null = null;
   /** Delays further attempts to subscribe after the broker has refused one. */
   readonly backoff = new Backoff();
@@ -172,7 +172,8 @@ export class Subscriber {
       return true;
     }
     const { gaps, missing } = seen;
-    // A subscriber starts reading each Kafka partition at another moment, so ignore gaps from before it was confirmed.
+    // A subscriber starts to read each Kafka partition at a slightly different time. If messages are unordered, ignore
+    // gaps that began before the broker confirmed the subscription.
     const isNew = seen.add(sequence, atMs, this.#isOrdered ? -Infinity : this.#joinedAtMs);
     this.#judge(seen, missing, nowMs);
     if (this.#gaps + seen.gaps - gaps > MAX_GAPS) seen.forgetOlderHalf();
@@ -180,7 +181,7 @@ export class Subscriber {
     return isNew;
   }
 
-  /** Counts gaps that are old enough as missing messages, and records the change in `seen.missing` since `before`. */
+  /** Marks old gaps as missing, and updates the `messages_missing` metric. `before` is the previous `seen.missing`. */
   #judge(seen: Sequence, before: number, nowMs: number): void {
     seen.giveUp(this.#isOrdered ? Infinity : nowMs - Math.max(MIN_GAP_AGE_MS, 2 * this.#maxLatencyMs));
     if (seen.missing !== before && !this.#isShared) this.#series!.add("messages_missing", seen.missing - before);

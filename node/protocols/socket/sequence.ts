@@ -18,7 +18,7 @@ export class Sequence {
   #gaps: Gap[] | null = null;
   /** `giveUp` has already examined the gaps below this sequence number. */
   #judged = 0;
-  /** Gaps below `#floor` were discarded. `#forgottenMissing` is how many of their messages `missing` includes. */
+  /** Gaps below `#floor` were discarded. `#forgottenMissing` is the part of `missing` that came from those gaps. */
   #floor = 0;
   #forgottenMissing = 0;
 
@@ -34,7 +34,7 @@ export class Sequence {
   /** Records a message, and returns false for a duplicate. A gap that began before `dueFromMs` never counts as missing. */
   add(sequence: number, atMs: number, dueFromMs: number): boolean {
     if (sequence < this.#highest) return this.#addLate(sequence);
-    // The same number with a later time is a new message: the publisher saw a failure and reused the number.
+    // A repeated number is a duplicate, unless its send time is later: a publisher reuses a number after a failure.
     if (sequence === this.#highest && atMs <= this.#highestAtMs) return false;
     if (sequence > this.#highest + 1) {
       const isDue = this.#highestAtMs >= dueFromMs;

@@ -1,5 +1,5 @@
-// Writes and reads the stamp with which a subscriber times and counts a message. A stamp is ASCII and needs no escape in
-// JSON. After its prefix come four numbers in base 36: the run, the stream, the sequence number and the time.
+// Writes and reads the stamp in a message, which lets a subscriber measure latency and detect loss. A stamp is ASCII
+// and needs no escaping in JSON. It is a prefix and four numbers in base 36: run, stream, sequence number and time.
 
 import { STAMP_BYTES } from "../../plan/syntax/ledger.ts";
 
@@ -13,12 +13,12 @@ export interface Stamp {
 }
 
 const PREFIX = Buffer.from("~ls");
-/** The offsets of the stamp's fields. The widths allow 78 billion messages per stream, and 115 years. */
+/** The offsets of the stamp's fields. Their widths allow 78 billion messages per stream and a run of 115 years. */
 const [RUN, STREAM, SEQUENCE, TIME] = [3, 7, 15, 22];
 
 export const STREAM_IDS = 36 ** (SEQUENCE - STREAM);
 
-/** Hashes a run's id to a number, so that its messages can be told from those that earlier runs left in a queue. */
+/** Hashes a run's id to a number, so that subscribers can recognise messages that earlier runs left in a queue. */
 export function runTagOf(run: string): number {
   let tag = 0;
   for (let i = 0; i < run.length; i++) tag = (tag * 131 + run.charCodeAt(i)) % (36 ** (STREAM - RUN) - 1);

@@ -1,4 +1,5 @@
-// Reads server-sent events or lines from a streaming HTTP response, until the step's event count or duration.
+// Reads server-sent events or lines from a streaming HTTP response, until the step's event count or duration is
+// reached.
 
 import { monotonicMs } from "../../engine/base/clock.ts";
 import type { Call, Driver, DriverSeries, Exchange, PreparedRequest, Sink } from "../../engine/base/driver.ts";
@@ -119,7 +120,7 @@ class Stream extends LastExchange implements Call, Sink {
     return true;
   }
 
-  /** Takes a last line that has no line feed. Returns true if that line completes the step's event count. */
+  /** Handles a final line without a line feed. Returns true if the step then has all the events that it waits for. */
   #takeLastLine({ error }: Exchange): boolean {
     if (error !== null || !(this.#parser instanceof LineParser)) return false;
     return this.#parser.end().some((event) => this.#take(event, monotonicMs()));
@@ -172,7 +173,7 @@ class Stream extends LastExchange implements Call, Sink {
     return isMatch && ++this.#matched === events;
   }
 
-  /** Ends the step in a microtask. If the current read also ends the response, the connection can then be reused. */
+  /** Ends the step in a microtask. The delay lets the current read finish the response, so the connection is reusable. */
   #complete(error: ErrorDetail | null): void {
     this.#state = "complete";
     this.#errorDetail = error;

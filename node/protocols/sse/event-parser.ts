@@ -6,11 +6,11 @@ export interface ServerEvent {
   /** The type is "message" if the event names none. */
   readonly type: string;
   readonly data: string;
-  /** An id stays in force until the stream sets another. */
+  /** An event without an id gets the id that the stream last set. */
   readonly id: string;
 }
 
-/** The longest line, and the longest data of an event. A higher limit lets a target use up more of our memory. */
+/** Limits the length of a line and of an event's data. A higher value would let a target use up more memory. */
 export const MAX_EVENT_CHARS = 16 * 1024 * 1024;
 
 export class EventParser {

@@ -10,7 +10,7 @@ export class LineParser {
 
   /** Returns the lines that these bytes complete. */
   read(bytes: Uint8Array): ServerEvent[] {
-    // Only the new text is searched, so that a long line costs no more than its length.
+    // Split only the new text, so that a long unfinished line is not scanned again on every read.
     const lines = this.#decoder.decode(bytes, { stream: true }).split("\n");
     lines[0] = this.#unfinished + lines[0]!;
     this.isTooLarge ||= lines.some((line) => line.length > MAX_EVENT_CHARS);

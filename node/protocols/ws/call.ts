@@ -55,7 +55,7 @@ export class WsCall extends HttpCall {
     connection.bytesSent = connection.bytesReceived = 0;
   }
 
-  /** Ends the call unsent. The VU repeats the step once the agent may send load again. */
+  /** Ends the call without sending anything. The VU repeats the step once the agent may send load again. */
   defer(): void {
     if (this.settle(null)) this.sink.onDeferred();
   }
@@ -89,7 +89,7 @@ export class Opening implements Opener, Carrier {
   readonly #head: string;
   readonly #connection: Connection;
 
-  /** Opens a connection for `call`. The handshake is built from `request`, which may be an earlier step's. */
+  /** Opens a connection for `call`. The handshake is built from `request`, which may come from an earlier step. */
   static start(call: WsCall, request: PreparedRequest, destination: Destination, owner: OpeningOwner): void {
     call.handshake = new Handshake(request, request.message!.settings as unknown as Offer);
     const head = destination.endpoint.refusal ?? call.handshake.encode();

@@ -17,9 +17,12 @@ import { MAX_UNREAD_BYTES, MAX_UNREAD_MESSAGES, STABLE_MS } from "./limits.ts";
 
 /** A step's own settings, plus those derived from its scenario. */
 export type StepSettings = WsSettings & {
-  /** True if some step waits without sending, and so may read a message that arrived before it began. */
+  /** True if messages must be buffered, because some step waits for a message without sending one first. */
   readonly keepsUnread: boolean;
-  /** True if a step waits out the reconnect backoff, or a looping VU would fail at full speed. False for arrival rates. */
+  /**
+   * If true, a step waits until the reconnect backoff has passed, because a looping VU would otherwise fail at full
+   * speed. This is false for arrival-rate executors.
+   */
   readonly waitsForBackoff: boolean;
   readonly hasTests: boolean;
 };
@@ -173,7 +176,7 @@ export class Channel implements Carrier, ConnectionListener, OpeningOwner {
     const { body, message } = request;
     const isText = body === null || typeof body === "string";
     const payload = body === null ? fillerOf(message!.sizeBytes!) : typeof body === "string" ? body : bytesOf(body);
-    // Drop unread messages, because they arrived too early to be the reply to this one.
+    // Drop unread messages, because they arrived too early to be the reply to the message that is sent now.
     if (this.#wanted > 0 && this.#unread.length > 0) this.#dropUnread();
     this.#connection!.send(payload, isText, this.#wanted > 0 ? undefined : (error) => this.#onWritten(call, error));
     if (call.handshake === null) call.writtenMs = monotonicMs();

@@ -50,7 +50,7 @@ export interface ConnectionListener {
 
 /** All connections of the thread share this read buffer, so that idle connections need no buffer. */
 const readBuffer = Buffer.allocUnsafeSlow(READ_BYTES);
-/** The ALPN protocols. Passing a list explicitly also makes `openSocket` always tunnel through a proxy. */
+/** The protocols to offer by ALPN. When it is given such a list, `openSocket` also tunnels through any proxy. */
 const PROTOCOLS = ["http/1.1"];
 
 const AWAITING_UPGRADE = timedOut("waiting for the response to the WebSocket handshake");

@@ -1,5 +1,5 @@
-// Compresses and decompresses each WebSocket message on its own (RFC 7692). The extension of `ws` would keep two zlib
-// streams for each connection, and pass every message through Node's thread pool.
+// Compresses and decompresses each WebSocket message independently (RFC 7692). The `ws` library's own implementation
+// would keep two zlib streams for each connection, and pass every message through Node's thread pool.
 
 import { constants, deflateRawSync, inflateRawSync } from "node:zlib";
 import { MAX_MESSAGE_BYTES } from "./limits.ts";

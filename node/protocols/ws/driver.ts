@@ -21,7 +21,7 @@ export interface Adopter extends ConnectionListener {
   end(): void;
 }
 
-/** One VU's connections: each `Channel` of a plan under its name, and each `Adopter` of a script under itself. */
+/** One VU's connections. A plan's `Channel` is keyed by its name. A script's `Adopter` is its own key. */
 type OfVu = Map<string | Adopter, Channel | Adopter>;
 
 export class WsDriver implements Driver {
@@ -125,7 +125,7 @@ export class WsDriver implements Driver {
   };
 }
 
-/** A separate function, so that the returned closure does not keep the caller's handshake in memory. */
+/** This is a separate function, so that the returned closure does not keep the caller's handshake in memory. */
 function releaseOf(held: OfVu, adopter: Adopter): () => void {
   return () => void held.delete(adopter);
 }

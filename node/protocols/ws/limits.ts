@@ -3,12 +3,12 @@
 /** A larger message closes its connection with the code 1009. A higher limit would let a target use more memory. */
 export const MAX_MESSAGE_BYTES = 16 * 1024 * 1024;
 
-/** The most fragments per message, and the most reads per frame. Each piece takes extra memory. */
+/** Limits the fragments of one message, and also the socket reads of one frame. Each of them takes extra memory. */
 export const MAX_MESSAGE_PIECES = 256 * 1024;
 
 /**
- * The most unread messages, and their total size, that a connection buffers for a later `wait` step. Older messages are
- * dropped. Higher limits take more memory for each connection that nobody reads.
+ * These limit the number and the total size of the unread messages that a connection buffers for a later `wait` step.
+ * The oldest messages are dropped. Higher values would take more memory for each connection that nobody reads.
  */
 export const MAX_UNREAD_MESSAGES = 1000;
 export const MAX_UNREAD_BYTES = 1024 * 1024;
@@ -22,7 +22,7 @@ export const MAX_REFUSAL_BODY_BYTES = 1024;
  */
 export const CLOSING_MS = 5000;
 
-/** Stop answering pings at this many unwritten bytes, or pongs to a target that never reads could fill memory. */
+/** Pings are not answered while this many bytes are unwritten, or a target that never reads could fill memory. */
 export const MAX_BACKLOG_BYTES = 1024 * 1024;
 
 /**

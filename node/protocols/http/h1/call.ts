@@ -55,7 +55,7 @@ export class Http1Call extends HttpCall implements ResponseSink {
     return this.#head.split(LINE_END, 1)[0]!;
   }
 
-  /** Resets the call for a retry after an earlier response closed its connection. Only the byte counts are kept. */
+  /** Resets the call for a retry, because an earlier response closed the connection. The byte counts are kept. */
   retry(): void {
     this.isRetry = true;
     this.isWritten = false;
@@ -78,7 +78,7 @@ export class Http1Call extends HttpCall implements ResponseSink {
     return this.isSettled || this.acceptBody(bytes, from, to);
   }
 
-  /** Handles a timeout. Updates the connection first, because the caller may react to `fail` with a new request at once. */
+  /** Handles a timeout. The connection is notified before `fail`, whose callback may send a new request at once. */
   override expire(): void {
     if (this.isSettled) return;
     this.error = "timeout";

@@ -127,7 +127,7 @@ export class Connection implements Carrier, ReapableConnection, Renewable {
     this.close();
   }
 
-  /** Closes the connection, which fails pending requests. `resets` sends a TCP reset, so no port stays in TIME_WAIT. */
+  /** Closes the connection and fails pending requests. If `resets` is true, sends a TCP reset to avoid TIME_WAIT. */
   close(resets = false): void {
     if (this.isClosed) return;
     this.isClosed = true;
@@ -239,7 +239,7 @@ export class Connection implements Carrier, ReapableConnection, Renewable {
     call.succeed(nowMs);
   }
 
-  /** Handles the target's end of stream, which either completes a close-delimited response or cuts it short. */
+  /** Handles the target's FIN. This completes a response of unknown length, and fails any other response. */
   #end(): void {
     const [call] = this.#calls;
     if (this.isClosed || call === undefined || !this.#isReadingResponse || !this.#parser.close())

@@ -21,7 +21,7 @@ export interface HeadFacts {
 
 /** A response head longer than this is not cached. */
 const MAX_CACHED_BYTES = 1024;
-/** After this many misses in a row, the cache is consulted only once per this many responses. */
+/** After this many cache misses in a row, only one in every `MAX_MISSES` responses is looked up. */
 const MAX_MISSES = 32;
 /** A double holds this many digits exactly. A head whose `content-length` has more digits is a cache miss. */
 const MAX_LENGTH_DIGITS = 15;
@@ -51,7 +51,7 @@ export class HeadCache implements HeadFacts {
   /** A `DataView` allows comparing eight bytes at a time. */
   readonly #view = viewOf(this.#bytes);
   #length = 0;
-  /** The offsets of the `content-length` digits in the cached head. Both equal `#length` if every byte must match. */
+  /** Where the `content-length` digits start and end in the cached head. Both are `#length` if no digits may vary. */
   #digitsFrom = 0;
   #digitsTo = 0;
   /** The most recent read buffer, kept with its view so that the view is not created for every response. */
@@ -59,7 +59,10 @@ export class HeadCache implements HeadFacts {
   #sourceView = this.#view;
   #misses = 0;
   #sharedHead: SharedHead | null = null;
-  /** `#isIdentical`: the last hit matched exactly. Otherwise `#hitLength` is its `content-length` (-1 if zero-padded). */
+  /**
+   * `#isIdentical` is true if the last cache hit matched byte for byte. Otherwise `#hitLength` holds the
+   * `content-length` of that hit, or -1 if the value had a leading zero.
+   */
   #isIdentical = false;
   #hitLength = -1;
 
@@ -71,7 +74,7 @@ export class HeadCache implements HeadFacts {
     ));
   }
 
-  /** The text of the last head that hit the cache, or null if a leading 0 in `content-length` prevents rebuilding it. */
+  /** The text of the last head that hit the cache. Null if its `content-length` differed and began with a zero. */
   get text(): string | null {
     if (this.#isIdentical) return this.sharedHead.text;
     return this.#hitLength < 0 ? null : this.sharedHead.textWith(this.#hitLength);
@@ -123,8 +126,8 @@ export class HeadCache implements HeadFacts {
     const view = this.#view;
     const shift = at - partFrom;
     let i = partFrom;
-    // Comparing doubles is safe: only +0 and -0 are equal with different bytes, and a head has no zero bytes. A NaN is
-    // unequal to itself, which only causes a cache miss.
+    // Compare eight bytes at a time as doubles. Different bytes give equal doubles only for +0 and -0, and a head has
+    // no zero bytes. Equal bytes give unequal doubles only for NaN, which just causes a cache miss.
     for (; i + 8 <= partTo; i += 8) if (source.getFloat64(i + shift, true) !== view.getFloat64(i, true)) return false;
     for (; i < partTo; i++) if (source.getUint8(i + shift) !== view.getUint8(i)) return false;
     return true;

@@ -97,7 +97,7 @@ export class HeadParser implements HeadFacts {
   /** The number of status line bytes read so far. */
   #index = 0;
   #field = OTHER;
-  /** The start of a header name, or of a framing or connection header's value, that arrived in earlier reads. */
+  /** The part of the current header name, or of a value that the parser interprets, that came in earlier reads. */
   #partial = "";
   /** The `content-length` value that is being read, or -1 before its first digit. */
   #digits = -1;
@@ -195,7 +195,8 @@ export class HeadParser implements HeadFacts {
       this.#state = byte === CR ? END_LF : DONE;
       return at + 1;
     }
-    // Leading whitespace continues the previous value (RFC 9112, 5.2). Reject this for framing and connection headers.
+    // A line that starts with whitespace continues the previous header's value (RFC 9112, 5.2). Reject such folded
+    // lines in framing and connection headers, and in trailers.
     const isFolded = byte === SPACE || byte === TAB;
     if (isFolded && (this.#field !== OTHER || this.#isTrailer)) return this.#fail("field name", at);
     this.#state = isFolded ? IN_VALUE : NAME;

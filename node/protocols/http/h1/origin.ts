@@ -61,8 +61,8 @@ export class Origin extends OriginPool<Connection, Http1Call> implements Connect
   }
 
   /**
-   * Offers the connection to the queued requests. Returns true if one of them took the connection. Also returns true if
-   * the first request cannot be pipelined, because the connection is then reserved for it until it is empty.
+   * Offers the connection to the queued requests, and returns true if one of them took it. Also returns true if the
+   * first request cannot be pipelined: the connection is then reserved for that request until earlier requests finish.
    */
   #serveQueue(connection: Connection): boolean {
     while (this.#takesMore(connection) && connection.isUsable(monotonicMs())) {
@@ -104,7 +104,7 @@ export class Origin extends OriginPool<Connection, Http1Call> implements Connect
     if (!connection.isExclusive) this.hasRoom(connection);
   }
 
-  /** Takes the most recently used connection from the free list. With `isExclusive`, the connection must be empty. */
+  /** Takes the most recently used free connection. If `isExclusive`, skips connections with requests in flight. */
   #take({ startMs, request }: Http1Call, isExclusive: boolean): Connection | null {
     const free = this.free;
     for (let i = free.length - 1; i >= 0; i--) {

@@ -11,7 +11,7 @@ import { withUserAgent } from "../user-agent.ts";
 
 /** An encoded HTTP/1.1 request, ready to be written. */
 export interface Message {
-  /** Holds the whole request if `body` is null, and otherwise everything before the body. A string is Latin-1. */
+  /** The whole request if `body` is null, and otherwise the part before the body. A string is written as Latin-1. */
   readonly head: Buffer | string;
   readonly body: readonly Uint8Array[] | null;
   readonly sizeBytes: number;
@@ -30,7 +30,10 @@ interface StepParts extends StepFacts {
   path: string | null;
   body: Body | null;
   message: Message | null;
-  /** The most recent request with a `traceparent` header, split into the text before (`start`) and after (`end`) its value. */
+  /**
+   * The most recent request with a `traceparent` header. `start` is the text before that header's value, and `end` is
+   * the text after it.
+   */
   traced: (Message & { path: string; source: Body | null; start: string; end: string }) | null;
 }
 
@@ -39,7 +42,7 @@ export class RequestEncoder {
   readonly #host: string;
   readonly #proxy: ProxyServer | null;
   readonly #steps = new StepCache<StepParts>((request) => this.#compose(request));
-  /** The last request that was encoded twice in a row. A step without variables passes this same object every time. */
+  /** The last request that was encoded twice in a row. A step without variables reuses one request object. */
   #constant: PreparedRequest | null = null;
   #message: Message | null = null;
 
@@ -125,7 +128,7 @@ export class RequestEncoder {
 }
 
 const MAX_KNOWN_NAMES = 1000;
-/** Caches validated, lower-cased header names, since a step with a variable in a header re-encodes every request. */
+/** Caches header names that were validated and lower-cased, as headers with variables are encoded for every request. */
 const keys = new Map<string, string>();
 
 /** Returns a header's name in lower case, or null if the header may not be sent. */

@@ -127,7 +127,7 @@ export class Http2Call extends HttpCall {
     return headers.contentLength > this.maxBodyBytes && !this.#isBodiless() ? this.sizeError : null;
   }
 
-  /** Takes a piece of the response body. Returns the error that it causes, or null if it is acceptable. */
+  /** Takes a piece of the response body. Returns an error if the piece is not acceptable, and otherwise null. */
   onData(bytes: Buffer, from: number, to: number): ErrorDetail | null {
     if (this.#headers === null || this.#isBodiless()) return malformed("a body where none is allowed");
     this.#received += to - from;
@@ -145,7 +145,7 @@ export class Http2Call extends HttpCall {
     return this.#isBodiless() || contentLength < 0 || contentLength === this.#received;
   }
 
-  /** Handles a timeout. Updates the connection first, because the caller may react to `fail` with a new request at once. */
+  /** Handles a timeout. The connection is notified before `fail`, whose callback may send a new request at once. */
   override expire(): void {
     const errorDetail = this.#timeoutError();
     this.carrier?.abandon(this, true);

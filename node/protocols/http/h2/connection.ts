@@ -123,7 +123,7 @@ export class Connection implements Carrier, ReceiverEvents, ReapableConnection, 
 
   get hasRoom(): boolean {
     const max = this.isReady ? this.#maxStreams : Math.min(this.#maxStreams, this.#owner.streams);
-    // Take no request after one with `connection: close`, because the later request would never get a stream.
+    // Accept nothing after a request with `connection: close`, because a later request would never get a stream.
     return !this.isClosed && !this.isRetired && this.load < max && this.#waiting.at(-1)?.message.closes !== true;
   }
 
@@ -282,7 +282,8 @@ export class Connection implements Carrier, ReceiverEvents, ReapableConnection, 
   onGoaway(lastStream: number, code: number): void {
     this.isRetired = true;
     this.#goawayCode = code;
-    // GOAWAY says which requests were processed, so do not blame the close that follows on an idle timeout.
+    // Mark the idle tracker as closed now, so that the socket's close is not mistaken for an idle timeout. GOAWAY
+    // already says which requests were processed.
     if (this.load === 0) this.idle.onLost("reset", this.#readMs);
     this.idle.onClosed();
     const errorDetail = code === NO_ERROR ? NO_STREAM : goneAway(code);

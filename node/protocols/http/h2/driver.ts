@@ -32,7 +32,7 @@ export class Http2Driver implements Driver {
     // Without TLS there is no ALPN to negotiate a version, so `auto` means HTTP/1.1.
     if (!origin.startsWith("https:")) return this.#http1.send(request, sink, nowMs);
     const host = hostHeaderOf(request.headers);
-    // Track declines per `network`, because other network settings may route the same origin to another server.
+    // Remember refusals of HTTP/2 per `network`, because other network settings may lead to another server.
     const declined = network === undefined ? this.#declined : this.#declinedIn(network);
     if (declined.get(origin)?.has(host) === true) return this.#http1.send(request, sink, nowMs);
     return new NegotiatedCall(this.#client, this.#http1, () => onDeclined(declined, origin, host), request, sink);

@@ -5,7 +5,7 @@ import type { ErrorDetail } from "../../../engine/base/error-details.ts";
 
 /** Only the built-in HTTP/2 client understands these fields. */
 export interface Http2Request extends PreparedRequest {
-  /** Streams the body in place of `body`. Once its stream is open, the request cannot move to another connection. */
+  /** If set, the body is streamed and `body` is unused. A request with an open stream cannot change connections. */
   readonly duplex?: Duplex | undefined;
   /** If true, nothing is sent, and the call succeeds as soon as a connection is ready for it. */
   readonly connectsOnly?: boolean | undefined;
@@ -15,7 +15,7 @@ export interface Http2Request extends PreparedRequest {
 export interface Duplex {
   /** Called once the request headers have been written. */
   onOpen(body: OpenBody): void;
-  /** Called when the last piece has been handed to the connection, so the next piece may be written. */
+  /** Called when the previous piece has been handed to the connection, so the next piece may be written. */
   onDrain(): void;
   /** Receives a piece of a 200 response's body. `bytes` is reused afterwards. Returning an error ends the stream. */
   onBody(exchange: Exchange, bytes: Buffer, from: number, to: number): ErrorDetail | null;

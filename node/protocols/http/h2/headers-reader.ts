@@ -18,7 +18,7 @@ export interface FieldList {
   readonly areTrailers: boolean;
 }
 
-/** The `version` of a cached header block that does not depend on HPACK's dynamic table, and so is always valid. */
+/** This `version` marks a cached header block as always valid, because it does not use HPACK's dynamic table. */
 const ANY = -1;
 
 interface Known {
@@ -31,7 +31,7 @@ interface Known {
 
 export class HeadersReader {
   readonly #decoder = new HpackDecoder(MAX_HEADER_BYTES);
-  /** The last header block that did not end a stream, and the last that did. gRPC alternates between the two kinds. */
+  /** Caches the last header block that left its stream open, and the last that ended it. gRPC alternates the two. */
   readonly #known: [opening: Known | null, ending: Known | null] = [null, null];
 
   /** Decodes a header block. Returns null on an HPACK error, after which the connection cannot be used. */

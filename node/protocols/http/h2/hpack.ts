@@ -11,7 +11,7 @@ const TABLE_BYTES = 4096;
  */
 const ENTRY_BYTES = 32;
 const RING = TABLE_BYTES / ENTRY_BYTES;
-/** An integer has at most this many continuation bytes. A longer one could only be an attempt to cause an overflow. */
+/** An integer may have this many continuation bytes. More could only be an attempt to cause an overflow. */
 const MAX_INTEGER_BYTES = 4;
 
 const NOTHING: readonly string[] = [];
@@ -40,7 +40,7 @@ export class HpackDecoder {
   #bytes: Buffer = Buffer.alloc(0);
   #isMalformed = false;
   #adding: string[] = [];
-  /** `#due` holds the entries that `repeat` has postponed, and `#dueTimes` is how often to add them to the table. */
+  /** `repeat` postpones adding the entries in `#due` to the table. `#dueTimes` is how many times they must be added. */
   #due: readonly string[] = NOTHING;
   #dueTimes = 0;
 
@@ -83,7 +83,7 @@ export class HpackDecoder {
     return this.#isMalformed ? null : fields;
   }
 
-  /** Records that a cached block arrived again. Its entries are added to the table lazily, before the next decode. */
+  /** Records that a cached header block arrived again. `added` is put into the dynamic table before the next decode. */
   repeat(added: readonly string[]): void {
     if (added.length === 0) return;
     if (added !== this.#due) {

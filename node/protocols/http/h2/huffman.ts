@@ -1,8 +1,8 @@
 // Decodes HPACK's Huffman code (RFC 7541, 5.2 and Appendix B), eight bits at a time.
 
 /**
- * The code length in bits of each byte value and, last, of the end-of-string symbol. The Huffman code is canonical, so
- * the lengths determine the codes.
+ * The length in bits of the code for each byte value. The last entry is for the end-of-string symbol. The Huffman code
+ * is canonical, so the lengths determine the codes.
  */
 // prettier-ignore
 const LENGTHS: readonly number[] = [

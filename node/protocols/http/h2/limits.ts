@@ -23,8 +23,9 @@ export const MAX_IDLE_FRAMES = 2_000;
 export const MAX_UNREAD_BYTES = 1024 * 1024;
 
 /**
- * A request moves to another connection at most this many times in a row, after a GOAWAY that processed no stream or
- * because it could not be written. A higher limit would keep retrying against a target that accepts nothing.
+ * A request moves to another connection at most this many times in a row. It moves if it could not be written, or after
+ * a GOAWAY in which the target processed no stream. A higher value would prolong retries against a target that accepts
+ * nothing.
  */
 export const MAX_MOVES = 4;
 
@@ -34,7 +35,7 @@ export const MAX_HEADER_BLOCK_BYTES = 64 * 1024;
 /** A header block up to this size is compared with the previous one, and is not decoded again if they are equal. */
 export const MAX_CACHED_BLOCK_BYTES = 1024;
 
-/** Bytes to buffer before a write. A higher value would save a few writes but cost memory on every connection. */
+/** The size of the write buffer. A higher value would save a few writes but cost memory on every connection. */
 export const STAGING_BYTES = 16 * 1024;
 
 /**
@@ -44,7 +45,7 @@ export const STAGING_BYTES = 16 * 1024;
 export const REFUSAL_WAITS_MS = [0, 10, 100];
 
 /**
- * If `sharesLast` is set, a thread opens this many connections to an origin before requests start to share them. A
+ * If requests share connections only as a last resort (`sharesLast`), a thread first opens this many to an origin. A
  * lower value would reach fewer servers behind a load balancer. A higher one would send a stalled target more
  * handshakes.
  */

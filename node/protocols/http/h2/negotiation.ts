@@ -6,7 +6,7 @@ import { LastExchange } from "../last-exchange.ts";
 
 const NO_SETUP: Setup = { blockedMs: 0, connectingMs: 0, tlsMs: 0 };
 
-/** Reports an HTTP/2 attempt and its HTTP/1.1 fallback as one request. A declined attempt counts as `blockedMs`. */
+/** Reports an HTTP/2 attempt and its HTTP/1.1 fallback as one request. The time lost on HTTP/2 is `blockedMs`. */
 export class NegotiatedCall extends LastExchange implements Call, Sink {
   readonly #http1: Driver;
   readonly #onDeclined: () => void;

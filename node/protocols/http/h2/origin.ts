@@ -54,7 +54,7 @@ export class Origin extends OriginPool<Connection, Http2Call> implements Connect
     const isSpent = call.duplex !== null && call.stream !== 0;
     if (this.isClosed || isSpent || call.moves >= MAX_MOVES) return call.fail(errorDetail);
     call.move();
-    // The next connection may write the request at once, so record the wait and check now that it may still be sent.
+    // Record the time waited and check that sending is still allowed, as the next connection may write at once.
     if (!call.resumeAfterWait()) return;
     this.send(call);
   }
@@ -62,7 +62,8 @@ export class Origin extends OriginPool<Connection, Http2Call> implements Connect
   open(onread: OnReadOpts): Socket {
     const { protocols } = this.#options;
     const socket = openSocket(this.endpoint, onread, protocols);
-    // If the target declines HTTP/2, all queued requests fall back at once, before the queue starts another handshake.
+    // If the target declines HTTP/2, fail all queued requests at once, before the queue starts another handshake. They
+    // then fall back to HTTP/1.1.
     if (protocols.length > 1) {
       socket.once("secureConnect", () => {
         if ((socket as TLSSocket).alpnProtocol !== "h2") this.connectQueue.fail(NO_ALPN);
@@ -99,7 +100,7 @@ export class Origin extends OriginPool<Connection, Http2Call> implements Connect
     this.hasRoom(connection);
   }
 
-  /** If `sharesLast` is set and `MAX_UNSHARED_CONNECTIONS` are open, picks a busy connection by round-robin. */
+  /** Picks a busy connection by round-robin, if `sharesLast` is set and enough connections are open. Otherwise null. */
   #share(): Connection | null {
     if (!this.#options.sharesLast || this.streams === 1) return null;
     const all = this.connections();

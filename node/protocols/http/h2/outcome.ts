@@ -54,7 +54,7 @@ export function goneAway(code: number): ErrorDetail {
   return errorDetail(kind, `${name}: the target closed the HTTP/2 connection with GOAWAY`);
 }
 
-/** Returns the error to report when the target's invalid frames made this client close with the HTTP/2 `code`. */
+/** Returns the error for invalid frames from the target. `code` is the HTTP/2 error code that the client sent. */
 export function violation(code: number): ErrorDetail {
   return errorDetail("protocol", `${(CODES[code] ?? UNKNOWN)[0]}: the target sent invalid HTTP/2 frames`);
 }

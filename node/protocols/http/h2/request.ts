@@ -18,7 +18,7 @@ export interface Message {
   readonly body: Uint8Array | Pieces | null;
   /** True if the connection is to be closed after the response. */
   readonly closes: boolean;
-  /** The error to report if the request has a header that HTTP/2 forbids. Raised only if the target selects HTTP/2. */
+  /** Set if the request has a header that HTTP/2 forbids. The error is reported only if the target selects HTTP/2. */
   readonly flaw: ErrorDetail | null;
 }
 
@@ -147,7 +147,7 @@ function messageOf(common: StepParts, path: string, written: Body | null): Messa
   return { block: block.subarray(0, at), body: length === 0 ? null : body, closes, flaw };
 }
 
-/** The message copies k6's wording, because only scripts can send a header that HTTP/2 forbids. */
+/** Builds the error for a header that HTTP/2 forbids. It uses k6's wording, as only scripts can send such headers. */
 function invalidHeader(name: string, value: string): ErrorDetail {
   return errorDetail("other", `invalid ${name} request header: ${JSON.stringify([value])}`);
 }

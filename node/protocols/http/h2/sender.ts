@@ -34,7 +34,7 @@ import { CONNECTION_WINDOW_BYTES, STAGING_BYTES, STREAM_WINDOW_BYTES } from "./l
 /** A piece of a body up to this size is copied into the write buffer `#staging`. A longer piece is written directly. */
 const COPIED_BYTES = 1024;
 const FIRST_STAGING_BYTES = 256;
-/** This prefix of the first header block sets the size of the unused dynamic table to 0 (RFC 7541, 6.3). */
+/** These bytes start the first header block. They shrink the unused dynamic table to size 0 (RFC 7541, 6.3). */
 const NO_TABLE = Buffer.of(0x20);
 
 export class Sender {
@@ -70,7 +70,7 @@ export class Sender {
     return this.#staged + this.#socket.writableLength;
   }
 
-  /** Stages the connection preface and SETTINGS, and enlarges the connection's receive window. */
+  /** Buffers the connection preface, SETTINGS, and a frame that enlarges the connection's receive window. */
   sendPreface(): void {
     const settings = [ENABLE_PUSH, 0, INITIAL_WINDOW_SIZE, STREAM_WINDOW_BYTES, MAX_HEADER_LIST_SIZE, MAX_HEADER_BYTES];
     const length = (settings.length / 2) * 6;
@@ -200,7 +200,8 @@ export class Sender {
   }
 
   /**
-   * Flushes the staged frames after the current read, at the end of the tick if writes are batched, or else at once.
+   * Schedules a flush. During a read, the flush happens when the read ends. Otherwise it happens at the end of the tick
+   * if writes are batched, and at once if they are not.
    */
   flushSoon(): void {
     if (this.isReading || this.#isScheduled || this.#staged === 0) return;
@@ -209,7 +210,7 @@ export class Sender {
     process.nextTick(flush, this);
   }
 
-  /** Writes the staged frames to the socket. */
+  /** Writes the buffered frames to the socket. */
   flush(): void {
     this.#isScheduled = false;
     if (this.#staged === 0 || this.#socket.destroyed) return;
@@ -266,8 +267,8 @@ export class Sender {
   }
 
   /**
-   * Stages a frame whose payload is a 32-bit number, or `payloadBytes` for the caller to fill. Returns the frame's
-   * size.
+   * Adds a frame to the write buffer and returns its size. The payload is `number` as 32 bits. If `number` is null,
+   * `payloadBytes` bytes are left for the caller to fill.
    */
   #frame(type: number, flags: number, stream: number, number: number | null, payloadBytes = 0): number {
     const length = number === null ? payloadBytes : 4;
