@@ -5,7 +5,7 @@ import { LoadswarmError } from "./errors.ts";
 
 /** Compiling a script takes up to a second for each MiB. `project_files.py` has the same limit for Python. */
 const MAX_CODE_BYTES = 64 * 2 ** 20;
-/** Generated validators nest once or twice for each property of their schema, so a few hundred levels occur. */
+/** The deepest nesting of brackets. Generated schema validators can reach a few hundred levels. */
 export const MAX_NESTING = 1_000;
 
 /** Adds up the sizes of one test's source files, and enforces `MAX_CODE_BYTES`. */

@@ -12,7 +12,7 @@ export interface Status {
   readonly members: number;
   readonly unreachable: number;
   readonly quorum: boolean;
-  /** The number of active runs in another swarm, which exists if the agents have formed two swarms and not yet merged. */
+  /** The number of active runs in the other swarm, if the agents have split into two swarms and not merged yet. */
   readonly otherSwarmRuns: number;
   /** Other agents that the console offers to switch to if this agent stops responding. */
   readonly others: readonly { readonly name: string; readonly api: string }[];
@@ -24,7 +24,7 @@ export interface Status {
   readonly hasLocustfile?: true;
 }
 
-/** The response of POST /api/v1/validate. A diagnostic has a position only if it is in the main file. */
+/** The response of POST /api/v1/validate. Only errors and warnings in the test's main file have a line and column. */
 export interface Validation {
   readonly ok: boolean;
   readonly faults: readonly Diagnostic[];

@@ -20,7 +20,7 @@ export interface Diagnostic extends Partial<Place> {
   /** The key of a plan or of an Artillery file, such as `scenarios.browse.rate`. It is empty for the whole file. */
   readonly path?: string;
   readonly hint?: string;
-  /** Set on the last entry of a truncated list: the number of diagnostics that the entry replaces. */
+  /** Only the last entry of a truncated list has this field. It counts the diagnostics that are not listed. */
   readonly omitted?: number;
 }
 
@@ -47,7 +47,7 @@ export function countOf(diagnostics: readonly Pick<Diagnostic, "omitted">[]): nu
   return diagnostics.reduce((sum, { omitted = 1 }) => sum + omitted, 0);
 }
 
-/** Returns at most `max` of the diagnostics. If there are more, the last one counts the rest. */
+/** Returns at most `max` diagnostics. If there are more, the last entry says how many were left out. */
 export function limited<D extends Pick<Diagnostic, "message" | "omitted" | "path">>(
   diagnostics: readonly D[],
   kind: "errors" | "warnings",

@@ -2,7 +2,7 @@
 
 import { type BuildOptions, type BuildResult, build as buildOnce, type SameShape, stop } from "esbuild";
 
-/** esbuild stops after this idle time. The builds of one script follow each other faster, so they share a process. */
+/** esbuild stops after this idle time. The gaps between one script's builds are shorter, so they share a process. */
 const IDLE_MS = 50;
 
 let running = 0;

@@ -23,7 +23,10 @@ export interface Io {
   onInterrupt(listener: (signal: Interrupt) => void): () => void;
   /** Asks the user a question. The answer is empty if the user cancels. `ask` is absent without a terminal. */
   readonly ask?: ((question: string) => Promise<string>) | undefined;
-  /** Sends a fatal error to the parent process if our Node library started us. On false, the caller must print it. */
+  /**
+   * Sends a fatal error to the parent process, if our Node library started this process. If it returns false, the
+   * caller must print the error.
+   */
   readonly sendError?: ((message: string) => boolean) | undefined;
   /** Receives the lines that a user's script logs before or after its run. Without this, they go to stderr. */
   readonly onScriptLog?: ((line: ScriptLogLine) => void) | undefined;
@@ -47,7 +50,7 @@ const DUPLICATE_SIGNAL_MS = 300;
 
 /** Returns the `Io` of the real process. */
 export function processIo(): Io {
-  // Our Node library sets this variable. Delete it, or the agents that we start, which use IPC too, would inherit it.
+  // Our Node library sets this variable. Delete it so that child agents, which also use IPC, do not inherit it.
   const isCalledByLibrary = process.env["LOADSWARM_LIBRARY"] === "1";
   delete process.env["LOADSWARM_LIBRARY"];
   return {

@@ -1,9 +1,9 @@
 // Makes the idempotency keys that loadswarm's own clients send, one for each command.
 
 /**
- * The prefix of an idempotency key that may join a running test. Like any idempotency key, it starts at most one run.
- * But if the same plan is already running, the request returns that run, so several jobs that publish one plan share a
- * run.
+ * The prefix of an idempotency key that lets a request join a running test. If the same plan is already running, the
+ * request returns that run instead of starting one. This lets several jobs that publish one plan share a run. Like any
+ * idempotency key, such a key starts at most one run.
  */
 const PREFIX = "join:";
 

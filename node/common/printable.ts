@@ -1,5 +1,5 @@
-// Makes untrusted text safe to show, by writing the characters that a terminal or browser would obey as escapes.
-// The escapes are those of JSON and YAML, so a quoted string keeps its value.
+// Makes untrusted text safe to show, by escaping the control characters that a terminal or browser would act on. JSON
+// and YAML use the same escapes, so a quoted string keeps its value.
 
 /** These are the C0 and C1 controls, the bidirectional controls, and the line and paragraph separators. */
 const CONTROLS = /[\p{Cc}\p{Bidi_Control}\u2028\u2029]/gu;

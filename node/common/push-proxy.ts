@@ -1,4 +1,4 @@
-// Chooses the proxy for pushes of metrics and for requests for credentials, from the variables that Go's programs read.
+// Chooses the proxy for pushing metrics and fetching credentials. It reads the same variables as Go programs do.
 
 import { createRequire } from "node:module";
 import type { Socket } from "node:net";

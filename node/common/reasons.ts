@@ -1,5 +1,5 @@
-// A failure appears in the summary as a kind and a reason. Code that reads summaries searches reasons for these
-// phrases, so code that writes a reason uses the same constants. Stored summaries and older agents use the same words.
+// Phrases that are used in the reasons of failures. Code that reads a summary searches the reasons for these phrases,
+// so code that writes a reason must use the same constants. Stored summaries and older agents use these phrases too.
 
 export const REASON = {
   closedNew: "new connection closed",

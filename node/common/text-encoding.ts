@@ -49,14 +49,17 @@ export function decodeText(input: Uint8Array, isOnlyInComments?: IsOnlyInComment
   return text.replace(/^\ufeff+/, "");
 }
 
-/** Detects UTF-16 without a BOM. UTF-8 data may have a zero byte too, but has no control bytes in its first line. */
+/**
+ * Detects UTF-16 without a byte order mark. A zero byte is not enough, because UTF-8 data may contain one too. So the
+ * bytes must also be invalid UTF-8, or have a control character in the first line.
+ */
 function looksLikeUtf16(bytes: Buffer): boolean {
   if (!bytes.includes(0)) return false;
   const [firstLine = ""] = bytes.toString("latin1", 0, 4096).trimStart().split(LINE_END, 1);
   return !isUtf8(bytes) || /\p{Cc}/u.test(firstLine.replace(/[\t\x80-\x9f]/g, ""));
 }
 
-/** Detects the byte order from line ends, which works for any language, or from zero bytes if there is one line. */
+/** Detects the byte order from the line ends, which works for any language. A single line is judged by its zero bytes. */
 function byteOrderOf(bytes: Buffer): "little" | "big" {
   let lineEnds = 0;
   let zeros = 0;

@@ -78,7 +78,7 @@ function whatIs(input: Input, sources: readonly Source[]): string | null {
   return candidates.find((each) => each.name?.test(input.name) || each.text?.test(text))?.says(input.shownName) ?? null;
 }
 
-/** UTF-16 is excluded, because such text contains zero bytes and may contain any other byte too. */
+/** UTF-16 text does not count as binary, although it contains zero bytes and may contain any other byte too. */
 function isBinary(head: string): boolean {
   if (MAGIC.test(head) || head.startsWith("ustar", 257)) return true;
   const isUtf16 = /^(?:\xff\xfe|\xfe\xff|(?:[\t-~]\0){2}|(?:\0[\t-~]){2})/.test(head);

@@ -31,7 +31,7 @@ export interface Caller {
 export interface Loaded extends LoadedPlan {
   /** The `kind` of the `Source` that loaded the test, which tells what sort of input it was. */
   readonly kind: string;
-  /** If true, the test has code of the user, so it needs agents that allow scripts. */
+  /** If true, the test contains the user's own code, so it needs agents that allow scripts. */
   readonly hasCode: boolean;
 }
 

@@ -172,7 +172,7 @@ function replaceByUsers(
   });
 }
 
-/** Gives each scenario a new executor that starts at once. `weights` says how the scenarios shared the load. */
+/** Gives each scenario a new executor that starts at once. `weights` gives each scenario's share of the original load. */
 export function replaceExecutors(
   document: Document,
   { scenarios }: Plan,
@@ -201,7 +201,7 @@ function peakOf(executor: Executor): number {
     : Math.max(executor.startVUs, ...executor.stages.map((stage) => stage.target));
 }
 
-/** Divides a total in proportion to the weights, with at least 1 for each. */
+/** Divides `total` into whole numbers in proportion to the weights. Each number is at least 1. */
 function divide(total: number, weights: readonly number[]): number[] {
   const sum = weights.reduce((a, b) => a + b, 0);
   const exact = weights.map((weight) => (total * weight) / sum);

@@ -1,10 +1,14 @@
-// Groups a plan's `subscribe` steps that share messages, and finds the `publish` steps that each group must receive.
+// Groups a plan's `subscribe` steps by the messages that they share. For each group, it finds the `publish` steps whose
+// messages the group must receive.
 
 import { PROTOCOLS } from "./protocols/protocols.ts";
 import type { PlannedRequest } from "./requests.ts";
 import type { MessageStep, RequestStep } from "./types.ts";
 
-/** The subscribers that count as one receiver: a `subscribe` step whose VUs each get every message, or a queue group. */
+/**
+ * A set of subscribers whose received messages are counted together. It is either one `subscribe` step, whose VUs each
+ * get every message, or a queue group, whose members divide the messages.
+ */
 export interface Audience {
   /** The `subscribe` steps, in the order of the plan. */
   readonly members: readonly PlannedRequest[];

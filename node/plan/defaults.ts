@@ -58,7 +58,7 @@ export const LIMITS = {
   /** The maximum number of tags of one step, including its scenario's. Every series of the step carries all of them. */
   tags: 16,
   tagNameLength: 64,
-  /** The maximum number of characters in the template of a tag, and in the value that it gives. */
+  /** The maximum number of characters in a tag's template, and also in the rendered value. */
   tagValueLength: 200,
   stages: 1_000,
   /** The maximum number of rows in all data tables together. */
@@ -66,13 +66,13 @@ export const LIMITS = {
   fields: 100,
   /** The maximum number of columns of a data table that is sent to the agents as a file, not inside the plan. */
   fileFields: 1_000,
-  /** Limits the characters that default headers and parameters add to all steps. Each step gets its own copy. */
+  /** The most characters that default headers and query parameters may add in total. Every step gets a copy of them. */
   defaultsChars: 16_777_216,
   /** The maximum number of times that a loop repeats, even if the count comes from a response. */
   loopRounds: 1_000_000_000,
   /** The maximum number of branches of one `choose`, and of steps that run in `parallel`. */
   branches: 1_000,
-  /** The maximum number of characters in one condition, or between one pair of braces. */
+  /** The maximum number of characters in one condition, or in one `{{ … }}` of a template. */
   expressionLength: 2_000,
   /** The maximum number of characters in a variable's value. It equals the byte limit for a kept response body. */
   valueLength: 16_777_216,

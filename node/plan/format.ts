@@ -21,7 +21,7 @@ export interface Format {
     readonly durations?: readonly string[];
     /** Converts the settings under `key` into fields of the plan. Called only if the settings are valid. */
     read(document: Readonly<Record<string, unknown>>, problems: Problem[]): Partial<Plan>;
-    /** Returns the entries of `Plan.files` that the key refers to. */
+    /** Returns the entries of `Plan.files` that the settings under `key` refer to. */
     filesOf?(plan: Plan): (readonly [name: string, path: Path])[];
   };
 }

@@ -2,13 +2,16 @@
 
 import type { Plan } from "./types.ts";
 
-/** The largest setup result that is stored in the run record, which must fit one message. Larger ones become files. */
+/**
+ * The largest setup result that is stored in the run record, because the record must fit in one message. A larger
+ * result is stored as a file.
+ */
 export const MAX_SETUP_DATA_BYTES = 1024 * 1024;
 
 /** The timeout for a plan's setup or teardown. Each request has its own timeout, so only loops and pauses reach this. */
 export const FLOW_PHASE_TIMEOUT_MS = 600_000;
 
-/** Returns the timeout of a phase, or null if the plan lacks that phase. A script sets it with k6's options. */
+/** Returns the timeout of a phase, or null if the plan lacks that phase. A script sets the timeout in its k6 options. */
 export function phaseTimeoutMs(plan: Plan, phase: "setup" | "teardown"): number | null {
   const ownMs = plan.script?.[`${phase}TimeoutMs`] ?? plan.phaseTimeoutsMs?.[phase];
   return ownMs ?? (plan[phase] === undefined ? null : FLOW_PHASE_TIMEOUT_MS);

@@ -57,12 +57,12 @@ export function constantTags({ tags = {} }: { readonly tags?: Tags }): Tags {
   return Object.fromEntries(Object.entries(tags).filter(([, template]) => !template.includes("{{")));
 }
 
-/** Returns the tags by which a threshold selects the metrics that are kept by scenario, such as `iterations`. */
+/** Returns a scenario's tags. Thresholds use them to select per-scenario metrics, such as `iterations`. */
 export function scenarioTags(scenario: Scenario): Tags {
   return { ...constantTags(scenario), scenario: scenario.name };
 }
 
-/** Returns each tag's values that are kept even beyond the series limit: constants, and values that thresholds select. */
+/** Returns the tag values that never become `__other__`: constants, and values that thresholds select. */
 export function reservedValues(plan: Plan): ReadonlyMap<string, ReadonlySet<string>> {
   const reserved = new Map<string, Set<string>>();
   const written = [

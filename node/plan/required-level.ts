@@ -6,7 +6,7 @@ import type { Plan } from "./types.ts";
 /** The oldest agent protocol version that is supported, that of the previous release. Older agents may not join. */
 export const MIN_PROTOCOL_LEVEL = 3;
 
-/** A plan feature that agents with a protocol level (version) below `level` would refuse or run wrongly. */
+/** A plan feature that needs agents with at least the protocol version `level`. Older agents cannot run it correctly. */
 export interface Feature {
   /** This completes the sentence "The plan uses …". */
   readonly name: string;

@@ -6,7 +6,7 @@ export interface Traits {
   readonly hasCode?: true;
   /** The test's code is JavaScript, which runs in the load threads of a sandbox process. */
   readonly runsInSandbox?: true;
-  /** The external program that the test needs. Only agents started with the flag of that name run the test. */
+  /** The external program that the test needs. An agent runs the test only if it was given the flag of the same name. */
   readonly program?: string;
   /** The code can ask for the number of its iteration, which is unique in the swarm. */
   readonly numbersIterations?: true;
@@ -68,7 +68,7 @@ export interface Plan extends Traits {
   readonly proxies?: Proxies | undefined;
   /** Maps `host` or `host:port`, which may begin with `*.`, to the `address` or `address:port` to connect to instead. */
   readonly hosts?: Readonly<Record<string, string>>;
-  /** Requests carry a `traceparent`, of which the fraction `sample` is marked as sampled. */
+  /** If set, requests carry a `traceparent` header. The fraction `sample` of them is marked as sampled. */
   readonly trace?: { readonly sample: number; readonly link?: string };
   /** One agent at a time scrapes this Prometheus endpoint of the target. The URL is absolute. */
   readonly observe?: { readonly url: string; readonly intervalMs: number };
@@ -110,7 +110,7 @@ export interface ScriptSettings {
 
 export type ProxiedScheme = "http" | "https" | "ws" | "wss";
 
-/** Gives the URL of a proxy for each scheme of a target, as the proxy variables do. */
+/** Maps each target scheme to a proxy URL, like the variables HTTP_PROXY and HTTPS_PROXY. */
 export interface Proxies extends Readonly<Partial<Record<ProxiedScheme, string | undefined>>> {
   /** The hosts that are reached without a proxy, in the syntax that Go accepts for NO_PROXY. */
   readonly except?: string | undefined;
@@ -212,7 +212,7 @@ export interface ArrivalRateExecutor {
   readonly maxVUs: number | null;
   /** The number of VUs across the swarm, which take turns and have one connection each. If set, `maxVUs` equals it. */
   readonly connections?: number;
-  /** An arrival that is later than this is queued, and the queue is started gradually. Absent unless the plan sets it. */
+  /** An arrival later than this is queued, and queued arrivals are started gradually. Absent unless the plan sets it. */
   readonly lateLimitMs?: number;
   /** Each stage's `maxVUs` and its end, counted from the scenario's start. Absent if no stage sets `maxVUs`. */
   readonly stageVUs?: readonly { readonly untilMs: number; readonly maxVUs: number | null }[];
@@ -234,7 +234,7 @@ export interface ConstantVusExecutor {
 
 export interface RampingVusExecutor {
   readonly kind: "ramping-vus";
-  /** If true, a ramp's VU count changes on reaching the next whole number, as in k6, instead of being rounded. */
+  /** If true, a ramp's fractional change in VUs is truncated, as in k6, instead of being rounded. */
   readonly truncates?: boolean;
   readonly startVUs: number;
   readonly stages: readonly {
@@ -276,7 +276,7 @@ export interface LoopStep {
   readonly while?: string;
   readonly until?: string;
   readonly max: number;
-  /** These name the variables for the element and for the number of the round. */
+  /** `as` names the variable for the current element. `index` names the variable for the round number. */
   readonly as?: string;
   readonly index?: string;
   readonly flow: readonly Step[];
@@ -289,7 +289,7 @@ export interface IfStep {
   readonly otherwise: readonly Step[];
 }
 
-/** The requests in a group already have its name in their tag `group`. */
+/** A named group of steps. The parser has already put the name into the `group` tag of its requests. */
 export interface GroupStep {
   readonly kind: "group";
   readonly name: string;
@@ -313,7 +313,7 @@ export interface FailStep {
   readonly reason: string;
 }
 
-/** A request may end with an error or an unexpected status, fail a check, or miss a capture. */
+/** The ways in which a request can fail: an error, an unexpected status, a failed check, or a missed capture. */
 export type Failure = "error" | "status" | "check" | "capture";
 
 /** A body that is not text. A `file` is a key of `Plan.files`, and `text` is a template that gives the encoded bytes. */
@@ -405,7 +405,7 @@ interface Request {
   readonly body: string | null;
   /** Decides how variable values are escaped in the body. The default is "text". */
   readonly bodyFormat?: BodyFormat;
-  /** `hasFields` is true for `form`, where a list value repeats the field. `charset` is null for UTF-8. */
+  /** `hasFields` is true for a `form` body, in which a list value repeats its field. `charset` is null for UTF-8. */
   readonly textBody?: { readonly hasFields: boolean; readonly charset: string | null };
   /** These bytes are sent if `body` is null. */
   readonly payload?: Payload;
@@ -431,15 +431,15 @@ export interface MessageSettings {
    */
   readonly awaitsReply: boolean;
   readonly mqtt?: MqttSettings;
-  /** Plain data whose type the protocol defines. All requests of a step get the same object. */
+  /** Protocol-specific settings, as plain data. All requests of a step share this object. */
   readonly settings?: Readonly<Record<string, unknown>>;
-  /** In a plan these are templates. In a request they are the rendered strings. */
+  /** Protocol-specific strings, such as the topic. They are templates in a plan, and are rendered in a request. */
   readonly values?: Readonly<Record<string, string>>;
   /** The step has no body, and sends this many generated bytes instead. */
   readonly sizeBytes?: number;
   /** Where to put the header (stamp) that lets subscribers track a message: at the payload's start, or at `$STAMP`. */
   readonly stamp?: "start" | "marker";
-  /** Set if the VU loops without a pause. During a reconnect backoff the request then waits, to avoid a busy loop. */
+  /** Set if the VU's flow has no pause. The request then waits out a reconnect backoff, to avoid a busy loop. */
   readonly waitsForBackoff?: boolean;
   /** This is set if the step subscribes to `values.topic` instead of publishing to it. */
   readonly subscription?: SubscriptionSettings;
@@ -563,7 +563,7 @@ export interface Threshold {
   readonly metric: string;
   /** The tags to select by, as in k6's `metric{scenario:x}`. An empty value also matches results without that tag. */
   readonly tags: Readonly<Record<string, string>>;
-  /** This is present if the tag `zone` can only mean the agents' zone, because no step has a tag of that name. */
+  /** Set if the selector's `zone` tag means the agents' zone. That is the case if no step has its own tag `zone`. */
   readonly selectsAgents?: true;
   /** The expression as the user wrote it, such as `p(95)<200`. */
   readonly expression: string;

@@ -1,6 +1,5 @@
-// Judges a run against earlier ones. A figure is worse if it lies above the prediction interval of the baselines'
-// figures, which is the range in which one more run of an unchanged target would fall (Hahn and Meeker, Statistical
-// Intervals, 4.7).
+// Judges a run against earlier runs, its baselines. A figure counts as worse if it lies above the prediction interval,
+// the range expected for one more run of an unchanged target (Hahn and Meeker, Statistical Intervals, 4.7).
 
 import type { Baseline, Regression, Summary } from "../core/summary-type.ts";
 import { compare, mean, MIN_NOISE, varianceOf } from "./comparison.ts";
@@ -18,11 +17,11 @@ import { verdictOf } from "./verdict.ts";
 
 /** The number of earlier runs in the baseline `last`. A higher value would estimate noise better, but use older runs. */
 export const LAST_RUNS = 5;
-/** The baseline `last` is chosen from this many runs. A slowdown that lasts for nearly all of them becomes the baseline. */
+/** The baseline `last` is chosen from this many recent runs. A slowdown in nearly all of them becomes the new baseline. */
 export const SEARCHED_RUNS = 20;
-/** If there are fewer baseline runs than this, Student's t still assumes this many. Otherwise no change would count. */
+/** With fewer baselines, the t quantile for this many runs is used. Otherwise the interval would hide every change. */
 const ENOUGH_RUNS = 5;
-/** The fewest baseline runs from whose spread the noise is estimated. */
+/** Estimating the noise from the spread between baselines needs at least this many baseline runs. */
 const MIN_RUNS_FOR_SPREAD = 3;
 
 /** Compares a run with the comparable runs in `earlier`. `maxWorse` is in percent, and if null the run cannot fail. */

@@ -111,7 +111,7 @@ function shapesOf(
   const parts: number[][] = [];
   for (const [i, value] of line.values.entries()) {
     if (value === null) continue;
-    // A gap is a distance far above its neighbours. No fixed limit works, since a live run's latest points are denser.
+    // Two points have a gap if they are much further apart than their neighbours. A live run's spacing is not constant.
     const beside = [i - 1, i + 1].filter((to) => to > 0 && to < atS.length).map((to) => atS[to]! - atS[to - 1]!);
     const isAfterGap = isOverTime && beside.length > 0 && atS[i]! - atS[i - 1]! > 1.5 * Math.max(...beside);
     if (parts.at(-1)?.at(-1) === i - 1 && !isAfterGap) parts.at(-1)!.push(i);

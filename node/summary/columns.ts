@@ -17,7 +17,7 @@ const WIDE =
 const UNITS = /\u001b\[\d+m|./gsu;
 const ASCII = /^[ -~]*$/;
 
-/** Returns a character's columns. Terminals differ on combining marks and joiners, so count one each, to be safe. */
+/** Returns a character's width. Terminals disagree on combining marks and joiners, so each counts as one column. */
 function unitWidth(unit: string): number {
   if (unit.startsWith("\u001b")) return 0;
   return WIDE.test(unit) ? 2 : 1;
@@ -42,8 +42,8 @@ export function clipped(text: string, columns: number): string {
 }
 
 /**
- * Shortens a sentence to `columns` so that it still reads as one. Its long words, such as URLs, are clipped first, and
- * only then are its last words left out.
+ * Shortens a sentence to `columns` while keeping it readable. Long words, such as URLs, are clipped first. If that is
+ * not enough, the last words are left out.
  */
 export function shortened(sentence: string, columns: number): string {
   const all = sentence.split(" ", columns + 2).map((word) => clipped(word, 2 * columns));

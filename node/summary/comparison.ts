@@ -78,7 +78,7 @@ export function signed(change: number): string {
   return `${change < 0 ? "" : "+"}${trim(change * 100)}%`;
 }
 
-/** Compares each step's p(95), to show where a change comes from. Steps have no time series, so no noise estimate. */
+/** Compares each step's p(95), to show where a change comes from. Steps have no time series, so their noise is unknown. */
 function steps(before: Summary, after: Summary): Change[] {
   const names = Object.keys(before.steps).filter((name) => Object.hasOwn(after.steps, name));
   if (names.length < 2) return [];
@@ -113,8 +113,8 @@ function changeOf(
 
 /**
  * Estimates the noise of a figure. Each interval is paired with the same interval of the other run, so that a ramp does
- * not count as noise. `ratio` is the change over the whole runs. Any part of it that the typical interval does not show
- * comes from a few outliers and is added to the noise.
+ * not count as noise. `ratio` is the change between the whole runs. If it differs from the typical change per interval,
+ * a few outliers caused the difference, so the difference is added to the noise.
  */
 function noiseOf(before: Summary, after: Summary, of: "started" | "p50" | "p95" | "p99", ratio: number): number | null {
   const later = new Map(after.series.map((point) => [point.t, point[of]]));

@@ -13,7 +13,7 @@ export function whyRateNotMet(summary: Summary): string | null {
   return reasons.length === 0 ? null : reasons.join("; ");
 }
 
-/** Returns true if a threshold was crossed and fails the run, which one with the level "warn" never does. */
+/** Returns true if a threshold was crossed and fails the run. A threshold with the level "warn" never fails a run. */
 export function isFailing({ ok, level }: ThresholdResult): boolean {
   return !ok && level !== "warn";
 }
@@ -38,7 +38,7 @@ export function exitCode(summary: Summary): number {
   if (summary.teardown?.outcome === "failed")
     return hasTimedOut(summary, "teardown") ? EXIT.teardownTimeout : EXIT.scriptFailed;
   if (summary.markedFailed !== undefined) return EXIT.markedFailed;
-  // Check first whether an agent refused a target. That can fail a threshold, which is then not the target's fault.
+  // Check for refused targets first. A refusal by an agent can make a threshold fail, which is not the target's fault.
   if (summary.refusals?.length) return EXIT.rateNotMet;
   if (summary.thresholds.some(isFailing)) return EXIT.thresholdsFailed;
   return whyRateNotMet(summary) === null ? baselineCode(summary) : EXIT.rateNotMet;

@@ -29,7 +29,7 @@ export function withoutPrefix(reason: string): string {
   return onOneLine(reason).replace(/^test (aborted|marked as failed)(: |$)/, "");
 }
 
-/** Returns a failure's example (body, actual value or stack) with a label, or null. Only a value keeps its line breaks. */
+/** Returns a failure's labelled example (body, actual value or stack), or null. Only the actual value keeps newlines. */
 export function sampleOf({ kind, reason, sample }: Failure): string | null {
   if (sample === undefined || sample === "") return null;
   if (kind === "exception") return onOneLine(sample) === onOneLine(reason) ? null : `stack: ${onOneLine(sample)}`;

@@ -26,8 +26,8 @@ export function bytes(sizeBytes: number): string {
 }
 
 /**
- * Formats a fraction as `12.34%`, and is the only function that does. As in k6 the value is rounded down, so that
- * 99.999 % is not shown as 100 %. A value below 0.1 % keeps two significant digits, so that it is not shown as zero.
+ * Formats a fraction as `12.34%`. Use this for every percentage. As in k6 the value is rounded down, so that 99.999 %
+ * is not shown as 100 %. A value below 0.1 % keeps two significant digits, so that it is not shown as zero.
  */
 export function percent(share: number): string {
   const decimals = share > 0 && share < 0.001 ? Math.min(MAX_DECIMALS, -1 - Math.floor(Math.log10(share) + 1e-9)) : 2;

@@ -178,7 +178,7 @@ const BY_STATUS: Readonly<Record<number, string>> = {
 
 /** Returns what to do about a failure, or null if its cause is not a common one. */
 export function hintFor({ kind, status, reason }: Cause): string | null {
-  // No hint for these. gRPC's NOT_FOUND has the status 404, but the hint about an unknown path does not apply.
+  // These failures get no hint. gRPC's NOT_FOUND has the status 404, but the hint about unknown paths does not fit it.
   if (
     kind === "check" ||
     kind === "iteration_failed" ||

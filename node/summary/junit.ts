@@ -82,7 +82,7 @@ function baselineCases({ baseline }: Summary): Case[] {
   return [{ name: "the run is no worse than its baseline", failure, skipped: result === "none" ? text : null }];
 }
 
-/** This case passes only if the load was that of the plan. It is skipped if the load differed for an accepted reason. */
+/** This case passes only if the planned load was sent. It is skipped if the load differed for an acceptable reason. */
 function rateCase(summary: Summary, warnings: readonly Warning[]): Case {
   const name = "the generator met the rate";
   const reasons = warnings.filter(({ topic }) => topic === "rate not met").map(({ text }) => text);
@@ -128,7 +128,7 @@ function failureCases({ failures = [] }: Summary): Case[] {
   });
 }
 
-/** Returns the lines for `system-out`, which hold what belongs to no test case. */
+/** Returns the notes that belong to no test case. They go into the `system-out` element. */
 function notesOf(summary: Summary, warnings: readonly Warning[]): string[] {
   const lostVUs = lostVuSpans(summary);
   const advised = summary.errors.filter(({ kind }) => adviceFor(kind) !== null);

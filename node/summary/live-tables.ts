@@ -3,7 +3,7 @@
 import type { Summary } from "../core/summary-type.ts";
 import { OTHER } from "../metrics/series/series.ts";
 
-/** Returns the run time that the known tables are from. The next request for a summary passes it as `tablesAt`. */
+/** Returns the time in the run at which the tables were last sent. The next summary request passes it as `tablesAt`. */
 export function tablesAtOf(latest: Summary | null): number | undefined {
   return latest?.tablesAtSeconds ?? latest?.durationSeconds;
 }

@@ -46,7 +46,7 @@ export function mainCause(summary: Summary, loss: Loss): LossCause | null {
   return shortOfCpu.length === 0 ? null : cause("cpu", `${counted(shortOfCpu.length, "agent")} short of CPU`, rest);
 }
 
-/** Returns the unsent load that belonged to lost agents (`ofAgents`), and that missed while all stood still (`whileHalted`). */
+/** Returns how much unsent load was due to lost agents (`ofAgents`) and to a halt of the whole swarm (`whileHalted`). */
 function explainedBySeries(
   { series, agents }: Summary,
   { lost, loadIn }: Loss,
@@ -57,7 +57,7 @@ function explainedBySeries(
   const widthS = intervalS(series.map(({ t }) => t));
   const losses = series.filter((point) => point.lost !== undefined);
   const countIn = (points: readonly SeriesPoint[]): number => points.reduce((sum, point) => sum + point.lost!, 0);
-  // If the swarm never removed a lost agent, no other agent took over its load, so it counts as gone throughout.
+  // If the swarm never removed a lost agent, nobody took over its load. So count it as missing for the whole run.
   const undeclared = Math.max(0, agents.lost - countIn(losses));
   let [ofAgents, whileHalted] = [0, 0];
   for (const point of series) {

@@ -60,7 +60,7 @@ function row(cells: readonly string[]): string {
   return `| ${cells.map((cell) => cell.replaceAll("\\|", "\\\u200b|").replaceAll("|", "\\|")).join(" | ")} |`;
 }
 
-/** The first `textColumns` columns are aligned to the left, and the figures in the others to the right. */
+/** The first `textColumns` columns are left-aligned. The other columns hold numbers and are right-aligned. */
 export function table(columns: readonly string[], textColumns: number, rows: readonly (readonly string[])[]): string {
   return [row(columns), row(columns.map((_, i) => (i < textColumns ? ":--" : "--:"))), ...rows.map(row)].join("\n");
 }

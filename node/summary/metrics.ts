@@ -81,8 +81,8 @@ export function aggregatorOf(expression: string): string {
 }
 
 /**
- * Formats a threshold's measured value in the unit of its metric and aggregation. A null value becomes `no data`. The
- * summary tells the type of a custom metric.
+ * Formats a threshold's measured value in the unit of its metric and aggregation. A null value becomes `no data`.
+ * `summary` is used to look up the type of a custom metric.
  */
 export function thresholdValue(
   metric: string,
@@ -107,7 +107,7 @@ export function thresholdValue(
   return duration(Math.round(value * 1e6) / 1e6);
 }
 
-/** Formats what a threshold measured. A counter that matched nothing has the value 0, but must not look measured. */
+/** Formats a threshold's measured value. A counter that matched no sample is shown as "no data" instead of 0. */
 export function measuredText({ metric, expression, value, noData }: ThresholdResult, summary: Summary): string {
   return thresholdValue(metric, expression, noData ? null : value, summary);
 }
@@ -129,7 +129,7 @@ export function protocolsOf({ steps }: Summary): string[] {
   return all.length === 0 ? ["HTTP"] : all;
 }
 
-/** Steps of these protocols send or receive messages. Those of all others make requests. */
+/** Steps of these protocols are counted as messages. Steps of all other protocols are counted as requests. */
 const WITH_MESSAGES: ReadonlySet<string> = new Set([
   "tcp",
   "tls",

@@ -37,7 +37,7 @@ interface Shortfall {
 
 const because = (what: string, detail: string, brief = what): Shortfall[] => [{ text: `${what}: ${detail}`, brief }];
 
-/** Shortens a name for the headline. Later clipping works word by word, so it would miss a long name with spaces. */
+/** Shortens a name for the headline. `shortened` clips only single words, so it would miss a long name with spaces. */
 const briefName = (name: string): string => clipped(printable(name), MIN_WORD_COLUMNS);
 
 function unsent(fraction: number, text: string, cause: LossCause | null = null): Shortfall[] {
@@ -49,7 +49,7 @@ function unsent(fraction: number, text: string, cause: LossCause | null = null):
   return [{ text, brief, fraction }];
 }
 
-/** Returns the main cause if one is known. For lost agents or an unknown cause, returns the `usual` text about crashes. */
+/** Describes the main cause of lost load. If that is lost agents or is unknown, the text `usual` is used instead. */
 function explained(cause: LossCause | null, usual: string): string {
   return `${cause === null || cause.kind === "agents" ? usual : `main cause: ${cause.text}`}: see the agents' logs`;
 }
@@ -88,7 +88,7 @@ function refusals({ refusals = [] }: Summary): Shortfall[] {
   });
 }
 
-/** Reports zones that lost all agents, however little load was lost, since a small zone may have under 1 % of it. */
+/** Reports zones that lost all their agents. There is no minimum loss, as a small zone may have under 1 % of the load. */
 function emptyZones({ zones = {}, iterations, vuTime }: Summary): Shortfall[] {
   if (iterations.started >= iterations.scheduled && !vuTime?.lostSeconds) return [];
   const lost = (zone: string): string => `the zone ${zone} lost all its agents`;

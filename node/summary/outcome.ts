@@ -55,7 +55,7 @@ function failureText(code: number, summary: Summary): string {
   }
 }
 
-/** A run that exits with 0 is green only if it has thresholds and nothing to warn about. */
+/** A run with exit code 0 is shown in green only if it has no warnings and was judged by thresholds or a baseline. */
 function outcomeOfPass(summary: Summary): Outcome {
   const isJudged = summary.verdict !== "none" || summary.baseline?.result === "passed";
   const text = isJudged ? "passed" : "finished";

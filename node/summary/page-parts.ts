@@ -9,7 +9,7 @@ import { heading } from "./words.ts";
 const MAX_NARROW_COLUMNS = 3;
 const COLUMN_RULES = Array.from({ length: 12 }, (_, i) => html`.many td:nth-child(${i + 1}){--column:var(--c${i})}`);
 
-/** Styles for what the console draws with scripts but a report cannot: charts, and tables that fit a phone. */
+/** Styles that only reports need: SVG charts, and tables that fit a phone. The console uses scripts for those. */
 const OWN_STYLE = html`
 header{padding-block:.7rem}main{padding-bottom:2rem}p.bad,p.warn,span.good,span.warn{color:var(--tone)}p.notice{color:inherit}
 .scrolls th{color:var(--faint);font-size:.8rem;white-space:normal}.scrolls :is(td,th):first-child{text-align:left;white-space:normal;overflow-wrap:anywhere;width:34%}

@@ -19,7 +19,7 @@ export interface Figure {
 
 /** The chance that noise alone makes a comparison report a change. It is divided among all figures (Bonferroni). */
 export const FALSE_ALARMS = 0.02;
-/** A percentile is compared only if this many samples lie above it. A lower value would let single responses decide. */
+/** A percentile is compared only if this many samples exceed it. A lower value would let one outlier move the result. */
 const MIN_SAMPLES_ABOVE = 5;
 /** Two runs count as having the same load if their peaks differ by at most this factor, since peaks are sampled. */
 const MAX_LOAD_RATIO = 1.1;

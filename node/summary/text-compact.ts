@@ -13,7 +13,7 @@ import { leftOutLines, shareOf, type Style } from "./text-parts.ts";
 /** Metric names are padded with dots to this width. It leaves room for the statistics of a trend on one line. */
 const NAME_WIDTH = 18;
 const STATISTICS = ["avg", "med", "p(95)", "max"] as const;
-/** Latency is shown if its p(95) exceeds the duration's by both `MIN_LATENCY_FACTOR` and `MIN_LATENCY_EXCESS_MS`. */
+/** Latency is shown only if its p(95) exceeds the p(95) of the request duration by both of these margins. */
 const MIN_LATENCY_FACTOR = 1.2;
 const MIN_LATENCY_EXCESS_MS = 10;
 

@@ -45,7 +45,7 @@ export function markedThresholds(
   return { shown: marked, leftOut };
 }
 
-/** Returns a table with a row for each step. A single step needs none, because the totals are its figures. */
+/** Returns a table with a row for each step. A run with one step gets no table, because it would repeat the totals. */
 export function stepLines(summary: Summary, style: Style): string[] {
   if (Object.keys(summary.steps).length < 2) return [];
   const selection = selectSteps(summary, style.limit);

@@ -33,7 +33,7 @@ export interface Style {
   readonly limit: number;
   /** No line is wider than this. */
   readonly columns: number;
-  /** Replaces the statistics that the summary shows of a trend. */
+  /** If set, this formats a trend's statistics instead of the default columns. */
   readonly trendCells?: ((selector: string, trend: Trend) => string[]) | undefined;
 }
 

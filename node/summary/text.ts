@@ -141,7 +141,7 @@ function subject(facts: ReturnType<typeof subjectOf>, style: Style): string[] {
   );
 }
 
-/** Returns a copy in which every string and key is printable, so that the only controls in the text are our own. */
+/** Returns a copy with control characters escaped in every string and key, so that only our colour codes remain. */
 function withPrintableNames<T>(value: T): T {
   if (typeof value === "string") return printable(value) as T;
   if (Array.isArray(value)) return value.map(withPrintableNames) as T;
@@ -220,7 +220,7 @@ function custom(summary: Summary, style: Style): string[] {
   return [...own, ...(own.length > 0 && delivery.length > 0 ? [""] : []), ...delivery];
 }
 
-/** The heading names the run's protocols, while the metrics keep their `http_` names, as they do in thresholds. */
+/** The heading names the run's protocols. The metrics keep their `http_` names, which thresholds use too. */
 function requests(summary: Summary, style: Style): string[] {
   const { total: count, failed, unanswered } = summary.requests;
   const isListed = (name: string): boolean => !isCustom(name) && /^(http_req_(?!failed)|grpc_|messages)/.test(name);

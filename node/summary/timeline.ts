@@ -1,4 +1,4 @@
-// Derives from a run's points over time what the console and the HTML report show: current figures and charts.
+// Derives the current figures and the charts of the console and the HTML report from a run's time series.
 
 import type { SeriesPoint, Summary } from "../core/summary-type.ts";
 import { type Band, type ChartProps, type Colour, intervalS, type Line, type Mark } from "./chart.ts";
@@ -154,7 +154,7 @@ function chartsOf(points: readonly SeriesPoint[], noun: string): Omit<ChartProps
   return charts.filter(({ lines }) => lines.length > 0);
 }
 
-/** Repeats each scraped value until the next scrape. A gap of over two scrapes stays empty: the target may be down. */
+/** Repeats each scraped value until the next scrape, but for at most two scrape intervals, as the target may be down. */
 function scraped(points: readonly SeriesPoint[], field: Field): (number | null)[] {
   const maxGapS = 2 * intervalS(points.flatMap((point) => (point[field] === undefined ? [] : [point.t])));
   let last: SeriesPoint | undefined;

@@ -9,7 +9,7 @@ import { lastingText, markOf, type RunTrend, trendCharts, trendNotes } from "./t
 import { number, sentence } from "./words.ts";
 
 export const TREND_COLUMNS = ["run", "started (UTC)", "verdict", "rate", "failed", "med", "p(95)", "p(99)", "trend"];
-/** A report lists this many changes, the newest ones. The JSON has all. */
+/** A report lists only this many of the newest changes. The JSON output lists all of them. */
 const MAX_CHANGES = 30;
 
 /** `quote` is applied to the texts that come from a summary. */

@@ -21,7 +21,7 @@ export interface TrendRun {
   readonly med: number | null;
   readonly p95: number | null;
   readonly p99: number | null;
-  /** Says why the search for changes left the run out, or is null. */
+  /** The reason why this run was left out of the search for changes, or null if it was included. */
   readonly leftOut: string | null;
 }
 
@@ -45,7 +45,7 @@ export interface RunTrend {
 
 /** A change counts only with `MIN_RUNS_BEFORE` runs before it, and once it has lasted for `MIN_RUNS_AFTER` runs. */
 const [MIN_RUNS_BEFORE, MIN_RUNS_AFTER] = [3, 2];
-/** The t-test compares this many runs on each side. The low value avoids outliers, the high one finds small changes. */
+/** The t-test compares this many runs on each side. The narrow window avoids outliers. The wide one finds small changes. */
 const WIDTHS = [4, 12];
 /** A relative change smaller than this is not reported, however significant it is. */
 const MIN_CHANGE = 0.05;

@@ -19,7 +19,7 @@ export interface Verdict {
   readonly tone: "good" | "warn" | "bad";
   /** The reasons why the run did not pass, the most serious first. */
   readonly reasons: readonly string[];
-  /** The text after `word`: the reasons, shortened to fit one line, or for a pass the evidence for it. */
+  /** The text after `word`. It gives the reasons, shortened to fit one line, or the evidence if the run passed. */
   readonly headline: string;
   readonly isShortened: boolean;
 }
@@ -74,7 +74,7 @@ const NO_REQUEST = "no request was sent";
 /** With these errors the target sent no response. */
 const NO_RESPONSE: ReadonlySet<string> = new Set(["timeout", "refused", "reset", "dns", "tls"]);
 
-/** The most points of the time series that one brief stall of the machine can flag as `bottleneck`. */
+/** One brief stall of the machine can mark at most this many points of the time series as `bottleneck`. */
 const MAX_STALLED_POINTS = 2;
 
 /** The line of the verdict fits a terminal of this width. */
@@ -164,7 +164,7 @@ function crossedText({ thresholds }: Summary): string {
     : `${crossed.length} thresholds crossed (${names})`;
 }
 
-/** Returns the verdict of a passed run. Warnings, or doubts that no threshold covers, make it amber instead of green. */
+/** Returns the verdict of a passed run. It is amber if there are warnings, or problems in a run without thresholds. */
 function passed(summary: Summary): Verdict {
   const { thresholds, requests, agents, checks, generator, baseline } = summary;
   const held = thresholds.filter(({ ok }) => ok).length;

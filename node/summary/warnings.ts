@@ -71,7 +71,7 @@ function loadChanges({ changes = [] }: Summary): string[] {
   return all.length === 0 ? [] : [all.join(", ")];
 }
 
-/** Returns the baseline's notes, and its regressions unless they fail the run, in which case the verdict lists them. */
+/** Returns the baseline's notes and regressions. Regressions that fail the run are omitted, as the verdict lists them. */
 function baselineNotes({ baseline }: Summary): string[] {
   if (baseline === undefined) return [];
   return [
@@ -103,7 +103,7 @@ function warnThresholds(summary: Summary): string[] {
     .map((result) => `${result.metric} '${result.expression}' is not met: ${measuredText(result, summary)}`);
 }
 
-/** Warns of k6 thresholds on per-scenario metrics whose tags matched nothing. Such metrics lack many of k6's tags. */
+/** Warns if a k6 threshold's tags matched nothing on a per-scenario metric. Those metrics lack many of k6's tags. */
 function unmeasuredSelectors(summary: Summary): string[] {
   if (!followsK6(summary) || !hasEnded(summary) || summary.iterations.completed === 0) return [];
   const selectors = summary.thresholds

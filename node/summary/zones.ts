@@ -19,7 +19,7 @@ export interface ZoneRow extends ZoneSummary {
   readonly problems: readonly { readonly tone: "bad" | "warn"; readonly text: string }[];
 }
 
-/** Selects the zones with problems, those that failed most and the slowest. A run in one zone has no rows. */
+/** Selects the zones that have problems, have the most failures or are slowest. A run in a single zone gets no rows. */
 export function selectZones(summary: Summary, limit = Number.POSITIVE_INFINITY): Selection<ZoneRow> {
   const { zones = {} } = summary;
   const crossed = Map.groupBy(byGravity(summary.thresholds.filter(({ ok }) => !ok)), (each) => zoneOf(each, zones));

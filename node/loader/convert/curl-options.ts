@@ -41,7 +41,7 @@ const words = (text: string): string[] => text.split(" ");
 /** Options that can change what curl sends, but have no equivalent in a plan. Each takes a value. */
 export const LEFT_OUT = words("connect-timeout retry retry-delay retry-max-time limit-rate");
 
-/** curl's options that take a value. The last group here and in `WITHOUT_VALUE` affects only curl's own output. */
+/** curl's options that take a value. The last `words(…)` entry of both sets lists options that only affect output. */
 const WITH_VALUE = new Set([
   ...words("url url-query request header user-agent referer cookie user oauth2-bearer max-time max-redirs"),
   ...words("data data-ascii data-raw data-binary data-urlencode json form form-string upload-file"),

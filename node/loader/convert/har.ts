@@ -157,8 +157,8 @@ function siteOf(hostname: string): string {
 }
 
 /**
- * `jar` maps each cookie to the value that the plan already sets, or to null if a response set the cookie. A cookie
- * from a response gets a fresh value when the plan runs, and the recorded value must not overwrite it.
+ * Converts a HAR entry to a request. `jar` maps each cookie to the value that the plan already sets, or to null if a
+ * response set the cookie. Such a cookie gets a fresh value when the plan runs, so the recorded value is left out.
  */
 function requestOf(entry: Entry, jar: Map<string, string | null>, notes: string[]): Recorded {
   const { request, response } = entry;
@@ -210,7 +210,7 @@ function bodyOf(entry: Entry, notes: string[]): Values {
   return { multipart: Object.fromEntries(parts) };
 }
 
-/** Requests that were all in flight together become `parallel`, and the time without any request becomes `think`. */
+/** Groups overlapping requests into `parallel` steps, and turns the gaps between the groups into `think` steps. */
 function flowOf(entries: readonly Entry[], steps: readonly Values[]): Values[] {
   const groups: { steps: Values[]; thinkMs: number }[] = [];
   let [firstEndMs, lastEndMs] = [-Infinity, entries[0]!.startedDateTime];

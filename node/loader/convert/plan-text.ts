@@ -16,7 +16,10 @@ export function plainName(wanted: string, fallback: string): string {
   return words.join("-").slice(0, 64) || fallback;
 }
 
-/** Escapes text for use in a template. A final `{` is escaped too if a placeholder follows, or the two would merge. */
+/**
+ * Escapes text for use in a template. If a placeholder follows the text, a final `{` is escaped too, so that it does
+ * not merge with the placeholder's `{{`.
+ */
 export function literal(text: string, isBeforePlaceholder = false): string {
   return text.replace(isBeforePlaceholder ? /\{\{|\{$/g : /\{\{/g, (braces) => `{{ '${braces}' }}`);
 }
@@ -26,7 +29,7 @@ export function filled(key: string, value: object): Record<string, unknown> {
   return Object.keys(value).length === 0 ? {} : { [key]: value };
 }
 
-/** Formats a plan as YAML. Strings with control characters get double quotes, because YAML reads escapes only there. */
+/** Formats a plan as YAML. A string with control characters is double-quoted, because only that style allows escapes. */
 export function planText(plan: unknown): string {
   const document = new Document(plan, { aliasDuplicateObjects: false });
   visit(document, {

@@ -119,7 +119,10 @@ function refuseExpansion(text: string, at: number): void {
   throw new ShellError(text, at, `has ${shown}, which only a shell can fill in`);
 }
 
-/** Decodes an escape of `$'…'`. Bytes are UTF-8 if valid, and otherwise Latin-1, which Firefox also writes. */
+/**
+ * Decodes an escape in bash's `$'…'`. Escaped bytes are read as UTF-8. If they are not valid UTF-8, they are read as
+ * Latin-1, which Firefox sometimes writes.
+ */
 function unescaped(escape: string): string {
   const kind = escape[1]!;
   if (/^\\(?:x[\da-fA-F]|[0-7])/.test(escape)) {
@@ -146,7 +149,7 @@ function splitForCmd(text: string): Command[] {
     // Browsers escape each backslash and each quote with a backslash.
     if (isEscaped) commands.add(character === "\\" || character === '"' ? character : `\\${character}`, at);
     else if (character === '"') {
-      // Two quotes in a row, within quotes, stand for one.
+      // Inside a quoted string, `""` stands for one literal quote.
       commands.add(!isQuoted && quoteAt === at - 1 ? '"' : "", at);
       isQuoted = !isQuoted;
       quoteAt = at;

@@ -20,7 +20,7 @@ export function checkSizes(paths: Iterable<string>, maxBytes = MAX_FILES_BYTES):
 }
 
 /**
- * Reads a file into shared memory. Errors call the file `named`, and `hint` says what refers to the file.
+ * Reads a file into shared memory. For error messages, `named` is the file's name and `hint` says what refers to it.
  * @throws LoadswarmError PLAN_UNREADABLE, PLAN_TOO_LARGE
  */
 export function readBlob(path: string, hint: string, maxBytes = MAX_FILES_BYTES, named = path): Uint8Array {

@@ -18,7 +18,10 @@ export function readBounded(file: string, maxBytes: number, isOnlyInComments?: I
   return bytes === null ? null : decodeText(bytes, isOnlyInComments);
 }
 
-/** Returns the bytes of a file or stdin (`-`) in a SharedArrayBuffer of exactly their size, or null over `maxBytes`. */
+/**
+ * Reads a file, or stdin for `-`, into a SharedArrayBuffer of exactly its size. Returns null if the input is larger
+ * than `maxBytes`.
+ */
 export function readBoundedBytes(file: string, maxBytes: number): Buffer | null {
   const descriptor = file === "-" ? STDIN : openSync(file, "r");
   try {

@@ -118,7 +118,10 @@ function showsSeparator({ cells, separator }: Reading): boolean {
   );
 }
 
-/** Accepts the first line always. A later line must have several names, and each line above it at most one value. */
+/**
+ * The first line may always be the header. A later line qualifies only if it has several names and every line above it
+ * has at most one value.
+ */
 function looksLikeHeader({ cells, title }: Reading): boolean {
   if (title.length === 0) return true;
   const names = filled(cells);
@@ -157,7 +160,7 @@ function countWanted({ cells, title }: Reading, wanted: ReadonlySet<string>): nu
   );
 }
 
-/** Returns true if a line above the header, taken for a title, may be part of the table and must not be dropped. */
+/** Returns true if a supposed title line above the header looks like a table row, so that skipping it might lose data. */
 function hasRowAbove({ cells, tail, title }: Reading): boolean {
   if (tail.followsEmptyLine) return false;
   const width = filled(cells).length;

@@ -39,7 +39,10 @@ export interface Surveyed<S> {
   readonly isOneColumn: boolean;
 }
 
-/** Feeds up to `maxRecords` records to a survey that `begin` creates. A second attempt creates a new survey. */
+/**
+ * Feeds up to `maxRecords` records to the visitor that `begin` creates. If the text has to be parsed again with
+ * stricter rules, `begin` is called again.
+ */
 export function surveyRecords<S extends Survey>(
   tail: Tail,
   separator: string,
@@ -88,7 +91,7 @@ class RecordList implements Survey {
   }
 }
 
-/** Returns the values of the records. Blanks around an unquoted value are kept, unless `Padding` finds padding. */
+/** Returns the values of the records. Unquoted values are trimmed only if the file is padded, as in `a, b`. */
 export function valuesOf(records: readonly CsvRecord[]): string[][] {
   const padding = new Padding();
   for (const [record, { cells }] of records.entries()) {
@@ -103,7 +106,10 @@ export function isEmpty(cell: Cell): boolean {
   return cell.value === "";
 }
 
-/** Detects a file written as `a, b`: the first record has a blank beside a separator, or the rest after every one. */
+/**
+ * Detects a file whose values are padded, as in `a, b`. A file counts as padded if its first record has a blank next to
+ * any separator, or if all other records have a blank after every separator.
+ */
 class Padding {
   #isInFirstRecord = false;
   /** Null until a record other than the first has a cell after a separator. */

@@ -41,7 +41,7 @@ export function readCsv(text: string, wanted: ReadonlySet<string>): ReadTable | 
   return { ok: true, fields, rowCount: writer.rowCount, bytes: writer.finish(), isText: true };
 }
 
-/** Finds the number of columns, and the rows that have another number of cells. */
+/** Finds the number of columns, and the rows whose number of cells differs from it. */
 class Shape implements Survey {
   /** The column count. An unnamed column at the end counts only if it has a value, so trailing separators are ignored. */
   width = 1;

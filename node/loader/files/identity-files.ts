@@ -11,10 +11,13 @@ import { parseTemplate } from "../../plan/syntax/template.ts";
 import type { TlsSettings } from "../../plan/types.ts";
 import { readBlob } from "./blobs.ts";
 
-/** The number of rows whose certificates are checked, at about 1 ms each. A bad later row fails its requests instead. */
+/**
+ * The certificates of only this many rows are checked, because each check takes about 1 ms. A bad certificate in a
+ * later row makes that row's requests fail.
+ */
 const CHECKED_ROWS = 1_000;
 
-/** Matches a file name. The extension is required, or a bare Base64 key would count as a path and appear in an error. */
+/** Matches a file name. An extension is required so that a Base64 key is not mistaken for a path and shown in an error. */
 const FILE_NAME = /^[^\r\n]{1,1000}\.\w{1,8}$/;
 
 /**

@@ -1,5 +1,5 @@
-// Parses a JSON array of objects, or JSON Lines, into a data table. The objects are parsed one at a time, so that a large
-// file needs little memory and an error has a line.
+// Parses a JSON array of objects, or JSON Lines, into a data table. The objects are parsed one at a time, so that a
+// large file needs little memory and an error can give its line number.
 
 import { TableWriter } from "../../engine/data/packed-table.ts";
 import { LIMITS } from "../../plan/defaults.ts";

@@ -140,7 +140,7 @@ function referredBy(from: string): string {
 }
 
 /**
- * Reads a text file with a size limit. Errors call the file `named` and show `hint`.
+ * Reads a text file with a size limit. For error messages, `named` is the file's name and `hint` is the advice.
  * @throws LoadswarmError PLAN_UNREADABLE, PLAN_TOO_LARGE
  */
 export function readText(

@@ -12,7 +12,7 @@ import { readIdentityFiles } from "./identity-files.ts";
 import { type TableFile, withTableFiles } from "./table-files.ts";
 
 export interface FileSource {
-  /** Errors call the plan by this name. */
+  /** The name of the plan in error messages. */
   readonly name: string;
   /** The paths in the plan are relative to this folder. */
   readonly folder: string;

@@ -37,7 +37,7 @@ export function usesOf(compiled: string): VisibleUses {
   return { names, isComputed, patterns: isComputed ? patternsIn(code) : [] };
 }
 
-/** The fewest literal characters in a pattern. A lower value would let `_` match, and leak unrelated variables. */
+/** A pattern needs this many literal characters. A pattern such as `*_*` would leak unrelated variables. */
 const MIN_FIXED_LENGTH = 3;
 
 /** Builds a pattern for each computed `__ENV[…]` key. Literal parts must match, and other parts are wildcards. */
@@ -51,7 +51,8 @@ function patternsIn(code: string): RegExp[] {
       .join("");
     if (source.replaceAll("*", "").length < MIN_FIXED_LENGTH) return [];
     if (inner === undefined) return [new RegExp(`^${source.replace(/\*+/g, "\\w*")}$`)];
-    // Limit wildcards to the script's string literals. Otherwise `${user}_secret` would match other programs' secrets.
+    // A wildcard may match only a string literal of the script. Otherwise the key `${user}_secret` would also match the
+    // secrets of other programs.
     const words = new Set(Array.from(code.matchAll(/["'`](\w{1,64})["'`]/g), ([, word]) => word));
     return [new RegExp(`^${source.replace(/\*+/g, `(?:${[...words].join("|")})`).toUpperCase()}$`)];
   });
@@ -63,7 +64,10 @@ export function systemVariables(env: Readonly<Record<string, string | undefined>
   return Object.fromEntries(entries) as Variables;
 }
 
-/** Returns a `__ENV` that starts with `listed`. Reading any other `system` variable adds its name to `read`. */
+/**
+ * Returns a `__ENV` object that initially holds the variables in `listed`. If the script reads another variable that
+ * `system` has, it gets the value, and the variable's name is added to `read`.
+ */
 export function watchedEnv(listed: Variables, system: Variables, read: Set<string>): Variables {
   const reveal = (target: Record<string, string>, name: string | symbol): Record<string, string> => {
     if (typeof name === "string" && !Object.hasOwn(target, name) && Object.hasOwn(system, name) && !read.has(name)) {

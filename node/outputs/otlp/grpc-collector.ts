@@ -6,7 +6,7 @@ import { proxyFor, tunnel } from "../../common/push-proxy.ts";
 import { CollectorSettings, type Environment, MAX_RESPONSE_BYTES } from "./collector-settings.ts";
 
 const PATH = "/opentelemetry.proto.collector.metrics.v1.MetricsService/Export";
-/** A gRPC message begins with a flag for compression and its length. */
+/** A gRPC message begins with a one-byte compression flag and a four-byte length. */
 const PREFIX_BYTES = 5;
 
 export class GrpcCollector {

@@ -43,7 +43,7 @@ export function encodeMetrics(resource: Pairs, scope: string, metrics: readonly 
   }).finish();
 }
 
-/** Returns null if the collector accepted everything. A body that is not protobuf counts as success, like its status. */
+/** Returns null if the collector accepted everything. If the body is not protobuf, the successful status is trusted. */
 export function partialSuccessOf(body: Uint8Array): PartialSuccess | null {
   try {
     const { partialSuccess = {} } = RESPONSE.toObject(RESPONSE.decode(body), { longs: Number });

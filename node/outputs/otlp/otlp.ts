@@ -18,7 +18,7 @@ export interface OtlpOptions {
   readonly givenPath?: string;
   readonly intervalMs: number;
   /**
-   * The OpenTelemetry resource attributes, of which empty ones are omitted. The instance id also determines when in
+   * The OpenTelemetry resource attributes. Empty attributes are omitted. `service.instance.id` also determines when in
    * each interval this agent exports.
    */
   readonly resource: Readonly<Record<string, string>>;

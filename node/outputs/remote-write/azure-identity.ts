@@ -51,7 +51,7 @@ function workloadIdentity(env: NodeJS.ProcessEnv, file: string): () => Promise<s
   };
 }
 
-/** With an identity binding, AKS names a proxy in the cluster that takes the place of Microsoft Entra ID. */
+/** Returns the token service. This is Microsoft Entra ID, or the in-cluster proxy of an AKS identity binding. */
 function authority(env: NodeJS.ProcessEnv, path: string): TokenService {
   const remedy = "give the identity a federated credential for the pod's service account";
   const proxy = env["AZURE_KUBERNETES_TOKEN_PROXY"];

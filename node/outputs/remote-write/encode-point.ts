@@ -65,7 +65,10 @@ function writeNumber(writer: Writer, field: number, value: number | typeof STALE
   else writer.double(value);
 }
 
-/** Writes the start timestamp, unless a clock step has put it after its sample, which receivers would refuse. */
+/**
+ * Writes the start timestamp. It is omitted if a clock change has made it later than the sample, because receivers
+ * refuse that.
+ */
 function writeStart(writer: Writer, field: number | null, startMs: number, atMs: number): void {
   if (field !== null && startMs > 0 && startMs <= atMs) writer.uint32(tag(field, VARINT)).int64(startMs);
 }

@@ -17,7 +17,7 @@ export function encodeV1(batch: Batch): Uint8Array {
     writePoints(writer, entry, V1_FIELDS);
     writer.ldelim();
     if (!entry.exemplars?.length) continue;
-    // Put exemplars in a second TimeSeries. In the same one, Prometheus 2 would drop those of a new histogram series.
+    // Send exemplars in a separate TimeSeries, or Prometheus 2 would drop the exemplars of a new histogram series.
     writer.uint32(tag(V1_FIELDS.series, BYTES)).fork().raw(labels.getOrInsertComputed(entry.series, labelsOf));
     writeExemplars(writer, entry, 3, (id) =>
       writer.uint32(tag(1, BYTES)).string(TRACE_LABEL).uint32(tag(2, BYTES)).string(id),

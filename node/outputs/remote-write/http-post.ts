@@ -1,4 +1,4 @@
-// Sends remote write requests over HTTP and handles headers, authorization, TLS and timeouts. Bodies are opaque here.
+// Sends remote write requests over HTTP, and handles headers, authorization, TLS and timeouts. Callers encode the body.
 
 import { dispatcherFor, throughText } from "../../common/push-proxy.ts";
 import type { Protocol, ReceiverResponse } from "./receiver-response.ts";

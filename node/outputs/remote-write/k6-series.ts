@@ -30,7 +30,10 @@ export interface K6SeriesOptions {
   onError(error: unknown): void;
 }
 
-/** How long the final push waits for the receiver. A push of over four requests waits proportionally longer. */
+/**
+ * How long the final push waits for the receiver. A push that is split into more than four requests waits
+ * proportionally longer.
+ */
 const DRAIN_MS = 3000;
 /** A push is split into parts of this many series (25 ms to encode), so that the agent can send heartbeats in between. */
 const TOTALS_PER_PART = 500;
@@ -71,7 +74,7 @@ export class K6Series {
     this.#pushedAtMs = now();
   }
 
-  /** True while a push is being encoded. A periodic push is then skipped, since the next one includes it. */
+  /** True while a push is being encoded. The caller may then skip a periodic push, because totals are cumulative. */
   get isBusy(): boolean {
     return this.#pending > 0;
   }
@@ -140,7 +143,7 @@ export class K6Series {
   }
 }
 
-/** Turns tags into valid Prometheus labels. A name that is taken gets the prefix `exported_`, as in a scrape. */
+/** Turns tags into valid Prometheus labels. As in a scrape, a label name already in use gets the prefix `exported_`. */
 function labelsOf(tags: Pairs, hasInstance: boolean): Label[] {
   const taken = new Set(hasInstance ? ["__name__", "instance"] : ["__name__"]);
   return tags.map(([tag, value]) => {

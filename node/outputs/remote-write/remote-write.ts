@@ -39,7 +39,10 @@ const DRAIN_MS = 3000;
 /** Pushes are throttled once HTTP 429 responses have delayed `MAX_HELD_PUSHES` pushes, or lasted `MAX_HELD_MS`. */
 const MAX_HELD_PUSHES = 4;
 const MAX_HELD_MS = 60_000;
-/** When throttled, the interval grows by `THROTTLED_FACTOR`, and one push in `PUSHES_PER_DETAIL` has all series. */
+/**
+ * While throttled, the interval is multiplied by `THROTTLED_FACTOR`. Only one of every `PUSHES_PER_DETAIL` pushes then
+ * includes the detailed series.
+ */
 const THROTTLED_FACTOR = 2;
 const PUSHES_PER_DETAIL = 6;
 
@@ -109,7 +112,7 @@ export class RemoteWrite {
     this.#push();
     const histograms = this.#histograms;
     const enqueueLast = (): void => {
-      // If native histograms were refused just now, push again with classic ones. A short run may have no other push.
+      // If the receiver has just refused native histograms, push classic ones. A short run may have no other push.
       if (this.#histograms !== histograms) this.#push();
       this.#guarded(() => this.#sender.enqueue(this.#table.step([], this.#options.now())));
     };

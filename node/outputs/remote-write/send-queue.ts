@@ -56,7 +56,7 @@ export class SendQueue {
 
   /**
    * Appends a push and returns the pushes that were evicted, oldest first. The newest push is never evicted, however
-   * large. Neither is a push in flight, because only its response can tell whether it was lost.
+   * large. A push in flight is never evicted either, because only its response can tell whether it was lost.
    */
   add(push: Push, isHeadInFlight = false): Push[] {
     this.#pushes.push(push);

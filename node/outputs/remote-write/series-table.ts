@@ -20,7 +20,7 @@ export interface Point {
 
 export interface Series {
   readonly meter: Meter;
-  /** The labels include `__name__` and are sorted by name in code units. Names are unique, and no value is empty. */
+  /** The labels, including `__name__`, sorted by name without regard to locale. Names are unique, and no value is empty. */
   readonly labels: readonly (readonly [name: string, value: string])[];
   /** True if the points of this series are native histograms. */
   readonly isHistogram: boolean;
@@ -56,7 +56,10 @@ interface Known {
   atMs: number;
 }
 
-/** Attaches exemplars: all of them to a native histogram, and each to its own bucket of a classic histogram. */
+/**
+ * Attaches exemplars to the entries of a histogram. A native histogram gets all of the exemplars. In a classic
+ * histogram, each exemplar goes to the bucket that contains its duration.
+ */
 function withExemplars(entries: readonly Entry[], exemplars: NonNullable<Reading["exemplars"]>): Entry[] {
   let lowerMs = Number.NEGATIVE_INFINITY;
   return entries.map((entry) => {

@@ -1,8 +1,8 @@
 // Decides whether a receiver is over its quota, from its responses with status 429. It does no I/O.
 
 /**
- * Throttling ends after this long without a 429. A lower value would delay the graphs more often, because each attempt
- * to stop throttling holds up a few pushes if the receiver is still over its quota.
+ * Throttling ends after this long without a 429. A lower value would delay the metrics more often, because ending
+ * throttling holds up a few pushes if the receiver is still over its quota.
  */
 export const CALM_MS = 300_000;
 

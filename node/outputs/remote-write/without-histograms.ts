@@ -9,7 +9,7 @@ import { compress, uncompress } from "./snappy.ts";
 
 const FIELDS = { "1.0": V1_FIELDS, "2.0": V2_FIELDS };
 
-/** Works on the encoded bytes, because the send queue stores nothing else, which keeps it to a few megabytes. */
+/** Works on the encoded bytes, because the send queue stores only encoded pushes to save memory. */
 export function withoutHistograms(push: Push): Push {
   const bodies: Partial<Record<Protocol, Uint8Array>> = {};
   for (const [protocol, body] of Object.entries(push.bodies) as [Protocol, Uint8Array][]) {

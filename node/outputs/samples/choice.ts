@@ -34,7 +34,7 @@ const VARIABLES: Readonly<Record<string, (value: string) => RemoteWriteValues>> 
   TREND_AS_NATIVE_HISTOGRAM: (text) => ({ "remote-write-histograms": truthOf(text) ? "native" : "classic" }),
   HTTP_HEADERS: (text) => ({ "remote-write-header": text.split(",").map((pair) => pair.replace(":", "=")) }),
   TREND_STATS: (list) => ({ "remote-write-trend-stats": list }),
-  // Maps to no option. prometheus.ts reads it for k6's series, and loadswarm's own series always get stale markers.
+  // This sets no option. prometheus.ts reads it for k6's series. loadswarm's own series always get stale markers.
   STALE_MARKERS: () => ({}),
   // No option is needed: prometheus.ts reads LABELS itself, and the SigV4 signer reads SIGV4_TOKEN.
   LABELS: () => ({}),

@@ -19,13 +19,13 @@ export interface InfluxSettings {
   readonly consistency: string;
   readonly intervalMs: number;
   readonly concurrentWrites: number;
-  /** A UDP datagram has at most this size. */
+  /** The maximum size of a UDP datagram. */
   readonly payloadBytes: number;
   /** The k6 tags that are written as InfluxDB fields instead of InfluxDB tags, each with its field type. */
   readonly fields: ReadonlyMap<string, FieldKind>;
 }
 
-/** The microseconds in each unit of time. */
+/** Maps each of InfluxDB's time units to its length in microseconds. */
 export const PRECISIONS = { ns: 0.001, us: 1, u: 1, ms: 1e3, s: 1e6, m: 6e7, h: 3.6e9 } as const;
 
 const PARAMETERS = {
@@ -74,7 +74,7 @@ export function influxSettingsOf(argument: string, context: OutputContext): Infl
   };
 }
 
-/** Parses the argument of --out influxdb. The last path segment, or a text without a host, is the database name. */
+/** Parses the argument of --out influxdb. The database is the URL's last path segment, or the text if it has no host. */
 function fromUrl(text: string): Given {
   const url = URL.parse(text, "none://");
   const plain = text.includes("://") ? null : /^\/?([^:?]*)(\?.*)?$/s.exec(text);

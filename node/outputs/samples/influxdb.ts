@@ -1,4 +1,4 @@
-// The output `influxdb`: every sample as a point in the line protocol of InfluxDB 1, over HTTP or UDP.
+// The output `influxdb`. It sends every sample as a point in the line protocol of InfluxDB 1, over HTTP or UDP.
 
 import { createSocket } from "node:dgram";
 import { promisify } from "node:util";
@@ -44,7 +44,10 @@ class InfluxOutput implements SampleOutput {
     this.#timer = setInterval(() => this.#send(), settings.intervalMs).unref();
   }
 
-  /** Adds a point. InfluxDB overwrites points with equal series and time, so a counter makes the nanoseconds differ. */
+  /**
+   * Adds a point. InfluxDB overwrites a point that has the same series and timestamp. To keep the timestamps distinct,
+   * their nanosecond digits come from a counter.
+   */
   add(series: SampleSeries, atMs: number, value: number): void {
     const { precision } = this.#settings;
     const microseconds = microsecondsOf(atMs);

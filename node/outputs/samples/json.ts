@@ -1,4 +1,4 @@
-// The output `json`: one line for each sample, and one for each metric before its first sample.
+// The output `json`. It writes one line for each sample, and declares each metric before its first sample.
 
 import type { Pairs, SampleSeries } from "../../metrics/samples/sample.ts";
 import type { Plan } from "../../plan/types.ts";

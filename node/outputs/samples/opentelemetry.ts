@@ -1,4 +1,4 @@
-// The output `opentelemetry`: the totals of the whole swarm with k6's names, by OTLP over gRPC or HTTP.
+// The output `opentelemetry`. It exports the whole swarm's totals under k6's metric names, by OTLP over gRPC or HTTP.
 
 import { ownVersion } from "../../agent/version.ts";
 import { invalidConfig } from "../../common/errors.ts";
@@ -105,7 +105,7 @@ function exporting(
     add: (series, atMs, value) => totals.add(series, atMs, value),
     flush() {},
     async close() {
-      // Clear the timer only after the last export, so that it keeps the process alive between retries.
+      // Clear the timer only after the last export, because the timer keeps the process alive between retries.
       await pending;
       await (pending = send(true));
       clearInterval(timer);

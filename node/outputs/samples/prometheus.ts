@@ -1,4 +1,4 @@
-// The output `experimental-prometheus-rw` with k6's names. The command pushes one set of series for the whole swarm.
+// The output `experimental-prometheus-rw`. The command pushes the whole swarm's totals under k6's metric names.
 
 import { checkRemoteWrite } from "../../agent/config/remote-write-config.ts";
 import { ownVersion } from "../../agent/version.ts";
@@ -11,7 +11,10 @@ import { remoteWriteVariables } from "./choice.ts";
 import { type OutputContext, type PlannedOutput, cached } from "./output.ts";
 import { booleanOf } from "./variables.ts";
 
-/** The most series to keep, since more would stall the command for seconds. Each pair of URL and status needs nine. */
+/**
+ * The most series to keep. A higher value would stall the command for seconds. Each combination of URL and status needs
+ * nine series.
+ */
 export const MAX_SERIES = 20_000;
 
 export function planOutput(argument: string, { io, warn }: OutputContext): PlannedOutput {

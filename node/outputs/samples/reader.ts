@@ -79,7 +79,7 @@ export class SampleReader {
     const { signal } = this.#ending;
     let [after, received, total, failures] = [0, 0, 0, 0];
     while (!this.#isAbandoned) {
-      // An empty page means that no samples are left only if the request started after the run ended.
+      // An empty page proves that all samples were read, but only if the request started after the run ended.
       const isFinal = signal.aborted;
       try {
         const page = await this.#source.read(id, after, isFinal);

@@ -11,7 +11,7 @@ import type { OutputContext } from "./output.ts";
 
 /** Lines are collected in a buffer of this size, which avoids string concatenation and most system calls. */
 const CHUNK_BYTES = 2 * 1024 * 1024;
-/** A character of a string takes at most this many bytes of UTF-8. */
+/** One UTF-16 code unit of a string takes at most this many bytes in UTF-8. */
 const MAX_CHARACTER_BYTES = 3;
 
 export class SampleFile {
@@ -20,7 +20,7 @@ export class SampleFile {
   readonly #stream: NodeJS.WritableStream;
   /** This settles when the file is closed. It is null for a standard stream, which stays open. */
   readonly #finished: Promise<void> | null = null;
-  /** Buffers that the stream has written are used again. */
+  /** Buffers that the stream has finished writing, kept for reuse. */
   readonly #spare: Buffer[] = [];
   #chunk: Buffer = Buffer.allocUnsafe(CHUNK_BYTES);
   #length = 0;

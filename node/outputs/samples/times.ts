@@ -1,4 +1,5 @@
-// Formats a sample's time as k6 does. Times stop at microseconds, as a double resolves only about 0.25 µs today.
+// Formats a sample's time as k6 does. Times have microsecond precision, because a double that holds today's Unix time
+// is accurate only to about 0.25 µs.
 
 export function microsecondsOf(atMs: number): number {
   return Math.floor(atMs * 1000);
@@ -6,7 +7,7 @@ export function microsecondsOf(atMs: number): number {
 
 let second = { at: Number.NaN, start: "", zone: "" };
 
-/** Returns the local time in the format of RFC 3339, with Go's fraction, which has no trailing zeros. */
+/** Formats a time as RFC 3339 in the local time zone. As in Go, the fraction of a second has no trailing zeros. */
 export function rfc3339(atMs: number, hasFraction: boolean): string {
   const microseconds = microsecondsOf(atMs);
   const at = Math.floor(microseconds / 1e6);

@@ -124,7 +124,7 @@ function readGroup(input: unknown): Read<unknown> {
   return text.ok ? readTagValue(input) : text;
 }
 
-/** Returns the schemas by the key that identifies each kind of step. `step` is the schema of any step. */
+/** Returns the schema of each kind of control step, by its key, such as `loop`. `step` is the schema of nested steps. */
 export function controlSteps(step: Schema): Readonly<Record<string, Schema>> {
   const flow = (description: string, min = 1): Schema => list(description, step, min, LIMITS.steps);
   const branch = struct("One of the flows to choose from.", {

@@ -1,5 +1,5 @@
 // Replaces `{{ env.NAME }}` in settings such as a target or a rate. In templates the reference is kept, and its value
-// is stored under the document's `env`, so that the value is escaped like any variable and never parsed as a template.
+// is stored under the document's `env`. The value is then escaped like any variable, and is never parsed as a template.
 
 import type { Format } from "../format.ts";
 import { SCENARIO_SETTINGS } from "../protocols/protocols.ts";
@@ -12,7 +12,7 @@ type Values = Record<string, unknown>;
 /** Returns the value of a variable, or undefined if it is not set. */
 export type Environment = (name: string) => string | undefined;
 
-/** The variables that are `given` win over those under the document's own `env`. */
+/** Returns a lookup for `env.NAME`. The variables in `given` override the defaults under the document's `env` key. */
 export function environmentOf(document: Values, given: Readonly<Record<string, string | undefined>> = {}): Environment {
   const own = isMap(document["env"]) ? document["env"] : {};
   return (name) =>
@@ -40,7 +40,7 @@ const OF_PLAN = [
   "thresholds",
 ];
 const OF_STEP = ["timeout", "think", "to", "qos", "ack", "size", "bodyFile"];
-/** The keys of a scenario that hold steps or templates, so `fillSettings` must not replace `env.NAME` in all of them. */
+/** These keys of a scenario hold steps or templates, so `fillSettings` must not treat them as plain settings. */
 const NOT_OF_SCENARIO: readonly string[] = [...SCENARIO_FLOWS, "tags", "defaults", ...Object.keys(SCENARIO_SETTINGS)];
 
 /** Yields the maps of a document that hold settings, each with its path and the keys of those settings. */

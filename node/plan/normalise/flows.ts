@@ -112,7 +112,8 @@ function scenarioOf(written: Written, path: Path, shared: Shared): ScenarioSteps
   };
   const vuSetup = normaliseFlow(written["vuSetup"], [...path, "vuSetup"], context);
   const readByVu = takeUniqueTables(data, context.variables);
-  // Check broker logins after vuSetup, whose variables they may use. What they read counts as read by `flow`.
+  // Check the broker logins after vuSetup, because they may use its variables. Any variable that a login reads counts
+  // as read by `flow`.
   const logins = Object.keys(SCENARIO_SETTINGS).flatMap((key) => templatesOfSettings(scenario[key], [...path, key]));
   context.variables.checkTemplates([...logins, ...shared.identity], true);
   const flow = normaliseFlow(written["flow"], [...path, "flow"], {

@@ -20,7 +20,10 @@ export interface FlowContext extends StepContext {
   /** The tags of the scenario and of the group that the flow belongs to. */
   readonly tags: Tags;
   readonly group: string | null;
-  /** Scenario tags whose variables are not yet checked. One check is enough, since later steps only add variables. */
+  /**
+   * The scenario's tags whose variables have not been checked yet. Each tag is checked only at the first step that uses
+   * it, because a variable stays defined for all later steps.
+   */
   readonly uncheckedTags: Map<string, PlacedTemplate>;
   /** True in setup, vuSetup and teardown, where `failOn` defaults to `any`. */
   readonly isStrict: boolean;
@@ -84,7 +87,7 @@ function tagsOf(step: Written, path: Path, context: FlowContext): { readonly tag
   return count === 0 ? {} : { tags };
 }
 
-/** Yields the step's own tags and the scenario tags that it inherits, removing the latter from `uncheckedTags`. */
+/** Yields the step's own tags, and the scenario tags that it inherits. The inherited tags leave `uncheckedTags`. */
 function* tagTemplates(step: Written, path: Path, { uncheckedTags, tags }: FlowContext): Generator<PlacedTemplate> {
   const own = readTags(step["tags"]);
   for (const [name, text] of Object.entries(own)) yield [[...path, "tags", name], text];

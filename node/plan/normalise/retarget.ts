@@ -41,14 +41,15 @@ export function retarget({ values, plan, names, selectors }: Written, replacemen
   const targets = [values["target"]].flat().map((target) => valid(readTarget(target)));
   const from = targets.find(({ origin }) => isHttpTarget(origin)) ?? targets[0]!;
   const thresholds = values["thresholds"] as Record<string, unknown[]> | undefined;
-  // If a threshold names a step whose name has masked credentials, rewrite too, so that older plans keep their hash.
+  // Also rewrite the document if a threshold refers to a step whose name has masked credentials. Plans written for
+  // earlier versions then keep their hash.
   const namesMasked = selectors.values().some(({ tags }) => names.isMasked(tags["name"] ?? ""));
   if (replacement === null && from.basePath === "" && !namesMasked) return null;
   const move = { from, to: replacement ?? from, isReplaced: replacement !== null };
   const origins = targets.map(({ origin }) => replacement?.origin ?? origin);
   const warnings: Problem[] = [];
   const renamed = { name: new Map<string, string>(), check: new Map<string, string>() };
-  // The copy is made through JSON, so that steps that are aliases of each other become separate objects.
+  // Copy through JSON, so that steps that are YAML aliases of each other become separate objects.
   const copy = JSON.parse(JSON.stringify(values)) as Values;
   for (const { step, path } of allRequestsOf(plan)) {
     const flow = valueAt(copy, path.slice(0, -1)) as Values[];

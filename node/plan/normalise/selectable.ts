@@ -131,7 +131,7 @@ export class Selectable {
       const hint = hintFor(value, new Set(scenarios.map((scenario) => valueOf(scenarioTags(scenario), tag))));
       return bad(`${counted}, and no scenario has these tags with constant values${hint}`);
     }
-    // `http_req_*` timings are kept per scenario, so each step must match the tags exactly when its scenario does.
+    // `http_req_*` timings are recorded only per scenario, so the selector must match all steps of a scenario or none.
     const differs = ({ scenario, scenarioIndex, step }: PlannedRequest): boolean =>
       scenarioIndex >= 0 && has({ ...step.tags, scenario: scenario.name }) !== selected.has(scenario);
     const other = metric.startsWith("http_req_") ? this.#requests.find(differs) : undefined;
@@ -238,14 +238,17 @@ function expects({ protocol, checks }: RequestStep, status: number): boolean {
   return checks.find((check) => check.kind === "status")?.anyOf.includes(status) ?? (status > 0 && status < 400);
 }
 
-/** Rejects a `checks` selector for steps without checks, unless it has only `scenario` and `name` (for compatibility). */
+/**
+ * Rejects a `checks` selector whose steps have no checks. For compatibility with earlier versions, a selector that uses
+ * only the tags `scenario` and `name` is accepted.
+ */
 function noCheckError(metric: string, tags: Tags, { requests, where }: Selection): string | null {
   if (metric !== "checks" || requests.some(({ step }) => step.checks.length > 0)) return null;
   const isReleased = Object.keys(tags).every((tag) => tag === "scenario" || tag === "name");
   return isReleased ? null : `selects checks, but ${where} has none; add expect to its steps`;
 }
 
-/** Returns the name of a check without that of its step, as in `status is 200`. */
+/** Returns a check's name without the step name before it, for example `status is 200`. */
 function shortName(step: RequestStep, check: string): string {
   return check.slice(`${step.name}: `.length);
 }

@@ -9,16 +9,16 @@ import { present } from "../syntax/schema-kit.ts";
 import { stringsIn } from "../syntax/template.ts";
 import type { KnownVariables } from "./variables.ts";
 
-/** One default: a header, a query parameter, or `auth`, whose `name` is "authorization". */
+/** One default header, query parameter or `auth` setting. For `auth`, `name` is "authorization". */
 interface Entry {
   readonly key: "headers" | "query" | "auth";
   readonly name: string;
   readonly value: unknown;
   readonly path: Path;
   readonly templates: readonly string[];
-  /** Identifies the last list of steps that used this default, so that it is checked only once per list. */
+  /** Identifies the last flow that used this default, so that the default's variables are checked only once per flow. */
   usedIn: KnownVariables["read"] | null;
-  /** Set if a step skipped this default because it needs an undefined variable. Holds the variables known there. */
+  /** Set if a step skipped this default because of an undefined variable. It holds the variables of that step's flow. */
   skippedIn: KnownVariables | null;
 }
 

@@ -4,8 +4,8 @@
 class Numbering {
   readonly #taken: Set<string>;
   /**
-   * The next number to try for each wanted name. This keeps naming linear when YAML aliases repeat a flow in many
-   * scenarios, which happens before the number of requests is checked.
+   * The next number to try for each wanted name. Without it, naming would take quadratic time if YAML aliases repeat a
+   * flow in many scenarios. The number of requests has not been checked at this point.
    */
   readonly #nextNumbers = new Map<string, number>();
 
@@ -29,7 +29,7 @@ export class StepNames {
   readonly #unmasked: Numbering;
   /** Maps the unmasked form of each default name to the masked name that results use. */
   readonly #names = new Map<string, string>();
-  /** Maps each default name to its masked and unmasked form without a number. */
+  /** Maps each default name to its masked and unmasked forms, without a suffix such as ` #2`. */
   readonly #stems = new Map<string, readonly string[]>();
 
   /** `explicit` holds the names that the user gave to steps. Default names never collide with them. */

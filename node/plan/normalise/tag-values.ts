@@ -1,4 +1,4 @@
-// Decides whether the template of a tag can ever give a certain value.
+// Decides whether a tag's template can ever produce a given value.
 
 import { LIMITS } from "../defaults.ts";
 import { valid } from "../syntax/read-result.ts";

@@ -28,7 +28,8 @@ export function chooseTarget(values: Values, { target, defaultTarget }: TargetOp
   const hasOwn = Object.hasOwn(values, "target");
   if (target === undefined) {
     if (defaultTarget === undefined) return kept;
-    // A query in --target-url is only a warning, because the agent's POST /tests route uses that URL too.
+    // A query string in --target-url is dropped with a warning. It is not an error, because the agent's POST /tests
+    // route uses the same URL.
     const base = defaultTarget.replace(/[?#].*/s, "");
     const dropped =
       base === defaultTarget ? [] : about("is taken from --target-url without its query; put that in the steps");

@@ -32,7 +32,7 @@ export class KnownVariables {
   readonly #loops: ReadonlySet<string>[] = [];
   readonly #isTimestampBuiltIn: boolean;
 
-  /** `inherited` are the variables of setup, and `all` are those that any step of this flow defines. */
+  /** `inherited` lists the variables that setup defines. `all` lists the variables that any step of this flow defines. */
   constructor(context: VariableContext, inherited: readonly string[], all: readonly string[]) {
     this.#context = context;
     this.#known = new Set([...Object.keys(BUILTINS), ...(context.fields ?? []), ...inherited]);
@@ -75,7 +75,7 @@ export class KnownVariables {
     return results;
   }
 
-  /** Reads a loop. `own` names its element and index variables, and `later` the variables that its steps define. */
+  /** Reads a loop. `own` lists the loop's element and index variables. `later` lists the variables that its steps set. */
   inLoop<R>(own: readonly string[], later: readonly string[], read: () => R): R {
     const added = own.filter((name) => !this.#known.has(name));
     for (const name of added) this.#known.add(name);
@@ -92,7 +92,10 @@ export class KnownVariables {
     return !parts.ok || referencesIn(parts.value).every(({ kind, name }) => kind !== "variable" || this.#has(name));
   }
 
-  /** Checks templates. Only those sent to the target (`isSent`) may use secrets, as the rest can end up in results. */
+  /**
+   * Checks templates. A template may use secrets only if it is sent to the target (`isSent`), because other templates
+   * can end up in the results.
+   */
   checkTemplates(templates: Iterable<readonly [Path, string]>, isSent: boolean): void {
     for (const [path, text] of templates) {
       const parts = text.includes("{{") ? parseTemplate(text) : null;

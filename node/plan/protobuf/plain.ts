@@ -35,7 +35,10 @@ const SMALL = /^(?:0|[1-9]\d{0,8})$/;
 const MAX_DEPTH = 20;
 const ZEROS = { string: "", bool: false, signed: 0, unsigned: 0, long: "0" } as const;
 
-/** Describes a type for the fast converter. Returns null if it has a map, bytes, float, default or well-known type. */
+/**
+ * Describes a type for the fast converter. Returns null if the type has a field that this converter cannot handle: a
+ * map, bytes, a float, a custom default or one of Google's well-known types.
+ */
 export function plainTypeOf(type: Type, known = new Map<Type, PlainType>()): PlainType | null {
   if (known.has(type)) return known.get(type)!;
   if (type.fullName.startsWith(".google.protobuf.")) return null;

@@ -59,7 +59,7 @@ export function textSource(path: string, text: string): Source {
   return { path, identity: `built-in:${path}`, read: () => text };
 }
 
-/** Parses files that import nothing but built-in ones. */
+/** Parses files that import only built-in files. */
 export function parseBuiltIn(files: readonly Source[]): Root {
   return parseSources(files, { find: () => null, missing: (name) => new Error(name), attempt: (_, act) => act() });
 }

@@ -18,7 +18,10 @@ type Message = Record<string, unknown>;
 type ScalarReader = Record<string, () => unknown>;
 type ScalarWriter = Record<string, (value: unknown) => Writer>;
 
-/** How to encode one value: as the type `message`, or, if that is null, with the reader or writer method `scalar`. */
+/**
+ * Says how to encode one value. A nested message has its type in `message`. For any other value, `message` is null and
+ * `scalar` names the method of the reader or writer to call.
+ */
 interface Slot {
   readonly id: number;
   readonly wireType: number;
@@ -118,7 +121,10 @@ function writeValue({ id, wireType, scalar, message }: Slot, value: unknown, wri
   return writeMessage(message, value as Message, writer.fork()).ldelim();
 }
 
-/** Reads up to `end`, or to the end tag of `group`. If a message field occurs twice, `into` is the earlier value. */
+/**
+ * Reads a message up to `end`, or up to the end tag of `group`. If the same message field occurred earlier, `into` is
+ * the earlier value, and the two are merged.
+ */
 function readMessage(type: Type, reader: Reader, end: number, depth: number, into: unknown, group = 0): Message {
   if (depth > MAX_DEPTH) throw new Error("max depth exceeded");
   const message = (into ?? new type.ctor()) as Message;

@@ -5,7 +5,7 @@ import type { RequestStep } from "../types.ts";
 import { checksOf, type ExpectOptions } from "./checks.ts";
 import type { PlacedTemplate, Written } from "./protocol.ts";
 
-/** Converts the `json` and `body` keys of `tests`, written as under `expect`, into the checks that a message must pass. */
+/** Converts the `json` and `body` keys of `tests` into checks on a message. They have the same syntax as in `expect`. */
 export function awaitedOf(name: string, tests: unknown): Pick<RequestStep, "awaited"> {
   const { json, body } = (isMap(tests) ? tests : {}) as ExpectOptions;
   const awaited = checksOf(name, { ...(json && { json }), ...(body && { body }) });

@@ -17,7 +17,7 @@ export interface Broker extends Omit<BrokerSyntax, "covers"> {
   readonly scenarioSchema: Schema;
   /** Pairs each value of the step's `ack` with whether the step then waits for the broker. The first is the default. */
   readonly acks: readonly (readonly [level: string, awaitsReply: boolean])[];
-  /** These levels of `ack` wait for a reply that checks and captures can read. */
+  /** The values of `ack` with which the step gets a reply that checks and captures can read. */
   readonly replyAcks?: readonly string[];
   /** Returns why a topic is invalid, or null. Each variable in `topic` has been replaced by `VARIABLE`. */
   flawOf(topic: string, subscribes: boolean): string | null;

@@ -130,7 +130,10 @@ function contentTypeCheck(type: string): Check {
   return { name: `content type is ${type}`, kind: "match", source, matcher, expected: `is ${type}` };
 }
 
-/** Builds a check. `field` is the header or JSON member checked. If it is a credential, the expected value is masked. */
+/**
+ * Builds a check. `field` names the header or JSON member that is checked. If the name suggests a credential, the
+ * expected value is masked.
+ */
 function match(subject: string, source: Source, written: Expected, field = ""): Check {
   const { strict, ...matcher }: Tests = isMap(written) ? written : { eq: written as Scalar | null };
   const expected = shortened(wording(matcher, field), MAX_WORDING);
@@ -177,7 +180,7 @@ function wording(matcher: Matcher, field: string): string {
   return words.join(" and ");
 }
 
-/** Masks an expected value if the header or JSON member that has it is named like a credential. */
+/** Masks an expected value if `field`, the name of a header or JSON member, suggests a credential. */
 function maskedAt(field: string, value: Scalar | null): Scalar | null {
   if (typeof value === "string") return maskValue(field, value);
   return typeof value === "number" && isCredentialName(field) ? MASK : value;

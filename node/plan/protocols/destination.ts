@@ -1,4 +1,5 @@
-// Finds the target of a step without a URL: the target that `to` names, or else the first with a matching scheme.
+// Finds the target of a step without a URL. The step's `to` names it, or else the first target with a matching scheme
+// is used.
 
 import type { Path } from "../syntax/diagnostics.ts";
 import { valid } from "../syntax/read-result.ts";

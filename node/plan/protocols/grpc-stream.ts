@@ -34,7 +34,7 @@ export const MESSAGE_COUNT = choice(
   (input) => (isMap(input) ? BOUNDS : COUNT),
 );
 
-/** These keys of a step are as the user wrote them, after schema validation. */
+/** The stream-related keys of a step as the user wrote them, after schema validation. */
 export type StreamOptions = {
   readonly messages?: readonly unknown[];
   readonly stream?: {

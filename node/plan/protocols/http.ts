@@ -170,7 +170,7 @@ function methodOf(step: Written): string {
   return METHODS.includes(method.toLowerCase() as "get") ? method.toUpperCase() : method;
 }
 
-/** Returns the keys with which a step names its method and its URL. */
+/** Returns a step's keys for a method and a URL: `{ get: url }` for a common method, and otherwise `{ method, url }`. */
 export function requestKeysOf(method: string, url: string): Written {
   const key = method.toLowerCase();
   return METHODS.includes(key as "get") ? { [key]: url } : { method, url };

@@ -21,7 +21,7 @@ function bytesOf({ file, hex, base64 }: Written): Bytes {
 function partOf(name: string, written: unknown): Part {
   if (!isMap(written)) return { name, content: String(written) };
   const { value, file } = written;
-  // Servers tell an upload from a text field by its file name, so bytes always get one.
+  // A binary part always gets a file name, because servers use the name to tell an upload from a text field.
   const fallback = value !== undefined ? undefined : typeof file === "string" ? file.split(/[/\\]/).at(-1) : name;
   const filename = (written["filename"] as string | undefined) ?? fallback;
   const type =

@@ -74,7 +74,7 @@ export interface BrokerSyntax {
   groupOf(values: Readonly<Record<string, string>>): string | null;
 }
 
-/** What a command such as `run mqtt://…` asks for. Texts are templates. */
+/** The parsed URL and flags of a command such as `run mqtt://…`. The strings are templates. */
 export interface UrlRequest {
   readonly url: URL;
   /** The decoded path without its first slash. */

@@ -16,7 +16,7 @@ const require = createRequire(import.meta.url);
 /** The facts about a protocol that every plan needs. `load` imports the rest when a plan first uses the protocol. */
 interface Row {
   readonly keys: readonly string[];
-  /** Maps the schemes to their default ports. */
+  /** Maps each URL scheme to its default port. */
   readonly schemes: Readonly<Record<string, number | null>>;
   /** The description of the protocol's settings in a scenario, such as `mqtt: {…}`, if the protocol has any. */
   readonly settings?: string;
@@ -114,7 +114,7 @@ export function definitionOf(step: Written): ProtocolDefinition | null {
   return Object.hasOwn(step, "publish") ? brokerSteps().publish : brokerSteps().subscribe;
 }
 
-/** Returns the first protocol that has a scheme, such as `mqtt:`. */
+/** Returns the first protocol that uses `scheme`, such as `mqtt:`. */
 export function protocolOfScheme(scheme: string): Protocol | undefined {
   return NAMES.find((name) => Object.hasOwn(ROWS[name].schemes, scheme));
 }

@@ -79,7 +79,7 @@ const CONNECTION = struct(
   (input) => ("username" in input && !("password" in input) ? ["has a username but no password"] : []),
 );
 
-/** Builds a scenario from a Redis URL. Its path is a channel or key. The query sets `command` or connection settings. */
+/** Builds a scenario from a Redis URL. The path names a channel or key. The query sets `command` and other settings. */
 function scenarioOfUrl({ url, topic, username, password, ack, payload, subscribes }: UrlRequest): Written {
   if (subscribes) throw usageError("--subscribers does not apply to Redis", "Leave it out.");
   if (ack !== undefined)
@@ -113,7 +113,7 @@ export const REDIS: ProtocolDefinition<MessageStep<"redis">> = {
   schema: COMMAND,
   defaultName(step) {
     const [name = "", first = ""] = wordsOf(step["redis"]);
-    // Leave the argument out of the step's name for AUTH, where it may be a password, and EVAL, where it is a script.
+    // The name omits the argument of AUTH, which may be a password, and the argument of EVAL, which is a script.
     return [/^(?:AUTH|EVAL(?:_RO)?)$/i.test(name) ? name.toUpperCase() : `${name.toUpperCase()} ${first}`.trim()];
   },
   templates: (step) => templatesAt(step, ["redis", "value"]),

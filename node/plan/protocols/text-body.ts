@@ -4,7 +4,7 @@ import { charsetOf, encodingOf } from "../syntax/charset.ts";
 import type { RequestStep } from "../types.ts";
 import type { Written } from "./protocol.ts";
 
-/** Returns the character set other than UTF-8 that a step with a text body declares. */
+/** Returns the charset that a step declares for its text body, or null if it declares none or UTF-8. */
 export function declaredCharsetOf({ protocol, headers, body }: RequestStep): string | null {
   if (protocol !== "http" || body === null) return null;
   const [, type] = Object.entries(headers).find(([name]) => name.toLowerCase() === "content-type") ?? [];

@@ -51,7 +51,7 @@ export class RateCurve {
     this.total = Math.max(0, Math.ceil(before - ROUNDING));
     this.#random = poisson === undefined ? null : new PoissonPositions(poisson);
     if (this.#random === null) return;
-    // Poisson arrivals are randomised in blocks. A scaled curve may end inside a block, so recount the total.
+    // Poisson arrivals are randomised in blocks, and a scaled curve may end inside a block. So recount the total.
     while (this.total > 0 && this.#random.of(this.total - 1) >= before) this.total--;
     while (this.#random.of(this.total) < before - ROUNDING) this.total++;
   }

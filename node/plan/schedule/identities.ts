@@ -1,4 +1,4 @@
-// Finds the variables in a plan's broker logins, so that each identity is unique in the run and stays with its VU.
+// Finds the variables in a plan's broker logins, so that each VU can get a unique login and keep it.
 
 import { requestsIn } from "../steps.ts";
 import { identityTemplates } from "../syntax/identity.ts";

@@ -1,6 +1,5 @@
-// Queues the arrivals (due iterations) that a load thread, their owner, was too late to start, and decides when each
-// may be made up, that is, started late. The simulator uses it too. docs/internals/decisions/0003-late-arrivals.md
-// explains the rate bound.
+// Queues the arrivals (due iterations) that a load thread could not start on time, and decides when each may start.
+// The simulator uses this code too. docs/internals/decisions/0003-late-arrivals.md explains the rate bound.
 
 import type { ArrivalRateExecutor } from "../types.ts";
 import { curveOf, RateCurve } from "./curve.ts";
@@ -10,20 +9,20 @@ import { type Arrival, OwnArrivals, type Segment, stripeAt } from "./schedule.ts
 import { CIRCLE } from "./stripe.ts";
 
 /**
- * The default of `lateLimit`. An arrival up to this late starts at once, so no second exceeds 1 + 50/1000 = 1.05 times
- * the rate. A higher value would break that guarantee.
+ * The default of `lateLimit`. An arrival that is at most this late starts at once, so no second exceeds 1 + 50/1000 =
+ * 1.05 times the rate. A higher value would break that guarantee.
  */
 export const LATE_LIMIT_MS = 50;
 /**
- * After a stall longer than `lateLimit`, the overdue arrivals get a limit that is lower by this margin, because they
- * start together and must open new connections. A margin of 0 would let the target see over 1.05 times the rate.
+ * After a stall longer than `lateLimit`, the limit is lowered by this margin, because the overdue arrivals all start
+ * together and must open new connections. A margin of 0 would let the target see over 1.05 times the rate.
  */
 const STALL_MARGIN_MS = 25;
-/** Late arrivals start at up to 4 % of the rate. Of the allowed 5 % excess, the rest is for timers and the network. */
+/** Late arrivals add up to 4 % to the rate. The allowed excess is 5 %, which leaves 1 % for timer and network jitter. */
 const MAKE_UP_FRACTION = 0.04;
 /** Delays up to this long are normal timer error. Counting them as stalls would slow the starting of late arrivals. */
 const TIMER_ERROR_MS = 2;
-/** A slot (a time to start a late arrival) is skipped if missed by more than this, to avoid a burst after a stall. */
+/** Late arrivals start at fixed times (slots). A slot missed by more than this is skipped, to avoid a burst. */
 const MAX_SLOT_DELAY_MS = 20;
 /**
  * The backlog holds this many seconds of arrivals, between `MIN_BACKLOG` and `MAX_BACKLOG`. Catching up on one second
@@ -37,7 +36,7 @@ const MAX_BACKLOG = 200_000;
  * would make many arrivals slightly late, and a higher value would make a few arrivals very late.
  */
 const EXCHANGE_AFTER_MS = 1000;
-/** The longest delay is recorded for each period of `PERIOD_MS`, and `PERIODS` of them cover at least a second. */
+/** The longest delay is recorded per `PERIOD_MS`. The last `PERIODS` periods always cover at least one second. */
 const PERIOD_MS = 250;
 const PERIODS = 1000 / PERIOD_MS + 1;
 /** Below this rate, the allowed excess of 5 % over the planned rate is less than one arrival per second. */
@@ -72,7 +71,7 @@ export class LateBacklog {
   #first = 0;
   /** The slots: the instants at which this thread may start a late arrival. Computed when first needed. */
   #slots: OwnArrivals | null = null;
-  /** Each slot (a time to start a late arrival) adds 1, or less after recent delays. Starting an arrival costs 1. */
+  /** Starting a late arrival costs 1 credit. Each start slot that passes adds 1, or less after recent delays. */
   #credit = 0;
   /** Arrivals due before this time were held up by a stall longer than `#limitMs`, so they count as late. */
   #stalledUntilMs = Number.NEGATIVE_INFINITY;
@@ -179,7 +178,7 @@ export class LateBacklog {
     return nowMs >= this.deadlineMs || (nowMs >= this.#schedule.endMs && this.#slotsFrom(nowMs).peek() === null);
   }
 
-  /** Returns true if the oldest late arrival may start now, and uses up a slot. Call only while allowed to send load. */
+  /** Returns true if the oldest late arrival may start now. This uses up a start slot, so call it only if able to send. */
   claimSlot(nowMs: number): boolean {
     if (this.size === 0) return false;
     if (this.#fitsAtOnce(nowMs)) return true;
@@ -227,8 +226,9 @@ export class LateBacklog {
   }
 
   /**
-   * Returns true if the oldest arrival may start without waiting for a slot, of which low rates have very few. A second
-   * may have 1.05 times the rate, rounded up, so at one arrival per second an arrival may start a whole second late.
+   * Returns true if the oldest arrival may start at once, without waiting for a start slot. Slots are rare at low
+   * rates. But a second may have 1.05 times the rate, rounded up, so at a rate of 1/s an arrival may be a whole second
+   * late.
    */
   #fitsAtOnce(nowMs: number): boolean {
     const { atMs, wasExchanged } = this.oldest!;

@@ -6,7 +6,7 @@
 import type { Plan } from "../types.ts";
 import { MAX_SCRIPT_NUMBER, type Pool, poolsOf, type Range } from "./pools.ts";
 
-/** Arrival `k` of a scenario has missed its time, and has been neither started nor dropped. */
+/** A late arrival. Arrival number `k` of the scenario is overdue, and has been neither started nor dropped. */
 export interface LateArrival {
   readonly scenario: number;
   readonly k: number;

@@ -6,7 +6,7 @@
  */
 export const LEASE_RENEWAL_MS = 1000;
 
-/** The time until which an agent may send load, and the latest gap in which it could not. All times use one clock. */
+/** The time until which an agent may send load, and the latest gap in that permission. All times use the same clock. */
 export interface Lease {
   readonly untilMs: number;
   /** The number of times the lease was renewed after it had lapsed. If it is 0, there has been no gap. */
@@ -27,14 +27,14 @@ export const UNBOUNDED: Lease = {
   shareKeptSinceMs: Number.POSITIVE_INFINITY,
 };
 
-/** Returns the time from which this agent's part of the load was certainly its own again, after its lease lapsed. */
+/** Returns the time after a lease lapse from which no other agent can have held this agent's part of the load. */
 export function ownedAgainFromMs({ renewedAtMs, shareKeptSinceMs }: Lease): number {
   return Math.min(renewedAtMs, shareKeptSinceMs);
 }
 
 /**
- * If the lease lapses for at most this long, the arrivals missed meanwhile start late, unless another agent took them.
- * A higher value would overflow the queue of late arrivals, since a stall can last a second longer than the lapse.
+ * The longest lease lapse whose missed arrivals are still started late, unless another agent has taken them. A higher
+ * value would overflow the queue of late arrivals, because a stall can last a second longer than the lapse.
  */
 const MAX_KEPT_GAP_MS = 1000;
 
@@ -48,7 +48,7 @@ export function skippedUntilMs(lease: Lease): number {
   return lease.renewedAtMs - lease.lapsedAtMs <= MAX_KEPT_GAP_MS ? ownedAgainFromMs(lease) : lease.renewedAtMs;
 }
 
-/** Returns true if no other agent can have had this agent's part of the load at `atMs`. Knows only the latest lapse. */
+/** Returns true if this agent certainly held its part of the load at `atMs`. Only the lease's latest lapse is known. */
 export function ownedShareAt(lease: Lease, atMs: number): boolean {
   return atMs <= lease.untilMs && (atMs <= lease.lapsedAtMs || atMs >= ownedAgainFromMs(lease));
 }

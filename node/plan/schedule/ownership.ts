@@ -36,7 +36,7 @@ export class Ownership {
     this.#segments = mergeSegments(this.#segments, segments);
   }
 
-  /** Records any new lapse of the agent's lease, and returns its expiry. Call it often: a lease knows only its last lapse. */
+  /** Records any new lapse of the lease, and returns its expiry. Call this often, as a lease keeps only its last lapse. */
   followLease(): number {
     const lease = this.#lease();
     const { generation, lapsedAtMs, untilMs } = lease;
@@ -54,7 +54,7 @@ export class Ownership {
     return this.followLease() < this.startMs ? NOTHING : this.periodAt(this.startMs).stripe;
   }
 
-  /** Returns each stripe (part of the load) that the thread owned from `fromMs` until just before `toMs`, both past. */
+  /** Returns the stripes (parts of the load) that the thread owned in the past interval [`fromMs`, `toMs`). */
   stripesBetween(fromMs: number, toMs: number): Stripe[] {
     this.followLease();
     // An agent that joined late may not know how the load was divided as early as `fromMs`.
@@ -68,7 +68,7 @@ export class Ownership {
     return stripes;
   }
 
-  /** Returns the thread's part of the load at `atMs`, and when it may next change. Call `followLease` after `atMs` first. */
+  /** Returns the thread's part of the load at the past time `atMs`, and its next change. Call `followLease` first. */
   periodAt(atMs: number): { readonly stripe: Stripe; readonly untilMs: number } {
     let untilMs = this.#segments.find(({ fromMs }) => fromMs > atMs)?.fromMs ?? Number.POSITIVE_INFINITY;
     for (const { fromMs, toMs } of this.#gaps) {

@@ -3,7 +3,7 @@
 
 import type { ArrivalRateExecutor } from "../types.ts";
 
-/** Arrivals are randomised in blocks of this size, so the count is exact after each. Larger blocks would sort slower. */
+/** Arrivals are randomised in blocks of this size. The count is exact after each block. Larger blocks sort slower. */
 const BLOCK = 1024;
 
 export class PoissonPositions {

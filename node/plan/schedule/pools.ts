@@ -12,7 +12,7 @@ import { hasVuTime } from "./vu-time.ts";
 
 /** The upper bound of a script's iteration numbers. It exceeds the iterations that any plan may have. */
 export const MAX_SCRIPT_NUMBER = 2 ** 40;
-/** A `unique` data table with at most this many rows is divided up at once. A reserve would be handed out too slowly. */
+/** A `unique` table of up to this many rows is divided fully at the start. Handing out rows later would be too slow. */
 const MAX_ROWS_WITHOUT_RESERVE = 100;
 
 export interface Pool {
@@ -31,7 +31,7 @@ export interface Pool {
   readonly hasVuRows?: boolean;
 }
 
-/** One VU's r-th numbers (its rounds) in a pool, for from <= r < to. `pool` is an index into `poolsOf`. */
+/** A slice of one VU's numbers in a pool, from its `from`-th to before its `to`-th. `pool` indexes `poolsOf`. */
 export interface Range {
   readonly pool: number;
   readonly vu: number;
@@ -39,14 +39,14 @@ export interface Range {
   readonly to: number;
 }
 
-/** An instruction from the swarm logic (core/) to the load engine to move `Range`s. Its fields apply once, in order. */
+/** An instruction from core/ to the load engine to move `Range`s. The engine applies each field once, top to bottom. */
 export interface Order {
   readonly sequence: number;
   /** The load engine gives back all unused numbers of these VUs. */
   readonly release: readonly Pick<Range, "pool" | "vu">[];
   /** For each range, the load engine gives back the VU's next `to - from` numbers, and keeps the rest. */
   readonly lend?: readonly Range[];
-  /** For each pool, no VU may use its r-th number if r is at or above this limit. Infinity means no limit. */
+  /** For each pool, a VU may use only its first `limit` numbers. Infinity means no limit. */
   readonly limits: readonly number[];
   readonly add: readonly Range[];
 }
@@ -75,7 +75,7 @@ export interface RangeReport {
   /** The `sequence` of the last `Order` that was applied. */
   readonly applied: number;
   readonly held: readonly Range[];
-  /** Empty ranges for the VUs that have used up their own shared iterations and now take those of the agent's other VUs. */
+  /** Lists, as empty ranges, the VUs that have used up their shared iterations and now take those of other local VUs. */
   readonly usedUp?: readonly Range[];
   /** The ranges that the load engine gives back. Each is reported once, and the engine then forgets it. */
   readonly released: readonly Range[];

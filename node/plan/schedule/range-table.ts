@@ -14,7 +14,7 @@ export const LIMITED = -2;
 /** A sentinel. In `#next` it means that the VU is not on this agent, and in `#limit` it means no limit. */
 const CLOSED = 2n ** 62n;
 
-/** Indexes into `#words`. `VERSION` counts changes to the ranges. From `DEALT` on, each thread has a flag for `deal`. */
+/** Indexes into `#words`. `VERSION` counts range changes. Word `DEALT + thread` is 1 once that thread called `deal`. */
 const VERSION = 0;
 const CURSOR = 1;
 const IS_LIMITED = 2;
@@ -75,7 +75,7 @@ export class RangeTable {
     Atomics.store(this.#words, IS_IN_SWARM, Number(isInSwarm));
   }
 
-  /** Stops each VU from taking its `round`-th number or later ones. A thread that is taking one now may still get it. */
+  /** Limits each VU to its first `round` numbers. A thread that is taking a number right now may still exceed the limit. */
   setLimit(round: number): void {
     const limit = round === Number.POSITIVE_INFINITY ? CLOSED : BigInt(round);
     if (Atomics.exchange(this.#limit, 0, limit) !== limit) Atomics.store(this.#words, IS_LIMITED, 0);
@@ -105,7 +105,7 @@ export class RangeTable {
     return true;
   }
 
-  /** Removes a VU's next `count` numbers and returns their range. Returns null unless more than `count` would remain. */
+  /** Removes a VU's next `count` numbers and returns their range. Returns null if `count` or fewer would remain. */
   lend(vu: number, count: number): Pick<Range, "from" | "to"> | null {
     if (this.left(vu) <= 2 * count) return null;
     const from = Number(Atomics.add(this.#next, vu, BigInt(count)));

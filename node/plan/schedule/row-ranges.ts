@@ -16,8 +16,8 @@ export interface RowRange {
 }
 
 /**
- * Spare rows are divided by weight. A scenario with an unknown number of iterations has about this weight. A scenario
- * that needs spare rows only if it is scaled or its VUs move has the weight 1.
+ * Spare rows are divided by weight. This is the average weight of a scenario with an unknown number of iterations. A
+ * scenario that needs spare rows only if it is scaled or its VUs move has the weight 1.
  */
 const OPEN_ENDED_WEIGHT = 4;
 

@@ -32,7 +32,7 @@ export class RunRanges {
     this.#applied = applied;
   }
 
-  /** Applies new orders. Returns true if they must be confirmed with a report, which merely raising a limit need not. */
+  /** Applies new orders. Returns true if a report must confirm them. An order that only raises a limit needs no report. */
   apply(ranges: RangeOrders): boolean {
     for (const table of this.tables) table.follow(ranges);
     let isAwaited = false;

@@ -9,11 +9,11 @@ import { plannedVus } from "./vu-ids.ts";
 export interface Factor {
   readonly fromMs: number;
   readonly factor: number;
-  /** If set, the scenarios that it names change their VUs as it says, and ignore their stages and `factor`. */
+  /** If set, the scenarios that the ramp lists follow the ramp, and ignore their stages and `factor`. */
   readonly ramp?: Ramp;
 }
 
-/** Each scenario ramps from its VU count in `from` to that in `to`, and stays there. `spawnRate` is for all together. */
+/** Scenario i ramps from `from[i]` to `to[i]` VUs and stays there. All scenarios share the one `spawnRate`. */
 export interface Ramp {
   readonly scenarios: readonly string[];
   readonly from: readonly number[];
@@ -22,7 +22,7 @@ export interface Ramp {
   readonly spawnRate: number;
 }
 
-/** The maximum number of scenarios in a `Ramp`. It keeps small the messages that list all of a run's scaling steps. */
+/** The most scenarios in a `Ramp`. This limits the size of the messages that list all of a run's scaling steps. */
 export const MAX_RAMPED_SCENARIOS = 100;
 
 /**
@@ -134,7 +134,7 @@ export function rampTo(
   return whyNotScaled(plan, factor) ?? { scenarios: running.map(({ name }) => name), to, factor };
 }
 
-/** Returns true if no ramp has more VUs than the highest factor allows, so that the limits on factors bound ramps too. */
+/** Returns true if no ramp has more VUs than the run's highest factor allows. The limit on factors then covers ramps. */
 export function areRampsBounded({ scenarios }: Plan, factors: readonly Factor[]): boolean {
   const highest = Math.max(1, ...factors.map(({ factor }) => factor));
   const limits = new Map(scenarios.map(({ name, executor }) => [name, Math.ceil(highest * plannedVus(executor)) + 1]));

@@ -42,7 +42,7 @@ export function stripeAt(segments: readonly Segment[], nowMs: number): Stripe {
   return stripe;
 }
 
-/** Merges an update into the known segments. An update omits old segments, so those before its first one are kept. */
+/** Merges an update into the known segments. Known segments that are older than the update's first segment are kept. */
 export function mergeSegments(known: readonly Segment[], update: readonly Segment[]): Segment[] {
   const firstMs = update[0]?.fromMs ?? Number.POSITIVE_INFINITY;
   return [...known.filter(({ fromMs }) => fromMs < firstMs), ...update];
@@ -85,8 +85,8 @@ export interface Arrival {
 }
 
 /**
- * Yields the arrivals of one load thread or agent in order. The segment that applies at an arrival's own time decides
- * who owns it. So owners whose segments agree never duplicate or miss an arrival, wherever a boundary falls.
+ * Yields the arrivals that one load thread or agent owns, in order. The owner of an arrival is decided by the segment
+ * that applies when the arrival is due. So if all agents agree on the segments, no arrival is duplicated or missed.
  */
 export class OwnArrivals {
   #curve: RateCurve;

@@ -16,7 +16,7 @@ export const CIRCLE = 2 ** 32;
 export interface Stripe {
   readonly low: number;
   readonly width: number;
-  /** Set for a load thread's stripe: the stripe of the whole agent, which contains it. */
+  /** If this is a load thread's stripe, `within` is the whole agent's stripe, which contains it. */
   readonly within?: Stripe;
 }
 

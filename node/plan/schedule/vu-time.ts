@@ -12,7 +12,7 @@ export type VusExecutor = ConstantVusExecutor | RampingVusExecutor;
  * but slow down each summary. All agents must use the same value, or they would report VU time as lost.
  */
 const RAMP_STEPS_PER_INTERVAL = 20;
-/** When a user changes the VUs of a running test, the ramp's VU time is summed in this many steps on every agent. */
+/** If a user changes the VU count during a run, each agent sums the resulting ramp's VU time in this many steps. */
 const SPAWN_STEPS = 100;
 
 /** Returns true if the executor keeps a planned number of VUs busy for a planned time. */
@@ -40,7 +40,7 @@ export function vusAt(executor: VusExecutor, elapsedMs: number): number {
   return from;
 }
 
-/** Returns a VU count after scaling. A factor leaves at least one of the planned VUs, unless it is 0 (a pause). */
+/** Returns a VU count after scaling. At least one VU remains, unless the factor is 0 (a pause) or none was planned. */
 export function scaledVus(planned: number, factor: number): number {
   return planned === 0 || factor === 0 ? 0 : Math.max(1, Math.round(factor * planned));
 }
@@ -53,7 +53,7 @@ export function vusWith(executor: VusExecutor, factors: readonly Factor[], elaps
     : scaledVus(vusAt(executor, elapsedMs), step?.factor ?? 1);
 }
 
-/** Returns a scenario's swarm-wide VU count at a time since the run's start, or 0 unless it is a running VU executor. */
+/** Returns a scenario's swarm-wide VU count at `runElapsedMs`. It is 0 unless the scenario is running and VU-based. */
 export function vusNow(scenario: Scenario, factors: readonly Factor[], runElapsedMs: number): number {
   const { executor, startTimeMs } = scenario;
   const elapsedMs = runElapsedMs - startTimeMs;

@@ -4,7 +4,7 @@ import type { Plan } from "../types.ts";
 import { CIRCLE, cut, position, type Stripe } from "./stripe.ts";
 import { plannedVus } from "./vu-ids.ts";
 
-/** Above this many VUs, `alignedTo` is skipped, because being off by two or three VUs does not justify its sorting. */
+/** `alignedTo` is skipped above this many VUs, because an error of two or three VUs is not worth sorting them all. */
 const MAX_ALIGNED_VUS = 10_000;
 
 const known = new WeakMap<Plan, ReadonlyMap<string, Stripe>>();
@@ -16,7 +16,7 @@ export function stripesOfZones(plan: Plan): ReadonlyMap<string, Stripe> {
     const counts = new Set(
       scenarios.map(({ executor }) => ("curve" in executor ? (executor.connections ?? 0) : plannedVus(executor))),
     );
-    // The zones' boundaries apply to all scenarios, so fit them to whole VUs only if all have the same number of VUs.
+    // All scenarios share the zone boundaries, so align these to whole VUs only if the scenarios have equal VU counts.
     const stripes = counts.size === 1 ? alignedTo([...counts][0]!, proportional) : proportional;
     return new Map(stripes.map((stripe, i) => [zones[i]!.name, stripe]));
   });

@@ -83,7 +83,7 @@ export function checkTables(tables: Readonly<Record<string, DataTable>>, problem
 
 /** The variables that a canonical document mentions. */
 export interface VariableNames {
-  /** The templates and conditions use these names. */
+  /** The names that templates and conditions use. */
   readonly used: ReadonlySet<string>;
   /** The names that are defined without reading a table file: built-in variables, captures and inline tables' fields. */
   readonly defined: ReadonlySet<string>;
@@ -115,9 +115,9 @@ export function variableNames(document: string): VariableNames {
 }
 
 /**
- * Returns the document with its CSV references replaced by the given tables. The caller must parse the result again.
- * A column whose name is defined twice gets its table's name as a prefix. If a template uses the bare name, the column
- * keeps it, so that parsing reports the ambiguity.
+ * Returns the document with its CSV references replaced by the given tables. The caller must parse the result again. If
+ * a column's name is defined twice, it gets its table's name as a prefix. But if a template uses the plain name, the
+ * column is not renamed, so that parsing reports the ambiguity.
  */
 export function withTables(document: string, tables: Readonly<Record<string, DataTable>>): string {
   const plan = JSON.parse(document) as Record<string, unknown>;

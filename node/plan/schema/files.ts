@@ -1,4 +1,4 @@
-// Defines the schema of `files`, which names the content of every file that travels beside a plan.
+// Defines the schema of `files`, which lists the hash and size of every file that is sent along with a plan.
 
 import { LIMITS } from "../defaults.ts";
 import { dictionary, leaf, readInteger, readMatch, readText, struct } from "../syntax/schema-kit.ts";

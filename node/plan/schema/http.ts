@@ -7,7 +7,7 @@ import { DURATION_PATTERN, readPositiveDuration } from "../syntax/units.ts";
 
 /** The most pipelined requests per connection. A higher value would measure the target's queue, not the target. */
 const MAX_PIPELINING = 100;
-/** Limits HTTP/2 `streams`, since each frame searches the open streams. Servers allow 100 to 250 by default. */
+/** Limits HTTP/2 `streams`, because the open streams are searched for every frame. Servers default to 100 to 250. */
 const MAX_STREAMS = 1_000;
 /** Browsers follow at most this many redirects. */
 export const MAX_REDIRECTS = 20;

@@ -41,7 +41,7 @@ export interface MessageType {
    * @throws Error if the bytes are not a valid message of this type
    */
   decode(bytes: Uint8Array): string | null;
-  /** Returns the message as a script of k6 sees it, in which a nested message that is not set is null. */
+  /** Returns the message as a k6 script sees it. A nested message that is not set is null. */
   decodeValue(bytes: Uint8Array): unknown;
   /** Returns the JSON template of a message whose strings may contain `{{ variables }}`. */
   templateOf(message: unknown): string;
@@ -188,7 +188,7 @@ function sampleOf({ type, resolvedType }: Field, text: string): unknown {
   return type === "bytes" ? "" : 0;
 }
 
-/** Marks a variable for unquoting where ProtoJSON accepts no string: in place of a boolean or a nested message. */
+/** Marks a variable to be written without quotes if its field is a boolean or a message, where a string is invalid. */
 function unquoted({ type, resolvedType }: Field, text: string): unknown {
   const takesString = isMessage(resolvedType) ? WRITTEN_AS_STRING.test(resolvedType.fullName) : type !== "bool";
   return !takesString && isVariable(text) ? new Unquoted(text) : text;

@@ -19,7 +19,7 @@ export function select(root: Type, written: readonly Segment[]): Read<Selection>
   const path = [...written];
   const asWritten = good({ path, decoded: (expected: Scalar) => expected });
   let type = root;
-  // Google's well-known types have JSON forms of their own, which are not followed.
+  // Stop at Google's well-known types, because their JSON form does not match their fields.
   for (let at = 0; at < path.length && !type.fullName.startsWith(".google.protobuf."); at++) {
     const name = String(path[at]);
     const fields = type.fieldsArray;

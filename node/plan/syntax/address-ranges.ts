@@ -29,7 +29,7 @@ export function parseAddressRanges(text: string): AddressRange[] | null {
 
 function addressNumber(address: string): bigint {
   if (!address.includes(":")) return address.split(".").reduce((sum, part) => sum * 256n + BigInt(part), 0n);
-  // The URL parser writes an embedded IPv4 address in hexadecimal.
+  // Normalise with the URL parser, which converts an embedded IPv4 address to hexadecimal.
   const halves = new URL(`http://[${address}]`).hostname.slice(1, -1).split("::");
   const [head = [], tail = []] = halves.map((half) => (half === "" ? [] : half.split(":")));
   const groups = [...head, ...Array<string>(8 - head.length - tail.length).fill("0"), ...tail];

@@ -22,7 +22,7 @@ export function decoderOf(label: string): InstanceType<typeof TextDecoder> | nul
 /** Returns the name under which iconv-lite writes a character set, or null if it cannot. */
 export function encodingOf(label: string): string | null {
   const { encodingExists } = require("iconv-lite") as typeof import("iconv-lite");
-  // iconv-lite also accepts these names of Node's, but they are not character sets.
+  // iconv-lite also accepts these Node encodings, but they are not character sets.
   if (/^(?:base64|hex|binary)$/i.test(label)) return null;
   return [label, decoderOf(label)?.encoding].find((name) => name !== undefined && encodingExists(name)) ?? null;
 }

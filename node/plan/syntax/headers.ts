@@ -10,7 +10,7 @@ export const REFUSED_HEADERS: ReadonlySet<string> = new Set([
   "http2-settings",
 ]);
 
-/** The headers that the HTTP clients refuse. Two harmless ones are exempt, because recorded k6 scripts send them. */
+/** The headers that the HTTP clients refuse. Two harmless headers are allowed, because recorded k6 scripts send them. */
 export const UNSENDABLE_HEADERS: ReadonlySet<string> = REFUSED_HEADERS.difference(
   new Set(["proxy-connection", "keep-alive"]),
 );

@@ -3,7 +3,7 @@
 import { isMap } from "./is-map.ts";
 import { parseTemplate, referencesIn } from "./template.ts";
 
-/** Returns those of `tls.cert` and `tls.key` that use a variable, with the names of their variables. */
+/** Returns an entry for each of `tls.cert` and `tls.key` that uses variables, with the names of the variables. */
 export function identityTemplates(tls: unknown): { key: "cert" | "key"; text: string; variables: string[] }[] {
   return (["cert", "key"] as const).flatMap((key) => {
     const text = isMap(tls) ? tls[key] : undefined;

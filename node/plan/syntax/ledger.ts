@@ -22,7 +22,7 @@ export const E2E_ERROR = "message_e2e_error";
 export const LEDGER_SERIES = {
   /** A trend of the times of the successful publishes that subscribers can track. */
   published: "loadswarm.published_at",
-  /** These trends have the times at which subscribers began and ceased to listen. */
+  /** These two trends record the times at which subscribers started and stopped listening. */
   joined: "loadswarm.joined_at",
   left: "loadswarm.left_at",
   /** Counts the trackable (stamped) messages that a subscriber received for the first time. */

@@ -105,7 +105,7 @@ export function optional(schema: Schema): Schema {
   return v.optional(schema) as Schema;
 }
 
-/** Returns those of `keys` that the map contains. */
+/** Returns the entries of `keys` that the map contains. */
 export function present(input: Record<string, unknown>, keys: readonly string[]): string[] {
   return keys.filter((key) => Object.hasOwn(input, key));
 }

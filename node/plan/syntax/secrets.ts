@@ -31,17 +31,17 @@ export function isCredentialName(name: string): boolean {
 /** A name with one of these words, such as `ExpiredToken`, is an error code and not the name of a credential. */
 const FAILURE_WORD =
   /^(?:err|error|unable|cannot|no|not|bad|wrong|invalid|illegal|incorrect|malformed|missing|unknown|unsupported|expired|revoked|duplicate|failed)$/;
-/** Matches a word that may be a token: over 20 characters, or at least 6 with a digit, unlike a status or version. */
+/** Matches a word that looks like a token. It has over 20 characters, or at least 6 including a digit. */
 const LIKE_A_TOKEN = /\w{21}|(?=\w{0,20}\d)\w{6}/;
 
-/** Returns true if the value is a credential. A sentence after an error code, such as `ExpiredToken`, is not one. */
+/** Returns true if the value is a credential. A sentence under an error name such as `ExpiredToken` is not. */
 export function isCredential(name: string, value: string): boolean {
   if (!isCredentialName(name)) return false;
   const isSentence = /[a-z] [a-z]/i.test(value) && !LIKE_A_TOKEN.test(value);
   return !isSentence || !wordsOf(name).some((word) => FAILURE_WORD.test(word));
 }
 
-/** Matches a value that gives nothing away: it is empty, a flag, or made of variables. */
+/** Matches a value that reveals no secret: an empty string, a boolean, or only template variables. */
 const NO_SECRET = /^(?:true|false|(?:\{\{\s*\w[\w.-]*\s*\}\})*)$/;
 
 /** Returns `MASK` if the value is a credential. Otherwise returns the value with any credentials inside it masked. */

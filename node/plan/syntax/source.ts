@@ -351,7 +351,7 @@ class YamlReader {
   }
 }
 
-/** Returns true for values that are used as text: sent or expected headers, metadata, form fields, tags, table cells. */
+/** Returns true for the path of a value that is used as text: a header, metadata, a form field, a tag or a table cell. */
 function isSentAsText(path: Path): boolean {
   const [top, , part, , ...rest] = path;
   if (top === "data") return part === "rows";

@@ -16,7 +16,7 @@ export const BUILTINS = {
 
 export type Builtin = keyof typeof BUILTINS;
 
-/** The name of the built-in variable `timestamp`. So that older plans work, a column or capture of this name overrides it. */
+/** The built-in variable `timestamp`. A column or capture of this name overrides it, so that older plans still work. */
 export const TIMESTAMP = "timestamp";
 
 /** One `{{ … }}`. A single name is always a variable, even `true` or `env`. `text` is the expression's source. */

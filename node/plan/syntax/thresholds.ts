@@ -167,7 +167,7 @@ export function readExpression(text: string, metric: string, declared?: Declared
   const [, word, percentile, comparison, number] = match;
   if (percentile !== undefined && Number(percentile) > 100)
     return bad(`must have a percentile from 0 to 100, but is ${shown(text)}`);
-  // The target's CPU and memory also allow a trend's aggregations, because their latest value says little.
+  // Also allow trend aggregations for the target's CPU and memory, because their latest value is of little use.
   const known = OBSERVED_METRICS.has(metric) ? [...AGGREGATORS[type], ...AGGREGATORS.trend] : AGGREGATORS[type];
   if (!known.includes(word ?? "p(N)")) {
     return bad(`${metric} is a ${type}, which supports ${known.join(", ")}, but not ${word ?? `p(${percentile})`}`);

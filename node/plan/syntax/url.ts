@@ -4,7 +4,7 @@ import { type Read, bad, good, shown } from "./read-result.ts";
 import { didYouMean } from "./suggest.ts";
 import { type TemplatePart, mapLiterals } from "./template.ts";
 
-/** Maps each scheme, with its colon, to its default port. The port is null if a target must name its own. */
+/** Maps each scheme, with its colon, to its default port, or to null if the target must give a port. */
 export type Schemes = ReadonlyMap<string, number | null>;
 
 export const HTTP_SCHEMES: Schemes = new Map([

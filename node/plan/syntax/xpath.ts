@@ -1,4 +1,4 @@
-// Parses XPath 1.0 expressions. Only a plan that has one loads the library.
+// Parses XPath 1.0 expressions. The library is loaded only if a plan uses XPath.
 
 import { createRequire } from "node:module";
 import { type Read, bad, good } from "./read-result.ts";

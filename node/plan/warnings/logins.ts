@@ -1,4 +1,4 @@
-// Warns about logins at brokers that do not give each connection an identity of its own.
+// Warns if a plan's broker connections would not each get a login of their own.
 
 import { isInLogin } from "../schedule/identities.ts";
 import { plannedVus } from "../schedule/vu-ids.ts";

@@ -50,7 +50,7 @@ export function* bareDurations(document: Values, { own }: Format): Generator<Pro
   }
 }
 
-/** Matches the built-in variables that have a new value in every iteration. */
+/** Matches the built-in variables and functions that give a new value in every iteration. */
 const UNIQUE = /\{\{\s*(uuid|randomInt|iterationInTest|(?:uuid|random|timestamp)\(\))\s*\}\}/;
 
 export function* uniqueTags(document: Values): Generator<Problem> {
@@ -99,7 +99,7 @@ const STEP_LISTS: readonly unknown[] = [...PHASES, ...SCENARIO_FLOWS, ...NESTED_
 
 export function leftoverVariables({ env: _values, ...document }: Values): Problem[] {
   const warnings: Problem[] = [];
-  // The path is a stack that is copied only for a warning, because a plan can hold a million values.
+  // `path` is changed in place and copied only for a warning, because a plan can hold a million values.
   const path: (string | number)[] = [];
   const search = (text: string, atKey: boolean): void => {
     if (!text.includes("$")) return;
