@@ -76,7 +76,7 @@ const MAX_START_LEAD_MS = 10_000;
  * already running, so a few turns of the event loop are enough.
  */
 const SOLO_START_LEAD_MS = 20;
-/** Time for the load threads to receive `setup`'s result. A lower value would drop the first iteration on a busy host. */
+/** The load threads get this long to receive the result of `setup`. A lower value could drop the first iteration. */
 const LEAD_AFTER_SETUP_MS = 400;
 
 export type { RunView };
@@ -298,8 +298,8 @@ export class Agent {
     // Check the permit again: copying files and loading libraries took time, and the permit must outlast the run.
     const nowMs = this.#clock.nowMs();
     const hashOfKey = checkPublishRequest(request, this.#operators, nowMs, this.#startLeadMs);
-    // Each permit normally creates a separate run. But if the request has no idempotency key and the same plan is still
-    // running, return the existing run.
+    // Each permit (an operator's signature) normally creates a separate run. But if the request has no idempotency key
+    // and the same plan is still running, return the existing run.
     const isSame = ({ spec }: RunRecord) => key === null && permit !== null && spec.planHash === hash;
     const active = this.#shell.machine.runs.active(nowMs).find(isSame);
     if (active !== undefined) return { ok: true, run: active, created: false, warnings };
@@ -446,7 +446,8 @@ export class Agent {
         log: this.log,
         members: () => machine.memberShares().flatMap(({ member, state }) => (state === "alive" ? [member] : [])),
         record: (run) => machine.runs.get(run),
-        // The history only polls until the run has ended, so Infinity skips the per-step tables until then.
+        // The history needs only the final summary. Infinity leaves out the per-step tables while the run is still
+        // live.
         gather: (run) => this.#gather(run, Number.POSITIVE_INFINITY),
       });
       await this.#history.start();
@@ -550,7 +551,7 @@ export class Agent {
     return this.#shell.machine.hasQuorum();
   }
 
-  /** Counts the active runs of another swarm, which this agent cannot join or does not join while it has active runs. */
+  /** Counts the active runs of another swarm. This agent cannot join that swarm, or waits until one swarm is idle. */
   otherSwarmRuns(): number {
     return this.runs().filter(({ otherSwarm }) => otherSwarm).length;
   }
@@ -588,8 +589,8 @@ export class Agent {
   }
 
   /**
-   * Leaves the swarm gracefully: other agents take over the share, iterations in flight finish, and the results are
-   * replicated. An agent without peers closes immediately.
+   * Leaves the swarm gracefully: other agents take over this agent's load, running iterations finish, and the results
+   * are replicated. An agent without peers closes immediately.
    */
   async leave(): Promise<void> {
     await this.#history?.handOver();
@@ -644,7 +645,8 @@ export class Agent {
 
   /**
    * Stops the load and exits after a failed assertion, because sending the wrong load is worse than a restart. Ending
-   * the lease is not enough, since `onMinority: hold` ignores it. The other members take over as they do after a crash.
+   * the lease (the permission to send load) is not enough, because a plan with `onMinority: hold` ignores the lease.
+   * The other members take over as they do after a crash.
    */
   #broken(error: Error): void {
     this.log.error({ invariant: error.message }, "an assertion has failed, so this agent stops its load and exits");
@@ -720,7 +722,7 @@ export class Agent {
     for (const listener of this.#listeners) listener(event);
   }
 
-  /** Warns if the plan has more VUs than the members' load threads can hold, unless it still waits for `minAgents`. */
+  /** Warns if the plan has more VUs than the members can hold. Skips the check while `minAgents` is not yet reached. */
   #overVuLimit(plan: Plan): PlanDiagnostic[] {
     const members = this.members();
     if (members.length < plan.start.minAgents) return [];

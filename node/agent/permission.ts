@@ -18,7 +18,7 @@ export interface PublishRequest {
   readonly permit: string | null;
 }
 
-/** Derives an idempotency key from the plan, so that publishing the plan again returns the same run, even if ended. */
+/** Derives an idempotency key from the plan, so that publishing it again returns the same run, even a finished one. */
 export function keyAtStart(document: string): string {
   return `at start: ${document}`;
 }

@@ -32,11 +32,13 @@ export function checkPlanAtStart({ plan }: PlanAtStart): void {
 }
 
 /**
- * Publishes the plan once the swarm has `start.minAgents` members and this agent is the first member, so that 200
- * agents starting together do not send it 200 times. An agent that becomes first later, or restarts, finds the existing
+ * Publishes the plan once the swarm has `start.minAgents` members. Only the first member publishes, so that 200 agents
+ * starting together do not send the plan 200 times. An agent that becomes first later, or restarts, finds the existing
  * run. Resolves to the run's id, or to null if the swarm has forgotten that run or rejected the plan. A rejection is
- * logged. If there is no quorum, or if some members are too old for the plan, the agent logs that once and keeps
- * trying, because exiting would stall the upgrade that the plan is waiting for.
+ * logged.
+ *
+ * If there is no quorum, or if some members are too old for the plan, the agent logs that once and keeps trying,
+ * because exiting would stall the upgrade that the plan is waiting for.
  */
 export async function publishAtStart(
   agent: Pick<Agent, "member" | "members" | "publish" | "log">,

@@ -6,7 +6,7 @@ import { runStateAt } from "../core/runs/run-record.ts";
 import type { Logger } from "./log.ts";
 import type { SwarmClock } from "./runtime/clock.ts";
 
-/** The warning waits this long, as the lease (the right to send load) may lapse briefly, such as after a peer's crash. */
+/** The warning waits this long, because the permission to send load may lapse briefly, such as after a peer's crash. */
 const GRACE_MS = 1000;
 const NO_MAJORITY =
   "this agent cannot reach a majority of the swarm and sends no load until it can; a plan with `onMinority: hold` would continue";

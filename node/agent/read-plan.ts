@@ -10,7 +10,7 @@ import { type ParsedPlan, parseCanonical, parsePlan } from "../plan/parse.ts";
  */
 export type FromPlanThread = Extract<ParsedPlan, { ok: false }> | Omit<Extract<ParsedPlan, { ok: true }>, "plan">;
 
-/** Longer YAML is parsed in a worker thread. Text up to this length parses faster than a thread starts (100 ms). */
+/** YAML longer than this is parsed in a worker thread. Shorter text is parsed in less time than a thread start (100 ms). */
 const MAX_INLINE_CHARS = 16_384;
 
 /**

@@ -9,7 +9,7 @@ import { RequestError } from "../engine/base/outcome.ts";
 import { proxyAddressFor } from "../engine/base/proxy-choice.ts";
 import type { Plan } from "../plan/types.ts";
 
-/** The DNS timeout is short so that a silent name server cannot delay every start. Connections are checked anyway. */
+/** The timeout is short, so a silent name server cannot delay every run. Each connection is checked again later. */
 const LOOKUP_TIMEOUT_MS = 1000;
 
 const ADVICE =
@@ -17,7 +17,8 @@ const ADVICE =
   "(in Kubernetes, give that flag to `loadswarm up`, or set the chart's allowTargets)";
 
 /**
- * Returns an error for each refused host of the plan. A name that does not resolve is left to fail in the run.
+ * Returns an error for each refused host of the plan. A name that does not resolve is accepted here, and fails during
+ * the run.
  * @throws LoadswarmError TARGET_REFUSED if one of `origins`, a script's known targets, is refused
  */
 export async function refusedTargets(

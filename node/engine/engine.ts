@@ -135,8 +135,8 @@ export class LoadEngine {
   }
 
   /**
-   * Runs the setup or teardown of a plan. It needs no lease, and never rejects: a timeout, a crash and `signal` give a
-   * failed result. An abort is reported by the result alone, without `onAbort`.
+   * Runs the setup or teardown of a plan, even while the agent may not send load. Never rejects. A timeout, a crash or
+   * `cancel` gives a failed result. If the script aborts the test, the result says so and `onAbort` is not called.
    */
   runPhase(phase: Phase, run: string, plan: Plan, inputs: RunInputs, cancel?: AbortSignal): Promise<PhaseResult> {
     const job = { phase, run, plan, inputs: { ...inputs, hasSamples: this.#options.wantsSamples?.(plan) ?? false } };
@@ -183,7 +183,7 @@ export class LoadEngine {
     return { open: own.open + open, made: own.made + made, requests: own.requests + requests };
   }
 
-  /** Returns the memory that child processes use now, and the CPU time of all that this engine has started. */
+  /** Returns the memory that child processes use now, and the total CPU time of all child processes, even ended ones. */
   sandboxUsage(): Pick<Usage, "cpuSeconds" | "residentBytes"> {
     const usages = this.#processEngines().map((engine) => engine.usage());
     const sum = (key: keyof Usage): number => usages.reduce((total, usage) => total + usage[key], 0);

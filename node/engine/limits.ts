@@ -1,8 +1,8 @@
 // The limits of the load engine, each with the consequence of changing it.
 
 /**
- * A thread with overdue iterations wakes at least this often, to notice a stall of the machine even when nothing is
- * due. A higher value would make it catch up during seconds that other threads have already filled.
+ * A thread with overdue iterations wakes at least this often, so that it notices a stall of the machine even when
+ * nothing is due. With a higher value, the thread would catch up in seconds in which other threads already do so.
  */
 export const BACKLOG_TICK_MS = 5;
 
@@ -16,15 +16,15 @@ export const LAPSED_TICK_MS = 10;
 export const MAX_STARTS_PER_TURN = 64;
 
 /**
- * At most this many paused VUs resume in one turn of the event loop. Each delays reading the first response by about 10
- * µs. A lower value would make pauses on a busy thread last longer than planned.
+ * At most this many paused VUs resume in one turn of the event loop. Each resumed VU delays reading the first response
+ * by about 10 µs. A lower value would make pauses on a busy thread last longer than planned.
  */
 export const MAX_WAKE_UPS_PER_TURN = 16;
 
 /**
- * If an iteration ends while another is overdue by more than this, the overdue one starts without waiting for a timer,
- * which could take 2 ms. A higher value would add as much to the pacing error (measured at 20,000/s: p90 is 1.2 ms, and
- * 1.7 ms with timers alone). A lower value would cause many small batches, each with a fixed cost.
+ * If an iteration ends while another is overdue by more than this, the overdue iteration starts at once. Waiting for a
+ * timer could take 2 ms. A higher value would increase the pacing error (measured at 20,000/s: p90 is 1.2 ms, and 1.7
+ * ms with timers alone). A lower value would cause many small batches, each with a fixed cost.
  */
 export const OVERDUE_MS = 0.25;
 
@@ -91,8 +91,8 @@ export const MAX_TAG_VALUE_LENGTH = 256;
 
 /**
  * The most overflow series per thread, not counting failures. An overflow series sums series that exceed the normal
- * limit. Beyond this number a series keeps only the tags fixed by the plan, which bounds memory even if a test
- * generates tag names. Totals and verdicts are exact either way.
+ * limit. Beyond this number, a new series keeps only the tags that the plan fixes. That bounds memory even if a test
+ * generates tag names. Totals and verdicts stay exact.
  */
 export const MAX_FOLDED_SERIES = 20_000;
 

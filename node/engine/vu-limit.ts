@@ -40,7 +40,7 @@ interface Point {
   readonly vus: number;
 }
 
-/** Returns a scenario's VU count as a polyline. It is empty for arrival rates, whose VUs depend on the target. */
+/** Returns a scenario's VU count over time, as points joined by lines. Arrival-rate scenarios have no planned count. */
 function courseOf({ executor, startTimeMs }: Scenario): Point[] {
   if ("curve" in executor) return [];
   if (executor.kind === "ramping-vus") {

@@ -13,9 +13,7 @@ export interface BackoffLimits {
  */
 export const BACKOFF: BackoffLimits = { firstMs: 500, maxMs: 30_000 };
 
-/**
- * The jittered delay can be close to 0, so this minimum keeps an overloaded receiver from being retried immediately.
- */
+/** The shortest delay. A random delay can be close to 0, which would retry an overloaded receiver immediately. */
 const MIN_MS = 50;
 /** Retry-After is capped at this value, because a longer one is either a mistake or effectively a refusal. */
 const MAX_RETRY_AFTER_MS = 300_000;

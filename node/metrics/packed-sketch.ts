@@ -16,7 +16,7 @@ type Buckets = Pick<SketchData, "index" | "count">;
 let newer = { text: "", buckets: EMPTY_SKETCH as Buckets };
 let older = newer;
 
-/** The getters are own enumerable properties, so that copying, comparing and posting a packed sketch see plain lists. */
+/** The getters are own enumerable properties, so code that copies, compares or posts a packed sketch sees plain lists. */
 const INDEX: PropertyDescriptor = {
   enumerable: true,
   get(this: Packed) {

@@ -84,8 +84,8 @@ export interface Point {
   readonly strained: number;
   readonly bottleneck: number;
   /**
-   * `vuMs` is the time that the agent ran VUs of constant-vus and ramping-vus scenarios, in whole VU-milliseconds.
-   * `missedVuMs` is time that it could not run: no quorum, no capacity or a refused target. Each is absent if 0.
+   * `vuMs` is the time for which the agent ran VUs of constant-vus and ramping-vus scenarios, in whole VU-milliseconds.
+   * `missedVuMs` is the time lost to a missing quorum, a lack of capacity or a refused target. Each is absent if 0.
    */
   readonly vuMs?: number;
   readonly missedVuMs?: number;
@@ -169,7 +169,7 @@ export interface Snapshot {
 const ENDLESS_MS = 365 * 86_400_000;
 /** The interval width for runs without an end. At 10 s, the time series covers the first two and a half hours. */
 const ENDLESS_INTERVAL_MS = 10_000;
-/** The last interval index, which only endless runs reach. All later results go into it, and it is not displayed. */
+/** The index of the last interval, which only runs without an end reach. It collects all later results, and is not shown. */
 export const LAST_INTERVAL = 900;
 
 /**

@@ -12,7 +12,7 @@ export interface ThreadLoad {
   /** `started` counts the iterations that started, and `pacingP99Ms` is the 99th percentile of their start delay. */
   readonly started: number;
   readonly pacingP99Ms: number;
-  /** `scheduled` counts the iterations that were due, and `missed` those that the thread's own limits kept from starting. */
+  /** `scheduled` counts the iterations that were due. `missed` counts those that did not start due to the thread's limits. */
   readonly scheduled: number;
   readonly missed: number;
   /** The number of times that the process exhausted its CPU quota. */
@@ -29,7 +29,7 @@ export const BOTTLENECK_UTILIZATION = 0.95;
 const STRAINED_PACING_MS = 2;
 /** With fewer starts than this the p99 start delay is ignored, because a single stall would determine it. */
 const MIN_STARTS = 20;
-/** A thread that misses more than this fraction of its due iterations is the bottleneck. A GC pause may miss fewer. */
+/** A thread that misses more than this fraction of its iterations is the bottleneck. This tolerates a brief GC pause. */
 const BOTTLENECK_MISSED = 0.001;
 
 export function verdictOf(load: ThreadLoad): GeneratorVerdict {

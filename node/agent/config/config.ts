@@ -77,7 +77,7 @@ export interface AgentConfig extends NamedPrograms, ApiAccessConfig {
   readonly maxFilesBytes?: number;
   /** Where to store ended runs. If unset, the agent stores none, but still lists and reads runs stored by other agents. */
   readonly history?: HistoryConfig | null;
-  /** Where the agent saves its membership votes during a run. If unset, a restarted agent does not count for the quorum. */
+  /** The directory for the agent's Paxos votes. If unset, an agent that restarts in a run does not count for the quorum. */
   readonly stateDir?: string | null;
 }
 
@@ -253,8 +253,8 @@ function checkListen(listen: HostPort, swarmKey: Uint8Array | null): void {
 }
 
 /**
- * Returns the target guard's policy. An agent that listens beyond loopback must list its allowed targets. Any other
- * agent without such a list may send load only to loopback addresses.
+ * Returns which targets the agent may send load to. An agent that listens beyond loopback must list its allowed
+ * targets. Any other agent may omit the list, and can then send load only to loopback addresses.
  */
 function guardOf(config: AgentConfig, listen: HostPort | null): GuardPolicy {
   for (const entry of config.allowTargets) checkAllowEntry(entry);

@@ -11,7 +11,7 @@ export interface OtlpConfig {
 export interface CheckedOtlp {
   /** Null if the environment variables name a collector that cannot be used. `warning` then says why. */
   readonly url: string | null;
-  /** The path of `--otlp-url` without `/v1/metrics` appended. It is the fallback if the collector has no route at `url`. */
+  /** The path of `--otlp-url` as the user gave it. The exporter tries this path if the collector has no route at `url`. */
   readonly givenPath?: string;
   readonly warning?: string;
   readonly intervalMs: number;
@@ -26,7 +26,7 @@ const HINTS = {
   login: "set OTEL_EXPORTER_OTLP_HEADERS in the environment: authorization=Basic%20…",
 };
 
-/** The default interval matches remote write. Counts are cumulative, so a longer interval only costs resolution. */
+/** The default interval is that of remote write. Counts are cumulative, so a longer interval would lose no counts. */
 export const OTLP_DEFAULTS = { intervalMs: 5000 } as const;
 
 /**

@@ -11,12 +11,12 @@ import { sizeText, SLICE_BYTES } from "./limits.ts";
 const RUNS_OF_ROOM = 2;
 /** A file that no run claims is dropped after this time, which must be long enough to upload the rest of a plan. */
 const UNCLAIMED_MS = 10 * 60_000;
-/** Each file counts as at least this large, which bounds the number of files as well. */
+/** Each file counts as at least this many bytes, so the store's size limit also limits the number of files. */
 const MIN_COUNTED_BYTES = 4096;
 
 /**
- * While the store holds at most `maxBytes`, the files of an ended run are kept for `forMs` (a day), so that the run can
- * be repeated. That is enough for many scripts, and costs an idle agent little memory.
+ * The files of an ended run are kept for `forMs` (a day), so that the run can be repeated. This applies only while the
+ * store holds at most `maxBytes`, which is enough for many scripts and costs an idle agent little memory.
  */
 const KEPT = { maxBytes: 8 * 1024 * 1024, forMs: 86_400_000 };
 

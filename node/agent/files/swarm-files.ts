@@ -24,7 +24,7 @@ const OFFERS_AT_ONCE = 32;
 /** The pause between rounds of asking the neighbours for a file grows from `MIN_RETRY_MS` to `MAX_RETRY_MS`. */
 const MIN_RETRY_MS = 100;
 const MAX_RETRY_MS = 1000;
-/** The members that store a file's copies are asked only on every nth attempt, so a large swarm cannot overload them. */
+/** Only every nth attempt to fetch a file asks the members that keep its copies, or a large swarm would overload them. */
 const ROUNDS_PER_KEEPERS = 10;
 /** The timeout for copying a file during an upload or a publication. A millisecond is added for each kilobyte. */
 const MIN_COPY_TIMEOUT_MS = 15_000;
@@ -80,7 +80,7 @@ export class SwarmFiles implements BlobSource {
     return (await Promise.all(Array.from({ length: COPIES }, copy))).includes(true);
   }
 
-  /** Offers a local file to all other members. A member that has not taken it when `until` aborts must fetch it itself. */
+  /** Offers a local file to all other members until `until` aborts. Members that miss the offer must fetch the file. */
   async spreadToAll(file: BlobRef, until: AbortSignal): Promise<void> {
     const offer = async (member: Reachable): Promise<void> => {
       if (!until.aborted) await this.#network.offer(member, file, AbortSignal.any([until, this.#deadlineOf(file)]));

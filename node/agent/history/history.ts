@@ -16,15 +16,15 @@ import { bestOf, type Entry, entryOf, exactIdOf, revisionOf, SCHEMA, type Stored
 
 /** How often the agent checks for new runs to copy, and for changes among the keepers (members that store history). */
 const CHECK_MS = 500;
-/** Agents that are not keepers of the history wait randomly, up to this long per member, before offering their runs. */
+/** An agent that is not chosen to store history offers its runs after a random delay of up to this long per member. */
 const STAGGER_PER_MEMBER_MS = 10;
-/** The longest pause before retrying a failed copy of runs to peers. Copying repeats this often to replace lost files. */
+/** Runs are copied to peers again after this long, to replace lost files. It also caps the pause after a failed copy. */
 const MAX_PAUSE_MS = 600_000;
-/** Keepers after the first `COPIES` are standbys. Each waits this much longer, then stores the run if nobody else has. */
+/** Only `COPIES` members store a run at once. Each further member waits this much longer, in case the others fail. */
 const STANDBY_MS = 3000;
 /** An open web console lists the runs every few seconds, so a listing fetched from peers is reused for this long. */
 const LISTING_KEPT_MS = 2000;
-/** The longest time that a final summary waits to be written to disk, and that a listing waits for missing verdicts. */
+/** A request waits at most this long for a final summary to be written to disk, or for the verdicts of listed runs. */
 const MAX_WAIT_MS = 500;
 /** The time that a leaving agent gets to store the runs that have just ended and to copy its stored runs to others. */
 const HANDOVER_MS = 3000;

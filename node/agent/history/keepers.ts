@@ -42,7 +42,7 @@ export class Keepers {
     return this.#options.network.serve((message) => this.#respond(message));
   }
 
-  /** Returns the keepers in order. If `without` is given, returns the keepers as they will be once that member has left. */
+  /** Returns the members that store the history, in order. If `without` is given, that member is treated as gone. */
   all(without: string | null = null): Reachable[] {
     return this.#options
       .members()
@@ -87,8 +87,9 @@ export class Keepers {
   }
 
   /**
-   * Offers runs to the keepers until enough different directories hold them. Resolves to false if a keeper did not
-   * respond or had no room and there are too few copies, in which case the caller should try again.
+   * Offers runs to the keepers (the members chosen to store history) until enough different directories hold the runs.
+   * Resolves to false if there are too few copies because a keeper did not respond or had no room. The caller should
+   * then try again.
    *
    * An agent that is not a keeper stops after one keeper, which passes the runs on. Otherwise thousands of agents that
    * share a directory would each connect to every keeper.
@@ -111,7 +112,7 @@ export class Keepers {
     return !hasFailed;
   }
 
-  /** Offers runs to `keeper` and sends those it asks for. Resolves to its directory's id, or null if it cannot store. */
+  /** Sends `keeper` the runs that it wants. Resolves to the id of its history directory, or null if it cannot store runs. */
   async #offer(
     keeper: Reachable,
     copies: readonly Copy[],
@@ -131,7 +132,7 @@ export class Keepers {
     return response.disk;
   }
 
-  /** Asks this agent and all keepers at once. This agent comes first, so that it reads its own copy if it has one. */
+  /** Sends `request` to this agent and all keepers in parallel. This agent is listed first, so a local copy is preferred. */
   async #ask(request: Request): Promise<{ holder: Reachable; entry: Entry }[]> {
     const { self } = this.#options;
     const holders = [{ id: self, addresses: [] }, ...this.all().filter(({ id }) => id !== self)];

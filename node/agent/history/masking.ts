@@ -10,12 +10,12 @@ import { isCredentialName, MASK, maskUrl, maskValue } from "../../plan/syntax/se
 
 /** Shorter credentials are masked in the plan but not in the summary, where they would match ordinary words. */
 const MIN_SEARCHED_CHARS = 6;
-/** These bound the masking time: the number of credentials to search for, and the length of each string in a plan. */
+/** To keep masking fast, these limit the number of credentials to search for and the length of each string in a plan. */
 const MAX_SEARCHED_VALUES = 100;
 const MAX_TEXT_CHARS = 16_384;
 /** Any value under these keys may be a credential, whatever its name. */
 const ALL_SECRET = new Set(["env", "cookies"]);
-/** Summary fields with text from a plan, script or target: as the value (`FREE_TEXT`) or in the keys (`FREE_KEYS`). */
+/** Text from a plan, script or target can appear in the values of `FREE_TEXT` fields and the keys of `FREE_KEYS` fields. */
 const FREE_TEXT = new Set(["name", "reason", "sample", "error", "group", "groups", "metric"]);
 const FREE_KEYS = new Set(["steps", "checks", "failedCaptures", "metrics"]);
 
@@ -71,7 +71,7 @@ function maskSummary(value: unknown, name: string, mask: (text: string) => strin
   return Object.fromEntries(entries);
 }
 
-/** Masks a text. In a metric selector, `name{tags}`, only the tags are masked, because readers look up the name. */
+/** Masks a text. In a metric selector, `name{tags}`, only the tags are masked, because metrics are looked up by name. */
 function maskText(text: string, isSelector: boolean, mask: (text: string) => string): string {
   return isSelector ? text.replace(/\{.*/s, (tags) => mask(tags)) : mask(text);
 }

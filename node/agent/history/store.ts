@@ -85,7 +85,7 @@ export class Store {
     });
   }
 
-  /** Writes a run and removes what exceeds the limits. Resolves to whether it was written. Rejects if it is invalid. */
+  /** Writes a run and deletes old runs over the limits. Resolves to true if written. Rejects if `bytes` is no valid run. */
   async put(bytes: Uint8Array, isSuperseded = false): Promise<boolean> {
     const entry = { ...entryOf(readStoredRun(bytes), bytes.length), isSuperseded };
     if (!this.#fits(entry)) {

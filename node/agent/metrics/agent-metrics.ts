@@ -60,16 +60,16 @@ export interface MetricsSources {
  */
 const FINISHED_MS = 60_000;
 
-/** The last scrape of the target is dropped once the next is this long overdue, as another agent has then taken over. */
+/** The last scrape of the target is dropped when the next scrape is this late, because another agent has taken over. */
 const OBSERVATION_GRACE_MS = 5000;
 
 /**
- * The most distinct values per tag in an export (cardinality.ts). Series with further values are summed into one. A
- * higher limit would make each push more expensive for a run with many URLs.
+ * A tag is exported with at most this many distinct values (cardinality.ts). Series with further values are summed into
+ * one series. A higher limit would make each push more expensive for a run with many URLs.
  */
 const MAX_TAG_VALUES = 500;
 
-/** What setup and teardown of one run have recorded on this agent. */
+/** Holds the metrics that the setup and teardown of one run have recorded on this agent. */
 interface PhaseSeries {
   readonly plan: string;
   readonly series: readonly Series[];
@@ -134,7 +134,7 @@ export class AgentMetrics {
 
   /**
    * Records how long a run published by another agent took to arrive. Runs published before this agent started are
-   * skipped, because it fetched those when it joined.
+   * skipped, because this agent fetched those runs when it joined the swarm.
    */
   #recordDelivery(run: string, atMs: number): void {
     const { record, uptimeMs, self } = this.#sources;

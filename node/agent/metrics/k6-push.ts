@@ -10,7 +10,7 @@ import { K6Series, type K6SeriesOptions } from "../../outputs/remote-write/k6-se
 import { k6OptionsOf } from "../../plan/script-settings.ts";
 import type { Logger } from "../log.ts";
 
-/** Each URL and status takes nine series. Raise this limit only if the receivers have capacity for more series. */
+/** Each pair of URL and status needs nine series. Raise this limit only if the receivers can handle more series. */
 const MAX_SERIES = 5000;
 const TICK_MS = 1000;
 

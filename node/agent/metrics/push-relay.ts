@@ -9,7 +9,7 @@ import type { Push } from "../../outputs/remote-write/send-queue.ts";
 
 /** A leaving agent hands over at most this many bytes of its newest pushes. This is half of an agent's push queue. */
 const MAX_RELAYED_BYTES = 8 * 1024 * 1024;
-/** A leaving agent tries `MAX_ATTEMPTS` members for `ATTEMPT_MS` each. More would delay its exit if they are gone. */
+/** A leaving agent tries `MAX_ATTEMPTS` members for `ATTEMPT_MS` each. Higher limits could delay the agent's exit. */
 const MAX_ATTEMPTS = 3;
 const ATTEMPT_MS = 2000;
 

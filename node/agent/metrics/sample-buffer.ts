@@ -1,4 +1,4 @@
-// Buffers a run's samples until the CLI command has read them. If it reads too slowly, the oldest are dropped.
+// Buffers a run's samples until the CLI command reads them. If the command is too slow, the oldest are dropped.
 
 import type { SampleBatch } from "../../metrics/samples/batch.ts";
 import type { SamplePage } from "../../metrics/samples/page.ts";

@@ -14,7 +14,7 @@ import { SampleBuffer } from "./sample-buffer.ts";
 
 /** Samples are freed when none has been added or read for this long. */
 const KEEP_MS = 60_000;
-/** An agent that leaves waits this long for a command to read its last samples. */
+/** A leaving agent waits this long for a CLI command to read the agent's last samples. */
 const DRAIN_MS = 5000;
 /** A leaving agent does not wait for a command that has not requested samples for this long. */
 const READER_GONE_MS = 10_000;

@@ -1,6 +1,6 @@
-// Exports the metrics that need results from the whole swarm: whether thresholds hold, what subscribers missed, the
-// durations of all requests, the final count and, in large swarms, requests by name. For each run, only one agent
-// exports these metrics. That agent, the reporter, is the first member in hash order.
+// Exports the metrics that need results from the whole swarm. These are the state of the thresholds, the messages that
+// subscribers missed, the durations of all requests, the final request count and, in large swarms, requests by name.
+// For each run, only one agent exports these metrics. That agent, the reporter, is the first member in hash order.
 
 import type { Summary } from "../../core/summary-type.ts";
 import { durationsOf } from "../../core/summary/metrics.ts";
@@ -12,11 +12,12 @@ import { differenceOf, EMPTY_SKETCH, mergeSketch, type SketchData } from "../../
 import { requestsOf } from "../../plan/requests.ts";
 import { E2E_ERROR } from "../../plan/syntax/ledger.ts";
 
-/** The swarm is queried at most this often, however often metrics are read. This allows one query per default push. */
+/** The swarm is queried at most this often. The value is just below the default push interval, so each push can query. */
 const REFRESH_MS = 4500;
 /**
- * Collecting results from the swarm costs more with more series, so queries that only feed dashboards wait this long
- * per series. Even with the maximum number of series, a graph's shortest time window still contains one query.
+ * Collecting results from the swarm costs more with more series. So between queries that only feed dashboards, the
+ * agent waits this long per series. Even with the maximum number of series, a graph's shortest time window still
+ * contains one query.
  */
 const REFRESH_PER_SERIES_MS = 2.5;
 /** Up to this many agents, dashboards sum the per-request series of all agents. Above it, one agent merges them. */
@@ -47,14 +48,14 @@ interface CachedResults {
   gathered: SwarmResults | null;
   /** The highest counts so far for each request, so that counters never decrease when a query misses an agent. */
   readonly counts: Map<string, { ok: number; fail: number }>;
-  /** Each bucket's highest count so far, so none decreases. Null from taking over as reporter until the first result. */
+  /** The highest count seen in each bucket. It is null until the first result after taking over from another agent. */
   highest: SketchData | null;
   /** The exported histogram. It omits counts that another agent exported earlier, which would look like a burst. */
   durations: SketchData;
 }
 
 interface RunState {
-  /** True once the swarm has exceeded `MERGED_ABOVE_MEMBERS`. Never reset, as dashboards keep using merged series. */
+  /** True once the swarm has exceeded `MERGED_ABOVE_MEMBERS`. It stays true, as dashboards keep using the merged series. */
   isLarge: boolean;
   hadOtherReporter: boolean;
   /** Null while another agent is the reporter, which exports the run's swarm-wide metrics. */

@@ -14,7 +14,7 @@ import { CPU_METRIC, MEMORY_METRIC, type ProcessMetrics, processMetricsIn } from
 const POLL_MS = 250;
 /** CPU use is the difference of two scrapes, so the second scrape comes within this time even if the interval is long. */
 const SECOND_SCRAPE_MS = 1000;
-/** The timeout of a scrape. A loaded target may be slow, but a longer timeout would leave longer unreported gaps. */
+/** The timeout of a scrape. A target under load may be slow, but a longer timeout would report failures later. */
 const TIMEOUT_MS = 5000;
 
 export interface ObserverOptions {

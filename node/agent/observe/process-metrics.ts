@@ -4,7 +4,7 @@ export const CPU_METRIC = "process_cpu_seconds_total";
 export const MEMORY_METRIC = "process_resident_memory_bytes";
 const START_METRIC = "process_start_time_seconds";
 
-/** Matches a sample line. Label values may hold braces and escaped quotes. The pattern is unambiguous, so it is linear. */
+/** Matches a sample line. Label values may hold braces and escaped quotes. The pattern matches in linear time. */
 const SAMPLE = /^[ \t]*(process_\w+)(?:[ \t]*\{(?:[^"}\n]|"(?:[^"\\\n]|\\.)*")*\}[ \t]*|[ \t]+)(\S+)/gm;
 
 /** Each value is summed over all series of its metric, as a server may list several processes. Null if it is missing. */

@@ -16,7 +16,7 @@ export interface RunLogs {
   readonly next: number;
 }
 
-/** Returns the lines from after `afterMs` up to `untilMs`. `all` is sorted by time. */
+/** Returns the lines logged later than `afterMs` and no later than `untilMs`. `all` is sorted by time. */
 export function pageOfLogs(
   all: readonly LogLine[],
   afterMs: number,

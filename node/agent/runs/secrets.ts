@@ -55,7 +55,8 @@ export class SecretsDirectory {
       if (!found.isFile()) throw new Error("it is not a file");
       if (found.size > MAX_SECRET_BYTES) throw new Error("it is larger than 1 MiB");
       if (await this.#isOwnKey(path)) throw new Error("it holds the agent's own credentials");
-      // Strip the final line break that `echo` and editors add: no header may contain it. Keep spaces, for passwords.
+      // Strip the final line break that `echo` and editors add, because it is invalid in an HTTP header. Keep trailing
+      // spaces, which may be part of a password.
       const text = decodeText(await readFile(path));
       const content = text.trimEnd();
       return content + text.slice(content.length).split(/[\r\n]/, 1)[0];

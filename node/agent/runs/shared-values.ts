@@ -11,14 +11,20 @@ import type { SharedValue, ValuesRequest, ValuesResponse } from "../../engine/th
 import type { CallNetwork } from "../../mesh/network.ts";
 import type { KnownSwarm } from "../metrics/samples.ts";
 
-/** The pause between syncs is at least `MIN_PAUSE_MS` and grows with the swarm, so one agent serves at most 100 a second. */
+/**
+ * The pause between syncs is at least `MIN_PAUSE_MS`. It grows with the size of the swarm, so that the agent with the
+ * central copy serves at most 100 syncs per second.
+ */
 const MIN_PAUSE_MS = 100;
 const PAUSE_MS_PER_MEMBER = 10;
 /** This agent's copy of a run's shared values is freed after being unused for this long. */
 const UNUSED_MS = 600_000;
 
 const VALUES = v.array(v.strictTuple([v.string(), v.string(), v.number(), v.string()]));
-/** `hub` is the id of the hub's copy as the sender last saw it, and `after` is the last version received from it. */
+/**
+ * `hub` is the id of the central copy that the sender last synced with. `after` is the last version that the sender got
+ * from that copy.
+ */
 const REQUEST = v.object({ run: v.string(), hub: v.string(), after: v.number(), values: VALUES });
 const RESPONSE = v.object({ hub: v.string(), version: v.number(), values: VALUES });
 
@@ -31,7 +37,7 @@ class Copy {
   readonly id = randomUUID();
   /** Incremented on every change. */
   version = 0;
-  /** The hub, the agent with the central copy, has our changes up to version `sent`. We have its changes up to `after`. */
+  /** The state of the sync with the central copy, which has our changes up to `sent`. We have its changes up to `after`. */
   hub = { id: "", sent: 0, after: 0 };
   readonly expiry: NodeJS.Timeout;
   readonly #values = new Map<string, { readonly value: SharedValue; readonly version: number }>();
@@ -86,7 +92,7 @@ export class SharedValues {
     return { version: copy.version, values: copy.since(after), isCurrent, isStopped, pauseMs };
   }
 
-  /** Syncs `copy` with the hub (the agent with the central copy). Resolves to false if a new hub lacks some of our values. */
+  /** Syncs `copy` with the central copy. Resolves to false if the central copy is new and still lacks some of our values. */
   async #exchange(run: string, copy: Copy): Promise<boolean> {
     const { self, runs, members } = this.#swarm;
     const ids = this.#swarm.view().members;

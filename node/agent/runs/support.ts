@@ -1,4 +1,5 @@
-// Assembles what an agent needs for runs with files, scripts, secrets, phases or an observer. A plain run never loads this file.
+// Assembles what an agent needs for runs that use files, scripts, secrets, setup or teardown, or that scrape the
+// target. Other runs never load this file.
 
 import type { MemberRecord } from "../../core/records.ts";
 import { levelOf } from "../../core/view/levels.ts";

@@ -115,7 +115,7 @@ export class Shell implements NetworkEvents {
     });
   }
 
-  /** Delays messages to peers until `released` resolves, because one may tell them to take over this agent's load. */
+  /** Delays messages to peers until `released` resolves, because a message may tell a peer to take over this agent's load. */
   holdFrames(released: Promise<unknown>): void {
     this.#holds++;
     void released.then(() => {

@@ -25,7 +25,7 @@ const FORMAT = 1;
 const HEADER_BYTES = 4 + 32;
 /** The state of 10,000 members takes a few megabytes, so a larger file is damaged. */
 const MAX_FILE_BYTES = 64 * 1024 * 1024;
-/** Other agents' state files are removed at this age. An agent that is still alive recreates its file in its next run. */
+/** Other agents' state files are removed at this age. If the owner is still alive, it recreates the file in its next run. */
 const ABANDONED_MS = 30 * 86_400_000;
 const FILE_NAME = /^[0-9a-f]{32}\.state$/;
 
@@ -62,7 +62,10 @@ export class StateFile {
     this.#keys = new Map([[owner.id, owner.key.raw]]);
   }
 
-  /** Opens the file and logs whether this agent replaces a killed one. Null if no restart could use it. Never throws. */
+  /**
+   * Opens the state file and logs whether this agent replaces a killed agent. Returns null if a restarted agent could
+   * not use the file. Never throws.
+   */
   static open(directory: string, owner: Owner, log: Log): StateFile | null {
     const host = hostIdentity();
     if (owner.boundTo === null || host === null) {
@@ -182,7 +185,7 @@ function hostIdentity(): string | null {
   }
 }
 
-/** Removes old state files, which killed pods leave on a shared volume. Errors are ignored: they only waste space. */
+/** Removes old state files that killed pods left on a shared volume. Ignores errors, as a leftover only wastes space. */
 async function removeAbandoned(folder: string): Promise<void> {
   for (const name of await readdir(folder).catch(() => [])) {
     const status = FILE_NAME.test(name) ? await stat(join(folder, name)).catch(() => null) : null;
@@ -194,6 +197,6 @@ function attempt(work: () => void): void {
   try {
     work();
   } catch {
-    // Ignore it: the file is already gone, or the disk is read-only and the next process cannot write either.
+    // Ignore the error. Either the file is already gone, or the disk is read-only for the next process too.
   }
 }

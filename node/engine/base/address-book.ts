@@ -120,8 +120,8 @@ export class AddressBook {
 }
 
 /**
- * Rotates the addresses of each family, and keeps the family that the system prefers in front. They are sorted first,
- * because a resolver that rotates its answers could cancel this rotation out.
+ * Rotates the addresses of each family (IPv4 or IPv6), and keeps the family that the system prefers in front. The
+ * addresses are sorted first, because a resolver that rotates its answers could cancel this rotation out.
  */
 function rotated(addresses: readonly LookupAddress[], turn: number): LookupAddress[] {
   if (addresses.length === 1) return [...addresses];

@@ -4,7 +4,7 @@
 // entries and each other alive until the next full garbage collection. In measurements every item then survived every
 // minor collection, and collecting took 8 % of the thread's time instead of 2 %.
 
-/** An item stores its own index in the bag, or -1 outside one, so it can be in at most one bag. */
+/** An item stores its own index in the bag, or -1 if it is in no bag. An item can therefore be in only one bag. */
 export interface Bagged {
   bagIndex: number;
 }

@@ -19,8 +19,8 @@ function hrtimeMs(): number {
 }
 
 /**
- * The origin of `performance.now` on the `hrtime` clock, as the best of 16 samples. `performance.now` is used because
- * it costs a third of `hrtime` and allocates nothing.
+ * The origin of `performance.now` on the `hrtime` clock, estimated from 16 samples. The engine reads `performance.now`,
+ * because that call takes a third of the time of `hrtime` and allocates nothing.
  */
 const originMs = Math.max(...Array.from({ length: 16 }, () => hrtimeMs() - performance.now()));
 
@@ -33,7 +33,10 @@ export function monotonicMs(): number {
 }
 
 const OFFSET = 0;
-/** The lease (the right to send load) has two slots of four numbers. A renewal after expiry fills the unused slot. */
+/**
+ * The lease (the right to send load) is stored as four numbers in one of two slots. If the lease is renewed after it
+ * has expired, the new lease is written to the other slot.
+ */
 const SLOTS = 1;
 const SLOT_FIELDS = 4;
 const UNTIL = 0;
@@ -43,12 +46,12 @@ const SHARE_KEPT_SINCE = 3;
 const FLOATS = SLOTS + 2 * SLOT_FIELDS;
 
 /**
- * Holds swarm time and the lease in memory that all load threads share. Only the main thread writes.
+ * Holds swarm time and the lease (the right to send load) in memory that all load threads share. Only the main thread
+ * writes.
  *
- * A message would not reach a thread in time when it resumes after the process was suspended, but the thread reads this
- * memory before each batch. Torn reads are impossible: an aligned Float64 takes one load or store on every 64-bit
- * machine, each number is meaningful by itself, and a renewal is published together with the gap before it by one
- * atomic store that switches slots.
+ * After the process was suspended, a message would reach a thread too late, whereas the thread reads this memory before
+ * each batch. Torn reads are impossible. An aligned Float64 takes one load or store on every 64-bit machine, and each
+ * number is meaningful by itself. After an expiry, one atomic store switches to the new lease.
  */
 export class SharedClock {
   readonly memory: SharedArrayBuffer;
@@ -126,7 +129,7 @@ export class SharedClock {
       this.#numbers[slot + UNTIL] = untilMs === Number.NEGATIVE_INFINITY ? nowMs : untilMs;
       return;
     }
-    // The lease has expired. A late renewal is not backdated, so it does not cover iterations that were due in the gap.
+    // The lease has expired. The new lease begins now, so it does not cover iterations that were due since the expiry.
     if (untilMs <= nowMs) return;
     const next = this.#slot(generation + 1);
     this.#numbers[next + LAPSED_AT] = beforeMs;

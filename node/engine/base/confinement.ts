@@ -1,5 +1,5 @@
-// Applies the allow-list to every socket of a sandbox's thread, whatever code opens it. The drivers ask the guard
-// themselves, but a script can reach Node's own `fetch` and modules through the global object.
+// Applies the allow-list to every socket of a sandbox's thread, whatever code opens the socket. The drivers check the
+// list themselves, but a script can reach Node's own `fetch` and modules through the global object.
 
 import dgram from "node:dgram";
 import dns, { type LookupAddress } from "node:dns";

@@ -25,7 +25,7 @@ export class ConnectionRules {
   readonly #options: ConnectionOptions;
   readonly #blacklist: readonly (readonly [block: string, list: BlockList])[];
   readonly #ranges: readonly AddressRange[];
-  /** Each thread starts at a different local address, or threads with one connection would all use the first address. */
+  /** Each thread starts at a different local address. Otherwise threads with one connection would share an address. */
   #nextAddress = BigInt(process.getBuiltinModule("node:worker_threads").threadId);
 
   constructor(options: ConnectionOptions) {

@@ -11,7 +11,7 @@ export interface Expiring {
   expire(): void;
 }
 
-/** Empty queues are discarded once there are this many. Only load tests with many different timeouts have so many. */
+/** Empty queues are discarded once there are this many queues. That happens only in tests with many different timeouts. */
 const MAX_QUEUES = 32;
 
 /** A doubly linked list of the items that have the same timeout, oldest first. */

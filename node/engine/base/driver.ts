@@ -10,13 +10,13 @@ import type { Body } from "./request-body.ts";
 export interface HttpOptions {
   readonly client?: "own" | "undici";
   /**
-   * HTTP/2 is negotiated over TLS and used with prior knowledge otherwise. With "auto" the target chooses over TLS, and
-   * plain connections use HTTP/1.1.
+   * With 2, HTTP/2 is negotiated over TLS, and is used without negotiation ("prior knowledge") on plain connections.
+   * With "auto", the target chooses the version over TLS, and plain connections use HTTP/1.1.
    */
   readonly version?: 1.1 | 2 | "auto";
   /** The maximum number of concurrent requests on an HTTP/2 connection, if the target allows it. The default is 1. */
   readonly streams?: number;
-  /** If true, each request gets its own HTTP/2 connection until the pool has `MAX_UNSHARED_CONNECTIONS`. */
+  /** If true, requests share an HTTP/2 connection only once the pool has `MAX_UNSHARED_CONNECTIONS` connections. */
   readonly sharesLast?: boolean;
   /** The pipeline depth for HTTP/1.1. Only methods that are safe to repeat are pipelined. */
   readonly pipelining?: number;
@@ -36,8 +36,8 @@ export interface HttpOptions {
   /** The delays before each retry of a request whose HTTP/2 stream the target has refused. */
   readonly refusalWaitsMs?: readonly number[];
   /**
-   * If true, the built-in clients send `upgrade`, `expect` and any `connection` header as they are. They still send the
-   * body at once, and a 101 response still fails the request.
+   * If true, the built-in clients send the `upgrade`, `expect` and `connection` headers unchanged. The body is still
+   * sent at once, and a 101 response still fails the request.
    */
   readonly passesHeaders?: boolean;
   /** Says who shares connections: all VUs of the thread, which is the default, one VU, or one iteration. */
@@ -116,7 +116,7 @@ export interface Peer {
   readonly address: string;
   readonly port: number;
   readonly protocol: "HTTP/1.1" | "HTTP/2.0";
-  /** The version, such as "TLSv1.3", and the standard name of the cipher suite are empty without TLS. */
+  /** Without TLS, `tlsVersion` (such as "TLSv1.3") and `cipherSuite` (the suite's standard name) are both empty. */
   readonly tlsVersion: string;
   readonly cipherSuite: string;
   /** The OCSP response that the server stapled to the handshake, if `Network.asksForOcsp` is set. */
@@ -196,7 +196,7 @@ export interface DriverSeries {
 export interface Sink {
   /** A driver may keep this object after the request has ended, to record unsolicited messages. */
   readonly series?: DriverSeries;
-  /** The sending VU. Each VU has its own TCP, UDP and MQTT connections, and HTTP ones if `HttpOptions.pool` says so. */
+  /** The VU that sends. A VU has its own TCP, UDP and MQTT connections. For HTTP, `HttpOptions.pool` decides that. */
   readonly vu?: number | undefined;
   /** Identifies the run and the scenario that `vu` belongs to. */
   readonly scenarioKey?: string | undefined;
@@ -216,8 +216,8 @@ export interface Sink {
    */
   onDeferred(): void;
   /**
-   * If redirects, cookies or a signer are in use, the driver calls this for each request that it has made, including
-   * the last one. `request` includes the cookies that were sent.
+   * If redirects, cookies or a signer are in use, the driver calls this for each request in a chain of redirects,
+   * including the last request. `request` includes the cookies that were sent.
    */
   onHop?(request: PreparedRequest, exchange: Exchange): void;
 }

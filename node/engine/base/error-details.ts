@@ -1,4 +1,4 @@
-// Defines the errors that several drivers share. The detail of an error is its kind together with its reason.
+// Defines the errors that several drivers share. An `ErrorDetail` holds the kind of an error and its reason.
 
 import { REASON } from "../../common/reasons.ts";
 import type { ErrorKind } from "../../metrics/results.ts";
@@ -39,7 +39,10 @@ const CLOSED_UNSENT = errorDetail("reset", "connection closed before the request
 const CLOSED_NEW = errorDetail("reset", `${REASON.closedNew} without a response`, "EOF");
 const CLOSED_MIDWAY = errorDetail("reset", "connection closed during the response", "UNEXPECTED_EOF");
 
-/** Returns the error for a closed connection. A new connection has a distinct error: a TLS port closes on plain text. */
+/**
+ * Returns the error for a closed connection. A new one gets its own error, as the cause may be plain text sent to a TLS
+ * port.
+ */
 export function closedDuring(
   request: { writtenMs: number; firstByteMs: number },
   isNewConnection: boolean,

@@ -9,7 +9,7 @@ export type { Variables };
 
 const NO_PYTHON = "Install Python 3 and Locust (pip install locust), or name your Python with --python.";
 
-/** Finds the interpreter of a pip-installed script. pip writes its path on line 1, or on line 2 if the path is long. */
+/** Finds the Python of a pip-installed script. pip writes Python's path on line 1, or on line 2 if the path is long. */
 function pythonOfCommand(path: string): string | undefined {
   const start = readFileSync(path, "latin1").slice(0, 2000);
   const named = /^#!(\/\S+)/.exec(start)?.[1];
@@ -20,7 +20,7 @@ function pythonOfCommand(path: string): string | undefined {
 
 /** Returns the absolute path of the Python that runs locustfiles. @throws LoadswarmError CONFIG_INVALID */
 export function findPython(explicit: string | null | undefined, env: Variables, platform = process.platform): string {
-  // Locust's process needs extra non-blocking pipes, and is killed by process group. Windows supports neither.
+  // Locust's process needs extra non-blocking pipes, and a process group so that it can be killed. Windows has neither.
   if (platform === "win32")
     throw new LoadswarmError("CONFIG_INVALID", "locustfiles cannot run on Windows", "Run loadswarm in WSL.");
   const named = explicit || env["LOADSWARM_PYTHON"];

@@ -19,9 +19,9 @@ export type Resolve = (hostname: string, done: (error: Error | null, addresses: 
 type LookupCallback = (error: Error | null, addresses: Addresses) => void;
 
 /**
- * These addresses are refused under every policy: link-local networks, where clouds serve credentials, and the metadata
- * services outside them. IPv4 addresses are also listed in their IPv4-compatible, NAT64 and 6to4 forms. BlockList
- * handles IPv4-mapped addresses itself.
+ * These addresses are refused under every policy. They are the link-local networks, where clouds serve credentials, and
+ * the cloud metadata services that use other addresses. IPv4 addresses are also listed in their IPv4-compatible, NAT64
+ * and 6to4 forms. BlockList handles IPv4-mapped addresses itself.
  */
 const FORBIDDEN = [
   "169.254.0.0/16",
@@ -91,8 +91,9 @@ function addEntry(list: BlockList, entry: string): boolean {
 const HOST_LABEL = /^[a-z0-9_](?:[a-z0-9_-]{0,61}[a-z0-9_])?$/i;
 
 /**
- * Validates an entry of `--allow-target`. Returns null for an address, a CIDR block or a host name, and otherwise the
- * rest of an error sentence that starts with the entry. In the guard itself, an invalid entry allows nothing.
+ * Validates an entry of `--allow-target`. Returns null for an address, a CIDR block or a host name. Otherwise returns a
+ * phrase such as "is empty", which follows the entry in the error message. `TargetGuard` lets an invalid entry match
+ * nothing.
  */
 export function allowEntryError(entry: string): string | null {
   if (entry === "") return "is empty";
@@ -154,8 +155,8 @@ export class TargetGuard {
   }
 
   /**
-   * The lookup function for `net.connect`, which connects only to the addresses that it returns. A name is refused
-   * entirely if any of its addresses is, because a mix of allowed and refused addresses is a mistake or an attack.
+   * The lookup function for `net.connect`. A socket connects only to the addresses that this function returns. If any
+   * address of a name is refused, the whole name is refused, because such a mix is a mistake or an attack.
    */
   readonly lookup: LookupFunction = (hostname, options, callback) => {
     this.#sharedLookup(hostname, (error, addresses) => {
@@ -240,7 +241,7 @@ export function refusalOfProxy(refusal: RequestError): RequestError {
 
 type Refusal = { readonly errorCode?: string | undefined; reason(): string };
 
-/** Returns the host to which the guard has refused a request, and the words that follow "sends to" in the log. */
+/** Describes a refused request. Returns the refused host, and the text that follows "sends to" in the log message. */
 export function describeRefusal(
   origin: string,
   refusal: Refusal,

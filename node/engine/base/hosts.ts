@@ -23,8 +23,8 @@ export function authorityOf({ host, port }: Address): string {
 }
 
 /**
- * Returns the replacement of an address, or the same object if `hosts` has none. As in k6, an entry with a port comes
- * before one without, and the longest pattern wins.
+ * Returns the address that `hosts` puts in place of `address`, or `address` itself if no entry matches. As in k6, an
+ * entry with a port takes precedence over an entry without a port, and the longest pattern wins.
  */
 export function mapped(hosts: Plan["hosts"], address: Address): Address {
   if (hosts === undefined) return address;

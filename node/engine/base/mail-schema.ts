@@ -1,9 +1,9 @@
-// Defines what a command and an agent's mailbox send each other, and validates what comes from another process.
+// Defines and validates the messages that a CLI command and an agent's mailbox (see mailbox.ts) send each other.
 
 import * as v from "valibot";
 import { LoadswarmError } from "../../common/errors.ts";
 
-/** The maximum characters in one message, and in one page of messages. This size fits into a call between agents. */
+/** The maximum length of one message, and also of one page of messages. This much fits into a call between agents. */
 export const MAX_MESSAGE_LENGTH = 12 * 2 ** 20;
 export const MAX_PAGE_MESSAGES = 2000;
 /** The value of the Upgrade header that turns an API request into a stream of pushed messages. */

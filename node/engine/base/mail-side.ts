@@ -1,7 +1,7 @@
-// One end of the message channel between a command and an agent's mailbox. Messages (letters) are numbered in each
-// direction and kept until the other end confirms them, so resending by any route neither loses nor duplicates one.
+// One end of the message channel between a CLI command and an agent's mailbox. Messages (letters) are numbered in each
+// direction, and are kept until the other end confirms them. Resending therefore never loses or duplicates a message.
 //
-// Any letter can travel in a request. While a stream is open, small letters are pushed on it at once, as JSON lines.
+// Any message can travel in a request. While a stream is open, small messages are pushed on it at once, as JSON lines.
 
 import type { Duplex } from "node:stream";
 import { type Letter, type MailPage, MAX_MESSAGE_LENGTH, MAX_PAGE_MESSAGES, readMailPush } from "./mail-schema.ts";
@@ -10,13 +10,13 @@ import { type Letter, type MailPage, MAX_MESSAGE_LENGTH, MAX_PAGE_MESSAGES, read
 const OVERHEAD_LENGTH = 100;
 /** Pushing pauses while more than this many characters are unconfirmed, so that agents' heartbeats are not delayed. */
 const MAX_PUSHED_LENGTH = 128 * 1024;
-/** Each end pushes at least every `KEEPALIVE_MS`, and closes a stream after `MAX_SILENT_INTERVALS` without data. */
+/** Each end writes at least every `KEEPALIVE_MS`. It closes a stream that is silent for `MAX_SILENT_INTERVALS` intervals. */
 const KEEPALIVE_MS = 2000;
 const MAX_SILENT_INTERVALS = 2;
 
 export class MailSide {
   onLetter: (letter: Letter) => void = () => {};
-  /** Called when messages must be sent in a request, because they could not be pushed on the stream or it has closed. */
+  /** Called when messages cannot be pushed on the stream, or the stream has closed. They must then go in a request. */
   onUnsent: () => void = () => {};
   received = 0;
   /** The sequence number of the first message in `kept`. */
@@ -101,7 +101,7 @@ export class MailSide {
     });
   }
 
-  /** Handles one pushed line. Returns false if it is invalid or leaves a gap in the sequence, as only a request may. */
+  /** Handles one line from the stream. Returns false if the line is invalid or skips messages, which a stream must not do. */
   #takePush(line: string): boolean {
     let push;
     try {

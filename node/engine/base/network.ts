@@ -19,7 +19,7 @@ const CONNECTION_OPTIONS = ["blacklistIPs", "blockHostnames", "dns", "localIPs",
 export interface Network {
   /** Requests share connections and TLS sessions only if their keys are equal. */
   readonly key: string;
-  /** Says why the settings cannot be used. No request is sent then. */
+  /** The reason why the settings cannot be used, or null. If there is a reason, no request is sent. */
   readonly flaw: RequestError | null;
   readonly isInsecure: boolean;
   readonly resumesSessions: boolean;
@@ -96,7 +96,7 @@ export function networkOf(settings: Settings, inputs: Inputs, localAddresses?: r
   }
 }
 
-/** Returns the hosts that an agent must allow for a plan: those of its targets after `hosts`, and of their proxies. */
+/** Returns the hosts that an agent must allow for a plan: its targets and proxies, with the `hosts` mapping applied. */
 export function dialledHostsOf({ targets, proxy, proxies, hosts }: Settings & Pick<Plan, "targets">): string[] {
   const dialled = targets.flatMap((target) => {
     const addresses = [addressOf(new URL(target)), proxyAddressFor({ proxies }, new URL(target))];
@@ -105,7 +105,7 @@ export function dialledHostsOf({ targets, proxy, proxies, hosts }: Settings & Pi
   return proxy === undefined ? dialled : [...dialled, addressOf(new URL(proxy.replace(SECRET, "secret"))).host];
 }
 
-/** Each client of a script has its own `Network`, but as in k6 all share one round-robin over the source addresses. */
+/** A script's clients each have their own `Network`. As in k6, they share one round-robin over the source addresses. */
 const rulesOfScripts = new WeakMap<object, ConnectionRules>();
 
 function rulesOf(options: ConnectionOptions, ofScript: object): ConnectionRules {

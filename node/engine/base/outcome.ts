@@ -134,7 +134,7 @@ function reasonOf(error: unknown): string {
   return codedReason(code, DESCRIPTIONS.get(code) ?? descriptionOf(error));
 }
 
-/** Avoids `error.message` if possible, since it may contain an address and port, or OpenSSL's thread id. */
+/** Describes an error. `error.message` is the last resort, as it may contain an address, a port or OpenSSL's thread id. */
 function descriptionOf(error: Error & { errno?: unknown; reason?: unknown }): string {
   if (typeof error.errno === "number" && error.errno < 0) return getSystemErrorMessage(error.errno);
   if (typeof error.reason === "string") return error.reason;

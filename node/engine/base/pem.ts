@@ -1,4 +1,5 @@
-// Builds a TLS context from PEM texts or a PKCS#12 file, and says which of them is unusable. OpenSSL ignores a CA that it cannot read.
+// Builds a TLS context from PEM texts or a PKCS#12 file. Each input is checked first, so that an error can name the bad
+// input. OpenSSL itself silently ignores a CA that it cannot read.
 
 import { createPrivateKey, type KeyObject, X509Certificate } from "node:crypto";
 import { createSecureContext, type SecureContext, type SecureContextOptions } from "node:tls";
@@ -15,7 +16,7 @@ export interface Pems {
   readonly passphrase?: string | undefined;
 }
 
-/** @throws Error with a message that names the setting and shows nothing of its value */
+/** Builds a TLS context. Throws an error that names the invalid setting, but never shows the setting's value. */
 export function contextOf(
   { ca, cert, key, pfx, passphrase }: Pems,
   protocol?: SecureContextOptions | null,

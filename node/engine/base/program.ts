@@ -7,7 +7,7 @@ export type Variables = Readonly<Record<string, string | undefined>>;
 
 export interface ProgramSettings {
   readonly path: string;
-  /** True if the agent is part of a user's command. The test then inherits the environment and working directory. */
+  /** True if the agent runs inside a user's CLI command. The test then inherits the environment and working directory. */
   readonly isLocal: boolean;
   /** The agent's environment variables that its operator passes on to a locustfile, even if they hold secrets. */
   readonly sharedVariables?: readonly string[];

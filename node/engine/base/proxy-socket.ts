@@ -37,7 +37,7 @@ export interface ProxyRoute {
  * target, and then "secureConnect" if the target uses TLS.
  */
 export class ProxySocket extends Duplex {
-  /** The error of a request that times out now, or null once the connection is open. */
+  /** The error to report if a request times out at the current stage of connecting. Null once the connection is open. */
   openingTimeout: ErrorDetail | null = TIMED_OUT.resolving;
   bytesRead = 0;
   bytesWritten = 0;

@@ -23,7 +23,7 @@ export function endLoading(): void {
 
 /**
  * Signals progress to the watchdog. A timer calls this, and so does each VU when it starts an iteration or a wait. The
- * timer alone is not enough: many busy VUs can delay it past the watchdog's timeout without any endless loop.
+ * timer alone is not enough, because many busy VUs can delay the timer so long that a healthy thread looks stuck.
  */
 export function pulse(): void {
   counter[0]!++;

@@ -71,7 +71,7 @@ export class Pieces {
     this.length = sizeOf(pieces);
   }
 
-  /** Returns fewer bytes than were asked for if a piece ends before `to`. */
+  /** Returns the bytes from `from` up to `to`, or fewer if the piece that contains `from` ends before `to`. */
   subarray(from: number, to: number): Uint8Array {
     let at = 0;
     for (const piece of this.#pieces) {

@@ -69,8 +69,8 @@ export interface Endpoint {
   /** The latest TLS session, which the next connection resumes to shorten its handshake (RFC 8446, 2.2). */
   session: Buffer | null;
   /**
-   * All connections share one TLS context. Node's default of one per connection costs 25 kB and a third of the
-   * handshake's CPU time.
+   * All connections share one TLS context. By default Node creates a context per connection, which costs 25 kB and a
+   * third of the handshake's CPU time.
    */
   context: SecureContext | null;
 }
@@ -93,7 +93,7 @@ export function endpointOf(
   const chosen = network?.proxyFor?.(url) ?? null;
   const proxy = chosen === null ? (network?.proxy ?? null) : { ...chosen, ...mapped(network!.hosts, chosen) };
   // k6 sends the proxy the original host name, without applying `hosts`. We do so only if that name is on the
-  // allow-list, because the proxy may resolve it to any address.
+  // allow-list, because the proxy may resolve the name to any address.
   const target = chosen !== null && guard.listsName(named.host) ? named : mapped(network?.hosts, named);
   const { host, port } = proxy ?? target;
   const ofProxy = proxy && guard.refusalOfHost(host);

@@ -9,7 +9,7 @@ const [VERSION, LOGIN_VERSION, CONNECT] = [5, 1, 1];
 const [NO_LOGIN, PASSWORD] = [0, 2];
 const [IPV4, NAME, IPV6] = [1, 3, 4];
 
-/** Resolves when the socket leads to the target, and never if the socket closes first. @throws RequestError */
+/** Resolves when the proxy has reached the target. Never settles if the socket closes first. @throws RequestError */
 export async function openSocksTunnel(socket: Socket, { host, port }: Address, login: Login | null): Promise<void> {
   const ask = (sizeBytes: number, ...message: number[]): Promise<Buffer> => {
     socket.write(Buffer.from(message));

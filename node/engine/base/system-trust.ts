@@ -15,7 +15,7 @@ const BUNDLES = [
   "/etc/ssl/cert.pem",
 ];
 const CERTIFICATE = /-----BEGIN CERTIFICATE-----[^-]*-----END CERTIFICATE-----/g;
-/** The prefix of the environment variables that pass certificates, one per variable since Linux limits their size. */
+/** The prefix of the variables that pass certificates to a sandbox. Each holds one, as Linux limits a variable's size. */
 const VARIABLE = "TRUSTED_CERTIFICATE_";
 
 let isTrusted = false;

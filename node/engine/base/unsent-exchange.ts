@@ -1,4 +1,4 @@
-// The exchange that any client returns for a request that fails before it is sent.
+// Defines the result (`Exchange`) that every client returns for a request that fails before it is sent.
 
 import type { ErrorKind } from "../../metrics/results.ts";
 import { monotonicMs } from "./clock.ts";

@@ -14,8 +14,8 @@ let left = MAX_WAKE_UPS_PER_TURN;
 
 /**
  * Wakes the sleeper at once, or in a later turn of the event loop if many have just woken. The order is kept. Node runs
- * all timers that are due before it reads any socket, so thousands of VUs that pause in step would otherwise all send
- * before the first response is read.
+ * all due timers before it reads any socket. Without this limit, thousands of VUs whose pauses end together would all
+ * send before the first response is read.
  */
 export function wakeInTurn(sleeper: Sleeper): void {
   if (left === 0) return void waiting.push(sleeper);

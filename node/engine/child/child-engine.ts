@@ -10,7 +10,7 @@ import type { ProcessEngine, Usage } from "../threads/process-engine.ts";
 import { type ChildOptions, ChildRun } from "./child-run.ts";
 import type { ChildTest } from "./contract.ts";
 
-/** A failed `prepare` is not retried for this long. It is called every few seconds, and costs 1 s of CPU time. */
+/** A failed `prepare` is not retried for this long, because each attempt costs 1 s of CPU time and callers retry often. */
 const RETRY_MS = 30_000;
 
 type TestOf = (run: string, plan: Plan, inputs: RunInputs) => ChildTest;

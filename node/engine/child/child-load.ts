@@ -1,5 +1,5 @@
-// The load of one test on this agent, from its first assignment to its final report. It tells each process which
-// users to run, and accounts for what they did.
+// Manages the load of one test on this agent, from the first assignment to the final report. It tells each child
+// process which users to run, and records the results of those users.
 
 import { intervalMs, type Snapshot } from "../../metrics/results.ts";
 import { FAILURES, PROCESS_CRASH } from "../../metrics/series/series.ts";
@@ -20,11 +20,11 @@ import type { Worker } from "./worker.ts";
 
 /** The number of users is compared with the schedule at this interval, counted from the start of the run. */
 const TICK_MS = 100;
-/** Each second's report waits this long, to include the processes' results for that second but none for the next. */
+/** The report for a second is delayed this long, so it includes the processes' results for that second but not the next. */
 const REPORT_DELAY_MS = 100;
 /** A process stops its users if the agent is silent for this long, even in a run that ignores the loss of quorum. */
 const MAX_LEASE_MS = 10_000;
-/** If this agent starts at most this long after the run's start, it is on time, and VU time counts from that start. */
+/** An agent that starts at most this long after the run counts as on time. Its VU time counts from the run's start. */
 const FRESH_START_MS = 250;
 
 /** The state of one child process. If the process crashes, its replacement takes over this state. */
@@ -219,7 +219,10 @@ export class ChildLoad {
     queueMicrotask(() => listener.onSnapshot(snapshot));
   }
 
-  /** A process with no iterations left gets a complete snapshot, as at the end, since this report may be its last. */
+  /**
+   * Builds a report. If the process has no iterations left, the report is as complete as a final one, as it may be the
+   * last.
+   */
   #snapshot(done: boolean): Snapshot & WithRanges {
     const ranges = this.#ranges?.report();
     const snapshot = { ...this.#report.snapshot(this.#host.clock.nowMs(), done || ranges?.isIdle === true), done };

@@ -11,7 +11,7 @@ import type { ChildTest, FromChild } from "./contract.ts";
 import type { Worker } from "./worker.ts";
 
 export class ChildPhase {
-  /** Never rejects. What the phase recorded is returned even if it failed. */
+  /** This promise never rejects. It gives the metrics that the phase recorded, even if the phase failed. */
   readonly result: Promise<PhaseResult>;
   readonly #recorder: ReturnType<ChildTest["recorderOf"]>;
   readonly #end = Promise.withResolvers<PhaseResult>();

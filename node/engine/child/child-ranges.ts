@@ -8,19 +8,20 @@ import type { Stripe } from "../../plan/schedule/stripe.ts";
 import type { Worker } from "./worker.ts";
 
 export class ChildRanges {
-  /** Every part of the load that this agent has had in the run, including old ones that assignments no longer list. */
+  /** The history of this agent's share of the load in the run. It includes old shares that assignments no longer list. */
   #shares: readonly Segment[] = [];
   #dealt: Stripe | null = null;
   #sent: Assignment | null = null;
   #latest: RangeReport | undefined;
   #released: Range[] = [];
 
-  /** Sends the core's range instructions, and `dealt`: the part of the VUs that this agent owned at the run's start. */
+  /** Tells the process which ranges of iteration numbers to take or give up, and which VUs it owned at the start (`dealt`). */
   send(worker: Worker | null, assignment: Assignment, lease: Lease, nowMs: number): void {
     const { startAtMs, segments, ranges } = assignment;
     if (assignment === this.#sent) return;
     this.#shares = mergeSegments(this.#shares, segments);
-    // If the lease had expired at the start, wait for its renewal, which shows whether other agents took over our VUs.
+    // If the lease (the right to send load) had expired at the start, other agents may have taken over our VUs. Wait
+    // for the renewal, which shows whether they did.
     if (worker === null || nowMs < startAtMs || (this.#dealt === null && lease.untilMs < startAtMs)) return;
     this.#dealt ??= ownedShareAt(lease, startAtMs) ? stripeAt(this.#shares, startAtMs) : { low: 0, width: 0 };
     this.#sent = assignment;
@@ -37,7 +38,7 @@ export class ChildRanges {
     this.#sent = null;
   }
 
-  /** Stops reporting the iteration numbers that the process still held. They are lost if it crashed for good. */
+  /** Stops reporting the iteration numbers that the process still held. After a final crash, those iterations are lost. */
   forget(): void {
     this.#latest &&= { ...this.#latest, held: [], isIdle: false };
   }

@@ -1,4 +1,4 @@
-// One run of a test on this agent. It starts the processes, and replaces one that dies under load.
+// Manages one run of a test on this agent. It starts the child processes, and replaces any that dies during the load.
 
 import { LoadswarmError } from "../../common/errors.ts";
 import type { Assignment } from "../../plan/schedule/schedule.ts";

@@ -1,20 +1,21 @@
-// What a tool whose tests run in child processes gives the engine, and what those processes send.
+// Defines what a tool whose tests run in child processes gives the engine, and what those processes send.
 //
 // A process gets its `setup` message and answers with "ready". Then it gets "lease" (`untilMs`), "users" (`startMs`,
-// `isLate`, its `stripe` and the fields of `usersAt`) and at last "end" (`isGraceful`, `graceMs`). Instants are on the
-// process's monotonic clock, so that a message that waits in the pipe means the same when it is read.
+// `isLate`, its `stripe` and the fields of `usersAt`) and at last "end" (`isGraceful`, `graceMs`). Times are on the
+// process's monotonic clock, so a message keeps its meaning however long it waits in the pipe.
 //
-// If the plan has pools (plan/schedule/pools.ts), the test must have one process. That gets "ranges" (`RangeOrders`, and
-// the stripe whose VUs it is `dealt`), applies them as plan/schedule/run-ranges.ts does, and reports in each batch. It
-// keeps them where its replacement finds them after a crash.
+// If agents divide iteration numbers among themselves (plan/schedule/pools.ts), the test must have one process. That
+// process gets "ranges" (`RangeOrders`, and its initial VUs as `dealt`), applies the orders as
+// plan/schedule/run-ranges.ts does, and reports its ranges in each batch. It stores the ranges where a replacement
+// process can find them after a crash.
 //
 // If the plan has a setup or a teardown, a process may get "phase" (`phase`, and setup's `data`) and "cancel", and
 // answers with "phaseEnded". Before the load it gets "setupData" (`data`). With a teardown it stays until "exit".
 //
-// If the run has a mailbox, a process may at any time "post" to the command that follows the run. It gets that command's
-// messages as "letter" (`data`), and "follower" (`isPresent`) when the command is gone or back.
+// If the run has a mailbox, a process may at any time "post" to the command that follows the run. It gets that
+// command's messages as "letter" (`data`), and "follower" (`isPresent`) when the command is gone or back.
 //
-// A process may "share" values with those of the other agents. It gets theirs as "shared" before it shares again.
+// A process may "share" values with processes on other agents. It must wait for the reply, "shared", to share again.
 
 import type { RangeReport } from "../../plan/schedule/pools.ts";
 import type { Factor } from "../../plan/schedule/scaling.ts";

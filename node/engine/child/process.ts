@@ -8,7 +8,7 @@ import type { Readable, Writable } from "node:stream";
 import type { RunInputs } from "../base/resources.ts";
 import { readLines } from "./output.ts";
 
-/** A process is killed if a message from it, or its backlog of unread messages, exceeds this. Batches are far smaller. */
+/** A process is killed if it sends a message larger than this, or leaves this much unread. Normal messages are far smaller. */
 const MAX_MESSAGE_MIB = 128;
 /** A printed line that is longer than this is passed on in pieces. */
 const MAX_OUTPUT_LENGTH = 2 ** 20;
@@ -16,8 +16,8 @@ const MAX_OUTPUT_LENGTH = 2 ** 20;
 const DRAIN_MS = 500;
 
 /**
- * Runs a shell command when this process ends, also by SIGKILL, unless the returned function was called first. The
- * shell waits for the end of a pipe that only this process holds.
+ * Runs a shell command when this process ends, even by SIGKILL. Calling the returned function cancels the command. The
+ * shell notices the exit because a pipe that only this process holds is closed.
  */
 function afterOwnExit(command: string, argument: string): () => void {
   const shell = spawn("/bin/sh", ["-c", `read line; ${command}`, "loadswarm-cleanup", argument], {

@@ -1,4 +1,4 @@
-// Notices that a child process hangs, and decides when one that has ended is replaced.
+// Detects that a child process hangs, and decides when to restart a child process that has ended.
 
 import { monotonicMs } from "../base/clock.ts";
 
@@ -10,8 +10,9 @@ const MAX_ENDINGS = 5;
 const STABLE_MS = 30_000;
 
 /**
- * Calls `onCheck` every second until `ended`, with the seconds since the returned function was last called. It counts
- * timer ticks instead of reading a clock, so that a stall of the whole machine is not mistaken for a hang.
+ * Calls `onCheck` every second until `ended` resolves. The argument is the number of seconds since the returned
+ * function was last called. The seconds are counted in timer ticks, so that a stall of the whole machine is not
+ * mistaken for a hang.
  */
 export function watchSilence(ended: Promise<unknown>, onCheck: (silentSeconds: number) => void): () => void {
   let seconds = 0;

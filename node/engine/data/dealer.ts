@@ -1,9 +1,9 @@
 // Assigns numbered visits to the branches of a `choose` step so that the weights hold exactly and not only on average.
 //
-// The weights are scaled to integers with the sum W. The visits are taken in blocks of W, and each block goes once
-// through all W positions, of which a branch owns as many as its weight. The stride between positions spreads them
-// evenly, so a part of a block is close to the weights too. Each block starts at a hashed position, which keeps the
-// choices of different steps, and the rows of a table, independent of each other.
+// The weights are scaled to integers with the sum W. There are W positions, and each branch owns as many as its weight.
+// Each block of W visits goes through every position once. It moves by a fixed stride that spreads the visits evenly,
+// so even a part of a block is close to the weights. Each block starts at a hashed position, which keeps the choices of
+// different steps, and the rows of a table, independent of each other.
 
 /** The largest sum of the integer weights. Weights that would need a larger sum are rounded. */
 const MAX_POSITIONS = 1_000_000;

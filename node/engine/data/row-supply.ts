@@ -1,9 +1,10 @@
-// Gives a load thread rows that no other thread gets, for scenarios whose iterations have no consecutive numbers.
+// Gives a load thread data rows that no other thread gets, for scenarios whose iterations have no consecutive numbers.
 //
-// An agent that takes over from a dead agent cannot know how many rows were used. So each row belongs to the thread
-// that owns the row's position at a fixed instant. For most rows (the "first rows") that is the scenario's start, and
-// unused ones move with their VU to another agent (plan/schedule/pools.ts). The other rows are a reserve whose instants
-// are spread over the scenario, so that the VUs of a dead agent can still get rows.
+// An agent that takes over from a dead agent cannot know how many rows were used. So each row has a fixed time, and
+// belongs to the thread whose share of the load includes the row at that time. For most rows (the "first rows") that
+// time is the scenario's start. Unused first rows move with their VU to another agent (plan/schedule/pools.ts). The
+// other rows are a reserve. Their times are spread over the scenario, so that the VUs of a dead agent can still get
+// rows.
 
 import { executorDurationMs } from "../../plan/schedule/duration.ts";
 import type { Ownership } from "../../plan/schedule/ownership.ts";
@@ -16,7 +17,7 @@ import { MAX_RANGE_WAIT_MS } from "../limits.ts";
 
 export const NO_ROW = -1;
 
-/** Reserve rows become available over this fraction of the scenario. A value of 1 would release the last ones too late. */
+/** Rows held in reserve are released over this fraction of the scenario. With 1, the last rows would come too late. */
 const RELEASE_FRACTION = 0.9;
 
 export class RowSupply {
@@ -26,7 +27,7 @@ export class RowSupply {
   /** Rows below this index are divided among the threads at the start. The remaining rows are the reserve. */
   readonly #firstCount: number;
   readonly #releaseStepMs: number;
-  /** Tracks the rows divided at the start. All threads share it if rows move with their VUs; otherwise it is private. */
+  /** Tracks the rows that were divided at the start. If rows move with their VUs, all threads share this table. */
   readonly #table: RangeTable;
   readonly #isOwnTable: boolean;
   /** The swarm time at which a VU first found `#table` empty and began to wait for rows. */

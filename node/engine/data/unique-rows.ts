@@ -9,7 +9,7 @@ import type { Plan } from "../../plan/types.ts";
 import { NO_ROW, RowSupply } from "./row-supply.ts";
 
 interface Source extends RowRange {
-  /** Null if the iteration or VU number is itself the row index, which works if those are unique and have no gaps. */
+  /** Null if the iteration number or VU number serves as the row index. That requires unique numbers without gaps. */
   readonly supply: RowSupply | null;
   /** The rows that were set aside for VUs before they started an iteration. */
   readonly held: Map<number, number>;
@@ -20,7 +20,7 @@ export class UniqueRows {
   /** The VUs that found no row in their latest iteration. */
   readonly #starved = new Set<number>();
 
-  /** `tables` track which rows this agent owns, for data tables whose unused rows move with their VUs between agents. */
+  /** Each of `tables` tracks this agent's rows of one data table whose unused rows can move to other agents. */
   constructor(
     plan: Plan,
     scenario: number,

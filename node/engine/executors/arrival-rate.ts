@@ -44,12 +44,15 @@ export class ArrivalRateLoad implements ScenarioLoad, ArrivalSink {
   readonly #late: LateBacklog;
   /** The numbers of the overdue iterations given away in this call of `turn`, to be passed to `onReleased`. */
   readonly #released: number[] = [];
-  /** The next swarm time at which the stage or this thread's part of the load changes `#slots` and `#vus`. */
+  /** The next swarm time at which `#slots` and `#vus` must be updated, as the stage or this thread's share changes. */
   #stripeUntilMs = Number.NEGATIVE_INFINITY;
   /** True if `#late` may hold overdue iterations whose connection now belongs to another thread. */
   #mayHaveMoved = false;
   #nowMs = 0;
-  /** `#epochMs` is swarm time 0 on the monotonic clock. `#steppedToMs` is where swarm time last jumped forward to. */
+  /**
+   * `#epochMs` is the monotonic time at which swarm time was 0. `#steppedToMs` is the swarm time just after its latest
+   * forward jump.
+   */
   #epochMs: number;
   #steppedToMs = Number.NEGATIVE_INFINITY;
   /** The last `Lease.generation` that `#followLease` has handled, and the end of the lease at its last call. */
@@ -94,7 +97,8 @@ export class ArrivalRateLoad implements ScenarioLoad, ArrivalSink {
     const isLeased = nowMs <= lease.untilMs;
     const more = (isLeased && this.#pacer.turn(nowMs, limit, this)) || this.#makeUp(isLeased ? limit : 0);
     if (this.#released.length > 0) this.#options.onReleased(this.#released.splice(0));
-    // Give up moved connections only when nothing is due: iterations scheduled before the move still need them.
+    // Close connections that moved to another thread only when nothing is due, because earlier iterations still need
+    // them.
     if (!more && this.#vus instanceof VuRoundRobin && nowMs >= this.#stripeUntilMs) this.#followStripe();
     return more;
   }
@@ -119,7 +123,8 @@ export class ArrivalRateLoad implements ScenarioLoad, ArrivalSink {
   retarget({ factors, segments, endAtMs, hardEndMs, late }: Retarget, nowMs: number, lease: Lease): void {
     this.#nowMs = nowMs;
     this.#pacer.retarget(segments, this, curveOf(scaled(this.#options.executor, factors)));
-    // An end time in the past drops overdue iterations, unless this agent is leaving and hands them to others.
+    // If the end has moved into the past, drop the overdue iterations, unless this agent is leaving and hands them
+    // over.
     const isStop = endAtMs < this.#endMs && endAtMs <= nowMs && late?.handsOver !== true;
     if (isStop) {
       this.#followLease(lease, false);
@@ -259,11 +264,11 @@ export class ArrivalRateLoad implements ScenarioLoad, ArrivalSink {
     arena.dropped(scenario, intervalAt(atMs), DROP_REASONS.indexOf(reason));
   }
 
-  /** Skips iterations that fell due while the lease had expired, unless the renewal shows that no other agent took them. */
+  /** Skips iterations that were due while the agent had no lease to send load, unless no other agent can have run them. */
   #followLease(lease: Lease, mayWait = true): void {
     this.#followClock();
     if (lease.generation !== this.#generation) {
-      // The lease records only its latest expiry. If this thread missed several, start from the last end that it saw.
+      // The lease records only its latest expiry. If this thread missed several expiries, use the last one that it saw.
       const fromMs = lease.generation === this.#generation + 1 ? lease.lapsedAtMs : this.#leasedUntilMs;
       this.#generation = lease.generation;
       if (fromMs <= skippedUntilMs(lease)) this.#pacer.lapse(fromMs, skippedUntilMs(lease), this);

@@ -52,7 +52,7 @@ export class FixedIterationsLoad implements ScenarioLoad {
   #isFull = false;
   /** True if a ready VU could not start because the iterations that the agent has reserved so far are used up. */
   #isLimited = false;
-  /** `#unleasedMs` is how long the scenario could not send load for lack of a lease, up to the swarm time `#checkedMs`. */
+  /** `#unleasedMs` is the total time in which the agent was not allowed to send load. It is counted up to `#checkedMs`. */
   #unleasedMs = 0;
   #checkedMs = 0;
 
@@ -124,7 +124,7 @@ export class FixedIterationsLoad implements ScenarioLoad {
     return (this.#isSettled && this.#version === this.#table.version) || (endMs <= startMs && nowMs >= endMs);
   }
 
-  /** If the lease had expired at the start, wait for its renewal, which shows whether other agents took over our VUs. */
+  /** Returns true until a lease that had expired at the start is renewed. The renewal shows if we still own our VUs. */
   #awaitsLease(nowMs: number, { untilMs }: Lease): boolean {
     return untilMs < this.#span.startMs && nowMs < this.#span.endMs && this.#assigned.width > 0;
   }
@@ -241,9 +241,9 @@ export class FixedIterationsLoad implements ScenarioLoad {
   }
 
   /**
-   * Finishes the scenario and counts the remaining iterations as dropped. Iterations that were missed while the lease
-   * had lapsed are left out, so that the summary counts them as lost instead of blaming maxDuration. An agent that is
-   * leaving hands its remaining iterations over instead.
+   * Finishes the scenario and counts the remaining iterations as dropped. Iterations that were missed while the agent
+   * was not allowed to send load are left out, so that the summary counts them as lost instead of blaming maxDuration.
+   * An agent that is leaving hands its remaining iterations to other agents instead.
    */
   #dropRest(lease: Lease): void {
     const { arena, scenario, intervalAt, clock } = this.#options;

@@ -1,5 +1,5 @@
-// Constant pacing: a VU starts its next iteration a fixed time after it started the last one, or later if that one is
-// still running.
+// Implements constant pacing. A VU starts each iteration a fixed time after it started the previous iteration, or later
+// if the previous iteration is still running.
 
 import { LATE_LIMIT_MS } from "../../plan/schedule/late-backlog.ts";
 
@@ -10,7 +10,7 @@ export interface Paced {
   isPaced: boolean;
 }
 
-/** Returns true if the VU must still wait. A released VU never waits again, even if swarm time is set back. */
+/** Returns true if the VU must still wait. Once `release` has found a VU due, it stays due even if the clock goes back. */
 export function isEarly({ isPaced, dueMs }: Paced, nowMs: number): boolean {
   return isPaced && nowMs < dueMs;
 }
@@ -29,7 +29,7 @@ export class PacedUsers<U extends Paced> {
     return this.#queue[this.#next]?.dueMs ?? Number.POSITIVE_INFINITY;
   }
 
-  /** Schedules the VU's next start. Small timer delays do not shift the schedule, or the rate would be too low. */
+  /** Schedules the VU's next start. Small timer delays are ignored, because they would add up and lower the rate. */
   onStart(user: U, nowMs: number): void {
     const isOnTime = nowMs - user.dueMs <= Math.min(LATE_LIMIT_MS, this.#pacingMs / 2);
     user.dueMs = (isOnTime ? user.dueMs : nowMs) + this.#pacingMs;

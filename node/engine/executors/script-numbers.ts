@@ -5,7 +5,7 @@ import { isSpare, spareNumber } from "../../plan/schedule/spare-numbers.ts";
 import { MAX_RANGE_WAIT_MS } from "../limits.ts";
 
 /**
- * Scripts index their data with these numbers, so they count up from 0. They come from the ranges of numbers that this
+ * Scripts index their data with these numbers, so the numbers count up from 0. They come from the ranges that this
  * agent owns or borrows from another agent. If no agent has any left, `spareNumber` provides a unique fallback.
  */
 export class ScriptNumbers {
@@ -23,7 +23,8 @@ export class ScriptNumbers {
     if (this.#next < 0) this.#next = this.#table.take();
     while (isSpare(this.#next)) this.#next = this.#table.take();
     if (this.#next < 0) this.#table.askForMore();
-    // Only NONE_LEFT starts the timeout. Numbers that a backup agent has yet to confirm are certain to come.
+    // Only NONE_LEFT starts the timeout. With LIMITED, the numbers exist and only wait for another agent's
+    // confirmation.
     this.#emptySinceMs = this.#next === NONE_LEFT ? Math.min(this.#emptySinceMs, nowMs) : Number.POSITIVE_INFINITY;
     return this.#next < 0 && nowMs < this.#emptySinceMs + MAX_RANGE_WAIT_MS;
   }

@@ -1,9 +1,9 @@
-// Queues the arrivals that find no free VU only because the thread started earlier iterations late.
+// Queues the arrivals (scheduled iterations) that find no free VU only because earlier iterations started late.
 //
 // Timers and pauses make arrivals start in batches. If two arrivals of a batch need the same VU, the second would be
-// dropped however fast the target is. So an arrival may wait for as long as the iteration that occupies its VU started
-// late. If the VU is still busy then, it would also have been busy in a punctual run. The whole queue is then dropped
-// and the recorded lateness is reset, so a slow target causes no lasting pacing error.
+// dropped however fast the target is. So if the iteration that occupies a VU started 5 ms late, the next arrival may
+// wait 5 ms for that VU. If the VU is still busy then, it would also have been busy in a punctual run. The whole queue
+// is then dropped and the recorded lateness is reset, so a slow target causes no lasting pacing error.
 
 import type { Arrival } from "../../plan/schedule/schedule.ts";
 import type { ArrivalRateExecutor } from "../../plan/types.ts";

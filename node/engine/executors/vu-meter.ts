@@ -1,4 +1,4 @@
-// Counts the VU time that one load thread runs of a constant-vus or ramping-vus scenario.
+// Counts one load thread's VU time (VUs multiplied by the time they ran) in a constant-vus or ramping-vus scenario.
 
 import { type Lease, leasedMs } from "../../plan/schedule/lease.ts";
 import type { Factor } from "../../plan/schedule/scaling.ts";

@@ -3,7 +3,7 @@
 import { usersOf } from "../../plan/schedule/round-robin.ts";
 import type { Stripe } from "../../plan/schedule/stripe.ts";
 
-/** Tracks those of the VUs 0 <= v < `users` that belong to this thread. */
+/** The VUs are numbered from 0 to `users` - 1. This class tracks the VUs that belong to this thread. */
 export class VuRoundRobin {
   readonly #users: number;
   readonly #onGone: (vus: readonly number[]) => void;

@@ -33,7 +33,7 @@ export interface VusLoadOptions extends ScenarioOptions {
 /** A VU that runs in this worker, or did so earlier in the scenario. */
 interface User extends Paced {
   readonly v: number;
-  /** The start time of the VU's last iteration, in ticks. It ensures that the next iteration has a higher number. */
+  /** When the VU's last iteration started, as a result of `tickAt`. The next iteration must get a higher value. */
   lastTick: number;
   /** The number of iterations that the VU has started in this worker. */
   starts: number;
@@ -51,9 +51,9 @@ interface User extends Paced {
 
 /**
  * Each VU of the swarm runs in the thread whose stripe (its part of the load) contains the VU. A VU that moves finishes
- * its iteration in the old thread and starts the next one in the new thread.
+ * its iteration in the old thread and starts the next iteration in the new thread.
  *
- * The numbers of iterations have gaps (timed-numbers.ts). Data rows need numbers without gaps, so they use v + VUs *
+ * Iteration numbers have gaps (timed-numbers.ts), so they cannot select data rows. A VU's row is instead v + VUs *
  * (iterations that the VU has started in this thread), where v is the VU's number.
  */
 export class VusLoad implements ScenarioLoad {
@@ -73,7 +73,7 @@ export class VusLoad implements ScenarioLoad {
   #ready: User[] = [];
   /** The VUs that were ramped down during an iteration. Some of them may have finished since. */
   #leaving: User[] = [];
-  /** The VUs that need a target that this agent refuses, or a unique row. They try again at `#retryAtMs`. */
+  /** The VUs that cannot run, because their target is refused or they lack a unique row. They retry at `#retryAtMs`. */
   readonly #refused = new Set<User>();
   #retryAtMs = Number.POSITIVE_INFINITY;
   #starting = false;
@@ -165,10 +165,10 @@ export class VusLoad implements ScenarioLoad {
   }
 
   /**
-   * Counts the iterations that VUs miss because of the in-flight limit. Each blocked VU misses one at first, and one
-   * more each time that all running VUs have started another. The fraction of dropped iterations thus matches the
-   * fraction of blocked VUs, however long the scenario lasts. If none of the scenario's VUs is running, the pace of the
-   * whole thread is used.
+   * Counts the iterations that VUs miss because of the in-flight limit. A blocked VU misses one iteration at first, and
+   * one more whenever each running VU has started an iteration. The fraction of dropped iterations thus matches the
+   * fraction of blocked VUs, however long the scenario lasts. If none of the scenario's VUs is running, the iterations
+   * of the thread's other scenarios set the pace.
    */
   #countMissed(waiting: number, nowMs: number): void {
     const { arena, scenario, intervalAt, inFlight, worker } = this.#options;
@@ -186,7 +186,7 @@ export class VusLoad implements ScenarioLoad {
     if (missed > 0) arena.dropped(scenario, intervalAt(nowMs), DROP_REASONS.indexOf("no_connection"), missed);
   }
 
-  /** Applies the current VU count and this thread's part of it: activates added VUs and retires removed ones. */
+  /** Brings this thread's VUs in line with the current VU count and its share of the load, by starting or stopping VUs. */
   #follow(nowMs: number): void {
     const stripe = stripeAt(this.#segments, nowMs);
     const vus = this.#vusAt(nowMs - this.#span.startMs);
@@ -292,7 +292,8 @@ export class VusLoad implements ScenarioLoad {
       user.waitsForRow = true;
       return this.#retryLater(user, nowMs + ROW_RETRY_MS);
     }
-    // For a script, ticks are milliseconds. That keeps its fallback iteration numbers small enough to index data.
+    // For a script, count in milliseconds, so that iteration numbers derived from `tick` stay small enough to index
+    // data.
     const tick = scriptNumbers
       ? Math.floor(nowMs) - Math.floor(this.#span.startMs)
       : Math.max(tickAt(nowMs - this.#span.startMs), user.lastTick + 1);
@@ -336,8 +337,8 @@ export class VusLoad implements ScenarioLoad {
     if (isRefused) return this.#retryLater(user, nowMs + REFUSED_RETRY_MS);
     if (isEarly(user, nowMs)) return gate.wake();
     // Usually the VU waits for the next call of `turn`, because reading all responses and then writing all requests
-    // takes a fifth less CPU time than alternating. The VU restarts at once if blocked VUs would otherwise take its
-    // place, if ramped-down VUs make `turn` expensive, or if it runs a script, which batches its own work.
+    // takes a fifth less CPU time than alternating. The VU restarts at once in three cases: blocked VUs would take its
+    // place, ramped-down VUs make `turn` expensive, or the VU runs a script, which batches its own work.
     const goesOn = this.#waiting > 0 || this.#leaving.length > 0 || Boolean(this.#options.scriptNumbers);
     // If the iteration ended synchronously (its URL is blocked), leave the VU to the next `turn` to avoid recursion.
     if (

@@ -1,4 +1,5 @@
-// Decompresses a response body for scripts. Unlike a plan's steps, k6 and Artillery fail on a corrupt body.
+// Decompresses a response body for k6 and Artillery scripts. Unlike a plan's steps, these scripts fail on a corrupt
+// body.
 
 import { brotliDecompressSync, gunzipSync, inflateSync, zstdDecompressSync } from "node:zlib";
 import { MAX_KEPT_BODY_BYTES } from "../limits.ts";

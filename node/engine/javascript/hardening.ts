@@ -16,12 +16,13 @@ export function hardenRealm(): void {
   // Lock these functions, because a script that replaced one would see the `this` of every call made through it.
   for (const name of ["apply", "bind", "call"]) pin(Function.prototype, name);
   Object.freeze(Reflect);
-  // Make `globalThis` and emitters inherit a copy of `Object.prototype`, or a script's getter could capture them.
+  // Make `globalThis` and event emitters inherit from a copy of `Object.prototype`. Otherwise a getter that a script
+  // adds to the original would receive those objects as `this`.
   const copy = Object.create(null, Object.getOwnPropertyDescriptors(Object.prototype)) as object;
   for (const heir of [Object.getPrototypeOf(globalThis), EventEmitter.prototype]) Object.setPrototypeOf(heir, copy);
 }
 
-/** Makes a property constant. Unlike with `writable: false`, objects that inherit it can still assign their own. */
+/** Makes a property constant. Inheriting objects can still override the property, which `writable: false` would forbid. */
 function pin(owner: object, name: string): void {
   const value: unknown = Reflect.get(owner, name);
   Object.defineProperty(owner, name, {

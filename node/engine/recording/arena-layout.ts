@@ -1,4 +1,4 @@
-// The layout of the fixed-size part of a thread's shared counters (its arena): Float64 numbers, then histogram buckets.
+// The layout of the fixed-size part of an arena, a thread's shared counters. Float64 numbers precede histogram buckets.
 
 import { DROP_REASONS, PHASES } from "../../metrics/results.ts";
 import { STATS } from "../../metrics/sketch.ts";
@@ -14,7 +14,7 @@ export interface ArenaShape {
 /** Each scenario has a histogram (sketch) for the iteration duration, the pacing error and each request phase. */
 const SKETCHES_PER_SCENARIO = 2 + PHASES.length;
 
-/** The field offsets in a scenario's iteration counts (its ledger). One counter per drop reason follows them. */
+/** These are offsets in the block of counters that each scenario has. The block ends with one counter per drop reason. */
 export const STARTED = 0;
 export const COMPLETED = 1;
 export const INTERRUPTED = 2;

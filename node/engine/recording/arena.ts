@@ -149,8 +149,8 @@ export class Arena {
   }
 
   /**
-   * Records all phases of a written request except waiting. `setup` is null if the connection was reused, and
-   * `receivingMs` is negative if no byte of a response arrived.
+   * Records the timing phases of a request that was sent, except the wait for the response. `setup` is null if the
+   * connection was reused, and `receivingMs` is negative if no byte of a response arrived.
    */
   phases(scenario: number, setup: Setup | null, sendingMs: number, receivingMs: number): void {
     const at = scenario * SCENARIO_FIELDS;
@@ -172,9 +172,8 @@ export class Arena {
   }
 
   /**
-   * Marks an iteration as taken, just before it is started or dropped. The next one is due at `resumeAtMs`. A thread
-   * can be terminated only at calls and loops, and there is none between the two stores, so both or neither take
-   * effect.
+   * Marks an iteration as taken, just before it is started or dropped. The next iteration is due at `resumeAtMs`. V8
+   * terminates a thread only at a call or a loop, so the two stores below take effect together or not at all.
    */
   take(scenario: number, resumeAtMs = 0): void {
     const at = scenario * SCENARIO_FIELDS;
@@ -272,7 +271,8 @@ export class Arena {
     const at = index * SCENARIO_FIELDS;
     const numbers = this.#numbers;
     const [duration, pacing] = this.#scenarioSketches[index]!;
-    // Read ends before starts and compute `scheduled` as a sum, so the counts stay consistent while the worker writes.
+    // Read the ended iterations before the started ones, and compute `scheduled` as a sum. The counts then stay
+    // consistent even while the worker writes.
     const completed = numbers[at + COMPLETED]!;
     const interrupted = numbers[at + INTERRUPTED]!;
     const started = numbers[at + STARTED]!;

@@ -8,7 +8,7 @@ import type { RunInputs } from "../base/resources.ts";
 const MIN_CHARS = 8;
 /** At most this many values from setup are masked, because each one costs memory in every load thread. */
 const MAX_VALUES = 1000;
-/** Matches a setup result that is a single string, which is usually a token. A longer one would not fit in a header. */
+/** Matches a setup result that is a single string, which is usually a token. A longer string would not fit in a header. */
 const BARE_TOKEN = /^(?:Bearer )?[\w.~+/=-]{16,65536}$/;
 
 type Inputs = Pick<RunInputs, "secrets" | "setupData">;
@@ -27,7 +27,7 @@ export function concealedOf(inputs: Inputs): Readonly<Record<string, string>> {
   return known.get(inputs)!.values;
 }
 
-/** Returns the values in the JSON result of a setup that are named like a credential, or like a list of them. */
+/** Returns the values in a setup's JSON result whose keys suggest credentials, such as `token` or `tokens`. */
 export function credentialsIn(setupData: string, minChars = MIN_CHARS): string[] {
   const found = new Set<string>();
   const add = (value: unknown): void => {

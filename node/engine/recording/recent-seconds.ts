@@ -70,7 +70,7 @@ export class RecentSeconds {
     this.#durations = durations;
   }
 
-  /** Returns the mean number of VUs since the last call. It divides by the time actually covered, which is not quite 1 s. */
+  /** Returns the mean number of VUs since the last call. It divides by the measured period, which is not exactly 1 s. */
   #meanVus(arena: Arena, atMs: number): number {
     const { scenarios, intervals } = arena.shape;
     let ranMs = 0;

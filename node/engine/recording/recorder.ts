@@ -40,7 +40,7 @@ export class Recorder {
   readonly #slots = new Map<string, number>();
   /** The index in `#words` at which the position of the next series' record will be stored. */
   #link = 2 * FIRST;
-  /** How many series count against each limit. Series whose tags are all fixed by the plan have no limit. */
+  /** These count series for the limits on their number. Series whose tags are all fixed by the plan are not counted. */
   #others = 0;
   #reasons = 0;
   readonly #reasonsByStep = new Map<string, number>();
@@ -196,7 +196,7 @@ export class Recorder {
     return this.#words[2 * slot + SAMPLE] === 0;
   }
 
-  /** Stores the first example text of a failure series, even if empty. It is cut to MAX_SAMPLE_BYTES between characters. */
+  /** Stores the first example text of a failure series, even if empty. It keeps whole characters up to MAX_SAMPLE_BYTES. */
   setSample(slot: number, text: string): void {
     if (this.#words[2 * slot + SAMPLE] !== 0) return;
     const at = this.#store(text, MAX_SAMPLE_BYTES);
@@ -288,7 +288,7 @@ export class Recorder {
     return at;
   }
 
-  /** Allocates zeroed fields and returns their position. Read `#numbers` and `#words` afterwards: they may be replaced. */
+  /** Allocates zeroed fields and returns their position. This may replace `#numbers` and `#words`, so read them again. */
   #allocate(fields: number): number {
     const at = this.#numbers[TOP]! | 0;
     while ((at + fields) * 8 > this.#memory.byteLength) this.#memory.grow(2 * this.#memory.byteLength);
@@ -310,7 +310,7 @@ function stepOf({ metric, tags }: SeriesKey): string {
   return keyOf({ metric, tags: tags.filter(({ name }) => name !== "reason") });
 }
 
-/** Returns true for an overflow series that counts toward MAX_FOLDED_SERIES. Failures are bounded by the plan instead. */
+/** Returns true if the series counts toward MAX_FOLDED_SERIES. Failure series do not, as the plan bounds their number. */
 function isFolded(key: SeriesKey, type: SeriesType): boolean {
   return type !== "failures" && !isEvictable(key) && key.tags.some(({ isReserved }) => !isReserved);
 }

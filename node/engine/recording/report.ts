@@ -25,7 +25,7 @@ export interface Measured {
   readonly assignment: Assignment;
   /** Only `scenarios` and `refusals` are filled in here. */
   readonly totals: Totals;
-  /** All series of all threads. None is later merged into an overflow series, so a count never moves to another key. */
+  /** All series of all threads. The limit on reported series is not applied, so a count never moves to another series. */
   readonly series: readonly Series[];
   /** The diagnosis of each load thread for the latest second of the run. */
   readonly threads: readonly ThreadDiagnosis[];
@@ -78,9 +78,9 @@ export class RunReport {
   }
 
   /**
-   * Assigns the durations recorded since the last call to the latest interval in which requests ended. When called at
-   * the end of an interval, this is accurate to within the delay of the call. Returns that interval as `busy` and the
-   * current one as `last`.
+   * Assigns the durations recorded since the last call to the latest interval in which requests ended. Call this at the
+   * end of an interval, because any delay puts durations into the wrong interval. Returns the chosen interval as
+   * `busy`, and the current interval as `last`.
    */
   sample(atMs: number): { busy: number; last: number } {
     const last = this.#intervalAt(atMs);
@@ -135,8 +135,9 @@ export class RunReport {
   }
 
   /**
-   * A refused target turns a started iteration into a dropped one. This keeps the exported start count from falling,
-   * which Prometheus would take for a restart. The difference counts as interrupted, so it is not in flight.
+   * Keeps the exported count of started iterations from falling, which Prometheus would take for a restart. The count
+   * can fall because a refused target turns a started iteration into a dropped one. The excess is reported as
+   * interrupted, so that it does not seem to be in flight.
    */
   #neverFalling(totals: Totals): Totals {
     const scenarios = totals.scenarios.map((one, i) => {

@@ -39,11 +39,11 @@ export interface SeriesHandle {
 }
 
 export class Sampler {
-  /** The script's custom metrics by name. The script sets this, because only it knows which metrics are times. */
+  /** The script's custom metrics by name. The script runtime sets this, because only it knows which metrics are times. */
   customMetrics: ReadonlyMap<string, { readonly isTime: boolean }> = new Map();
   /** A script's VU copies its k6 metadata here before it records a check, a group, a custom metric or an iteration. */
   metadata = "";
-  /** A script's VU puts its tags here before its iteration is recorded. It reuses the array while they are unchanged. */
+  /** A script's VU puts its tags here before its iteration is recorded. Unchanged tags keep the same array. */
   iterationTags: readonly Tag[] | null = null;
   readonly systemTags: ReadonlySet<string>;
   readonly #options: SamplerOptions;

@@ -197,7 +197,10 @@ class SamplingRecorder extends Recorder {
     traffic.receivedBytes += bytesReceived;
   }
 
-  /** Finds a series by the key stored at `slot`, where secrets are masked. The view is new because the memory may grow. */
+  /**
+   * Returns the sampling data for the series at `slot`. The key is read from the shared memory, where its secrets are
+   * already masked. A new `SeriesView` is needed each time, because the memory may have grown.
+   */
   #known(slot: number): Slot {
     const known = this.#slots.get(slot);
     if (known !== undefined) return known;

@@ -1,4 +1,4 @@
-// Masks the values of an agent's secrets in text, whatever else the text contains.
+// Finds the values of an agent's secrets anywhere in a text, and masks them.
 
 import { MASK } from "../../plan/syntax/secrets.ts";
 
@@ -13,7 +13,7 @@ export type Mask = (text: string) => string;
 export function maskOf(secrets: readonly string[]): Mask {
   const spellings = spellingsOf(secrets.filter((secret) => secret !== "").flatMap(filtered));
   if (spellings.length === 0) return (text) => text;
-  // Setup may return hundreds of tokens, so index all their encodings by prefix to skip those absent from a text.
+  // Setup may return hundreds of tokens. Index their encodings by prefix, to skip quickly the ones that a text lacks.
   const byStart = Map.groupBy(spellings, (spelling) => spelling.slice(0, MIN_PREFIX_CHARS));
   const short = spellings.filter(({ length }) => length < MIN_PREFIX_CHARS);
   return (text) => {
@@ -60,8 +60,8 @@ function filtered(secret: string): string[] {
 }
 
 /**
- * Returns the characters that a secret always has within the base64 of a longer text, such as `user:secret`. They depend
- * on its position within a group of three bytes.
+ * Returns what a secret looks like inside the base64 of a longer text, such as `user:secret`. Base64 encodes groups of
+ * three bytes, so the result has variants for each of the three offsets at which the secret can start.
  */
 function insideBase64(bytes: Buffer): string[] {
   if (bytes.length < MIN_INSIDE_BYTES) return [];

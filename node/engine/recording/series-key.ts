@@ -22,7 +22,7 @@ type Spelling = [SeriesType, string, ...[string, string, number][]];
 export function spellKey({ metric, tags }: SeriesKey, type: SeriesType): string {
   const spelling: Spelling = [type, clipped(metric, MAX_KEY_TEXT_LENGTH)];
   for (const { name, value, isReserved } of tags.length > MAX_TAGS ? fewer(tags) : tags) {
-    // These tags may be longer, because a run has few failure series and their callers already limit the length.
+    // A failure's reason and traceback may be longer, because failure series are few and callers limit these texts.
     const isExplanation = type === "failures" && (name === "reason" || name === "traceback");
     const maxLength = isReserved || isExplanation ? MAX_KEY_TEXT_LENGTH : MAX_TAG_VALUE_LENGTH;
     spelling.push([clipped(name, MAX_KEY_TEXT_LENGTH), clipped(value, maxLength), Number(isReserved)]);

@@ -28,23 +28,23 @@ export const PAGES = 3;
 export const PAGES_PER_SKETCH = BUCKETS / PAGE_BUCKETS;
 export const SKETCH_FIELDS = PAGES + PAGES_PER_SKETCH / 2;
 /**
- * A trend has too many possible pages of buckets for a table, so its `PAGES` field starts a sorted linked list. Each
- * entry has the position of the next entry, the number of its page, and the page.
+ * A trend's buckets are allocated in blocks (pages). Too many pages are possible for a table, so the `PAGES` field
+ * starts a sorted linked list. Each entry holds the position of the next entry, the page's number, and the page.
  */
 export const ENTRY_NEXT = 0;
 export const ENTRY_NUMBER = 1;
 export const ENTRY_PAGE = 2;
 
-/** The header has the Uint32 position of the first record, the first free position, and a histogram of all durations. */
+/** The header holds the position of the first record (a Uint32), the first free position, and a histogram of all durations. */
 export const FIRST = 1;
 export const TOP = 2;
 export const OVERALL = 3;
 const HEADER_FIELDS = OVERALL + SKETCH_FIELDS;
 
 /**
- * A record begins with these Uint32 fields. `NEXT` is the position of the next record, and is stored atomically once
- * that record is complete. `VERSION` changes after every write. `KEY` and `SAMPLE` are the positions of texts,
- * each of which is the number of its bytes followed by its UTF-8.
+ * A series' record begins with these Uint32 fields. `NEXT` is the position of the next record, and is stored atomically
+ * once that record is complete. `VERSION` changes after every write. `KEY` and `SAMPLE` are the positions of texts. A
+ * text is stored as its length in bytes, followed by its UTF-8 bytes.
  */
 export const NEXT = 0;
 export const VERSION = 1;
@@ -52,12 +52,12 @@ export const KEY = 2;
 export const SAMPLE = 3;
 /** The offset of the series' value in its record. Counters have only this field. */
 export const VALUE = 2;
-/** A rate stores its hits in `VALUE`. It stores misses instead of a total, so no reader sees hits above the total. */
+/** A rate stores hits in `VALUE` and misses here. With a stored total, a reader could see more hits than the total. */
 export const MISSES = VALUE + 1;
 export const SET_AT = VALUE + 3;
 /** This Uint32 field of a failure is the position of the text of a trace id. */
 export const TRACE_ID_AT = 2 * (VALUE + 1);
-/** An entry of a series of traces has four numbers, and a text that is cut to this many bytes (trace-entries.ts). */
+/** Each traced request is stored as four numbers and a text. The text is cut to this many bytes (trace-entries.ts). */
 export const TRACE_BYTES = 384;
 export const TRACE_FIELDS = 4 + TRACE_BYTES / 8;
 /** The fields of a series of requests. The request count is in `VALUE`. */

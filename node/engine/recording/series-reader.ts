@@ -24,7 +24,7 @@ interface Entry {
   readonly sources: Source[];
   /** This is null if a record has changed since the sum was read. */
   series: Series | null;
-  /** Set once this series is over the limit and left out of reports. It is the overflow series that counts it instead. */
+  /** The overflow series that this series is added to once there are too many series to report. Until then it is null. */
   overflow: Entry | null;
 }
 
@@ -39,7 +39,7 @@ interface Thread {
   readonly records: TrackedRecord[];
 }
 
-/** A sorted list of series, in which only the changed ones are read and looked up. */
+/** Keeps a sorted list of series. An update reads only the series that have changed. */
 class SortedEntries {
   list: readonly Series[] = [];
   readonly changed = new Set<Entry>();
@@ -159,8 +159,9 @@ export class SeriesReader {
   }
 
   /**
-   * Moves the series missing from `reported` into their overflow entries. This is permanent, because keys are never
-   * removed and every later merge would evict them too. Reading them as one sum is much cheaper than merging each time.
+   * Adds each series that is missing from `reported` to its overflow series. The move is permanent, because series are
+   * never removed, so later reports would have no room for them either. Reading one sum is much cheaper than merging
+   * the series for each report.
    */
   #evictAllBut(reported: ReadonlySet<Series>): void {
     const evicted = new Set(this.#kept.list.filter((series) => !reported.has(series) && isEvictable(series)));

@@ -1,5 +1,5 @@
-// Writes and reads the list of the slowest traced requests. Unlike other series data, its entries are overwritten. Each
-// has a sequence lock, whose number is odd during a write, so that a reader never mixes two requests.
+// Writes and reads the list of the slowest traced requests. Unlike other series data, the entries are overwritten. Each
+// entry has a sequence lock, a counter that is odd during a write, so a reader never mixes two requests.
 
 import { MAX_SLOWEST, type TracedRequest, windowOf, WINDOWS } from "../../metrics/series/traces.ts";
 import { TRACE_BYTES, TRACE_FIELDS, VALUE } from "./series-layout.ts";
@@ -10,7 +10,7 @@ const DURATION = 1;
 const END = 2;
 const TEXT = 3;
 
-/** Returns the position of an entry. The slowest requests come first, unsorted, then one entry per time window. */
+/** Returns the position of an entry. The run's slowest requests come first, unsorted. One entry per time window follows. */
 function entryAt(slot: number, index: number): number {
   return slot + VALUE + index * TRACE_FIELDS;
 }

@@ -1,4 +1,4 @@
-// The agent's end of a sandbox that holds a load engine. It turns requests and their answers into promises.
+// The agent's handle on a sandbox process that runs a load engine. It turns requests and their answers into promises.
 
 import type { SharedClock } from "../base/clock.ts";
 import type { PhaseResult, RunInputs } from "../base/resources.ts";

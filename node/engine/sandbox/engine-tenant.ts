@@ -77,8 +77,8 @@ export class EngineTenant implements Tenant {
   }
 
   /**
-   * Copies the agent's clock memory, so that the sandbox's threads see the same lease however late the message is. The
-   * generation counter, which selects the current lease slot, is the last word and so is stored after the slots.
+   * Copies the agent's `SharedClock` memory. It holds absolute times, so a delayed message cannot extend the lease (the
+   * right to send load). The last word selects the current lease, and is therefore stored after the lease itself.
    */
   #setClock(words: BigInt64Array): void {
     const own = new BigInt64Array(this.#clock.memory);

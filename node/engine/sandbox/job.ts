@@ -1,4 +1,5 @@
-// Runs one function in a sandbox: a script's init code at the publisher, its handleSummary, or `debug`.
+// Runs one function in a sandbox. This is used for a script's init code before publishing, for handleSummary and for
+// `debug`.
 
 import type { GuardPolicy } from "../base/guard.ts";
 import type { FromSandbox } from "./messages.ts";
@@ -9,7 +10,7 @@ export interface JobHost<Event> {
   readonly files: Readonly<Record<string, SharedArrayBuffer>>;
   /** Sends plain data to the caller's `onEvent` at once. */
   emit(event: Event): void;
-  /** Blocks until the caller's `open` has returned the bytes, or throws the message of its error. */
+  /** Asks the parent process for a file, and blocks until the bytes arrive. Throws if the parent's `open` has thrown. */
   open(path: string): Uint8Array;
 }
 

@@ -1,4 +1,4 @@
-// Says how a sandbox process is started: what Node's permission model lets it do, and what it inherits.
+// Defines how a sandbox process is started: what Node's permission model allows, and which variables it inherits.
 
 import { existsSync, mkdirSync, readFileSync, realpathSync } from "node:fs";
 import { getCompileCacheDir } from "node:module";
@@ -55,9 +55,9 @@ function inheritedValue(name: string): string {
 }
 
 /**
- * Returns the folder of the sandboxes' compile cache, if they can have one. Without it, each thread takes half a second
- * to strip types. Node uses a cache only if it may write there, so each thread gives that right up before a script
- * runs. The agent never loads code from this folder.
+ * Returns the folder of the sandboxes' compile cache, if they can have a cache. Without a cache, each thread takes half
+ * a second to strip types. Node uses a cache only if it may write to the folder, so each thread drops that permission
+ * before a script runs. The agent never loads code from this folder.
  */
 function compileCache(): string[] {
   const own = getCompileCacheDir();

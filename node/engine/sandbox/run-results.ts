@@ -1,4 +1,4 @@
-// Keeps the results of one script run on this agent across the deaths of its sandboxes.
+// Keeps the results of one script run on this agent, even if the run's sandbox process dies and is replaced.
 
 import { emptyTotals, intervalsOf, mergeIntervals, mergeTotals, NO_TOTALS } from "../../metrics/merge.ts";
 import { packedPoint } from "../../metrics/packed-sketch.ts";
@@ -12,7 +12,7 @@ import { applyChanges } from "./list-changes.ts";
 import type { ReportMessage } from "./messages.ts";
 import { applySeriesChanges } from "./series-changes.ts";
 
-/** What one or several sandboxes have reported. The series are in `reported` and `all`, not inside the totals. */
+/** The results that one or more sandboxes have reported. The series are kept in `reported` and `all`, not in `totals`. */
 interface Results {
   readonly totals: Totals;
   readonly reported: readonly Series[];

@@ -78,7 +78,7 @@ export class Sandbox {
     void this.sendNow({ ...purpose, memoryBytes });
   }
 
-  /** Sends a message ahead of those that wait for files. A message to a dead sandbox is discarded. */
+  /** Sends a message at once, even if earlier messages are waiting for file transfers. A dead sandbox gets nothing. */
   sendNow(message: ToSandbox): Promise<void> {
     return new Promise((sent) => (this.#child.connected ? this.#child.send(message, () => sent()) : sent()));
   }
@@ -87,7 +87,8 @@ export class Sandbox {
   send(message: ToSandbox, files: Readonly<Record<string, Uint8Array | SharedArrayBuffer>> = {}): void {
     const missing = Object.entries(files).filter(([name]) => !this.#sentFiles.has(name));
     for (const [name] of missing) this.#sentFiles.add(name);
-    // Send at once if possible. If a message that takes load away were queued, a lease renewal could overtake it.
+    // Send at once if possible. A queued message that reduces the load could otherwise arrive after a later lease
+    // renewal, which would let the sandbox send too much.
     if (missing.length + this.#queued === 0) return void this.sendNow(message);
     this.#queued++;
     this.#queue = this.#queue.then(async () => {
@@ -117,7 +118,7 @@ export class Sandbox {
   }
 }
 
-/** Lowers the priority of a sandbox's V8 helper threads, and makes the OOM killer choose it before the agent. */
+/** Lowers the priority of a sandbox's V8 helper threads, and makes the OOM killer prefer the sandbox to the agent. */
 function yieldToAgent(pid: number): void {
   if (process.platform !== "linux") return;
   lowerHelperThreads(pid);

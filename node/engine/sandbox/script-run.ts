@@ -32,7 +32,10 @@ export interface ScriptRunHost {
 
 /** The load of the run, from its first assignment to its final report. */
 interface Load {
-  /** `segments` keeps this agent's past parts of the load too: a restarted sandbox needs those at each scenario's start. */
+  /**
+   * `segments` also keeps this agent's past shares of the load. A restarted sandbox needs the share at each scenario's
+   * start.
+   */
   assignment: Assignment;
   readonly inputs: RunInputs;
   readonly results: RunResults;
@@ -86,7 +89,8 @@ export class ScriptRun {
     if (load.restarts.isWaiting) return;
     this.#send(load, { ...assignment, startAtMs });
     if (!isUrgent) return;
-    // Use `prepare` as a barrier. The sandbox answers in order, so by its answer the threads have the assignment.
+    // Use `prepare` as a barrier. The sandbox handles messages in order, so its answer means that the assignment has
+    // arrived.
     const answered = this.#running().prepare();
     const lapsed = sleep(MAX_LEASE_MS, undefined, { ref: false });
     this.#host.listener.onReleasing?.(Promise.race([answered.catch(() => {}), lapsed]));

@@ -1,4 +1,5 @@
-// Tells whether a request that is interrupted was merely in flight, or had been left unanswered by a target that hangs.
+// Decides whether an interrupted request was simply still in flight, or had waited so long that the target must be
+// hanging.
 
 import { REASON } from "../../common/reasons.ts";
 import type { Exchange, PreparedRequest } from "../base/driver.ts";
@@ -48,7 +49,7 @@ export function awaitsAnswer(protocol: string, { rpc, message, onBody }: Prepare
   return protocol !== "ws" && protocol !== "sse" && onBody === undefined && message?.subscription === undefined;
 }
 
-/** Returns the outcome of an overdue request. `aborted` is what the driver knew of it, if anything. */
+/** Returns the result of a request that waited too long. `aborted` is the driver's partial result, if there is one. */
 export function timedOut(aborted: Exchange | null | undefined, startMs: number, endMs: number): Exchange {
   return {
     status: 0,

@@ -164,7 +164,7 @@ export class SessionCall implements Sink, Waiter, EvaluationSink {
     if (!this.#isSent) return;
     this.#takeBack();
     const { error } = exchange;
-    // Check the status, because a redirect outside the plan's targets is also "blocked" but is an ordinary failure.
+    // A redirect out of the plan's targets also gives "blocked". It has a status, and counts as an ordinary failure.
     if (error === "blocked" && exchange.status === 0) return this.#cutShort(exchange);
     const operation = this.#operation!;
     if (error === "idle_close") {
@@ -213,7 +213,10 @@ export class SessionCall implements Sink, Waiter, EvaluationSink {
     else this.#context.gate.wait(this);
   }
 
-  /** Ends the iteration after a refused target or an idle close. After a redirect, `exchange.origin` is the refused one. */
+  /**
+   * Ends the iteration because the target was refused, or closed an idle connection without reading the request. After
+   * a redirect, `exchange.origin` is the origin that was refused.
+   */
   #cutShort(exchange: Exchange & { readonly origin?: string }): void {
     const operation = this.#operation!;
     const request = this.#request!;

@@ -10,7 +10,7 @@ export interface EvaluationSink {
   /** The sender of the request. The checks of a plan's steps read their iteration's variables through it. */
   readonly caller?: object | null;
   onCheck(index: number, passed: boolean): void;
-  /** `problem` says why there is no value, if the response does not simply lack it. */
+  /** `problem` explains a missing value. It is absent if the response simply does not contain the value. */
   onCapture(index: number, value: string | null, problem?: string | null): void;
   /** Returns the `cookie` header that the jar now has for the URL of the request. */
   storedCookies?(): string | null;

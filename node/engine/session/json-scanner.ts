@@ -46,7 +46,7 @@ export interface PathStep {
   readonly index: number | null;
 }
 
-/** The deepest value that a path leads to. */
+/** Describes the deepest value that was found while following a path. */
 export interface Reached {
   /** The number of steps that lead to the value. The next step, if there is one, selects nothing in it. */
   readonly steps: number;
@@ -216,8 +216,8 @@ function isSpace(byte: number): boolean {
 /** Invalid UTF-8 needs no check, because it is decoded as U+FFFD, which a string may contain. */
 function skipString(from: number): number {
   for (let at = from + 1; ;) {
-    // This looks at four bytes at once. The first quote, control character or backslash among them makes a subtraction
-    // borrow, which sets the top bit of that byte. `~word` leaves out the bytes that are not ASCII.
+    // Check four bytes at once. The first quote, control character or backslash causes a borrow in one of the
+    // subtractions, which sets the top bit of that byte. `~word` excludes the bytes that are not ASCII.
     const word = WORDS.getInt32(at, true);
     const marks = (((word ^ 0x02020202) - 0x21212121) | ((word ^ 0x5c5c5c5c) - 0x01010101)) & ~word & 0x80808080;
     if (marks === 0) {

@@ -1,4 +1,4 @@
-// Masks credentials in text that a target sent: those that look like one, and those of the request that it echoes.
+// Masks credentials in a target's response: anything that looks like a credential, and any that the request sent.
 
 import { isCredential, isCredentialName, MASK, maskText } from "../../plan/syntax/secrets.ts";
 import type { PreparedRequest } from "../base/driver.ts";
@@ -14,9 +14,9 @@ const MAX_SEARCHED_CHARS = 65_536;
 const JWT = /\beyJ[\w-]{8,}(?:\.[\w-]*){0,4}/g;
 /** Matches a token after "Bearer" or "Basic", but not a short plain word as in "Bearer token is missing". */
 const AFTER_SCHEME = /\b(Bearer|Basic)(\s+|%20)(?![a-z]{1,15}(?:[^\w.~+/-]|\.?$|\.\s))[\w.~+/-]{6,}=*/gi;
-/** Matches a member of JSON, or of the similar text that Python and JavaScript print, up to the start of its value. */
+/** Matches a quoted key and its colon in JSON, or in the similar text that Python and JavaScript print. */
 const MEMBER = /(\\?["'])([\w.-]{1,100})\1\s*:\s*/g;
-/** Matches a string, also inside another string, a number or a list of these. The end may have been cut off. */
+/** Matches a string (even an escaped one inside a string), a number, or a list of these. The text may be truncated. */
 const VALUE = /\\"(?:(?!\\").)*(?:\\")?|"(?:[^"\\]|\\.?)*"?|'(?:[^'\\]|\\.?)*'?|-?\d[\d.]*|\[[^\]{]*(?:\]|$)/sy;
 const HEADER_LINE = /^([\w-]{1,100})(:[ \t]*)(\S.*)$/gm;
 const XML_ELEMENT = /<((?:[\w-]{1,50}:)?([\w-]{1,100}))((?:\s[^<>]{0,200})?)>([^<]+)/g;

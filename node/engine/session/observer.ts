@@ -1,4 +1,4 @@
-// An observer sees every request, response and check of a VU. `loadswarm debug` prints from one; load runs have none.
+// An observer sees every request, response and check of a VU. Only `loadswarm debug` uses one, to print them.
 
 import type { ErrorKind } from "../../metrics/results.ts";
 import type { Protocol } from "../../plan/types.ts";

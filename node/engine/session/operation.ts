@@ -130,7 +130,7 @@ export class Operation implements ObservedStep {
     return slot;
   }
 
-  /** Returns the handle of a check's series. Checks are always recorded in order, so `#checkSlots` has no holes. */
+  /** Returns the handle of a check's series. Checks are always recorded in order, so `#checkSlots` fills without gaps. */
   #checkSlotOf(index: number): number {
     if (index < this.#checkSlots.length) return this.#checkSlots[index]!;
     const tags = reservedTags({ check: this.evaluation.checks[index]!.name });

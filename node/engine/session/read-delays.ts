@@ -1,5 +1,5 @@
-// Measures how long responses may have waited while the thread computed. A response is timed when the thread reads it,
-// and Node cannot tell when it arrived, so that wait is part of its duration.
+// Measures how long responses may have waited while the thread ran a script's code. Node cannot tell when a response
+// arrived, only when the thread read it, so that wait becomes part of the request's duration.
 
 import { performance } from "node:perf_hooks";
 import { READ_DELAY } from "../../metrics/series/series.ts";
@@ -11,7 +11,7 @@ import type { Recorder } from "../recording/recorder.ts";
 const TICK_MS = 5;
 /** The event loop's idle time is read at most once in this time, which keeps the cost low on a busy thread. */
 const LOOK_UP_MS = 1;
-/** Blocking for less than this is ignored. It is CPU time, so that a stall of the machine is not blamed on a script. */
+/** Shorter blocks of the event loop are ignored. This is CPU time, so a stall of the machine is not blamed on a script. */
 const MIN_BLOCKED_MS = 15;
 
 let timer: NodeJS.Timeout | null = null;
@@ -44,8 +44,9 @@ function onTimer(): void {
 }
 
 /**
- * Call this before a script continues. A thread that has just slept was responsive until now, so only a busy one needs
- * the timer. At a low rate, a timer that always ran would wake the thread more often than the requests do.
+ * Call this before a script continues. It starts the timer that detects a blocked event loop, but only if the thread is
+ * busy. A thread that has just slept cannot have been blocked. At a low rate, a timer that always ran would wake the
+ * thread more often than the requests do.
  */
 export function noteWork(nowMs: number): void {
   const elapsedMs = nowMs - lookedAtMs;

@@ -27,8 +27,8 @@ export interface Runner {
   /** Returns iteration `k` of the scenario, which reads the data row `row`. The VU must not be running another. */
   iterationOf(k: number, vu: number, row: number, onEnd: OnEnded): Iteration;
   /**
-   * Discards the state and the connections of idle VUs that have left this thread. They start afresh if they return.
-   * With `haveMoved`, those that had state are counted in the metric `vus_moved`.
+   * Discards the state and the connections of idle VUs that have left this thread. A VU that returns starts afresh. If
+   * `haveMoved` is true, the VUs that had state are counted in the metric `vus_moved`.
    */
   release(vus: readonly number[], haveMoved: boolean): void;
 }

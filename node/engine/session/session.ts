@@ -96,7 +96,8 @@ export class Session implements CallOwner {
     const isFirst = this.#isFirstRequest;
     this.#isFirstRequest = false;
     const call = this.#idleCall();
-    // Only the first call counts as progress, so the watchdog still catches an endless loop that sends without waiting.
+    // Signal progress only for the first of concurrent requests, so the watchdog still catches an endless loop of
+    // sends.
     if (call === this.#calls[0]) pulse();
     call.assign(operation, request, caller, isFirst ? this.#intendedMs : Number.NaN);
     if ((isFirst && nowMs === this.#startMs) || this.context.gate.isOpen(nowMs)) call.send(nowMs);

@@ -55,7 +55,10 @@ export class Tracer {
     return Number.parseInt(flags, 16) % 2 === 1 ? traceId! : null;
   }
 
-  /** Offers a sampled request to the list of the slowest. Like the metrics, the list leaves out connection errors. */
+  /**
+   * Adds a sampled request to the list of slowest requests if it qualifies. As in the metrics, connection errors are
+   * skipped.
+   */
   record(step: TracedStep, exchange: Exchange, isFailed: boolean): void {
     if (this.#swarmOf === null || (exchange.error !== null && exchange.error !== "timeout")) return;
     this.#slot ||= this.#series.intern({ metric: TRACES, tags: [] }, "traces");

@@ -19,7 +19,7 @@ interface Page {
   problem: string | null;
 }
 
-/** The element limit. The XPath library takes quadratic time on node sets, during which the thread sends nothing. */
+/** The most elements in a document. The XPath library takes quadratic time, and the thread sends nothing meanwhile. */
 const MAX_NODES = 50_000;
 
 /** Matches CDATA, comments and processing instructions. An unclosed one runs to the end, to keep the search linear. */

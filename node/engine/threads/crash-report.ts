@@ -1,4 +1,4 @@
-// Counts and explains what a run has lost when one of its threads had to be ended.
+// Records and describes what a run has lost when one of its load threads crashed or was terminated.
 
 import { FAILURES, THREAD_CRASH } from "../../metrics/series/series.ts";
 import type { Plan } from "../../plan/types.ts";

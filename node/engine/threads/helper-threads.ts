@@ -4,9 +4,9 @@ import { readdirSync, readFileSync } from "node:fs";
 import { getPriority, setPriority } from "node:os";
 
 /**
- * The helper threads' nice value is raised by this much, which needs no privilege. A value of 0 would let the four
- * helpers take four fifths of a shared core from a load thread while code is compiled, so iterations would be dropped
- * in the first second. A value of 10 or more would stall a load thread that waits for a helper during garbage
+ * The nice value of V8's helper threads is raised by this much, which needs no privilege. A value of 0 would let the
+ * four helpers take four fifths of a shared core from a load thread while code is compiled, so iterations would be
+ * dropped in the first second. A value of 10 or more would stall a load thread that waits for a helper during garbage
  * collection while the cores are busy. With two saturated threads on two cores, the longest measured stalls were 12 to
  * 20 ms at a value of 5, 31 to 144 ms at 10, and 470 ms at 19.
  */

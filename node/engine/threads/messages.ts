@@ -49,7 +49,10 @@ export interface StartMessage {
   readonly fromMs: readonly number[];
   /** True if no other thread or process has run this thread's part of the load before. */
   readonly isFirst?: boolean;
-  /** This thread's index, and the shared tables of the iteration and row numbers that the agent owns, in `poolsOf` order. */
+  /**
+   * `thread` is this thread's index. `ranges` are the shared tables of the iteration numbers and data rows that the
+   * agent owns, in the order of `poolsOf`.
+   */
   readonly thread: number;
   readonly ranges: readonly SharedArrayBuffer[];
   readonly factors?: readonly Factor[] | undefined;
@@ -107,7 +110,7 @@ export interface ReadyMessage {
   readonly kind: "ready";
 }
 
-/** What the code of a run tells the main thread. The texts are masked. */
+/** A message from the code of a run to the main thread. Secrets in its texts are already masked. */
 export type Notice =
   | { readonly kind: "log"; readonly run: string; readonly line: LogLine }
   | { readonly kind: "samples"; readonly run: string; readonly batch: SampleBatch }

@@ -1,4 +1,4 @@
-// What the load engine asks of an engine that runs the user's code in other processes.
+// The interface of an engine that runs the user's code in other processes. The load engine calls it.
 
 import type { Assignment } from "../../plan/schedule/schedule.ts";
 import type { Plan } from "../../plan/types.ts";
@@ -49,7 +49,7 @@ export interface ValuesRequest {
   readonly values: readonly SharedValue[];
 }
 
-/** `isCurrent` is false if the other agents were not reached, and `isStopped` true if the run was stopped or aborted. */
+/** `isCurrent` is false if the other agents were not reached. `isStopped` is true if the run was stopped or aborted. */
 export interface ValuesResponse extends Readonly<Record<"isCurrent" | "isStopped", boolean>> {
   readonly version: number;
   readonly values: readonly SharedValue[];

@@ -4,7 +4,7 @@
 export function dropRights(): void {
   const permission = process.permission as { drop?(scope: string): void } | undefined;
   if (permission === undefined) return;
-  // A thread that may start threads can start one without any restrictions.
+  // Drop the right to start threads, because a script could otherwise start a thread that has no restrictions.
   permission.drop?.("worker");
   // The compile cache keeps working, because Node checked this right when it opened the cache.
   permission.drop?.("fs.write");

@@ -235,7 +235,7 @@ export class RunLoad {
     return { load, inFlight, meter, ownership, deal, span };
   }
 
-  /** Returns a lookup of this thread's past parts of the load. A replacement thread reports none before its start. */
+  /** Returns a lookup of this thread's past shares of the load. A replacement thread has no share before its own start. */
   #historyOf(ownership: NonNullable<Part["ownership"]>): (fromMs: number, toMs: number) => Stripe[] {
     const knownFromMs = this.#start.isFirst === true ? Number.NEGATIVE_INFINITY : this.#deps.clock.nowMs();
     return (fromMs, toMs) => (fromMs < knownFromMs ? [{ low: 0, width: 0 }] : ownership.stripesBetween(fromMs, toMs));

@@ -1,5 +1,5 @@
-// Creates load threads. A command that will need them can start them before it has loaded the rest of the program, so
-// that both load their modules at the same time. This file therefore imports nothing large.
+// Creates load threads. A CLI command can start the threads early, so that they load their modules while the command
+// loads the rest of the program. This file therefore imports nothing large.
 
 import { MessageChannel, type MessagePort, Worker } from "node:worker_threads";
 import type { WorkerSettings } from "./messages.ts";

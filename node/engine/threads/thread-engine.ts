@@ -58,7 +58,8 @@ const MIN_DIAGNOSED_MS = 500;
 
 /**
  * If a run reaches this agent at most this late, its first iterations are still started or counted as dropped. A lower
- * value would lose them on a busy machine. Several seconds would reach back beyond what the assignment covers.
+ * value would lose those iterations on a busy machine. The value cannot be several seconds, because an assignment does
+ * not list the agent's share of the load that far back.
  */
 const FRESH_START_MS = 250;
 
@@ -76,7 +77,7 @@ interface Part {
 
 interface Run {
   assignment: Assignment;
-  /** Every part of the load that this agent has had in the run, including old ones that assignments no longer list. */
+  /** The history of this agent's share of the load in the run. It includes old shares that assignments no longer list. */
   shares: readonly Segment[];
   /** The division of this agent's load among its threads, as it was last sent to them. */
   threadShares: ThreadShares;
@@ -173,7 +174,8 @@ export class ThreadEngine {
     run.assignment = { ...run.assignment, endAtMs, graceMs, segments, factors, ranges: a.ranges };
     const isAwaited = a.ranges !== undefined && run.ranges.apply(a.ranges);
     run.shares = mergeSegments(run.shares, a.segments);
-    // Delay rebalancing the threads only for arrival rates, where it could start an iteration twice. VUs just move.
+    // With arrival rates, moving load between threads at once could start an iteration twice, so the move is delayed.
+    // VUs can move at once.
     const hasArrivals = run.assignment.plan.scenarios.some(({ executor }) => "curve" in executor);
     const keptUntilMs = hasArrivals ? this.#now() + LEASE_RENEWAL_MS : Number.NEGATIVE_INFINITY;
     run.threadShares = threadShares(segments, this.#threads.count, run.threadShares, keptUntilMs);
@@ -194,7 +196,7 @@ export class ThreadEngine {
     if (isAwaited || isIdle(run)) setImmediate(() => this.#reportNow(run, isAwaited));
   }
 
-  /** Wakes the threads after the offset of swarm time has changed, since they computed their sleep with the old one. */
+  /** Wakes the threads after the offset of swarm time has changed, because their timers were set with the old offset. */
   wake(): void {
     if (this.#runs.size > 0)
       for (let index = 0; index < this.#threads.count; index++) this.#threads.post(index, { kind: "wake" });
@@ -277,9 +279,9 @@ export class ThreadEngine {
   }
 
   /**
-   * Handles a changed start time, which happens when the same plan was published at two agents concurrently and the
-   * other start won. If the old start has not passed, nothing has been sent and the run is set up again. Otherwise the
-   * old start is kept, and only the shares, the rate and the end are updated.
+   * Handles a changed start time. That happens when two agents publish the same plan concurrently and the swarm picks
+   * the other agent's start time. If the old start has not passed, nothing has been sent and the run is set up again.
+   * Otherwise the old start is kept, and only the shares, the rate and the end are updated.
    */
   #changeStart(run: Run, assignment: Assignment): void {
     const { startAtMs } = run.assignment;
@@ -332,7 +334,7 @@ export class ThreadEngine {
     };
   }
 
-  /** Passes each overdue iteration from another owner to the thread that runs its VU, or else to an unfinished thread. */
+  /** Distributes overdue iterations that were handed over. Each goes to its VU's thread, or else to any active thread. */
   #passLate(run: Run): void {
     const late = run.ranges.takeLate();
     if (late.length === 0) return;
@@ -352,7 +354,8 @@ export class ThreadEngine {
 
   /**
    * Queues overdue iterations that a thread gave up, for the core to reassign. Only a leaving agent reports them at
-   * once. Otherwise one would bounce back and forth for as long as the core and the threads disagree on its owner.
+   * once. On other agents, an iteration would then bounce between the core and the threads while they disagree on its
+   * owner.
    */
   #released({ run: id, arrivals }: LateMessage): void {
     const run = this.#runs.get(id);
@@ -424,9 +427,9 @@ export class ThreadEngine {
       const { plan } = run.assignment;
       const line = countCrash(plan, arena, memory, why);
       if (plan.hasCode) run.log.say(line);
-      // The resume time is when the next iteration is due, but rounded, so subtract half a microsecond; a thread's
-      // iterations are further apart than that. Cap the time at now, because if the load has been redistributed since,
-      // other iterations may be due earlier.
+      // `resumeAtMs` is the rounded time at which the next iteration is due. Subtract half a microsecond to undo the
+      // rounding, which is safe because a thread's iterations are further apart than that. Cap the time at now, because
+      // other iterations may be due earlier if the load has been redistributed since.
       const fromMs = part.fromMs.map((before, i) => Math.max(before, Math.min(arena.resumeAtMs(i) - 0.0005, nowMs)));
       // The replacement thread writes its own resume time. If it crashes before that, `fromMs` stays unchanged.
       fromMs.forEach((_, i) => arena.setResumeAtMs(i, 0));
@@ -443,7 +446,7 @@ export class ThreadEngine {
     const waitMs = Math.min(86_400_000, dueMs + SAMPLE_DELAY_MS - this.#now());
     run.timer = setTimeout(() => {
       if (this.#now() < dueMs) return this.#scheduleReport(run);
-      // Date the reading just before the second's end, so that durations count in the interval that has just ended.
+      // Use a timestamp just before the end of the second, so that durations count in the interval that has just ended.
       const endedMs = dueMs + Math.floor((this.#now() - dueMs) / REPORT_INTERVAL_MS) * REPORT_INTERVAL_MS;
       run.report.sample(endedMs - 1);
       if (!isIdle(run)) this.#diagnose(run, endedMs - 1);

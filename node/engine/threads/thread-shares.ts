@@ -38,7 +38,7 @@ function overlaps(a: Stripe, b: Stripe): boolean {
   return Math.min(a.low + a.width, b.low + b.width) > Math.max(a.low, b.low);
 }
 
-/** Fits the threads' ranges to the agent's new range. Only the outer borders move, so nothing changes its thread. */
+/** Fits the threads' ranges to the agent's new range. Only the outer borders move, so no load moves between threads. */
 function withSameBorders(parts: readonly Stripe[], { low, width }: Stripe): Stripe[] {
   const inner = parts.slice(1).map((part) => Math.min(Math.max(part.low, low), low + width));
   const borders = [low, ...inner, low + width];

@@ -11,9 +11,9 @@ const CHECK_INTERVAL_MS = 1000;
 const MAX_SILENT_CHECKS = 5;
 /** The number of checks without progress that is allowed while a script loads, as its init code may parse large files. */
 const MAX_SILENT_CHECKS_WHILE_LOADING = 60;
-/** A thread without progress counts as hung only if it used this much CPU time per check. It may just be starved of CPU. */
+/** A silent thread counts as hung only if it used this much CPU time per check. Otherwise it may just lack CPU. */
 const MIN_CPU_PER_CHECK_MS = 600;
-/** After this many further checks without progress, a thread counts as hung even without CPU use: it may be blocked. */
+/** A thread that uses no CPU gets this many extra checks. If it is still silent then, it is blocked and counts as hung. */
 const MAX_EXTRA_CHECKS = 55;
 
 /** A thread shares two Int32 values with the watchdog: a progress counter, and a flag that is 1 while it loads a script. */

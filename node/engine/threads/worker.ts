@@ -102,8 +102,8 @@ function loop(): void {
 }
 
 /**
- * Handles all queued messages, and returns a swarm time up to which none is pending. After a stall, timers fire before
- * messages are delivered, so the thread could otherwise start iterations that now belong to another agent.
+ * Handles all queued messages, and returns a swarm time at which the queue was empty. After a stall, timers fire before
+ * messages are delivered. Without this call, the thread could start iterations that now belong to another agent.
  */
 function receiveAll(): number {
   for (;;) {
@@ -137,7 +137,7 @@ function finish(run: RunLoad): void {
   if (runs.size === 0) protocols.close();
   if (holdsFiles) setTimeout(freeFiles, COLLECT_AFTER_MS).unref();
   port.postMessage({ kind: "finished", run: run.run, adopted: run.adopted } satisfies FromWorker);
-  // Write the compile cache now, while the thread is idle, because in a swarm a plan of steps may skip `preload`.
+  // Write the compile cache while the thread is idle. `preload` also writes it, but does not run for every plan.
   if (runs.size === 0) flushCompileCache();
 }
 

@@ -12,7 +12,7 @@ import { TagBudget } from "./tag-budget.ts";
  * only together with their capacity.
  */
 export const MAX_SERIES = 1000;
-/** This many of `MAX_SERIES` are reserved for `__other__` and for metrics whose labels do not come from the plan. */
+/** This many of the `MAX_SERIES` series are reserved for `__other__`, and for metrics without labels from the plan. */
 const RESERVED = 200;
 
 /** A plan chooses the values of these labels freely, so their cardinality is unbounded. */

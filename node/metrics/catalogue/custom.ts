@@ -15,7 +15,7 @@ const KINDS = {
   trend: { type: "histogram", suffix: "", labels: [], help: "A custom trend, in the unit in which it was recorded" },
 } as const;
 
-/** Mimir accepts 30 labels per series, and a request series already has ten built-in labels. */
+/** At most this many tags become labels. Mimir accepts 30 labels per series, and a request has ten built-in labels. */
 const MAX_TAG_LABELS = 16;
 const MAX_NAME_LENGTH = 128;
 const VALID_NAME = new RegExp(`^\\w{1,${MAX_NAME_LENGTH}}$`);
@@ -39,7 +39,7 @@ export function tagLabels(tags: readonly Tag[], known: ReadonlySet<string>): Lab
     .map(({ name, value }) => [`tag_${validName(name)}`, labelValue(value)]);
 }
 
-/** Replaces invalid characters. A hash of the original name is then appended, so that `a.b` and `a-b` stay distinct. */
+/** Replaces invalid characters in a name, and then appends a hash of the original, so `a.b` and `a-b` stay distinct. */
 function validName(name: string): string {
   if (VALID_NAME.test(name)) return name;
   const hash = createHash("sha256").update(name).digest("hex").slice(0, 8);

@@ -22,7 +22,7 @@ export function withExemplars(readings: Reading[], series: readonly Series[]): R
   return readings;
 }
 
-/** Wraps `read` to keep only exemplars newer than those returned before, since Prometheus rejects out-of-order ones. */
+/** Wraps `read` so that it returns only exemplars newer than those already returned. Prometheus rejects older ones. */
 export function withNewExemplars(read: () => Reading[]): () => Reading[] {
   let latest = new Map<string, number>();
   return () => {

@@ -21,7 +21,7 @@ export interface RunNames {
  */
 export type Detail = "full" | "lean";
 
-/** Above this many agents, request and check names are not exported. One Prometheus easily holds 500 times 250 series. */
+/** Above this many agents, request and check names are not exported. Prometheus easily holds 500 agents' 250 series each. */
 export const LEAN_ABOVE_MEMBERS = 500;
 
 type Add = (meter: Meter, labels: readonly string[], value: number | SketchData, tags?: readonly Label[]) => void;
@@ -71,7 +71,7 @@ export function readingsOfRun(
     const phaseOf = detail === "full" ? name : "";
     PHASES.forEach((phase, p) => add(M.requestPhase, [phaseOf, phase], scenario.phases[p] ?? EMPTY_SKETCH));
   });
-  // The series limit keeps the earliest readings. Checks are added last, so a large plan loses their names first.
+  // The series limit keeps the readings that come first. Add checks last, so a large plan loses the check names first.
   const isFull = detail === "full";
   addCustom(add, series, isFull);
   for (const one of series) addRequests(add, one, isFull);

@@ -5,8 +5,8 @@ import { OTHER } from "../series/series.ts";
 import { addUp, type Label, type Reading, readingKey } from "./reading.ts";
 
 /**
- * Users' tags may add this many series, half of the budget for named series. The first tag combination of each series
- * is not counted, so constant tags cost nothing.
+ * Users' tags may add this many series, which is half of the limit on series with names from the plan. The first tag
+ * combination of each series is not counted, so a tag with a constant value costs nothing.
  */
 export const MAX_TAG_SERIES = 400;
 
@@ -22,7 +22,7 @@ export class TagBudget {
   /** The number of readings that the last call to `admit` omitted or whose tag values it replaced. */
   refused = 0;
 
-  /** Returns the readings with `__other__` for the tag values that do not fit. Gauges cannot be summed, and are omitted. */
+  /** Replaces the tag values that exceed the limit with `__other__`. Gauges over the limit are omitted, as they have no sum. */
   admit(readings: readonly Reading[], weightOf: (reading: Reading) => number): readonly Reading[] {
     const isOurs = ({ meter, tags }: Reading): boolean => tags === undefined && !meter.isCustom;
     const keyed = readings

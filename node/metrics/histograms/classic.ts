@@ -7,7 +7,10 @@ import { BOUNDS, sketchCount, type SketchData } from "../sketch.ts";
 /** The upper bounds of the buckets in seconds range from a fast cache hit to a timeout. A +Inf bucket follows them. */
 export const CLASSIC_BOUNDS = [0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 5, 10, 30, 60] as const;
 
-/** Bounds for custom trends, whose unit is unknown: they suit counts, sizes and ms. Same length as `CLASSIC_BOUNDS`. */
+/**
+ * Custom trends have no known unit, so these bounds suit counts, sizes and milliseconds alike. The list must be as long
+ * as `CLASSIC_BOUNDS`.
+ */
 const TREND_BOUNDS = [0, 1, 5, 10, 50, 100, 500, 1000, 2500, 5000, 10_000, 30_000, 60_000, 100_000] as const;
 
 /** A classic histogram has one series per bound, plus the +Inf bucket, the sum and the count. */
@@ -22,8 +25,9 @@ export function classicHistogram(
   const { index, count: counts } = sketch;
   let next = 0;
   let below = 0;
-  // One of our fine buckets may straddle a bound, which causes an error of at most 1.1 %. It counts as above the bound
-  // for latencies, but as below for custom trends, whose values are often whole numbers equal to the bound.
+  // One of our fine buckets may straddle a bound, which causes an error of at most 1.1 %. For latencies, that bucket
+  // counts as above the bound. For custom trends it counts as below, because their values often equal the bound
+  // exactly.
   const isBelow = (bucket: number, bound: number): boolean =>
     isTrend ? bucket <= trendBucketOf(bound) : BOUNDS[bucket]! <= bound * 1000;
   const buckets = (isTrend ? TREND_BOUNDS : CLASSIC_BOUNDS).map((bound) => {

@@ -36,7 +36,10 @@ export function exponentialHistogram(sketch: SketchData, isTrend = false): Expon
   return { scale: FINEST - steps, zeroCount, count, sum, min, max, ...sides };
 }
 
-/** Converts a Prometheus bucket index (by upper bound) to OpenTelemetry's (by lower bound), `steps` scales coarser. */
+/**
+ * Converts a Prometheus bucket index to an OpenTelemetry index, after halving the resolution `steps` times. Prometheus
+ * numbers a bucket by its upper bound, whereas OpenTelemetry uses the lower bound.
+ */
 function positionOf(index: number, steps: number): number {
   return (index - 1) >> steps;
 }

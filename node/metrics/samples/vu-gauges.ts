@@ -2,7 +2,7 @@
 
 import { NO_PAIRS, type Pairs, type SampleSeries, type SampleSink } from "./sample.ts";
 
-/** A thread with VUs writes a batch every second. One that is silent for this long has crashed or lost its agent. */
+/** A thread with VUs reports every second. If it is silent for this long, the thread has crashed or its agent is gone. */
 const FORGET_AFTER_MS = 10_000;
 
 export class VuGauges {

@@ -1,5 +1,5 @@
-// Folds (sums) series that differ only in tag values that are not in the plan, for readers that cannot show them all.
-// Folding changes no total or threshold, because the tags that those select by are reserved and keep their values.
+// Sums ("folds") series that differ only in tag values that are not in the plan, for readers that cannot show them all.
+// Totals and thresholds stay the same, because they select by reserved tags, and reserved tags keep their values.
 
 import { compareSeries, foldedKey, isEvictable, sortSeries } from "./merge.ts";
 import { OTHER, type Series, type SeriesKey, type Tag } from "./series.ts";
@@ -15,12 +15,12 @@ interface Chunk {
   readonly sums: readonly Series[];
 }
 
-/** Returns true if a series may be summed with others. Failures may not: live displays list them, and they are few. */
+/** Returns true if a series may be summed with others. Failure series are exempt: they are few, and are listed live. */
 export function isFoldable(series: Series): boolean {
   return series.value.type !== "failures" && isEvictable(series);
 }
 
-/** Returns a `Folding` that keeps each tag's first `maxValues` values. A series thus always folds to the same key. */
+/** Returns a `Folding` that keeps the first `maxValues` values of each tag, and sums series with later values as `OTHER`. */
 export function foldingBeyond(maxValues: number): Folding {
   const kept = new Map<string, Set<string>>();
   const isKept = ({ name, value, isReserved }: Tag): boolean => {

@@ -122,7 +122,7 @@ function withinBudgets(sorted: readonly Series[]): Series[] {
   const fits = (series: Series): boolean => {
     if (series.value.type !== "failures") return others++ < MAX_SERIES;
     if (reasons === MAX_REASONS) return false;
-    // Identify the step by all tags but `reason`. `foldedKey` would not do, as it drops a script's request names.
+    // Identify the step by all tags except `reason`. `foldedKey` is unsuitable, as it drops a script's request names.
     const step = keyOf({ metric: series.metric, tags: series.tags.filter(({ name }) => name !== "reason") });
     const before = reasonsByStep.get(step) ?? 0;
     if (before === MAX_REASONS_PER_STEP) return false;

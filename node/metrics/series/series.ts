@@ -36,7 +36,7 @@ export const MAX_REASONS = 500;
 /** The limit on reasons per step, status and kind, so that one step's unique messages cannot use up `MAX_REASONS`. */
 export const MAX_REASONS_PER_STEP = 10;
 
-/** At most this many failures that are exempt from `MAX_REASONS` keep an example text, since the texts enlarge reports. */
+/** Failures that `MAX_REASONS` does not limit keep at most this many example texts, because the texts enlarge reports. */
 export const MAX_SAMPLES = 500;
 
 /** A series has at most this many tags. Further ones are not sent to other agents. */
@@ -162,7 +162,7 @@ export const MAX_ORIGINS = 20;
 export const UNSET_VARIABLES = "loadswarm.unset_variables";
 export const MAX_UNSET_VARIABLES = 100;
 
-/** A trend of how long each response may at most have waited to be read, because a script was blocking the thread. */
+/** This trend gives an upper bound on how long each response waited to be read while a script blocked the thread. */
 export const READ_DELAY = "loadswarm.read_delay";
 
 /** This trend has the tags `scenario` and `group`, and the user's own. */

@@ -19,7 +19,7 @@ export const MAX_SLOWEST = 10;
 
 /** The slowest request in each period of this length is an exemplar. A lower value would fill Prometheus's buffer sooner. */
 const WINDOW_MS = 5000;
-/** The number of recent `WINDOW_MS` periods whose exemplars are kept. Pushes that are further apart lose older ones. */
+/** Exemplars are kept for this many `WINDOW_MS` periods. If pushes are further apart, the older exemplars are lost. */
 export const WINDOWS = 12;
 
 export const TRACE_ID = /^[\da-f]{32}$/;

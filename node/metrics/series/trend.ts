@@ -8,7 +8,7 @@ import { finite } from "./exact-sum.ts";
 
 const PER_OCTAVE = 64;
 
-/** The bucket whose upper bound is 1. A positive bucket minus this is its index in a schema 6 Prometheus histogram. */
+/** The bucket whose upper bound is 1. Subtracting this from a positive bucket gives its Prometheus index at schema 6. */
 export const TREND_BUCKET_OF_ONE = 1074 * PER_OCTAVE + 1;
 
 /** A trend's bucket indexes range from `-MAX_TREND_BUCKET` to `MAX_TREND_BUCKET`. */

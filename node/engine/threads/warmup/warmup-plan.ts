@@ -6,9 +6,7 @@ import { averageRequests, mapRequests, requestsIn } from "../../../plan/steps.ts
 import type { ArrivalRateExecutor, HttpSettings, Plan, RequestStep, Scenario } from "../../../plan/types.ts";
 import { rowOf, type Stub } from "../../../protocols/table.ts";
 
-/**
- * The warm-up has two passes. In the first, V8 specializes the code for one run's objects; the second makes it general.
- */
+/** The warm-up has two passes. The first makes V8 specialize the code for one run's objects, and the second undoes that. */
 export const PASSES = 2;
 /**
  * The duration of one warm-up pass. A lower value would leave code uncompiled: at 150 ms, a thread that shares a core
@@ -20,9 +18,7 @@ export const SETTLE_MS = 200;
 /** The warm-up starts this long before its run. */
 export const WARMUP_LEAD_MS = PASSES * PASS_MS + SETTLE_MS;
 
-/**
- * A worker that starts a run below this many requests per second needs no warm-up, because unoptimized code keeps up.
- */
+/** A worker needs no warm-up if its initial request rate is below this, because even unoptimized code keeps up. */
 const MIN_PER_SECOND = 2_000;
 /**
  * A warm-up pass ramps from a fifth of its peak rate to at most this many requests per second. A thread that also
@@ -73,8 +69,8 @@ export function warmupOf(plan: Plan, share: number, origin: string): Plan {
     };
     return [{ name, executor, startTimeMs: 0, gracefulStopMs: 0, flow: mapRequests(flow, toStub), ...rest }];
   });
-  // A proxy or a mapped host would take the requests of the warm-up away from the stub server. Setup stays
-  // because it declares variables, but a load thread never runs it.
+  // Remove proxies and host mappings, which would route the warm-up's requests away from the stub server. Keep `setup`,
+  // because it declares variables. A load thread never runs it.
   const { proxy: _proxy, proxies: _proxies, hosts: _hosts, tls: _tls, ...own } = plan;
   const data = Object.fromEntries(
     Object.entries(plan.data).map(([name, table]) => [name, table.order === "unique" ? repeating(table) : table]),
@@ -111,9 +107,7 @@ function initialIterationRate({ executor }: Scenario): number {
   return curveOf(executor).firstAtOrAfter(BEGINNING_MS) / (BEGINNING_MS / 1000);
 }
 
-/**
- * Removes `version` and `client`: the stub server does not support HTTP/2, and undici would be another client to load.
- */
+/** Removes settings that do not suit the warm-up. The stub server has no HTTP/2, and undici would take time to load. */
 function toWarmupSettings({
   version: _version,
   client: _client,
