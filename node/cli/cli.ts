@@ -132,7 +132,7 @@ export function reportError(error: unknown, io: Pick<Io, "stderr" | "env" | "sen
   const message = error instanceof Error ? error.message : String(error);
   const hint = known ? error.hint : "This is a bug in loadswarm. Set LOADSWARM_DEBUG=1 to see the stack trace.";
   const faults = error instanceof PlanError ? `${formatDiagnostics(error.file, error.faults)}\n` : "";
-  // A hint for a plan error is one line. Any line feed in it comes from a file name, so do not split there.
+  // Do not split the hint of a plan error into lines. It has only one, and any line feed comes from a file name.
   const lines = hint === "" ? [] : known && error.code.startsWith("PLAN_") ? [hint] : hint.split("\n");
   const text = [`${known ? "" : "internal error: "}${message}`, ...lines.map((line) => `  ${line}`)]
     .map(printable)

@@ -20,11 +20,13 @@ export function boundHeap(): void {
 }
 
 /**
- * These variables go into the environment of a process that generates load, because malloc reads them before any code
- * runs. Freed blocks of 32 KiB or more, mainly the buffers of socket reads and the work space of V8's compilers, then
- * return to the kernel and do not fragment the heap. Otherwise each compiler thread keeps the most that it has ever
- * needed, and memory climbs in steps. With 150,000 frames from test/hostile, an agent starts 15 MiB lower and grows by
- * 32 MiB instead of 54. Requests per CPU-second are unchanged.
+ * These variables configure malloc in a process that generates load. They must be in its environment, because malloc
+ * reads them before any code runs.
+ *
+ * With this setting, freed blocks of 32 KiB or more return to the kernel and do not fragment the heap. Such blocks are
+ * mainly socket read buffers and the work space of V8's compilers. By default, each compiler thread keeps its peak
+ * memory, so usage climbs in steps. With 150,000 network frames from test/hostile, an agent starts 15 MiB lower and
+ * grows by 32 MiB instead of 54. Requests per CPU-second are unchanged.
  */
 export const MALLOC = { MALLOC_MMAP_THRESHOLD_: "32768" } as const;
 

@@ -1,4 +1,4 @@
-// Defines the places at which a tool can change what a command does. Every hook is optional.
+// Defines the hooks with which a tool, such as k6 or Locust, can change what a command does. Every hook is optional.
 
 import type { Member } from "../client/client.ts";
 import type { Io } from "../common/io.ts";
@@ -12,9 +12,9 @@ import type { Invocation } from "./invocation.ts";
 
 export interface OutChoice {
   readonly out: readonly string[];
-  /** If false, the local agents handle `--out experimental-prometheus-rw` by pushing loadswarm's series instead of k6's. */
+  /** Selects what local agents push for `--out experimental-prometheus-rw`: k6's series if true, otherwise ours. */
   readonly pushesK6Series: boolean;
-  /** For `run`, the number of local agents and their load threads. For `publish`, access to the swarm's members. */
+  /** `run` passes the numbers of local agents and load threads. `publish` passes a function that lists the members. */
   readonly swarm: { readonly agents: number; readonly workers: number } | { members(): Promise<readonly Member[]> };
   /** The value of `--python`. */
   readonly python: string | null;
@@ -44,9 +44,9 @@ export interface CommandHooks {
   unfollowedWarning?(loaded: LoadedPlan): string | null;
   /** Replaces `debug` for a tool that does not run in load threads. Resolves to the exit code. */
   debug?(plan: Plan, guard: GuardPolicy, values: Invocation<"debug">["values"], io: Io): Promise<number>;
-  /** Returns the plan for one step of `breakpoint`. If this hook is set, `breakpoint` increases users, not a rate. */
+  /** Returns the plan for one step of `breakpoint`. With this hook, the search raises the user count, not the rate. */
   withUsers?(document: Document, users: number, durationMs: number): object;
-  /** Returns the plan for a text that `convert` recognises as neither HAR nor curl. */
+  /** Converts `text` to a plan. `convert` calls this hook for input that is neither a HAR file nor a curl command. */
   convert?(file: string, text: string, invocation: Invocation<"convert">, hint: string): Promise<object>;
 }
 

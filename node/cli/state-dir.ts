@@ -1,4 +1,4 @@
-// Finds the directory in which loadswarm keeps what must outlast a process.
+// Finds the directory in which loadswarm keeps its persistent state.
 
 import { homedir } from "node:os";
 import { isAbsolute, join } from "node:path";

@@ -9,7 +9,7 @@ import type { CommandHooks, OwnCommand } from "./hooks.ts";
 export interface CommandTool extends Pick<LoaderTool, "kind" | "traits" | "hasFile"> {
   /** `plan-capacity` and `up --for` size a swarm by these figures. */
   readonly cost: Cost;
-  /** Set if this tool's tests name no hosts, zones or external program, so `run` can start its agent while they load. */
+  /** Lets `run` start its agent while the test loads. Set it only if tests name no hosts, zones or external program. */
   readonly startsAgentEarly?: true;
   /** Returns hooks that change how loadswarm's own commands handle this tool's tests. */
   hooks?(): CommandHooks;

@@ -1,4 +1,4 @@
-// Defines the options with which plan-capacity is told what an iteration does, where the source does not show it.
+// Defines the options that tell `plan-capacity` what an iteration does, for tests whose source does not show that.
 
 import { option, type OptionSpec } from "../../loader/options/spec.ts";
 

@@ -1,4 +1,4 @@
-// Defines the commands that make objects in a Kubernetes cluster.
+// Defines the commands that create objects in a Kubernetes cluster.
 
 import { MIN_INTERVAL_MS } from "../../agent/config/push-target.ts";
 import { LOAD, MIN_AGENTS, SOURCE } from "../../loader/options/source-options.ts";

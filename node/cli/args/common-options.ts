@@ -117,7 +117,7 @@ export const OUTPUTS = [
   },
   { name: "all-steps", type: "boolean", default: false, help: "list every step and failure in the text summary" },
 ] as const satisfies readonly OptionSpec[];
-/** Read only from flags, because `max-worse` in the environment or a config file is meant for `loadswarm compare`. */
+/** These options are read only from flags, because `max-worse` in a variable or config file is meant for `compare`. */
 export const BASELINE = [
   flag(
     "baseline",

@@ -28,7 +28,7 @@ export function accepts(command: CommandSpec, [, options]: Group): boolean {
   return options.every((option) => command.options.includes(option));
 }
 
-/** Returns the groups of which a command accepts every option, and the command's remaining options. */
+/** Returns the option groups that the command accepts in full, and its options that are in none of those groups. */
 export function grouped(command: CommandSpec): { own: OptionSpec[]; groups: Group[] } {
   const groups = GROUPS.filter((group) => accepts(command, group));
   return { own: command.options.filter((option) => !groups.some(([, options]) => options.includes(option))), groups };

@@ -23,7 +23,7 @@ const commandGroups = (ofTools: readonly string[]): (readonly [title: string, na
   ["Look at results", ["report", "compare", "breakpoint"]],
 ];
 
-/** Each key is a variant of another option. The help shows it on the line of `option`, after the text `words`. */
+/** Maps an option to the main `option` that it is a variant of. The help shows both on one line, joined by `words`. */
 const VARIANTS = new Map<string, readonly [option: string, words: string]>([
   ["insecure-skip-tls-verify", ["insecure", "a script also takes"]],
   ["no-connection-reuse", ["disable-keepalive", "for a URL or a script, also"]],

@@ -22,7 +22,7 @@ export interface CommandSpec {
   readonly options: readonly OptionSpec[];
   /** Names of the options that the help lists first, each with only the first clause of its description. */
   readonly mostUsed?: readonly string[];
-  /** The help shows these command lines, each with what it does. */
+  /** Example command lines for the help, each with a description. */
   readonly examples?: readonly (readonly [line: string, purpose: string])[];
   /** Options that this command reads only from flags, ignoring their environment variables and config entries. */
   readonly flagsOnly?: readonly OptionSpec[];
@@ -101,7 +101,7 @@ export function variableOf(name: string): string {
   return `LOADSWARM_${name.toUpperCase().replaceAll("-", "_")}`;
 }
 
-/** Hint for users who pass --allow-target together with --to, because a swarm's refusal mentioned that flag. */
+/** Returns the hint for users who pass --allow-target with --to, as a swarm's refusal may lead them to do. */
 export function allowTargetHint(argv: readonly string[]): string {
   const options = { to: { type: "string" }, "kube-context": { type: "string" } } as const;
   const { to = "", "kube-context": context } = parseArgs({ args: [...argv], options, strict: false }).values;
@@ -120,7 +120,7 @@ function readFlags(command: string, specs: readonly OptionSpec[], argv: readonly
       },
     ]),
   ) as Record<string, { type: "boolean" | "string"; short?: string }>;
-  // Strict mode is off so that the errors below can suggest the closest option name.
+  // `parseArgs` runs without strict mode, so that the errors below can suggest the closest option name.
   const args = argv.map((word, i) => {
     const bare = word.startsWith("--") ? byName.get(word.slice(2))?.bare : undefined;
     return bare !== undefined && /^-./.test(argv[i + 1] ?? "--") ? `${word}=${bare}` : word;

@@ -1,4 +1,4 @@
-// Finds the LOADSWARM_* variables that nothing reads, because a misspelt one would otherwise be ignored in silence.
+// Finds the LOADSWARM_* variables that nothing reads, so that a misspelt name is not silently ignored.
 
 import { nearest } from "../../plan/syntax/suggest.ts";
 import { variableOf } from "./options.ts";
@@ -12,12 +12,12 @@ const OTHERS = ["config", "token", "debug", "library", "python", "runtime", "pac
 const OF_SERVICE = /_SERVICE_(?:HOST|PORT(?:_\w+)?)$|_PORT_\d+_(?:TCP|UDP|SCTP)(?:_(?:ADDR|PORT|PROTO))?$/;
 const SERVICE_URL = /^(?:tcp|udp|sctp):\/\//;
 
-/** Returns a warning for each unknown variable. `options` has the names of the options that have a variable. */
+/** Returns a warning for each unknown variable. `options` names the options that can be set by a variable. */
 export function unknownVariables(
   env: Readonly<Record<string, string | undefined>>,
   options: Iterable<string>,
 ): string[] {
-  // The common prefix is left out, since it would make every name look close to every other.
+  // Compare names without `PREFIX`, which would make all names look similar to each other.
   const known = [...options, ...OTHERS].map((name) => variableOf(name).slice(PREFIX.length));
   return Object.entries(env).flatMap(([name, value = ""]) => {
     if (!name.toUpperCase().startsWith(PREFIX) || value === "") return [];

@@ -1,4 +1,4 @@
-// Shows the result of a search as text and as an HTML page, each with a chart of latency and errors against the rate.
+// Formats the result of a breakpoint search as text and as HTML. Both chart latency and errors against the rate.
 
 import { printable } from "../../common/printable.ts";
 import type { Colour, Line } from "../../summary/chart.ts";

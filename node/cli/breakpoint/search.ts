@@ -4,9 +4,9 @@ import { usageError } from "../../common/errors.ts";
 import type { Plan } from "../../plan/types.ts";
 import { toolOf } from "../tools.ts";
 
-/** The search ends when the highest rate that passed is within this fraction of the lowest that failed. */
+/** The search ends when the highest passing rate is within this fraction of the lowest failing rate. */
 const PRECISION = 0.04;
-/** The rate reaches `maxRate` in at most this many increases, which leaves five of twelve steps for bisecting. */
+/** The search reaches `maxRate` in at most this many increases. Of twelve steps, that leaves five for bisecting. */
 const MAX_RAISES = 6;
 /** A target that fails even at this fraction of the starting rate is considered down. */
 const MIN_FRACTION_OF_START = 1 / 64;
@@ -14,7 +14,7 @@ const MIN_FRACTION_OF_START = 1 / 64;
 export interface Tried {
   readonly rate: number;
   readonly passed: boolean;
-  /** The iterations per second that succeeded. A target that sheds load serves about as many as it can sustain. */
+  /** Successful iterations per second. If the target rejects excess load, this is close to its capacity. */
   readonly servedRate: number;
 }
 
@@ -24,7 +24,7 @@ export interface Bounds {
   readonly firstFailingRate: number | null;
 }
 
-/** The load of the search's first step and its upper limit: numbers of users for a locustfile, otherwise rates. */
+/** The load at which the search starts, and its upper limit. Both are rates, or numbers of users for a locustfile. */
 export interface Range {
   readonly start: number;
   readonly max: number;
@@ -45,7 +45,7 @@ export function rangeOf(plan: Plan, { rate, "max-rate": maxRate, vus, "max-vus":
   throw usageError("--max-vus is below --vus", "The search starts at --vus and goes up.");
 }
 
-/** Like `nextRate`, for a whole number of users. Ignores `servedRate`, which says nothing about a number of users. */
+/** Returns the number of users for the next step, or null at the end. `servedRate` is no guide to that number. */
 export function nextUsers(steps: readonly Tried[], start: number, max: number): number | null {
   const next = nextRate(
     steps.map((step) => ({ ...step, servedRate: 0 })),

@@ -24,7 +24,7 @@ export class StepPlan {
     this.#plan = plan;
     const { thresholds = {}, start: _start, ...rest } = JSON.parse(document) as Document;
     const leftOut: string[] = [];
-    // Index into `plan.thresholds`, which has the same order as the thresholds in the document.
+    // Index of the next entry of `plan.thresholds`, which lists the thresholds in the same order as the document.
     let next = 0;
     const kept = Object.entries(thresholds as Record<string, unknown[]>).map(([selector, list]) => {
       const usable = list.filter(() => {

@@ -10,7 +10,7 @@ import { type Bounds, type Tried, boundsOf } from "./search.ts";
 
 /** If the plan has no thresholds, a step fails when at least this fraction of its requests fail. */
 const MAX_FAILED_FRACTION = 0.01;
-/** Highest utilisation assumed when estimating `agentsNeeded`, because a saturated generator inflates latencies. */
+/** `agentsNeeded` plans for at most this utilisation of the agents, because saturated agents inflate latencies. */
 const MAX_UTILISATION = 0.8;
 
 export interface Step extends Tried {
@@ -41,7 +41,7 @@ export interface Breakpoint extends Bounds {
   /** Null if the search was interrupted before any step failed. */
   readonly limitedBy: "target" | "generator" | "max-rate" | null;
   readonly maxRate: number;
-  /** If the generator was the limit, about this many agents like the present ones can send `maxRate`. */
+  /** Estimates how many agents of the current size could send `maxRate`. Set if the generator was the limit. */
   readonly agentsNeeded?: number;
   readonly partial?: true;
   readonly steps: readonly Step[];
@@ -80,7 +80,7 @@ export function whyDisturbed(summary: Summary): string | null {
   return isSaturated(summary) ? null : whyRateNotMet(summary);
 }
 
-/** A brief stall also marks a second as `bottleneck`, so more than half of the run's seconds must be marked. */
+/** Requires the `bottleneck` verdict in over half of the run's seconds, because a brief stall also causes it. */
 function isSaturated({ series, errors, iterations }: Summary): boolean {
   const judged = series.filter(({ generator }) => generator !== undefined);
   const isBusy = judged.filter(({ generator }) => generator === "bottleneck").length > judged.length / 2;

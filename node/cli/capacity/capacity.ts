@@ -5,7 +5,7 @@ import type { Cost } from "./cost.ts";
 import type { Demand } from "./demand.ts";
 import { type Pushes, pushesOf, type PushSettings } from "./pushes.ts";
 
-/** A workload is all that the estimate knows about a test. */
+/** The facts about a test from which its capacity needs are estimated. */
 export interface Workload {
   readonly demand: Demand;
   readonly cost: Cost;
@@ -20,7 +20,7 @@ export interface Machines {
   readonly nodeCores: number;
   /** The number of available nodes. Null means as many as the plan needs. */
   readonly nodes: number | null;
-  /** Null means the speed that is assumed for the tool. */
+  /** The requests per second that one core can send. If null, the default for the test's tool applies. */
   readonly requestsPerCore: number | null;
   /** The number of distinct address and port pairs of the target. */
   readonly targetAddresses: number;
@@ -29,7 +29,7 @@ export interface Machines {
   readonly nodeGbps: number;
   readonly ports: number;
   readonly conntrack: number;
-  /** Ports that an outbound NAT gives each node per target address. Null if the load does not go through a NAT. */
+  /** The ports that an outbound NAT gives each node per target address. Null if the load passes through no NAT. */
   readonly snatPorts?: number | null;
 }
 
@@ -77,11 +77,12 @@ const SNAT_REST_S = 120;
 const FILES = 1_048_576;
 /** An agent needs this many file descriptors besides target connections, for libp2p links, threads and logs. */
 const OWN_FILES = 300;
-/** Resident memory of an agent, not counting its workers. Measured with 1 to 8 load threads. */
+/** The resident memory of an agent without its workers, as measured with 1 to 8 load threads. */
 const AGENT_MIB = 130;
 /**
- * Memory per request step of a plan, in the agent and in each load thread, measured with 5,000 checked steps. The
- * thread's measured 13 kB is rounded up, because histograms grow when response times vary.
+ * Each request step of a plan takes `AGENT_STEP_KIB` of memory in the agent and `WORKER_STEP_KIB` in each load thread.
+ * Both were measured with 5,000 steps that had checks. A thread needed 13 kB, which is rounded up because histograms
+ * grow when response times vary.
  */
 const AGENT_STEP_KIB = 42;
 const WORKER_STEP_KIB = 20;
@@ -109,7 +110,7 @@ export function capacityFor(workload: Workload, machines: Machines, push: PushSe
   };
 }
 
-/** Returns the smallest number of agents that keeps every limit within the headroom. */
+/** Returns the smallest number of agents with which no resource is used beyond `HEADROOM` of its limit. */
 function minAgentsFor(workload: Workload, machines: Machines, workers: number): number {
   const alone = limitsOf(workload, machines, workers, 1).filter(({ name }) => name !== MEMBERS);
   // Each resource's usage divides evenly among the agents, except for the fixed `OWN_FILES` of each agent.

@@ -2,16 +2,16 @@
 
 import type { Plan } from "../../plan/types.ts";
 
-/** What running a tool costs an agent. A "worker" is a load thread, or one process of a tool such as Locust. */
+/** The CPU and memory that an agent needs to run a tool. A "worker" is a load thread, or a process such as Locust. */
 export interface Cost {
-  /** Requests per second assumed for one worker, which is about a quarter of the benchmark's result. */
+  /** The requests per second that one worker is assumed to send. This is about a quarter of the benchmark's result. */
   readonly requestsPerCore: number;
   /** Names the test of docs/benchmarks.md from which the figures come, as in "a simple recorded script". */
   readonly benchmark: string;
   /** Extra memory that an agent needs for a run, regardless of the number of workers. */
   readonly runMiB: number;
   readonly workerMiB: number;
-  /** A VU, or an iteration in flight, takes this much memory with its connection. */
+  /** The memory for one VU or one running iteration, including its connection. */
   readonly vuKiB: number;
   /** How connections are reused in scenarios that do not set `http.pool`. */
   readonly pool: "shared" | "per-vu" | "per-iteration";
@@ -19,7 +19,7 @@ export interface Cost {
   readonly processes?: {
     /** One process is assumed to hold this many VUs. */
     readonly maxVus: number;
-    /** Returns the most processes that the test allows on an agent, or null if it leaves that to the agent. */
+    /** Returns the test's limit on the number of processes per agent, or null if the test sets none. */
     maxPerAgent(plan: Plan): number | null;
   };
 }

@@ -6,15 +6,15 @@ import type { Executor, Plan, Scenario } from "../../plan/types.ts";
 import type { Cost } from "./cost.ts";
 import { type Given, averageOf, durationMsOf } from "./iteration.ts";
 
-/** Each field is its own maximum over the run, because it may peak at a different time than the request rate. */
+/** The peak demand of a run. The fields are independent maximums, because they may peak at different times. */
 export interface Demand {
   readonly iterationsPerSecond: number;
   /** The number of iterations in progress at the assumed latency, including those that are in a think-time pause. */
   readonly iterationsInFlight: number;
   readonly requestsPerSecond: number;
-  /** This many connections are in use at the assumed latency. */
+  /** The number of connections in use at the assumed latency. */
   readonly connections: number;
-  /** This many connections are closed per second, which leaves their ports in TIME_WAIT. */
+  /** The number of connections closed per second. Each one leaves its port in TIME_WAIT. */
   readonly closedPerSecond: number;
   /** The request rate peaks this many milliseconds after the start of the run. */
   readonly atMs: number;
@@ -41,9 +41,7 @@ export function peakDemand(plan: Plan, latencyMs: number, usualPool: Cost["pool"
   return demands.reduce(maxOf, NONE);
 }
 
-/**
- * Returns the times of a scenario's stage boundaries. Rates are linear in between, so their sum peaks at a boundary.
- */
+/** Returns the times of a scenario's stage boundaries. Rates are linear within a stage, so peaks lie at boundaries. */
 function momentsOf({ executor, startTimeMs }: Scenario): number[] {
   const stages = "curve" in executor ? executor.curve.stages : "stages" in executor ? executor.stages : [];
   const ends: number[] = [];

@@ -1,4 +1,4 @@
-// Estimates what an average iteration of a scenario does, and says what had to be assumed for that.
+// Estimates what an average iteration of a scenario does, and lists the assumptions behind the estimate.
 
 import { fixedRounds, flowsIn, stepsIn } from "../../plan/steps.ts";
 import type { Plan, Scenario, Step } from "../../plan/types.ts";
@@ -18,7 +18,7 @@ export interface Given {
 
 const NOTHING: Average = { requests: 0, roundTrips: 0, thinkMs: 0 };
 const ONE_REQUEST: Average = { requests: 1, roundTrips: 1, thinkMs: 0 };
-/** The plan parser turns a loop's `count: { min, max }` into the expression that this matches. */
+/** Matches the expression that the plan parser generates for a loop with `count: { min, max }`. */
 const RANDOM_COUNT = /^randomInt\((\d+), ?(\d+)\)$/;
 
 /** A scenario that runs the user's code has no steps to count, so it is assumed to send one request. */

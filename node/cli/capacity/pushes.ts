@@ -30,13 +30,13 @@ export interface Pushes {
 }
 
 const USUAL_TEST = { steps: 20, scenarios: 3 };
-/** Series pushed per agent, per scenario and per worker. To check them, run `npm run bench -- dashboards`. */
+/** The numbers of series pushed per agent, scenario and worker. `npm run bench -- dashboards` checks them. */
 const AGENT = { numbers: 70, histograms: 3 };
 const SCENARIO = { numbers: 7, histograms: 7 };
 const WORKER_SERIES = 2;
-/** Series per step: a request count, a check, and more if the step fails. A quarter of the steps are assumed to fail. */
+/** Each step pushes a request count and a check, and more series if it fails. A quarter are assumed to fail. */
 const STEP = { numbers: 2.5, histograms: 1.25 };
-/** If metrics omit request names, a scenario's steps share series. These cost as much as this many named steps. */
+/** Without request names in the metrics, a scenario's steps together push as many series as this many named steps. */
 const UNNAMED_STEPS = 1.6;
 /** One series takes this many bytes in a compressed push. */
 const SERIES_BYTES = 36;

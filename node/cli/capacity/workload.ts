@@ -1,4 +1,4 @@
-// Combines a plan with the cost of its tool, and lists what an estimate for them has to assume.
+// Collects the inputs of a capacity estimate from a plan and its tool, and lists the estimate's assumptions.
 
 import { requestsOf } from "../../plan/requests.ts";
 import type { Plan } from "../../plan/types.ts";
@@ -17,7 +17,7 @@ export function workloadOf(plan: Plan, cost: Cost, latencyMs: number, given: Giv
   };
 }
 
-/** Returns a sentence for each figure that neither the test nor the user has given. */
+/** Returns a sentence for each figure that had to be assumed because neither the test nor the user gave it. */
 export function assumptionsOf(
   plan: Plan,
   { benchmark, requestsPerCore }: Cost,

@@ -8,10 +8,10 @@ import { LoadswarmError } from "../../common/errors.ts";
 import { hasEnded } from "../../summary/exit-code.ts";
 import type { KubeObject } from "./objects.ts";
 
-/** How long a stopped run gets to finish its iterations and teardown. A higher value would delay `down --force`. */
+/** A stopped run has this long to finish its iterations and teardown. A higher value would delay `down --force`. */
 const END_WITHIN_MS = 100_000;
 const POLL_MS = 500;
-/** Time for commands that follow a run to fetch its final summary. They poll every one to five seconds. */
+/** Commands such as `watch` get this long to fetch a run's final summary. They poll every one to five seconds. */
 const FOLLOWER_MS = 5000;
 
 /** `own` holds the Kubernetes objects that `up` created. @throws LoadswarmError if no agent responds */

@@ -1,4 +1,4 @@
-// Says what `up` will change in a swarm that exists, and which of those changes an active run would not survive.
+// Describes what `up` will change in an existing swarm, and which of the changes would disrupt an active run.
 
 import { formatDuration } from "../../plan/syntax/units.ts";
 import { PROGRAMS } from "../../tools/flags.ts";
@@ -7,7 +7,7 @@ import { imageOf, programsOf, type Settings } from "./settings.ts";
 
 const listed = (items: readonly string[]): string => items.join(",");
 
-/** For each flag of `up`, a function that formats the current setting as the value of that flag. */
+/** Maps each flag of `up` to a function that formats the corresponding setting as the flag's value. */
 const FLAGS: Readonly<Record<string, (settings: Settings) => string>> = {
   image: imageOf,
   agents: ({ replicas }) => String(replicas),
@@ -42,7 +42,7 @@ export interface Change {
   readonly wanted: readonly KubeObject[];
 }
 
-/** Returns a line for each setting that changes, and one about the pods. */
+/** Returns a line for each setting that changes, plus a line that says whether the pods are replaced. */
 export function changeLines(change: Change): string[] {
   const lines = Object.entries(FLAGS).flatMap(([flag, textOf]) => {
     const from = textOf(change.before);

@@ -1,4 +1,4 @@
-// Checks that the PersistentVolumeClaim of `up --history-claim` exists, because pods would wait forever for it.
+// Checks that the PersistentVolumeClaim of `up --history-claim` exists. Pods would wait forever for a missing claim.
 
 import { kubectlText, placeText } from "../../client/kubernetes/failures.ts";
 import { type Kubectl, KubectlError } from "../../client/kubernetes/kubectl.ts";

@@ -1,4 +1,4 @@
-// Collects the files of a test for a Job, and checks that the test loads from a copy of them alone.
+// Collects the files of a test for a Kubernetes Job, and checks that the test needs no other files to load.
 
 import { mkdirSync, mkdtempSync, readFileSync, realpathSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";

@@ -1,4 +1,4 @@
-// Makes a ConfigMap with the files of a test, and a Job or CronJob that publishes them to the swarm's Service.
+// Builds a ConfigMap with the files of a test, and a Job or CronJob that publishes the test to the swarm's Service.
 
 import { isUtf8 } from "node:buffer";
 import { posix } from "node:path";
@@ -33,7 +33,7 @@ export interface Job {
 
 const TEST = "/test";
 const OPERATOR = "/etc/loadswarm/operator";
-/** The pod also gets each Secret's variables with this prefix, so that `publish` knows which to pass to the test. */
+/** Each variable from a Secret is set a second time with this prefix, which tells `publish` to pass it to the test. */
 const ENV_PREFIX = "TEST_VARIABLE_";
 /** The exit code of a process that was killed with SIGKILL. */
 const KILLED = 137;
@@ -57,9 +57,9 @@ export function jobObjects(job: Job): KubeObject[] {
     ...(binaryData.length > 0 && { binaryData: Object.fromEntries(binaryData) }),
   };
   const annotations = {
-    // Jobs are immutable. With this checksum, applying changed files is an error instead of being ignored.
+    // A Job is immutable, so this checksum makes `kubectl apply` fail on changed files instead of ignoring them.
     [CHECKSUM]: checksumOf(configMap),
-    // An eviction would stop the run.
+    // Ask autoscalers not to evict the pod, because that would stop the run.
     "cluster-autoscaler.kubernetes.io/safe-to-evict": "false",
     "karpenter.sh/do-not-disrupt": "true",
   };
@@ -95,7 +95,7 @@ function keyOf(path: string, index: number): string {
     .slice(-200)}`;
 }
 
-/** Text that is not plain is stored as base64, as YAML parsers differ on control characters, line ends and indents. */
+/** Returns false if the file needs base64, because YAML parsers differ on control characters, line ends and indents. */
 function isPlainText(content: Buffer): boolean {
   return isUtf8(content) && !/^\s|[^\P{C}\n\t]|[\u2028\u2029]/u.test(content.toString());
 }
@@ -110,7 +110,7 @@ function podOf(
   const container = {
     name: "publish",
     image,
-    // The image's entry point works only in the image's own working directory.
+    // Override the image's entry point, which works only in the image's default working directory.
     command: ["loadswarm"],
     args: [
       "publish",
@@ -157,7 +157,8 @@ function podOf(
     serviceAccountName: agents.serviceAccountName,
     automountServiceAccountToken: false,
     enableServiceLinks: false,
-    // Keeps the command from being PID 1, which would ignore a SIGTERM during loading and then run a deleted Job.
+    // Keep the command from running as PID 1. PID 1 would ignore a SIGTERM that arrives while the test is loading, so a
+    // deleted Job would still start its run.
     shareProcessNamespace: true,
     securityContext: userIds === null ? securityContext : { ...withoutUserIds(securityContext), ...userIds },
     containers: [container],

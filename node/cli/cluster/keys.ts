@@ -19,13 +19,13 @@ export interface Keys {
   readonly operator: string;
 }
 
-/** Keys that all clusters of one swarm share, in base64 as in a Secret. The API token is not shared. */
+/** The keys that all clusters of one swarm share, encoded in base64 as in a Secret. The API token is not shared. */
 export interface SharedKeys {
   readonly swarm: string;
   readonly operator: string;
 }
 
-/** Reads the keys of another cluster, and checks them against those that exist `here`. @throws LoadswarmError USAGE */
+/** Reads the keys of the cluster `source`, and checks that any `existing` keys match. @throws LoadswarmError USAGE */
 export async function sharedKeys(source: Kubectl, here: Place, existing: readonly KubeObject[]): Promise<SharedKeys> {
   const place = placeText(source.place);
   const read = async (name: string, field: string): Promise<string> => {
@@ -49,7 +49,7 @@ export function secretIn(objects: readonly KubeObject[], name: string): KubeObje
   return objects.find(({ kind, metadata }) => kind === "Secret" && metadata.name === name);
 }
 
-/** Generates the Secrets that are missing from `existing`, the namespace's objects. @throws LoadswarmError CONFIG_INVALID */
+/** Generates the Secrets that are not among the `existing` objects. @throws LoadswarmError CONFIG_INVALID */
 export function keysBeside(existing: readonly KubeObject[], shared?: SharedKeys): Keys {
   const found = (name: string) => secretIn(existing, name);
   const encoded = (text: string): string => Buffer.from(text).toString("base64");

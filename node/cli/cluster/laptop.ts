@@ -1,16 +1,16 @@
-// Recognises the clusters that run on the user's own machine, by the names that their tools give to the context.
+// Recognises clusters that run on the user's own machine, such as kind and minikube, by their kubectl context name.
 
 import { shellWord } from "../../client/command-text.ts";
 import type { Place } from "../../client/kubernetes/failures.ts";
 
-/** Pod size for a laptop. Three agents fit on two cores, of which Kubernetes reserves one. Each may burst to a core. */
+/** Lets three agents fit on a two-core laptop where Kubernetes reserves one core. Each agent may burst to a core. */
 export const LAPTOP_SIZE = { millicores: 250, memoryMiB: 768 };
 
 export function isOnLaptop({ context }: Place): boolean {
   return /^(kind-.+|k3d-.+|minikube|docker-desktop)$/.test(context ?? "");
 }
 
-/** Returns the command that copies an image from Docker to the nodes. Docker Desktop needs none. */
+/** Returns the command that copies an image from Docker to the nodes. Docker Desktop needs no such command. */
 export function loadImageText({ context }: Place, image: string): string | null {
   if (context === "minikube") return `minikube image load ${image}`;
   const [, tool, name = ""] = /^(kind|k3d)-(.+)$/.exec(context ?? "") ?? [];

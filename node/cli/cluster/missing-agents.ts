@@ -1,4 +1,4 @@
-// Names the nodes that should run an agent and do not, each with its reason.
+// Lists the Kubernetes nodes that should run an agent but do not, and says why.
 
 import type { Kubectl } from "../../client/kubernetes/kubectl.ts";
 import { agentPodOf, type PodObject } from "../../client/kubernetes/pods.ts";

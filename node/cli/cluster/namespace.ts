@@ -26,7 +26,7 @@ export async function list(kubectl: Kubectl, resources: readonly string[], ...fl
   return (await kubectl.get<{ items: KubeObject[] }>(resources.join(","), ...flags)).items;
 }
 
-/** Resolves to null if the namespace does not exist. An unreadable namespace is treated as not created by `up`. */
+/** Resolves to null if the namespace does not exist. If the user may not read it, `up` is assumed not to own it. */
 export async function readNamespace(kubectl: Kubectl): Promise<KubeObject | null> {
   const name = kubectl.place.namespace;
   try {
@@ -39,12 +39,12 @@ export async function readNamespace(kubectl: Kubectl): Promise<KubeObject | null
   }
 }
 
-/** OpenShift gives each namespace a range of user ids, and refuses a pod that asks for another. */
+/** Detects OpenShift, which gives each namespace a range of user ids and refuses pods with an id outside it. */
 export async function assignsUserIds(kubectl: Kubectl): Promise<boolean> {
   return /^security\.openshift\.io\//m.test(await kubectl.run(["api-versions"]));
 }
 
-/** Asks the API server about all rights at once. @throws LoadswarmError UNAUTHORIZED */
+/** Checks with one kubectl call that the user has all of `rights`. @throws LoadswarmError UNAUTHORIZED */
 export async function checkRights(kubectl: Kubectl, rights: readonly Right[]): Promise<void> {
   const reviews = rights.map(([verb, name]) => {
     const [, resource, group = "", subresource = ""] = /^(\w+)(?:\.(.+)|\/(.+))?$/.exec(name)!;

@@ -4,7 +4,7 @@ import type { Kubectl } from "../../client/kubernetes/kubectl.ts";
 import { list } from "./namespace.ts";
 import { conditionOf, type Fields, type KubeObject } from "./objects.ts";
 
-/** Taints that Kubernetes puts on a cordoned node or one under resource pressure. Every DaemonSet tolerates them. */
+/** Matches the taints of a node that is cordoned or short of resources. Every DaemonSet tolerates these taints. */
 const TOLERATED_BY_DAEMON_SETS = /^node\.kubernetes\.io\/(unschedulable|\w+-pressure)$/;
 
 /** Resolves to an empty list if the user may not list nodes, which is the case for the `admin` role. */

@@ -1,4 +1,4 @@
-// Reads the manifests that the package carries, and prints Kubernetes objects.
+// Reads the Kubernetes manifests that ship with the package, and prints Kubernetes objects.
 
 import { createHash } from "node:crypto";
 import { readFileSync } from "node:fs";
@@ -16,9 +16,9 @@ export interface KubeObject extends Fields {
 /** The root folder of the installed package, which contains the Dockerfile and `k8s/`. */
 export const PACKAGE = fileURLToPath(new URL("../../../", import.meta.url));
 export const MANAGED_BY = "app.kubernetes.io/managed-by";
-/** Annotation on the pod template that hashes the configuration, so that pods restart when the configuration changes. */
+/** This pod annotation holds a hash of the configuration, so that pods restart when the configuration changes. */
 export const CHECKSUM = "loadswarm.io/checksum";
-/** Labels for the pods of Jobs. With the name `loadswarm`, the agents' Services would select these pods too. */
+/** The labels of a Job's pod. The name is not `loadswarm`, or the agents' Services would select the pod too. */
 export const JOB_LABELS = { "app.kubernetes.io/name": "loadswarm-job", "app.kubernetes.io/part-of": "loadswarm" };
 export const API_SERVICE = "loadswarm-api";
 export const USER_IDS = ["runAsUser", "runAsGroup", "fsGroup"];
@@ -26,7 +26,7 @@ export const USER_IDS = ["runAsUser", "runAsGroup", "fsGroup"];
 /** Kubernetes reads YAML 1.1, in which words such as `on` are not strings. */
 const YAML = { version: "1.1", aliasDuplicateObjects: false, lineWidth: 0 } as const;
 
-/** Reads a file in `k8s/`. The JSON round trip copies values shared by YAML anchors, so each can be edited alone. */
+/** Reads a file in `k8s/`. The JSON round trip makes separate copies of values that share a YAML anchor. */
 export function manifest(file: string): KubeObject {
   return JSON.parse(JSON.stringify(parse(readFileSync(`${PACKAGE}k8s/${file}`, "utf8"), YAML)));
 }
@@ -48,7 +48,7 @@ export function isMadeByUp({ metadata }: KubeObject): boolean {
   return metadata.labels?.[MANAGED_BY] === "loadswarm";
 }
 
-/** Returns the condition of that type from an object's status. */
+/** Returns the condition with the given `type` from an object's status. */
 export function conditionOf({ status }: KubeObject, type: string): Fields | undefined {
   return status?.conditions?.find((condition: Fields) => condition["type"] === type);
 }

@@ -1,4 +1,4 @@
-// Checks and applies the settings that choose the nodes of the agents.
+// Checks and applies the settings that decide which Kubernetes nodes the agents run on.
 
 import { usageError } from "../../common/errors.ts";
 import type { Invocation } from "../invocation.ts";
@@ -11,7 +11,7 @@ export interface Placement {
   readonly nodeSelector: readonly string[];
 }
 
-/** Kubernetes has this syntax for labels and taints. A key may have a DNS name and a slash before its name. */
+/** These patterns give Kubernetes' syntax for labels and taints. A key may start with a DNS name and a slash. */
 const NAME = String.raw`[A-Za-z\d](?:[\w.-]{0,61}[A-Za-z\d])?`;
 const DNS_LABEL = String.raw`[a-z\d](?:[a-z\d-]*[a-z\d])?`;
 const KEY = String.raw`(?:(?=[^/]{1,253}/)${DNS_LABEL}(?:\.${DNS_LABEL})*/)?${NAME}`;
@@ -26,7 +26,7 @@ export function givenPlacement(values: Invocation<"up">["values"]): Partial<Plac
   return { ...(tolerations !== null && { tolerations }), ...(nodeSelector !== null && { nodeSelector }) };
 }
 
-/** Returns the fields of a pod that the settings change. */
+/** Returns the pod's `tolerations` and `nodeSelector` fields with the given placement applied. */
 export function placed(pod: Fields, { tolerations, nodeSelector }: Placement): Fields {
   return {
     tolerations: [...pod["tolerations"], ...tolerations.map(tolerationOf)],

@@ -27,14 +27,17 @@ export interface Problem {
   readonly crashedPod?: string;
 }
 
-/** How long a fatal problem must persist before `up` fails. A registry may fail once, and a status may be stale. */
+/** `up` fails only if a fatal problem lasts this long, because a registry may fail once and a status may be stale. */
 const LASTING_MS = 10_000;
-/** How long to wait for an autoscaler. It looks for unscheduled pods every 10 s, and may wait to batch them. */
+/** How long to wait for an autoscaler, which looks for unscheduled pods every 10 s and may wait to collect more. */
 const AUTOSCALER_MS = 40_000;
 /** The cluster autoscaler and Karpenter record these events for a pod when they add a node for it. */
 const ADDS_NODE = /^(TriggeredScaleUp|Nominated)$/;
 const PULL_FAILED = /^(ErrImagePull|ImagePullBackOff|InvalidImageName|ErrImageNeverPull)$/;
-/** Matches pod warnings, except the scheduler's (stale once the pod has a node) and failed probes (normal at start). */
+/**
+ * Matches all pod warnings except two kinds. The scheduler's warnings are stale once the pod has a node, and failed
+ * probes are normal during startup.
+ */
 const OF_A_NODE = /^(?!\d+\/\d+ nodes|\w+ probe )/;
 
 /** Returns the most important problem. A problem that affects at most `tolerated` pods does not make `up` fail. */
@@ -70,7 +73,7 @@ function agentOf({ status }: KubeObject): Fields {
   return status?.containerStatuses?.find(({ name }: Fields) => name === "agent") ?? {};
 }
 
-/** Finds pods that the API server refused to create. A Deployment reports that in a condition, a DaemonSet in an event. */
+/** Detects that pod creation was refused. A Deployment reports that in a condition, and a DaemonSet uses an event. */
 function ofWorkload(workload: KubeObject, observed: Observed): Problem | null {
   const { desiredNumberScheduled: desired, currentNumberScheduled: current } = workload["status"] ?? {};
   if (desired === 0) {
@@ -84,7 +87,7 @@ function ofWorkload(workload: KubeObject, observed: Observed): Problem | null {
   }
   const refusal: string | undefined =
     current < desired ? lastWarning(workload, observed) : conditionOf(workload, "ReplicaFailure")?.["message"];
-  // A DaemonSet also warns when it replaces a pod that has failed.
+  // Ignore the warning that a DaemonSet gives when it replaces a failed pod.
   if (refusal === undefined || refusal.startsWith("Found failed daemon pod")) return null;
   const reason = refusal.replace(/^.*? is forbidden: /, "");
   const [who, hint] = /exceeded quota|failed quota/.test(reason)
@@ -119,7 +122,7 @@ function ofImage(pod: KubeObject, observed: Observed): Problem | null {
     const hint = "Other nodes have pulled it, so the registry may limit the rate. The kubelet tries again.";
     return { text, hint, limitMs: Infinity };
   }
-  // Give up only if most waiting pods fail, because a rate-limiting registry fails some while others are still pulling.
+  // Give up only if most waiting pods fail to pull. A rate-limiting registry fails some pods but serves others.
   const waiting = current.filter((other) => agentOf(other)["state"]?.waiting);
   const failing = waiting.filter((other) => PULL_FAILED.test(agentOf(other)["state"].waiting.reason));
   return { text, hint: buildHint(place, image), limitMs: failing.length > waiting.length / 2 ? LASTING_MS : Infinity };

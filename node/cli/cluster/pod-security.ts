@@ -1,4 +1,4 @@
-// Sets the Pod Security level of the namespace of `up`. Only the level privileged allows the host port of `--mesh node`.
+// Sets the Pod Security level of the swarm's namespace. `--mesh node` uses a host port, which needs `privileged`.
 
 import { placeText } from "../../client/kubernetes/failures.ts";
 import type { Kubectl } from "../../client/kubernetes/kubectl.ts";

@@ -1,4 +1,4 @@
-// Waits until the pods of `up` are ready and have formed one swarm, and reports what holds them up.
+// Waits until the pods that `up` created are ready and have formed one swarm, and reports what delays them.
 
 import { setTimeout as sleep } from "node:timers/promises";
 import { fetchMembers } from "../../client/client.ts";
@@ -18,8 +18,9 @@ import type { Site } from "./sites.ts";
 /** `up` succeeds with up to a tenth of the agents missing, the same margin that the rolling update allows. */
 const MISSING_ONE_IN = 10;
 /**
- * `up` stops waiting for the last few agents after this long without progress. That covers the kubelet's first retry of
- * a pull and the readiness probe of a started pod. Those agents still join when their pods come up.
+ * `up` stops waiting for the last few agents after this long without progress. That is enough for the kubelet to retry
+ * an image pull once, and for a started pod to pass its readiness probe. The missing agents still join when their pods
+ * come up.
  */
 const STRAGGLER_MS = 30_000;
 /** Filters out the routine events that every pod has. */
@@ -78,7 +79,7 @@ export function swarmClient({ place }: Kubectl, io: Io): FailoverClient {
 /** Waits until the pods form one swarm. `missing` says why some nodes have no agent. @throws LoadswarmError UNREACHABLE */
 export async function untilOneSwarm(waiting: Waiting): Promise<Formed & { readonly missing: readonly string[] }> {
   const { kubectl, timeoutMs, say, signal } = waiting;
-  /** When each progress message and each kind of problem was first seen. A repeated one does not count as progress. */
+  /** Records when each progress message and each kind of problem was first seen. Repeats do not count as progress. */
   const seenAtMs = new Map<string, number>();
   let progress = "";
   for (;;) {
@@ -93,7 +94,7 @@ export async function untilOneSwarm(waiting: Waiting): Promise<Formed & { readon
     const stalledMs = nowMs - Math.max(...seenAtMs.values());
     if (formed !== undefined && stalledMs >= Math.min(timeoutMs, acceptAfterMs)) {
       const missing = await missingAgents(kubectl, observed!, formed.pods);
-      // `missing` cannot list a pod that a quota refused, since it has no name or node, so report the problem instead.
+      // A pod that a quota refused has no name or node and is not in `missing`, so report `problem` instead.
       return { ...formed, missing: missing.length === 0 && problem !== null ? [problem.text] : missing };
     }
     if (observed !== undefined && state.progress !== progress) say((progress = state.progress));
@@ -123,7 +124,7 @@ async function stateOf({ kubectl, client, site }: Waiting): Promise<State> {
   const current = pods.filter(({ metadata }) => checksums.includes(metadata.annotations?.[CHECKSUM]));
   const ready = current.filter(isReady);
   const replicas = workloads.reduce((sum, { spec }) => sum + (spec.replicas ?? 0), 0);
-  // A DaemonSet does not count a node that is down or was tainted later, although the node keeps its pod.
+  // A DaemonSet's desired count omits nodes that are down or were tainted later, although they keep their pods.
   const wanted = workloads.reduce((sum, { status }) => sum + (status?.desiredNumberScheduled ?? 0), replicas);
   const lacking = Math.max(0, wanted - ready.length);
   const tolerated = Math.floor(wanted / MISSING_ONE_IN);
@@ -144,14 +145,17 @@ async function stateOf({ kubectl, client, site }: Waiting): Promise<State> {
   return { ...state, problem, acceptAfterMs: isScalingUp(observed) ? Infinity : STRAGGLER_MS, observed };
 }
 
-/** Lowers `tolerated` while no new pod is ready. A rolling update starts with a tenth of the pods, and all may fail. */
+/**
+ * Returns how many pods may fail. While no new pod is ready, that is at most half of the new pods. Otherwise a rolling
+ * update, which starts with a tenth of the pods, could fail completely without being noticed.
+ */
 function toleratedOf({ current }: Observed, ready: readonly KubeObject[], tolerated: number): number {
   return ready.length === 0 ? Math.min(tolerated, Math.floor(current.length / 2)) : tolerated;
 }
 
 /**
- * Asks the swarm which of the ready `pods` are members. Up to `tolerated` of them may be missing. `all` also includes
- * terminating pods, so that they are not mistaken for agents of another site.
+ * Asks the swarm which of the ready `pods` are members. Up to `tolerated` of them may be missing. `all` includes the
+ * terminating pods, so that those are not mistaken for agents of another cluster.
  */
 export async function membershipOf(
   client: FailoverClient,

@@ -61,7 +61,7 @@ export const DEFAULTS: Settings = {
 
 /** The lowest --memory that is accepted. An idle agent uses half of it. */
 const MIN_MEMORY_MIB = 256;
-/** The highest --agents accepted. No larger swarm has been simulated, so a larger number is most likely a typo. */
+/** The upper limit for --agents. No larger swarm has been simulated, so a higher number is most likely a typo. */
 const MAX_AGENTS = 10_000;
 
 /** Returns the settings that the flags change. @throws LoadswarmError USAGE, CONFIG_INVALID */
@@ -114,7 +114,7 @@ function givenPushes(values: Invocation<"up">["values"]): PushSettings {
   };
 }
 
-/** Returns a line on how many metrics the agents push, as receivers have quotas. Empty if remote write is off. */
+/** Describes how many metrics the agents push, because receivers have quotas. Returns [] if remote write is off. */
 export function pushLines(settings: Settings, agents: number, test?: PushingSwarm["test"]): string[] {
   const workers = Math.ceil(settings.millicores / 1000);
   return settings.remoteWriteUrl === "" ? [] : [pushesSentence({ ...settings, agents, workers, test })];
@@ -137,7 +137,8 @@ export function programsOf(settings: Settings): Program[] {
 }
 
 /**
- * The default image's repository comes from the chart's values, where the release process writes it.
+ * Returns the agents' image. The default repository is read from the Helm chart's values, where the release process
+ * writes it.
  * @throws LoadswarmError USAGE if no released image has all requested tools
  */
 export function imageOf(settings: Settings): string {
@@ -150,7 +151,7 @@ export function imageOf(settings: Settings): string {
   return `${manifest("chart/values.yaml")[name].repository}:${ownVersion()}`;
 }
 
-/** Returns the size that `plan-capacity` computes for a test with its defaults. @throws LoadswarmError */
+/** Returns the swarm size that `plan-capacity` would compute for a test by default. @throws LoadswarmError */
 export async function sizeFor(file: string, settings: Settings, io: Io): Promise<Partial<Settings>> {
   const { plan } = await loadSource(file, {}, io);
   const usual = (name: string) =>

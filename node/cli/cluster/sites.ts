@@ -1,4 +1,4 @@
-// Checks and applies the settings with which the agents of a cluster form one swarm with those of other sites.
+// Checks and applies the settings that let a cluster's agents form one swarm with agents at other sites.
 
 import { isIP } from "node:net";
 import { usageError } from "../../common/errors.ts";
@@ -13,7 +13,10 @@ const MODES_HINT =
 const MESH_PORT = 7400;
 /** An agent refuses to start if its zone name is longer. */
 const MAX_ZONE_LENGTH = 100;
-/** How many addresses to suggest for --join. A higher value would not speed up a join, a lower one risks all going stale. */
+/**
+ * How many addresses to suggest for --join. A higher value would not speed up a join. With a lower value, all of the
+ * addresses could go stale.
+ */
 const JOIN_ADDRESSES = 3;
 export const MESH_POLICY = "networkpolicy/loadswarm-mesh";
 

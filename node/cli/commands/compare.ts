@@ -1,4 +1,4 @@
-// `loadswarm compare` shows the differences between two runs and whether each one exceeds noise, or the trend of more.
+// `loadswarm compare` shows how two runs differ and whether that exceeds noise. For more runs, it shows their trend.
 
 import type { FailoverClient } from "../../client/failover.ts";
 import { EXIT, LoadswarmError, usageError } from "../../common/errors.ts";
@@ -24,7 +24,7 @@ import { checkOutputs } from "../output/outputs.ts";
 import { textTable } from "../output/text-table.ts";
 import { warn } from "../warnings.ts";
 
-/** The table's row limit: five rows for the run as a whole, and the rest for the steps that changed most. */
+/** The table has at most this many rows. Five describe the whole run, and the rest show the most changed steps. */
 const MAX_ROWS = 25;
 
 export async function command({ values, positionals, io }: Invocation<"compare">): Promise<number> {

@@ -19,9 +19,7 @@ import { checkOutputs, type OutputOptions, writeOutputs } from "../output/output
 const POLL_MS = 200;
 /** The three agents have this long to find each other. */
 const JOIN_TIMEOUT_MS = 20_000;
-/**
- * After the load ends, the surviving agents have this long to report a final result: the graceful stop plus a margin.
- */
+/** The surviving agents must report a final result this soon after the load ends. It covers the graceful stop. */
 const SETTLE_MS = 15_000;
 
 interface TargetStats {
@@ -86,7 +84,7 @@ async function runDemo(
   const summary = await settled(survivor, run);
   print(`\nsummary from ${survivor.name}:`);
   const written = writeOutputs(summary, outputs, io);
-  // The demo's own checks are printed even if an output has failed.
+  // Print the demo's checks even if an output file could not be written. That error is thrown afterwards.
   await written.catch(() => undefined);
   const code = evaluate(summary, await statsOf(target.url), hits, print);
   await written;

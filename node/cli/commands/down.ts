@@ -89,7 +89,7 @@ async function stopActiveRuns(
   }
 }
 
-/** Waits for the pods to go. Force-deletes those on dead nodes, which no kubelet will confirm and which block cleanup. */
+/** Waits until the pods are gone. Pods on dead nodes are force-deleted, because no kubelet will confirm their end. */
 async function untilPodsAreGone(kubectl: Kubectl, io: Io, signal: AbortSignal): Promise<void> {
   const down = new Set((await readNodes(kubectl)).filter(isDown).map(({ metadata }) => metadata.name));
   await untilGone(kubectl, signal, async (stalledMs) => {

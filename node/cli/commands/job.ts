@@ -24,11 +24,11 @@ import { warn } from "../warnings.ts";
 
 type Values = Invocation<"job">["values"];
 
-/** A CronJob appends 11 characters to its name to name each Job, and a Job's name is limited to 63 characters. */
+/** A Job's name is limited to 63 characters, and a CronJob names its Jobs by adding 11 to its own name. */
 const MAX_NAME_LENGTH = 52;
 /** `kubectl apply` without --server-side copies an object into an annotation of at most this size. */
 const MAX_ANNOTATION_BYTES = 256 * 1024;
-/** A Job does not inherit the user's shell, so the test is checked here with only the variables that locate programs. */
+/** The only variables kept while checking the test. A Job does not inherit the environment of the user's shell. */
 const OF_THIS_MACHINE = /^(PATH|PATHEXT|HOME|USERPROFILE|SYSTEMROOT|LANG|TMPDIR|TEMP|(HTTPS?|NO)_PROXY)$/i;
 const FIND_PROGRAMS = new Set<string>(PROGRAMS.flatMap(({ variables }) => variables));
 /** Matches the names of the swarm's ConfigMaps, which a Job's ConfigMap must not overwrite. */
@@ -125,7 +125,7 @@ function nameOf(planName: string): string {
   return OF_THE_SWARM.test(name) ? `${name}-test` : name;
 }
 
-/** Reads variables from the Secrets, as loading the test may need them. They are never printed. Null if unreadable. */
+/** Reads the Secrets' variables, which loading the test may need. Never prints them. Returns null if reading fails. */
 async function variablesOf(
   secrets: readonly string[],
   kubectl: () => Promise<Kubectl>,

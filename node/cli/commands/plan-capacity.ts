@@ -12,7 +12,7 @@ import type { Invocation } from "../invocation.ts";
 import { loadSource } from "../source/load-source.ts";
 import { toolOf } from "../tools.ts";
 
-/** The lowest default number of SNAT ports per node among cloud providers. A note is printed if a plan needs more. */
+/** The fewest SNAT ports that any cloud provider gives a node by default. A note is printed if a plan needs more. */
 const MIN_SNAT_PORTS = 64;
 /** Matches the origins that are reached without NAT: private addresses, and names within a cluster or network. */
 const PRIVATE =

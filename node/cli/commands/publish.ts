@@ -17,9 +17,7 @@ import { followerOf, warnIfUnfollowed } from "../source/follower.ts";
 import { loadSource } from "../source/load-source.ts";
 import { toolOf } from "../tools.ts";
 
-/**
- * An idempotency key must survive an HTTP header unchanged. HTTP trims outer spaces, and clients differ beyond ASCII.
- */
+/** Matches idempotency keys that are safe in an HTTP header, where outer spaces are lost and non-ASCII text varies. */
 const IS_KEY = /^[!-~]([ -~]*[!-~])?$/;
 
 export async function command(

@@ -9,7 +9,7 @@ import type { Invocation } from "../invocation.ts";
 export async function command({ values, positionals, io }: Invocation<"scale">): Promise<number> {
   const [run = ""] = positionals;
   const given = (["factor", "vus", "rate"] as const).filter((name) => values[name] !== null);
-  // If LOADSWARM_FACTOR is set, ignore it in favour of the flags --vus and --rate.
+  // The flags --vus and --rate take precedence over the variable LOADSWARM_FACTOR.
   const [name, other] = given.length > 1 && io.env["LOADSWARM_FACTOR"] ? given.slice(1) : given;
   if (name === undefined || other !== undefined) {
     const hint = "--factor 2 doubles the planned load, 1 restores it, and 0 pauses the run.";

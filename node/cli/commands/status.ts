@@ -13,7 +13,7 @@ const NO_QUORUM =
   "This agent sends no load, unless a plan has `onMinority: hold`, and it refuses new runs and rate changes.\n" +
   "It recovers when enough members are back. Without an active run, it forms a new swarm about 10 s after losing them.\n" +
   asLines(NO_QUORUM_ADVICE);
-/** Archived runs are listed only up to this row of the table, so that the list of members stays on the screen. */
+/** Archived runs beyond this row of the table are omitted, so that the list of members stays on the screen. */
 const MAX_LISTED = 20;
 const SHORT_OF_CPU =
   "wait for a core\nThe swarm has stretched its timeouts, so taking over from a lost agent is slower.\n";

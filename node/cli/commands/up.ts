@@ -36,7 +36,7 @@ export async function command(invocation: Invocation<"up">): Promise<number> {
   const namespace = namespaceOf(positionals[0]!);
   const given = givenSettings(values);
   const say = (...lines: string[]): void => void io.stderr.write(printableLines(`${lines.join("\n  ")}\n`));
-  // Skip the estimate of pushed metrics if --for has printed it already, or for a DaemonSet, whose size is unknown yet.
+  // Omit the estimate of pushed metrics if --for has already printed it. A DaemonSet's size is not known yet.
   const pushesOf = (settings: Settings): string[] =>
     values.for !== null || settings.isDaemonSet ? [] : pushLines(settings, settings.replicas);
   if (values["dry-run"]) {
@@ -152,7 +152,7 @@ function runningIn(own: readonly KubeObject[]): Settings | null {
   return { ...DEFAULTS, ...storedIn(own), replicas: spec.replicas, image: spec.template.spec.containers[0].image };
 }
 
-/** Merges the flags with the stored settings. Omitted flags keep their value, even a size set by `kubectl scale`. */
+/** Merges the flags with the stored settings. A setting without a flag stays, even a size set by `kubectl scale`. */
 async function settingsOf(
   { values, io }: Invocation<"up">,
   place: Place,

@@ -7,7 +7,7 @@ import { describePlan, descriptionText } from "../../loader/describe-plan.ts";
 import type { Invocation } from "../invocation.ts";
 import { errorOf, loadAndWarn } from "../source/load-source.ts";
 
-/** Errors in the test itself, which --json reports. Other errors, such as a wrong flag or a missing file, are thrown. */
+/** --json reports these errors, which lie in the test itself. Other errors, such as a wrong flag, are thrown. */
 const FAULTS: readonly ErrorCode[] = ["PLAN_INVALID", "SCRIPT_FAILED", "SCRIPT_ABORTED"];
 
 export async function command({ values, positionals, io }: Invocation<"validate">): Promise<number> {

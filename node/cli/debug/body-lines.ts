@@ -1,4 +1,4 @@
-// Formats a body for `debug`: text as its lines, and anything else as a hex dump.
+// Formats a request or response body for `debug`. Text is shown line by line, and binary data as a hex dump.
 
 import { isUtf8 } from "node:buffer";
 import { decodedText } from "../../engine/session/decoded-text.ts";
@@ -8,7 +8,7 @@ const MAX_TEXT_CHARS = 2000;
 const MAX_TEXT_LINES = 40;
 const MAX_BINARY_BYTES = 128;
 const BYTES_PER_LINE = 16;
-/** This much text past the truncation point is masked too, so that a credential that is cut in half is recognised. */
+/** Masking covers this many characters past the truncation point, so that it finds a credential that is cut in half. */
 const MASKED_MARGIN = 4096;
 
 /** Matches control characters that indicate binary data. ESC is not among them, because logs use it for colour. */

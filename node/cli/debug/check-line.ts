@@ -8,7 +8,7 @@ import type { Style } from "./body-lines.ts";
 
 /** Values are truncated to this length. The full response is printed above the check. */
 const MAX_VALUE_CHARS = 200;
-/** Only this many characters are masked before truncating, enough to recognise a credential that would be cut in half. */
+/** Masking covers this many characters before a value is truncated, so that it finds a credential cut in half. */
 const MAX_MASKED_CHARS = 4096;
 
 /** `actual` is null if no complete response arrived. */

@@ -1,4 +1,4 @@
-// Formats requests, responses and their timings for `debug`. All lines are masked, but not escaped yet.
+// Formats requests, responses and their timings for `debug`. Secrets are masked, and the caller escapes the lines.
 
 import type { Exchange, PreparedRequest } from "../../engine/base/driver.ts";
 import { startOf } from "../../engine/base/request-body.ts";
@@ -48,7 +48,7 @@ function requestHeadOf(protocol: Protocol, request: PreparedRequest, bodyBytes: 
   }
 }
 
-/** Returns as much of a response as has arrived, which is nothing after most errors. */
+/** Formats the part of a response that has arrived. After most errors, that is nothing. */
 export function responseLines(protocol: Protocol, exchange: Exchange, style: Style): string[] {
   const body = bodyLines(
     decompressed(exchange.body, exchange.header("content-encoding")),

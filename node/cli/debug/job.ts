@@ -1,4 +1,4 @@
-// Does the work of `debug`: in the command's own process for a plan, and in a sandbox for a script.
+// Implements `debug`. A plan runs in the command's own process, and a script runs in a sandbox.
 
 import { EXIT } from "../../common/errors.ts";
 import { monotonicMs } from "../../engine/base/clock.ts";
@@ -31,7 +31,7 @@ export interface DebugInput {
 
 type Host = Pick<JobHost<string>, "files" | "emit">;
 
-/** Emits the text of the transcript, and resolves to the exit code. */
+/** Runs the test, passes the text output to `host.emit`, and resolves to the exit code. */
 export function job(input: DebugInput, host: Host): Promise<number> {
   return new DebugRun(input, host).run();
 }
@@ -93,7 +93,7 @@ class DebugRun {
     });
   }
 
-  /** Runs one section of the transcript (setup, a scenario or teardown) with fresh connections, and then ends it. */
+  /** Runs setup, a scenario or teardown with fresh connections, and then ends that section of the output. */
   async #inContext(
     scenario: number,
     body: (context: SessionContext, memory: ArenaMemory, aborted: Promise<void>) => Promise<void>,

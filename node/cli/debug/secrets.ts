@@ -1,4 +1,4 @@
-// Masks credentials in the output of `debug`. A value that was a credential in one place is masked wherever it recurs.
+// Masks credentials in the output of `debug`. Once a value is recognised as a credential, it is masked everywhere.
 
 import type { PreparedRequest } from "../../engine/base/driver.ts";
 import { credentialsIn } from "../../engine/recording/concealed.ts";
@@ -17,7 +17,7 @@ export interface Masking {
   /** Records the credentials in the JSON that the setup returned. */
   learnSetup(data: string): void;
   text(text: string): string;
-  /** Masks the value of a header, a JSON member or a setting with this name. */
+  /** Masks `value`, which belongs to the header, JSON member or setting called `name`. */
   value(name: string, value: string): string;
   capture(variable: string, value: string): string;
 }
@@ -108,7 +108,7 @@ export class Secrets implements Masking {
   }
 }
 
-/** Yields the variables that hold credentials, judging by their name, their source, or the field they are sent in. */
+/** Yields the variables that hold credentials, as judged by their name or the fields they come from or are sent in. */
 function* secretVariablesOf(plan: Plan): Generator<string> {
   for (const { step } of allRequestsOf(plan)) {
     for (const capture of step.captures) if (isSecret(capture)) yield capture.variable;

@@ -20,7 +20,7 @@ interface Tally {
   failed: number;
 }
 
-/** A step that has started, with what has been seen of it so far. */
+/** A step that has started, and the events observed for it so far. */
 interface Begun {
   readonly step: ObservedStep;
   readonly title: string;
@@ -38,7 +38,7 @@ export class Transcript implements Observer {
   readonly #tallies = { request: newTally(), check: newTally(), capture: newTally() };
   /** The plan's request steps, by name. Empty for a script. */
   readonly #planned: ReadonlyMap<string, RequestStep>;
-  /** The steps of the current section if each runs once and in order, and otherwise null. */
+  /** The steps of the current scenario, setup or teardown. Null unless every step runs exactly once and in order. */
   #flow: readonly Step[] | null = null;
   /** The number of steps that have begun in the current section. */
   #steps = 0;
@@ -49,7 +49,7 @@ export class Transcript implements Observer {
   /** The titles of the sections that have failed. */
   readonly #failed = new Set<string>();
   #title = "";
-  /** Output not yet printed. A response is held back until its captures are known, as captured secrets must be masked. */
+  /** Lines that are not printed yet. A response waits for its captures, because captured secrets must be masked. */
   #pending: (() => readonly string[])[] = [];
 
   constructor(write: (text: string) => void, style: Style, plan: Plan) {
@@ -196,12 +196,12 @@ export class Transcript implements Observer {
     this.#current = begun;
   }
 
-  /** Masks the title of a script's request, because the title is a URL, which may contain credentials. */
+  /** Returns a step's title. For a script's request the title is a URL, so credentials in it are masked. */
   #titleOf({ step, title }: Begun): string {
     return this.#planned.has(step.name) ? title : this.#style.masking.text(title);
   }
 
-  /** Finds the step that a request belongs to: either the step's own request or a redirect that it followed. */
+  /** Finds the step that sent a request, either as its first request or by following a redirect. */
   #senderOf({ origin, path }: PreparedRequest): Begun | undefined {
     if (this.#open.length === 1) return this.#open[0];
     return this.#open.find(({ request, hop }) => {

@@ -1,4 +1,4 @@
-// Finds the runs that --baseline names, and judges a run against them when it has ended.
+// Finds the earlier runs that --baseline names, and compares a finished run with them.
 
 import { fetchRuns, fetchSummary } from "../../client/client.ts";
 import type { FailoverClient } from "../../client/failover.ts";
@@ -15,7 +15,7 @@ import { isFile, summaryOf } from "./summary-source.ts";
 export interface BaselineOptions {
   readonly baseline?: readonly string[];
   readonly "max-worse"?: number | null;
-  /** If given, baselines whose load differs from this plan's are refused before the run starts. */
+  /** The plan that is about to run. If it is given, baselines with a different load are refused before the run. */
   readonly plan?: Plan;
   /** The client for the swarm, or undefined for a run on this machine. */
   readonly client?: FailoverClient;
@@ -103,7 +103,7 @@ async function namedRun(name: string, client: FailoverClient | undefined): Promi
   throw usageError(`the baseline ${name} has no requests`, `See its results: loadswarm report ${name}`);
 }
 
-/** Returns the finished runs of the same test that began before this one, the oldest first. */
+/** Returns the finished runs of the same test that started before the given run, oldest first. */
 async function historyOf({ run, plan, startedAt }: Summary, client: FailoverClient): Promise<Summary[]> {
   const caller: Parameters<typeof fetchRuns>[0] = (request) => client.call(request);
   const entries = (await fetchRuns(caller, true, LISTED_RUNS))

@@ -1,4 +1,4 @@
-// Wraps a `RunSource` so that no request waits forever: each ends at a deadline, or when the user stops the run.
+// Wraps a `RunSource` so that no request waits forever. A wait ends at a deadline, or when the user stops the run.
 
 import { setTimeout as sleep } from "node:timers/promises";
 import { whileAwake } from "../../client/liveness-timeout.ts";

@@ -11,12 +11,15 @@ import { MAX_UPLOAD_BYTES } from "../../common/console-api.ts";
 import { LoadswarmError } from "../../common/errors.ts";
 import { transferMs } from "./publish-plan.ts";
 
-/** Request headers to forward. Cookies and credentials are for other servers on localhost, and Host names this proxy. */
+/**
+ * The request headers to forward. Host would name this proxy, and cookies or credentials are meant for other servers on
+ * localhost, so those headers are left out.
+ */
 const PASSED_ON = ["accept", "content-type", "idempotency-key", "if-none-match", "loadswarm-permit"];
-/** Response headers to drop: hop-by-hop and encoding headers, cookies, and login prompts (the proxy adds the token). */
+/** These response headers are dropped. They include login prompts, because the proxy supplies the token itself. */
 const NOT_PASSED_BACK =
   /^(connection|keep-alive|transfer-encoding|content-(length|encoding)|www-authenticate|set-cookie)$/;
-/** Extra timeout for an upload, because the agent loads the test and runs its init code before it responds. */
+/** An upload gets this much extra time, because the agent loads the test and runs its init code before it responds. */
 const LOAD_MS = 120_000;
 /** POST routes that are safe to retry. Any other POST needs an idempotency key, or a retry might start a second run. */
 const REPEATABLE_POST = /\/(stop|validate)$/;

@@ -9,7 +9,7 @@ import { hasEnded } from "../../summary/exit-code.ts";
 
 /** How long the command keeps waiting after a run should have ended. Collecting results takes at most half this time. */
 export const OVERDUE_MS = 60_000;
-/** `OVERDUE_MS` is counted in this many timer ticks, so time in which the command is suspended does not count. */
+/** `OVERDUE_MS` is measured as this many timer ticks, so that time spent suspended is not counted. */
 const TICKS = 60;
 /** The first "waiting" message is printed after `NOTE_AFTER_TICKS`, and repeated every `NOTE_EVERY_TICKS`. */
 const NOTE_AFTER_TICKS = 10;
@@ -34,7 +34,7 @@ export class Deadline {
   #last: Summary | null = null;
   #dueAtMs: number;
   #overdueTicks = 0;
-  /** `#silentTicks` counts from the last summary, and `#idleTicks` from the last summary that showed progress. */
+  /** `#silentTicks` counts ticks since the last summary. `#idleTicks` counts ticks since the run last made progress. */
   #silentTicks = 0;
   #idleTicks = 0;
 
@@ -46,7 +46,7 @@ export class Deadline {
     this.#timer = setInterval(() => this.#tick(), overdueMs / TICKS).unref();
   }
 
-  /** Waits for `pending`, one call at a time. Any error stops the timer. @throws OverdueError at the deadline */
+  /** Waits for `pending`. Calls must not overlap. Any error stops the timer. @throws OverdueError at the deadline */
   within<T>(pending: Promise<T>): Promise<T> {
     const { promise, reject } = Promise.withResolvers<never>();
     this.#fail = reject;

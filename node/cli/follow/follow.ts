@@ -22,10 +22,13 @@ import { type LogPage, logPrinter } from "./script-log.ts";
 
 /** The summary is polled once a second, which is how often agents report. */
 const POLL_MS = 1000;
-/** The shorter polling interval used once the local agent has finished sending load, as the run is about to end. */
+/** This shorter interval applies once the local agent has finished sending load, because the run is about to end. */
 const ENDING_POLL_MS = 200;
 
-/** The polling interval grows by `POLL_MS` per this many steps and checks, since 5,000 steps make a 3 MB summary. */
+/**
+ * The polling interval is `POLL_MS` for every `ROWS_PER_POLL` steps and checks, because large summaries are costly to
+ * fetch: 5,000 steps take 3 MB.
+ */
 const ROWS_PER_POLL = 2000;
 const MAX_POLL_INTERVALS = 5;
 
@@ -37,7 +40,10 @@ export interface RunSource {
   readonly plan?: string | undefined;
   /** Undefined for a run in this process. */
   readonly address?: SwarmAddress;
-  /** `tablesAtSeconds` is the run time of the caller's copy of the large tables. A live summary may then omit them. */
+  /**
+   * Fetches the run's summary. If the caller already has the large tables, such as the steps, `tablesAtSeconds` says at
+   * what time of the run they were taken. The summary of an active run may then omit those tables.
+   */
   summary(tablesAtSeconds?: number): Promise<Summary>;
   /** Returns the lines that the run has logged after the position `after`. */
   logs?(after: number): Promise<LogPage>;
@@ -75,11 +81,11 @@ export interface FollowOptions extends OutputOptions, BaselineOptions {
   readonly beside?: ((source: RunSource) => Companion) | undefined;
   /** Replaces the exit code of a run that has ended. */
   readonly exitCodeOf?: ((summary: Summary, usual: number) => number) | undefined;
-  /** Returns extra reasons for a failure that `exitCodeOf` decides. They are listed first in the run's verdict. */
+  /** Returns the reasons why `exitCodeOf` fails the run, if it does. They are listed first in the run's verdict. */
   readonly reasonsOf?: ((summary: Summary) => readonly string[]) | undefined;
   /** Replaces the progress display. */
   readonly progress?: Progress | undefined;
-  /** Receives the lines that the run logs, which are then not printed. */
+  /** If set, the run's log lines are passed to this function instead of being printed. */
   readonly onLog?: ((line: LogPage["lines"][number]) => void) | undefined;
   readonly "progress-interval"?: number;
   /** Tests shorten the polling interval with this option. */
@@ -177,7 +183,10 @@ function warnOfBaseline(summary: Summary, io: Io): void {
   for (const warning of warningsOf(summary)) if (warning.topic === "baseline") warn(warningText(warning), io);
 }
 
-/** Lists in `unsentVariables` the variables that were unset for the test but are set in this shell. Agents cannot tell. */
+/**
+ * Adds `unsentVariables` to the summary. These are variables that the test read without finding them, although they are
+ * set in this shell. Only the command can detect this, because agents do not see the shell.
+ */
 function withUnsentVariables(summary: Summary, env: Io["env"]): Summary {
   // LOADSWARM_* variables are never meant for a test.
   const names = summary.unsetVariables?.filter((name) => env[name] !== undefined && !name.startsWith("LOADSWARM_"));
@@ -257,7 +266,10 @@ async function untilEnded(
   return null;
 }
 
-/** Refetches a large run's tables only occasionally. Only a partial summary needs them, not the progress display. */
+/**
+ * Wraps `source` so that a summary's large tables, such as the steps, are refetched only occasionally. The progress
+ * display does not use them. They are needed only to write a partial summary if the agents are lost.
+ */
 function withOlderTables(source: RunSource): RunSource {
   let latest: Summary | null = null;
   return { ...source, summary: async () => (latest = withTablesOf(latest, await source.summary(tablesAtOf(latest)))) };

@@ -1,4 +1,4 @@
-// Implements the options that `publish` has for the pod of a Kubernetes Job.
+// Implements the options that `publish` needs when it runs in a Kubernetes Job.
 
 import { setTimeout as sleep } from "node:timers/promises";
 import { fetchMembers, runPath } from "../../client/client.ts";
@@ -27,7 +27,7 @@ export function withPrefixedVariables<V extends Variables>(values: V, io: Io): V
   };
 }
 
-/** Publishes, and defers a signal until the response has arrived. Exiting earlier would leave a run that nobody stops. */
+/** Publishes the plan. A signal is handled only after the response, because an earlier exit would orphan the run. */
 export async function publishOwnRun(client: FailoverClient, publication: Publication, io: Io): Promise<Published> {
   let isInterrupted = false;
   const undo = io.onInterrupt(() => (isInterrupted = true));
@@ -36,7 +36,7 @@ export async function publishOwnRun(client: FailoverClient, publication: Publica
   return published;
 }
 
-/** Retries until an agent responds, as the client never retries its first request. Errors surface later, on publishing. */
+/** Polls until an agent responds, because the client never retries its first request. Publishing reports any error. */
 export async function untilReachable(client: FailoverClient): Promise<void> {
   for (const sinceMs = performance.now(); performance.now() - sinceMs < FIRST_CONTACT_MS; await sleep(RETRY_MS)) {
     const outcome: unknown = await fetchMembers((request) => client.call(request)).catch((error: unknown) => error);

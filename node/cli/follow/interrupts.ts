@@ -1,4 +1,4 @@
-// Turns the signals that arrive while a run is followed into two requests: to stop the run, and to exit.
+// Handles signals while a command follows a run. A signal either stops the run or makes the command exit.
 
 import type { Io } from "../../common/io.ts";
 
@@ -31,7 +31,7 @@ export class Interrupts {
     });
   }
 
-  /** Resolves to the promise's value, or to null if the user exits first. Waiting for a dead agent can take 30 s. */
+  /** Resolves like `pending`, or to null if the user exits first. A request to a dead agent can hang for 30 s. */
   unlessExiting<T>(pending: Promise<T>): Promise<T | null> {
     const { promise, resolve } = Promise.withResolvers<null>();
     this.#exit = () => resolve(null);

@@ -1,4 +1,4 @@
-// Stores passed runs on disk for `--baseline last`, because a run on this machine has no swarm to keep its history.
+// Stores runs that passed on disk, for `--baseline last`. A run on this machine has no swarm to keep its history.
 
 import { createHash } from "node:crypto";
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync } from "node:fs";

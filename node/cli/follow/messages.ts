@@ -1,4 +1,4 @@
-// Exchanges messages with a followed run's child processes on all agents. Messages arrive in order and exactly once.
+// Exchanges messages with a run's child processes, such as Locust, on all agents. Each arrives in order, exactly once.
 
 import { randomUUID } from "node:crypto";
 import type { Duplex } from "node:stream";
@@ -10,7 +10,7 @@ import { MailSide } from "../../engine/base/mail-side.ts";
 /** How often the list of agents is polled. A new agent's first message is delayed by up to this long. */
 const MEMBERS_MS = 2000;
 const RETRY_MS = 200;
-/** The longest pause between attempts to open a stream. The pause doubles, as some agents and proxies refuse streams. */
+/** The pause between attempts to open a stream doubles up to this limit. Some agents and proxies always refuse. */
 const MAX_OPEN_PAUSE_MS = 300_000;
 /** After the run has ended, reading an agent's last messages is retried for this long. */
 const LAST_READ_MS = 5000;
@@ -60,7 +60,7 @@ export class RunMessages {
     if (!isFull) line.post(letter, true);
   }
 
-  /** If `isOver`, resolves when the agents' remaining messages have been delivered. Otherwise it resolves at once. */
+  /** Ends the exchange. If the run `isOver`, first waits until the agents' remaining messages have been delivered. */
   async close(isOver: boolean): Promise<void> {
     this.#untilMs = isOver ? performance.now() + LAST_READ_MS : 0;
     for (const line of this.#lines.values()) line.connect(null);

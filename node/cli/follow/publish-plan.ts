@@ -1,4 +1,4 @@
-// Sends a plan to a swarm, and finds out whether that created a run or joined one that was already there.
+// Sends a plan to a swarm, and finds out whether the swarm created a new run or returned an existing one.
 
 import type { KeyObject } from "node:crypto";
 import {
@@ -80,7 +80,7 @@ async function upload(caller: (call: Call) => Promise<unknown>, blobs: LoadedPla
   }
 }
 
-/** Returns an upload's timeout, assuming only 100 kB/s, as an agent copies the files to its peers before responding. */
+/** Returns an upload's timeout. It assumes only 100 kB/s, because the agent first copies the files to its peers. */
 export function transferMs(sizeBytes: number): number {
   return 15_000 + Math.ceil(sizeBytes / 100);
 }

@@ -19,10 +19,7 @@ export async function summaryOf(name: string, connect: () => FailoverClient): Pr
   return fetchSummary((call) => client.call(call), name);
 }
 
-/**
- * A name that looks like a path counts as a file, so that a wrong path gets a file error. Run ids never look like
- * paths.
- */
+/** Treats any name that looks like a path as a file, so a typo gets a file error. Run ids never look like paths. */
 export function isFile(name: string): boolean {
   return name === "-" || name.includes("/") || name.endsWith(".json") || existsSync(name);
 }

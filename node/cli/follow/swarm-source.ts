@@ -24,7 +24,7 @@ import type { RunSource } from "./follow.ts";
 import type { LogPage } from "./script-log.ts";
 import { type ClientValues, tokenOf } from "./token.ts";
 
-/** A long timeout, because a page of samples or messages can exceed a megabyte and may come from another agent. */
+/** The timeout is long, because a page of samples or messages can exceed a megabyte and may come via another agent. */
 const SAMPLES_TIMEOUT_MS = 15_000;
 
 /** Creates the client of a command that makes a few requests. */
@@ -59,7 +59,7 @@ export function watchingClient(values: ClientValues, io: Io, note: (text: string
 /** Creates the `RunSource` for a run on a swarm. `plan` is the plan's name, if an agent has confirmed the run exists. */
 export function swarmSource(client: FailoverClient, run: string, plan?: string): RunSource {
   const caller = (request: Call) => client.call(request);
-  // Try each agent only once, since this is polled anyway. Do not retry an error response, as all agents would give it.
+  // Polled requests try each agent at most once. An error response is final, because all agents would give the same.
   const askAny = (request: Call) => client.firstResponse((endpoint) => call(endpoint, request));
   return {
     run,
@@ -108,7 +108,7 @@ export function swarmSource(client: FailoverClient, run: string, plan?: string):
   };
 }
 
-/** Opens a message stream. A failure causes no failover, since the agent may just be old or behind a strict proxy. */
+/** Opens a message stream. A failure does not cause a failover, because the agent may just be old or behind a proxy. */
 async function upgrade({ origin, token, dispatcher }: Endpoint, path: string): Promise<Duplex> {
   const [undici, { PUSH_PROTOCOL }] = await Promise.all([import("undici"), import("../../engine/base/mail-schema.ts")]);
   const options = {

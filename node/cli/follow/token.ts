@@ -14,7 +14,7 @@ export interface ClientValues {
   readonly "kube-context": string | null;
 }
 
-/** Returns the token of --token-file or LOADSWARM_TOKEN, or null if neither is set. Errors never show it. */
+/** Returns the token of --token-file or LOADSWARM_TOKEN, or null if neither is set. Errors never include the token. */
 export function tokenOf(
   { to, "token-file": file }: Omit<ClientValues, "kube-context">,
   io: Pick<Io, "env" | "stderr">,

@@ -21,7 +21,7 @@ export interface SpanRate extends Span {
   /** The rate is the mean number of hits per second. */
   readonly rate: number;
   readonly held: boolean;
-  /** If the span missed its rate but counts as `held`, the number of iterations dropped as late that explain the gap. */
+  /** The shortfall in iterations, if the span counts as `held` only because they were dropped for being late. */
   readonly droppedLate: number;
 }
 
@@ -30,8 +30,8 @@ export interface SpanRate extends Span {
  * target counts by wall-clock second, so a 50 ms delay on a busy machine moves hits to the next second without changing
  * the rate.
  *
- * `late` is the total number of arrivals that the swarm dropped because the machine was too busy. A span also holds if
- * these explain its shortfall and the shortfall is at most `maxLate` (0.1 is 10 %).
+ * `late` is the total number of iterations that the swarm dropped because the machine was too busy. A span also passes
+ * if those drops explain its shortfall and the shortfall is at most `maxLate` (0.1 is 10 %).
  */
 export function evaluateSpans(
   hits: readonly number[],

@@ -1,4 +1,4 @@
-// Runs the agents of a command on this machine: one in this process, and with --agents the others as children.
+// Runs a command's agents on this machine. One runs in this process, and --agents adds others as child processes.
 
 import { EXIT, usageError } from "../../common/errors.ts";
 import type { Io } from "../../common/io.ts";
@@ -36,7 +36,7 @@ export interface LocalSwarm {
   start(document: string, file: string, blobs: ReadonlyMap<string, Uint8Array>): Promise<RunSource>;
 }
 
-/** Starts the agents, and ends them when `use` has resolved to the exit code. */
+/** Starts the agents, calls `use`, and then stops the agents. Resolves to the exit code that `use` returns. */
 export async function withLocalSwarm(
   values: LocalValues,
   allowScripts: boolean,

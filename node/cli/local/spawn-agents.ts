@@ -68,7 +68,7 @@ export class AgentProcess {
     return this.#child.exitCode === null && this.#child.signalCode === null;
   }
 
-  /** By default it kills the agent with SIGKILL, so that it cannot leave gracefully. */
+  /** Sends a signal to the agent. The default is SIGKILL, which prevents a graceful leave. */
   kill(signal: NodeJS.Signals = "SIGKILL"): void {
     this.#child.kill(signal);
   }
@@ -155,7 +155,7 @@ async function readyLine(
       clearTimeout(timer);
       reject(failed(`exited before it was ready (${signal ?? `exit code ${code}`})`));
     });
-    // Only the first line counts, because a promise is settled once.
+    // Only the first line of output matters, because later lines cannot settle the promise again.
     readLines(child.stdout!, MAX_TAIL, (line) => {
       clearTimeout(timer);
       try {
@@ -168,8 +168,8 @@ async function readyLine(
 }
 
 /**
- * Waits until the agent at `apiUrl` has `count` members that it has seen alive, including itself. On a busy machine
- * members are briefly "unreachable" in turn, so all of them need not be alive at the same moment.
+ * Waits until the agent at `apiUrl` has seen `count` members alive, including itself. They need not all be alive at the
+ * same moment, because on a busy machine one member after another is briefly "unreachable".
  */
 export async function untilMembers(apiUrl: string, count: number, timeoutMs: number): Promise<void> {
   const sinceMs = performance.now();

@@ -1,4 +1,4 @@
-// Starts an agent in this process for the command line. Only the commands that need an agent load this file.
+// Starts an agent inside the command's own process. Only the commands that need an agent load this file.
 
 import type { Logger } from "../../agent/log.ts";
 import type { PlanAtStart } from "../../agent/publish-at-start.ts";

@@ -4,12 +4,12 @@ import { randomBytes } from "node:crypto";
 import * as fs from "node:fs";
 import { basename, dirname, isAbsolute, join } from "node:path";
 
-/** `checkWritable` writes this much to detect a full disk. Some file systems store smaller files inside the inode. */
+/** `checkWritable` writes this much to detect a full disk. A smaller file might fit in its inode and need no space. */
 const PROBE_BYTES = 4096;
 
 /**
- * These errors mean that a file cannot be replaced, although it may be writable: its folder is closed to this user, it
- * belongs to another user, or it is mounted into a container on its own.
+ * These errors mean that a file cannot be replaced, although it may be writable. That happens if its folder is
+ * read-only for this user, if another user owns the file, or if the single file is mounted into a container.
  */
 const NOT_REPLACEABLE = new Set(["EACCES", "EPERM", "EROFS", "EBUSY", "EINVAL", "ENOTSUP"]);
 
@@ -24,7 +24,7 @@ export interface Destination {
 
 /** Finds out what a file name refers to. Throws file system errors unchanged. */
 export function destinationOf(file: string): Destination {
-  // This call also throws for a loop of symlinks, so the walk below ends.
+  // `statSync` throws if symlinks form a cycle, so the loop below always ends.
   const stats = fs.statSync(file, { bigint: true, throwIfNoEntry: false });
   if (stats !== undefined && !stats.isFile()) return { path: file, stats, isStream: true };
   for (let path = file; ;) {
@@ -39,7 +39,7 @@ export function destinationOf(file: string): Destination {
   }
 }
 
-/** Throws the file system error that writing would meet now. It changes nothing and leaves nothing behind. */
+/** Tests whether the file can be written, and throws the file system's error if not. It leaves nothing changed. */
 export function checkWritable({ path, stats, isStream }: Destination): void {
   // Only check a pipe's permissions, because opening and closing it would signal end-of-file to its reader.
   if (stats?.isFIFO()) return fs.accessSync(path, fs.constants.W_OK);

@@ -1,4 +1,4 @@
-// Guards stdout and stderr, so that no command can pass control characters from a plan, a file or a peer to a terminal.
+// Wraps stdout and stderr so that control characters from a plan, a file or a peer cannot reach the terminal.
 
 import { printableLines } from "../../common/printable.ts";
 
@@ -15,7 +15,7 @@ export function guarded<S extends NodeJS.WritableStream>(stream: S): S {
   return view;
 }
 
-/** Returns the stream behind the guard, for output that has its own colours or cursor movements and is already safe. */
+/** Returns the stream that `guarded` wrapped. Use it for trusted output that has colours or cursor movements. */
 export function unguarded<S extends NodeJS.WritableStream>(stream: S): S {
   return (ORIGINALS.get(stream) as S | undefined) ?? stream;
 }

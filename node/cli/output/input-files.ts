@@ -1,4 +1,4 @@
-// Names the files that a command reads because of its options, so that no output overwrites them.
+// Lists the input files named in a command's options, so that no output overwrites them.
 
 const FILE_OPTIONS = [
   "config",

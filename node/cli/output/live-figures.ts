@@ -13,7 +13,7 @@ export interface Figure {
   readonly tone: "plain" | "warn" | "bad";
 }
 
-/** Returns the figures in rows that each fit a terminal. There are none before the run has started. */
+/** Returns the figures, grouped in rows that each fit one terminal line. Before the run starts, there are no rows. */
 export function liveFigures(summary: Summary, shortfall: string | null): Figure[][] {
   if (summary.state === "scheduled") return [];
   return [
@@ -56,7 +56,7 @@ function generatorOf(summary: Summary): Figure[] {
   return verdict === "ok" ? [] : [{ text: `generator ${verdict}`, tone: verdict === "strained" ? "warn" : "bad" }];
 }
 
-/** `failures` is sorted by frequency. The top one may be a check or an exception, even if every request succeeded. */
+/** Describes the most frequent failure. That may be a failed check or an exception, even if every request succeeded. */
 function failuresOf({ requests: { total, failed }, failures: [top] = [], steps }: Summary): Figure[] {
   if (failed === 0 && top === undefined) return total === 0 ? [] : [{ text: "no failures", tone: "plain" }];
   const share = failed === 0 ? "failures" : `${percent(failed / total)} of ${nounOf({ steps })}s failed`;

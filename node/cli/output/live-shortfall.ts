@@ -1,4 +1,4 @@
-// Finds the main reason why a running test sends less than its plan.
+// Finds the main reason why a running test sends less load than planned.
 
 import type { SeriesPoint, Summary } from "../../core/summary-type.ts";
 import { PROCESS_CRASH, THREAD_CRASH } from "../../metrics/series/series.ts";
@@ -23,7 +23,7 @@ export class LiveShortfall {
   /** Snapshots of the cumulative counts of dropped iterations. Recent drops are the difference between two snapshots. */
   readonly #ledgers: { atSeconds: number; dropped: Summary["iterations"]["dropped"] }[] = [];
 
-  /** Call this with each summary. Returns why load is missing, or null. Names of hosts or zones come last in the text. */
+  /** Returns why load is missing, or null. Call it with every summary. Any host or zone name ends the returned text. */
   reasonOf(summary: Summary): string | null {
     if (summary.state !== "running" || summary.phase !== undefined) return null;
     const drops = this.#recentDrops(summary);
@@ -80,7 +80,7 @@ function missedIn(seconds: readonly [planned: number, missed: number][]): number
   return behind.length >= MIN_SECONDS_BEHIND && allMissed > tolerance * allPlanned + 1 ? allMissed : 0;
 }
 
-/** Returns the likeliest cause. Current causes are checked before those that occurred at any time during the run. */
+/** Returns the likeliest reason why agents send too little. Causes that apply now take priority over earlier ones. */
 function whyAgentsAreSilent(summary: Summary, points: readonly SeriesPoint[]): string {
   const { agents, zones = {}, failures = [], unready = [], series } = summary;
   const emptyZone = Object.keys(zones).find((zone) => zones[zone]!.withoutAgents);

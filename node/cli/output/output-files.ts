@@ -1,4 +1,4 @@
-// Checks a command's output files before it starts, and later writes each of them even if another one fails.
+// Checks a command's output files before the command starts. Later it writes them, continuing if one of them fails.
 
 import { type BigIntStats, fstatSync, statSync } from "node:fs";
 import { LoadswarmError, usageError } from "../../common/errors.ts";
@@ -25,11 +25,11 @@ export interface Output extends OutputFile {
   render(): string | Promise<string>;
 }
 
-/** Returns the standard stream that a name such as `-`, /dev/stdout or the file behind `>` refers to, or null. */
+/** Returns stdout or stderr if `file` refers to that stream, as `-`, /dev/stdout or a redirection target does. */
 export function standardStream(file: string, io: Io): Io["stdout"] | null {
   if (file === "-") return io.stdout;
   const stats = statsOf(file);
-  // A device such as /dev/null or a terminal can be opened again without disturbing the stream.
+  // Treat a device such as /dev/null or a terminal as a separate file, because reopening it does no harm.
   if (stats === undefined || stats.isCharacterDevice()) return null;
   return [io.stdout, io.stderr].find(({ fd }) => fd !== undefined && isSameFile(stats, statsOf(fd))) ?? null;
 }
@@ -99,8 +99,8 @@ function isSameFile(a: BigIntStats | undefined, b: BigIntStats | undefined): boo
 
 /**
  * Writes every output, and calls `printText` to print the text summary. Regular files come first, because a pipe may
- * block forever. After new failures, `onFailures` is called and the regular files are written again, so that they can
- * mention those failures.
+ * block forever. If an output fails, `onFailures` is called and the regular files are written again, so that they can
+ * mention the failure.
  * @throws LoadswarmError OUTPUT_FAILED, which names every output that failed
  */
 export async function writeFiles(

@@ -26,11 +26,11 @@ export interface OutputOptions extends OutputFiles, Pick<TextOptions, "trendCell
   readonly "summary-mode"?: string;
   /** The text summary is left out if this is false. */
   readonly hasText?: boolean;
-  /** If true, the pass/fail line is printed even without our text summary, as the last line of another tool's summary. */
+  /** If true, our pass/fail line is printed after another tool's summary, although our text summary is left out. */
   readonly endsWithVerdict?: boolean;
   /** If true, an empty line separates the text summary from the progress display above it. */
   readonly followsProgress?: boolean;
-  /** If true, failing to write an output does not mark the run as failed. For commands such as `report`. */
+  /** If true, failing to write an output does not mark the run as failed. Commands such as `report` set this. */
   readonly keepsVerdict?: boolean;
 }
 
@@ -111,7 +111,7 @@ export async function writeOutputs(whole: Summary, options: OutputOptions, io: I
   };
   const printAll = (): void => {
     if (options.hasText === false && mode !== "disabled") {
-      // Other tools' summaries lack zones and traces, so add them. Use stderr where a program may be parsing stdout.
+      // Add the tables of zones and traces, which other tools' summaries lack. Use stderr if stdout may be parsed.
       const stream = options.endsWithVerdict ? text : io.stderr;
       const table = supplementText(summary, { colour: wantsColour(stream, io.env), listsAll });
       if (table !== "") unguarded(stream).write(`\n${table}`);

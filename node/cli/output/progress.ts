@@ -1,4 +1,5 @@
-// Shows a run's progress: on a terminal one bar per scenario above the live figures, and otherwise a line every few seconds.
+// Shows a run's progress. A terminal gets one bar per scenario and live figures. Otherwise a line is printed every few
+// seconds.
 
 import type { MultiBar, SingleBar } from "cli-progress";
 import { type Io, wantsColour } from "../../common/io.ts";
@@ -13,7 +14,7 @@ import { LiveShortfall } from "./live-shortfall.ts";
 
 /** Without a terminal, a progress line is printed at this interval. A lower value would flood CI logs. */
 const LINE_EVERY_MS = 5000;
-/** A progress line may be printed this much before it is due. Otherwise an early poll would delay it by a whole poll. */
+/** A progress line may be printed this early. Otherwise a slightly early poll would delay it until the next poll. */
 const EARLY_MS = 50;
 
 /** The time and the live figures take this many rows below the bars. */
@@ -81,7 +82,7 @@ export function withShortfallNotes(progress: Progress): Progress {
 class BarProgress implements Progress {
   readonly #bars: MultiBar;
   readonly #stream: Io["stdout"];
-  /** The fallback for bars that do not fit the terminal, since the cursor cannot reach rows that have scrolled off. */
+  /** Replaces the bars if they do not fit the terminal, because the cursor cannot reach rows that have scrolled off. */
   readonly #lines: LineProgress;
   readonly #byScenario = new Map<string, SingleBar>();
   readonly #figures: SingleBar[] = [];
@@ -120,7 +121,7 @@ class BarProgress implements Progress {
       ...liveFigures(summary, this.#shortfall.reasonOf(summary)),
     ].filter((row) => row.length > 0);
     for (let i = 0; i < Math.max(rows.length, this.#figures.length); i++) {
-      // A function as the format keeps cli-progress from reading braces in a name as its own placeholders.
+      // Pass the format as a function, or cli-progress would treat braces in a name as placeholders.
       const bar = (this.#figures[i] ??= this.#bars.create(
         1,
         0,
@@ -160,7 +161,7 @@ class LineProgress implements Progress {
   readonly #everyMs: number;
   readonly #shortfall = new LiveShortfall();
   #lastMs = Number.NEGATIVE_INFINITY;
-  /** The state, conditions and reason for missing load in the last line. A change is printed at once. */
+  /** The run's state and any problems, as shown in the last line. If they change, a new line is printed at once. */
   #lastStatus: string | null = null;
   #isRunning = false;
 

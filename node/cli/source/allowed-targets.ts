@@ -1,5 +1,5 @@
-// Decides which hosts a local run may load: those of --allow-target, those that the user has remembered, and those that
-// the user confirms at a terminal.
+// Decides which hosts a local run may send load to. A host is allowed by --allow-target, by the user's saved list, or
+// by a confirmation at the terminal.
 
 import { appendFileSync, mkdirSync, readFileSync } from "node:fs";
 import { homedir } from "node:os";
@@ -42,7 +42,7 @@ export async function allowedTargets(plan: Hosts, given: readonly string[], io: 
   return [...LOOPBACK, ...remembered, ...missing];
 }
 
-/** Returns the hosts that agents connect to. Targets are omitted if `hosts` may remap them, as agents check those later. */
+/** Returns the hosts that agents connect to. If the plan has a `hosts` mapping, agents check the targets later. */
 function hostsOf({ targets, proxy, proxies, observe, hosts }: Hosts): string[] {
   const urls = [...(hosts === undefined ? targets : []), proxy?.replace(/\/\/.*@/, "//"), observe?.url];
   const names = urls.flatMap((url) => (url === undefined ? [] : [new URL(url).hostname.replace(/^\[|\]$/g, "")]));
@@ -76,7 +76,7 @@ function readRemembered(file: string): string[] {
   try {
     text = decodeText(readFileSync(file));
   } catch (error) {
-    // A user without a readable home folder has remembered nothing.
+    // If the file is missing or not accessible, the user has no saved hosts.
     if (["ENOENT", "ENOTDIR", "EACCES"].includes((error as NodeJS.ErrnoException).code ?? "")) return [];
     throw invalid(fileReason(error, "read"));
   }

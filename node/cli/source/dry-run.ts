@@ -1,4 +1,4 @@
-// Describes what `run` or `publish` would do, without an agent and without a connection.
+// Describes what `run` or `publish` would do, without starting an agent or opening a connection.
 
 import { EXIT } from "../../common/errors.ts";
 import type { Io } from "../../common/io.ts";

@@ -12,14 +12,14 @@ import { printWarning } from "../warnings.ts";
 
 type Terminal = Pick<Io, "env" | "stderr">;
 
-/** Prints the warnings of the source. @throws LoadswarmError for its errors */
+/** Loads a test and prints its warnings. @throws LoadswarmError if the test has errors */
 export async function loadSource(source: string, values: SourceValues, io: Terminal, origin?: Origin): Promise<Loaded> {
   const result = await loadAndWarn(source, values, io, origin);
   if (result.ok) return result;
   throw errorOf(result);
 }
 
-/** Prints the warnings and what a script logs, and leaves the errors to the caller. */
+/** Loads a test, and prints its warnings and any lines that a script logs. Errors are returned to the caller. */
 export async function loadAndWarn(
   source: string,
   values: SourceValues,

@@ -1,4 +1,4 @@
-// Reads another tool's command line by a table of its flags, and writes the help for that table.
+// Parses another tool's command line, using a table of that tool's flags. Also generates help from the table.
 
 import { parseArgs } from "node:util";
 import { usageError } from "../../common/errors.ts";

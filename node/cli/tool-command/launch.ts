@@ -1,4 +1,4 @@
-// Runs the test of another tool's command line through `run`, or with --to through `publish`.
+// Runs a test given by a command such as `loadswarm k6`. It calls `run`, or `publish` if --to is given.
 
 import type { Io } from "../../common/io.ts";
 import type { Adaptation, Invocation } from "../invocation.ts";

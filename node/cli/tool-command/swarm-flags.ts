@@ -28,14 +28,15 @@ export const SWARM_FLAGS: readonly OptionSpec[] = [
   DRY_RUN,
 ];
 
-/** The command that will run the test (`run` here, `publish` on a swarm), with its option values. */
+/** The command that will run the test, with its option values. `run` uses this machine, and `publish` a swarm. */
 export type Destination =
   | { readonly command: "run"; readonly values: Invocation<"run">["values"] }
   | { readonly command: "publish"; readonly values: Invocation<"publish">["values"] };
 
 /**
  * Separates loadswarm's flags from the tool's arguments (`rest`). `theirs` has the tool's long flags without dashes.
- * Only the flag --to selects a swarm, never a variable, because the tool's own command would have run locally.
+ * LOADSWARM_TO is ignored, and only the flag --to selects a swarm, because users expect the tool's command to run
+ * locally.
  * @throws LoadswarmError USAGE, CONFIG_INVALID
  */
 export async function takeSwarmFlags(
@@ -66,7 +67,7 @@ export async function takeSwarmFlags(
     const hint = misplaced === "allow-target" ? allowTargetHint(ours) : usual;
     throw usageError(`--${misplaced} cannot be used with --to`, hint);
   }
-  // Only options in `flags` have variables, so that LOADSWARM_RATE, for example, cannot override the tool's options.
+  // Read only the options in `flags` from the environment, so that LOADSWARM_RATE cannot override the tool's load.
   const options = all.map((spec) => (flags.includes(spec) ? spec : { ...spec, flagOnly: true }));
   const known = new Set(Object.values(COMMAND_SPECS).flatMap((spec) => spec.options.map(({ name }) => name)));
   const { values } = await resolveOptions(command, { summary: "", positionals: [], options }, [], known, ours, io.env);

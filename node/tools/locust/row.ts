@@ -1,4 +1,4 @@
-// The entry in the table of tools for locustfiles, which Locust itself runs in Python processes.
+// Registers Locust in the table of tools. Locust itself runs the locustfiles, in Python processes.
 
 import { createRequire } from "node:module";
 import type { Tool } from "../tool.ts";

@@ -1,4 +1,4 @@
-// Builds the part of a summary from which Locust's own code makes its tables and files.
+// Builds the `locust` section of a summary. Locust's own code produces its tables and report files from it.
 
 import type { LocustResults, Summary } from "../../core/summary-type.ts";
 import type { Merged } from "../../core/summary/merge-reports.ts";

@@ -1,4 +1,4 @@
-// Lists the flags of JMeter's command line, and turns them into those that the agents' JMeter gets.
+// Lists the flags of JMeter's command line, and selects the ones to pass on to the JMeter on each agent.
 
 import type { PeerArguments, PeerFlag } from "../../../cli/tool-command/flag-table.ts";
 import { LoadswarmError } from "../../../common/errors.ts";

@@ -1,4 +1,4 @@
-// Says how loadswarm's own commands run a JMeter plan.
+// Defines the hooks that make `debug` and `breakpoint` refuse a JMeter plan.
 
 import type { CommandHooks } from "../../../cli/hooks.ts";
 import { LoadswarmError } from "../../../common/errors.ts";

@@ -1,4 +1,4 @@
-// Writes one JTL file and one log for the whole swarm while the run lasts.
+// Writes one results file (JTL) and one log file for the whole swarm while the run is in progress.
 
 import { closeSync, fstatSync, ftruncateSync, openSync, readSync, writeFileSync } from "node:fs";
 import type { Companion, RunSource } from "../../../cli/follow/follow.ts";

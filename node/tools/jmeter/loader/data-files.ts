@@ -35,7 +35,8 @@ function candidatesOf(name: string, folders: readonly string[]): string[] {
 }
 
 /**
- * Resolves the files that the plan's elements name to `paths`. `open` lists the names that are only known at run time.
+ * Resolves the file names in the plan's elements. `paths` lists the files that were found, and `open` lists the names
+ * that are known only at run time.
  * @throws LoadswarmError PLAN_UNREADABLE if a file is missing
  */
 export function filesOfElements(named: readonly Named[], { plan, cwd }: Folders): { paths: string[]; open: Named[] } {

@@ -6,7 +6,7 @@ import { type Place, PlacedError } from "../../../common/diagnostic.ts";
 import { readBlob } from "../../../loader/files/blobs.ts";
 import { isFile } from "../../../loader/files/project-files.ts";
 
-/** The size limit of a .jmx file. Parsing takes about 20 times as much memory. Recorded plans have a few MiB. */
+/** Limits the size of a .jmx file, as parsing takes about 20 times that in memory. Recorded plans are a few MiB. */
 const MAX_PLAN_BYTES = 32 * 2 ** 20;
 /** The limit on nesting, which bounds the recursion. JMeter's editor is hard to use beyond 20 levels. */
 const MAX_DEPTH = 200;
@@ -20,7 +20,7 @@ export interface Element {
   readonly place: Place;
   /** The thread group that holds the element, if any. */
   readonly group: Element | null;
-  /** The values of its properties at any depth, except for its comments. */
+  /** The element's properties, including nested ones. The user's comments are left out. */
   readonly properties: readonly (readonly [name: string, value: string])[];
 }
 

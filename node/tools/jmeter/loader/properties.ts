@@ -1,4 +1,4 @@
-// Reads the properties that JMeter's flags and files set, as far as the loader needs them to find files.
+// Reads the JMeter properties that are set by flags and files. The loader needs them only to locate a plan's files.
 
 import { join, resolve } from "node:path";
 import { readBlob } from "../../../loader/files/blobs.ts";
@@ -23,7 +23,7 @@ function entriesOf(file: string): [string, string][] {
 /** @throws LoadswarmError PLAN_UNREADABLE */
 export function propertiesOf(flags: readonly Flag[], home: string, cwd: string): Properties {
   const files = new Map<string, string>();
-  // Put the user's copies of these files in the working directory, where they override those of an agent's JMeter.
+  // Send the user's versions of these files to the agents' working directory, where they override JMeter's own.
   for (const name of ["user.properties", "system.properties"]) {
     const source = [join(cwd, name), join(home, "bin", name)].find(isFile);
     if (source !== undefined && entriesOf(source).length > 0) files.set(join(cwd, name), source);

@@ -186,7 +186,7 @@ function withRelativePaths(
     moved.add(value);
     return [flag, `${name}=${relative([...bases][0]!, value) || "."}${value.endsWith("/") ? "/" : ""}`];
   });
-  // Only literal absolute paths are errors, including defaults of `__P`. Paths computed from the plan's folder work.
+  // Reject only absolute paths that are written out, also as a `__P` default. Paths built from the plan's folder work.
   const written = texts
     .map((text) => /^\$\{__P\([^,]*,(.*)\)\}/.exec(text)?.[1] ?? text)
     .filter((text) => !moved.has(text));

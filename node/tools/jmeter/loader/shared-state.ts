@@ -15,21 +15,21 @@ const KINDS: readonly (readonly [RegExp, string])[] = [
   [/\.\w*(CSV|Csv)\w*(DataSet|Data)\w*$|\.DirectoryListingConfig$/, "would give each agent all rows"],
 ];
 
-/** Patterns for the text of a property or script, each with the reason why it cannot be divided among agents. */
+/** Patterns for a property's or script's text, each with the reason why such code cannot be divided among agents. */
 const CODE: readonly (readonly [RegExp, string])[] = [
   [/\$\{__fifo\w+\(/, "uses a queue"],
   [/\$\{__(CSVRead|StringFromFile|XPath)\(/, "would give each agent all rows"],
 ];
 
-/** Matches code that may use the JVM-wide values that agents synchronise with each other (SharedValues.java). */
+/** Matches code that may use JVM-wide values, such as properties. SharedValues.java syncs them between agents. */
 const VALUES = /\bprops\b|\$\{__setProperty\(|\bJMeterUtils\b|\bbsh\.(shared|system)\b|\bgetNumberOfThreads\b/;
 const READ = String.raw`\b(?:props|bsh\.shared|JMeterUtils)\b[^;\n]{0,200}?`;
-/** Matches a read of a JVM-wide value, either direct or stored in a variable that is used later. */
+/** Matches a read of a JVM-wide value up to the point of its use, even if it is first stored in a variable. */
 const READ_THEN = String.raw`(?:${READ}|\b(\w+)\s*=[^;\n=]{0,100}${READ}[;\n][^]{0,5000}?\b\1\s*)`;
 const WRITE =
   /\$\{__setProperty\(|\b(props|JMeterUtils)\.(put|setProperty)\b|\b(props|bsh\.shared)(\[[^\]\n]*\]|\.\w+)\s*([-+]?=(?![=~])|\+\+|--)/;
 
-/** Read-modify-write patterns. They would lose updates, because values take a moment to reach other agents. */
+/** Patterns for read-modify-write code, which would lose updates because values take a moment to reach other agents. */
 const UPDATES: readonly (readonly [RegExp, string])[] = [
   [/\bsynchronized\b/, "takes a lock"],
   [/\bprops\.(compute\w*|merge|putIfAbsent)\b/, "updates a property in one step"],
@@ -42,7 +42,10 @@ const INCREMENT = new RegExp(String.raw`${READ_THEN}(\+\+|--|[-+]=|[-+]\s*1L?\b)
 const CONCURRENT =
   /\b(Atomic(Integer|Long)|\w*Blocking(Queue|Deque)|ConcurrentLinked\w+|CountDownLatch|CyclicBarrier|Semaphore|ReentrantLock)\b/;
 
-/** `refused` has one sentence for each element that cannot be divided. `scriptOf` returns the text of an element's script file. */
+/**
+ * Finds the elements that cannot be divided among agents, and describes each in a sentence in `refused`. `scriptOf`
+ * returns the text of an element's script file.
+ */
 export function sharedStateOf(
   elements: readonly Element[],
   { serial, groups }: Layout,

@@ -11,7 +11,10 @@ import { type JmeterPlan, type JmeterSettings, settingsOf } from "./types.ts";
 
 /** The timeout for setUp and tearDown groups. JMeter has none, but the swarm needs one in case an agent hangs. */
 const PHASE_TIMEOUT_MS = 3_600_000;
-/** Limits a group's data files and counters. Each takes memory per thread, on every agent and in backup messages. */
+/**
+ * Limits the data files and counters of a thread group. Each costs memory per thread on every agent, and enlarges the
+ * messages by which agents back up each other's progress.
+ */
 const MAX_SEQUENCES = 1000;
 /** The number of threads is limited because every agent holds the schedule of all threads of a group. */
 const MAX_THREADS = 1_000_000;

@@ -1,13 +1,13 @@
-// Turns thread groups into scenarios.
+// Converts JMeter's thread groups to loadswarm scenarios.
 
 import { FOREVER_MS } from "../../../plan/syntax/forever.ts";
 import type { Scenario } from "../../../plan/types.ts";
 import type { Layout, ThreadGroup } from "./types.ts";
 
-/** JMeter waits for its last samples without a limit. Here they are interrupted after this time. */
+/** Samples that are still running at the end are interrupted after this time. JMeter itself would wait forever. */
 const GRACEFUL_STOP_MS = 60_000;
 
-/** Returns when each group starts, or null if that is known only once the group before it has ended. */
+/** Returns the start time of each group, or null for a group that waits for an earlier one whose end is unknown. */
 export function startsOf({ serial, groups }: Layout): (number | null)[] {
   let atMs: number | null = 0;
   return groups.map(({ loops, endMs, endsEarly }) => {
@@ -26,7 +26,8 @@ export function scenariosOf(layout: Layout): Scenario[] {
     let name = group.name || "Thread Group";
     while (names.has(name)) name += ` ${i + 1}`;
     names.add(name);
-    // Add an unused shared counter if the group may end early, since an idle run accepts more work only if it has one.
+    // Add an unused shared counter if the group may end early. Without a counter, an agent that has run out of work in
+    // this run accepts no more from other agents.
     const sequences = Math.max(group.sequences, Number(endsEarly && loops === undefined));
     const common = { name, startTimeMs: 0, gracefulStopMs: GRACEFUL_STOP_MS, flow: [], sequences };
     if (loops !== undefined) {

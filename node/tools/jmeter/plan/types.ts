@@ -23,12 +23,15 @@ export interface JmeterSettings {
   readonly results: boolean;
   /** If true, the user accepts that each process has its own locks and queues. */
   readonly acceptsLocal: boolean;
-  /** If true, what the threads put into properties and `bsh.shared` is passed on to the other agents. */
+  /** If true, values that threads store in properties or `bsh.shared` are copied to the other agents. */
   readonly sharesValues: boolean;
   readonly layout: Layout;
 }
 
-/** The plan's structure as JMeter read it (runtime/java/loadswarm/Script.java). Each agent checks that it reads the same. */
+/**
+ * The plan's structure as JMeter read it (runtime/java/loadswarm/Script.java). Each agent checks that its own JMeter
+ * finds the same structure.
+ */
 export interface Layout {
   readonly serial: boolean;
   readonly setup: boolean;
@@ -42,7 +45,7 @@ export interface ThreadGroup {
   readonly threads: number;
   /** This is absent if the threads loop until their time is over. */
   readonly loops?: number;
-  /** The number of one-loop threads that an Open Model group starts. They are assigned to its `threads` round-robin. */
+  /** The number of arrivals of an Open Model group. Each runs one loop, and the `threads` take them in turn. */
   readonly arrivals?: number;
   /** The number of threads changes linearly between these points. */
   readonly curve: readonly (readonly [atMs: number, threads: number])[];

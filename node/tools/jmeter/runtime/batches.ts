@@ -1,4 +1,4 @@
-// Records the batches of results that a JMeter process sends as metrics, like the requests of any other run.
+// Converts the batches of results from a JMeter process to the same metrics that any other run records.
 
 import type { Phase } from "../../../engine/base/resources.ts";
 import type { ChildBatch } from "../../../engine/child/contract.ts";
@@ -56,7 +56,7 @@ export class BatchRecorder {
   readonly #plan: Plan;
   readonly #part: Phase | GroupStarts;
   readonly #shown: (text: string) => string;
-  /** The `tag=value` pairs that thresholds refer to. Their series are kept however many labels the plan produces. */
+  /** The `tag=value` pairs that thresholds refer to. Their series are kept even if the plan has too many labels. */
   readonly #selected: ReadonlySet<string>;
   readonly #announced = new Set<number>();
 

@@ -1,4 +1,4 @@
-// Makes the engine that runs JMeter plans, each in a JVM of its own.
+// Creates the engine that runs JMeter plans. Each run gets its own JVM.
 
 import { createHash } from "node:crypto";
 import { readFileSync } from "node:fs";

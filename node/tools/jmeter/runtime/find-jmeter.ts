@@ -40,7 +40,7 @@ export function findJmeter(explicit: string | null | undefined, env: Variables, 
   return home;
 }
 
-/** Reads the version from a jar's name, which only Maven's jars have. Otherwise the Java adapter checks it later. */
+/** Reads the version from the core jar's name. Only Maven builds have it there, so the Java adapter checks it too. */
 function versionOf(home: string): string | undefined {
   const folder = join(home, "lib", "ext");
   const names = existsSync(folder) ? readdirSync(folder) : [];

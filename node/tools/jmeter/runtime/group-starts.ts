@@ -6,7 +6,10 @@ import type { Plan, Scenario } from "../../../plan/types.ts";
 import { startsOf, timedScenario } from "../plan/scenarios.ts";
 import { settingsOf, type ThreadGroup } from "../plan/types.ts";
 
-/** Each agent polls the swarm's results every `POLL_MS`. In a large swarm the interval grows, to ten polls a second in all. */
+/**
+ * Each agent polls the swarm's results every `POLL_MS`. In a large swarm it waits `POLL_MS_PER_AGENT` for each agent
+ * instead, so that the whole swarm makes at most ten polls a second.
+ */
 const POLL_MS = 500;
 const POLL_MS_PER_AGENT = 100;
 /**
@@ -20,7 +23,7 @@ export class GroupStarts {
   readonly metered: Scenario[] = [];
   /** The start of each group, relative to the start of the run, or null if it is not known yet. */
   readonly startsMs: (number | null)[];
-  /** The threads of each group that have stopped for good on this agent. */
+  /** For each group, the number of threads on this agent that have stopped and will not run again. */
   readonly stoppedHere: number[];
   readonly #plan: Plan;
   readonly #groups: readonly ThreadGroup[];

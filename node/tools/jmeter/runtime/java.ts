@@ -17,8 +17,9 @@ const OPENED = [
 ];
 
 /**
- * Compiles the adapter if needed (in a temporary folder if the cache is read-only), and starts Java. Classes are moved
- * into place last, as agents may race. --allow-target needs `$allow` on Java 18 to 23, but Java 24 rejects that flag.
+ * This shell script compiles the Java adapter if needed, and then starts Java. It uses a temporary folder if the cache
+ * is read-only. Classes are moved into place last, because several agents may compile at once. `$allow` enables the
+ * security manager that enforces --allow-target. Java 18 to 23 need that flag, but Java 24 rejects it.
  */
 const START = `java=$1 classes=$2 path=$3 sources=$4; shift 4
 if [ ! -d "$classes" ]; then
@@ -38,7 +39,7 @@ exec "$java" $allow -cp "$classes:$path" "$@"`;
 export interface JavaOptions {
   readonly home: string;
   readonly cwd: string;
-  /** JAVA_HOME, HEAP and JVM_ARGS mean what they mean to JMeter's start script. */
+  /** JAVA_HOME, HEAP and JVM_ARGS have the same meaning as in JMeter's start script. */
   readonly env: Variables;
   readonly jars: readonly string[];
 }

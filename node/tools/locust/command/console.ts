@@ -170,7 +170,7 @@ function filledIn(settings: Written, { fields, classes, options }: FilledLocustF
   };
 }
 
-/** Builds the plan for a submitted form. Reloads the locustfiles, as their load shape and classes may depend on it. */
+/** Builds the plan for a submitted form. Reloads the locustfiles, whose shape and classes may depend on its values. */
 async function load({ inspection }: Started, settings: Written, values: Values, io: Io): Promise<Loaded> {
   const file = inspection.locustfiles;
   const { plan } = parseOrThrow(JSON.stringify({ name: "form", locust: { ...settings, file } }), "the form", null);

@@ -1,4 +1,4 @@
-// Says how loadswarm's own commands run a locustfile.
+// Defines how loadswarm's own commands, such as `debug` and `breakpoint`, handle a locustfile.
 
 import type { CommandHooks } from "../../../cli/hooks.ts";
 import { formatDuration } from "../../../plan/syntax/units.ts";

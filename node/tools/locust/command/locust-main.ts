@@ -1,5 +1,5 @@
-// Manages the command's Python process. In command.py that process runs Locust's own `main`, which parses the command
-// line and reports the results. In master_job.py it acts only as Locust's master.
+// Manages the Python process that the CLI command starts. With command.py, that process runs Locust's own `main`, which
+// parses the command line and reports the results. With master_job.py, it acts only as Locust's master.
 
 import { EXIT, LoadswarmError } from "../../../common/errors.ts";
 import type { Io } from "../../../common/io.ts";
@@ -12,7 +12,7 @@ import type { MasterKind } from "../plan/types.ts";
 import { errorOfFault, type Fault, pythonCommand } from "../runtime/python.ts";
 import type { Options } from "./flags.ts";
 
-/** The parsed options and the loaded locustfiles, which Locust sends just before it would start its runner. */
+/** The parsed options and a description of the locustfiles. Python sends this just before Locust starts its runner. */
 export interface Started {
   readonly options: Options;
   readonly ownOptions: readonly OwnOption[];

@@ -16,7 +16,7 @@ export interface LocustFollowOptions extends FollowOptions {
   readonly locustReporter?: Reporter;
 }
 
-/** Returns the plan changed so that its processes act as Locust workers, or null if the run needs no master. */
+/** Changes the plan so that its Python processes act as Locust workers. Returns null if the run needs no master. */
 export async function withMaster<L extends LoadedLocustfile>(
   loaded: L,
   swarm: OutChoice["swarm"],

@@ -27,8 +27,9 @@ export class Reporter {
   readonly #io: Io;
 
   /**
-   * With `isOneProcess`, the process that runs the users fires `quitting` itself, because listeners read state that the
-   * users left in the locustfile's variables. Otherwise Locust's `main` fires `init` and `quitting`, like a master.
+   * If `isOneProcess` is true, the process that runs the users fires Locust's `quitting` event itself, because
+   * listeners may read variables that the users have changed. Otherwise Locust's `main` fires `init` and `quitting`, as
+   * a master does.
    */
   constructor(main: LocustMain, isOneProcess: boolean, io: Io) {
     this.#main = main;

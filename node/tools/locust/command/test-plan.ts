@@ -30,7 +30,7 @@ export function loadedOf(inspection: Inspection, locust: Written, values: Source
   return { ...loaded, kind: "locust", hasCode: true };
 }
 
-/** Checks that the output files are writable, which Locust would notice only after the run. Throws USAGE. */
+/** Checks that the output files are writable, because Locust would fail only after the run. Throws USAGE. */
 export function checkOutputs(options: Options, inputs: readonly string[], io: Io): void {
   const { csv_prefix: csv, html_file: html, json_file: json } = options;
   const outputs = [

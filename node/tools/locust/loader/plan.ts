@@ -14,7 +14,7 @@ import { targetsOf } from "./hosts.ts";
 import type { Inspection, Written } from "./inspection.ts";
 
 export interface LoadedLocustfile extends LoadedPlan {
-  /** What the locustfile needs from Locust's master. Added to the plan only when a command acts as the master. */
+  /** What the locustfile needs from Locust's master. This enters the plan only if a command acts as the master. */
   readonly master?: NonNullable<Inspection["master"]> & Pick<Inspection, "locustfiles">;
 }
 
@@ -24,7 +24,7 @@ export interface Draft {
   /** The plan document. Its `locust` section does not have the results of the inspection yet. */
   readonly document: { readonly locust: Written; readonly [key: string]: unknown };
   readonly cwd: string;
-  /** The absolute paths that `include` names. */
+  /** The absolute paths of the files that match the `include` patterns. */
   readonly included: readonly string[];
   /** The flag with which the user gives a host. */
   readonly hostFlag: string;
@@ -92,7 +92,7 @@ export function noMasterWarning({ master }: LoadedLocustfile): string | null {
   );
 }
 
-/** Returns the CA files named in `env`, which an import does not open. Absolute paths must exist on each agent. */
+/** Lists the CA files that `env` names by a relative path. Absolute paths must already exist on each agent. */
 function certificatesOf({ env = {} }: Written, cwd: string): string[] {
   const paths = CERTIFICATE_VARIABLES.map((name) => String(env[name] ?? ""));
   return paths.flatMap((path) => (path === "" || isAbsolute(path) ? [] : filesIn(resolve(cwd, path))));

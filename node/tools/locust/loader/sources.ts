@@ -1,4 +1,4 @@
-// Says how a locustfile, and a plan that runs one, are recognised and read.
+// Defines how the loader recognises and reads a locustfile, or a plan that runs one.
 
 import type { Source } from "../../../loader/source.ts";
 import { INCLUDE, MASTER_KIND } from "../flags.ts";

@@ -9,7 +9,7 @@ export const LOCUST_SCENARIO = "locust";
 
 type Stage = RampingVusExecutor["stages"][number];
 
-/** Builds the executor. As in Locust, each second's users start together, and the first group starts immediately. */
+/** Builds the executor. As in Locust, users start in one batch per second, and the first batch starts immediately. */
 export function executorOf(changes: readonly UsersChange[], durationMs: number, stopMs: number): RampingVusExecutor {
   const stages: Stage[] = [];
   const hold = (ms: number, target: number): unknown => ms > 0 && stages.push({ durationMs: ms, target });

@@ -1,4 +1,4 @@
-// Defines the key `locust`, with which a plan runs a locustfile in place of scenarios.
+// Defines the schema of the plan key `locust`. A plan with this key runs a locustfile instead of scenarios.
 
 import { LIMITS } from "../../../plan/defaults.ts";
 import { duration, positiveDuration } from "../../../plan/schema/expect.ts";
@@ -22,7 +22,7 @@ import {
 } from "../../../plan/syntax/schema-kit.ts";
 import { MASTER_KINDS } from "./types.ts";
 
-/** The most user-count changes of a load shape that are stored in a plan, because every summary iterates over them. */
+/** A plan stores at most this many user-count changes of a load shape, because every summary iterates over them. */
 export const MAX_SHAPE_CHANGES = 2_000;
 const MAX_PROCESSES = 1_024;
 const MAX_NAMES = 1_000;

@@ -1,12 +1,13 @@
-// Chooses a locustfile's environment variables on an agent, in this order: --env, the agent's value, the user's shell.
+// Chooses a locustfile's environment variables on an agent. --env overrides the agent's values, which override the
+// values from the user's shell.
 
 import { MASK, maskValue } from "../../../plan/syntax/secrets.ts";
 
 type Variables = Readonly<Record<string, string | undefined>>;
 
 /**
- * The entry of `locust.env` that lists the variables which an agent may override with its own values. It is not a
- * separate plan key, which agents of release 0.4 would reject. Those agents just keep the user's values.
+ * This entry of `locust.env` lists the variables that an agent may override with its own values. It is not a separate
+ * plan key, because agents of release 0.4 would reject an unknown key. Those agents just keep the user's values.
  */
 export const REPLACEABLE = "LOADSWARM_REPLACEABLE";
 
@@ -16,7 +17,7 @@ export const REPLACEABLE = "LOADSWARM_REPLACEABLE";
  */
 export const NETWORK_VARIABLE = /^((https?|all|no)_proxy|SSL_CERT_(FILE|DIR)|(REQUESTS|CURL)_CA_BUNDLE)$/i;
 
-/** Variables that configure one machine's Python or loadswarm itself. `LOADSWARM_*` may hold an API token. */
+/** These variables are never sent to agents. They are specific to one machine, or may hold loadswarm's API token. */
 const OF_THE_PROCESS = /^(LOADSWARM_.*|PYTHON.*|(DY)?LD_.*|LC_.*|PATH|HOME|LANG|PWD|TMPDIR|VIRTUAL_ENV)$/;
 
 /** Variables with these prefixes always count as secrets, because the agent logs in to remote write and OTLP with them. */
@@ -27,8 +28,9 @@ export function mayTravel(name: string): boolean {
 }
 
 /**
- * Returns a plan's variables, with the agent's `own` values for those listed under `REPLACEABLE`. Any publisher can
- * list any variable, so a value that may be a secret is withheld unless the agent's operator has named it in `shared`.
+ * Merges a plan's variables with the agent's `own`. The agent's value wins for the names listed under `REPLACEABLE`.
+ * Any publisher can list any name there, so a value that may be a secret is withheld unless the agent's operator has
+ * put its name in `shared`.
  */
 export function withOwn(
   { [REPLACEABLE]: listed = "", ...planned }: Variables,

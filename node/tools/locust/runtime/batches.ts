@@ -1,4 +1,4 @@
-// Records the batches of results from one Python process as series, like the requests of any other run.
+// Converts the batches of results from one Python process to the same metrics that any other run records.
 
 import type { Arena } from "../../../engine/recording/arena.ts";
 import { reservedTags, seriesKey } from "../../../engine/session/keys.ts";
@@ -17,7 +17,7 @@ import { settingsOf } from "../plan/types.ts";
 import type { Batch, Floats } from "./messages.ts";
 import { lastRampOf } from "./user-schedule.ts";
 
-/** Error messages are cut to their start and tracebacks to their end, because both are sent in reports. */
+/** Reports keep only the start of an error message and the end of a traceback, to stay small. */
 const MAX_MESSAGE_LENGTH = 1024;
 const MAX_TRACEBACK_LENGTH = 2048;
 
@@ -41,10 +41,13 @@ const messageOf = (text: string): string => maskCredentials(text, null).slice(0,
 
 export class BatchRecorder {
   readonly #arena: Arena;
-  /** The `tag=value` pairs that thresholds refer to. Their series are kept however many request names there are. */
+  /** The `tag=value` pairs that thresholds refer to. Their series are kept even if there are too many request names. */
   readonly #selected: ReadonlySet<string>;
   readonly #shown: (text: string) => string;
-  /** With `resetStats`, when the last ramp of users starts. Until it ends, requests count only in the time series. */
+  /**
+   * With `resetStats`, this is the start time of the last ramp of users. Until that ramp ends, requests appear only in
+   * the time series and not in the totals.
+   */
   #resetAfter: number | null;
 
   constructor(arena: Arena, plan: Plan, shown: (text: string) => string) {

@@ -1,4 +1,4 @@
-// One run of a locustfile on this agent: how its Python processes start, which users they run, and what they report.
+// Manages one run of a locustfile on this agent. It configures the Python processes and handles what they report.
 
 import { setTimeout as sleep } from "node:timers/promises";
 import { printableLines } from "../../../common/printable.ts";
@@ -17,7 +17,10 @@ import { pythonCommand } from "./python.ts";
 import { UserSchedule } from "./user-schedule.ts";
 import { createWorkspace, type Workspace } from "./workspace.ts";
 
-/** The swarm-wide limit on fetching statistics for a running LoadTestShape. Each agent fetches at most once a second. */
+/**
+ * A LoadTestShape may read the swarm's statistics. All agents together fetch them at most this often, and each agent
+ * fetches them at most once a second.
+ */
 const MAX_GATHERS_PER_SECOND = 10;
 
 export interface LocustRunOptions extends ChildOptions {

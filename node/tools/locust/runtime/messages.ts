@@ -1,11 +1,11 @@
-// Defines what python/loadswarm_locust/worker.py adds to the messages of every child process (child/contract.ts).
+// Defines the messages of python/loadswarm_locust/worker.py. They extend the common ones in child/contract.ts.
 
 import type { ChildBatch } from "../../../engine/child/contract.ts";
 
 /** Users numbered `first` and higher belong to one of `classes`. Null means all selected classes. */
 export type Layer = readonly [first: number, classes: readonly string[] | null];
 
-/** The users that the whole swarm is to run now. They are numbered from 0. */
+/** The Locust users that the whole swarm should be running now. They are numbered from 0. */
 export interface SwarmUsers {
   readonly total: number;
   /** The number that `total` is moving towards. */
@@ -37,11 +37,11 @@ export interface Batch extends ChildBatch {
   readonly completedMs: Floats;
   readonly exitCode: number | null;
   readonly hasUnhandled: boolean;
-  /** With `resetStats`, a batch is sent early when a ramp ends. It then has that ramp's start time, otherwise null. */
+  /** The start time of the ramp that has just ended, or null. Set only with `resetStats`, which sends a batch then. */
   readonly spawned: number | null;
 }
 
-/** With "keep", a process saves its worker index and its users, for its replacement after a crash (master_link.py). */
+/** "keep" saves a process's worker index and users, so that a replacement gets them after a crash (master_link.py). */
 export type OwnMessage =
   | Target
   | { readonly kind: "wantsStatistics" }

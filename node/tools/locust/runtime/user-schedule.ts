@@ -1,4 +1,4 @@
-// Says how many users the whole swarm is to run at each instant, and of which classes.
+// Computes how many Locust users the whole swarm should run at each instant, and of which classes.
 
 import { executorDurationMs } from "../../../plan/schedule/duration.ts";
 import { type Factor, factorAt } from "../../../plan/schedule/scaling.ts";
@@ -28,7 +28,7 @@ export class UserSchedule {
     this.#coming = locust!.changes.toReversed();
   }
 
-  /** Replaces the rest of the schedule with a ramp to `target`. An agent that joined late jumps to its first target. */
+  /** Replaces the remaining schedule with a ramp to `target`. An agent that joined late skips its first ramp. */
   retarget({ kind: _kind, ...target }: Target, elapsedMs: number, isLate: boolean): void {
     const executor = this.#scenario.executor as RampingVusExecutor;
     const before = { atMs: 0, users: vusAt(executor, elapsedMs), spawnRate: AT_ONCE };
@@ -68,7 +68,7 @@ export class UserSchedule {
   }
 }
 
-/** Returns the last ramp that reaches its target, or null. Locust resets its statistics for the last time after it. */
+/** Returns the last ramp that reaches its user count, or null. Locust's final statistics reset follows that ramp. */
 export function lastRampOf({ scenarios, locust }: LocustPlan): UsersChange | null {
   const executor = scenarios[0]!.executor as RampingVusExecutor;
   const endMs = executorDurationMs(executor);

@@ -13,7 +13,7 @@ final class CoreWaits {
   private double readAtMs = Link.nowMs();
   private double waitedMs;
 
-  /** Returns the fraction of time that the threads have waited since the last call. */
+  /** Returns the fraction of time that the threads have waited for a core since the last call. */
   static double fractionIn(List<Group> groups) {
     double waitedMs = 0;
     double elapsedMs = 0;

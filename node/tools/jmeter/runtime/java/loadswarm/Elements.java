@@ -1,4 +1,4 @@
-// Replaces the JMeter elements whose state all threads share with versions that count across the whole swarm.
+// Some JMeter elements share state among all threads. This file replaces them with versions that work swarm-wide.
 
 package loadswarm;
 
@@ -52,7 +52,7 @@ public final class Elements {
     return JMeterContextService.getContext().getVariables();
   }
 
-  /** The base of elements that `replace` creates per thread, so JMeter need not clone them. */
+  /** The base class of the replacement elements. Each thread gets its own instance, so JMeter need not clone them. */
   private abstract static class Own extends AbstractTestElement implements NoThreadClone {}
 
   private static final class Rows extends Own implements LoopIterationListener {
@@ -279,7 +279,7 @@ public final class Elements {
     }
   }
 
-  /** Random sample times, identical on all agents. They are assigned to the active threads round-robin. */
+  /** Generates random sample times that are identical on all agents, and assigns them to active threads round-robin. */
   static final class Arrivals {
     /** The list of active threads is recomputed at this interval. */
     private static final int LIST_EVERY_MS = 100;

@@ -1,4 +1,4 @@
-// Runs this process's threads of one thread group. Only the main thread calls it, except for queries from timers.
+// Runs this process's threads of one thread group. Only the main thread uses this class, except that timers query it.
 
 package loadswarm;
 
@@ -15,7 +15,10 @@ final class Group {
   private static final int MAX_TURN_MS = 50;
   /** How often the active threads are counted for the throughput timers. Each count visits all threads. */
   private static final int COUNT_EVERY_MS = 100;
-  /** An arrival this late is dropped. A higher value would cause a longer burst after taking over from an agent. */
+  /**
+   * An iteration that would start this late is dropped. A higher value would cause a longer burst of load after this
+   * process takes over from another agent.
+   */
   private static final int MAX_LATE_MS = 2000;
 
   final AbstractThreadGroup element;
@@ -32,7 +35,7 @@ final class Group {
   boolean endsEarly;
   /** The loops that this agent may still run. Null unless the group has a fixed number of loops to divide. */
   Pool loops;
-  /** The group exposed to JMeter's elements and scripts. A plug-in's own group would not count our threads. */
+  /** The thread group that elements and scripts see. It replaces a plug-in's group, which would miss our threads. */
   ThreadGroup visible;
   Elements.Arrivals arrivals;
   volatile double startMs = Double.NaN;
@@ -74,7 +77,7 @@ final class Group {
     return pools.get(pools.size() - 1);
   }
 
-  /** Returns the `ThreadGroup` of plan/types.ts. */
+  /** Describes the group in the JSON format of the type `ThreadGroup` in plan/types.ts. */
   Object describe(Schedule of) {
     long count = pools.size() - (loops == null ? 0 : 1);
     var group = Link.object("name", element.getName(), "threads", of.threads, "curve", of.curve(), "endsEarly",
@@ -130,7 +133,7 @@ final class Group {
 
   /** Starts the threads that are due. Returns false if this process has nothing more to do for the group. */
   boolean turn(boolean mayStart) {
-    // Keep an ended thread until its properties reach other agents, as the next group or teardown may need them.
+    // Remove an ended thread only after other agents have its properties. The next group or teardown may need them.
     for (User user : users.values())
       if (!Double.isNaN(user.endedAtMs) && worker.shared.isCurrentSince(user.endedAtMs)) remove(user);
     List<Integer> candidates = loops == null ? Arrays.stream(owned).boxed().toList() : loops.held();

@@ -30,7 +30,7 @@ final class Guard extends ProxySelector {
     }
   }
 
-  /** The hosts that were refused since the last batch. */
+  /** The hosts that were refused since the last batch of results was sent to the agent. */
   static final Set<String> REFUSED = ConcurrentHashMap.newKeySet();
   private static final Set<String> RESPONDED = ConcurrentHashMap.newKeySet();
   /** The most hosts kept in `RESPONDED`. Hosts beyond this limit are checked again after each sample. */
@@ -47,7 +47,7 @@ final class Guard extends ProxySelector {
   private final class Connections extends SecurityManager {
     private final ThreadLocal<String> lookedUp = new ThreadLocal<>();
 
-    /** Port -1 means a DNS lookup. The name is remembered for messages, because a connect has only the address. */
+    /** Port -1 means a DNS lookup. Remember the name for error messages, because connections pass only an address. */
     @Override
     public void checkConnect(String host, int port) {
       String name = lookedUp.get();
@@ -95,7 +95,7 @@ final class Guard extends ProxySelector {
     }
   }
 
-  /** Checks a host after it has responded. Behind a proxy there is no earlier chance: sockets see only the proxy. */
+  /** Checks a host after it has responded. Behind a proxy, this is the first chance, as sockets see only the proxy. */
   static void checkResponded(String host) {
     if (RESPONDED.contains(host)) return;
     installed.check(host, true);

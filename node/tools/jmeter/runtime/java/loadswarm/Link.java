@@ -1,4 +1,4 @@
-// Exchanges lines of JSON with loadswarm, on the descriptors that engine/child/process.ts opens.
+// Exchanges lines of JSON with loadswarm, on the file descriptors that engine/child/process.ts opens.
 
 package loadswarm;
 

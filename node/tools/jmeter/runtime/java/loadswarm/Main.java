@@ -1,4 +1,4 @@
-// Starts JMeter and loads a plan. It then describes the plan to a command, or runs it for an agent.
+// Starts JMeter and loads a plan. It then either describes the plan to the CLI, or runs the plan for an agent.
 
 package loadswarm;
 
@@ -16,7 +16,7 @@ import org.apache.jmeter.threads.*;
 import org.apache.jmeter.util.JMeterUtils;
 
 public final class Main {
-  /** Says why a plan cannot run, in words for the user. */
+  /** An error whose message tells the user why a plan cannot run. */
   @SuppressWarnings("serial")
   static final class Refusal extends RuntimeException {
     Refusal(String message) {
@@ -64,7 +64,7 @@ public final class Main {
     sampler.setPath("http://127.0.0.1:" + stub.getAddress().getPort());
     sampler.setMethod("GET");
     sampler.setResponseTimeout("10000");
-    // Sample in a separate thread, because all JMeter threads would inherit a client of the main thread.
+    // Use a separate thread, or all JMeter threads would inherit the main thread's HTTP client.
     Thread thread = new Thread(() -> {
       JMeterContextService.getContext().setVariables(new JMeterVariables());
       sampler.sample();

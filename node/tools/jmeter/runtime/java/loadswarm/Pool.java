@@ -1,5 +1,6 @@
-// Holds this agent's part of a pool: numbers, such as loops or CSV rows, that the swarm uses at most once each. Each
-// thread has a range of rounds, and its round r is its r-th number. See plan/schedule/pools.ts and range-table.ts.
+// Holds this agent's part of a pool. A pool is a set of numbers, such as loop or CSV row numbers, that the whole swarm
+// uses at most once each. They are divided among the threads, and a thread's r-th number is called its round r. Each
+// thread holds a range of rounds. See plan/schedule/pools.ts and range-table.ts.
 
 package loadswarm;
 
@@ -27,7 +28,7 @@ final class Pool {
     open = new TreeSet<>(Comparator.<Integer>comparingLong(thread -> next.get(thread)).thenComparingInt(one -> one));
   }
 
-  /** Stores the ranges in `memory`, two numbers per thread. It is all zeros unless a crashed JVM left ranges in it. */
+  /** Keeps each thread's range in `memory`. The buffer is all zeros, unless a crashed JVM left its ranges there. */
   synchronized void keepIn(LongBuffer memory) {
     next = memory.slice(0, threads);
     to = memory.slice(threads, threads);
@@ -38,7 +39,7 @@ final class Pool {
     add(thread, 0, (total - thread + threads - 1) / threads);
   }
 
-  /** Gives a thread a new range of numbers. Returns false, and changes nothing, if it still has some left. */
+  /** Gives a thread a new range of numbers. Returns false, and changes nothing, if the thread still has numbers. */
   synchronized boolean add(int thread, long from, long end) {
     if (has(thread)) return false;
     // Empty the range first, so that a crash between these writes cannot make used numbers available again.
@@ -70,7 +71,7 @@ final class Pool {
     return new ArrayList<>(open);
   }
 
-  /** Lets each thread take its numbers only below the index `round`. Returns true if the limit was lowered. */
+  /** Allows each thread to take only its first `round` numbers. Returns true if this lowers the limit. */
   synchronized boolean setLimit(long round) {
     boolean isLowered = round < limit;
     isLimited &= round == limit;

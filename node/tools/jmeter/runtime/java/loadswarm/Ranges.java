@@ -62,7 +62,8 @@ final class Ranges {
         head.put(LIMITS + i, order.get("limits").get(i).asLong(Long.MAX_VALUE));
         isAwaited |= pools.get(i).setLimit(head.get(LIMITS + i));
       }
-      // Mark the order as applied first. After a crash, the steps above may repeat, but adding a range may not.
+      // Mark the order as applied before adding ranges. The steps above are safe to repeat after a crash, but adding a
+      // range twice is not.
       head.put(APPLIED, order.get("sequence").asLong());
       for (JsonNode range : order.get("add")) {
         int pool = range.get("pool").asInt();
@@ -91,8 +92,9 @@ final class Ranges {
   }
 
   /**
-   * Returns true if a range of rows cannot be released yet, because a thread needs it to finish its loop. The agent
-   * asks again later. A range at or past the pool's limit cannot wait, as a backup agent may have taken it over.
+   * Returns true if a range of CSV rows cannot be released yet, because a thread needs the rows to finish its loop. The
+   * agent asks again later. A range at or past the pool's limit is always released, because another agent may already
+   * have taken it over.
    */
   private boolean isNeededForLoop(JsonNode range) {
     Pool pool = pools.get(range.get("pool").asInt());

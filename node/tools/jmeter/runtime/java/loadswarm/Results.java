@@ -86,7 +86,7 @@ final class Results {
     Link.send(Link.object("kind", "post", "data", data, "isUrgent", true));
   }
 
-  /** Records a sample. A transaction does not count as a request, but its sub-results are recorded in turn. */
+  /** Records a sample. A transaction does not count as a request, but each of its sub-results is recorded. */
   private synchronized void record(int scenario, SampleResult result) {
     String label = clipped(result.getSampleLabel());
     String failure = null;

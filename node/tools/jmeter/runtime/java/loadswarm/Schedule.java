@@ -1,7 +1,7 @@
 // Computes when each thread of a group starts and stops, in the same way as JMeter or the group's plug-in.
 //
-// An Open Model group starts a new thread for each arrival. Here the arrivals are assigned round-robin to `threads`
-// thread numbers. That turns them into counted loops, which can move between agents like any others.
+// In JMeter, an Open Model group starts a new thread for each arrival. Here the arrivals are assigned round-robin to a
+// fixed set of thread numbers and treated as their loops. They can then move between agents like other loops.
 
 package loadswarm;
 
@@ -26,7 +26,10 @@ final class Schedule {
   private static final int MAX_THREADS = 1_000_000;
   /** The number of arrivals is limited because every agent holds the time of each one. */
   private static final int MAX_ARRIVALS = 10_000_000;
-  /** Bounds on an Open Model group's `threads`. Too few divide unevenly; too many lose more arrivals in a crash. */
+  /**
+   * An Open Model group's `threads` stays between MIN_TURNS and MAX_TURNS. Fewer threads would divide unevenly among
+   * agents, and more threads would lose more arrivals in a crash.
+   */
   private static final int MIN_TURNS = 10;
   private static final int MAX_TURNS = 1000;
   private static final int ARRIVALS_PER_TURN = 2;
@@ -39,7 +42,7 @@ final class Schedule {
   final long[] startsMs;
   final long[] endsMs;
   final long endMs;
-  /** True if the group starts a new thread for one that stops. */
+  /** True if the group starts a replacement whenever a thread stops. */
   final boolean replacesThreads;
   private final AbstractThreadGroup group;
 

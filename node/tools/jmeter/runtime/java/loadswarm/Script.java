@@ -1,4 +1,4 @@
-// Loads a plan as JMeter does, and finds its thread groups and what their threads share.
+// Loads a plan as JMeter does, and finds its thread groups and the data files and counters that threads share.
 
 package loadswarm;
 
@@ -35,7 +35,7 @@ final class Script {
   final boolean isSerial;
   final boolean tearsDownAfterStop;
   final List<Group> setup = new ArrayList<>();
-  /** Single-thread groups at the start of a serial plan. They run with setup, so all agents get their properties. */
+  /** Single-thread groups at the start of a serial plan. They run in setup, so all agents get their properties. */
   final List<Group> leading = new ArrayList<>();
   final List<Group> load = new ArrayList<>();
   /** The groups that have no threads, unless setup changes a property that they depend on. */
@@ -67,7 +67,8 @@ final class Script {
     for (List<Group> groups : List.of(setup, leading, load, teardown))
       for (Group group : groups) scan(group, group.tree.getTree(group.element), true);
     for (Sequence sequence : sequences.values()) sequence.divide(load);
-    // Add an unused pool if the group may end early. An idle run needs one to accept more work (plan/scenarios.ts).
+    // Add an unused pool if the group may end early. Without a pool, an agent that has run out of work in this run
+    // accepts no more from other agents (see plan/scenarios.ts).
     for (Group group : load) if (group.pools.isEmpty() && group.endsEarly) group.addPool(Pool.SEQUENCE_LENGTH);
   }
 
@@ -85,7 +86,7 @@ final class Script {
                                                                       : property.getStringValue();
   }
 
-  /** Starts the script engines before the run, as that takes seconds and Groovy fails on a Java that is too new. */
+  /** Starts the script engines before the run. Starting takes seconds, and Groovy fails if Java is too new. */
   void startScriptEngines() {
     for (String language : languages) {
       try {
@@ -105,7 +106,7 @@ final class Script {
     return Link.object("serial", isSerial, "setup", hasSetup, "teardown", !teardown.isEmpty(), "groups", groups);
   }
 
-  /** Returns the `Inspection` of inspect.ts. */
+  /** Describes the plan in the JSON format of the type `Inspection` in inspect.ts. */
   Map<String, Object> describe() {
     List<Object> files = new ArrayList<>();
     for (TestElement element : search(tree, TestElement.class))
@@ -178,7 +179,7 @@ final class Script {
     for (int i = 0; i < load.size(); i++) load.get(i).becomeScenario(i);
   }
 
-  /** Finds the data files and counters that a group uses. Outside a controller, each is used once per loop. */
+  /** Finds the data files and counters that a group uses. One that is not inside a controller is used once per loop. */
   private void scan(Group group, HashTree parent, boolean isOncePerLoop) {
     for (Object node : parent.list()) {
       if (!(node instanceof TestElement element)) continue;

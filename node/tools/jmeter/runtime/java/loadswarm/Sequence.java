@@ -1,7 +1,8 @@
 // Numbers the uses of one data file, counter or throughput controller from 0, so that no number repeats in the swarm.
 //
-// Setup uses the first numbers. Then each thread group with a known number of uses gets a block of numbers, computed
-// from thread and loop. The other groups share all later numbers round-robin, each through its own `Pool`.
+// Setup uses the first numbers. Next, each thread group whose count of uses is known gets a block of numbers, in which
+// a thread computes its number from its index and loop. The remaining groups share all later numbers round-robin, each
+// through its own `Pool`.
 
 package loadswarm;
 
@@ -19,7 +20,7 @@ final class Sequence {
     }
   }
 
-  /** If true, each thread counts from 0 on its own. The `Pool` only preserves the count when a thread moves. */
+  /** If true, each thread has its own count from 0. The count is kept when the thread moves to another agent. */
   final boolean isPerThread;
   /** How often each group uses this sequence per loop. Negative if that depends on a controller. */
   final Map<Group, Integer> uses = new LinkedHashMap<>();
@@ -66,7 +67,7 @@ final class Sequence {
     return next;
   }
 
-  /** Makes the load continue after the numbers that setup used, and teardown after the numbers of the load. */
+  /** Skips the numbers that setup has used. Teardown also skips the numbers that are reserved for the load. */
   synchronized void continueAt(long usedBySetup) {
     first = usedBySetup;
     next = Math.max(next, first + knownTotal);

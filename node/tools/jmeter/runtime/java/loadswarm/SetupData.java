@@ -16,7 +16,7 @@ final class SetupData {
   /** A placeholder for the folder of the run's files, whose path differs on each agent. */
   private static final String ROOT = "\0root";
 
-  /** Only the first two `stores` are synchronised during the load. System properties hold machine-specific data. */
+  /** Only the first two `stores` are synchronised during the load. The third has machine-specific system properties. */
   static final int SHARED_STORES = 2;
 
   final String author = UUID.randomUUID().toString();
@@ -64,7 +64,7 @@ final class SetupData {
       variables.put(entry.getKey(), entry.getValue().asText().replace(ROOT, root));
   }
 
-  /** Serialises a value. If that fails it returns a `flaw`, which is an error only if another agent unpacks it. */
+  /** Serialises a value. A failure is returned as a `flaw`, and causes an error only when another agent unpacks it. */
   Object packed(Object value) {
     if (value instanceof CharSequence text) return text.toString().replace(root, ROOT);
     boolean isShared = value instanceof BlockingQueue || value instanceof ConcurrentLinkedQueue

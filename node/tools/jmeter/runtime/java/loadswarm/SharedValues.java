@@ -1,4 +1,5 @@
-// Passes what threads change during the load on to the other agents: properties, `bsh.shared` and the thread count.
+// Shares the values that threads change during the load with the other agents. These are the properties, `bsh.shared`
+// and the thread count.
 //
 // Scripts change objects in place, so each exchange compares all values with the previous snapshot. It sends the
 // changes and gets those of other agents (agent/runs/shared-values.ts). Each entry of a map is tracked separately.
@@ -13,7 +14,7 @@ import org.apache.commons.lang3.reflect.FieldUtils;
 import org.apache.jmeter.threads.JMeterContextService;
 
 final class SharedValues {
-  /** The pause between exchanges is at least this many times the scan time, so scans take about 5 % of a core. */
+  /** The pause between exchanges is at least this many times as long as a scan, so scans use at most 5 % of a core. */
   private static final int PAUSE_PER_SCAN = 20;
   /** The size limit for all shared values together, which must fit into one call between agents. */
   private static final int MAX_MIB = 8;
@@ -58,7 +59,7 @@ final class SharedValues {
         (AtomicInteger) FieldUtils.readStaticField(JMeterContextService.class, "NUMBER_OF_ACTIVE_THREADS", true);
   }
 
-  /** Starts exchanging changes. With `isAboutStop` it does so even if no values are shared, to report a stop. */
+  /** Starts exchanging changes. `isAboutStop` forces this even without shared values, to tell others of a stop. */
   void begin(boolean isAboutStop) {
     if (known == null) known = scan();
     hasRounds |= isOn || isAboutStop;
@@ -70,7 +71,7 @@ final class SharedValues {
     return !hasRounds || currentSinceMs >= atMs;
   }
 
-  /** Sends local changes if an exchange is due. Of two changes, the one with the later run time `runMs` wins. */
+  /** Sends local changes if an exchange is due. Each has the timestamp `runMs`, and the latest change wins. */
   void turn(double runMs, boolean mayBeApart) throws IOException {
     double nowMs = Link.nowMs();
     if (mayBeApart || !hasRounds) apartSinceMs = nowMs;
@@ -166,7 +167,10 @@ final class SharedValues {
     return changes;
   }
 
-  /** Applies incoming values. A `Place` that maps to itself is a removal. Threads see a new map only when filled. */
+  /**
+   * Applies the values from other agents. An entry of `incoming` whose value is its own key means a removal. A new map
+   * becomes visible to threads only after it has been filled.
+   */
   @SuppressWarnings("unchecked")
   private void apply(Map<Place, Object> incoming) {
     Map<Place, Object> named = new HashMap<>();

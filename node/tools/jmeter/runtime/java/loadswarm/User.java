@@ -1,4 +1,4 @@
-// One JMeter thread. It loops while the swarm assigns it loops, and pauses while the agent may not send load.
+// One JMeter thread. It runs the loops that the swarm assigns to it, and pauses while the agent may not send load.
 
 package loadswarm;
 
@@ -18,7 +18,7 @@ import org.apache.jorphan.util.*;
 
 final class User {
   static final ThreadLocal<User> CURRENT = new InheritableThreadLocal<>();
-  /** While a thread waits for permission to send, or for a loop or row, it checks this often whether to stop. */
+  /** A thread that is waiting for a loop, a row or permission to send checks at this interval whether it must stop. */
   private static final int WAIT_MS = 20;
 
   final Group group;
@@ -91,12 +91,18 @@ final class User {
     thread.interrupt();
   }
 
-  /** Returns the thread's earlier uses of a data file or counter. Resets each loop if the loop count is fixed. */
+  /**
+   * Counts one use of a data file or counter by this thread, and returns the number of earlier uses. The count restarts
+   * with each loop if the group has a fixed number of loops.
+   */
   long count(Sequence sequence) {
     return counts.merge(sequence, 1L, Long::sum) - 1;
   }
 
-  /** Waits until `take` returns a loop or row number. After a move, the old agent may not have sent them yet. */
+  /**
+   * Waits until `take` returns a loop or row number. If the thread has just moved here from another agent, its numbers
+   * may not have arrived yet.
+   */
   long await(Object monitor, LongSupplier take) {
     synchronized (monitor) {
       for (;;) {
@@ -180,7 +186,7 @@ final class User {
       setRunningVersion(true);
     }
 
-    /** JMeter calls the last listener first, so `beginLoop` can stop the thread before a CSV row is read. */
+    /** JMeter calls listeners in reverse order, so `beginLoop` runs first and can stop before a CSV row is read. */
     @Override
     public void threadStarted() {
       hasStarted = true;

@@ -1,4 +1,5 @@
-// Runs a plan as its agent says (engine/child/contract.ts): its setup, this agent's part of the load, and its teardown.
+// Runs a plan's setup, this agent's part of its load, and its teardown on the agent's orders
+// (engine/child/contract.ts).
 
 package loadswarm;
 
@@ -14,10 +15,10 @@ import org.apache.jmeter.testelement.*;
 import org.apache.jmeter.threads.JMeterContextService;
 
 final class Worker {
-  /** The interval of the main loop, and so the longest delay before a due thread starts. */
+  /** The main loop runs at this interval, so a thread may start up to this much too late. */
   private static final int TURN_MS = 10;
   private static final int BATCH_MS = 250;
-  /** Threads are interrupted this long before the agent would kill the process, and get half this time to end. */
+  /** Threads are interrupted this long before the agent would kill the process. They then have half of it to end. */
   private static final int CLOSING_MS = 1500;
   /** The process counts as saturated if its threads spend this fraction of their time waiting for a CPU core. */
   private static final double MAX_WAITING = 0.2;
@@ -119,7 +120,7 @@ final class Worker {
     else results.died(group.scenario, reason);
   }
 
-  /** Reads messages. Renews the lease (the permission to send load) here, as the main thread may be busy. */
+  /** Reads messages. Permission to send load (the lease) is renewed right here, because the main thread may be busy. */
   private void listen() {
     for (;;) {
       JsonNode message = Link.read();
@@ -128,7 +129,7 @@ final class Worker {
     }
   }
 
-  /** Returns false if the process should end. */
+  /** Handles one message. Returns false if the process should end. */
   private boolean take(JsonNode message) throws IOException {
     switch (message.get("kind").asText()) {
       case "setupData" -> setupData.apply(message.get("data").asText());
@@ -197,7 +198,7 @@ final class Worker {
     sendBatch(true);
   }
 
-  /** Stops the threads. A leaving agent first finishes the loops it has begun, as no other agent will run them. */
+  /** Stops the threads. If the agent is leaving, they first finish their current loops, which nobody else would run. */
   private void end(double graceMs) {
     isEnding = true;
     endByMs = Link.nowMs() + graceMs - CLOSING_MS;

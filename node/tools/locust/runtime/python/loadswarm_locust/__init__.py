@@ -5,7 +5,7 @@ import os
 
 
 def start(module: str) -> None:
-    """Calls the function `main` of a module with the first message, and reports why a locustfile cannot be loaded."""
+    """Passes the first message to the `main` of `module`. Tells the parent if the locustfile cannot be loaded."""
     from . import loading, pipe
 
     if (job := pipe.receive()) is None:

@@ -1,4 +1,4 @@
-"""Bounds Locust's own statistics, which otherwise grow with every second, every name and every text of an error."""
+"""Limits the size of Locust's own statistics, which otherwise grow with every second, request name and error text."""
 
 from __future__ import annotations
 
@@ -6,11 +6,11 @@ from typing import Any
 
 from locust.stats import StatsError
 
-#: These copy MAX_SERIES, MAX_REASONS and OTHER of node/metrics/series/series.ts.
+#: These limits and this name equal MAX_SERIES, MAX_REASONS and OTHER of node/metrics/series/series.ts.
 MAX_NAMES = 5000
 MAX_ERRORS = 500
 OTHER = "__other__"
-#: The total number of per-second counts kept for all request names. Five names thus get an hour each.
+#: The total number of per-second counts kept for all request names. That is an hour each for five names.
 MAX_SECONDS = 18_000
 #: Locust computes the current rates from the last 12 seconds.
 MIN_SECONDS = 20
@@ -38,7 +38,7 @@ def bound_keys(stats: Any) -> None:
 
 
 def forget_old_seconds(stats: Any) -> None:
-    """Drops each name's oldest per-second counts. The total's counts stay, since they cost only 0.4 MB an hour."""
+    """Drops each request name's oldest per-second counts. The overall counts stay, at a cost of 0.4 MB an hour."""
     kept = max(MIN_SECONDS, MAX_SECONDS // max(1, len(stats.entries)))
     for entry in stats.entries.values():
         for counts in (entry.num_reqs_per_sec, entry.num_fail_per_sec):

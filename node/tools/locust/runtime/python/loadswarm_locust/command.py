@@ -61,7 +61,7 @@ class Command:
     def run(self) -> None:
         import locust
 
-        # Plugins add their options after this listener runs, so those options are treated like the locustfile's.
+        # This listener runs before plugins add their options, so plugin options are treated like the locustfile's.
         locust.events.init_command_line_parser.add_listener(self._watch_parser)
         import locust.env
         import locust.main

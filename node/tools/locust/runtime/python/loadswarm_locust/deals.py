@@ -7,7 +7,7 @@ from typing import Any
 CIRCLE = 2**32
 PHI = 2654435769
 WHOLE = {"low": 0, "width": CIRCLE}
-#: Stripes of equal workers differ in width by up to this much, since they are rounded per agent and then per process.
+#: The intervals of equal workers differ in width by up to this much, because they are rounded per agent and process.
 ROUNDING = 2
 
 
@@ -16,10 +16,11 @@ def holds(stripe: dict[str, int], position: int) -> bool:
 
 
 def position_of(user: int, deals: list[Any]) -> int:
-    """Returns a user's position, which decides the worker that runs it. Each worker owns a stripe (an interval).
+    """Returns a user's position in [0, 2**32). The worker whose stripe (interval) contains that position runs the user.
 
-    A deal `(source, stripes)` spreads the users in `source` round-robin over `stripes`. Otherwise two workers may split
-    six users four to two although each was sent three accounts. A user always has one position, and so one worker.
+    Each entry `(source, stripes)` of `deals` reassigns the users in the interval `source` round-robin to `stripes`.
+    Hashing alone could split six users four to two between two workers that were each sent three accounts. A user
+    always has exactly one position, and so exactly one worker.
     """
     position = user * PHI % CIRCLE
     for source, stripes in deals:
@@ -30,7 +31,7 @@ def position_of(user: int, deals: list[Any]) -> int:
 
 
 def runs_of(stripes: list[dict[str, int]]) -> list[list[int]]:
-    """Run-length encodes the workers' intervals: returns start, end and count per group of adjacent, equal ones.
+    """Run-length encodes the workers' intervals. Each group of adjacent, equal intervals becomes [start, end, count].
 
     Every worker must know all intervals, since it may take over any user without a message. Sending each worker the
     full list would be quadratic in the number of workers, whereas equal workers in sorted order encode as one group.

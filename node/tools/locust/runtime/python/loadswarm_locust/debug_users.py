@@ -1,4 +1,4 @@
-"""The job of `loadswarm debug`, which runs one user of each class for a few tasks and returns what they did."""
+"""Implements `loadswarm debug`. It runs one user of each class for a few tasks, and returns their requests."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Describes loaded locustfiles to the loader, which makes a plan of them."""
+"""Describes imported locustfiles to loadswarm's loader, which builds a plan from the description."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Finds out from the source of a locustfile, and of the plugins that it imports, what it expects of a master."""
+"""Analyses the source of a locustfile and of its plugins to find out which features of Locust's master they use."""
 
 from __future__ import annotations
 

@@ -14,7 +14,7 @@ import gevent
 from gevent import monkey
 from geventhttpclient.client import HTTPClient
 
-#: The results for this many addresses are remembered.
+#: The outcome of the allow-list check is cached for this many addresses.
 MAX_REMEMBERED = 10_000
 #: A request to a proxy names the target in its first line.
 PROXY_REQUEST = re.compile(rb"(?:CONNECT |[A-Z]+ https?://)([^/?# ]+)\S* HTTP/1\.[01]\r\n")

@@ -1,4 +1,4 @@
-"""The job that loads locustfiles for the loader, without starting a user, and describes them."""
+"""Imports locustfiles without starting a user, and describes them to loadswarm's loader."""
 
 from __future__ import annotations
 

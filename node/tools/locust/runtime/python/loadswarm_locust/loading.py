@@ -24,7 +24,7 @@ _FOREIGN = (sysconfig.get_path("stdlib"), os.path.dirname(__file__), "<", "src/g
 
 
 class LoadError(Exception):
-    """Says why a locustfile cannot run, and what to do about it."""
+    """An error that says why a locustfile cannot run, with a hint on how to fix that."""
 
     def __init__(self, message: str, hint: str, file: str | None = None, line: int | None = None) -> None:
         super().__init__(message)
@@ -81,7 +81,7 @@ def exit_code_of(code: Any) -> int:
 
 
 def is_own_file(path: str) -> bool:
-    """Returns True for the user's own files: not Python's, not an installed package's and not this package's."""
+    """Returns True for the user's own files, as opposed to those of Python, installed packages or loadswarm."""
     return not path.startswith(_FOREIGN) and "-packages" not in path
 
 
@@ -137,7 +137,7 @@ def load(
     modules: list[ModuleType] | None = None,
     create_runner: Callable[[Any], object] = lambda environment: environment.create_local_runner(),
 ) -> Loaded:
-    """Loads a plan's LocustSettings, of which only `files` is required. Pass `modules` if already imported."""
+    """Loads locustfiles. `settings` needs only the key `files`. Pass `modules` if the files are already imported."""
     locust = import_locust()
     sys.argv = ["locust"]
     if modules is None:
@@ -182,7 +182,7 @@ def _assemble(locust: Any, settings: dict[str, Any], modules: list[ModuleType]) 
     }
     known = inspect.signature(Environment).parameters
     if hasattr(Environment, "_filter_tasks_by_tags") and not hasattr(locust.events, "request_success"):
-        # Locust reads the tags from the options when the test starts, so a listener of init may still change them.
+        # Let Locust read the tags from the options when the test starts, so an `init` listener can still change them.
         del arguments["tags"], arguments["exclude_tags"]
     environment = Environment(**{name: value for name, value in arguments.items() if name in known})
     for group in getattr(options, "config_users", None) or []:

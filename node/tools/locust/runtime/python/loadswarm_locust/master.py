@@ -31,7 +31,8 @@ MAX_SKEW_SECONDS = 3
 MAX_RESULTS_WAIT_SECONDS = 4
 #: A worker that has been silent for this long is missing. Locust's three seconds are too few for relayed messages.
 MISSING_SECONDS = 10
-#: Users of workers that quit within this time are reassigned in one batch, since every worker must be told each time.
+#: If several workers quit within this time, their users are reassigned together. Each reassignment costs a message to
+#: every worker.
 DEAL_SECONDS = 0.1
 
 _SPAWNING = getattr(runners, "STATE_SPAWNING", "hatching")
@@ -39,7 +40,7 @@ logger = logging.getLogger("locust.runners")
 
 
 class _MasterOptions(argparse.Namespace):
-    """The parsed options with `master` set. Setting it in the original would make `main` wait for workers."""
+    """A view of the parsed options with `master` true. Setting the real option would make `main` wait for workers."""
 
     master = property(lambda _options: True)
 
@@ -53,7 +54,7 @@ def _wait_until(condition: Callable[[], bool], seconds: float) -> bool:
 
 class _Worker:
     def __init__(self, place: tuple[str, int], zone: str | None) -> None:
-        #: The agent and the number of the process on it. A process that replaces another has the same place.
+        #: The agent, and the index of the process on that agent. A replacement process keeps the same place.
         self.place = place
         #: This is None for a worker of release 0.4.
         self.zone = zone
@@ -149,7 +150,7 @@ class Master(Swarm):
         self._unnumbered[worker.place] = worker.zone or ""
 
     def _number_workers(self) -> None:
-        """Numbers workers by zone, agent and process, the order of their intervals, which `runs_of` compresses best."""
+        """Numbers workers by zone, agent and process. That sorts their intervals, so `runs_of` can merge them."""
         while len(self._ids) < self._expected and time.monotonic() < self._last_hello_at + MAX_SKEW_SECONDS:
             gevent.sleep(0.01)
         for place in sorted(self._unnumbered, key=lambda each: (self._unnumbered[each], each)):
@@ -294,7 +295,7 @@ class Master(Swarm):
                 self._spawn(lambda: hook.fire(user_count=data["total"]))
 
     def _on_start(self, user_count: int, spawn_rate: float = 1, *_: Any, **options: Any) -> None:
-        """Replaces `runner.start`. Ignores Locust's own calls: before the run, and when a worker joins."""
+        """Replaces `runner.start`. It ignores the calls that Locust makes before the run and when a worker joins."""
         if self._has_started and user_count != self.runner.target_user_count:
             self.runner.target_user_count = user_count
             self._target = change_of((user_count, options.get("hatch_rate", spawn_rate), options.get("user_classes")))
@@ -308,7 +309,7 @@ class Master(Swarm):
             super().stop()
 
     def _finish_worker(self, client_id: str) -> None:
-        # Sends FINISH to a stopped worker. All stopped workers share one wait loop, as each check scans every worker.
+        # Sends FINISH to a stopped worker. All such workers share one polling loop, because a poll scans every worker.
         if self._finishing is None or self._finishing.dead:
             self._finishing = self._spawn(self._stop_if_all_end)
         gevent.wait([self._finishing])

@@ -9,7 +9,7 @@ from typing import Any, Iterator
 
 
 def _in_proportion(weights: dict[Any, float]) -> Iterator[Any]:
-    """Yields the class that brings the mix closest to the weights, by Kullback-Leibler divergence as in Locust."""
+    """Keeps yielding the class that brings the mix closest to the weights (by Kullback-Leibler, as in Locust)."""
 
     def entry(each: Any, count: float) -> tuple[float, float, float, str, int, Any]:
         weight = weights[each]
@@ -31,9 +31,10 @@ class Mix:
         self._next: Iterator[Any] = iter(())
 
     def classes(self, total: int, layers: list[Any]) -> list[Any]:
-        """Returns the class of each of at least `total` users. It is None if every class has reached its `fixed_count`.
+        """Returns the classes of at least `total` users. An entry is None if all classes have their `fixed_count`.
 
-        Each layer is (first user number, class names). None in place of the names means all selected classes.
+        Each entry of `layers` is (first user number, class names), and gives the classes of the users from that number
+        on. None in place of the names means all selected classes.
         """
         if layers != self._layers:
             self._layers, self._classes = layers, []

@@ -66,7 +66,7 @@ def send(message: Message) -> None:
 
 
 def send_soon(message: Message, expects_more: bool = False) -> None:
-    """Sends a message in order without yielding to other greenlets, as Locust's sockets do.
+    """Sends a message without yielding to other greenlets, as Locust's sockets do. Messages keep their order.
 
     With `expects_more`, the message is buffered and sent with the following ones when this greenlet next yields.
     """

@@ -48,7 +48,7 @@ class ProjectFiles:
                 raise LoadError(message, "Move the data into a file that the test opens and reads.")
 
     def collect(self, locustfiles: list[str]) -> dict[str, list[str]]:
-        """Returns the files, and the folders that must be on Python's path for the modules among them."""
+        """Returns the files that the test needs, and the folders that Python's path needs in order to import them."""
         self._is_recording = False
         near = [self._cwd, *(os.path.dirname(file) for file in locustfiles)]
         modules = dict(self._imported())
@@ -110,7 +110,7 @@ class ProjectFiles:
 
 
 def _links_in(folder: str) -> list[str]:
-    """Lists a folder's symlinks. The files of a Kubernetes ConfigMap link to a folder that differs between pods."""
+    """Lists a folder's symlinks. They matter because a Kubernetes ConfigMap's link targets differ between pods."""
     try:
         return [entry.path for entry in os.scandir(folder) if entry.is_symlink()]
     except OSError:

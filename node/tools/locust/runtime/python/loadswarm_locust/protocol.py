@@ -17,9 +17,10 @@ HELLO, WELCOME = "loadswarm:hello", "loadswarm:welcome"
 LOADED, INITIALISED = "loadswarm:loaded", "loadswarm:initialised"
 BEGIN, START = "loadswarm:begin", "loadswarm:start"
 ENDING, STOPPED, FINISH = "loadswarm:ending", "loadswarm:stopped", "loadswarm:finish"
-#: From a worker: a ramp is over (SPAWNED), its stripe has changed (STRIPE), or others must run its users (HAND_OVER).
+#: A worker sends SPAWNED when a ramp is over, and STRIPE when the interval that selects its users has changed. It sends
+#: HAND_OVER when other workers must run its users.
 SPAWNED, STRIPE, HAND_OVER = "loadswarm:spawned", "loadswarm:stripe", "loadswarm:hand_over"
-#: From the master: the file has called `runner.start` (TARGET), or users were reassigned (MORE_DEALS, see deals.py).
+#: The master sends TARGET when the file calls `runner.start`, and MORE_DEALS when it reassigns users (see deals.py).
 #: A worker of release 0.4, whose HELLO has no data, gets DEALS instead, which lists all deals in expanded form.
 TARGET, MORE_DEALS, DEALS = "loadswarm:target", "loadswarm:more_deals", "loadswarm:deals"
 

@@ -1,4 +1,4 @@
-"""Collects Locust's events and log records between two batches."""
+"""Collects Locust's events and log records until they are sent to the agent in the next batch."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ from .unanswered import ERROR, Answers, request_of
 #: Each batch of results carries at most this many log lines, and only counts the rest. The agent shows even fewer.
 MAX_LOG_LINES = 500
 MAX_TEXT_LENGTH = 8192
-#: node/metrics/series/series.ts has the same limit, because a task may make up names without end.
+#: Limits the unset variables reported, as a task may invent any number of names. series.ts has the same limit.
 MAX_UNSET_VARIABLES = 100
 
 _LEVELS = ((logging.ERROR, "error"), (logging.WARNING, "warn"), (logging.INFO, "info"), (0, "debug"))

@@ -26,9 +26,11 @@ from .shape import change_of
 from .shape_view import ShapeView
 from .users import Users, logger, note_unhandled
 
-#: How often results go to the agent, which also serves as a heartbeat. It divides 1 s, so no batch spans two seconds.
+#: Results are sent to the agent at this interval, and double as a heartbeat. The interval divides one second evenly,
+#: so no batch spans two seconds.
 BATCH_SECONDS = 0.25
-#: An expired lease (permission to send load) is rechecked after this long, as after a stall a renewal may be unread.
+#: An expired lease (permission to send load) is checked again after this long. If the process has stalled, a renewal
+#: may still be waiting in the pipe.
 LEASE_RECHECK_SECONDS = 0.01
 #: Other greenlets get a turn after this many users have started.
 USERS_PER_TURN = 100
@@ -94,7 +96,7 @@ class AgentRunner:
         if self._ending.is_set():
             raise LoadError("a listener of init has ended the run", "See what the file printed.")
         pipe.cooperate()
-        # As in Locust, sys.exit in any greenlet ends the test. Exiting would only make the agent restart this process.
+        # Make sys.exit in any greenlet end the test, as in Locust. If the process exited, the agent would restart it.
         gevent.get_hub().handle_system_error = self._on_exit
         for number in (signal.SIGINT, signal.SIGTERM) if self._settings.get("quitting") else ():
             gevent.signal_handler(number, self._quit)
@@ -311,7 +313,7 @@ class AgentRunner:
     def _send_batch(self, spawned: int | None = None, is_last: bool = False) -> None:
         now, busy = time.monotonic(), _busy_seconds()
         elapsed = now - self._batch_at
-        # Count this batch's delay as busy time too: a blocking call uses no CPU, but holds up all users.
+        # If this batch is late, count the delay as busy time. A blocking call uses no CPU, but holds up all users.
         busy_ms = 1000 * min(elapsed, max(busy - self._busy, elapsed - BATCH_SECONDS))
         self._batch_at, self._busy = now, busy
         code, has_unhandled = self._outcome()

@@ -70,7 +70,7 @@ def record(environment: Any, duration_ms: float | None = None) -> Any:
 
 
 class _Only:
-    """A stub with only the given attributes. Reading another one raises, as the load shape then depends on the run."""
+    """A stub with only the given attributes. A load shape that reads any other attribute depends on the run."""
 
     def __init__(self, **known: Any) -> None:
         vars(self).update(known)

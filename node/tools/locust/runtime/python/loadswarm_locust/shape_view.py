@@ -11,7 +11,7 @@ from locust.stats import RequestStats
 from . import pipe
 from .swarm_runner import fill
 
-#: A shape's first read of the statistics waits this long, so that a joining agent does not decide on empty statistics.
+#: A load shape waits up to this long for the first statistics, or on a joining agent it would act on empty ones.
 FIRST_WAIT_SECONDS = 3
 
 

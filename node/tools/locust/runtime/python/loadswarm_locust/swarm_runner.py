@@ -22,7 +22,7 @@ LEVELS = {"debug": logging.DEBUG, "warn": logging.WARNING, "error": logging.ERRO
 
 
 class Failure(Exception):
-    """Stands in for a remote exception of which only the `repr` is known. Locust 1.1 writes `str` of it to the CSV."""
+    """Represents an exception from a worker, given only its `repr`. Locust 1.1 writes `message` to the CSV file."""
 
     def __init__(self, text: str, message: str) -> None:
         super().__init__(message)
@@ -145,7 +145,7 @@ class Swarm:
         self.runner.state = runners.STATE_RUNNING if is_running else runners.STATE_STOPPED
 
     def update(self, report: dict[str, Any]) -> None:
-        """Takes the totals of the run so far. Locust's own code derives the current rates and percentiles from them."""
+        """Applies the run's totals so far. Locust's own code derives the current rates and percentiles from them."""
         if self.stats.total.num_requests == 0:
             self.stats.total.start_time = self._updated_at = report["startedAt"]
         now = report["startedAt"] + report["durationSeconds"]

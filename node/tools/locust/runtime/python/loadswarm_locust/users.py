@@ -66,7 +66,7 @@ class Users:
             response_length: Any,
             exception: Any = None,
             response: Any = None,
-            # These three are unused, but naming them is faster than letting `**_` collect them for every request.
+            # The next three parameters are unused. Naming them is faster than having `**_` collect them on each call.
             context: Any = None,
             start_time: Any = None,
             url: Any = None,
@@ -149,7 +149,7 @@ class Users:
             self._results.completed_ms.append(1000 * (perf_counter() - since))
 
     def stop(self, numbers: list[int], timeout_seconds: float) -> None:
-        """Stops users without blocking. As in Locust, each may finish its task within the timeout, then `on_stop`."""
+        """Stops users without blocking. As in Locust, a user gets the timeout for its task, then runs `on_stop`."""
         busy = []
         for user in [self.running.pop(number) for number in numbers]:
             if user is None or user._greenlet.dead or user._greenlet in self._leaving:

@@ -14,12 +14,12 @@ from .owners import name_of
 #: Stack frames in these modules are skipped when looking for the code that read a variable.
 _BETWEEN = ("os", "collections.abc", "_collections_abc")
 _ACCESS = ("environ", "getenv")
-#: Matches strings that look like variable names. Under three characters, unrelated variables would match.
+#: Matches strings that look like variable names. Allowing under three characters would match unrelated ones.
 _LIKE_A_NAME = re.compile(r"[A-Z][A-Z\d_]{2,}")
 
 
 def watch(on_read: Callable[[str, bool], None], only_missing: bool) -> None:
-    """Reports the name of each variable that is read from now on, and whether the user's own code reads it."""
+    """From now on, calls `on_read` for each variable that is read, saying whether the user's own code reads it."""
     kind: Any = type(os.environ)
     get = kind.__getitem__
 

@@ -1,4 +1,4 @@
-"""Extends runner.py with a Locust worker's exchanges with its master at the start and the end of a run."""
+"""Extends runner.py for a Locust worker, which exchanges messages with its master at the start and end of a run."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ class AgentWorker(AgentRunner):
         self._deals = link.deals
         self._runner.worker_index = link.index
         self._runner.stop = lambda: self._on_quit(hands_over=False)
-        #: The agent has told this process to end. A worker that has quit by itself stays until then.
+        #: Set when the agent tells this process to end. A worker that has quit by itself waits for this before exiting.
         self._dismissed = Event()
         self._is_graceful = True
         self._has_quit = False
@@ -30,7 +30,7 @@ class AgentWorker(AgentRunner):
         link.on_target = lambda change: pipe.send({"kind": "target", **change})
 
     def run(self, hosts: list[str]) -> None:
-        # Wait for the master's `init` before reporting ready, so that it is not part of the run time, as in Locust.
+        # Report ready only after the master's `init` event, so that `init` does not count as run time, as in Locust.
         self._link.ask(protocol.LOADED, None, protocol.INITIALISED)
         self._link.stop_reading()
         super().run(hosts)
@@ -65,7 +65,7 @@ class AgentWorker(AgentRunner):
             super()._fire(event)
 
     def _target_count(self, of_swarm: int, own: int) -> int:
-        """As in Locust, a worker's target counts only its own users, because locustfiles divide rates by it."""
+        """As in Locust, a worker's target user count includes only its own users. Locustfiles divide rates by it."""
         return of_swarm if self._link.kind == "events" else own
 
     def _complete_spawning(self, total: int) -> None:
