@@ -1,5 +1,5 @@
-// Collects the flags that each tool adds to loadswarm's own commands. They cannot be in the tools' row.ts files, which
-// the commands may not import, because the types of the commands' values are derived from these flags.
+// Collects the flags that each tool adds to loadswarm's own commands. The commands derive their types from these flags
+// but may not import the tools' row.ts files, so the flags cannot be defined there.
 
 import * as jmeter from "./jmeter/flags.ts";
 import * as locust from "./locust/flags.ts";

@@ -1,4 +1,4 @@
-// Defines `Tool`, an entry of the list in table.ts. Each layer (plan, engine, loader and so on) declares its fields.
+// Defines `Tool`, an entry of the list in table.ts. Each layer, such as the engine, declares the fields that it needs.
 
 import type { CommandTool } from "../cli/tools.ts";
 import type { SummaryTool } from "../core/summary/tools.ts";

@@ -1,4 +1,5 @@
-// Defines loadswarm's flags for Artillery files. Artillery's own --config and -e mean something else in loadswarm.
+// Defines loadswarm's flags for Artillery files. Artillery's --config and -e are renamed, as loadswarm uses both
+// itself.
 
 import { flag, type Values } from "../../loader/options/spec.ts";
 

@@ -30,12 +30,12 @@ function ofScript(readings: Readings): ArtilleryTotals {
   return {
     counters: byName(ARTILLERY_SERIES.counter, total),
     rates: byName(ARTILLERY_SERIES.rate, total),
-    // The name is the only tag, so each histogram has exactly one series.
+    // These series have no tag other than the metric's name, so each histogram has exactly one series.
     histograms: byName(ARTILLERY_SERIES.histogram, ([only]) => (only as Trend).sketch),
   };
 }
 
-/** Totals for a file run as a plan. `loadswarm artillery` later renames the `endpoint.` and `group.` metrics. */
+/** Returns the totals of a file run as a plan. `loadswarm artillery` later renames `endpoint.*` and `group.*`. */
 function ofPlan(readings: Readings, tagged: RequestSeries): ArtilleryTotals {
   const requests = tagged.filter((row) => tagOf(row, "protocol") === "http");
   const responses = requests.filter((row) => tagOf(row, "status") !== "0");

@@ -34,7 +34,7 @@ export type ScriptFlags = Partial<Values<{ options: typeof SCRIPT_OPTIONS }>> & 
 
 /** The settings that `loadswarm k6` passes to the script loader. */
 export interface K6Command {
-  /** The values of k6's flags as they were written, by the flags' names. A flag that can be repeated has a list. */
+  /** Maps the name of each k6 flag to its unparsed value. A flag that can be repeated maps to a list of values. */
   readonly flags: Readonly<Record<string, string | readonly string[]>>;
   /** The options in k6's configuration file. The script's `options` override them. */
   readonly config: { readonly file: string; readonly options: Readonly<Record<string, unknown>> };

@@ -122,7 +122,7 @@ function summaryOf({ aggregate, intermediate }: v.InferOutput<typeof REPORT>, na
   };
 }
 
-/** A report holds neither the `ensure` conditions nor the exit code, so it can prove a failure but never a pass. */
+/** A report has no `ensure` conditions and no exit code, so it can show that a run failed but not that it passed. */
 function outcomeOf(unexpected: number): Outcome {
   if (unexpected === 0)
     return {

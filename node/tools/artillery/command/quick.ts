@@ -24,7 +24,7 @@ export async function quick({ given, positionals }: PeerArguments, destination: 
   });
   const isWebSocket = url.protocol.startsWith("ws");
   const step = isWebSocket ? { send: "hello from Artillery!" } : { get: { url: written } };
-  // Unlike Artillery, this keeps the path of a WebSocket URL, without which most servers refuse the connection.
+  // Unlike Artillery, keep the path of a WebSocket URL, because most servers refuse a connection without the path.
   const config = { target: isWebSocket ? written : url.origin, phases: [{ duration: 1, arrivalCount: users }] };
   const scenarios = [{ engine: isWebSocket ? "ws" : "http", flow: [{ loop: [step], count }] }];
   using folder = mkdtempDisposableSync(join(tmpdir(), "loadswarm-"));

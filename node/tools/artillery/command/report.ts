@@ -11,7 +11,7 @@ import { endpointPrefix } from "../plan/names.ts";
 import type { TestFile } from "./totals.ts";
 
 export const PERIOD_MS = 10_000;
-/** Agents report once a second, so the totals at the end of a period are known about this much later. */
+/** How long to wait after a period ends before reading its totals, because agents report only once a second. */
 const REPORT_LAG_MS = 500;
 const QUANTILES = { p50: 0.5, median: 0.5, p75: 0.75, p90: 0.9, p95: 0.95, p99: 0.99, p999: 0.999 };
 const LINE_WIDTH = 79;
@@ -33,7 +33,7 @@ export interface Period {
   readonly histograms: Readonly<Record<string, Statistics>>;
   readonly firstMetricAt: number;
   readonly lastMetricAt: number;
-  /** The start of the period. Artillery writes it as text in `intermediate`. */
+  /** The start time of the period. In the report's `intermediate` list, Artillery writes this number as a string. */
   readonly period: number | string;
 }
 
@@ -73,7 +73,7 @@ function statisticsOf(sketch: SketchData): Statistics {
   };
 }
 
-/** Collects the report's `intermediate` periods. Each period holds what the totals gained since the last one. */
+/** Collects the report's `intermediate` periods. Each holds the increase in the totals since the previous period. */
 export class Periods {
   readonly #totalsOf: (summary: Summary) => ArtilleryTotals;
   readonly #periods: Period[] = [];
@@ -91,7 +91,8 @@ export class Periods {
       const endMs = Math.ceil((Date.now() + 1) / PERIOD_MS) * PERIOD_MS;
       timer = setTimeout(
         async () => {
-          // Ignore errors, as the command reports unresponsive agents itself. A skipped period merges into the next.
+          // Ignore errors, because the command reports unresponsive agents elsewhere. The metrics of a skipped period
+          // are counted in the next period.
           const summary = await source.summary().catch(() => null);
           if (this.#isOver) return;
           if (summary?.state === "running") this.#add(summary, endMs - 1);
@@ -133,7 +134,10 @@ export class Periods {
   }
 }
 
-/** Subtracts histogram `earlier` from `later`. An unchanged min or max is estimated from the remaining buckets. */
+/**
+ * Subtracts histogram `earlier` from `later`. If the min or max is the same in both, the result's min or max is
+ * estimated from the buckets that remain.
+ */
 function since(later: SketchData, earlier: SketchData | undefined): SketchData {
   if (earlier === undefined) return later;
   const known = new Map(earlier.index.map((bucket, i) => [bucket, earlier.count[i]!]));

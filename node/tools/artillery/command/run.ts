@@ -62,7 +62,7 @@ export async function run({ given, positionals }: PeerArguments, destination: De
     launch(destination, file, { ...translated, ...more }, io, { load: async () => what, follow });
   if (needsJavaScript(test) || destination.values["dry-run"]) return start(loaded);
   if (destination.command === "run") {
-    // A file without JavaScript lists all its hosts, so ask the user about them before the run.
+    // Without JavaScript, all hosts of the test are known in advance, so ask the user to allow them before the run.
     const hosts = { ...loaded.plan, targets: loaded.origins ?? [] };
     return start(loaded, { "allow-target": await allowedTargets(hosts, destination.values["allow-target"], io) });
   }
@@ -145,7 +145,8 @@ function reporting(
     ],
     exitCodeOf(summary, usual) {
       if (usual === EXIT.stoppedByPerson) return ARTILLERY_EXIT.interrupted;
-      // Requests that loadswarm refused to send can fail a check. Keep our exit code, so the target is not blamed.
+      // A check can fail because loadswarm itself refused to send requests. Keep loadswarm's exit code in that case, so
+      // that the failure is not blamed on the target.
       if (usual === EXIT.unreachable || (usual === EXIT.rateNotMet && summary.refusals?.length)) return usual;
       if (hasUncaught(summary)) return ARTILLERY_EXIT.uncaught;
       if (unmet.length > 0 || (usual !== EXIT.pass && usual !== EXIT.rateNotMet)) return ARTILLERY_EXIT.failed;

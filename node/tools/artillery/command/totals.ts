@@ -162,7 +162,7 @@ function expectationOf(check: Check, { captures }: RequestStep): string {
     if (source.kind === "header") return matcher.exists === true ? "hasHeader" : "contentType";
     return source.kind === "status" ? "notStatusCode" : "matchesRegexp";
   }
-  // A condition made from an expectation begins with a captured variable, whose source tells which expectation.
+  // The condition begins with a captured variable. Where that variable was captured from identifies the expectation.
   const condition = check.kind === "condition" ? check.condition : "";
   const subject = /^(?:not |\()?(\w+)/.exec(condition)?.[1];
   const source = captures.find(({ variable }) => variable === subject)?.source;

@@ -22,7 +22,7 @@ export interface Captured {
   readonly after: readonly Values[];
 }
 
-/** Returns the names of all variables that the steps in a part of a flow capture. */
+/** Returns the names of all variables captured in `part`, which is an Artillery step or a list of steps. */
 export function capturedNames(part: unknown): string[] {
   if (Array.isArray(part)) return part.flatMap(capturedNames);
   return Object.entries(mapOf(part)).flatMap(([key, value]) => {
@@ -44,7 +44,7 @@ export function capturesOf(options: Values, context: CaptureContext, at: Place):
   const capture: Values = {};
   const after: Values[] = [];
   const strict: string[] = [];
-  // Convert each `match` first, because its expected value must not use variables that this step captures.
+  // Convert `match` before `capture`, because an expected value must not see the variables that this step captures.
   for (const [spec, place] of specs.filter(([{ value }]) => value !== undefined)) {
     const source = sourceOf(spec, place);
     if (spec["strict"] === false) place.note("was left out, because Artillery ignores a match that is not strict");
@@ -67,14 +67,14 @@ export function capturesOf(options: Values, context: CaptureContext, at: Place):
     if (typeof spec["as"] !== "string") place.note("was left out, because it has neither as nor value");
     else if (source !== null) {
       const isSoft = !(spec["strict"] ?? context.isStrict);
-      // In Artillery, a header or regexp that is not found captures "". Any other capture becomes undefined.
+      // In Artillery, a header or regexp capture that finds nothing gives "". Other kinds of capture give undefined.
       const isEmpty = isSoft && ("header" in source || "regex" in source);
       const name = scope.capture(spec["as"], { isSoft: isSoft && !isEmpty, isSkippable });
       capture[name] = place.gives({ ...source, ...(isEmpty ? { default: "" } : isSoft ? { strict: false } : {}) });
       if (!isSoft) strict.push(name);
     }
   }
-  // Artillery fails a strict capture of "", but a loadswarm plan accepts it, so add a step that fails on "".
+  // In Artillery a strict capture fails if its value is "". A plan accepts "", so add a step that fails in that case.
   const names = strict.join(", ");
   if (names !== "") after.push(at.gives({ if: `'' in [${names}]`, flow: [{ fail: "a captured value is empty" }] }));
   return { capture, after };

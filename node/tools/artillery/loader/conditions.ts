@@ -9,7 +9,10 @@ import { quoted } from "./values.ts";
 const FILTREX_TOKEN = /\d+(?:\.\d+)?|[A-Za-z_$][\w$.]*|"(?:[^"\\]|\\.)*"|'(?:[^'\\]|\\.)*'|[=!<>~]=|\S/g;
 const JMESPATH_TOKEN =
   /[A-Za-z_]\w*(?:\.[A-Za-z_]\w*|\[-?\d+\])*|(?:\[-?\d+\]|@)(?:\.\w+|\[-?\d+\])*|`[^`]*`|'[^']*'|[=!<>]=|&&|\|\||\S/g;
-/** Replaces an `or` token that must be output as `and`, because `asInJavaScript` rewrote its left side to `… or !x`. */
+/**
+ * Marks an `or` token that must be output as `and`. `asInJavaScript` sets this marker when it rewrites `x or y` to
+ * `isNonZero or !isTrue and y`.
+ */
 const OR_ELSE = "or ";
 const COMPARISON = /^(?:[=!<>]=|[<>])$/;
 
@@ -25,7 +28,7 @@ function valid(tokens: readonly (string | null)[]): string | null {
 /** Converts an `ifTrue` expression to a plan's condition. Records a refusal and returns null if it cannot. */
 export function conditionOf(written: unknown, scope: Scope, at: Place): string | null {
   const tokens: string[] = String(written).match(FILTREX_TOKEN) ?? [];
-  /** For each open parenthesis, true if it holds the list of an `in`. */
+  /** A stack with one entry per open parenthesis. An entry is true if the parenthesis starts the list after an `in`. */
   const open: boolean[] = [];
   const converted = tokens.map((token, i) => {
     if (token === "") return token;
@@ -40,7 +43,7 @@ export function conditionOf(written: unknown, scope: Scope, at: Place): string |
     if (/^".*"$/.test(token)) return quoted(token.slice(1, -1).replace(/\\(.)/g, "$1"));
     if (!/^(?:[A-Za-z_$]|'.*')/.test(token) || tokens[i + 1] === "(") return null;
     const name = token.replace(/^'|'$/g, "");
-    // Artillery does not split a name at dots here, so a dotted name has no value.
+    // In `ifTrue`, Artillery does not treat `a.b` as a property access, so a name with a dot has no value.
     const value = name.includes(".") ? null : variableOf(name, scope);
     if (value === null) at.note(`${name} is not a variable at this point, so it has no value, as under Artillery`);
     return value === null ? "null" : asInJavaScript(grouped(value), i, tokens);
@@ -76,7 +79,10 @@ function asInJavaScript(x: string, i: number, tokens: string[]): string {
   return `${isNonZero} or !${isTrue}`;
 }
 
-/** Converts JMESPath, or returns null if it is unsupported. `capture` returns the variable that holds a JSON path. */
+/**
+ * Converts a JMESPath expression to a plan's condition, or returns null if it is unsupported. `capture` is called with
+ * each JSON path, and returns the name of a variable that holds the value at that path.
+ */
 export function jmespathOf(written: string, capture: (path: string) => string): string | null {
   const tokens = written.match(JMESPATH_TOKEN) ?? [];
   const converted = tokens.map((token, i) => {

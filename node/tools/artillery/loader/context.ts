@@ -17,7 +17,7 @@ export interface Settings {
   readonly timeoutMs: number;
   /** The default headers, already converted. They go into the plan's `defaults`. */
   readonly sharedHeaders: Values;
-  /** The variables that templates in `config` can see. Artillery fills those templates in before any user exists. */
+  /** The variables available to templates in `config`, which Artillery evaluates before any virtual user exists. */
   readonly configScope: Scope;
   readonly cookies: Section;
   /** The raw values of `config.variables`, before any template is converted. */
@@ -34,7 +34,7 @@ export interface Settings {
 }
 
 export interface Findings {
-  /** These are the origins of absolute URLs, which a plan must list as targets. */
+  /** The origins of the absolute URLs in the file. The plan must list them as targets. */
   readonly origins: Set<string>;
   readonly stepNames: Map<string, number>;
   readonly endpoints: Set<string>;

@@ -11,7 +11,7 @@ const ENDPOINT = /^plugins\.metrics-by-endpoint\.(?:response_time\.(.+)\.\w+|(.+
 const TERM = /^(\S.*?)\s*(<=|>=|==|!=|<|>)\s*(-?[\d.]+)$/;
 const MIRRORED: Readonly<Record<string, string>> = { "<": ">", "<=": ">=", ">": "<", ">=": "<=" };
 
-/** Artillery's response time ends with the first byte of the response. */
+/** Maps Artillery's timing metrics to loadswarm's. Artillery's response time ends at the first response byte. */
 const TRENDS: ReadonlyMap<string, string> = new Map([
   ["http.response_time", "http_req_waiting"],
   ["http.total", "http_req_duration"],
@@ -66,7 +66,7 @@ export function boundsOf(ensure: Values, at: Place): Bound[] {
   return bounds;
 }
 
-/** For a bound on a metrics-by-endpoint metric, returns the endpoint: a request's name or path. Otherwise null. */
+/** Returns the endpoint (a request's name or path) in a metrics-by-endpoint metric name, or null for other metrics. */
 export function endpointOf({ name }: Bound): string | null {
   const [, timed, counted] = ENDPOINT.exec(name) ?? [];
   return timed ?? counted ?? null;
@@ -103,7 +103,7 @@ function thresholdOf(written: Bound, users: number | null): readonly [metric: st
     if (users === null) return null;
     const isFailed = name === "vusers.failed";
     const [operator, count] = isFailed ? [comparison, bound] : [MIRRORED[comparison] ?? comparison, users - bound];
-    // Put the bound halfway between two whole counts, so that rounding cannot change the result.
+    // Move the bound by half a user, so that rounding the failure rate cannot change the result of the comparison.
     const shift = operator === "<" || operator === ">=" ? -0.5 : operator === "<=" || operator === ">" ? 0.5 : 0;
     const rate = (count + shift) / users;
     const [always, never] = operator.startsWith("<") ? [rate > 1, rate < 0] : [rate < 0, rate > 1];
@@ -132,7 +132,7 @@ export class CustomMetrics {
   readonly types: Record<string, "counter" | "trend"> = {};
   readonly #rates: ReadonlySet<string>;
 
-  /** Finds the names of rate metrics in the processor's code, because a name alone does not show a metric's type. */
+  /** Searches the processor's code for the metrics that it emits as rates, as a metric's name does not show its type. */
   constructor(code: string) {
     this.#rates = new Set(Array.from(code.matchAll(/["'`]rate["'`]\s*,\s*["'`]([^"'`]+)/g), ([, name]) => name!));
   }

@@ -1,4 +1,4 @@
-// Converts the steps of an Artillery flow that contain or delay other steps.
+// Converts an Artillery flow (a list of steps), including its `loop`, `parallel` and `think` steps.
 
 import { LIMITS } from "../../../plan/defaults.ts";
 import { METHODS } from "../../../plan/protocols/http.ts";
@@ -16,7 +16,7 @@ import { type Values, durationText, listOf, numberOf } from "./values.ts";
 type Sender = (key: string, written: unknown, context: FlowContext, at: Place) => Values[] | null;
 
 interface Engine {
-  /** The steps to insert before the flow, such as opening a WebSocket. */
+  /** The steps to insert before the flow, such as a step that opens a WebSocket. */
   readonly opening: readonly Values[];
   readonly send: Sender;
 }
@@ -111,7 +111,7 @@ function loopOf(step: Values, context: FlowContext, send: Sender, at: Place): Va
       "over" in bounds ? { expression: element, kind: "any" } : { expression: String(first), kind: "plain" },
     ],
   ]);
-  // Define the loop's captures up front: a step may use what a later step captured in the previous pass.
+  // Define the loop's captured variables first: a step may use a value that a later step captured in the previous pass.
   for (const name of capturedNames(step["loop"])) scope.capture(name, { isSkippable: true });
   const flow = scope.within(variables, () => stepsOf(step["loop"], context, send, at.below("loop")));
   const uses = (name: string): boolean => new RegExp(`\\b${name}\\b`).test(JSON.stringify(flow));

@@ -101,7 +101,8 @@ function validated(
   } catch (error) {
     throw error instanceof PlanError ? errorOf(script, error.faults.map(noteOf)) : error;
   }
-  // Drop this warning: the converter already adds the base path to URLs that begin with a variable.
+  // Drop the warning about a skipped base path, because the converter adds that path to URLs that begin with a
+  // variable.
   const ofPlan = loaded.warnings.filter(({ topic }) => topic !== "base-path-skipped");
   const warnings = placed(script, [...converted.at.notes, ...ofPlan.map(noteOf)]);
   for (const warning of warnings) warn(warning);

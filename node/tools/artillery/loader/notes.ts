@@ -7,15 +7,15 @@ export interface Note {
   readonly message: string;
   /** True if no plan can be made, because it would send different requests than the file does. */
   readonly isRefusal: boolean;
-  /** True if a plan cannot express this feature. `convert` reports that; other commands run the file as a script. */
+  /** True if a plan cannot express the feature. `convert` then prints the note. Other commands run the file as a script. */
   readonly needsScript?: boolean;
-  /** True if the error prevents only running the file. `loadswarm convert` may still write a plan without the feature. */
+  /** True if this error blocks a run but not `loadswarm convert`, which writes the plan without the feature. */
   readonly isOfRun?: boolean;
 }
 
 interface Store {
   readonly notes: Note[];
-  /** Maps a part of the plan to the place that it was converted from. */
+  /** Maps each object in the plan to the path in the Artillery file that the object was converted from. */
   readonly origins: WeakMap<object, Path>;
 }
 

@@ -1,5 +1,5 @@
-// Converts Artillery's CSV payloads to data tables and variables. Artillery reads columns by position, and reads a cell
-// that spells a number as that number.
+// Converts Artillery's CSV payloads to data tables and variables. Artillery identifies columns by position, and
+// converts numeric cells to numbers.
 
 import { resolve } from "node:path";
 import { parse } from "csv-parse/sync";
@@ -36,14 +36,14 @@ export interface PayloadContext {
   readonly folder: string;
   readonly env: Environment;
   readonly maxFilesBytes: number | undefined;
-  /** Stores a table that is too large to inline, and returns its path. Null for `convert`, which writes only a plan. */
+  /** Writes a table that is too large to inline to a file, and returns the path. It is null for `loadswarm convert`. */
   readonly store: ((jsonLines: string) => string) | null;
 }
 
 export class Payloads {
   readonly tables: Values = {};
   readonly variables = new Map<string, Value>();
-  /** The variables of payloads with `loadAll`. Each holds all rows of its file. */
+  /** The variables of payloads that set `loadAll`. Each variable holds all rows of its CSV file. */
   readonly lists = new Map<string, Deferred>();
   readonly taken = new Set(RESERVED);
   /** The paths of the files that were read. */
@@ -157,7 +157,7 @@ function typedRows(rows: string[][], spec: Values): (string | number)[][] {
     : rows.map((row) => row.map((cell) => (isNumeric(cell) ? Number.parseFloat(cell) : cell)));
 }
 
-/** Parses CSV as Artillery does. If that fails or gives one column, tries the dialects that a plan accepts. */
+/** Parses CSV as Artillery does. If that fails or finds only one column, other separators are tried. */
 function rowsOf(text: string, spec: Values, at: Place): string[][] | null {
   const { cast: _, columns: __, ...options } = mapOf(spec["options"]);
   const [path, width] = [String(spec["path"]), listOf(spec["fields"]).length];

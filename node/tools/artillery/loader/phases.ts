@@ -46,7 +46,7 @@ function phaseOf(phase: Values, at: Place): Phase {
   const read = (key: string, parse: (value: unknown) => number | null, wanted: string): Amount => {
     const value = parse(phase[key]);
     if (value !== null && value >= 0) return value;
-    // A phase with `arrivalCount` may not use a template: its rate, count / duration, must be computed now.
+    // A phase with `arrivalCount` may not use a template, because its rate (count / duration) must be computed now.
     if (VARIABLE.test(String(phase[key])) && phase["arrivalCount"] === undefined) return String(phase[key]);
     refuseSetting(phase[key], wanted, at.below(key));
     return 0;
@@ -57,7 +57,7 @@ function phaseOf(phase: Values, at: Place): Phase {
   if (isPause) return { durationMs, from: 0, to: 0, count: null, maxVUs: null };
   const [count, rate, rampTo, maxVUs] = ["arrivalCount", "arrivalRate", "rampTo", "maxVusers"].map(amount);
   if (count === null && rate === null) at.refuse("needs arrivalRate, arrivalCount or pause");
-  // Artillery reads the mode only for a constant arrivalRate.
+  // Artillery ignores `mode` unless the phase has a constant `arrivalRate`.
   const isPoisson = phase["mode"] === "poisson" && rampTo === null;
   if (count === null)
     return { durationMs, from: rate ?? 0, to: rampTo ?? rate ?? 0, count, maxVUs: maxVUs ?? null, isPoisson };

@@ -22,11 +22,11 @@ import { splitWsTarget } from "./websocket.ts";
 
 /** Artillery's HTTP client follows this many redirects. */
 const MAX_REDIRECTS = 10;
-/** Bounds for `gracefulStop`, the estimated wait for the last virtual user. Artillery itself would wait forever. */
+/** The lower and upper limit for `gracefulStop`, the wait for the last virtual user. Artillery waits forever. */
 export const MIN_GRACEFUL_STOP_MS = 30_000;
 export const MAX_GRACEFUL_STOP_MS = 86_400_000;
 
-/** The executor for a single user. An arrival rate could drop the only arrival on a busy machine. */
+/** The executor for a run with one user. An arrival-rate executor could drop that user on a busy machine. */
 const ONE_USER = { executor: "shared-iterations", vus: 1, iterations: 1 };
 
 export interface Converted {
@@ -88,7 +88,7 @@ export function nameOf(file: string): string {
   return plainName(basename(file, extname(file)), "artillery");
 }
 
-/** Returns the executor's keys. The run waits up to `waitMs` for its last user. */
+/** Returns the executor settings of the plan's scenario. The run waits up to `waitMs` for its last user to finish. */
 export function scenarioOf({ executor, users }: Load, waitMs: number): Values {
   const wait = durationText(Math.ceil(waitMs / 1000) * 1000);
   return users === 1 ? { ...ONE_USER, maxDuration: wait } : { ...executor, gracefulStop: wait };
@@ -131,8 +131,8 @@ function defaultsOf(
   isForReport: boolean,
 ): Values {
   const urls = [presentOf(target, env), ...origins].map((each) => URL.parse(each));
-  // Only `loadswarm artillery` sets `secureLoopback`, and only if a URL may be loopback. Agents identify a `--publish`
-  // plan by its hash, so adding the key to such a plan would start a second run during an upgrade.
+  // Set `secureLoopback` only for `loadswarm artillery`, and only if a URL may be a loopback address. Agents identify a
+  // `--publish` plan by its hash. Adding the key would change the hash, and an upgrade would then start a second run.
   const mayBeLoopback =
     isForReport && urls.some((url) => url === null || (url.protocol === "http:" && isLoopbackHost(url.hostname)));
   const pool = mapOf(config["http"])["pool"] === undefined ? "per-iteration" : "shared";

@@ -18,8 +18,8 @@ export const read: Reader = async (input, context) => {
   const plan = isInterpreted ? null : loadArtillery(script, options, env, warn);
   if (plan !== null) {
     const { loaded, document } = withOverrides(input, plan, context);
-    // Without `http.pool`, each Artillery user has its own HTTP client, so turn off TLS resumption. Leave a plan that
-    // an agent publishes unchanged, or its hash would change and an upgrade would start a second run.
+    // Without `http.pool`, each Artillery user has its own HTTP client, so turn off TLS resumption. Skip this if an
+    // agent publishes the plan: the plan's hash would change, and an upgrade would start a second run.
     const hasPool = mapOf(mapOf(script.values["config"])["http"])["pool"] !== undefined;
     if (!hasPool && context.origin !== "agent" && loaded.plan.targets.some((url) => /^(?:http|ws)s:/.test(url)))
       document["tls"] = { ...loaded.plan.tls, resume: false };

@@ -28,7 +28,7 @@ import {
 import { type Values, listOf, mapOf, numberOf, quoted } from "./values.ts";
 
 export const HOOKS = ["beforeRequest", "afterResponse", "beforeScenario", "afterScenario", "onError"];
-/** A network error or a failed capture ends an Artillery user, whereas an error status does not. */
+/** In Artillery, a network error or a failed capture ends the virtual user, but an HTTP error status does not. */
 export const FAIL_ON = ["error", "capture"];
 export const REQUEST_KEYS = [
   ..."url uri name headers json body form formData qs cookie auth capture match expect gzip".split(" "),
@@ -36,7 +36,7 @@ export const REQUEST_KEYS = [
   ...HOOKS,
   ...REQUEST_OPTIONS,
 ];
-/** Headers that the file can send only when it runs as a script. A plan may not set them. */
+/** Headers that an Artillery file can send only when it runs as a script. A plan may not set them. */
 const OF_A_SCRIPT = /^(?:te|trailer|keep-alive|proxy-connection|expect|upgrade|http2-settings)$/i;
 const MAX_NAME_LENGTH = 190;
 
@@ -44,7 +44,10 @@ export function refuseHooks(options: Values, at: Place): void {
   for (const hook of HOOKS) if (listOf(options[hook]).length > 0) at.below(hook).refuseCall();
 }
 
-/** Converts a request. A plan's files are fixed, so an upload chosen by a variable becomes one step per value. */
+/**
+ * Converts a request. A plan must name its files in advance. So if a variable chooses the file to upload, the request
+ * becomes one conditional step for each value of the variable.
+ */
 export function requestOf(method: string, written: unknown, context: FlowContext, at: Place): Values[] {
   const options: Values = isMap(written) ? written : { url: written };
   const parts = Object.entries(mapOf(options["formData"]));
@@ -213,7 +216,7 @@ function headersOf(options: Values, { scope, settings }: FlowContext, at: Place)
   };
 }
 
-/** Artillery puts these cookies in the jar before each request, with the URL's default path (RFC 6265, 5.1.4). */
+/** Converts a request's cookies. Artillery puts them in the jar with the URL's default path (RFC 6265, 5.1.4). */
 function cookiesOf(own: unknown, url: string, { scope, settings }: FlowContext, at: Place): Values {
   const whole = url.startsWith("/") ? settings.target.replace(/\/$/, "") + url : url;
   const path = /^(?:https?:\/\/[^/]*|\{\{[^{}]*\}\})((?:\/[^/?#{]*(?=\/))+)/.exec(whole)?.[1] ?? "/";
@@ -247,7 +250,7 @@ function bodyOf(options: Values, { scope, settings }: FlowContext, at: Place): V
   if (body === undefined || body === null) return {};
   if (typeof body !== "string") at.below("body").refuse("must be text, as Artillery requires; use json for a map");
   const headers = { ...settings.sharedHeaders, ...mapOf(options["headers"]) };
-  // With a content type, a plan would escape the body's variables. Artillery does not, so they need `raw`.
+  // A plan escapes the variables in a body that has a content type. Artillery does not, so add the `raw` filter.
   const isEscaped = Object.keys(headers).some((name) => name.toLowerCase() === "content-type");
   return { body: template(body, scope, at.below("body"), isEscaped) };
 }

@@ -41,7 +41,7 @@ export interface Chosen {
   readonly weight: number;
 }
 
-/** Returns the scenarios that get users. `chosen` is the value of --scenario-name: a name, or a pattern for one. */
+/** Returns the scenarios to run. `chosen` is the value of --scenario-name: a name or a regular expression. */
 export function chosenScenarios(script: Values, chosen: string | null, env: Environment, at: Place): Chosen[] {
   const all = listOf(script["scenarios"]).map((each, index) => ({ scenario: mapOf(each), index, weight: 1 }));
   if (chosen === null) {
@@ -105,7 +105,7 @@ export function usersOf(
   return { name, flow: at.gives([{ choose }]) };
 }
 
-/** A weight may be a variable, and Artillery drops its fraction. */
+/** Returns a scenario's weight, which may come from a variable. Artillery truncates the weight to an integer. */
 function weightOf(written: unknown, config: Values, env: Environment, at: Place): number {
   const name = /^\{\{\s*(\w+)\s*\}\}$/.exec(String(written))?.[1];
   const choices = listOf(name === undefined ? undefined : mapOf(config["variables"])[name]);

@@ -1,18 +1,18 @@
-// Tracks the variables of one Artillery flow, and what each of them is called in the plan.
+// Tracks the variables of one Artillery flow, and the name that each variable has in the plan.
 
 import { BUILTINS, TIMESTAMP, takeName, variableName } from "../../../plan/syntax/template.ts";
 import type { Values } from "./values.ts";
 
-/** An Artillery variable as an expression of the plan. */
+/** An Artillery variable, translated to an expression in the plan's syntax. */
 export interface Value {
   readonly expression: string;
-  /** Whether to escape the value: never if "plain", possibly if "text". An "any" value may also be a list or a map. */
+  /** A "plain" value never needs escaping. A "text" value may need it. An "any" value may also be a list or a map. */
   readonly kind: "text" | "plain" | "any";
   /** An expression for the value in its real type, such as a number. Set if `expression` gives only a string. */
   readonly typed?: string;
-  /** The value may be absent, for which Artillery writes "undefined". */
+  /** True if the value may be missing. Artillery then inserts the text "undefined". */
   readonly isOptional?: boolean;
-  /** The value may also be null, for which Artillery writes "null". */
+  /** True if the value may be null. Artillery then inserts the text "null". */
   readonly isNullable?: boolean;
 }
 
@@ -24,7 +24,7 @@ export interface Deferred {
   readonly kind: Value["kind"];
 }
 
-/** These names mean something else in a plan's expressions. */
+/** Variables may not have these names, because they are keywords or built-ins in a plan's expressions. */
 export const RESERVED: readonly string[] = [
   ...Object.keys(BUILTINS),
   TIMESTAMP,
@@ -46,12 +46,12 @@ export class Scope {
     this.#taken = new Set(taken);
   }
 
-  /** Returns the scope of a later flow that sees this flow's variables. Deferred variables get new values there. */
+  /** Returns a scope for a later flow that sees this flow's variables. Each `Deferred` variable is set again there. */
   inherited(): Scope {
     return new Scope(this.#values, this.#deferred, this.#taken);
   }
 
-  /** The `set` steps that initialize the deferred variables. Read this only after the whole flow is converted. */
+  /** The `set` steps that initialize the `Deferred` variables in use. Read this only after the whole flow is converted. */
   get prologue(): Values[] {
     return [this.#first, this.#second].filter((set) => Object.keys(set).length > 0).map((set) => ({ set }));
   }
@@ -74,7 +74,7 @@ export class Scope {
   }
 
   /**
-   * Declares that the flow captures `name`. If `name` is a data column or comes from setup, the flow gets a copy: a
+   * Declares that the flow captures `name`. If `name` is a data column or comes from setup, the flow works on a copy. A
    * plan cannot overwrite a column, and an overwritten setup variable would leak to the next user.
    */
   declare(name: string): void {

@@ -111,7 +111,10 @@ function withConstants(config: Values, constants: Values): unknown {
   );
 }
 
-/** Finds the file and line of `path`. The file that matches most of `path` is used, or on a tie the overriding file. */
+/**
+ * Finds where `path` is written. The file that has the longest prefix of `path` wins. On a tie, the file that overrides
+ * the others wins.
+ */
 function locate(files: readonly SourceFile[], environment: string | null, path: Path): ReturnType<Script["locate"]> {
   const prefix = path[0] === "config" && environment !== null ? ["config", "environments", environment] : null;
   const candidates = [

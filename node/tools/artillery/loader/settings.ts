@@ -16,7 +16,10 @@ const KEYS = [
 ];
 const HTTP_KEYS = ["timeout", "defaults", "pool", "extendedMetrics", "distributedTracing", "cookieJarOptions"];
 const DEFAULTS_KEYS = ["headers", "cookie", "think", "strictCapture"];
-/** `OWN_PLUGINS` are supported. `REPORTING_PLUGINS` only export results. Any other plugin may change requests. */
+/**
+ * The plugins that loadswarm implements. Those in `REPORTING_PLUGINS` only export results. Any other plugin is refused,
+ * because it may change requests.
+ */
 const OWN_PLUGINS = ["expect", "ensure", "apdex", "metrics-by-endpoint", "fake-data"];
 const REPORTING_PLUGINS = [
   "prometheus",
@@ -44,7 +47,8 @@ export function settingsOf(
 ): Settings {
   const http = mapOf(config["http"]);
   checkKeys(config, isForReport, at);
-  // Artillery takes each default from `config.http.defaults` or else `config.defaults`, without merging.
+  // Artillery takes each default from `config.http.defaults`, or else from `config.defaults`. It does not merge the
+  // two.
   const defaultOf = (key: string): Section =>
     mapOf(http["defaults"])[key] === undefined
       ? { values: mapOf(mapOf(config["defaults"])[key]), at: at.below("defaults", key) }
@@ -81,7 +85,7 @@ export function settingsOf(
   };
 }
 
-/** Resolves a variable that holds a WebSocket target right away, because the steps must contain the URL's path. */
+/** If an environment variable holds a WebSocket target, resolves it now, as the steps must contain the URL's path. */
 function targetOf(written: string, env: Environment): string {
   const present = String(setting(written, env));
   return written.startsWith("{{") && /^wss?:/.test(present) ? present : lateSetting(written);
@@ -146,7 +150,7 @@ export function builtInVariables(target: string, environment: string | null): Ma
   return variables;
 }
 
-/** Returns `$uuid` and `config.variables`. Each user draws one element of a variable that is a list. */
+/** Returns `$uuid` and `config.variables`. If a variable is a list, each user gets one random element of it. */
 export function deferredVariables(variables: unknown, at: Place): Map<string, Deferred> {
   const deferred = new Map<string, Deferred>();
   deferred.set("$uuid", { valueOf: () => "{{ uuid }}", isSampled: false, kind: "plain" });

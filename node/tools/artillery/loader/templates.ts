@@ -1,4 +1,5 @@
-// Converts Artillery's templates to a plan's. Artillery escapes nothing, and a template of one variable keeps its type.
+// Converts Artillery's templates to a plan's templates. Artillery does not escape the values that it inserts. If a
+// template is just one variable, the result has the type of that variable.
 
 import { literal } from "../../../loader/convert/plan-text.ts";
 import { isMap } from "../../../plan/syntax/is-map.ts";
@@ -13,7 +14,10 @@ const NAME = /^[A-Za-z_]\w*$/;
 
 export type Environment = Readonly<Record<string, string | undefined>>;
 
-/** Literal text or a placeholder. `isCall` marks a function, which gives text. `value` is null if undefined. */
+/**
+ * A part of a template: literal text or a placeholder. `isCall` is true for a function call, whose result is text.
+ * `value` is null if the variable is not defined.
+ */
 type Piece = string | { readonly value: Value | null; readonly isCall: boolean };
 
 function piecesOf(text: string, scope: Scope, at: Place): Piece[] {
@@ -80,7 +84,7 @@ function joined(pieces: readonly Piece[], isRaw: boolean, absent: string): strin
   return texts.join("");
 }
 
-/** Returns filters that print `absent` for a missing value. Null must print "null", so `json` converts it first. */
+/** Returns template filters that print `absent` for a missing value. A null value goes through `json` to print "null". */
 function fallbackOf({ expression, isOptional, isNullable }: Value, absent: string): string {
   if (isOptional !== true) return "";
   return `${isNullable === true && absent !== "" ? ` | default(${expression} | json)` : ""} | default('${absent}')`;
@@ -166,7 +170,7 @@ export function lateSetting(written: string): string {
   return setting(written, {}) as string;
 }
 
-/** Fills `env` into a result of `lateSetting`. A variable that is not set becomes empty. */
+/** Replaces each `{{ env.NAME }}` in `late` with its value from `env`. A variable that is not set becomes empty. */
 export function presentOf(late: string, env: Environment): string {
   return late.replace(/\{\{ env\.(\w+) \}\}/g, (_, name: string) => env[name] ?? "");
 }

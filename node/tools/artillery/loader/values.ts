@@ -32,7 +32,7 @@ export function merged(under: unknown, over: unknown, replacesLists = false): un
   return Object.fromEntries(Array.from(keys, (key) => [key, merged(under[key], over[key], replacesLists)]));
 }
 
-/** Returns a copy of a nested value with each of its strings changed. */
+/** Returns a deep copy of `value`, with `change` applied to each string in it. */
 export function mapTexts(value: unknown, change: (text: string) => unknown): unknown {
   if (typeof value === "string") return change(value);
   if (Array.isArray(value)) return value.map((each) => mapTexts(each, change));

@@ -13,7 +13,7 @@ import { type Values, listOf, mapOf } from "./values.ts";
 
 const PROTOCOL_HEADER = "sec-websocket-protocol";
 
-/** Splits a ws:// or wss:// target, because a plan's WebSocket target has no path. Null for other targets. */
+/** Splits a ws:// or wss:// target into origin and path, as a plan's target has no path. Returns null for others. */
 export function splitWsTarget(target: string): { readonly origin: string; readonly path: string } | null {
   const [, origin, path] = /^(wss?:\/\/[^/?]*)(.*)$/.exec(target) ?? [];
   return origin === undefined ? null : { origin, path: path! };
@@ -47,7 +47,7 @@ function openingOf(connect: Values, context: FlowContext, at: Place): Values {
   ].map((name) => String(name).trim());
   const text = String(connect["target"] ?? "{{ target }}");
   const rest = /^\{\{\s*target\s*\}\}(.*)$/s.exec(text)?.[1];
-  // Prepend only a ws:// target's path. The plan itself prepends the path of an http:// target.
+  // Prepend the target's path only for a ws:// target. For an http:// target, the plan prepends the path itself.
   const path = (splitWsTarget(target)?.path ?? "") + (rest === undefined ? "" : urlTemplate(rest, context, at));
   if (rest === "" && /^https?:\/\/[^/]*\/.*[^/]$/.test(target))
     at.note("connects to the target's path with a / after it; write the target with ws:// to avoid that");

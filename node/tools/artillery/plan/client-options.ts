@@ -19,7 +19,7 @@ export const TLS_OPTIONS = ["rejectUnauthorized", ...TLS_KEYS.keys()];
 export const REQUEST_OPTIONS = ["searchParams", "username", "password", "https", "http2"];
 export const SOCKET_OPTIONS = ["origin", "auth", "proxy", "handshakeTimeout", "perMessageDeflate", ...TLS_OPTIONS];
 
-/** WebSocket options that cannot be changed here, each with the only accepted value (null: it must be unset). */
+/** WebSocket options that loadswarm cannot change, each with its only accepted value. Null means it must be unset. */
 const FIXED_SOCKET_OPTIONS: Readonly<Record<string, unknown>> = {
   ...Object.fromEntries(
     "agent localAddress family ciphers minVersion maxVersion secureProtocol".split(" ").map((key) => [key, null]),

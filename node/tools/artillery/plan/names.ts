@@ -40,7 +40,7 @@ export function endpointName(url: string, name: unknown, target: string, options
 
 const URL_PARTS = /^(?:\w+:\/\/(?:[^/@]*@)?([^/:?#]*)(:\d+)?)?([^?#]*)([^#]*)/;
 
-/** Returns the options of metrics-by-endpoint from `config.plugins`. Artillery loads it even if it is not listed. */
+/** Returns the options of the metrics-by-endpoint plugin. Artillery loads it even if `config.plugins` omits it. */
 export function endpointOptions(plugins: Readonly<Record<string, unknown>>): Record<string, unknown> {
   return (plugins["metrics-by-endpoint"] as Record<string, unknown> | null | undefined) || { stripQueryString: true };
 }

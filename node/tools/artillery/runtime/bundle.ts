@@ -9,7 +9,7 @@ export const COMPUTING_MODULES: readonly string[] =
   `assert assert/strict buffer crypto events path path/posix querystring stream stream/consumers stream/promises
   stream/web url util util/types zlib`.split(/\s+/);
 
-/** A processor gets a substitute for these modules. */
+/** A processor gets loadswarm's restricted versions of these Node modules instead of the real ones. */
 export const SUBSTITUTED_MODULES: readonly string[] = ["fs", "fs/promises", "process"];
 
 /** The name of the parameter through which the compiled processor reaches loadswarm's runtime. */

@@ -13,7 +13,10 @@ const MAX_CACHED_PATHS = 1000;
 
 const queries = new Map<string, (document: unknown) => unknown[]>();
 
-/** Sets all captured variables and returns null, or sets none and returns the error. `body` may be parsed JSON. */
+/**
+ * Applies a step's `capture` and `match` to `body`, which may be text or parsed JSON. On success, sets all captured
+ * variables and returns null. On failure, sets no variable and returns the error message.
+ */
 export function applyCaptures(options: Loose, body: unknown, headers: Loose, { context }: User): string | null {
   const found: [string, unknown][] = [];
   let document: { value: unknown } | null | undefined;

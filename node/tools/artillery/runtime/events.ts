@@ -11,9 +11,9 @@ type Kind = keyof typeof ARTILLERY_SERIES;
 
 /** Matches Artillery's built-in metric names. These are still recorded after a run reaches its limit of series. */
 const FIXED_NAME = /^(?:(?:http|websocket|vusers|apdex)\.[\w.]{1,30}|plugins\.expect\.\w+)$/;
-/** Artillery cuts names to this length too. */
+/** Metric names are truncated to this length, as they are in Artillery. */
 const MAX_NAME_LENGTH = 1024;
-/** Limits the cache from metric names to storage slots, because names that contain an id never repeat. */
+/** The maximum size of the cache of metric names. Names that contain an id would otherwise grow it without limit. */
 const MAX_CACHED_NAMES = 10_000;
 
 export class Metrics {
@@ -52,7 +52,10 @@ export class Metrics {
     if (this.#scenario !== null) this.#series.observe(this.#slotOf("histogram", name), value);
   }
 
-  /** Records a processor's metric, also as a custom metric for thresholds, the summary and remote write. */
+  /**
+   * Records a metric that a processor emits. It is recorded twice: for Artillery's report, and as a custom metric for
+   * thresholds, the summary and remote write.
+   */
   #emitted(kind: Kind, name: string, value: number): void {
     if (this.#scenario === null) return;
     const record = kind === "histogram" ? "observe" : "add";

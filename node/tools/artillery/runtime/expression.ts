@@ -9,7 +9,7 @@ export type Expression = (valueOf: (name: string) => unknown) => unknown;
 /** Limits an expression's length, because parsing time grows with the square of its nesting depth. */
 const MAX_LENGTH = 20_000;
 const FUNCTIONS = "abs ceil floor log max min random round sqrt".split(" ");
-/** Matches a quoted text, or a name and the parenthesis that may follow it. */
+/** Matches a string literal, or a name with an optional opening parenthesis after it. */
 const NAME = /"(?:[^"\\]|\\.)*"|'(?:[^'\\]|\\.)*'|([A-Za-z_$][\w.]*)(\s*\()?/g;
 const KEYWORDS = ["and", "or", "not", "in", "of"];
 

@@ -1,4 +1,4 @@
-// Implements `fetch` for a processor. It uses the VU's session, so it obeys the same limits on sending as any request.
+// Implements `fetch` for a processor. Requests go through the VU's session, so the usual limits on sending apply.
 
 import { headerList, prepared, SHARED_CONNECTIONS } from "./request.ts";
 import { typeOfForm } from "./streamed-body.ts";

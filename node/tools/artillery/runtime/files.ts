@@ -9,7 +9,7 @@ import type { Loose } from "./bundle.ts";
 export interface Files {
   /** Returns the bytes of the file at an absolute path, or null if there is none. */
   read(path: string): Uint8Array | null;
-  /** Returns absolute paths that include all files below `folder`. The caller filters out any others. */
+  /** Returns the absolute paths of all files below `folder`. Extra paths are allowed, as the caller filters them out. */
   list(folder: string): readonly string[];
 }
 
@@ -53,7 +53,7 @@ export function fsModule(files: Files, cwd: string): Loose {
       const { start, end = Number.POSITIVE_INFINITY, encoding }: Loose = Object(options);
       const stream = Readable.from([(readFile(given) as Buffer).subarray(start, end + 1)], { objectMode: false });
       const text = typeof options === "string" ? options : encoding;
-      // The package `form-data` finds the length from these fields.
+      // The `form-data` package reads these fields to compute the length of the file.
       return Object.assign(text ? stream.setEncoding(text) : stream, { path: pathOf(given), fd: null, start, end });
     },
   };

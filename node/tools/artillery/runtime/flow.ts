@@ -51,7 +51,7 @@ function log(value: unknown, { scope }: User): undefined {
   scope.resources.log({ level: "info", text: typeof value === "object" ? JSON.stringify(value) : String(value) });
 }
 
-/** If the processor exports the `whileTrue` function, only its result after each pass decides when the loop ends. */
+/** Compiles a loop. If the processor exports the `whileTrue` function, the loop runs until that returns false. */
 function loopOf({ count, over, whileTrue: named, loopValue, loopElement }: Loose, scope: Scope, round: Task): Task {
   const [counter, element] = [loopValue || "$loopCount", loopElement || "$loopElement"];
   return async (user) => {

@@ -26,7 +26,7 @@ export function httpFlowOf(scenario: Loose, scope: Scope, tags: Readonly<Record<
   });
 }
 
-/** The hooks of the scenario and of the request. Plugins run between the two, in the order of the file. */
+/** The hooks of the scenario and of the request. Plugins run between these two lists, in the file's order. */
 interface Hooks {
   readonly ofScenario: readonly string[];
   readonly own: readonly string[];

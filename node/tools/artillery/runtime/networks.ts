@@ -24,7 +24,10 @@ export class Networks {
     this.#usual = networkOf(this.#plan, inputs);
   }
 
-  /** `options` holds certificates and keys as contents, not paths. Values from `config.tls` are already in the plan. */
+  /**
+   * Returns the network settings for `options`, in which certificates and keys are file contents, not paths. Options
+   * that equal those of `config.tls` are skipped, because the plan already has them.
+   */
   of(options?: Loose, proxy?: string): Network | undefined {
     const own: Loose = {};
     for (const name in options) {

@@ -1,4 +1,4 @@
-// Does what Artillery's plugins expect, apdex and fake-data do for a user.
+// Implements Artillery's `expect`, `apdex` and `fake-data` plugins at run time.
 
 import { createRequire } from "node:module";
 import type { Exchange } from "../../../engine/base/driver.ts";

@@ -14,7 +14,10 @@ import { chunksOf } from "./streamed-body.ts";
 
 /** The virtual user for which processor code runs. `owners` tracks it across timers and promises. */
 export interface Owner {
-  /** Maps each pending timer to a `performance.now()` deadline, until which a hook may be waiting for the timer. */
+  /**
+   * Maps each pending timer to a `performance.now()` deadline. Until then, a hook that has not called its callback is
+   * assumed to be waiting for that timer.
+   */
   readonly timers: Map<unknown, number>;
   /** Called when processor code throws and nothing catches the error. */
   onUncaught(error: unknown): void;
@@ -34,7 +37,7 @@ export interface Surroundings {
 
 /** The longest wait for a processor's function to call its callback, even if timers or WebSockets are still active. */
 export const MAX_CALLBACK_WAIT_MS = 600_000;
-/** A `setInterval` never ends by itself, so it extends the wait for a hook to call its callback by only this long. */
+/** How long a `setInterval` extends the wait for a hook's callback. It needs a limit, as it never ends by itself. */
 const MAX_POLLING_MS = 30_000;
 
 const FILENAME = "artillery-processor";
@@ -117,7 +120,7 @@ export class Processor {
   /** Runs the code in strict mode, so `this` is never the real global object. A Proxy holds undeclared variables. */
   #evaluate(): Promise<void> {
     const globals = this.#globals();
-    // Replace the real `fetch` too, so that requests count even if a library finds the real global object.
+    // Replace the real `fetch` too, so that requests are recorded even if a library reaches the real global object.
     if (process.permission !== undefined) globalThis.fetch = globals["fetch"];
     const scope = new Proxy(globals, { has: () => true });
     const body = `"use strict"; return (async () => {\n${this.#compiled.code}\n})();`;

@@ -26,7 +26,7 @@ export function withTarget(url: unknown, config: Loose): unknown {
   return typeof url === "string" && url.startsWith("/") ? config["target"] + url : url;
 }
 
-/** Fills in the templates of `params` in place, so later hooks see the values. `written` is the step in the file. */
+/** Fills in the templates of `params` in place, so later hooks see the values. `written` is the original step. */
 export function fillParams(params: Loose, written: Loose, { context, scope: { config } }: User): void {
   if (params["json"]) {
     params["json"] = fill(params["json"], context);
@@ -118,7 +118,7 @@ export function prepared(
   };
 }
 
-/** A header without a value is left out, and a list gives one line for each element. */
+/** Flattens headers to `[name, value, …]`. An undefined value is skipped, and an array repeats the header. */
 export function headerList(headers: Loose, refuse: (reason: string, code?: string) => never): string[] {
   const list: string[] = [];
   for (const name in headers) {
@@ -157,7 +157,7 @@ function bodyOf(params: Loose, headers: Loose, user: User, refuse: (reason: stri
   return refuse("the body must be text, bytes, a stream or a form; use json for a map");
 }
 
-/** Returns a stream's path if it reads a whole file. That file's shared bytes can then be sent without a copy. */
+/** If the stream reads a whole file, returns its path, so that the file's bytes can be sent without a copy. */
 function pathOfWhole({ path, start, end }: Loose): unknown {
   return start || Number.isFinite(end) ? undefined : path;
 }

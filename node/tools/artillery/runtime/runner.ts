@@ -26,7 +26,7 @@ interface Inherited {
   readonly env?: Readonly<Record<string, string>>;
 }
 
-/** Caches the loaded test by the run's `resources` object, so that a thread's scenarios share one processor instance. */
+/** Caches the loaded test per run (keyed by `resources`), so that a thread's scenarios share one processor. */
 const loaded = new WeakMap<object, Test>();
 
 function testOf(plan: Plan, { resources, run }: SessionContext): Test {
@@ -150,7 +150,7 @@ class Contexts {
     };
   }
 
-  /** Runs for the first virtual user, not in the constructor, because `before` has not run when a thread loads the test. */
+  /** This is not done in the constructor, because the variables of `before` do not exist yet when the test is loaded. */
   #commonVariables(): Loose {
     const { test, resources } = this.#scope;
     const { vars, env } = JSON.parse(resources.setupData ?? "{}") as Inherited;
@@ -175,7 +175,7 @@ function sampleOf<T>(list: readonly T[]): T {
   return list[Math.floor(Math.random() * list.length)]!;
 }
 
-/** The methods of Artillery's cookie jar that processors use, as `context._jar`. */
+/** Imitates the commonly used methods of Artillery's cookie jar. Processors get this object as `context._jar`. */
 class Jar {
   readonly #session: Session;
 

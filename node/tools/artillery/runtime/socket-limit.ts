@@ -1,4 +1,5 @@
-// Bounds the requests in flight to each origin, and so the connections, as `maxSockets` of Artillery's HTTP agent does.
+// Limits the concurrent requests, and thus the connections, to each origin, like `maxSockets` in Artillery's HTTP
+// agent.
 
 export class SocketLimit {
   readonly #max: number;

@@ -1,9 +1,9 @@
-// Reads a body that a hook has given as a stream or a form, because the drivers send only bytes.
+// Reads a request body that a hook set to a stream or a form into bytes, because the HTTP client sends only bytes.
 
 import { PassThrough, type Stream } from "node:stream";
 import type { Loose } from "./bundle.ts";
 
-/** Each virtual user holds its request body in memory. A higher limit would let an endless stream use more of it. */
+/** Each virtual user holds its request body in memory. This limit keeps an endless stream from filling the memory. */
 const MAX_BODY_BYTES = 256 * 2 ** 20;
 
 export interface ReadBody {
@@ -12,13 +12,13 @@ export interface ReadBody {
   readonly contentType: string | null;
 }
 
-/** Returns true for a stream of Node or of the web, a generator, and a form. */
+/** Returns true if `body` is a Node stream, a web stream, a generator or a form. */
 export function isStreamed(body: unknown): body is Loose {
   if (typeof body !== "object" || body === null || Array.isArray(body) || ArrayBuffer.isView(body)) return false;
   return "pipe" in body || Symbol.asyncIterator in body || Symbol.iterator in body;
 }
 
-/** Makes a stream iterable. The package `form-data` creates a legacy Node stream, which is not. */
+/** Returns an iterator over a stream. The `form-data` package creates legacy Node streams, which are not iterable. */
 export function chunksOf(stream: Stream): AsyncIterator<Uint8Array> {
   const through = new PassThrough();
   stream.on("error", (error) => through.destroy(error)).pipe(through);
@@ -56,7 +56,7 @@ async function read(body: Loose, untilMs: number): Promise<ReadBody> {
   return { bytes: Buffer.concat(chunks), contentType: typeOfForm(body) };
 }
 
-/** Copies the form first, because Node cannot encode one from a package such as `formdata-node`. */
+/** Encodes a form as multipart. It is copied first, as Node cannot encode forms of packages like `formdata-node`. */
 async function encoded(given: FormData): Promise<ReadBody> {
   const form = new FormData();
   for (const [name, value] of given.entries()) {

@@ -1,4 +1,5 @@
-// Fills in Artillery's templates. Nothing is escaped, a lone variable keeps its type, and a missing one is "undefined".
+// Fills in Artillery's templates, without escaping. A template that is just one variable keeps that variable's type. A
+// missing variable inside other text becomes "undefined".
 
 import type { Loose } from "./bundle.ts";
 
@@ -15,7 +16,7 @@ const MAX_DEPTH = 10;
 const MAX_CACHED = 5000;
 const ALPHABET = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789";
 
-/** Caches templates as alternating literal text and variable paths. Null marks a template with a function call. */
+/** Caches parsed templates as alternating text and variable paths, or as null if the template calls a function. */
 const parsed = new Map<string, string[] | null>();
 
 export const FUNCTIONS = {
@@ -30,7 +31,7 @@ export const FUNCTIONS = {
   },
 };
 
-/** Returns a copy of a value in which the strings and the keys are filled in. */
+/** Returns a deep copy of `value`, with the templates in its strings and keys filled in. */
 // oxlint-disable-next-line typescript/no-explicit-any
 export function fill(value: unknown, context: TemplateContext, depth = 0): any {
   if (typeof value === "string") return value.includes("{{") ? fillText(value, context, depth) : value;

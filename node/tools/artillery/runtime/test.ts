@@ -46,7 +46,7 @@ export function loadTest(plan: Plan, resources: RunResources, run: string, fetch
   return { bundle, env, unsetVariables, files, processor };
 }
 
-/** The requests of one step. It also records the results of their expectations. */
+/** Records the metrics of one step's requests, and the results of the step's expectations. */
 export class Step extends Operation {
   readonly #checkSlots = new Map<string, number>();
 
@@ -68,14 +68,14 @@ export class Scope {
   readonly resources: RunResources;
   readonly metrics: Metrics;
   readonly networks: Networks;
-  /** Enforces `config.http.pool`, the connection limit. It applies per thread, as it does per worker in Artillery. */
+  /** Enforces the connection limit `config.http.pool`. It is per thread here, just as it is per worker in Artillery. */
   readonly pool: SocketLimit | null;
   readonly timeoutSeconds: number;
   /** The file's `config.plugins`. Empty for `before` and `after`, to which Artillery applies no plugin. */
   readonly plugins: Loose;
   /** The scenario's name, or "setup" or "teardown". */
   readonly name: string;
-  /** The network settings for `fetch`. Like Node's own `fetch`, they ignore the proxy environment variables. */
+  /** The network settings for `fetch`. As in Node's own `fetch`, proxy environment variables are ignored. */
   readonly networkOfFetch: Network | undefined;
   readonly skipsThinking: boolean;
   readonly #failures = new Map<string, StepFailures>();

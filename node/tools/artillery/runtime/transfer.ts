@@ -14,7 +14,7 @@ export interface Transfer {
   readonly step: Step;
   /** More redirects than this are an error. With 0, a redirect is returned as the response. */
   readonly maxRedirects: number;
-  /** If true, the request is a step of the flow, so it has the user's cookies and counts in Artillery's metrics. */
+  /** True for a step of the flow, false for a `fetch`. Only steps store cookies and count in Artillery's metrics. */
   readonly isOfFlow: boolean;
   readonly sendsCookies: boolean;
 }
@@ -51,7 +51,7 @@ export async function transfer(first: PreparedRequest, options: Transfer, user: 
   }
 }
 
-/** The cookies of the jar replace a `cookie` header of the step. */
+/** Adds the user's stored cookies to the request. They replace any `cookie` header that the step has set. */
 function withCookies(request: PreparedRequest, { session }: User): PreparedRequest {
   const cookie = session.cookies.headerFor(new URL(request.origin + request.path));
   if (cookie === null) return request;

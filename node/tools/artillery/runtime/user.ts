@@ -13,13 +13,13 @@ import { SocketLimit } from "./socket-limit.ts";
 import type { TemplateContext } from "./templates.ts";
 import type { Scope } from "./test.ts";
 
-/** How long to wait for an idle function to call its callback. If the file's `timeout` is longer, that is used. */
+/** How long to wait for an idle processor function to call back. The file's `timeout` is used if it is longer. */
 const MIN_CALLBACK_WAIT_MS = 10_000;
 const MAX_TIMER_MS = 2 ** 31 - 1;
 
-/** A step throws this to end its user. */
+/** A step throws a `Failure` to end the virtual user that runs it. */
 export class Failure {
-  /** The name of the step or the function. */
+  /** The name of the step or processor function that failed. */
   readonly source: string;
   /** Artillery counts the error under this name. */
   readonly code: string;
@@ -68,7 +68,7 @@ export class User implements Iteration, Owner {
   readonly #requests = new Set<Promise<Exchange>>();
   /** The timers of the user's pauses and callback timeouts. */
   readonly #waits = new Set<NodeJS.Timeout>();
-  /** Functions that release a connection which the user holds or is queued for. */
+  /** One function for each connection that the user holds or waits for. Calling it gives up that connection. */
   readonly #releases = new Set<() => void>();
   #ownLimit: SocketLimit | undefined;
   #timers: Owner["timers"] | null = null;
@@ -163,7 +163,7 @@ export class User implements Iteration, Owner {
     return cancel;
   }
 
-  /** Calls an exported function with the arguments, and with a callback unless it is async. Rejects with a Failure. */
+  /** Calls a processor's function. One that is not async also gets a callback. Rejects with a `Failure` on error. */
   call(name: string, args: readonly unknown[], convention: Convention = {}): Promise<unknown> {
     const { failsWithResult, givesValue, isUnguarded } = convention;
     const { promise, resolve, reject } = Promise.withResolvers<unknown>();

@@ -18,7 +18,7 @@ export const read: Reader = (input, context) => {
     maxFilesBytes: options["max-files-size"] ?? undefined,
   });
   for (const warning of loaded.warnings) {
-    // Only a user is told that the plan ignores --target-url. An agent also uses that flag for POST /tests.
+    // Skip the "--target-url is ignored" warning on an agent, because an agent also uses that flag for POST /tests.
     if (origin === "user" || warning.topic !== "target-url-ignored") context.warn({ file: input.name, ...warning });
   }
   return withOverrides(input, loaded, context);

@@ -41,7 +41,7 @@ export class BoundFlow {
 
   /** Loads the protocol drivers that the steps need, so that the first iteration does not have to wait for them. */
   constructor(flow: Flow, context: SessionContext, options: FlowOptions) {
-    // Cache at most MAX_SERIES tag combinations. Metrics with further tags are merged into one overflow series anyway.
+    // Cache at most MAX_SERIES tag combinations, because any further ones are merged into one overflow series anyway.
     const budget = { left: MAX_SERIES };
     this.instructions = flow.instructions.map((each) =>
       each.kind === "request" ? new BoundRequest(each, flow, context, budget) : each,

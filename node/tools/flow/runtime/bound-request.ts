@@ -23,7 +23,7 @@ export class BoundRequest {
   readonly #builtIn: readonly Tag[];
   readonly #reserved: Flow["reserved"];
   readonly #budget: OperationBudget;
-  /** The single operation, if all tags are constant. Otherwise null, and `#operations` caches them by tag values. */
+  /** Set if all tags are constant. Otherwise it is null, and `#operations` has an `Operation` per set of tag values. */
   readonly #constant: Operation | null;
   readonly #operations = new Map<string, Operation>();
 

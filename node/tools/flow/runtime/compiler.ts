@@ -26,14 +26,14 @@ import type { Scope, Variables } from "./values/variables.ts";
 
 type Numbering = (variables: Variables) => number;
 
-/** Numbers the times that a step is reached (`visit`), and the VUs that reach it, consecutively across all agents. */
+/** Numbers each execution of a step (`visit`) and each VU that reaches it (`vu`), consecutively across agents. */
 interface Place {
   /** Null if the visits cannot be numbered in advance. Each thread then counts its own visits. */
   readonly visit: Numbering | null;
   readonly vu: Numbering;
 }
 
-/** Steps in a longer loop are not numbered across agents, because the numbers could exceed a double's safe integers. */
+/** Executions of a step in a longer loop are not numbered across agents, as the numbers could become unsafe integers. */
 const MAX_NUMBERED_ROUNDS = 100;
 
 export function compileProgram(context: RequestContext): Program<CompiledRequest> {
@@ -127,7 +127,8 @@ class Compiler {
 
   #choose({ per, branches }: ChooseStep, place: Place): void {
     const shared = per === "vu" ? place.vu : place.visit;
-    // If each thread counts for itself, it starts at a random count, so the threads' rounding errors do not add up.
+    // Without a count shared by all agents, each thread starts at a random count, so that rounding errors do not add
+    // up.
     const seed = shared === null ? randomInt(2 ** 30) : 0;
     const dealer = new Dealer(
       branches.map(({ weight }) => weight),

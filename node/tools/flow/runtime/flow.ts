@@ -15,7 +15,7 @@ import type { Program } from "./instructions.ts";
 import { CompiledRequest, type RequestContext } from "./request.ts";
 import { Scope } from "./values/variables.ts";
 
-// Control steps, setup and protobuf are loaded lazily, so that a simple flow starts sooner.
+// The code for control steps, setup and protobuf is loaded lazily, so that a simple plan starts sooner.
 const require = createRequire(import.meta.url);
 const protosModule = (): typeof import("../../../plan/schema/protos.ts") => require("../../../plan/schema/protos.ts");
 

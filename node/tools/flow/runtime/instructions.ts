@@ -24,7 +24,10 @@ export interface Repeat {
   readonly to: number;
 }
 
-/** Runs the instruction ranges between consecutive `bounds` in parallel. The flow continues at the last bound. */
+/**
+ * Runs ranges of instructions in parallel. Range `i` goes from `bounds[i]` to `bounds[i + 1]`. When all have ended,
+ * execution continues at the last bound.
+ */
 export interface Fork {
   readonly kind: "fork";
   readonly bounds: readonly number[];

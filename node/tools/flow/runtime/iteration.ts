@@ -21,8 +21,9 @@ export interface VuState {
 
 /**
  * One run through a scenario's steps. A failed request ends the iteration only if the step says so, as with `failOn`.
- * Using a variable whose capture failed always ends it, because later steps would fail too. An iteration that ends
- * early waits for its parallel requests and counts as completed, and also as failed if `failure` is set.
+ * Using a variable whose capture failed always ends the iteration, because later steps would fail too. An iteration
+ * that ends early first waits for its parallel requests. It counts as completed, and if `failure` is set, it also
+ * counts as failed.
  */
 export class FlowIteration implements Iteration, Shared {
   bagIndex = -1;
@@ -89,7 +90,7 @@ export class FlowIteration implements Iteration, Shared {
     return row;
   }
 
-  /** Stores a captured value. A failed capture never erases a value from setup or `vuSetup`, which the VU still needs. */
+  /** Stores a captured value. A failed capture (null) does not erase a value that setup or `vuSetup` has stored. */
   store(slot: number, value: unknown): void {
     const { lastingCount, options } = this.#flow;
     if (value !== null || slot >= lastingCount || !this.#state.isReady || options.phase === "setup")

@@ -156,7 +156,7 @@ export class CompiledRequest {
     return this.#finish === null ? request : (this.#finish(request, variables) ?? this.#missing(variables));
   }
 
-  /** Returns the failure for a template without a value. A random expression may have a value by now, so none is named. */
+  /** Returns the error for a placeholder without a value. It cannot be named if it is random and now has a value. */
   #missing(variables: Variables): Unsendable {
     const source = this.#needs.map((template) => template.missing(variables)).find((each) => each !== null);
     return {
@@ -223,10 +223,10 @@ function compileCookies(cookies: NonNullable<RequestStep["cookies"]>, compile: C
   };
 }
 
-/** Matches a path that can be sent unchanged, because it has no fragment, space or backslash for URL to interpret. */
+/** Matches a path that can be sent unchanged. It has no fragment, space or backslash, which `URL` would rewrite. */
 const PLAIN_PATH = /^\/[!-"$-[\]-~]*$/;
 
-/** The destination of an invalid URL. "null" is the origin that `URL` gives non-web URLs, and is never a target. */
+/** The destination of an invalid URL. `URL` gives non-web URLs the origin "null", which never matches a target. */
 const NOWHERE: Destination = { origin: "null", path: "" };
 
 function compileUrl(
@@ -235,8 +235,8 @@ function compileUrl(
   { base, scope }: RequestContext,
 ): Rendering<Destination> {
   const url = compile(source, inUrl);
-  // A URL written as a path stays a path. It is appended to the base rather than resolved, so a value that turns it
-  // into `//host` cannot change the origin.
+  // If the plan writes the URL as a path, it is appended to `base` instead of being resolved against it. That way a
+  // variable that turns the path into `//host` cannot change the origin.
   const isPath = /^\/(?![/\\])/.test(source);
   if (isPath && base === undefined) throw new LoadswarmError("PLAN_INVALID", "plan has no target", "Add `target`.");
   const locate = (text: string): Destination => {
@@ -254,7 +254,7 @@ function compileUrl(
   return url.constant !== null && parameters?.constant !== null ? always(render(NO_VARIABLES)!) : render;
 }
 
-/** Appends a query to a rendered URL. This cannot be done earlier, as a variable may add a `?` or a `#`. */
+/** Appends a query to a URL. The URL must be rendered first, because a variable in it may add a `?` or a `#`. */
 function withQuery(url: string, query: string): string {
   const [start] = url.split("#", 1) as [string];
   if (query === "") return start;

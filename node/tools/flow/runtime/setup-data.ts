@@ -5,7 +5,7 @@ import type { RunInputs } from "../../../engine/base/resources.ts";
 import type { Plan } from "../../../plan/types.ts";
 import { parseJson } from "./values/values.ts";
 
-/** A secret's name between two Unicode noncharacters, which no response should contain. */
+/** Matches the placeholder for a secret: its name between two Unicode noncharacters, which no response should contain. */
 const REFERENCE = /\ufdd0([\w.-]+)\ufdd1/g;
 
 function secretsOf({ secrets: names = [] }: Plan, { secrets }: RunInputs): Map<string, string> {

@@ -11,7 +11,7 @@ import type { Receiver } from "./checks/checks.ts";
 import type { Controlled, Fork, Instruction, Pause } from "./instructions.ts";
 import { awaitTurn, leaveTurn, SLICE_MS } from "./turns.ts";
 
-/** Is notified when a strand has run its last instruction, or has stopped because the iteration is ending. */
+/** A strand calls `onJoined` on its parent after its last instruction, or when it stops as the iteration ends. */
 interface Parent {
   onJoined(nowMs: number): void;
 }
@@ -27,7 +27,7 @@ export interface Shared extends Controlled, Parent {
   store(slot: number, value: unknown): void;
   /** Called when a request has failed in a way that should fail the iteration, such as one listed in `failOn`. */
   onFailure(step: string, reason: string): void;
-  /** A request was not sent because a variable has no value. */
+  /** Called when a request was not sent because a variable has no value. */
   onMissingVariable(): void;
   onCutShort(endMs: number, isRefused: boolean): void;
 }
@@ -40,7 +40,7 @@ export class Strand implements Caller, Receiver, Waiter, Sleeper, Parent {
   /** The request whose response is being awaited, or null. */
   #awaited: BoundRequest | null = null;
   #isEvaluated = false;
-  /** True while `proceed` starts a request or fork. If either ends synchronously, the loop in `proceed` carries on. */
+  /** True while `proceed` starts a request or fork. If that ends synchronously, `proceed` must not be called again. */
   #isStarting = false;
   #timer: NodeJS.Timeout | null = null;
   #children: Strand[] | null = null;
@@ -54,7 +54,7 @@ export class Strand implements Caller, Receiver, Waiter, Sleeper, Parent {
     this.#end = end;
   }
 
-  /** Runs instructions until one must wait. It loops instead of recursing, as thousands may end synchronously. */
+  /** Runs instructions until one has to wait. It loops, as recursing through thousands would overflow the stack. */
   proceed(startMs: number): void {
     const shared = this.variables;
     const { instructions } = shared;
@@ -65,7 +65,8 @@ export class Strand implements Caller, Receiver, Waiter, Sleeper, Parent {
       if (instruction.kind === "control") this.#next = instruction.run(shared);
       else if (instruction.kind === "repeat") {
         this.#next = instruction.to;
-        // Skip the time check on the loop's first repeat, because the body may have waited and so yielded already.
+        // Skip the time check on the first repeat, because the loop's body may just have waited, which yielded the
+        // thread.
         if (rounds++ === 0) continue;
         nowMs = monotonicMs();
         if (nowMs - startMs > SLICE_MS) return awaitTurn(this);
@@ -121,7 +122,7 @@ export class Strand implements Caller, Receiver, Waiter, Sleeper, Parent {
   onDone(endMs: number): void {
     const { compiled } = this.#awaited!;
     this.#awaited = null;
-    // If the request was never evaluated, the session refused to send it, because its URL is not on a target.
+    // A request that was never evaluated was not sent: the session refused it, as its host is not a target of the plan.
     if (compiled.failsIfUnsent && !this.#isEvaluated)
       this.variables.onFailure(compiled.step.name, "not sent: the URL is not on a target of the plan");
     this.#continue(endMs);

@@ -1,4 +1,4 @@
-// Compiles a text body that repeats form fields for lists, or that is sent in another character set than UTF-8.
+// Compiles a text body that needs extra work: a form with list values, or a character set other than UTF-8.
 
 import { isUtf8 } from "node:buffer";
 import { createRequire } from "node:module";
@@ -11,7 +11,7 @@ import type { Scope, Variables } from "./values/variables.ts";
 
 const require = createRequire(import.meta.url);
 
-/** Replaces the `%` of each escaped non-ASCII byte that a variable adds to a form, so the byte can be re-encoded later. */
+/** Stands in for the `%` in a form variable's non-ASCII escapes, so that they can be converted to `charset` later. */
 const MARK = "%\0";
 
 export function compileTextBody(
@@ -20,7 +20,7 @@ export function compileTextBody(
   scope: Scope,
 ): (variables: Variables) => string | Uint8Array | Unsendable | null {
   const { hasFields, charset } = textBody!;
-  // Mark only the variables' bytes. Percent-escapes that the plan wrote itself are sent unchanged.
+  // Put `MARK` only into the values of variables. Percent-escapes written in the plan itself are sent unchanged.
   const marked = (value: string): string => escapeComponent(value).replace(/%(?=[89A-F])/g, MARK);
   const { render } = hasFields
     ? compileQuery(body!, compile, scope)

@@ -65,7 +65,7 @@ function contentOf(source: string, settings: Settings, io: Io): Promise<{ conten
   );
 }
 
-/** Returns the package.json files above a file in node_modules. Imports of that package need them to resolve. */
+/** For a file in node_modules, returns the package.json files in its parent folders. Resolving imports needs them. */
 function manifestsOf(path: string): string[] {
   const folder = dirname(path);
   if (!folder.includes(`${sep}node_modules${sep}`)) return [];

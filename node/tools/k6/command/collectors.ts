@@ -10,7 +10,7 @@ const PREFIXES = new Map([
   ["experimental-opentelemetry", "K6_OTEL_"],
 ]);
 
-/** Keys with an irregular variable name. Any other key is just converted to UPPER_SNAKE_CASE. */
+/** The keys whose variable name is not simply the key in UPPER_SNAKE_CASE. */
 const IRREGULAR = new Map([
   ["url", "SERVER_URL"],
   ["fileName", "FILENAME"],

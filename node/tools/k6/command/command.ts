@@ -22,7 +22,7 @@ import { Settings } from "./settings.ts";
 
 interface Subcommand {
   readonly summary: string;
-  /** An argument in brackets may be left out. */
+  /** The positional argument as the help shows it. Square brackets mean that it is optional. */
   readonly argument?: string;
   readonly flags: readonly PeerFlag[];
 }
@@ -95,7 +95,7 @@ function subcommandOf(name: string): Subcommand {
   throw new CommandLineError(`unknown command k6 ${name}`, hint);
 }
 
-/** The line begins like k6's, because other tools parse it to detect k6's version. */
+/** Returns the version line. It begins like k6's own, because other tools parse it to detect k6's version. */
 function versionText(isJson: boolean): string {
   const [version, loadswarm] = [`v${K6_VERSION}`, ownVersion()];
   if (isJson) return `${JSON.stringify({ version, loadswarm })}\n`;

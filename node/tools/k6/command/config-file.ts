@@ -37,7 +37,7 @@ export function readConfigFile(named: string | null, io: Pick<Io, "env" | "stder
   } catch (error) {
     const isAbsent =
       named === null && ["ENOENT", "ENOTDIR", "EACCES"].includes((error as { code?: string }).code ?? "");
-    // The parser's message would quote the file, which may hold a token.
+    // Do not show the JSON parser's message, because it quotes the file, which may hold a token.
     const why = error instanceof SyntaxError ? `it is not JSON${/ \(line .*/.exec(error.message)?.[0] ?? ""}` : null;
     if (!isAbsent) throw invalid(why ?? fileReason(error, "read"), error);
     document = {};

@@ -1,4 +1,4 @@
-// Gives errors the exit code that k6 has for them.
+// Maps loadswarm's errors to the exit codes that k6 uses for the same errors.
 
 import { LoadswarmError } from "../../../common/errors.ts";
 

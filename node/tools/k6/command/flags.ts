@@ -1,4 +1,4 @@
-// The flags of k6's commands, as of k6 2.3, together with those that it has removed since 1.2.
+// The flags of k6's commands as of k6 2.3, plus the flags that k6 has removed since version 1.2.
 
 import type { PeerFlag } from "../../../cli/tool-command/flag-table.ts";
 import { type Option, OPTIONS, placeholderOf } from "../plan/option-table.ts";

@@ -1,4 +1,4 @@
-// Gives loadswarm's own commands k6's outputs, its handleSummary and its --summary-export.
+// Adds support for k6's outputs, `handleSummary` and --summary-export to loadswarm's own commands.
 
 import { follower } from "../../../cli/follow/follow.ts";
 import type { CommandHooks } from "../../../cli/hooks.ts";
@@ -11,7 +11,8 @@ export const hooks: CommandHooks = {
 
   agentOptions(values, io) {
     const pushes = remoteWriteOf(values.out, io);
-    // The gauges of K6_PROMETHEUS_RW_TREND_STATS exist only under k6's metric names, so push both sets of names.
+    // The gauges of K6_PROMETHEUS_RW_TREND_STATS exist only under k6's metric names, so push k6's names as well as
+    // ours.
     const needsBoth = "remote-write-trend-stats" in pushes && values["remote-write-names"] === "loadswarm";
     return needsBoth ? { ...pushes, "remote-write-names": "both" } : pushes;
   },

@@ -30,12 +30,15 @@ const FORMATS = {
 type Sink = (text: string, level: string) => void;
 
 export class K6Log implements Disposable {
-  /** Undefined if the log goes to a terminal in loadswarm's usual format, between the progress bars. */
+  /** Writes a log line in k6's format. If undefined, lines go to the terminal in loadswarm's usual format. */
   readonly onLog: Io["onScriptLog"];
   readonly #io: Io;
   readonly #descriptors: number[] = [];
 
-  /** `inputs` are files not to overwrite. `namesAgents` adds the agent to each line. @throws LoadswarmError USAGE */
+  /**
+   * `inputs` lists files that the log must not overwrite. If `namesAgents` is true, each line names its agent.
+   * @throws LoadswarmError USAGE
+   */
   constructor(settings: Settings, inputs: readonly string[], io: Io, namesAgents = false) {
     this.#io = io;
     const format = formatOf(settings, io);
@@ -105,7 +108,7 @@ export class K6Log implements Disposable {
   }
 }
 
-/** With `isPrecise`, gives nine decimals, so that lines can be sorted in the order in which they arrived. */
+/** Returns the current time. With `isPrecise` it has nine decimals, so that log lines can be sorted by arrival. */
 function timeNow(isPrecise: boolean): string {
   if (!isPrecise) return new Date().toISOString().replace(/\.\d+/, "");
   const nowMs = performance.timeOrigin + performance.now();

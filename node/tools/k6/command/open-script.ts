@@ -1,4 +1,4 @@
-// Runs the init code of a script for the commands that do not run its test.
+// Runs a script's init code for `k6 inspect` and `k6 archive`, which do not run the test itself.
 
 import { printLogLine } from "../../../cli/output/log-line.ts";
 import type { Io } from "../../../common/io.ts";

@@ -62,7 +62,7 @@ function isK6Flag({ flag, isUnknown }: FlagError, argv: readonly string[]): bool
 /** Returns the k6 options that a file sets. Read errors are ignored, because the command itself reports them. */
 function k6KeysIn(file: string): string[] {
   try {
-    // Null and empty values count as unset, because `k6 login` writes every key that way.
+    // Null and empty values count as unset, because `k6 login` writes such values for all options that are not set.
     const isSet = (value: unknown): boolean =>
       typeof value === "object" ? Object.values(value ?? {}).some(isSet) : value !== false && value !== "";
     const hasEffect = (key: string): boolean =>

@@ -13,7 +13,7 @@ import { CommandLineError } from "./errors.ts";
 const CLOUD = "it is for Grafana Cloud";
 const EXTENSIONS = "loadswarm adds no extensions to those that it has";
 
-/** k6's environment variables that have no effect here, each with the reason. Other names are left to the script. */
+/** k6's environment variables that have no effect here, each with the reason to show in the warning. */
 const IGNORED_VARIABLES: readonly (readonly [names: RegExp, why: string])[] = [
   [/^K6_(CLOUD\w+|EXIT_ON_RUNNING|SHOW_CLOUD_LOGS|NO_ARCHIVE_UPLOAD)$/, CLOUD],
   [/^K6_BROWSER_/, "agents have no browser"],

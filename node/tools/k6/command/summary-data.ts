@@ -93,7 +93,7 @@ function totalsOf({ requests, iterations, checks, durationSeconds, script }: Sum
     checks: rate(sum(results.map(({ passes }) => passes)), sum(results.map(({ fails }) => fails))),
     data_received: counter(requests.bytesReceived),
     data_sent: counter(requests.bytesSent),
-    // For a script, `summary.metrics` supplies this metric if it has samples.
+    // For a script, this 0 is overridden by `summary.metrics` if any iterations were dropped.
     dropped_iterations: counter(script ? 0 : sum(Object.values(iterations.dropped))),
     http_req_failed: rate(requests.failed, requests.total - requests.failed),
     http_reqs: counter(requests.total),
@@ -101,7 +101,7 @@ function totalsOf({ requests, iterations, checks, durationSeconds, script }: Sum
   };
 }
 
-/** k6 omits a metric without samples or thresholds. A custom counter at 0 still has samples if the script added 0. */
+/** Returns false for a metric that k6 would treat as empty. A custom counter at 0 is not empty: the script added 0. */
 function hasSamples(name: string, metric: Metric): boolean {
   if (isTrend(metric)) return metric.count > 0;
   if (metric.type === "rate") return metric.passes + metric.fails > 0;
@@ -113,7 +113,7 @@ function hasSamples(name: string, metric: Metric): boolean {
   );
 }
 
-/** Maps each threshold's selector, without spaces and quotes, to the way that the script wrote it. */
+/** Maps each threshold's metric selector, with spaces and quotes removed, to the selector as the script wrote it. */
 function spellingsOf(thresholds: unknown): Map<string, string> {
   const plain = (selector: string) => selector.replace(/["']?\s*([{},:])\s*["']?/g, "$1");
   return new Map(Object.keys(thresholds ?? {}).map((selector) => [plain(selector), selector]));

@@ -19,10 +19,10 @@ export interface SummaryInput {
   readonly secrets: RunInputs["secrets"];
 }
 
-/** Maps each path, `stdout` and `stderr` to its content. */
+/** Maps each destination (a file path, `stdout` or `stderr`) to the content to write there. */
 export type SummaryOutput = Readonly<Record<string, string | Uint8Array>>;
 
-/** Makes metrics that k6 would not list non-enumerable. A script can still read them by name. */
+/** Hides the metrics that k6 would not list, by making them non-enumerable. A script can still read them by name. */
 function hideUnlisted({ metrics = {} }: Partial<K6Summary>): void {
   for (const name of ["http_req_latency", "pacing_error", ...("vus" in metrics ? [] : ["vus_max"])])
     if (name in metrics && metrics[name]!.thresholds === undefined)

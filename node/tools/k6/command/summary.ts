@@ -12,7 +12,7 @@ const UNITS: Readonly<Record<string, readonly [symbol: string, ms: number]>> = {
   us: ["µs", 0.001],
 };
 
-/** Metrics left out of the machine-readable list: `checks` has its own section, and k6 lacks the others. */
+/** The machine-readable summary omits these metrics. `checks` has its own section, and k6 does not have the others. */
 const UNLISTED = ["checks", "http_req_latency", "pacing_error"];
 
 /** Returns a formatter for trends in the text summary, or undefined if the script's options do not customize it. */

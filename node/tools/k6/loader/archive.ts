@@ -14,7 +14,7 @@ import type { CompiledScript, compileScript } from "./compile/compile.ts";
 import type { Entries } from "./options/values.ts";
 import { moduleExporting } from "./remote-script.ts";
 
-/** Each entry is written to disk, so without a limit a small archive could keep the command busy for a long time. */
+/** Limits the files in an archive. Each is written to disk, so even a small archive could take long to unpack. */
 const MAX_ENTRIES = 20_000;
 const BLOCK_BYTES = 512;
 
@@ -24,7 +24,7 @@ export interface ArchiveContent {
   readonly script: Uint8Array;
   readonly options: Readonly<Entries>;
   readonly env: Variables;
-  /** The other files by their absolute paths, and the downloaded modules by their URLs. */
+  /** The contents of all other files, keyed by absolute path. A downloaded module is keyed by its URL. */
   readonly files: ReadonlyMap<string, Uint8Array>;
 }
 

@@ -15,12 +15,12 @@ export interface InitInput {
   /** The variables that are always sent with the plan, whether or not the init code reads them. */
   readonly listed: Variables;
   readonly system: Variables;
-  /** If true, the result must be the same on every agent that publishes the script. */
+  /** If true, the init code must give the same result on every agent that publishes the script. */
   readonly mustRepeat: boolean;
 }
 
 export interface InitOutput extends Inspection {
-  /** The system variables, beyond `listed`, that the init code has read. */
+  /** The system environment variables that the init code has read and that are not in `listed`. */
   readonly read: readonly string[];
   /** The options whose value changed when the init code ran a second time. Empty without `mustRepeat`. */
   readonly unsteady: readonly string[];
@@ -51,7 +51,8 @@ export async function job(input: InitInput, host: JobHost<LogLine>): Promise<Ini
   const unsteadyArrays = [...inspection.arrays]
     .filter(([name, rows]) => [again, redrawn].some((other) => !isDeepStrictEqual(rows, other?.arrays.get(name))))
     .map(([name]) => name);
-  // With `mustRepeat`, omit SharedArray rows as the previous release did, or an upgrade would start a second run.
+  // With `mustRepeat`, omit SharedArray rows, as the previous release did. Otherwise the plan's hash would change, and
+  // an upgrade would start a second run.
   const arrays = mustRepeat ? new Map() : inspection.arrays;
   return { ...inspection, arrays, read: [...read], unsteady, unsteadyArrays };
 }

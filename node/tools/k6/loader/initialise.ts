@@ -6,7 +6,7 @@ import { Job } from "../../../engine/sandbox/job.ts";
 import type { CompiledScript, compileScript } from "./compile/compile.ts";
 import type { InitInput, InitOutput } from "./init-job.ts";
 
-/** Limits the modules that are required by a computed name. Each reruns the init code, which takes about a second. */
+/** Limits the modules required by a computed name. The init code is rerun for each one, which takes about a second. */
 const MAX_COMPUTED_MODULES = 100;
 
 export type InitJob = Job<InitInput, InitOutput, LogLine>;

@@ -41,13 +41,13 @@ export interface LoadOptions {
   /** True if all agents must build an identical plan from the script. The default is `isConfined`. */
   readonly mustRepeat?: boolean;
   readonly initTimeoutMs?: number;
-  /** The script's source, if it is not read from a file. Its imports are relative to the folder of its given name. */
+  /** The script's source, if it is not read from a file. Imports are then resolved from the folder of `file`. */
   readonly text?: Uint8Array;
   readonly archive?: UnpackedArchive;
   readonly fetchUrl?: FetchUrl;
 }
 
-/** The time limit for init code. It runs again for every VU, so slower init code would make a run impossible. */
+/** The time limit for init code. Every VU runs that code again, so anything slower would make a run impossible. */
 const INIT_TIMEOUT_MS = 60_000;
 
 const UNSTEADY =
@@ -77,7 +77,8 @@ export async function loadScript(
       throw new OptionError(["options", init.unsteady[0]!], UNSTEADY);
     if (computesNames) warnOf(COMPUTED_NAMES);
     const { functions, metrics, timeMetrics } = init;
-    // Remove `options.cloud` or `options.ext` if it has a distribution, to avoid the warning that it has no effect.
+    // If `options.cloud` or `options.ext` has a distribution, remove that option, so no "has no effect" warning
+    // appears.
     const distribution = distributionIn(sources.exported);
     const others = Object.entries(sources.exported).filter(([option]) => option !== distribution?.option);
     const options = combineOptions(
@@ -184,7 +185,7 @@ export function namingScript<T>(file: string, read: () => T): T {
   }
 }
 
-/** Checks system variables, which become part of the plan. Agents share a run only if their plans are identical. */
+/** Checks the system variables that the plan contains, because agents share a run only if their plans are equal. */
 function checkShared(file: string, fromSystem: readonly string[], warnOf: Warn): void {
   const own = fromSystem.find((name) => OF_ONE_MACHINE.test(name));
   if (own !== undefined) {

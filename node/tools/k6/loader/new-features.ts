@@ -1,4 +1,4 @@
-// Lists the features a script uses that the previous release lacks, so that older agents skip only such scripts.
+// Lists the features that a script uses and the previous release lacks, so that older agents skip only such scripts.
 
 import type { ScriptFeature } from "../../../plan/required-level.ts";
 import type { CompiledScript } from "./compile/compile.ts";
@@ -9,7 +9,7 @@ interface Compiled extends Pick<CompiledScript, "extensionsOf"> {
   readonly bundle: string;
 }
 
-/** Matches a use of `http.query`. A call that this pattern misses throws on an agent of the previous release. */
+/** Matches a use of `http.query`. If this pattern misses a call, the call throws on agents of the previous release. */
 const QUERY = /\bhttp\w*(?:\.query\b|, \\"query\\")|\\"k6\/http\\"\)\[\\"query\\"\]/;
 
 /** Returns the plan's document with `script.uses`, if there is anything to list. */

@@ -1,4 +1,4 @@
-// Reads the files that a script's init code opens, on behalf of its sandbox, which cannot read any.
+// Reads the files that a script's init code opens. The init code runs in a sandbox and cannot read files itself.
 
 import { readFileSync, realpathSync, statSync } from "node:fs";
 import { isAbsolute, join, relative, resolve, sep } from "node:path";
@@ -9,7 +9,7 @@ import { MAX_FILES_BYTES } from "../../../loader/files/blobs.ts";
 import { archivedPath } from "./archive-paths.ts";
 
 export class OpenedFiles {
-  /** The bytes by the path that the script gave. */
+  /** Maps each path that the script passed to `open()` to the file's contents. */
   readonly contents = new Map<string, Uint8Array>();
   readonly paths: string[] = [];
   /** Set if the script was denied a file that k6 would have read. */

@@ -11,7 +11,7 @@ import { zonesOf } from "./distribution.ts";
 import { loadScript } from "./load-script.ts";
 import { scriptIn } from "./script-input.ts";
 
-/** `--vus` and `--duration` work as in k6, except with `--rate` or `--spawn-rate`, when they work as for a plan. */
+/** Here `--vus` and `--duration` work as in k6. But with `--rate` or `--spawn-rate`, they work as for a plan. */
 export const read: Reader = async (input, context) => {
   const { origin } = context;
   const options: SourceValues & ScriptFlags = context.options;

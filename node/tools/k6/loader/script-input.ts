@@ -1,4 +1,4 @@
-// Finds the script in what a user has named: a file, stdin, a URL or an archive.
+// Gets the script from the command's argument, which may be a file, stdin, a URL or an archive.
 
 import { LoadswarmError, usageError } from "../../../common/errors.ts";
 import { fileReason } from "../../../common/file-errors.ts";
@@ -29,7 +29,7 @@ export async function scriptIn(input: Input, type: K6Command["type"], origin: Or
   if (input.isFile && isScript(() => input.head())) return plain(input.name);
   const bytes = bytesOf(input);
   if (isScript(() => bytes)) return plain("-", bytes);
-  // Uploaded files are checked before compilation, and files inside an archive would bypass that check.
+  // Refuse an uploaded archive, because its files would bypass the checks that uploads get before compilation.
   if (origin === "upload") {
     const hint = "Upload the script with its files, or use `loadswarm k6 run ARCHIVE --to URL`.";
     throw usageError("an archive of k6 cannot be uploaded", hint);

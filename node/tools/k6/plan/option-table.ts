@@ -13,11 +13,11 @@ export interface Option {
   readonly help?: string;
   /** True if `loadswarm run` accepts the flag, as well as `loadswarm k6 run`. */
   readonly isInRun?: true;
-  /** The option has no environment variable. By default an option has one, such as `K6_MAX_REDIRECTS`. */
+  /** True if the option has no environment variable. Most options have one, such as `K6_MAX_REDIRECTS`. */
   readonly hasNoVariable?: true;
-  /** Which commands take the flag: only `k6 run`, or all of them. The default is `k6 run` and `k6 archive`. */
+  /** "run" means only `k6 run` takes the flag, and "all" means every command. By default `run` and `archive` do. */
   readonly commands?: "run" | "all";
-  /** When `inspect` and archives include the option's key. By default they always do, even if it is unset. */
+  /** Controls whether `inspect` and archives write the option. By default they write it even if it is not set. */
   readonly written?: "if set" | "never";
   /** `noEffect` says why the option is ignored here. `refused` says why it is an error, and what to do instead. */
   readonly noEffect?: string;

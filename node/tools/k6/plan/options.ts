@@ -1,4 +1,4 @@
-// Writes options as k6 does in `inspect`, in archives and in `exec.test.options`: with every key, and null if it is unset.
+// Formats options as k6 does in `inspect`, archives and `exec.test.options`. Every key is present, and null if unset.
 
 import { readDuration } from "../../../plan/syntax/units.ts";
 import { OPTIONS } from "./option-table.ts";

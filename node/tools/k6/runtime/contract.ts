@@ -28,7 +28,10 @@ export interface VuHost {
 /** The global in which the bundle stores the loaders of modules that are required by a computed name. */
 export const REQUIRED_MODULES = "__k6RequiredModules";
 
-/** Globals that hold `__ITER` and `iterationInScenario` as they were when the VU came to this thread, unless 0. */
+/**
+ * These globals hold the first `__ITER` and `iterationInScenario` of a VU in this thread. They are not set if that
+ * first value was 0.
+ */
 export const FIRST_ITER = "__k6FirstIter";
 export const FIRST_IN_SCENARIO = "__k6FirstInScenario";
 
@@ -69,7 +72,7 @@ export const suspension = {
   promise: undefined as Promise<unknown> | undefined,
   /** The line of the compiled code at which the suspended function waits, or 0 for a function of a k6 module. */
   line: 0,
-  /** The `line` of a blocked call whose promise was overwritten before any caller took it with `claim`, or -1. */
+  /** The `line` of a blocking call that was never waited for, as its promise was overwritten before `claim`. Or -1. */
   lostLine: -1,
   hasAsyncFunctions: false,
 };
@@ -120,7 +123,7 @@ export function blocking<F extends (...args: never[]) => unknown>(fn: F): F {
   } as F;
 }
 
-/** Calls `next` with the result of a script function, waiting first if it blocked. `next` and `failed` may block too. */
+/** Calls `next` with a script function's result, after waiting if it blocked. `next` and `failed` may block too. */
 export function andThen(
   result: unknown,
   next: (value: unknown) => unknown,

@@ -22,13 +22,13 @@ export interface Inspection {
   readonly timeMetrics: readonly string[];
   /** The paths that the script passed to `open`. Each must become a key of `Plan.files`. */
   readonly files: readonly string[];
-  /** The rows of each SharedArray as a file, by the array's name. */
+  /** Maps the name of each SharedArray to its rows, encoded as the contents of a file. */
   readonly arrays: ReadonlyMap<string, Uint8Array>;
   /** The names of SharedArrays that are not in `arrays`, because they may depend on values that only agents have. */
   readonly arraysOfAgents: readonly string[];
   /** The reason that the init code gave to `test.abort()`, or null. The other fields are then incomplete. */
   readonly abortReason: string | null;
-  /** Required modules that the bundle lacks. If there are any, recompile with them; the other fields are incomplete. */
+  /** Required modules that the bundle lacks. If there are any, this result is incomplete and the caller recompiles. */
   readonly missing: readonly string[];
 }
 
@@ -92,7 +92,7 @@ export async function inspectScript(
   return inspection;
 }
 
-/** Calls `onRead` when the script reads the variable with the agent's zone, or copies all variables. */
+/** Wraps `env`, and calls `onRead` when the script reads `LOADSWARM_ZONE` or lists all variables. */
 function watchingZone<Env extends object>(env: Env, onRead: () => void): Env {
   return new Proxy(env, {
     get(target, name) {

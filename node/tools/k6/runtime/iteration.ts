@@ -26,13 +26,13 @@ export interface Seat {
   /** `inTest` counts `__ITER`, which continues in later scenarios. `inScenario` counts `iterationInScenario`. */
   readonly inTest: IterationCounter;
   readonly inScenario: IterationCounter;
-  /** For `per-vu-iterations`, the number of VUs, and otherwise 0. Iteration k is number floor(k / roundSize) of its VU. */
+  /** The number of VUs for `per-vu-iterations`, else 0. `floor(k / roundSize)` is the VU's own iteration number. */
   readonly roundSize: number;
   /** True if no earlier scenario has a VU with the same id. */
   readonly isFirstScenario: boolean;
   /** The VU's latest iteration, which may have ended. */
   iteration: Iteration | null;
-  /** True if a later scenario has taken the VU. */
+  /** True if a later scenario has taken over this VU. */
   isVacated: boolean;
   createVu(): Vu;
 }
@@ -47,7 +47,7 @@ export class ScriptIteration implements Iteration, Listener {
   readonly #onEnd: OnEnded;
   #running: Vu | null = null;
   #startMs = 0;
-  /** In the state "counted", the result is recorded but the VU is still busy, such as for `minIterationDuration`. */
+  /** "counted" means that the result is recorded but the VU is still busy, e.g. waiting for `minIterationDuration`. */
   #state: "running" | "counted" | "ended" = "running";
   #delay: Delay | null = null;
 
@@ -68,7 +68,7 @@ export class ScriptIteration implements Iteration, Listener {
     if (seat.isVacated) this.interrupt();
     else if (seat.vu !== null) this.#run(seat.vu);
     else (this.#running = seat.createVu()).init(this);
-    // If the iteration ended synchronously, wake the executor, or the VU could stay idle until a much later tick.
+    // If the iteration ended synchronously, wake the executor, or the VU could stay idle until the next timer fires.
     if (this.#state === "ended") seat.scope.context.gate.wake();
   }
 
@@ -101,14 +101,14 @@ export class ScriptIteration implements Iteration, Listener {
         session.abortCalls();
         scope.recordException(outcome.text);
       }
-      // As in k6, an iteration that threw is a completed one.
+      // As in k6, an iteration that threw still counts as completed.
       this.#complete(endMs);
       scope.script.counts.iterationsCompleted++;
     }
     const leftMs = this.#startMs + minDurationMs - endMs;
     if (leftMs > 0) this.#delay = new Delay(leftMs, () => this.#end(monotonicMs()));
     else if (outcome.kind === "returned") this.#end(endMs);
-    // The script may still be unwinding, so the VU must not start its next iteration yet.
+    // An exception may still be unwinding the script's stack, so delay the start of the VU's next iteration.
     else setImmediate(() => this.#end(monotonicMs()));
   }
 

@@ -7,7 +7,7 @@ import { Script } from "./vu/script.ts";
 
 export const NO_RESOURCES: RunResources = { ...NO_INPUTS, log() {}, abort() {} };
 
-/** One script per run and thread. It is keyed by `RunResources`, which a run's scenarios share within a thread. */
+/** Caches one `Script` per run in each thread. The key is the `RunResources` that the run's scenarios share. */
 const loaded = new WeakMap<RunResources, Script>();
 
 export function scriptOf(plan: Plan, resources: RunResources = NO_RESOURCES): Script {

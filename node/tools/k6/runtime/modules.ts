@@ -30,7 +30,7 @@ export type BuiltInModule = (typeof NAMES)[number];
 
 export const BUILT_IN_MODULES: readonly string[] = NAMES;
 
-/** Returns why a k6 module is unavailable, or undefined. A script may import it if no running scenario uses it. */
+/** Returns why a k6 module is unavailable, if it is. Importing it is allowed as long as no running scenario uses it. */
 export function absenceOf(specifier: string): "browser" | "extension" | undefined {
   if (BUILT_IN_MODULES.includes(specifier)) return undefined;
   if (/^k6\/(experimental\/|x\/)?browser$/.test(specifier)) return "browser";

@@ -77,7 +77,7 @@ function jsonOf(result: unknown, script: Script): string | null {
   }
 }
 
-/** Compresses large setup data to fit `MAX_SETUP_DATA_BYTES` if possible, as older agents cannot receive it as a file. */
+/** Compresses large setup data to fit `MAX_SETUP_DATA_BYTES` if it can, because older agents cannot receive more. */
 function fitted(json: string | null): string | null {
   const sizeBytes = Buffer.byteLength(json ?? "");
   if (json === null || sizeBytes <= MAX_SETUP_DATA_BYTES) return json;

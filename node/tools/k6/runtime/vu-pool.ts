@@ -13,13 +13,13 @@ import type { Scope } from "./vu/scope.ts";
 import { Vu } from "./vu/vu.ts";
 
 export class VuPool {
-  /** Per scenario, which thread runs each VU. VUs stay where they ran earlier, except in arrival-rate scenarios. */
+  /** For each scenario, which thread runs each VU. A VU stays in its earlier thread, except with an arrival rate. */
   readonly placements: readonly VuPlacement[];
   readonly #plan: Plan;
   readonly #ids: VuIds;
   /** Maps each VU id to its `Seat`, the state that its most recent scenario keeps for it. */
   readonly #seats = new Map<number, Seat>();
-  /** For each VU id that has moved away from this thread, the index of the scenario in which it last left. */
+  /** Maps the id of each VU that has left this thread to the index of the scenario during which it last left. */
   readonly #leftIn = new Map<number, number>();
 
   constructor(plan: Plan) {
@@ -62,7 +62,7 @@ export class VuPool {
     return seat;
   }
 
-  /** Forgets a VU that runs in another thread from now on. */
+  /** Forgets a VU because it has moved to another thread. */
   release({ scope: { context }, session, isVacated }: Seat): void {
     if (isVacated) return;
     const id = this.#ids.idOf({ scenario: context.scenario, vu: session.vu });

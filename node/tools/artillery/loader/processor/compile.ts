@@ -1,4 +1,4 @@
-// Bundles a processor with all that it imports, from CommonJS, ES modules or TypeScript.
+// Bundles a processor (an Artillery file's JavaScript) with its imports: CommonJS, ES modules or TypeScript.
 
 import { existsSync, readFileSync, realpathSync, statSync } from "node:fs";
 import { isBuiltin } from "node:module";
@@ -39,7 +39,7 @@ const FORM_DATA_ENTRY = `
   module.exports = ${HOST}.chunksOf ? require("./form_data.js") : FormData;
   if (${HOST}.chunksOf) module.exports.prototype[Symbol.asyncIterator] = function () { return ${HOST}.chunksOf(this); };`;
 
-/** Returns the file that Node would load for a path without its extension, or null. */
+/** Returns the file that Node would load for `path`, which may lack its extension. Returns null if there is none. */
 export function findProcessor(path: string): string | null {
   const candidates = [...(EXTENSIONS.includes(extname(path)) ? [""] : []), ...EXTENSIONS, `${sep}index.js`];
   return candidates.map((end) => path + end).find(existsSync) ?? null;
@@ -99,7 +99,8 @@ async function bundle(entry: string, folder: string, isConfined: boolean, host: 
   const usesStreams = Object.entries(metafile.inputs).some(
     ([input, { imports: all }]) =>
       all.some(({ path }) => path.startsWith("node:stream")) &&
-      // Without a `fetch` in the code, a form-data object must be meant as a step's body, which needs streams.
+      // If the code never uses `fetch`, a form-data object can only be the body of a step, and sending that needs
+      // streams.
       (sources.has(resolve(folder, input)) || (FORM_DATA.test(input) && !/\bfetch\b/.test(code))),
   );
   return { code, map: textOf(".map"), sources, paths, refused, usesFs, usesStreams };
@@ -108,7 +109,7 @@ async function bundle(entry: string, folder: string, isConfined: boolean, host: 
 class Imports implements Plugin {
   readonly name = "processor";
   readonly setup: Plugin["setup"];
-  // Private fields with getters, because esbuild rejects a plugin that has unknown properties.
+  // These fields are private and have getters, because esbuild rejects a plugin that has unknown properties.
   readonly #sources = new Map<string, string>();
   readonly #refused = new Map<string, string>();
 
@@ -162,7 +163,7 @@ class Imports implements Plugin {
     const whole = isOwn ? decodeText(bytes, () => true) : bytes.toString();
     checkNesting(relative(".", path), whole);
     if (extname(path) === ".json") return undefined;
-    // In an upload, disable source map comments. esbuild would otherwise read any file that they name.
+    // In an uploaded processor, disable source map comments, or esbuild would read any file that such a comment names.
     const text = isConfined ? whole.replace(/(?<=[#@] )sourceMappingURL=/g, "sourceMappingUrl=") : whole;
     const loader = path.endsWith("ts") ? "ts" : "js";
     if (isOwn) this.#sources.set(path, text);

@@ -16,7 +16,7 @@ export interface InitInput {
 
 export interface InitOutput {
   readonly functions: readonly string[];
-  /** These are the functions that the plugin fake-data gives to templates. */
+  /** The names of the functions that the fake-data plugin makes available in templates. */
   readonly fakes: readonly string[];
   /** The names of the environment variables that the processor read while loading. */
   readonly read: readonly string[];

@@ -50,7 +50,7 @@ import { Survey } from "./survey.ts";
 const INIT_TIMEOUT_MS = 60_000;
 /** How long to wait for `before`, `after` and the last virtual user. It is long because Artillery has no limit. */
 const LONGEST_USER_MS = 3_600_000;
-/** These keys of `config` are not sent to the agents, because only the loader reads them. */
+/** These keys of `config` are not sent to the agents, because they are needed only while the file is loaded. */
 const OF_THE_LOADER = ["phases", "environments", "payload", "processor", "ensure", "includeFiles"];
 
 /** @throws PlanError if the file is refused; LoadswarmError for a faulty processor */
@@ -178,7 +178,7 @@ function flowsOf(values: Values, chosen: string | null, env: Environment, survey
   return { ...hook("before"), scenarios, ...hook("after") };
 }
 
-/** Finds the processor's file. Like Artillery, it looks beside the config file first, if there is one. */
+/** Finds the processor's file. As in Artillery, the folder of a separate config file is searched first. */
 function entryOf(written: unknown, folders: readonly string[], at: Place): string | null {
   if (!written) return null;
   const found = folders.map((folder) => findProcessor(resolve(folder, String(written)))).find(Boolean) ?? null;
@@ -186,7 +186,10 @@ function entryOf(written: unknown, folders: readonly string[], at: Place): strin
   return found;
 }
 
-/** Adds `includeFiles` and uploaded files, and returns their content types. A variable in a path acts as `*`. */
+/**
+ * Adds the files in `config.includeFiles` and the files that requests upload to `files`, and returns their content
+ * types. A variable in the path of an upload is treated as the wildcard `*`.
+ */
 function addListedFiles(included: unknown, { uploads }: Survey, files: RunFiles, at: Place): Record<string, string> {
   for (const [i, pattern] of listOf(included).entries())
     if (files.addAll(String(pattern)).length === 0) at.itemOf(included, i).refuse(`there is no file ${pattern}`);
@@ -198,7 +201,7 @@ function addListedFiles(included: unknown, { uploads }: Survey, files: RunFiles,
   return Object.fromEntries(Array.from(files.contents.keys(), (path) => [path, mediaTypeOf(extname(path))]));
 }
 
-/** Returns the plan's `tls`, and adds its files to `files`. Each path becomes absolute, as it is the file's key. */
+/** Returns the plan's `tls`, and adds its key and certificate files to `files`, which is keyed by absolute path. */
 function tlsWithFiles(config: Values, file: string, files: RunFiles, at: Place): Values | undefined {
   const { tls } = tlsOf(config, at);
   const folder = dirname(file);
@@ -267,7 +270,7 @@ function checkShared(config: string, sent: Variables, at: Place): void {
     );
 }
 
-/** Warns about unknown template functions, except names in the processor's `code`, which may define them. */
+/** Warns about unknown template functions. A name that occurs in the processor's `code` is assumed to be defined. */
 function checkTemplateCalls(flows: unknown, fakes: readonly string[], code: string, at: Place): void {
   const known = [...Object.keys(FUNCTIONS), "$template", ...fakes];
   for (const [, name] of JSON.stringify(flows).matchAll(/\{\{\s*(\$\w+)\s*\(/g))
@@ -275,7 +278,7 @@ function checkTemplateCalls(flows: unknown, fakes: readonly string[], code: stri
       at.note(`nothing defines ${name}(), so its template has no value, as under Artillery${didYouMean(name!, known)}`);
 }
 
-/** Returns the environment variables that `text` visibly reads. Only those are sent to the agents. */
+/** Returns the environment variables that `text` refers to by name. Only those are sent to the agents. */
 function variablesIn(text: string): ReadonlySet<string> {
   return usesOf(text.replace(/\bprocess\.env\b|\$env\b|\$processEnvironment\b/g, "__ENV")).names;
 }

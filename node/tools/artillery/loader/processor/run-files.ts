@@ -1,4 +1,5 @@
-// Collects the files that are sent to the agents with a processor. The processor can read no other files there.
+// Collects the files that are sent to the agents with a processor. On an agent, the processor can read only these
+// files.
 
 import { globSync, realpathSync } from "node:fs";
 import { dirname, isAbsolute, join, relative, resolve, sep } from "node:path";
@@ -7,14 +8,14 @@ import { checkSizes, readBlob } from "../../../../loader/files/blobs.ts";
 import { statsOf } from "../../../../loader/files/bounded-file.ts";
 import { LIMITS } from "../../../../plan/defaults.ts";
 
-/** Matches one string, or several in a row such as the arguments of `path.join`. */
+/** Matches one string literal, or a comma-separated list of them such as the arguments of `path.join`. */
 const STRINGS = /(?:(?:"[^"\n]*"|'[^'\n]*'|`[^`\n]*`)\s*,\s*)*(?:"[^"\n]*"|'[^'\n]*'|`[^`\n]*`)/g;
 const BEFORE_A_PATH = /__dirname|\b(?:join|resolve|read(?:File|dir)\w*|createReadStream)\(/;
 /** A folder named in the code is sent only if it has at most this many files. A larger one is probably a wrong guess. */
 const MAX_GUESSED_FILES = 100;
 
 export class RunFiles {
-  /** The bytes by absolute path. */
+  /** Maps the absolute path of each file to its contents. */
   readonly contents = new Map<string, Uint8Array>();
   /** The error about a file that exists but may not be sent to the agents, or null. */
   refusal: LoadswarmError | null = null;
@@ -63,7 +64,8 @@ export class RunFiles {
       const bases = new Set([dirname(module), this.#folder, process.cwd()]);
       const withoutImports = code.replace(/(?:\brequire\(|\bfrom|\bimport\(?)\s*(["']).*?\1|^\s*\/\/.*/gm, "");
       for (const { 0: list, index } of withoutImports.matchAll(STRINGS)) {
-        // Accept a folder only after text such as `join(`, because words such as "data" often match one by chance.
+        // Treat a string as a folder only after code such as `join(`, as words such as "data" often match a folder by
+        // chance.
         const isPath = BEFORE_A_PATH.test(withoutImports.slice(Math.max(0, index - 40), index + "`${__dirname".length));
         const parts = Array.from(
           list.matchAll(/(["'`])(?:\$\{[^}]*\})?(.*?)(?:[^/]*\$\{.*?)?\1/g),

@@ -44,7 +44,7 @@ export class Survey {
     return { ...written, engine, flow: listOf(written["flow"]).flat() };
   }
 
-  /** Warns about each function that the flows call but the processor lacks. `file` is null without a processor. */
+  /** Warns about functions that steps call but the processor does not export. `file` is null if there is no processor. */
   checkFunctions(functions: readonly string[], file: string | null): void {
     for (const { name, at } of this.#calls.filter((call) => !functions.includes(call.name))) {
       if (file === null) at.refuseCall();
@@ -124,7 +124,7 @@ export class Survey {
       place.refuse("is not a step of this scenario's engine");
   }
 
-  /** Checks a request. Unknown keys get a warning only if it has no hook, because a hook may read any key. */
+  /** Checks a request. Unknown keys cause a warning only if the request has no hook, as a hook may read any key. */
   #request(written: unknown, at: Place): void {
     const options = isMap(written) ? written : { url: written };
     if (!(options["url"] || options["uri"])) at.refuse("needs a url");

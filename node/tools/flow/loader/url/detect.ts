@@ -2,7 +2,7 @@
 
 import type { Input } from "../../../../loader/files/input.ts";
 
-/** Returns true if the first line that is neither blank nor a comment begins with a URL, which no plan does. */
+/** Returns true if the first line that is not blank or a comment begins with a URL. A plan never begins that way. */
 export function isUrlList(input: Input): boolean {
   // Strip zero bytes and the byte order mark, so that ASCII text in UTF-16 reads the same as in UTF-8.
   const head = input.head().toString("latin1").replaceAll("\0", "");

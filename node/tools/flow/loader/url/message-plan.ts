@@ -1,5 +1,5 @@
-// Builds the plan of a command that was given the URL of a socket or a broker: N connections that each send R messages a
-// second.
+// Builds a plan from a socket or broker URL on the command line. The plan opens N connections, and each connection
+// sends R messages a second.
 
 import { usageError } from "../../../../common/errors.ts";
 import type { SourceValues } from "../../../../loader/options/source-options.ts";
@@ -10,7 +10,7 @@ import { formatDuration } from "../../../../plan/syntax/units.ts";
 import { DEFAULT_DURATION_MS, loadOf, planNameOf } from "./url-plan.ts";
 
 const DEFAULT_PAYLOAD_BYTES = 128;
-/** Subscribers begin this long before the publishers and end this long after them, so that they can get every message. */
+/** Subscribers start this long before the publishers and stop this long after them, so that no message is missed. */
 const SUBSCRIBER_MARGIN_MS = 2000;
 
 export function planOfMessageUrl(url: URL, values: SourceValues): Written {
@@ -39,7 +39,7 @@ export function planOfMessageUrl(url: URL, values: SourceValues): Written {
   return { ...plan, scenarios };
 }
 
-/** With `--vus`, each connection sends as fast as it can. */
+/** Returns the scenario's executor settings. With `--vus`, each connection sends as fast as it can. */
 function loadOfConnections(values: SourceValues): Written {
   const { rate = null, vus = null, "rate-per-connection": each = null } = values;
   if (each !== null && (rate ?? vus) !== null)
@@ -74,7 +74,7 @@ function requestOf(url: URL, values: SourceValues): Omit<UrlRequest, "subscribes
   };
 }
 
-/** The error omits the text, because it may be a password. */
+/** Percent-decodes part of a URL. The error message does not quote `text`, which may be a password. */
 function decoded(text: string): string {
   try {
     return decodeURIComponent(text);

@@ -14,7 +14,7 @@ const MAX_ROWS_BYTES = 1_000_000;
 const FORMAT_HINT = "Write one http:// or https:// URL on each line. A line that begins with # is a comment.";
 const TABLE_HINT = "Write a plan that reads them from a CSV file, as docs/plans/data.md describes.";
 
-/** The errors omit the text of a line, because it may hold a password or a token. */
+/** Reads the URLs from the file. Error messages never quote a line, because it may hold a password or a token. */
 export function urlsOf(input: Input): URL[] {
   const file = input.name === "-" ? "stdin" : input.shownName;
   const bytes = (): Buffer => input.bytes(LIMITS.textBytes) ?? refuseSize(file);
@@ -41,11 +41,11 @@ export function urlsOf(input: Input): URL[] {
   return urls;
 }
 
-/** Returns the document of a plan whose iterations take the URLs in turn. */
+/** Returns a plan document in which each iteration requests the next URL of the list. */
 export function planOfUrls(urls: readonly URL[], values: SourceValues): Document {
   const plan = planOfUrl(new URL(urls[0]!.origin), values) as Document;
   const [step] = plan.scenarios["default"]!["flow"] as [Record<string, unknown>];
-  // The URL's key depends on the method, so find it by its placeholder value "/".
+  // The step's key for the URL is the method's name, so find that key by its placeholder value "/".
   step[Object.keys(step).find((key) => step[key] === "/")!] = "{{ url }}";
   return { ...plan, target: originsOf(urls), data: { urls: { fields: ["url"], rows: rowsOf(urls) } } };
 }

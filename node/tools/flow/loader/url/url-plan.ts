@@ -10,7 +10,7 @@ import { formatDuration } from "../../../../plan/syntax/units.ts";
 /** The defaults of `run URL` send enough requests for percentiles, but too few to harm a target. */
 const DEFAULT_RATE = 50;
 export const DEFAULT_DURATION_MS = 10_000;
-/** `--requests` alone uses this many connections, as hey and oha do. */
+/** The number of connections when only `--requests` is given. The load testers hey and oha have the same default. */
 const DEFAULT_CONNECTIONS = 50;
 /** A plan may not set `Connection: close`, so that header is turned into the setting `close: "close"`. */
 const CONNECTION_CLOSE = /^\s*connection\s*:\s*close\s*$/i;
@@ -19,7 +19,7 @@ type Written = Record<string, unknown>;
 
 /** Returns the document of a plan that sends one request again and again. */
 export function planOfUrl(url: URL, values: SourceValues): Written {
-  // Plans reject credentials too. The error omits the URL, because the output may end up in a log.
+  // A plan would reject credentials too. The error does not quote the URL, because the output may end up in a log.
   if (url.username !== "" || url.password !== "")
     throw usageError("the URL must not contain credentials", "Send them in a header: -H 'Authorization: Basic …'.");
   const closes =
@@ -93,7 +93,7 @@ function headersOf(lines: readonly string[]): Record<string, string> {
   for (const [i, line] of lines.entries()) {
     if (CONNECTION_CLOSE.test(line)) continue;
     const [, name, value = ""] = /^\s*([^:\s]+)\s*:\s*(.*?)\s*$/s.exec(line) ?? [];
-    // The error omits the text, because it may be a token.
+    // The error does not quote the header, because it may contain a token.
     if (name === undefined)
       throw usageError(`--header number ${i + 1} is not NAME: VALUE`, "Write -H 'Accept: text/html'.");
     const key = name.toLowerCase();

@@ -33,7 +33,7 @@ export interface Receiver {
 
 type CheckTest = (response: ParsedResponse, variables: Variables) => boolean;
 
-/** `failure` is the reason given when this check fails the iteration. Null if the check never ends it. */
+/** If this check fails, the iteration fails with the reason `failure`. If `failure` is null, it continues. */
 interface CompiledCheck {
   readonly passes: CheckTest;
   readonly failure: string | null;
@@ -182,7 +182,7 @@ function actualOf(check: Check, response: ParsedResponse): string {
   }
   if (check.kind === "maxDuration") return `${(exchange.endMs - exchange.startMs).toFixed(1)} ms`;
   const source = sourceOf(check);
-  // A condition has no single actual value to show, and its variables are not available here.
+  // A condition check has no single actual value to show, and the variables that it reads are not available here.
   if (source === null) return "";
   const value = compileSource(source).find(response);
   if (source.kind !== "json") return value === undefined ? NO_VALUE : value === "" ? EMPTY : String(value);

@@ -9,7 +9,7 @@ import type { Scope, Variables } from "../values/variables.ts";
 export type Test = (value: unknown, variables: Variables) => boolean;
 
 export interface Subject {
-  /** True for JSON, where a value equals a literal only if the types match. Otherwise "1" also equals 1. */
+  /** True for a JSON value, which equals a literal only if the types match. For other values, "1" also equals 1. */
   readonly isTyped: boolean;
   /** True if the value is a list of all matches. A test such as `gt` must then hold for each, and fails on an empty list. */
   readonly isMany: boolean;
@@ -17,7 +17,7 @@ export interface Subject {
 
 type Relation = (value: unknown, operand: unknown) => boolean;
 
-/** Compares an integer too large for a double by its digits. A plan must write such an integer as a string. */
+/** Strict equality, except that an integer too large for a double is compared with `expected` as a digit string. */
 export function isSameJson(value: unknown, expected: unknown): boolean {
   return (JSON.isRawJSON(value) ? value.rawJSON : value) === expected;
 }
@@ -99,7 +99,7 @@ function typeOf(value: unknown): string {
   return value === null ? "null" : Array.isArray(value) ? "array" : JSON.isRawJSON(value) ? "number" : typeof value;
 }
 
-/** A regex group that repeats too often overflows V8's stack. Treat that as no match. */
+/** Tests `pattern`. A regex group that repeats very often overflows V8's stack, which is treated as no match. */
 function isFound(pattern: RegExp, text: string): boolean {
   try {
     return pattern.test(text);

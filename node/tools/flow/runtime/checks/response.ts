@@ -1,4 +1,4 @@
-// Finds the parts of a response that checks and captures name.
+// Extracts the parts of a response that checks and captures refer to, such as a header or a JSON field.
 
 import { createRequire } from "node:module";
 import type { JSONValue } from "json-p3";
@@ -65,7 +65,7 @@ export class ParsedResponse {
       charsetOfBody(this.body, this.exchange.header("content-type")) === null ? this.body : Buffer.from(this.text));
   }
 
-  /** Returns the cookie that the response sets, or else the one that a redirect or earlier step left in the jar. */
+  /** Returns the value of a cookie that this response sets. If it sets none, the value in the cookie jar is used. */
   cookie(name: string): string | undefined {
     const value = valueSetBy(this.exchange.values?.("set-cookie") ?? [], name);
     if (value !== undefined) return value ?? undefined;
@@ -92,7 +92,7 @@ export class ParsedResponse {
 }
 
 export interface Finder {
-  /** True if the value is the list of all matches, of which there may be none. */
+  /** True if `find` returns a list of all matches instead of a single value. The list may be empty. */
   readonly findsMany: boolean;
   /** Returns undefined if the response has no such part. */
   find(response: ParsedResponse): unknown;
@@ -141,7 +141,7 @@ export function compileSource(source: Source, wantsAll = false): Finder {
   }
 }
 
-/** Arrays and strings have a `length`, as in JavaScript. */
+/** Returns the value at `path` in parsed JSON. Arrays and strings have a `length`, as in JavaScript. */
 function valueAt(json: unknown, path: Path): unknown {
   let value = json;
   for (const segment of path) {

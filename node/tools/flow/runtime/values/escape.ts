@@ -14,7 +14,7 @@ export type EscapeContext = (before: string) => Escape | null;
 /** Stands for an earlier variable in the `before` text of an `EscapeContext`. No template may contain this literally. */
 export const SLOT = "{{}}";
 
-/** Matches the reserved characters that encodeURIComponent leaves unescaped, and the slash that it escapes. */
+/** Matches what `escapePath` must correct after encodeURIComponent: an escaped slash, and unescaped `!'()*`. */
 const RESERVED_OR_SLASH = /%2F|[!'()*]/g;
 const PLAIN_PATH_VALUE = /^[A-Za-z0-9\-._~/]*$/;
 const PLAIN_JSON_VALUE = /^[ !#-[\]-~]*$/;
@@ -54,7 +54,7 @@ export const inUrl: EscapeContext = (before) => {
   return before.includes("?") ? escapeComponent : escapePath;
 };
 
-/** Chooses how to escape the variables of a body. The result has state, so use it for one compilation only. */
+/** Chooses how to escape the variables of a body. The returned function has state, so use it for one template only. */
 export function inBody(format: BodyFormat, template: string): EscapeContext {
   if (format !== "json") return () => (format === "form" ? escapeComponent : null);
   // The body is scanned once, because scanning the text before each variable would take quadratic time.
@@ -80,7 +80,7 @@ export const verbatim: EscapeContext = () => null;
 
 export const inQuery: EscapeContext = () => escapeComponent;
 
-/** Percent-encodes only what would end the value of a cookie or could not stand in a header. */
+/** Percent-encodes only `;`, which would end a cookie's value, and characters outside printable ASCII. */
 export function escapeCookie(value: string): string {
   return value.replace(/[^\x20-\x3a\x3c-\x7e]+/g, escapeComponent);
 }

@@ -6,7 +6,7 @@ import { GENERATORS, IMPLEMENTATIONS, finite } from "./functions.ts";
 import { areEqual, compare, contains, isTruthy, memberOf, numberOf } from "./values.ts";
 import type { Reader, Scope } from "./variables.ts";
 
-/** A longer string result counts as no value. Otherwise a chain of filters could double its size at each step. */
+/** A string result above this length is treated as missing. Otherwise chained filters could keep doubling its size. */
 const MAX_RESULT_CHARS = 16_777_216;
 
 const OPERATORS: Readonly<Record<Operator, (a: Reader, b: Reader) => Reader>> = {
@@ -62,7 +62,7 @@ function compileCall(implementation: (...args: unknown[]) => unknown, args: read
         args.length === 1 ? implementation(only!(variables)) : implementation(...args.map((read) => read(variables)));
       return typeof result === "string" && result.length > MAX_RESULT_CHARS ? undefined : result;
     } catch (error) {
-      // V8 throws this for a string that is too long and for JSON that is nested too deeply.
+      // V8 throws a RangeError for a string that is too long and for JSON that is nested too deeply.
       if (error instanceof RangeError) return undefined;
       throw error;
     }

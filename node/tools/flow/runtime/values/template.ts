@@ -15,7 +15,7 @@ import { NO_VARIABLES, type Reader, type Scope, type Variables } from "./variabl
 
 const require = createRequire(import.meta.url);
 
-/** Only a plan that has more than plain variables loads the code for expressions. */
+/** The code for expressions is loaded lazily, because most templates contain only plain variables. */
 const expressions = (): typeof import("./expression.ts") => require("./expression.ts");
 
 export interface Template {
@@ -66,7 +66,7 @@ function render(parts: readonly (string | Rendering)[], variables: Variables): s
   return text;
 }
 
-/** Returns a string if the value is constant, like an environment variable or a secret. Otherwise a function. */
+/** Returns a string if the value is constant, such as a secret. Otherwise returns a function that renders it. */
 function compilePlaceholder(part: Placeholder, scope: Scope, escape: ReturnType<EscapeContext>): string | Rendering {
   const read = readerOf(part, scope);
   const filter = lastFilterOf(part);
@@ -106,7 +106,7 @@ export function compileValue(value: unknown, scope: Scope): Reader {
   const lone = lonePlaceholder(value);
   if (lone !== null && lastFilterOf(lone) !== "json") return readerOf(lone, scope);
   const template = compileTemplate(value, scope, verbatim);
-  // A lone placeholder with `| json` keeps its type here, as it does in a JSON body.
+  // A string that is only `{{ x | json }}` gives the value of `x` with its type, as it does in a JSON body.
   return lone === null
     ? (variables) => template.render(variables) ?? undefined
     : (variables) => parseJson(template.render(variables) ?? "");

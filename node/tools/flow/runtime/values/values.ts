@@ -69,7 +69,7 @@ export function textOf(value: unknown): string | null {
   }
 }
 
-/** Converts numeric text too, because table cells, headers and environment variables are always text. */
+/** Converts to a number, or NaN. Numeric strings count, as table cells, headers and environment variables are text. */
 export function numberOf(value: unknown): number {
   if (typeof value === "number") return value;
   if (JSON.isRawJSON(value)) return Number(value.rawJSON);
@@ -105,7 +105,7 @@ export function lengthOf(value: unknown): number | undefined {
   return isObject(value) ? Object.keys(value).length : undefined;
 }
 
-/** Only a value's own members are found. Lists and text have a `length`, and a negative index counts from the end. */
+/** Returns an own property of `value`. Arrays and strings have a `length`. A negative index counts from the end. */
 export function memberOf(value: unknown, key: unknown): unknown {
   if (key === "length" && (typeof value === "string" || Array.isArray(value))) return value.length;
   if (Array.isArray(value)) return Number.isInteger(numberOf(key)) ? value.at(numberOf(key)) : undefined;
@@ -113,7 +113,7 @@ export function memberOf(value: unknown, key: unknown): unknown {
   return name !== null && isObject(value) && Object.hasOwn(value, name) ? value[name] : undefined;
 }
 
-/** Returns true if a list has the element, an object has the member, or a text has the part. */
+/** Returns true if `part` is an element of the array, a key of the object, or a substring of the string `whole`. */
 export function contains(whole: unknown, part: unknown, equals = areEqual): boolean {
   if (Array.isArray(whole)) return whole.some((element) => equals(element, part));
   const text = textOf(part);

@@ -80,7 +80,7 @@ export class Scope {
     return this.#named;
   }
 
-  /** Reserves an index in `Variables.slots` for a step's state, such as a loop counter. Each iteration starts it at null. */
+  /** Reserves an index in `Variables.slots` for a step's state, such as a loop counter. It is reset every iteration. */
   newSlot(): number {
     return this.#slotCount++;
   }

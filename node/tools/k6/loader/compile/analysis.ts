@@ -1,6 +1,7 @@
 // Finds the calls that may block, such as `http.get()`, and the functions that contain them. Blocking functions are
-// tracked through variables and well-known callbacks. If a blocking function escapes tracking, such as into an object,
-// every unknown call is assumed to block. That is cheap, because the compiled code waits only if a call did block.
+// tracked through variables and well-known callbacks. If one cannot be tracked, for example because it is stored in an
+// object, every unknown call is assumed to block. That is cheap, because the compiled code waits only if a call did
+// block.
 
 import type { AnyNode } from "acorn";
 import { BUILT_IN_MODULES } from "../../runtime/modules.ts";
@@ -33,7 +34,7 @@ type Call = Of<"CallExpression" | "NewExpression">;
 /** Throws an error that rejects the script and points to the syntax node. */
 export type Refuse = (node: AnyNode, message: string, hint: string) => never;
 
-/** Names an export of a built-in module. The name is undefined for the module itself. */
+/** Identifies an export of a built-in module. If `name` is undefined, it identifies the whole module. */
 interface BuiltIn {
   readonly module: string;
   readonly name: string | undefined;

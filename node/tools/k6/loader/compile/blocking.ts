@@ -18,7 +18,7 @@ export const BLOCKING_METHODS: ReadonlySet<string> = new Set([
   "submitForm",
 ]);
 
-/** Exports that block if their callback blocks. The second argument is the callback, or an object of callbacks. */
+/** These exports block if their callback does. Their second argument is the callback, or an object of callbacks. */
 export const CALLING_EXPORTS: Readonly<Record<string, readonly string[]>> = {
   k6: ["check", "group"],
   "k6/data": ["SharedArray"],
@@ -28,7 +28,7 @@ const FIRST =
   `each every filter find findIndex findLast findLastIndex flatMap forEach is map not reduce reduceRight some
   sort toSorted`.split(/\s+/);
 
-/** Methods of JavaScript and `k6/html` that block if their callback blocks, with the callback's argument index. */
+/** JavaScript and `k6/html` methods that block if their callback does, each mapped to the callback's position. */
 export const CALLING_METHODS: ReadonlyMap<string, number> = new Map([
   ...FIRST.map((name) => [name, 0] as const),
   ...["from", "groupBy", "replace", "replaceAll"].map((name) => [name, 1] as const),

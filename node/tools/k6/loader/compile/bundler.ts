@@ -19,7 +19,7 @@ const COMMON = {
   mainFields: ["browser", "module", "main"] as string[],
   legalComments: "none",
   logLevel: "silent",
-  // k6 does not read tsconfig.json either.
+  // Ignore tsconfig.json, as k6 does.
   tsconfigRaw: {},
 } satisfies BuildOptions;
 
@@ -32,7 +32,7 @@ const LOWERED = {
   decorators: false,
 };
 
-/** esbuild's test for `__esModule`. We replace it, as k6 uses a CommonJS `exports.default` even without that flag. */
+/** esbuild emits this test. It is replaced, because k6 uses a CommonJS `exports.default` even without `__esModule`. */
 const DEFAULT_EXPORT_TEST = "isNodeMode || !mod || !mod.__esModule ?";
 
 /** With these features off, esbuild moves class fields into the constructor, where blocking calls can be compiled. */
@@ -50,7 +50,7 @@ export async function bundle(entry: string, sources: Sources, lowersFields = fal
   try {
     return await bundleWith(imports, entry, lowersFields);
   } catch (error) {
-    // For `require("./" + name)`, esbuild bundles every matching file, even non-modules. Retry without that.
+    // For `require("./" + name)`, esbuild bundles every matching file, even non-modules. Retry with such calls hidden.
     if (!imports.hasPatterns) throw error;
     return bundleWith(new Imports(entry, sources, true), entry, lowersFields);
   }
@@ -68,7 +68,7 @@ async function bundleWith(imports: Imports, entry: string, lowersFields: boolean
     inject: imports.injected,
     treeShaking: false,
     ignoreAnnotations: true,
-    // A Kubernetes ConfigMap's files are symlinks into a hidden folder, whose name must not appear in paths.
+    // Keep symlinks. A Kubernetes ConfigMap links its files to a hidden folder, whose name must not appear in paths.
     preserveSymlinks: true,
     sourcemap: "external",
     sourcesContent: false,

@@ -14,9 +14,9 @@ import type { Syntax } from "./syntax.ts";
 import { analyse, transform, type Transformed } from "./transform.ts";
 
 export interface CompileOptions {
-  /** Replaces the download of modules that are imported by URL. */
+  /** If set, this function is called instead of downloading a module that is imported by URL. */
   readonly fetchUrl?: FetchUrl | undefined;
-  /** The content of the entry script, whose file then need not exist. */
+  /** The content of the entry script. If it is set, the script's file does not need to exist. */
   readonly text?: Uint8Array | undefined;
   /** Imports by an absolute path or a `file:` URL are looked up below this folder, as in an unpacked archive. */
   readonly root?: string | undefined;

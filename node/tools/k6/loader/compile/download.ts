@@ -5,10 +5,10 @@ import { proxiedSchemeOf } from "../../../../engine/base/proxy-choice.ts";
 import { trustSystem } from "../../../../engine/base/system-trust.ts";
 import { proxiesIn } from "../../plan/proxy-rules.ts";
 
-/** A higher limit would let a wrong URL use more memory and time before it is refused. */
+/** The size limit for a downloaded module. It bounds the memory and time that a wrong URL can use. */
 export const MAX_MODULE_BYTES = 16 * 1024 * 1024;
 
-/** A longer timeout would let an unresponsive server hold up the command for longer. */
+/** The timeout for a download, so that an unresponsive server cannot hold up the command for long. */
 const TIMEOUT_MS = 30_000;
 
 export interface Download {
@@ -41,7 +41,7 @@ export async function download(url: string, timeoutMs = TIMEOUT_MS): Promise<Dow
   }
 }
 
-/** As in k6, the proxy variables apply to a download too. */
+/** Fetches `url`, through a proxy if the proxy environment variables say so, as k6 does. */
 async function fetchAsK6(url: string, signal: AbortSignal): Promise<Response> {
   const variables = proxiesIn(process.env);
   const scheme = proxiedSchemeOf(variables, new URL(url));

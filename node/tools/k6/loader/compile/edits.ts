@@ -50,7 +50,7 @@ export class Edits {
     this.#noteInsertion(position, text);
   }
 
-  /** An outer range must be wrapped before the ranges within it. */
+  /** Inserts text before and after a range. If ranges are nested, the outer range must be wrapped first. */
   wrap({ start, end }: { start: number; end: number }, before: string, after: string): void {
     this.insert(start, before);
     this.#changed.prependLeft(end, after);
@@ -63,7 +63,7 @@ export class Edits {
     else this.#changed.update(start, end, text + lineBreaks);
   }
 
-  /** Returns the edited code, with the one-line `head` before it. Set `keepsNames` if another pass follows. */
+  /** Returns the edited code, prefixed by `head` (no line breaks). Set `keepsNames` if it will be edited again. */
   apply(head: string, keepsNames = false): { code: string; map: string } {
     const changed = this.#changed.prepend(head);
     for (const [line, segments] of decodedMappings(this.#map).entries())

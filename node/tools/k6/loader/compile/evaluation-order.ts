@@ -6,7 +6,7 @@ import type { Metafile } from "esbuild";
 /** Matches the start of a module that esbuild wrapped in a function. Captures the function's name and the file name. */
 const WRAPPER = /^var ([\w$]+) = (?:\/\* @__PURE__ \*\/ )?__(?:commonJS|esm)\d*\(\{\n\s*("(?:[^"\\]|\\.)*")\(/gm;
 
-/** Calls each wrapped module at the right point. The calls go on blank lines, so that the source map stays valid. */
+/** Inserts a call of each wrapped module, in import order. The calls go on blank lines to keep the source map valid. */
 export function inOrderOfImports(code: string, { inputs }: Metafile, entry: string): string {
   const wrappers = new Map([...code.matchAll(WRAPPER)].map(([, name, file]) => [JSON.parse(file!) as string, name!]));
   if (wrappers.size === 0 || wrappers.has(entry)) return code;

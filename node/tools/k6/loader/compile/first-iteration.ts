@@ -32,7 +32,7 @@ function firstNumberOf(node: AnyNode): string | undefined {
   if (isGlobal(value, "__ITER")) return FIRST_ITER;
   if (value.type !== "MemberExpression") return undefined;
   if (nameOf(value) === "iterationInScenario") return FIRST_IN_SCENARIO;
-  // Accept only `vu.iterationInInstance`, not the scenario's. esbuild may have renamed `vu` to `vu2` and so on.
+  // Accept `vu.iterationInInstance` but not `scenario.iterationInInstance`. esbuild may have renamed `vu` to `vu2`.
   const owner = value.object.type === "Identifier" ? value.object.name : nameOf(value.object);
   return nameOf(value) === "iterationInInstance" && /^vu\d*$/.test(owner ?? "") ? FIRST_ITER : undefined;
 }

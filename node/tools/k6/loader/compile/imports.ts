@@ -37,7 +37,7 @@ function problem(code: "PLAN_INVALID" | "SCRIPT_FAILED", text: string, hint: str
 export class Imports implements Plugin {
   readonly name = "k6";
   readonly modules = new Set<string>();
-  /** Maps the specifiers that our built-in versions of jslib.k6.io libraries import to files. VUs share these modules. */
+  /** Maps each import in our built-in jslib.k6.io libraries to its file. All VUs share one copy of these modules. */
   readonly libraries = new Map<string, string>();
   /** The contents of modules that do not exist on disk, keyed by a made-up path. */
   readonly texts = new Map<string, Uint8Array>();
@@ -80,7 +80,7 @@ export class Imports implements Plugin {
     if (args.pluginData === this) return undefined;
     // Returning the path makes esbuild ignore `type` in package.json, so the syntax decides the format, as in k6.
     if (kind === "entry-point") return { path };
-    // `import()` is refused later, when its line number is known.
+    // Skip `import()` here. A later pass refuses it, once its line number is known.
     if (kind === "dynamic-import") return { external: true };
     if (/^k6(\/|$)/.test(path)) return this.#builtIn(path);
     if (namespace === "jslib") {
@@ -97,7 +97,7 @@ export class Imports implements Plugin {
     }
     if (namespace === "file" && !path.startsWith("node:")) {
       const found = await build.resolve(path, { kind, resolveDir, pluginData: this });
-      // Leave it to esbuild if a package's `browser` field replaces the module with an empty one.
+      // If a package's `browser` field replaces the module with an empty one, let esbuild resolve the import.
       if (found.errors.length === 0) return found.namespace === "file" ? { path: found.path } : undefined;
       if (path.startsWith(".") || isAbsolute(path)) return undefined;
     }
@@ -160,7 +160,7 @@ function loaderOf(path: string): "js" | "ts" | "json" {
 
 async function loadFile(path: string, given: Uint8Array | undefined): Promise<OnLoadResult> {
   try {
-    // Accept invalid UTF-8 in comment lines, as k6 does. That is where it usually occurs.
+    // Accept invalid UTF-8 in comment lines, as k6 does. Comments are where invalid bytes usually occur.
     const contents = decodeText(given ?? (await readFile(path)), (text) => !/^(?!\s*(\/[/*]|\*)).*\ufffd/m.test(text));
     // As in k6, a script from standard input may be TypeScript.
     return { contents, loader: given !== undefined && extname(path) === "" ? "ts" : loaderOf(path) };

@@ -12,7 +12,7 @@ const FILES: Readonly<Record<string, URL>> = {
   url: new URL("../jslib/url.js", import.meta.url),
 };
 
-/** Returns the library at a URL as "name@version", if it is in the table. */
+/** Returns "name@version" if `url` is a jslib.k6.io library that has a built-in replacement in `FILES`. */
 export function jslibAt(url: string): string | undefined {
   const [, name, version] = /^https:\/\/jslib\.k6\.io\/([\w-]+)\/([\w.-]+)\/index(?:\.min)?\.js$/.exec(url) ?? [];
   return name !== undefined && Object.hasOwn(FILES, name) ? `${name}@${version}` : undefined;

@@ -40,9 +40,9 @@ export class LinkingRewriter {
   readonly #replacedNames = new Set<string>();
   readonly #declarations = new Set<string>();
   readonly #modules: ModuleRewriter;
-  /** The constructor nodes in assignments such as `Date.now = …`. Each is rewritten to the VU's copy of the constructor. */
+  /** The `Date` nodes in assignments such as `Date.now = …`. Each is rewritten to the VU's own copy of the constructor. */
   readonly #ownConstructors = new Set<AnyNode>();
-  /** For assignments such as `Array.prototype.map = f`, maps the node `f` to the code of a check that runs first. */
+  /** For an assignment such as `Array.prototype.map = f`, maps the node `f` to a run-time check to insert before it. */
   readonly #guards = new Map<AnyNode, string>();
   readonly #listed = new Set<AnyNode>();
   readonly #usesOpen: boolean;
@@ -122,7 +122,7 @@ export class LinkingRewriter {
     if (isClass(node) || node.type === "FunctionDeclaration") this.#restoreName(node);
     if (this.#guards.has(node)) edits.wrap(node, `(${$}.${this.#guards.get(node)}, `, ")");
     if (this.#listed.has(node)) {
-      // Every agent now has `listed`. The fallback stays because changing this text would change plans' hashes.
+      // The `??` fallback is no longer needed by any agent. It stays, as changing this code would change plans' hashes.
       this.#declarations.add(`const ${$}listed = ${$}.listed ?? ((value) => value);`);
       edits.wrap(node, `${$}listed((`, "))");
     }
@@ -202,7 +202,7 @@ export class LinkingRewriter {
     if (this.#usesOpen) this.#trackFolder(statement);
   }
 
-  /** Keeps `Support.folder` at the folder of the module that a top-level statement comes from. */
+  /** Inserts code that sets `Support.folder` to the folder of the module that a top-level statement comes from. */
   #trackFolder(statement: AnyNode): void {
     const folderOf = (file: string | undefined): string => (file && isLocal(file) ? posix.dirname(file) : ".");
     const value = statement.type === "VariableDeclaration" ? statement.declarations[0]?.init : undefined;
@@ -222,7 +222,7 @@ export class LinkingRewriter {
   /** Restores the `name` of a class or function that esbuild renamed, because scripts use it in tags and groups. */
   #restoreName(node: Of<"ClassDeclaration" | "ClassExpression" | "FunctionDeclaration">): void {
     const variable = node.parent.type === "VariableDeclarator" ? node.parent.id : undefined;
-    // A class that refers to itself becomes `var Page = class _Page {}`.
+    // esbuild turns a class `Page` that refers to itself into `var Page = class _Page {}`.
     const hasInnerName = variable !== undefined && node.id?.name.startsWith("_") === true;
     const id = hasInnerName ? variable : (node.id ?? variable);
     if (id?.type !== "Identifier" || !(hasInnerName || /\d$/.test(id.name))) return;

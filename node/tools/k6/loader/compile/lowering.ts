@@ -52,7 +52,7 @@ function takesIterable(callee: AnyNode): boolean {
   return /^(Array\.from|Object\.fromEntries|Promise\.(all|allSettled|any|race))$/.test(`${name}.${nameOf(callee)}`);
 }
 
-/** The loop stays a `for of`, so that its label, `continue` and the closing of the iterator keep their meaning. */
+/** Rewrites a `for of` loop. It remains a `for of`, so labels, `continue` and closing the iterator still work. */
 function lowerLoop(edits: Edits, { left, right, body }: Of<"ForOfStatement">, $: string): void {
   const target = edits.code.slice(left.start, left.end).replaceAll("\n", " ");
   const [item, isCursor] = [`${$}item`, `${$}item instanceof ${$}Cursor`];

@@ -64,7 +64,7 @@ export class ModuleRewriter {
     return `((load) => (name) => ${this.#patchable()}(load(name)))(${plain})`;
   }
 
-  /** Returns the code to replace a variable read, if any. `folder` is the containing file's folder, if it is local. */
+  /** Returns replacement code for a variable read, or undefined. `folder` is that of the local file that reads it. */
   valueOf(node: Of<"Identifier">, folder: string | undefined): string | undefined {
     const { name, parent, binding } = node;
     const declaration = binding?.declarations[0];
@@ -77,7 +77,8 @@ export class ModuleRewriter {
       const isBrowser = absenceOf(String(specifier.value)) === "browser";
       return isBrowser ? `(() => ${this.#standIn(String(specifier.value))})` : undefined;
     }
-    // `?.` lets older agents without `requireIn` load the bundle. Libraries often have such calls in dead code.
+    // Use `?.`, so that older agents without `requireIn` can run the bundle. Libraries often have such calls in dead
+    // code.
     return folder && `(${this.#options.prefix}.requireIn?.(${quote(folder)}, ${name}) ?? ${name})`;
   }
 

@@ -37,7 +37,10 @@ export class Reach {
     }
   }
 
-  /** Returns the statements reachable from the exports that `isRun` accepts. `alongside` adds extra statements. */
+  /**
+   * Returns the statements reachable from the exports that `isRun` accepts. For each reached statement, `alongside`
+   * returns further statements to count as reached.
+   */
   from(
     isRun: (name: string) => boolean,
     alongside: (statement: AnyNode) => readonly AnyNode[] = () => [],

@@ -10,7 +10,7 @@ export function vusMayMakeCode(syntax: Syntax, fileOf: (statement: AnyNode) => s
   // Ignore uses inside `catch`. Babel's runtime has one there as a fallback for engines without `globalThis`.
   const uses = nodes.filter((node) => makesCode(node) && !isInCatch(node));
   if (uses.length === 0) return false;
-  // If any statement of an imported file is reachable, assume all are, as references through objects are not tracked.
+  // If one statement of an imported file is reachable, assume that all are. References through objects are not tracked.
   const files = Map.groupBy(program.body as AnyNode[], fileOf);
   files.delete(fileOf(program.body.findLast((statement) => !statement.type.startsWith("Export"))!));
   const reached = new Reach(syntax).from(
@@ -41,7 +41,8 @@ export function extensionFinder(
   );
   if (imports.length === 0) return () => undefined;
   const reach = new Reach(syntax);
-  // A declaration matters only if something refers to it, but any other statement runs for its effect.
+  // A declaration counts only if something refers to it. All other top-level statements always run, so they always
+  // count.
   const effects = body.filter(({ type }) => !type.endsWith("Declaration"));
   return (names) => {
     const reached = reach.from(

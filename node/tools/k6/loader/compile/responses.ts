@@ -1,5 +1,6 @@
 // Guesses which values are HTTP responses, so that only code that copies a response or lists its properties is
-// rewritten. Other scripts must compile as in earlier releases, or an upgraded agent would not recognise its script.
+// rewritten. Other scripts must compile to the same code as in earlier releases. Otherwise an upgraded agent would not
+// recognise the script that it had published.
 
 import type { AnyNode } from "acorn";
 import { builtInOf } from "./analysis.ts";
@@ -18,7 +19,7 @@ function isResponse(node: AnyNode | null | undefined): boolean {
   return node?.type === "CallExpression" && builtInOf(node.callee)?.module === "k6/http";
 }
 
-/** Returns a call's arguments that are responses, if the function's name suggests it copies or lists properties. */
+/** Returns the responses among a call's arguments, if the callee's name suggests that it copies or lists properties. */
 export function responsesListedBy({ callee, arguments: all }: Of<"CallExpression">): AnyNode[] {
   const named = callee.type === "CallExpression" ? callee.callee : callee;
   const name = named.type === "Identifier" ? named.name : nameOf(named);

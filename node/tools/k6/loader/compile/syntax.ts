@@ -8,7 +8,7 @@ declare module "acorn" {
     parent: AnyNode;
   }
   interface Identifier {
-    /** The variable that this name refers to. Null for a global, and absent for a non-variable such as a key or label. */
+    /** The variable that this name refers to. It is null for a global, and undefined for a property key or a label. */
     binding?: Binding | null;
   }
 }
@@ -49,7 +49,7 @@ export function isGlobal(node: AnyNode, name?: string): boolean {
   return node.type === "Identifier" && node.binding === null && (name === undefined || node.name === name);
 }
 
-/** Returns the name of the property that a node reads or defines, if the source spells it out. */
+/** Returns the name of the property that a node reads or defines, or undefined if the name is computed. */
 export function nameOf(node: AnyNode): string | undefined {
   const key = node.type === "MemberExpression" ? node.property : "key" in node ? node.key : undefined;
   if (key?.type === "Literal") return String(key.value);
@@ -117,7 +117,7 @@ export function isDirectEval(node: AnyNode): boolean {
 
 const LISTING_FUNCTIONS = /^(assign|entries|getOwnPropertyNames|hasOwn|keys|values)$/;
 
-/** Returns the values whose own properties the node copies or lists. */
+/** Returns the expressions whose own properties `node` copies or lists, such as `x` in `{ ...x }`. */
 export function listedBy(node: AnyNode): AnyNode[] {
   const hasRest = (pattern: AnyNode): boolean =>
     pattern.type === "ObjectPattern" && pattern.properties.at(-1)?.type === "RestElement";

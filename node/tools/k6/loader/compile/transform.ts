@@ -19,7 +19,7 @@ export interface BundledModule {
   /** The file URL of the entry script's folder, with a slash at its end. */
   readonly root: string;
   readonly modules: readonly string[];
-  /** The code of each library that all VUs share, by its specifier. It is a function body that returns the exports. */
+  /** Maps the specifier of each library that VUs share to its code, a function body that returns the exports. */
   readonly libraries: ReadonlyMap<string, string>;
 }
 
@@ -52,7 +52,7 @@ function unusedPrefix(code: string, start: string): string {
   return prefix;
 }
 
-/** Applies the rewrites of lowering.ts and analyses the result again, because it may block in new places. */
+/** Applies the rewrites of lowering.ts, and repeats the analysis because they can add new blocking calls. */
 function lowered(first: Analysed): Analysed {
   let [current, hasHelpers] = [first, false];
   for (;;) {
@@ -104,7 +104,7 @@ export function transform(bundled: BundledModule, analysed: Analysed): Transform
   };
 }
 
-/** Finds each statement's file from esbuild's comments. The source map could point to a library's own sources. */
+/** Finds each statement's file from esbuild's comments, as the source map may name a library's original sources. */
 function filesOf({ program }: Syntax, code: string): Map<AnyNode, string> {
   const files = new Map<AnyNode, string>();
   let [file, end] = ["", 0];

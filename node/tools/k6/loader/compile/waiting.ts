@@ -75,7 +75,7 @@ export class WaitingRewriter {
     if (this.#analysis.calls.get(node) !== true) edits.wrap(node, `(${$}.now(`, "))");
     else if (node.type === "YieldExpression") this.#delegation(node.argument!);
     else if (node.type === "AssignmentExpression" || node.type === "UpdateExpression") {
-      // An assignment does not yield the setter's return value, so check `$r.promise` to see if the setter blocked.
+      // An assignment discards the setter's return value, so check `$r.promise` to see if the setter blocked.
       edits.wrap(node, "([", `, ${$}r.promise && ${this.#waiting(node)}][0])`);
     } else edits.wrap(node, `((${$}t = `, `) === ${$}r.token ? ${this.#waiting(node)} : ${$}t)`);
     if (node.type === "NewExpression" && isGlobal(node.callee, "Promise")) {
@@ -102,7 +102,7 @@ export class WaitingRewriter {
     return isSuper ? `${$}f.gotSuper(${result}, this)` : `${$}f.got(${result})`;
   }
 
-  /** Turns a generator function into an ordinary one that returns the generator, with methods that can block. */
+  /** Wraps a generator function in an ordinary function. The generator that it returns has a `next` that can block. */
   #generator(node: FunctionNode): void {
     const [$, edits] = [this.#$, this.#edits];
     const { parent, body } = node;

@@ -36,7 +36,7 @@ export const FEATURES: Readonly<Record<string, string>> = {
   "async-metric-context": "keep groups and tags across await and in callbacks, and let group() take an async function",
 };
 
-/** The options that define the load. If a source sets one, all four are discarded from sources of lower priority. */
+/** These options define the load. If one is set, all four are ignored in every source with a lower priority. */
 const LOAD = ["duration", "iterations", "stages", "scenarios"];
 
 const readerOf = ({ type }: Option) => (type === undefined ? anything : READERS[type]);
@@ -53,7 +53,7 @@ export function combineOptions(sources: OptionSources, warn: Warn): Entries {
   return options;
 }
 
-/** Returns all options that k6 knows, for a file that k6 may read. @throws OptionError */
+/** Returns all options, even those that loadswarm ignores, for output that k6 may read. @throws OptionError */
 export function allOptions(sources: OptionSources, warn: Warn): Entries {
   return merged(sources, warn, () => true);
 }
@@ -72,9 +72,9 @@ function merged({ exported, variables, flags, k6 }: OptionSources, warn: Warn, k
   else delete options.features;
   if (features.includes("merge-run-tags")) options.tags = Object.assign({}, ...layers.map(({ tags }) => tags));
   if (k6 === undefined) return options;
-  // When the log goes to a file, agents send more log lines. They need only a boolean, not the file's name.
+  // Agents send more log lines if the log goes to a file, so tell them that it does. They do not need the file's name.
   if ([flags["console-output"] ?? variables["K6_CONSOLE_OUTPUT"]].flat().at(-1)) options.consoleOutput = true;
-  // Since k6 2.1, --vus alone gives each VU an iteration.
+  // Since k6 2.1, --vus without a duration, iterations or stages runs one iteration per VU.
   const isAlone = layers.slice(2).some((layer) => "vus" in layer) && !LOAD.slice(0, 3).some((name) => name in options);
   return isAlone ? overridden(options, { iterations: options.vus }, warn) : options;
 }

@@ -12,7 +12,7 @@ export interface ScriptParts {
   readonly name: string;
   /** The JSON text of the compiled script. */
   readonly bundle: string;
-  /** The files that the init code has opened, by the path that it gave. */
+  /** Maps each path that the init code passed to `open()` to the file's contents. */
   readonly opened: ReadonlyMap<string, Uint8Array>;
   readonly env: Readonly<Record<string, string>>;
   /** The options after `combineOptions`. */
@@ -61,7 +61,10 @@ export function documentOf(parts: ScriptParts, warn: Warn): ScriptDocument {
   return { document: { name, script, files: Object.fromEntries(files), scenarios, tls, hosts, thresholds }, blobs };
 }
 
-/** True if a scenario ramps VUs. The plan then sets `rampsAsK6`, which is opt-in so that stored plans keep their load. */
+/**
+ * True if a scenario ramps VUs. The plan then sets `rampsAsK6`. That is not the default, because stored plans must keep
+ * the load that they had.
+ */
 function hasRamp(scenarios: Entries): boolean {
   return Object.values(scenarios).some((scenario) => (scenario as Entries).executor === "ramping-vus");
 }
@@ -81,7 +84,7 @@ function unlessEmpty(entries: Entries): Entries | undefined {
 /** Maps keys of the generated default scenario to the top-level options that they come from. */
 const SHORTCUTS: Readonly<Record<string, string>> = { maxDuration: "duration", startVUs: "vus" };
 
-/** Returns a diagnostic of the document as a sentence that begins with the option that it comes from. */
+/** Rewords an error or warning about the plan as a sentence that begins with the script option that caused it. */
 export function inTermsOfOptions({ path, message }: PlanDiagnostic, options: Readonly<Entries>): string {
   if (usesShortcuts(options) && path.startsWith("scenarios.default")) {
     const key = path.slice("scenarios.default.".length);

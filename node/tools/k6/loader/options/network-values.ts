@@ -52,7 +52,7 @@ export const tlsVersions: Reader = (value, path) =>
 
 const cipherSuite = matching(/^TLS_[A-Z\d_]+$/, "the name of a cipher suite, such as TLS_AES_128_GCM_SHA256");
 
-/** A list may name suites that OpenSSL has dropped, such as RC4, as long as a connection can use one of the others. */
+/** Reads a list of cipher suites. It may include suites that OpenSSL lacks, such as RC4, if another one is usable. */
 export const cipherSuites: Reader = (value, path) => {
   const names = listOf(cipherSuite)(value, path) as string[];
   const older = names.filter((name) => name.includes("_WITH_"));

@@ -15,7 +15,7 @@ interface Reservation {
   readonly vus: number;
 }
 
-/** `options.scenarios` must be set, also if it is only implied by `vus` or `duration`. See `derivedOptions`. */
+/** `options.scenarios` must be set. If the script has only `vus` or `duration`, call `derivedOptions` first. */
 export function requirementsOf(options: Readonly<Entries>): { totalDuration: string; maxVUs: number } {
   const scenarios = Object.values(options.scenarios as Record<string, Entries>).map((scenario) => {
     const startMs = msOf(scenario.startTime);
@@ -50,7 +50,7 @@ function reservationsOf(scenario: Entries): { endMs: number; reserved: Reservati
   return { endMs, reserved: [{ fromMs: 0, untilMs: endMs, vus }] };
 }
 
-/** Returns when `ramping-vus` needs each VU. A stopped VU is kept for `rampDownMs`, and reused if needed meanwhile. */
+/** Returns when `ramping-vus` needs each VU. A stopped VU stays reserved for `rampDownMs`, and may be reused then. */
 function rampOf(
   startVus: number,
   stages: readonly (readonly [ms: number, target: number])[],

@@ -51,7 +51,7 @@ function scaled(scenario: Entries, sequence: Sequence): Entries {
   }
   const unit = readDuration(timeUnit);
   if (!String(executor).endsWith("arrival-rate") || !unit.ok) return result;
-  // To keep rates whole, multiply them by our segment's length and `timeUnit` by the total length.
+  // Multiply rates by our segment's length and `timeUnit` by the total length, so that the rates stay integers.
   const divisor = sequence.lengths.reduce(greatestDivisor);
   const times = (rate: unknown): unknown =>
     typeof rate === "number" ? (rate * sequence.lengths[sequence.own]!) / divisor : rate;
@@ -66,7 +66,7 @@ function scaled(scenario: Entries, sequence: Sequence): Entries {
   };
 }
 
-/** Deals `count` items to the segments as k6 does: each goes to the longest segment that is not over its quota so far. */
+/** Divides `count` items among the segments as k6 does. Each goes to the longest segment not yet over its quota. */
 function sharesOf(count: number, { lengths }: Sequence): number[] {
   const places = sum(lengths);
   const order = lengths.map((_, i) => i).sort((a, b) => lengths[b]! - lengths[a]!);

@@ -21,7 +21,7 @@ export class Selection {
     this.#warn = warn;
   }
 
-  /** With --scenario or --once, drops `SHORTCUTS` from each source of options. Flags come last. @throws OptionError */
+  /** With --scenario or --once, drops `SHORTCUTS` from each layer. The last layer is the flags. @throws OptionError */
   withoutShortcuts(layers: readonly Entries[]): readonly Entries[] {
     if (this.#names === null && !this.#isOnce) return layers;
     const given = SHORTCUTS.find((name) => name in layers.at(-1)!)?.replace("stages", "stage");

@@ -1,4 +1,4 @@
-// Reads the values of k6's options, which are more lenient than a plan's: numbers may be text, and names have any case.
+// Reads the values of k6's options. Unlike in a plan, numbers may be strings, and names are case-insensitive.
 
 import { truthOf } from "../../../../common/truth.ts";
 import { type Path, pathText } from "../../../../plan/syntax/diagnostics.ts";

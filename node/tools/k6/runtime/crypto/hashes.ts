@@ -32,7 +32,7 @@ function encoded(digest: Buffer, encoding: string): string | ArrayBuffer {
   }
 }
 
-/** The hasher keeps its input, because k6 allows more input after a digest and Node's HMAC does not. */
+/** Buffers all input, because k6 allows `update` after `digest` and Node's HMAC does not. */
 function hasher(digest: Digest) {
   const parts: Buffer[] = [];
   return {

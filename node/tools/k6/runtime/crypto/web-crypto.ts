@@ -1,4 +1,4 @@
-// Gives scripts the global `crypto`. It is Node's WebCrypto, and also accepts what k6 accepts beyond the standard.
+// Implements the global `crypto` with Node's WebCrypto. It also accepts the non-standard input that k6 accepts.
 
 import crypto from "node:crypto";
 
@@ -15,7 +15,7 @@ const UNCHECKED_JWK_MEMBERS = ["alg", "ext", "key_ops", "use"];
 
 const isObject = (value: unknown): value is Record<string, unknown> => typeof value === "object" && value !== null;
 
-/** k6 reads only the key material of a JSON Web Key, and takes the curve from it. */
+/** Relaxes the arguments of `importKey`. Like k6, it ignores a JWK's metadata and takes the curve from the key. */
 function lenientImport([format, key, algorithm, ...rest]: unknown[]): unknown[] {
   if (format !== "jwk" || !isObject(key)) return [format, key, algorithm, ...rest];
   const material = Object.fromEntries(Object.entries(key).filter(([name]) => !UNCHECKED_JWK_MEMBERS.includes(name)));

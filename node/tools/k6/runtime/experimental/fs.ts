@@ -4,7 +4,7 @@ import { basename } from "node:path";
 
 const SeekMode = { Start: 0, Current: 1, End: 2 } as const;
 
-/** Returns the rest of the file from its current position. All VUs share these bytes, so scripts must not get them. */
+/** Returns the file's bytes from its current position on. All VUs share them, so never pass them to a script. */
 export let unreadBytes: (file: File) => Uint8Array;
 
 export class File {

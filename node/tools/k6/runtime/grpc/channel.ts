@@ -19,7 +19,7 @@ export class Channel {
   readonly vu: Vu;
   readonly destination: Destination;
   readonly params: ConnectParams;
-  /** The HTTP/2 client pools connections by scenario and VU. Using these two keys instead gives a channel its own pool. */
+  /** The HTTP/2 client pools connections by scenario and VU. A channel passes these two values to get its own pool. */
   readonly poolKey: string;
   readonly poolNumber = channels++;
   /** The calls in progress. Calls of an interrupted iteration stay in the list, with `isStale` true. */
@@ -42,12 +42,12 @@ export class Channel {
   }
 }
 
-/** One gRPC call. The VU's `Session` sends it by calling `carry`, and gets the HTTP/2 client's events through it. */
+/** One gRPC call. The VU's `Session` starts it with `carry`. The call forwards the HTTP/2 events to the session. */
 export abstract class ChannelCall implements Caller, Sink {
   readonly vu: number;
   readonly scenarioKey: string;
   protected readonly channel: Channel;
-  /** Receives the call's events. Null until the session sends the request, which it may delay, and after the call ends. */
+  /** Receives the call's events. It is null until the session sends the request, and again after the call ends. */
   protected sink: Sink | null = null;
   readonly #epoch: number;
 

@@ -17,7 +17,7 @@ class Opening extends ChannelCall {
     this.#reflection = reflection;
   }
 
-  /** Sends the call. The promise never resolves if the iteration ends before the call does. */
+  /** Sends the call. If the VU's iteration ends first, the returned promise never resolves. */
   run(path: string): Promise<Exchange> {
     const { destination, params } = this.channel;
     const step = destination.stepOf(path, params.reflectMetadata, params.timeoutMs);
@@ -44,7 +44,7 @@ class Opening extends ChannelCall {
   }
 }
 
-/** Resolves to an error message on failure. Otherwise resolves to the reflected methods, or null without `reflect`. */
+/** Resolves to an error message on failure. On success it resolves to the reflected methods, or to null if `reflect` is off. */
 export async function connect(channel: Channel): Promise<Definitions | string | null> {
   if (!channel.params.reflect) {
     const exchange = await new Opening(channel, null).run("/(connect)");

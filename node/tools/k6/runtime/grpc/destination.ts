@@ -15,7 +15,7 @@ import type { ConnectParams, TlsParams } from "./params.ts";
 
 /** Each gRPC client uses one connection for up to `streams` concurrent calls, or fewer if the target says so. */
 const HTTP: HttpOptions = { version: 2, streams: 1000, pool: "per-vu" };
-/** The cache of destinations is cleared at this size, which only generated addresses or certificates reach. */
+/** The cache of destinations is cleared at this size. Only scripts that generate addresses or certificates reach it. */
 const MAX_DESTINATIONS = 1000;
 
 /** Cached data for one gRPC method. The HTTP/2 client also uses this object as its cache key for encoded headers. */

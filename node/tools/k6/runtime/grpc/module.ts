@@ -34,7 +34,7 @@ function goNameOf(code: string): string {
 /** Holds what a script's client has loaded and what it is connected to. */
 class ClientState {
   readonly #vu: Vu;
-  /** The definitions that were loaded last come first. */
+  /** The loaded method definitions, newest first. */
   #definitions: readonly Definitions[] = [];
   #channel: Channel | null = null;
 
@@ -135,7 +135,7 @@ class ClientState {
 }
 
 const paths = new Map<unknown, string>();
-/** The `paths` cache is cleared at this size, which only generated method names reach. */
+/** The `paths` cache is cleared at this size. Only a script that generates method names can reach it. */
 const MAX_PATHS = 1000;
 
 /** Returns the method name with a leading slash. It is cached because V8 rehashes every new string in a lookup. */

@@ -38,7 +38,10 @@ function baseOf({ context, scenario }: Scope, set: TagSet): OperationBase {
   return { name: name.value, protocol: "grpc", driver: DRIVER, evaluation: EVALUATION, context, failures };
 }
 
-/** Records gRPC calls. As in plans, the `status` tag is the equivalent HTTP status; `grpc_status` has k6's value. */
+/**
+ * Records gRPC calls. As in plans, the `status` tag holds the equivalent HTTP status, and `grpc_status` the gRPC status
+ * code that k6 reports.
+ */
 export class CallOperation extends Operation {
   override readonly ifUnread = "fail";
   readonly #base: OperationBase;
@@ -58,7 +61,7 @@ export class CallOperation extends Operation {
   }
 }
 
-/** Records only the traffic of `connect` and of server reflection. A failure is thrown to the script, not counted. */
+/** Records only the bytes that `connect` and server reflection transfer. Failures throw and are not counted. */
 export class ConnectOperation extends Operation {
   override readonly isTraced = false;
   override readonly ifUnread = "fail";

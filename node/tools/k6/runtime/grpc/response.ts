@@ -81,7 +81,7 @@ export class Response {
   }
 }
 
-/** Splits the fields into headers and trailers. With `grpc-status` in the headers (Trailers-Only), all are trailers. */
+/** Splits metadata into headers and trailers. In a Trailers-Only response, everything counts as a trailer. */
 function metadataOf(http: Fields): [Metadata, Metadata] {
   const all = http.headers?.() ?? [];
   const trailersAt = http.header("grpc-status") === null ? all.length - (http.trailers?.().length ?? 0) : 0;

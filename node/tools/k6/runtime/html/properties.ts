@@ -7,7 +7,7 @@ import { attribute, descendants, documentOf, elementsAlong, matching, type Node 
 export type Property = (node: Node, page: Page) => unknown;
 export type Properties = Readonly<Record<string, Property>>;
 
-/** Defines a property for each word of `names`. `fooBar` reads the attribute `foobar`, and `foo:attr` reads `attr`. */
+/** Defines a property for each word of `names`. The word `fooBar` reads attribute `foobar`. `foo:bar` reads `bar`. */
 function reflecting(names: string, read: (value: string | undefined, page: Page) => unknown): Properties {
   return Object.fromEntries(
     names.split(" ").map((entry): [string, Property] => {
@@ -37,7 +37,7 @@ export function resolve(reference: string, { url }: Page): string {
   return URL.parse(reference, url)?.href ?? "";
 }
 
-/** This pattern extends the one in appendix B of RFC 3986. Unlike `URL`, it accepts a link without a base. */
+/** Splits a URL. It extends the pattern in appendix B of RFC 3986. Unlike `URL`, it accepts a relative link. */
 const URL_PARTS =
   /^(?:(?<scheme>[^:/?#]+):)?(?:\/\/(?:(?<user>[^:@/?#]*)(?::(?<password>[^@/?#]*))?@)?(?<host>(?<hostname>\[[^\]]*\]|[^:/?#]*)(?::(?<port>\d*))?))?(?<path>[^?#]*)(?<search>\?[^#]+)?\??(?<hash>#.+)?/s;
 
@@ -87,7 +87,10 @@ export const many =
 
 export const allBelow = (selector: string): Property => many((node) => below(node, selector));
 
-/** Defines a property: the element's index among the `peers` in its nearest `container`. Both are CSS selectors. */
+/**
+ * Defines a property that gives the element's index among the `peers` inside its nearest `container`. Both arguments
+ * are CSS selectors.
+ */
 export function position(container: string, peers: string, fallback = -1): Property {
   return (node) => {
     const parent = above(node, container);

@@ -74,7 +74,7 @@ export class Selection {
     return new Selection(nodes, this.#page, this);
   }
 
-  /** Replaces each node with related ones, drops duplicates, and keeps those that match the filter. */
+  /** Maps each node through `related`, drops duplicates, and keeps the resulting nodes that match `filter`. */
   #related(related: (node: Node) => Node | readonly Node[], filter?: unknown): Selection {
     const nodes = [...new Set(this.#nodes.flatMap(related))];
     return this.#with(filter === undefined ? nodes : nodes.filter(Selection.#test(filter)));

@@ -31,7 +31,7 @@ function formOf(node: Node): Node | undefined {
   return above(node, "form") ?? withAttribute(node, "*", "id", attribute(node, "form"))[0];
 }
 
-/** A button overrides an attribute of its form, such as `action`, with its own `formaction`. */
+/** Returns a form attribute such as `action`. The button's own `formaction` and the like take priority. */
 function formSetting(node: Node, name: string): string | undefined {
   return attribute(node, `form${name}`) ?? attribute(formOf(node), name);
 }

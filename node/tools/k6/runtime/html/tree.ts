@@ -8,7 +8,7 @@ import { adapter } from "parse5-htmlparser2-tree-adapter";
 export type Node = AnyNode;
 export type NodeTest = (node: Node) => boolean;
 
-/** Limits the cache of compiled selectors, as scripts can generate them. A higher value would use more memory. */
+/** Limits the memory used by the cache of compiled selectors, because a script can generate any number of them. */
 const MAX_CACHED_SELECTORS = 1000;
 
 /** k6 treats the content of a `<template>` as its children, so that selectors find it. */

@@ -28,7 +28,7 @@ export interface EncodedBody {
 
 type Fields = Readonly<Record<string, unknown>>;
 
-/** Encodes a body that is not a string. With `mayChange`, bytes are copied so that the script cannot alter them. */
+/** Encodes a non-string body. With `mayChange`, bytes are copied so that later changes by the script are not sent. */
 export function encodeBody(body: unknown, mayChange: boolean, warn: (text: string) => void): EncodedBody {
   if (body instanceof ArrayBuffer || ArrayBuffer.isView(body))
     return { body: mayChange ? Buffer.from(bytesOf(body)) : bytesOf(body), contentType: null };

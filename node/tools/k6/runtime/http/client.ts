@@ -12,11 +12,11 @@ import { areEqual, asksForWebSocket, sendable } from "./headers.ts";
 import { ScriptOperation } from "./operation.ts";
 import { type ParsedUrl, parseUrl } from "./url.ts";
 
-/** Limits the `Operation` objects cached per set of tags. Only generated methods or expected statuses exceed it. */
+/** Limits the `Operation` objects cached per tag set. Only a script that generates methods or statuses reaches it. */
 const MAX_OPERATIONS_PER_SET = 16;
-/** A full URL cache is cleared after this many misses. A lower value would create more garbage when URLs are unique. */
+/** A full URL cache is cleared after this many misses. Clearing it sooner would create more garbage for unique URLs. */
 const MISSES_PER_REFILL = 16 * MAX_CACHED_URLS;
-/** The encoded request is kept for each URL only if its body is at most this long. */
+/** A URL caches its encoded request only if the request body is no longer than this. */
 const MAX_CACHED_BODY_LENGTH = 4096;
 /** The delays before retrying a refused HTTP/2 stream. They match Go's client, which k6 uses. */
 const REFUSAL_WAITS_MS = [0, 1000, 2000, 4000, 8000, 16_000, 32_000];
@@ -34,7 +34,7 @@ export class Target {
   /** This is the URL as the script wrote it. */
   readonly text: string;
   readonly url: ParsedUrl;
-  /** The URL that was last requested after this one. Only cached URLs are linked, or the chain would leak memory. */
+  /** The URL that followed this one last time. Only cached URLs are linked, or the chain would leak memory. */
   next: Target | null = null;
   isCached = false;
   tags: TagSet | null = null;
@@ -54,7 +54,7 @@ export class Target {
   }
 }
 
-/** One request on the wire. A redirect or an authentication challenge leads to another. */
+/** A single HTTP request as it is sent. Each redirect or authentication challenge causes another `Hop`. */
 export interface Hop {
   readonly method: string;
   readonly target: Target;
@@ -157,7 +157,7 @@ export class HttpClient {
       timeoutMs,
       keepBody,
       keepHeaders: true,
-      // The HTTP client caches the last body of each `Step`, so all large bodies share one `Step` to save memory.
+      // The HTTP client caches the last body of each `Step`. To save memory, all large bodies share one `Step`.
       step: body === null || body.length <= MAX_CACHED_BODY_LENGTH ? step : this.#firstUse,
       http: step.needsHttp1 ? this.#http1 : this.#http,
       network: this.#network,
@@ -167,12 +167,12 @@ export class HttpClient {
   }
 }
 
-/** A hash table of 16-bit fingerprints of recent URLs. A smaller table would make repeated URLs evict each other. */
+/** A hash table of 16-bit fingerprints of recent URLs. It is large enough that repeated URLs rarely collide. */
 const recentHashes = new Uint16Array(2 ** 15);
 
 /**
- * Returns true if the URL was probably seen recently (by its FNV-1a hash). Other URLs skip the cache, because V8 copies
- * every string that is looked up in a Map into its old generation, which costs more than parsing the URL.
+ * Returns true if the URL was probably seen recently, judging by its FNV-1a hash. URLs that were not seen skip the
+ * cache. V8 copies every string that is looked up in a Map into its old generation, which costs more than parsing.
  */
 function wasSeenLately(url: string): boolean {
   let hash = 0x811c9dc5 | 0;
@@ -183,7 +183,7 @@ function wasSeenLately(url: string): boolean {
   return before === (hash & 0xffff);
 }
 
-/** Returns true if the script or its tags may use OCSP. OCSP is requested only then, as it enlarges TLS handshakes. */
+/** Returns true if the script or its tags may use OCSP. It is not requested otherwise, as it enlarges handshakes. */
 function readsOcsp({ script, tags }: Scope): boolean {
   const { table } = tags;
   const isTag = table.isSelectedBy("ocsp_status") || table.recorder.sampler?.systemTags.has("ocsp_status") === true;

@@ -88,7 +88,7 @@ export function pairsOf(header: string | null | undefined): [string, string][] {
   });
 }
 
-/** k6 shows this expiry for a cookie that has none. It is the overflow of Go's zero time in nanoseconds. */
+/** The `expires` value that k6 shows for a cookie without an expiry. It is Go's zero time after an integer overflow. */
 const NO_EXPIRY = -6795364578871;
 
 export function responseCookiesOf(values: readonly string[]): Record<string, object[]> {

@@ -27,7 +27,7 @@ function redacted(name: string, value: string): string {
 function log(vu: Vu, head: string, headers: readonly string[], body: unknown): void {
   const valueOf = vu.script.options.redactsHttpDebug ? redacted : (_name: string, value: string) => value;
   const lines = headers.flatMap((name, i) => (i % 2 === 0 ? `${name}: ${valueOf(name, headers[i + 1]!)}\n` : []));
-  // Decode more than fits into a log line, because the log masks secrets first and only then truncates the line.
+  // Decode more than fits in a log line, so that the log can mask whole secrets before it truncates the line.
   const start = Buffer.isBuffer(body) ? body.toString("utf8", 0, 8 * MAX_LOG_LINE_LENGTH) : body;
   const shown = vu.script.options.httpDebug === "full" && typeof start === "string" ? start : "";
   vu.log("info", `${head}\n${lines.join("")}\n${shown}`);

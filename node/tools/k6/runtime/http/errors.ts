@@ -1,4 +1,4 @@
-// Gives the failure of a request the `error` text and the `error_code` that k6 documents for it.
+// Maps a failed request to the `error` text and the `error_code` that k6 documents for that failure.
 
 import type { Exchange } from "../../../../engine/base/driver.ts";
 
@@ -11,7 +11,7 @@ export const GENERIC = 1000;
 export const INVALID_URL = 1020;
 export const DECOMPRESSION = 1701;
 const HTTP2_STREAM = 1630;
-/** k6 has a code for each of HTTP/2's error codes up to this one. */
+/** k6 has its own error code for each HTTP/2 error code from 0 up to this value. */
 const LAST_HTTP2_CODE = 13;
 
 export const TIMED_OUT: Failure = { code: 1050, message: "request timeout" };

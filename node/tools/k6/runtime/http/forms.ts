@@ -17,7 +17,7 @@ export function formRequestOf(page: Selection, pageUrl: string, args: unknown): 
   const pressed = name === undefined || submit.val() === undefined ? {} : { [name]: submit.val() };
   const values: Record<string, unknown> = { ...form.serializeObject(), ...pressed, ...fields };
   if (method !== "GET") return [method, url, values, params];
-  // k6 joins the values of one name with commas in a query, although it repeats the name in a body.
+  // In a query, k6 joins a field's values with commas. In a body, it repeats the field for each value.
   const query = formOf(Object.fromEntries(Object.entries(values).map(([key, value]) => [key, String(value)])), String);
   return [method, url.replace(/[?#].*$/s, "") + (query === "" ? "" : `?${query}`), null, params];
 }

@@ -51,7 +51,7 @@ function stepsOf(path: string): Step[] {
   });
 }
 
-/** Splits at the separators that are neither escaped nor inside brackets or the strings within them. */
+/** Splits `text` at `separators`, except where they are escaped, inside brackets or inside a quoted string. */
 function split(text: string, separators: string): string[] {
   const parts: string[] = [];
   let [start, depth, isQuoted] = [0, 0, false];
@@ -155,7 +155,7 @@ const MODIFIERS: Readonly<Record<string, (value: Json, argument: string) => Json
   },
 };
 
-/** Reads a query such as `age>=40`, `name%"D*"` or `nets.#(=="fb")`. One without an operator tests for existence. */
+/** Compiles a query such as `age>=40`, `name%"D*"` or `nets.#(=="fb")`. Without an operator, it tests existence. */
 function matcherOf(query: string): (item: Json) => boolean {
   const left = split(query, "!=<>%")[0]!;
   const [, operator, written = ""] = /^(==?|!=|<=?|>=?|!?%)?\s*(.*?)\s*$/s.exec(query.slice(left.length))!;

@@ -14,7 +14,7 @@ import { DECOMPRESSION, errorCodeOf, type Failure, failureOf, SWITCHED } from ".
 import { ExpectedStatuses } from "./expected.ts";
 import { ocspOf } from "./ocsp.ts";
 
-/** k6's tags for the outcome of a request. Each adds many series, so it is only recorded if a threshold uses it. */
+/** k6's tags for a request's outcome. A tag is recorded only if a threshold uses it, as it adds many metric series. */
 const OUTCOME_TAGS: Readonly<Record<string, (exchange: Exchange | null, failure: Failure | null) => string>> = {
   error: (_, failure) => failure?.message ?? "",
   error_code: (exchange, failure) => String(errorCodeOf(exchange?.status ?? 0, failure) || ""),
@@ -77,7 +77,7 @@ export class ScriptOperation extends Operation {
   readonly #outcomeTags: readonly string[];
   /** The timings, such as `connecting`, that a threshold filters by tag. Other timings are kept only per scenario. */
   readonly #selectedPhases: Selection["phases"];
-  /** Caches where each status's metrics are stored (its slot), as a flat list: status, slot, status, slot and so on. */
+  /** Caches the storage index (slot) of each status's metrics, as a flat list: status, slot, status, slot, … */
   readonly #slots: number[] = [];
   /** Caches the tag set of each status. It is only used if there are `#outcomeTags` or `#selectedPhases`. */
   #sets: Map<number, TagSet> | null = null;
@@ -108,7 +108,7 @@ export class ScriptOperation extends Operation {
     return durationOf(exchange);
   }
 
-  /** As in k6, a request with an error has the status 0, and its duration counts even if it is 0. */
+  /** Records a request. As in k6, one that ends with an error gets status 0, and even a duration of 0 is recorded. */
   override record(request: PreparedRequest, exchange: Exchange, intendedMs: number): boolean {
     const { arena, intervalOf } = this.context;
     const { startMs, writtenMs, firstByteMs, endMs, setup } = exchange;
@@ -155,7 +155,7 @@ export class ScriptOperation extends Operation {
     this.failures.scriptCheck(name, request, exchange);
   }
 
-  /** As in k6, a phase that a request did not reach took 0 ms. */
+  /** Records the timings in `#selectedPhases`. As in k6, a phase that the request never reached counts as 0 ms. */
   #recordSelectedPhases(set: TagSet, setup: Setup | null | undefined, sending: number, receiving: number): void {
     const blocked = setup ? blockedMsOf(setup) : 0;
     const all = {

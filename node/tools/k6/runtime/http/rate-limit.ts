@@ -13,7 +13,7 @@ import type { Script } from "../vu/script.ts";
 
 /** How often a thread's share of `rps` is recomputed. A shorter interval follows ramps better but costs more CPU. */
 const SHARE_REFRESH_MS = 100;
-/** Requests may catch up by this much after a timer fires late. A higher value would allow larger bursts. */
+/** After a timer fires late, requests may catch up on at most this much time. The limit keeps bursts small. */
 const MAX_CATCH_UP_MS = 50;
 
 export interface Waiter {
@@ -57,7 +57,7 @@ class RateLimit {
     this.#delay = null;
   };
 
-  /** Returns this thread's fraction of `rps`. If it drops to 0, the last value is kept, so running iterations can finish. */
+  /** Returns this thread's fraction of `rps`. A fraction of 0 is ignored, so that running iterations can finish. */
   #shareAt(nowMs: number): number {
     const { plan, context, startAtMs } = this.#scope;
     const stripe = nowMs < this.#refreshAtMs ? undefined : context.timing?.stripe?.();
@@ -75,7 +75,7 @@ export function shareOf({ scenarios }: Pick<Plan, "scenarios">, stripe: Stripe, 
     if (sinceMs < 0 || sinceMs >= executorDurationMs(executor)) continue;
     const vus = hasVuTime(executor) ? vusAt(executor, sinceMs) : plannedVus(executor);
     all += vus;
-    // An arrival rate sends iterations to all threads even if it has few VUs, so use the thread's fraction of the load.
+    // With an arrival rate, every thread runs iterations even if there are few VUs, so use its fraction of the load.
     own += "curve" in executor ? (vus * stripe.width) / CIRCLE : ownedBelow(stripe, vus);
   }
   return all === 0 ? 0 : own / all;

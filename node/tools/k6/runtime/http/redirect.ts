@@ -1,4 +1,4 @@
-// Builds the request that follows a redirect, by the rules of k6, which differ from a browser's.
+// Builds the request that follows a redirect. It uses k6's rules, which differ from a browser's.
 
 import type { Exchange } from "../../../../engine/base/driver.ts";
 import type { Hop } from "./client.ts";
@@ -6,7 +6,7 @@ import { headerOf, receivedText, setHeader, withoutHeaders } from "./headers.ts"
 import type { ScriptRequest } from "./request.ts";
 import { resolveUrl } from "./url.ts";
 
-/** These headers go only to the host of the first request and to its subdomains. */
+/** After a redirect, these headers are sent only to the original host and its subdomains. */
 const SENSITIVE = ["Authorization", "Www-Authenticate", "Cookie2", "Proxy-Authorization", "Proxy-Authenticate"];
 
 export interface Redirect {
@@ -21,7 +21,7 @@ export function locationOf(exchange: Exchange): string | null {
   return exchange.values?.("location")[0] || null;
 }
 
-/** `last` is the request that was redirected, without the cookies of the jar. Throws an InvalidRequest for a bad URL. */
+/** `last` is the redirected request, without the jar's cookies. Throws an InvalidRequest if `location` is invalid. */
 export function redirectOf(first: ScriptRequest, last: Redirect, status: number, location: string): Redirect {
   const from = last.hop.target;
   const target = first.sender.client.targetOf(resolveUrl(receivedText(location), from.url.href));

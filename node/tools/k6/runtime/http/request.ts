@@ -85,7 +85,7 @@ export class ScriptRequest implements Hop {
     this.throws = options.throws;
   }
 
-  /** Encodes the body. `mayChange` is true for async requests, where the script could modify it before it is sent. */
+  /** Encodes the body. `mayChange` is true for async requests, as the script may change the body before it is sent. */
   setBody(body: unknown, mayChange: boolean): void {
     if (typeof body === "string") return void (this.body = this.plainBody = body);
     const encoded = encodeBody(body, mayChange, (text) => this.sender.vu.script.logOnce("warn", text));

@@ -1,4 +1,4 @@
-// The response that a script sees. Most scripts read little more than its status, so the rest is built when it is read.
+// The response object that a script sees. Most scripts read little but the status, so other fields are built lazily.
 
 import { createRequire } from "node:module";
 import type { Exchange } from "../../../../engine/base/driver.ts";
@@ -137,7 +137,7 @@ export class Response extends LazyFields {
       Object.defineProperty(this.prototype, name, { enumerable: true });
   }
 
-  /** Adds a failed check on a response to the run's failures. Skips error statuses, which are listed there already. */
+  /** Adds a failed check to the run's list of failures, unless the response is already listed for its error status. */
   static explainFailedCheck(response: unknown, name: string): void {
     if (typeof response !== "object" || response === null || !(#transfer in response)) return;
     const answer = response.#answer();
@@ -185,7 +185,7 @@ export class Response extends LazyFields {
     this.#request = value;
   }
 
-  /** As in k6, a body that is not JSON throws without a selector, and gives undefined with one. */
+  /** Parses the body. As in k6, invalid JSON throws, unless a selector is given: then the result is undefined. */
   json(selector?: unknown): unknown {
     if (this.#json === UNREAD) {
       const scanned = typeof selector === "string" ? this.#scan(selector) : UNREAD;
@@ -270,7 +270,7 @@ function bodyOf(answer: Exchange, decoded: Buffer | null, { responseType }: Scri
   return responseType === "text" ? bytes.toString() : arrayBufferOf(bytes);
 }
 
-/** HTTP/2 has no reason phrase, and k6 then shows the standard one. */
+/** Returns the status with its reason phrase. HTTP/2 sends no phrase, so the standard one is used, as in k6. */
 function statusTextOf(answer: Exchange): string {
   const line = answer.statusLine!();
   if (!line.startsWith("HTTP/2")) return receivedText(line.slice(line.indexOf(" ") + 1));
@@ -285,7 +285,7 @@ function timingsOf(exchange: Exchange | null): object {
   const waiting = writtenMs > 0 ? Math.max(0, endMs - receiving - writtenMs) : 0;
   return {
     duration,
-    // In k6, the time until a request has its connection includes connecting.
+    // As in k6, `blocked` includes the time for connecting and for the TLS handshake.
     blocked: blockedMs + connectingMs + tlsMs,
     looking_up: 0,
     connecting: connectingMs,
@@ -296,7 +296,7 @@ function timingsOf(exchange: Exchange | null): object {
   };
 }
 
-/** Builds k6's JSON error. V8's quote from the body is removed, because exceptions are grouped by their message. */
+/** Builds k6's JSON error. The body excerpt in V8's message is removed, because errors are grouped by message. */
 function jsonErrorOf(text: string, message: string): Error {
   const position = Number(/position (\d+)/.exec(message)?.[1] ?? 0);
   const lines = text.slice(0, position + 1).split("\n");

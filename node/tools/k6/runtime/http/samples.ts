@@ -12,7 +12,7 @@ import { ocspOf } from "./ocsp.ts";
 import { protoOf, type ScriptOperation, tlsVersionOf } from "./operation.ts";
 import type { ScriptRequest } from "./request.ts";
 
-/** One request on the wire that has ended. The exchange is null if it could not be sent. */
+/** A single HTTP request that has ended. `exchange` is null if the request could not be sent. */
 interface Ended {
   readonly request: ScriptRequest;
   readonly hop: Hop;
@@ -37,7 +37,7 @@ export function sampleRequest(sampler: Sampler, ended: Ended): void {
   const status = failure === null ? exchange!.status : 0;
   const failed = operation.expected === null ? Number.NaN : Number(!ExpectedStatuses.has(operation.expected, status));
   let series: SeriesHandle | undefined;
-  // Skip the cache for failures, and for requests whose name overflowed to `OTHER`, as their tags have endless values.
+  // Do not cache failures, or requests grouped under the name `OTHER`, as their tags can have any number of values.
   if (failure !== null || operation.name === OTHER) series = seriesOf(sampler, ended, status, failed);
   else {
     const outcomes = known.get(operation) ?? known.getOrInsert(operation, []);

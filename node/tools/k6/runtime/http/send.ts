@@ -1,4 +1,4 @@
-// Sends one request of a script, and turns its end into a response or, with `throw`, into an exception.
+// Sends one request of a script, and returns the response. With the `throw` option, a failure throws instead.
 
 import { maskUrl } from "../../../../plan/syntax/secrets.ts";
 import { suspend } from "../contract.ts";
@@ -30,7 +30,7 @@ export function sendAsync(sender: Sender, method: string, url: unknown, body: un
   }
 }
 
-/** Sends the request. A failure rejects if `throw` is set. The promise never settles if the iteration ends first. */
+/** Sends the request. Rejects on failure if `throw` is set. Never settles if the VU's iteration ends first. */
 export function responseTo(request: ScriptRequest, isBlocking = false): Promise<Response> {
   // Create the error before waiting, so that its stack trace includes the calling line of the script.
   const error = request.throws ? new Error() : null;
@@ -47,7 +47,7 @@ export function responseTo(request: ScriptRequest, isBlocking = false): Promise<
     });
     const { scope, script } = request.sender.vu;
     if (script.options.rps > 0 && scope !== null) startInTurn(whole, scope, script.options.rps);
-    // Only a blocking request may be sent later. After an async call, the script runs on and could change its cookies.
+    // Only a blocking request may be deferred. After an async call, the script continues and could change its cookies.
     else if (isBlocking) startInStage(whole);
     else whole.start();
   });

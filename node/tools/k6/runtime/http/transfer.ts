@@ -96,7 +96,7 @@ export class Transfer implements Caller, Staged {
   #send(timeoutMs: number, nowMs: number): void {
     const { request, hop } = this;
     const { client, vu } = request.sender;
-    // A 401 is expected while authentication is in progress. It can only fail once the final credentials are sent.
+    // A 401 is expected while authentication is in progress. It counts as a failure only after the final credentials.
     const isChallenged = request.expected !== null && this.#authenticator !== null && !isFinal(this.#authorization);
     const expected = isChallenged ? ExpectedStatuses.withChallenge(request.expected!) : request.expected;
     const operation = (this.operation = client.operationOf(hop, request.tags, expected));
@@ -168,7 +168,7 @@ export class Transfer implements Caller, Staged {
     }
   }
 
-  /** Resumes the script, but never from within `#send`, or a loop that retries instant failures would block the thread. */
+  /** Resumes the script. During `#send` this is deferred, or a loop retrying instant failures would block the thread. */
   #end(): void {
     const { loop, scope } = this.request.sender.vu;
     const isAlone = !this.#isSending && scope?.context.protocols.counts.requests === 0;

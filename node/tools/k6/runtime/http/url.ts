@@ -7,7 +7,7 @@ const CONTROL = /[\0-\x1f\x7f]/;
 const BAD_ESCAPE = /%(?![\da-f]{2}).{0,2}/i;
 const NEEDS_ESCAPE = /[^\w!$&'()*+,;=:@[\]%/.~-]/;
 const NOT_PRINTABLE = /[^\x21-\x7e]/;
-/** Matches a path and a query that are sent just as they are written, up to the end of the URL. */
+/** Matches the rest of a URL (path and query) if it needs no escaping and can be sent as written. */
 const PLAIN_REST = /\/[\w!$&'()*+,;=:@[\]/.~-]*(?:\?[!"$-~]*)?$/y;
 const MAX_CACHED_ORIGINS = 256;
 
@@ -100,7 +100,7 @@ function invalid(text: string, why: string): InvalidRequest {
   return new InvalidRequest(`invalid URL: parse ${JSON.stringify(text)}: ${why}`, INVALID_URL);
 }
 
-/** A path with a character that needs escaping is decoded and escaped as a whole. */
+/** Decodes the whole path and escapes it again. This is used if any character in the path needs escaping. */
 function escapedPath(path: string): string {
   return unescape(bytesAsText(path)).replace(/[^\w$&+,/:;=@.~-]/g, percentEncoded);
 }

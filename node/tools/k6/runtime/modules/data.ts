@@ -9,7 +9,7 @@ import { ROWS_KEY, readRows, writeRows } from "./data-rows.ts";
 
 export { deepFrozen } from "./data-rows.ts";
 
-/** Zeros that `withSeed` encrypts to get random bytes. The size is a multiple of the 6 bytes per random number. */
+/** `withSeed` encrypts these zeros to get random bytes. Each random number uses 6 bytes, so the size is a multiple of 6. */
 const BLOCK = Buffer.alloc(6 * 1024);
 
 export function dataModule(vu: Vu): object {
@@ -53,7 +53,7 @@ export function sharedArray(script: Script, name: string, build: () => unknown):
   });
 }
 
-/** Runs `build` with a seeded `Math.random`. The seed includes the code so that generated passwords can't be guessed. */
+/** Runs `build` with a seeded `Math.random`. The script's code is in the seed, so outsiders cannot guess the values. */
 function withSeed({ source }: Script, name: string, build: () => unknown): unknown {
   const seed = hash("sha256", JSON.stringify([source.resources.publishedAtMs, name, source.bundle.code]), "buffer");
   const stream = createCipheriv("aes-256-ctr", seed, Buffer.alloc(16));

@@ -1,4 +1,4 @@
-// The module `k6/execution`. Ids and iteration numbers are those of the whole swarm, and `instance` is one load thread.
+// The module `k6/execution`. Ids and iteration numbers count across all agents. An `instance` is one load thread.
 
 import { executorDurationMs } from "../../../../plan/schedule/duration.ts";
 import { plannedVus } from "../../../../plan/schedule/vu-ids.ts";
@@ -13,7 +13,7 @@ import { tagValueOf } from "../vu/tags.ts";
 import type { Vu } from "../vu/vu.ts";
 import { deepFrozen } from "./data.ts";
 
-/** Returns an object with an enumerable getter for each reader. All such objects of one kind share their getters. */
+/** Returns a factory for per-VU objects that have one enumerable getter per reader. The objects share the getters. */
 function viewOf(readers: Readonly<Record<string, (vu: Vu) => unknown>>): (vu: Vu) => object {
   const owners = new WeakMap<object, Vu>();
   const descriptors: PropertyDescriptorMap = {};
@@ -68,7 +68,7 @@ const scenarioView = viewOf({
 
 const countsOf = (vu: Vu): Script["counts"] => scopeOf(vu, "instance information").script.counts;
 
-/** Returns the highest id of the planned VUs, without those that an arrival rate adds on demand. */
+/** Returns the highest id of the pre-allocated VUs. VUs that an arrival-rate executor adds later do not count. */
 function preparedVusOf(plan: Plan): number {
   const written = plan.script!.options["scenarios"] as Record<string, { preAllocatedVUs?: number }> | undefined;
   return idsOf(plan).highestOf(({ name, executor }) => written?.[name]?.preAllocatedVUs ?? plannedVus(executor));
@@ -151,7 +151,7 @@ function metricsOf(vu: Vu): { readonly tags: object; readonly metadata: object }
   return metrics.get(vu)!;
 }
 
-/** Builds `exec.vu.tags`. It keeps the original values, because a `TagSet` may mask or replace them. */
+/** Builds `exec.vu.tags`. It stores the values as the script set them, because a `TagSet` may mask or replace them. */
 function tagsOf(vu: Vu): object {
   const values: Record<string, string> = Object.fromEntries(
     vu.scope!.tags.tags.map(({ name, value }) => [name, value]),

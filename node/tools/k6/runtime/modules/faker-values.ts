@@ -93,7 +93,7 @@ function money(faker: Faker, creditCard: Fake): Record<string, Fakes> {
   const card = (issuer: string): string => finance.creditCardNumber(issuer).replace(/\D/g, "");
   const grouped = (digits: string, gap: string): string => digits.replace(/\d{4}(?=\d)/g, `$&${gap}`);
   return {
-    // "L" is a Luhn check digit. It is computed over digits, so "US" is written as 3028 (U = 30, S = 28) at first.
+    // "L" becomes a Luhn check digit, which needs digits as input. So "US" is first written as 3028 (U = 30, S = 28).
     finance: { cusip: () => card("########L"), isin: () => card("3028#########L").replace("3028", "US") },
     payment: {
       creditCard,

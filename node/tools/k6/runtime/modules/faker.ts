@@ -9,7 +9,7 @@ import { seededRandom } from "./seeded-random.ts";
 
 const { faker: english } = createRequire(import.meta.url)("@faker-js/faker/locale/en") as { faker: Faker };
 
-/** A Faker instance is large, so each thread has only one. Every call first sets `random` to that VU's generator. */
+/** A thread has one Faker instance, as it is large. Before each call, `random` is set to the calling VU's generator. */
 let random = Math.random;
 const library = new (english.constructor as typeof Faker)({
   locale: english.rawDefinitions,

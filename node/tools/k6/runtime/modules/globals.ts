@@ -30,7 +30,7 @@ export function webCryptoOf(vu: Vu): object {
   return createWebCrypto((promise) => vu.loop.track(promise));
 }
 
-/** Returns the path, or throws if the VU may not open a file now. */
+/** Returns `path` after checking it. Throws if it is empty, or if the VU is no longer in the init stage. */
 export function openablePath(vu: Vu, path: unknown): string {
   if (!vu.isInit) throw new Error('the "open" function is only available in the init stage (i.e. the global scope)');
   if (typeof path !== "string" || path === "") throw new TypeError("open() can't be used with an empty filename");

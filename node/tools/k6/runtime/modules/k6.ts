@@ -58,7 +58,7 @@ function runChecks(value: unknown, checks: Checks, names: string[], from: number
   return ok;
 }
 
-/** Resumes after a check that blocked. Inside `runChecks`, these closures would cause an allocation on every call. */
+/** Resumes `runChecks` after a check blocked. It is separate so that `runChecks` need not allocate these closures. */
 function continueChecks(suspended: unknown, slot: number, ...state: Parameters<typeof runChecks>): unknown {
   const [value, checks, names, at, tags, ok] = state;
   return andThen(

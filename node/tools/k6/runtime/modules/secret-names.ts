@@ -1,4 +1,4 @@
-// Names the files that hold the secrets of k6's sources.
+// Maps the key and source of a k6 secret to the name of the file that holds it.
 
 /** Returns a secret's file name: `KEY`, or `SOURCE@KEY` for a named source. Both parts are percent-encoded. */
 export function fileNameOfSecret(key: string, source?: string): string {

@@ -1,4 +1,4 @@
-// The module `k6/secrets`. All sources read the agent's `--secrets-dir`; a file's name can tie it to one source.
+// The module `k6/secrets`. All sources read from `--secrets-dir`. A file named `SOURCE@KEY` belongs to one source.
 
 import type { Vu } from "../vu/vu.ts";
 import { fileNameOfSecret } from "./secret-names.ts";
@@ -9,7 +9,7 @@ export function secretsModule(vu: Vu): object {
     const files = [fileNameOfSecret(name, source), name, fileNameOfSecret(name)];
     const file = files.find((each) => Object.hasOwn(resources.secrets, each));
     if (file !== undefined) return resources.secrets[file]!;
-    // Secrets exist only on agents, so the init code gets "" when it runs for the script to be published.
+    // Secrets exist only on agents. So when the loader runs the init code to inspect the script, a secret is "".
     vu.script.hasReadAgentValue = true;
     if (isInspected) return "";
     throw new Error(`The secret "${name}" does not exist. Put a file with that name into each agent's --secrets-dir.`);

@@ -139,7 +139,7 @@ class EventStream implements Caller {
     if (flaw !== null) throw new InvalidRequest(flaw);
     const named = request.tags.with("name", request.tags.get("name") ?? name);
     const driver = vu.scope!.context.protocols.driverOf("http");
-    // The extension does not count a stream in http_req_failed.
+    // Pass null as the expected statuses, because k6's SSE extension does not count a stream in http_req_failed.
     const operation = operations
       .getOrInsertComputed(named, () => new Map())
       .getOrInsertComputed(
@@ -207,7 +207,7 @@ class EventStream implements Caller {
     for (const handler of this.#handlers.get(name) ?? []) yield handler(...args);
   }
 
-  /** The promise never settles if the iteration is interrupted. */
+  /** Suspends the script until `#wake` is called. If the iteration is interrupted, the script never resumes. */
   #wait(): unknown {
     const isCurrent = (): boolean => this.#epoch === this.#sender.vu.loop.epoch;
     return suspend(new Promise<void>((resolve) => (this.#wake = () => void (isCurrent() && resolve()))));

@@ -29,7 +29,7 @@ export class Frame extends Box {
     return unbox(result);
   }
 
-  /** Unboxes the result of a `super()` call that blocked. Halts the VU if it is not the object in use as `this`. */
+  /** Unboxes the result of a `super()` call that blocked. Halts the VU if that result is not `self`. */
   gotSuper(result: unknown, self: unknown): unknown {
     if (unbox(result) === self) return self;
     suspension.lostLine = this.line;
@@ -80,7 +80,7 @@ export class AsyncFrame extends Frame {
   #wakeCaller: ((result: Box) => void) | undefined;
   #isRejected = false;
 
-  /** The compiler rewrites `await x` to await `pause(x)`, which resumes only when no other code of the VU is running. */
+  /** The compiler rewrites `await x` to `await pause(x)`, which resumes only when no other code of the VU is running. */
   pause(operand: unknown): Promise<unknown> {
     const { turns } = this;
     const unawaited = turns.findUnawaited();

@@ -43,7 +43,7 @@ export class Instance {
     return result instanceof Promise ? result.then(() => {}) : undefined;
   }
 
-  /** Calls a function of the script. The result is a promise if it blocks, is async or must wait for other code of the VU. */
+  /** Calls a script function. Returns a promise if the function blocks, is async or must wait for the VU's other code. */
   call(fn: unknown, ...args: unknown[]): unknown {
     return this.#turns.call(fn as (...args: unknown[]) => unknown, args);
   }
@@ -108,7 +108,7 @@ export class Program {
     return place === "" ? describeValue(value) : `${describeValue(value)}\n    at ${place}`;
   }
 
-  /** Parses a stack trace. A compiled function that may block has two frames, body and wrapper, which are merged. */
+  /** Parses a stack trace. A function that may block compiles to a wrapper and a body, whose two frames are merged. */
   #callsIn(stack: string): Call[] {
     const lines = (this.#lines ??= this.#bundle.code.split("\n"));
     const calls: Call[] = [];
@@ -128,7 +128,7 @@ export class Program {
       found = originalPositionFor(map, { line, column });
       if (found.source === null) found = originalPositionFor(map, { line, column, bias: LEAST_UPPER_BOUND });
     } catch {
-      // A hand-made bundle may have no usable map.
+      // A bundle that our compiler did not produce may have no usable source map.
       return "";
     }
     if (found.source === null) return "";

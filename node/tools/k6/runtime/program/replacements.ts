@@ -1,6 +1,6 @@
 // Lets a script monkey-patch JavaScript's built-ins, although all VUs of a thread share the standard objects.
 
-/** The original of each method of a standard prototype that the script has replaced in this thread. */
+/** Holds the original methods of standard prototypes that the script has replaced in this thread. */
 const originals = new Map<object, Map<string, PropertyDescriptor>>();
 
 export function keepOriginal(prototype: object, name: string): void {
@@ -9,7 +9,7 @@ export function keepOriginal(prototype: object, name: string): void {
   if (!kept.has(name)) kept.set(name, Object.getOwnPropertyDescriptor(prototype, name)!);
 }
 
-/** Undoes the patches before a VU's init code runs, so that it wraps the originals and not another VU's wrappers. */
+/** Undoes all patches before a VU's init code runs, so that the code wraps the originals, not another VU's wrappers. */
 export function restoreOriginals(): void {
   for (const [prototype, kept] of originals)
     for (const [name, descriptor] of kept) Object.defineProperty(prototype, name, descriptor);

@@ -21,7 +21,7 @@ export class Support {
   folder = ".";
   /** The file URL of the entry script's folder. It is set only if the script uses `import.meta`. */
   root = "";
-  /** The loaders of the modules whose names the script computes. Only the bundle of such a script sets them. */
+  /** The loaders of modules that the script requires by a computed name. The bundle sets this if there are any. */
   declare required?: Readonly<Record<string, () => unknown>>;
   readonly turns: Turns;
   readonly #host: VuHost;
@@ -51,7 +51,7 @@ export class Support {
     };
   }
 
-  /** Returns `require` for a file with computed module names. Missing modules are noted, for the loader to bundle them. */
+  /** Returns `require` for a file that computes module names. It records missing modules so that they get bundled. */
   requireIn(folder: string, fallback: Callable): Callable {
     return (specifier) => {
       const text = String(specifier);
@@ -64,7 +64,7 @@ export class Support {
     };
   }
 
-  /** Returns the VU's global object. The standard objects are added only for scripts that can see that object. */
+  /** Returns the VU's global object. With `isVisible` (the script can access it), standard objects are added to it. */
   globals(isVisible: boolean): Record<string, unknown> {
     const { globals } = this.#host;
     latest.host = this.#host;
@@ -142,7 +142,7 @@ export class Support {
     return this.folder === "." || /^([a-z]:)?[/\\]/i.test(path) ? path : posix.join(this.folder, path);
   }
 
-  /** Wraps the body of a CommonJS module, which is loaded in the middle of another module. */
+  /** Wraps a CommonJS module's body so that `this.folder` is the module's folder while the body runs. */
   within(folder: string, load: Callable): Callable {
     return (...args) => {
       const outer = this.folder;

@@ -4,7 +4,7 @@
 import { setImmediate } from "node:timers/promises";
 import { claim, isSuspended, suspension, unbox, type VuHost } from "../contract.ts";
 
-/** Thrown when a blocking call was not waited for. `line` locates the call, since the stack only shows its detection. */
+/** Thrown when a blocking call was not waited for. `line` locates the call. The stack shows only where it was noticed. */
 export class UnawaitedCallError extends Error {
   readonly line: number;
 
@@ -19,11 +19,11 @@ export class UnawaitedCallError extends Error {
 
 /** A snapshot of a VU's group, tags and metadata, which is restored while a promise callback runs. */
 export interface Context {
-  /** Returns the function that leaves the context again. */
+  /** Applies the snapshot, and returns a function that restores the previous values. */
   enter(): () => void;
 }
 
-/** The function that captures a VU's `Context`, if it needs one. Set it before the VU's code is instantiated. */
+/** Maps a VU to the function that captures its `Context`. Add the entry before the VU's code is instantiated. */
 export const CAPTURES = new WeakMap<VuHost, () => Context | undefined>();
 
 export class Turns {

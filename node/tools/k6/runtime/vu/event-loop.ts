@@ -59,7 +59,7 @@ export class EventLoop {
   /** Counts the calls into the script, the timers and the asynchronous operations that have not ended. */
   #holds = 0;
   #hasPromises = false;
-  /** True while the init code is under way, which may compute for longer than an iteration. */
+  /** True while the init code runs. Init code is allowed to compute for longer than an iteration is. */
   #isLoading = false;
   #result: unknown;
   #sleep: Delay | null = null;
@@ -76,7 +76,7 @@ export class EventLoop {
     return this.#epoch;
   }
 
-  /** True if this `run` has used promises. The VU then resumes outside a batch, so a rejection can be traced to it. */
+  /** True if this `run` has used promises. The VU is then resumed on its own, so a rejection can be traced to it. */
   get hasPromises(): boolean {
     return this.#hasPromises;
   }
@@ -264,7 +264,7 @@ export class EventLoop {
   }
 }
 
-/** This error unwinds a script that must not go on. The script cannot catch it, and it is never reported. */
+/** Thrown to unwind a script that must stop. The script cannot catch this error, and it is never reported. */
 export class Halt extends Error {}
 
 export const CANCELLED = new Halt("The iteration was interrupted.");

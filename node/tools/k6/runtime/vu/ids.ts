@@ -1,4 +1,4 @@
-// Gives the VUs of a script their `__VU`, and tells which scenarios use each id.
+// Assigns the `__VU` ids of a script's VUs, and reports which scenarios use each id.
 
 import { blocksOf, type IdBlock, overlap, plannedVus, vuIdsOf } from "../../../../plan/schedule/vu-ids.ts";
 import type { Plan, Scenario } from "../../../../plan/types.ts";
@@ -59,7 +59,7 @@ export class VuIds {
       .map(({ of, first, firstVu }) => ({ scenario: this.#scenarios.indexOf(of), vu: firstVu + id - 1 - first }));
   }
 
-  /** Returns the highest id of the first `countOf(scenario)` VUs of all scenarios. */
+  /** Returns the highest VU id, considering only the first `countOf(scenario)` VUs of each scenario. */
   highestOf(countOf: (scenario: Scenario) => number): number {
     const highest = this.#pieces.map(({ of, first, end, firstVu }) => {
       const count = Math.min(end - first, countOf(of) - firstVu);

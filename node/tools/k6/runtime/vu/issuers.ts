@@ -44,7 +44,7 @@ const cacheOf = ({ context }: Endpoint): Cache =>
   caches.getOrInsertComputed(context!, () => ({ byServer: new Map(), byUrl: new Map() }));
 const serverOf = ({ serverName, target }: Endpoint): string => `${serverName} ${target.host} ${target.port}`;
 
-/** Returns `network` with certificate fetching on. It gets its own TLS context and pools, so no other run is affected. */
+/** Returns a copy of `network` that fetches missing certificates. It has its own TLS context, to isolate this run. */
 export function withFetchedIssuers(network: CompletingNetwork, warn: (text: string) => void): CompletingNetwork {
   const context = network.context ?? defaultContext(network);
   const chains = { delay, onError: (endpoint: Endpoint, error: Error) => onError(endpoint, error, warn) };

@@ -1,4 +1,4 @@
-// The limits of what a script may declare, and of what a load thread remembers for it.
+// Limits on what a script may declare, and on the caches that a load thread keeps for the script.
 
 /** A script declares at most this many metrics. Each is listed in the plan and in every summary. */
 export const MAX_CUSTOM_METRICS = 1000;
@@ -18,5 +18,5 @@ export const MAX_CACHED_ERRORS = 256;
 /** A VU yields to the event loop once per this many `sleep(0)` calls, so that a busy loop can be interrupted. */
 export const ZERO_SLEEPS_PER_YIELD = 256;
 
-/** Node cannot time a longer delay, which is almost 25 days. */
+/** The longest delay that Node's timers support, which is almost 25 days. */
 export const MAX_DELAY_MS = 2 ** 31 - 1;

@@ -1,4 +1,4 @@
-// Reads those of k6's options that apply inside a VU.
+// Reads the k6 options that affect the behaviour of a VU.
 
 import { readDuration } from "../../../../plan/syntax/units.ts";
 

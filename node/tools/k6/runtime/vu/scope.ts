@@ -54,7 +54,7 @@ export class Scope {
     return this.context.timing?.clock.nowMs() ?? Date.now();
   }
 
-  /** Counts and logs an exception, by its message and the innermost place in the user's files. */
+  /** Counts and logs an exception. Exceptions are grouped by message and by the top stack frame in the user's files. */
   recordException(description: string): void {
     const [message, place] = description.split("\n    at ", 2);
     // Truncate the message, so that the location still fits within the length limit of a failure's reason.
@@ -64,7 +64,7 @@ export class Scope {
     this.script.source.resources.log({ level: "error", text: description });
   }
 
-  /** Counts and logs a host that the agent's allow-list refused, and returns the sentence that says so. */
+  /** Counts and logs a host that the agent's allow-list refused, and returns the error message. */
   recordRefusal(origin: string, refusal: Exchange): string {
     const { host, text: rest } = describeRefusal(origin, refusal, this.plan);
     this.context.arena.series.add(this.#untagged.with("host", host).slotOf(REFUSED_HOSTS, "counter"), 1);

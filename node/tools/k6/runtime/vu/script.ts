@@ -76,7 +76,7 @@ export class Script {
     return isMentioned;
   }
 
-  /** Records a read of an unset variable, except a literal `__ENV.NAME`, which would have been sent had it been set. */
+  /** Records a read of an unset variable, unless the code names it as `__ENV.NAME`: those are always sent if set. */
   readonly noteUnset = (name: string): void => {
     this.#namedVariables ??= new Set(Array.from(this.source.bundle.code.matchAll(/__ENV\.(\w+)/g), ([, one]) => one!));
     if (!this.#namedVariables.has(name)) this.unsetVariables.note(name);
@@ -88,7 +88,7 @@ export class Script {
     return this.#setupJson === null ? undefined : JSON.parse(this.#setupJson);
   }
 
-  /** Returns a file as text. Strings cannot change, so all VUs share one. */
+  /** Returns a file as text. Strings are immutable, so all VUs share one copy. */
   textOf(path: string): string {
     let text = this.#texts.get(path);
     if (text === undefined) {

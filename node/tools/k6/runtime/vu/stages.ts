@@ -4,7 +4,7 @@
 
 import { pulse } from "../../../../engine/base/pulse.ts";
 
-/** A VU's request that is started or resumed in a batch. It is skipped if `isStale`, meaning its iteration has ended. */
+/** A VU's request that is started or resumed in a batch. It is skipped if its iteration has ended (`isStale`). */
 export interface Staged {
   readonly isStale: boolean;
   resume(): void;

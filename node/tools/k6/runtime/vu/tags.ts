@@ -1,4 +1,4 @@
-// Interns sets of tags, so that a request, a check or a metric finds its series by following pointers.
+// Interns sets of tags, so that a request, check or metric can find its metric series without building a key.
 
 import type { Recorder } from "../../../../engine/recording/recorder.ts";
 import type { SessionContext } from "../../../../engine/session/context.ts";
@@ -18,7 +18,7 @@ export class TagTable {
   readonly #selected = new Map<string, Set<string>>();
   readonly #metricsByAllTags: ReadonlySet<string>;
   readonly #sets = new Map<string, TagSet>();
-  /** Counts the results that `TagSet.with` has cached. Counting sets would not do, as masking maps many values to one. */
+  /** Counts the results that `TagSet.with` has cached. This can exceed `#sets.size`, as masking merges tag values. */
   #entries = 0;
 
   constructor({ arena, observer }: SessionContext, thresholds: readonly Threshold[], code: string) {
@@ -36,7 +36,7 @@ export class TagTable {
     return this.#entries >= MAX_TAG_SETS;
   }
 
-  /** Counts a new cache entry. Returns false above twice `MAX_TAG_SETS`, which only generated tag names can reach. */
+  /** Counts a new cache entry. Returns false above twice `MAX_TAG_SETS`, which happens only if tag names are generated. */
   admits(): boolean {
     return this.#entries++ < 2 * MAX_TAG_SETS;
   }
@@ -95,7 +95,7 @@ export class TagSet {
     return this.tags.find((tag) => tag.name === name)?.value;
   }
 
-  /** Returns the set with one tag added or replaced. An empty value removes the tag, since selectors treat both alike. */
+  /** Returns the set with one tag added or replaced. An empty value removes the tag, as thresholds treat that the same. */
   with(name: string, value: string): TagSet {
     return this.#next?.get(name)?.get(value) ?? this.#link(name, value);
   }

@@ -25,7 +25,7 @@ export interface Listener {
   onOutcome(outcome: Outcome): void;
 }
 
-/** Creates a VU's built-in modules and globals. It is injected because this folder must not import them. */
+/** Creates a VU's built-in modules and globals. It is injected, as files in this folder may not import the modules. */
 export interface Builtins {
   moduleOf(specifier: string, vu: Vu): Record<string, unknown>;
   addGlobals(vu: Vu): void;
@@ -52,7 +52,7 @@ export class Vu implements VuHost, LoopOwner {
   isInit = true;
   /** A muted VU logs nothing. */
   isMuted = false;
-  /** The jar is null while it is empty. */
+  /** The VU's cookie jar, or null while the VU has no cookies. */
   cookies: CookieJar | null = null;
   readonly #builtins: Builtins;
   readonly #instance: Instance;

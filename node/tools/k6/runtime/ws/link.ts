@@ -110,7 +110,7 @@ export class Link implements Caller, Adopter, Waiter {
     this.#tags.table.recorder.add(this.#tags.slotOf(metric, "counter"), 1);
   }
 
-  /** The bytes are copied before this method returns. */
+  /** Sends a message, or queues a copy if sending is paused. The caller may reuse `payload` afterwards. */
   send(payload: string | Uint8Array): void {
     if (this.#mayWrite()) return this.#send(payload);
     const copy = payload.slice();
@@ -254,7 +254,7 @@ const CODE_NAMES: Readonly<Record<number, string>> = {
   1011: "internal server error",
 };
 
-/** Returns k6's error text for the end of a connection, or null if that was an ordinary one. */
+/** Returns k6's error text for a closed connection, or null if it was closed normally. */
 export function errorTextOf({ code, reason, error }: Closure): string | null {
   if (code === CODES.NORMAL || code === CODES.GOING_AWAY) return null;
   const detail = error === null ? reason : error.kind === "reset" ? "unexpected EOF" : error.reason;

@@ -17,7 +17,7 @@ const networks = new WeakMap<Scope, Network | undefined>();
 export class HandshakeOperation extends Operation {
   readonly network: Network | undefined;
 
-  /** The tags include `name`, under which failures are listed. */
+  /** Returns the cached operation for `tags`, which must include `name`. Failures are listed under that name. */
   static of(scope: Scope, tags: TagSet): HandshakeOperation {
     return operations.getOrInsertComputed(tags, () => new HandshakeOperation(scope, tags));
   }

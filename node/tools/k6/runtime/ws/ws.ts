@@ -173,7 +173,7 @@ function errorOf(text: string): object {
   return { error: () => text, toString: () => text };
 }
 
-/** As in k6, a response that refuses the upgrade has a status and no error. */
+/** Builds the result of `ws.connect`. As in k6, if the server refuses the upgrade, it has a status but no error. */
 function responseOf(url: string, exchange: Exchange | null, error: string): object {
   const status = exchange?.status ?? 0;
   return {
