@@ -517,9 +517,8 @@ export const RINGS = 5;
 export const REPLICAS = 4;
 
 /**
- * For each run, an agent sends at most this many bytes of reports per second to all its replicas together. Larger
- * reports go to one replica after another, so a crash loses more than a second of results once a report exceeds this
- * size.
+ * For each run, an agent sends at most this many bytes of reports per second to all its replicas together. If one
+ * report has more bytes than this, each replica is updated less often than once a second, and a crash loses more results.
  */
 export const MAX_REPLICATED_BYTES_PER_SECOND = 90_000;
 /**

@@ -20,7 +20,7 @@ export interface Permission {
   readonly swarm: string;
   /** The SHA-256 of the plan's canonical document, in hex. */
   readonly planHash: string;
-  /** The SHA-256 of the run's idempotency key, in hex. It limits the permit to one run, even if that is published again. */
+  /** The SHA-256 of the run's idempotency key, in hex. With it, publishing twice with one permit gives one run. */
   readonly keyHash: string;
   /** The latest `notAfter` that the run may have, in milliseconds since the epoch. */
   readonly notAfterMs: number;

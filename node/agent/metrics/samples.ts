@@ -75,7 +75,7 @@ export class AgentSamples {
     this.#keptOf(run)?.buffer.add(batch);
   }
 
-  /** Returns the next samples of one member. `isOver` says that the command has seen the run end. Throws UNREACHABLE. */
+  /** Returns the next samples of one member. `isOver` is true if the caller knows that the run has ended. Throws UNREACHABLE. */
   async read(run: string, member: string, after: number, isOver: boolean): Promise<SamplePage> {
     if (member === this.#swarm.self) return this.#page(run, after, isOver);
     try {

@@ -155,8 +155,8 @@ export class Results {
     const series = withSeries ? this.#series.wanted(id) : { fromPoint: NO_SERIES, sinceMs: nowMs };
     const slowerMs = slowdown.scale(QUERY_TIMEOUT_MS, "capped") - QUERY_TIMEOUT_MS;
     const extraMs = Math.max(slowerMs, this.#extraMs(run, isFolded, nowMs));
-    // Do not dial for a live summary while short of CPU. A retry dials dozens of members, whose handshakes would
-    // overload this agent, and a live summary can do without some members.
+    // To query members that did not respond, a gather opens dozens of new connections. An agent that is short of CPU
+    // cannot afford those handshakes, so its live summaries do without such members.
     const mayDial = (atMs: number): boolean => !withSeries || !slowdown.isActive || !isActive(run, atMs);
     const params = { run: id, have, ...series, ...(isFolded && { isFolded }) };
     const gather = this.#coordinator.open(params, { withSeries, extraMs, mayDial }, nowMs);

@@ -12,7 +12,7 @@ import { type OptionSpec, parseOption } from "../options/spec.ts";
 /** The number of files is limited, because the agent sends a request to its peers for each file. */
 const MAX_FILES = 2000;
 
-/** The flags of `publish` that an upload may set. Its other flags name local files or configure the client. */
+/** An upload may set these flags of `publish`. The remaining flags name local files or configure the client. */
 const FLAGS = `rate duration vus spawn-rate connections requests iterations method header body timeout http2 insecure
   target env tag environment min-agents zones trace trace-link rate-per-connection payload-size`.split(/\s+/);
 
