@@ -102,6 +102,15 @@ describe("recovery", () => {
     });
   }
 
+  it("counts an arrival that still waits at the end of the log, if an older one came in its place", () => {
+    const waiting = log((k, atMs) => [atMs > 2000 && k % 2 === 0 ? atMs + 1000 : atMs]).filter(
+      ({ atMs }) => atMs < 9000,
+    );
+    assert.deepEqual(recovery(waiting, 3000, 9000, SCHEDULE, calm), { ms: 0, lowest: 1 });
+    const lacking = waiting.filter(({ k }) => k < 800 || k % 2 === 0);
+    assert.equal(recovery(lacking, 3000, 9000, SCHEDULE, calm).ms, null);
+  });
+
   for (const agents of [8, 12, 20, 40]) {
     it(`is null if the share of one of ${agents} agents is not taken over, however long the rest wait for a core`, () => {
       const hits = log((k, atMs) => (atMs > 3000 && k % agents === 0 ? [] : [atMs]));

@@ -13,6 +13,8 @@ const FULL = 0.99;
 const ON_TIME_MS = 1000;
 /** A request that takes the place of an arrival comes within one or two periods of this length after its due time. */
 const PERIOD_MS = 50;
+/** An arrival that has given its place to an older one waits at most this long. */
+const MAX_WAIT_MS = 2500;
 /** At most this much CPU wait is excused per window, because most waits are short and drop no requests. */
 const MAX_EXCUSED_MS = 50;
 /**
@@ -101,6 +103,15 @@ export function recovery(
   const to = Math.floor(((toMs - startMs) * rate) / 1000);
   const kept = new Uint8Array(Math.max(0, to - from));
   for (const { k } of onTime(hits, startMs, rate)) if (k >= from && k < to) kept[k - from] = 1;
+  // At the end of the log some arrivals are still waiting. Each late request then stands for one that was due just before.
+  const waitingFromMs = (hits.at(-1)?.atMs ?? 0) - MAX_WAIT_MS;
+  for (const { atMs, k } of hits) {
+    if (atMs < waitingFromMs || atMs - dueMs(k) <= ON_TIME_MS - PERIOD_MS) continue;
+    const firstK = Math.ceil(((atMs - 2 * PERIOD_MS - startMs) * rate) / 1000);
+    const gap = kept.indexOf(0, Math.max(0, firstK - from));
+    // The log has whole milliseconds, and the agents' clocks differ by a few.
+    if (gap >= 0 && dueMs(from + gap) <= atMs + 5) kept[gap] = 1;
+  }
   const window = Math.round((rate * WINDOW_MS) / 1000);
   const maxExcusedMs = Math.max(0, Math.min(MAX_EXCUSED_MS, (MAX_OF_A_SHARE / agents - (1 - FULL)) * WINDOW_MS));
   let count = 0;
