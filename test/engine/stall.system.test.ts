@@ -46,12 +46,10 @@ for (const precision of [{}, { precision: "high" }] as const satisfies readonly 
       await Promise.all([back, lateReported]);
       const numbers = target.seen.map((url) => Number(url.split("/").at(-1)));
       assert.equal(new Set(numbers).size, numbers.length, "an arrival was started twice");
-      const overdue = numbers.slice(seen).filter((k) => assignment.startAtMs + (k * 1000) / RATE < backAtMs);
-      const seconds = Math.ceil((swarmNow() - backAtMs) / 1000);
-      assert.ok(
-        overdue.length <= 0.05 * RATE * seconds,
-        `${overdue.length} arrivals were due before the process resumed`,
-      );
+      // Overdue arrivals take the places of newer ones, so the count shows what they add and their numbers do not.
+      const seconds = (swarmNow() - backAtMs) / 1000;
+      const added = numbers.length - seen - RATE * seconds;
+      assert.ok(added <= 0.05 * RATE * Math.ceil(seconds), `${added} more arrivals came than were due`);
     } finally {
       child.kill("SIGKILL");
     }
