@@ -258,8 +258,8 @@ export interface Summary {
   /** This is present while the run has not ended and the agent that made the summary has no quorum. */
   noQuorum?: true;
   /**
-   * Present if the steps, groups and computed checks are omitted, or are older than the rest of the summary. The value
-   * says how many seconds into the run their data was collected.
+   * Set if the steps, groups and computed checks are omitted, or are older than the rest of the summary. The value says
+   * how many seconds into the run their data was collected.
    */
   tablesAtSeconds?: number;
   /** Set if the client lost all agents before the run ended, and wrote the last summary that it had. */

@@ -19,7 +19,7 @@ type Inputs = Extract<(typeof WITH_PROGRAM)[number], { INPUTS: unknown }>["INPUT
  */
 export const PROGRAMS = WITH_PROGRAM.map(({ PROGRAM }) => PROGRAM);
 
-/** The flags for Locust and JMeter tests, which every command that loads a test accepts. */
+/** The flags for tests that another program runs. Every command that loads a test accepts them. */
 export const PROGRAM_INPUTS = [
   ...PROGRAMS.map(({ option }) => option),
   locust.INCLUDE,

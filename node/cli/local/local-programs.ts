@@ -1,4 +1,4 @@
-// Chooses the external programs, such as Python or JMeter, for the agents that a command starts on this machine.
+// Chooses the external programs, such as Python, for the agents that a command starts on this machine.
 
 import type { Io } from "../../common/io.ts";
 import { ENGINE_TOOLS } from "../../engine/threads/tools.ts";
