@@ -12,6 +12,9 @@ import { usePoll } from "../base/poll.ts";
 import { type Column, figures, Table } from "../base/table.tsx";
 import type { RunEntry } from "./runs.tsx";
 
+/** This page shows no tables of a run. Claiming tables from the far future lets the agent leave large ones out. */
+const WITHOUT_TABLES = "tablesAt=1e9";
+
 /** An entry of GET /api/v1/members. The load and the verdict are taken from the summary of a run. */
 interface Member {
   readonly id: string;
@@ -72,7 +75,7 @@ export function Swarm(): VNode {
   const runs = usePoll<{ runs: RunEntry[] }>("runs?stored=false", 3000).value?.runs;
   const running = runs?.find(({ state }) => state === "running");
   // Tables from the far future are never renewed, and this view needs none.
-  const loads = usePoll<Summary>(running === undefined ? null : `${runPath(running.run)}?tablesAt=1e9`, 2000).value
+  const loads = usePoll<Summary>(running === undefined ? null : `${runPath(running.run)}?${WITHOUT_TABLES}`, 2000).value
     ?.members;
   useTitle("Swarm");
   // The map can have thousands of squares, so render it again only when the members or their loads change.

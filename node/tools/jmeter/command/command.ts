@@ -9,7 +9,7 @@ import { flagSection, parseFlags } from "../../../cli/tool-command/flag-table.ts
 import { launch } from "../../../cli/tool-command/launch.ts";
 import { SWARM_FLAGS, takeSwarmFlags } from "../../../cli/tool-command/swarm-flags.ts";
 import { printWarning } from "../../../cli/warnings.ts";
-import { EXIT, LoadswarmError } from "../../../common/errors.ts";
+import { EXIT, LoadswarmError, usageError } from "../../../common/errors.ts";
 import type { Io } from "../../../common/io.ts";
 import { printable } from "../../../common/printable.ts";
 import { load, type Loaded } from "../../../loader/load.ts";
@@ -44,7 +44,7 @@ export async function command(argv: readonly string[], io: Io): Promise<number> 
   const source = valueOf("testfile");
   const resultsFile = valueOf("logfile");
   const logFile = valueOf("jmeterlogfile");
-  const usage = (message: string): LoadswarmError => new LoadswarmError("USAGE", message, `Usage: ${USAGE}`);
+  const usage = (message: string): Error => usageError(message, `Usage: ${USAGE}`);
   if (positionals.length > 0) throw usage(`unexpected argument ${positionals[0]}`);
   if (!isOn("nongui")) throw usage("loadswarm cannot open the GUI of JMeter, so it needs -n");
   if (source === undefined) throw usage("-t must name the plan");
