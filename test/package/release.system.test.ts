@@ -1,4 +1,5 @@
 // Runs the script of the release workflow, and checks the workflows. install.system.test.ts installs such a package.
+// Schedule: background, because it only makes files and reads them.
 
 import assert from "node:assert/strict";
 import { execFileSync, spawnSync } from "node:child_process";
