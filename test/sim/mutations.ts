@@ -137,7 +137,7 @@ export const MUTATIONS: readonly Mutation[] = [
     name: "a member that avoids a missed stripe looks for room on the whole circle",
     file: "control/misses.ts",
     from: "widestGap(within, taken)",
-    to: "widestGap(WHOLE, taken)",
+    to: "widestGap(WHOLE_CIRCLE, taken)",
     scenario: "missed-pause",
     agents: 5,
     breaks: /never (more|twice)/,

@@ -7,7 +7,7 @@
 import { curveOf } from "../../plan/schedule/curve.ts";
 import { factorAt, factorsOf, scaled } from "../../plan/schedule/scaling.ts";
 import { type Segment, stripeAt } from "../../plan/schedule/schedule.ts";
-import { CIRCLE, type Stripe, widestGap } from "../../plan/schedule/stripe.ts";
+import { type Stripe, WHOLE_CIRCLE, widestGap } from "../../plan/schedule/stripe.ts";
 import type { Step } from "../agreement/lease/timeline.ts";
 import { ABSENCE_LEAD_MS, RETURN_LEAD_MS } from "../limits.ts";
 import type { Zoning } from "../membership/run-stripes.ts";
@@ -18,7 +18,6 @@ import { startMsOf } from "../runs/run-record.ts";
 import { hash32 } from "../view/rings.ts";
 
 const NEVER = Number.POSITIVE_INFINITY;
-const WHOLE: Stripe = { low: 0, width: CIRCLE };
 
 /** A member that missed a change to the run may deviate from `fromMs` on, at up to `maxFactor` times the planned rate. */
 interface Divergence {
@@ -78,7 +77,7 @@ export function missesOf(
       const absent = version.filter(({ fromMs, untilMs }) => fromMs <= atMs && atMs < untilMs);
       const stripeIn = stripesWithout(new Set(absent.map(({ member }) => member)), zoning);
       for (const owner of unaware) {
-        const stripe = isKnown ? stripeIn(owner.view, owner.id) : WHOLE;
+        const stripe = isKnown ? stripeIn(owner.view, owner.id) : WHOLE_CIRCLE;
         const key = `${owner.id} ${stripe.low} ${stripe.width}`;
         // A member still at the old, lower rate lags, so it may repeat any arrival that others sent since the rate
         // change.
@@ -99,7 +98,7 @@ function absencesBefore(absences: readonly Absence[], decidedAtMs: number): Abse
 
 /** Returns a `Miss` that covers the whole load, so that no member sends anything from `fromMs` to `untilMs`. */
 export function wholeCircle(fromMs: number, untilMs: number): Miss {
-  return { memberHash: 0, stripe: WHOLE, fromMs, untilMs };
+  return { memberHash: 0, stripe: WHOLE_CIRCLE, fromMs, untilMs };
 }
 
 export function bounded(misses: readonly Miss[]): readonly Miss[] {

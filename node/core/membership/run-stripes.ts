@@ -3,7 +3,7 @@
 // A view does not list zones. They come from the members' signed records, and an agent keeps its zone for as long as it
 // has its id, so all agents that have those records compute the same stripes.
 
-import { CIRCLE, cut, type Stripe } from "../../plan/schedule/stripe.ts";
+import { cut, EMPTY_STRIPE, type Stripe, WHOLE_CIRCLE } from "../../plan/schedule/stripe.ts";
 import { stripesOfZones } from "../../plan/schedule/zone-stripes.ts";
 import type { Zone } from "../../plan/types.ts";
 import type { ViewMember } from "../frame.ts";
@@ -11,8 +11,6 @@ import type { MemberId, RunSpec } from "../records.ts";
 import { canRun, levelOf } from "../view/levels.ts";
 import type { AgreedView } from "../view/view.ts";
 import type { Members } from "./members.ts";
-
-const EMPTY_STRIPE: Stripe = { low: 0, width: 0 };
 
 /** The zones of a run and of its agents. */
 export interface Zoning {
@@ -42,7 +40,7 @@ export interface Group {
 /** Returns one group per zone, in stripe order. Without zones, all members form a single group. */
 export function groupsIn({ members }: AgreedView, absent: ReadonlySet<MemberId>, zoning?: Zoning): Group[] {
   const present = [...members.keys()].filter((position) => !absent.has(members[position]!.id));
-  if (zoning === undefined) return [{ stripe: { low: 0, width: CIRCLE }, positions: present }];
+  if (zoning === undefined) return [{ stripe: WHOLE_CIRCLE, positions: present }];
   const byZone = Map.groupBy(present, (position) => zoning.zoneOf(members[position]!));
   return Array.from(zoning.stripes, ([zone, stripe]) => ({ stripe, positions: byZone.get(zone) ?? [] }));
 }

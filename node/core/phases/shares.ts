@@ -2,7 +2,7 @@
 // zones and unready members, so every iteration still has exactly one owner.
 
 import type { Segment } from "../../plan/schedule/schedule.ts";
-import type { Stripe } from "../../plan/schedule/stripe.ts";
+import { EMPTY_STRIPE, type Stripe } from "../../plan/schedule/stripe.ts";
 import type { Agreement } from "../agreement/agreement.ts";
 import { type StripeIn, stripeOfShare, type Share } from "../agreement/lease/share.ts";
 import { assert } from "../assert.ts";
@@ -10,8 +10,6 @@ import { PAST_SHARES_MS } from "../limits.ts";
 import { groupsIn, knowsZones, stripesIn, type Zoning } from "../membership/run-stripes.ts";
 import type { Absence, MemberId } from "../records.ts";
 import type { AgreedView } from "../view/view.ts";
-
-const EMPTY_STRIPE: Stripe = { low: 0, width: 0 };
 
 /** Returns the part of the load of member `self` over time. It is empty before `readyFromMs` and during `absences`. */
 export function segmentsWithout(

@@ -1,14 +1,12 @@
 // Wraps an agreed view (member list) and derives each member's share of the load, its observers, and the quorums.
 
-import { CIRCLE, cut, type Stripe } from "../../plan/schedule/stripe.ts";
+import { CIRCLE, cut, EMPTY_STRIPE, type Stripe } from "../../plan/schedule/stripe.ts";
 import { assert } from "../assert.ts";
 import type { Bitset, View, ViewChange, ViewMember } from "../frame.ts";
 import { RINGS } from "../limits.ts";
 import type { MemberId } from "../records.ts";
 import { complement, count, has } from "./bitset.ts";
 import { hash32 } from "./rings.ts";
-
-const EMPTY_STRIPE: Stripe = { low: 0, width: 0 };
 
 /** Pairs a newly adopted view with its predecessor. */
 export interface Adopted {

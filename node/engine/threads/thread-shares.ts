@@ -5,7 +5,7 @@
 // would start it again. The borders therefore stay where they are until every thread must have learnt of the change.
 
 import { type Segment, stripeAt } from "../../plan/schedule/schedule.ts";
-import { cut, type Stripe } from "../../plan/schedule/stripe.ts";
+import { cut, overlaps, type Stripe } from "../../plan/schedule/stripe.ts";
 
 /** For each thread, its part of the load over time. All threads' lists change at the same instants. */
 export type ThreadShares = readonly (readonly Segment[])[];
@@ -32,10 +32,6 @@ export function threadShares(
       parts.forEach((part, thread) => shares[thread]!.push({ fromMs, stripe: { ...part, within } }));
   }
   return shares;
-}
-
-function overlaps(a: Stripe, b: Stripe): boolean {
-  return Math.min(a.low + a.width, b.low + b.width) > Math.max(a.low, b.low);
 }
 
 /** Fits the threads' ranges to the agent's new range. Only the outer borders move, so no load moves between threads. */

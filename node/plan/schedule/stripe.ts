@@ -20,6 +20,14 @@ export interface Stripe {
   readonly within?: Stripe;
 }
 
+export const EMPTY_STRIPE: Stripe = { low: 0, width: 0 };
+export const WHOLE_CIRCLE: Stripe = { low: 0, width: CIRCLE };
+
+/** Returns true if two stripes share a part of the circle. An empty stripe overlaps nothing. */
+export function overlaps(a: Stripe, b: Stripe): boolean {
+  return Math.min(a.low + a.width, b.low + b.width) > Math.max(a.low, b.low);
+}
+
 /** Returns x(k), the position of arrival k on the circle. The result is exact for 0 <= k < 2^53. */
 export function position(k: number): number {
   return Math.imul(k, PHI) >>> 0;
@@ -43,7 +51,7 @@ export function ownedBelow(stripe: Stripe, total: number): number {
  * Divides `within` (by default the whole circle) into consecutive stripes in proportion to the weights. The widths add
  * up exactly to the width of `within`, unless all weights are 0.
  */
-export function cut(weights: readonly number[], within: Stripe = { low: 0, width: CIRCLE }): Stripe[] {
+export function cut(weights: readonly number[], within = WHOLE_CIRCLE): Stripe[] {
   let total = 0;
   for (const weight of weights) total += weight;
   if (!(total > 0)) return weights.map(() => ({ low: within.low, width: 0 }));

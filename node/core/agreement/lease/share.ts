@@ -3,12 +3,11 @@
 // A new view moves nearly all stripes, and the members learn of it at different times. A member therefore leaves out of
 // its new stripe whatever another member may still send under an older view. So no iteration is started twice.
 
-import { type Stripe, widestGap } from "../../../plan/schedule/stripe.ts";
+import { EMPTY_STRIPE, overlaps, type Stripe, widestGap } from "../../../plan/schedule/stripe.ts";
 import { assert } from "../../assert.ts";
 import type { MemberId } from "../../records.ts";
 import type { AgreedView } from "../../view/view.ts";
 
-const EMPTY_STRIPE: Stripe = { low: 0, width: 0 };
 /** Rounding can make equal stripes differ in width by 1. Such a difference does not count as growth. */
 const ROUNDING = 1;
 
@@ -37,8 +36,7 @@ export function stripeOfShare(self: MemberId, { view, holders }: Share, stripeIn
   if (holders.length === 0) return wanted;
   const taken = holders.map((holder) => stripeIn(holder.view, holder.id));
   const free = widestGap(wanted, taken);
-  const isApart = ({ low, width }: Stripe): boolean =>
-    Math.min(low + width, free.low + free.width) <= Math.max(low, free.low);
+  const isApart = (stripe: Stripe): boolean => !overlaps(stripe, free);
   assert(taken.every(isApart), "a share leaves out the stripes that other members may still use");
   return free;
 }
