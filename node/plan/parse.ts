@@ -14,6 +14,7 @@ import { isMap } from "./syntax/is-map.ts";
 import { shown } from "./syntax/read-result.ts";
 import { type Source, readCanonical, readYaml } from "./syntax/source.ts";
 import { didYouMean, hintForHabit } from "./syntax/suggest.ts";
+import { isUsedAsText } from "./syntax/text-values.ts";
 import { type PlanTool, toolOfDocument } from "./tools.ts";
 import type { Plan } from "./types.ts";
 import { neverHolding } from "./warnings/never-holds.ts";
@@ -47,7 +48,7 @@ export function parsePlan(text: string, options: ParseOptions = {}): ParsedPlan 
     return rejected(`must have at most ${LIMITS.textBytes} bytes of UTF-8, but has ${bytes}`);
   try {
     const parsed = parseCanonical(text, options);
-    return parsed?.ok === true ? parsed : parseYaml(readYaml(text), options);
+    return parsed?.ok === true ? parsed : parseYaml(readYaml(text, isUsedAsText), options);
   } catch (error) {
     return rejected(`cannot be read as YAML: ${error instanceof Error ? error.message : String(error)}`);
   }

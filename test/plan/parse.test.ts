@@ -235,6 +235,46 @@ data: { d: { fields: [zip, price], rows: [[01234, 1.10]] } }
   assert.deepEqual(parsed(text).data["d"]!.rows, [["01234", "1.10"]]);
 });
 
+test("what a step sends keeps its spelling wherever the step or its defaults are written", () => {
+  const sent = "headers: { a: N }, query: { a: N, b: [N], N: c }, auth: { basic: { username: N, password: N } }";
+  const step = `{ post: /, ${sent}, cookies: { a: N, b: { value: N, path: / } }, form: { a: [N] }, tags: { a: N } }`;
+  const text = `name: x
+target: [http://127.0.0.1:8080, redis://127.0.0.1]
+env: { V: N }
+tls: { pfx: a.pfx, passphrase: N }
+defaults: { ${sent} }
+setup: [${step}]
+teardown: [{ post: "/{{ env.V }}", multipart: { a: N, b: [{ value: N }] }, auth: { bearer: N } }]
+scenarios:
+  a:
+    executor: constant-vus
+    vus: 1
+    duration: 1s
+    tags: { b: N }
+    defaults: { ${sent} }
+    vuSetup: [${step}, { redis: [SET, a, N] }]
+    flow:
+      - loop: { count: 01 }
+        flow: [{ if: vu == 1, flow: [${step}], else: [{ choose: [{ weight: 1.0, flow: [{ parallel: [${step}] }] }] }] }]
+`;
+  for (const spelling of ["1.0", "007", "1e3", "True"]) {
+    const [plain, quoted] = [spelling, `"${spelling}"`].map((each) => parsed(text.replace(/\bN\b/g, each)));
+    assert.deepEqual(plain, quoted);
+  }
+});
+
+test("a variable is a number in a setting that takes one, and keeps its spelling in one that takes text", () => {
+  const { scenarios, tls } = parsed(
+    `${HEAD}env: { V: 1e1 }
+tls: { pfx: a.pfx, passphrase: "0{{ env.V }}" }
+scenarios:
+  a: { executor: constant-vus, vus: "{{ env.V }}", duration: 1s, redis: { database: 01 }, flow: [{ redis: PING }] }
+`.replace("http:", "redis:"),
+  );
+  assert.equal(scenarios[0].executor.vus, 10);
+  assert.equal(tls.passphrase, "01e1");
+});
+
 const FORM = "application/x-www-form-urlencoded";
 
 for (const [what, body, format] of [

@@ -6,6 +6,7 @@ import { SCENARIO_SETTINGS } from "../protocols/protocols.ts";
 import type { Path, Problem } from "../syntax/diagnostics.ts";
 import { isMap } from "../syntax/is-map.ts";
 import { SCENARIO_FLOWS, writtenSteps } from "../syntax/step-tree.ts";
+import { isUsedAsText } from "../syntax/text-values.ts";
 
 type Values = Record<string, unknown>;
 
@@ -25,6 +26,8 @@ export function missingVariable(name: string): string {
 }
 
 const REFERENCE = /\{\{\s*env\.([A-Za-z_]\w*)\s*\}\}/g;
+/** Matches the spellings that a number has in YAML. */
+const NUMBER = /^(?:[-+]?(?:\d{1,15}(?:\.\d*)?|\.\d+)(?:[eE][-+]?\d)?|0x[\da-fA-F]{1,12}|0o[0-7]{1,16})$/;
 const OF_PLAN = [
   "target",
   "start",
@@ -82,7 +85,7 @@ export function fillSettings(document: Values, environment: Environment, format:
       problems.push({ path, message });
       return reference;
     });
-    return text !== value && /^(?:-?\d{1,15}(?:\.\d+)?|true|false)$/.test(text) ? typed(text) : text;
+    return text === value || isUsedAsText(path) ? text : typed(text);
   };
   for (const [map, path, keys] of settingsOf(document, format)) {
     if (isMap(map)) for (const key of keys) if (Object.hasOwn(map, key)) map[key] = filled(map[key], [...path, key]);
@@ -91,6 +94,7 @@ export function fillSettings(document: Values, environment: Environment, format:
 }
 
 /** Converts a substituted text to the number or boolean that it would be if it were written in the plan. */
-function typed(text: string): number | boolean {
-  return text === "true" || text === "false" ? text === "true" : Number(text);
+function typed(text: string): number | boolean | string {
+  if (/^(?:true|false)$/i.test(text)) return text.toLowerCase() === "true";
+  return NUMBER.test(text) ? Number(text) : text;
 }

@@ -28,7 +28,10 @@ export function isCredentialName(name: string): boolean {
   return LAST_WORD.test(words.at(-1) ?? "") || ENDING.test(joined) || words.some((word) => ANY_WORD.test(word));
 }
 
-/** A name with one of these words, such as `ExpiredToken`, is an error code and not the name of a credential. */
+/**
+ * A name with one of these words, such as `ExpiredToken`, is an error code and not the name of a credential. Only the
+ * name can tell, because `INVALID_TOKEN: too old` has the same form as `DB_PASSWORD: correct horse`.
+ */
 const FAILURE_WORD =
   /^(?:err|error|unable|cannot|no|not|bad|wrong|invalid|illegal|incorrect|malformed|missing|unknown|unsupported|expired|revoked|duplicate|failed)$/;
 /** Matches a word that looks like a token. It has over 20 characters, or at least 6 including a digit. */

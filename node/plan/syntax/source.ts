@@ -21,6 +21,7 @@ const PASTED: readonly (readonly [pattern: RegExp, remedy: string])[] = [
 const BEFORE_BLOCK_TEXT: readonly (string | null)[] = ["space", "comment", "newline", "scalar"];
 
 type Entry = Pair<Node | null, Node | null>;
+type IsText = (path: Path) => boolean;
 
 /**
  * A problem that carries its own position, because it was found while reading the text and has no value to point to.
@@ -65,8 +66,11 @@ function isSafe(value: number): boolean {
   return Number.isFinite(value) && (!Number.isInteger(value) || Number.isSafeInteger(value));
 }
 
-/** Reads YAML 1.2, which includes JSON, and merge keys. Throws only if the YAML library itself throws on the input. */
-export function readYaml(written: string): Source {
+/**
+ * Reads YAML 1.2, which includes JSON, and merge keys. Throws only if the YAML library itself throws on the input.
+ * Where `isText` is true, a key or value such as 1.0 or 007 is read as the text that was written.
+ */
+export function readYaml(written: string, isText: IsText = () => false): Source {
   // The YAML library is loaded on first use, because it would take half the start-up time of other commands.
   const yaml = createRequire(import.meta.url)("yaml") as typeof import("yaml");
   const text = withLineFeeds(yaml, written.replace(/^\ufeff/, ""));
@@ -90,12 +94,12 @@ export function readYaml(written: string): Source {
     const message = "Source contains multiple documents; remove the --- between them";
     document.errors.push(new yaml.YAMLParseError([second.range[0], second.range[1]], "MULTIPLE_DOCS", message));
   }
-  return new YamlReader(yaml, document, lines).read(text);
+  return new YamlReader(yaml, document, lines, isText).read(text);
 }
 
 /** Returns true if a text is valid YAML, and every U+FFFD in it is in a comment. */
 export function isOnlyInYamlComments(text: string): boolean {
-  const { value, problems } = readYaml(text);
+  const { value, problems } = readYaml(text, () => true);
   return problems.length === 0 && !JSON.stringify(value).includes("\ufffd");
 }
 
@@ -127,16 +131,18 @@ class YamlReader {
   readonly #yaml: typeof import("yaml");
   readonly #document: Document.Parsed;
   readonly #lines: LineCounter;
+  readonly #isText: IsText;
   readonly #problems: Located[] = [];
   /** Maps each alias to its anchored node. `Alias.resolve` would search the whole document on every call. */
   readonly #aliases = new Map<Alias, Node>();
   readonly #pairs = new Map<YAMLMap, Map<string, Entry>>();
   #valuesLeft: number = LIMITS.values;
 
-  constructor(yaml: typeof import("yaml"), document: Document.Parsed, lines: LineCounter) {
+  constructor(yaml: typeof import("yaml"), document: Document.Parsed, lines: LineCounter, isText: IsText) {
     this.#yaml = yaml;
     this.#document = document;
     this.#lines = lines;
+    this.#isText = isText;
   }
 
   read(text: string): Source {
@@ -244,7 +250,7 @@ class YamlReader {
   }
 
   #key(key: Node | null, path: Path, mapStart: number): string | null {
-    const value = this.#yaml.isScalar(key) ? key.value : null;
+    const { value, source } = this.#yaml.isScalar(key) ? key : { value: null };
     const at = key === null ? mapStart : start(key);
     if (this.#yaml.isMap(key)) {
       this.#add(path, mapStart, `has a map as a key; ${IN_QUOTES}`);
@@ -254,7 +260,7 @@ class YamlReader {
       this.#add(path, at, "has a key that is not plain text");
       return null;
     }
-    const name = String(value);
+    const name = typeof value !== "string" && this.#isText([...path, source!]) ? source! : String(value);
     if (FORBIDDEN_KEYS.includes(name)) this.#add(path, at, `must not have the key ${name}`);
     else if (name.length > LIMITS.keyLength)
       this.#add(path, at, `has a key of more than ${LIMITS.keyLength} characters`);
@@ -274,9 +280,8 @@ class YamlReader {
   #scalar(node: Node | null, path: Path): unknown {
     const { value, source } = this.#yaml.isScalar(node) ? node : { value: null };
     if (value === null || typeof value === "string") return value;
-    // Where a value is sent as text, spellings such as 1.0 and 01234 are preserved. A value that is already in its
-    // standard spelling keeps its type, as it would in JSON.
-    if (source !== undefined && source !== String(value) && isSentAsText(path)) return source;
+    // A value that is already in its standard spelling keeps its type, as it would in JSON.
+    if (source !== undefined && source !== String(value) && this.#isText(path)) return source;
     if (typeof value === "boolean") return value;
     if (typeof value === "number") {
       // JSON.stringify writes -0 as 0, so -0 is normalised here.
@@ -339,7 +344,7 @@ class YamlReader {
     this.#pairs.set(node, (pairs = new Map()));
     for (const pair of node.items as Entry[]) {
       if (!this.#isMergeKey(pair.key)) {
-        if (this.#yaml.isScalar(pair.key)) pairs.set(String(pair.key.value), pair);
+        if (this.#yaml.isScalar(pair.key)) pairs.set(String(pair.key.value), pair).set(pair.key.source!, pair);
         continue;
       }
       for (const source of this.#mergeSources(pair.value).map((each) => this.#resolved(each))) {
@@ -349,14 +354,6 @@ class YamlReader {
     }
     return pairs;
   }
-}
-
-/** Returns true for the path of a value that is used as text: a header, metadata, a form field, a tag or a table cell. */
-function isSentAsText(path: Path): boolean {
-  const [top, , part, , ...rest] = path;
-  if (top === "data") return part === "rows";
-  const keys = ["headers", "metadata", "form", "tags", "expect.headers"];
-  return part === "tags" || (part === "flow" && keys.includes(rest.slice(0, -1).join(".")));
 }
 
 function start(node: Node | null): number {
