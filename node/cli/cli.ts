@@ -1,13 +1,13 @@
 // Runs the command line: selects the command, reads its options, and turns errors into messages and exit codes.
 
-import { readFileSync } from "node:fs";
+import { ownVersion } from "../agent/version.ts";
 import { EXIT, LoadswarmError } from "../common/errors.ts";
 import type { Io } from "../common/io.ts";
 import { printable } from "../common/printable.ts";
 import { PlanError } from "../loader/plan-error.ts";
 import { formatDiagnostics } from "../plan/syntax/diagnostics.ts";
 import { nearest } from "../plan/syntax/suggest.ts";
-import { COMMAND_SPECS, type CommandName } from "./args/command-specs.ts";
+import { COMMAND_SPECS, type CommandName, OPTION_NAMES } from "./args/command-specs.ts";
 import { COMMON } from "./args/common-options.ts";
 import { commandHelp, overallHelp } from "./args/help.ts";
 import { resolveOptions } from "./args/options.ts";
@@ -50,10 +50,6 @@ const LOADERS: { readonly [N in CommandName]: Loader<N> } = {
   demo: () => import("./commands/demo.ts"),
 };
 
-const OPTION_NAMES: ReadonlySet<string> = new Set(
-  Object.values(COMMAND_SPECS).flatMap((commandSpec) => commandSpec.options.map((spec) => spec.name)),
-);
-
 /** The options that can also be set through a LOADSWARM_* environment variable. */
 const VARIABLE_NAMES = Object.values(COMMAND_SPECS).flatMap(({ options }) =>
   options.filter((spec) => !("flagOnly" in spec && spec.flagOnly)).map((spec) => spec.name),
@@ -75,7 +71,7 @@ export async function cli(argv: readonly string[], bare: Io): Promise<number> {
       return EXIT.pass;
     }
     if (name === "--version") {
-      io.stdout.write(`${version()}\n`);
+      io.stdout.write(`${ownVersion()}\n`);
       return EXIT.pass;
     }
     for (const warning of unknownVariables(io.env, VARIABLE_NAMES)) io.stderr.write(`warning: ${printable(warning)}\n`);
@@ -119,11 +115,6 @@ function unknownCommand(name: string): LoadswarmError {
     : nearest(name, Object.keys({ ...COMMAND_SPECS, ...toolCommands() }));
   const hint = near === null ? "See: loadswarm --help" : `Did you mean: loadswarm ${near}`;
   return new LoadswarmError("USAGE", `unknown command ${name}`, hint);
-}
-
-function version(): string {
-  const { version } = JSON.parse(readFileSync(new URL("../../package.json", import.meta.url), "utf8"));
-  return version;
 }
 
 /** Prints an error with its hint and returns the corresponding exit code. */

@@ -1,8 +1,7 @@
 // Defines the options of `loadswarm agent`.
 
-import { ENV, MAX_FILES_SIZE, MIN_AGENTS, ZONES } from "../../loader/options/source-options.ts";
-import { TARGET, TARGET_URL } from "../../loader/options/source-options.ts";
-import type { OptionSpec } from "../../loader/options/spec.ts";
+import { ENV, MAX_FILES_SIZE, MIN_AGENTS, TARGET, TARGET_URL, ZONES } from "../../loader/options/source-options.ts";
+import { option, type OptionSpec } from "../../loader/options/spec.ts";
 import { PROGRAMS } from "../../tools/flags.ts";
 import { API_DEFAULT, ENGINE, JSON_FLAG, logLevel } from "./common-options.ts";
 import { PUSH } from "./push-options.ts";
@@ -25,21 +24,9 @@ export const AGENT = [
     value: "HOST:PORT",
     help: "listen address of the HTTP API; beyond loopback it needs --api-token-file; port 0 picks a free port",
   },
-  {
-    name: "api-token-file",
-    type: "string",
-    default: null,
-    value: "FILE",
-    help: "require one of the tokens in this file from every client of the API",
-  },
-  {
-    name: "api-cert",
-    type: "string",
-    default: null,
-    value: "FILE",
-    help: "serve the API over TLS with this certificate",
-  },
-  { name: "api-key", type: "string", default: null, value: "FILE", help: "private key of --api-cert" },
+  option("api-token-file", "string", "FILE", "require one of the tokens in this file from every client of the API"),
+  option("api-cert", "string", "FILE", "serve the API over TLS with this certificate"),
+  option("api-key", "string", "FILE", "private key of --api-cert"),
   {
     name: "api-host",
     type: "list",
@@ -48,20 +35,13 @@ export const AGENT = [
     help: "host names of the ingress that serves the API over TLS",
   },
 
-  {
-    name: "health",
-    type: "string",
-    default: null,
-    value: "HOST:PORT",
-    help: "extra read-only listen address for health probes and /metrics",
-  },
-  {
-    name: "advertise",
-    type: "string",
-    default: null,
-    value: "HOST:PORT",
-    help: "address at which agents of other networks reach this one, or none if it can only dial out",
-  },
+  option("health", "string", "HOST:PORT", "extra read-only listen address for health probes and /metrics"),
+  option(
+    "advertise",
+    "string",
+    "HOST:PORT",
+    "address at which agents of other networks reach this one, or none if it can only dial out",
+  ),
   { name: "join", type: "list", default: [], value: "HOST:PORT,…", help: "addresses of agents to join" },
   {
     name: "join-dns",
@@ -91,13 +71,12 @@ export const AGENT = [
     value: "NODE",
     help: "name of this agent's machine, shown in logs and metrics",
   },
-  {
-    name: "publish",
-    type: "string",
-    default: null,
-    value: "PLAN|SCRIPT",
-    help: "publish this plan or script once per swarm, as soon as its start.minAgents agents have joined",
-  },
+  option(
+    "publish",
+    "string",
+    "PLAN|SCRIPT",
+    "publish this plan or script once per swarm, as soon as its start.minAgents agents have joined",
+  ),
   { ...MIN_AGENTS, help: "start the run of --publish when the swarm has N agents; a script needs this" },
   { ...ZONES, flagOnly: false, help: "divide the load of --publish among the agents' zones, as in eu=70,us=30" },
   {
@@ -121,7 +100,7 @@ export const AGENT = [
     default: false,
     help: "run tests that contain code, with a sandbox only for JavaScript; beyond loopback, only signed tests and that of --publish",
   },
-  ...PROGRAMS.map(({ option, agentHelp }) => ({ ...option, help: agentHelp })),
+  ...PROGRAMS.map((program) => ({ ...program.option, help: program.agentHelp })),
   {
     name: "local-python",
     type: "boolean",
@@ -136,13 +115,12 @@ export const AGENT = [
     help: "give locustfiles these variables of this agent, even if they hold secrets",
   },
   MAX_FILES_SIZE,
-  {
-    name: "state-dir",
-    type: "string",
-    default: null,
-    value: "DIR",
-    help: "store finished runs here, and the state for rejoining a run after a restart (default: $XDG_STATE_HOME/loadswarm)",
-  },
+  option(
+    "state-dir",
+    "string",
+    "DIR",
+    "store finished runs here, and the state for rejoining a run after a restart (default: $XDG_STATE_HOME/loadswarm)",
+  ),
   {
     name: "history-runs",
     type: "integer",
@@ -152,13 +130,7 @@ export const AGENT = [
     value: "N",
     help: "keep at most this many stored runs; 0 stores none",
   },
-  {
-    name: "history-size",
-    type: "size",
-    default: null,
-    value: "SIZE",
-    help: "keep at most this much of stored runs, such as 1GiB (default: 256MiB)",
-  },
+  option("history-size", "size", "SIZE", "keep at most this much of stored runs, such as 1GiB (default: 256MiB)"),
   ...PUSH,
   logLevel("info"),
   { ...JSON_FLAG, help: "print {member, api, listen} as one line of JSON when the agent is ready" },

@@ -11,7 +11,7 @@ import {
   SOURCE,
   URL_LOAD,
 } from "../../loader/options/source-options.ts";
-import { flag } from "../../loader/options/spec.ts";
+import { flag, option, toggle } from "../../loader/options/spec.ts";
 import { MAX_FACTOR } from "../../plan/schedule/scaling.ts";
 import { ARTILLERY_OPTIONS, SCRIPT_OPTIONS } from "../../tools/flags.ts";
 import { AGENT } from "./agent-options.ts";
@@ -61,13 +61,7 @@ export const COMMAND_SPECS = {
       ...SOURCE,
       DRY_RUN,
       AGENTS,
-      {
-        name: "ui",
-        type: "boolean",
-        default: false,
-        help: "serve the console and print its address; at a terminal it stays open after the run",
-        flagOnly: true,
-      },
+      toggle("ui", "serve the console and print its address; at a terminal it stays open after the run"),
       ...ENGINE,
       ...PUSH,
       logLevel("warn"),
@@ -96,13 +90,7 @@ export const COMMAND_SPECS = {
         default: false,
         help: "print the run's id and exit without waiting for the run",
       },
-      {
-        name: "key",
-        type: "string",
-        default: null,
-        value: "KEY",
-        help: "idempotency key; publishing again with the same key returns the same run",
-      },
+      option("key", "string", "KEY", "idempotency key; publishing again with the same key returns the same run"),
       ...FOR_JOBS,
       OPERATOR_KEY,
       MIN_AGENTS,
@@ -144,14 +132,13 @@ export const COMMAND_SPECS = {
       { name: "RUN|FILE", required: true, isRepeated: true },
     ],
     options: [
-      {
-        name: "max-worse",
-        type: "number",
-        default: null,
-        min: 0,
-        value: "P",
-        help: "exit with 99 if the last run is worse by more than P percent and by more than noise",
-      },
+      option(
+        "max-worse",
+        "number",
+        "P",
+        "exit with 99 if the last run is worse by more than P percent and by more than noise",
+        { min: 0 },
+      ),
       flag("html", "string", "FILE", "write the trend as an HTML page with charts; - means stdout"),
       flag("markdown", "string", "FILE", "write the trend as Markdown; - means stdout"),
       ...CLIENT,
@@ -197,33 +184,15 @@ export const COMMAND_SPECS = {
         value: "F",
         help: "multiple of the planned rate: 2 doubles it, 1 restores it, 0 pauses the run",
       },
-      {
-        name: "vus",
-        type: "integer",
-        default: null,
-        min: 0,
-        value: "N",
-        help: "run N virtual users in all",
-        flagOnly: true,
-      },
-      {
-        name: "spawn-rate",
-        type: "number",
-        default: null,
-        min: 0.001,
-        value: "R",
-        help: "with --vus: start or stop R users per second, and then hold N whatever the plan's stages say",
-        flagOnly: true,
-      },
-      {
-        name: "rate",
-        type: "number",
-        default: null,
-        min: 0,
-        value: "R",
-        help: "start R iterations per second in all",
-        flagOnly: true,
-      },
+      flag("vus", "integer", "N", "run N virtual users in all", { min: 0 }),
+      flag(
+        "spawn-rate",
+        "number",
+        "R",
+        "with --vus: start or stop R users per second, and then hold N whatever the plan's stages say",
+        { min: 0.001 },
+      ),
+      flag("rate", "number", "R", "start R iterations per second in all", { min: 0 }),
       JSON_FLAG,
     ],
   },
@@ -293,13 +262,7 @@ export const COMMAND_SPECS = {
         help: "keep a HAR file's requests to these hosts (default: the site of its first page)",
         flagOnly: true,
       },
-      {
-        name: "static",
-        type: "boolean",
-        default: false,
-        help: "also keep a HAR file's images, fonts, styles and scripts",
-        flagOnly: true,
-      },
+      toggle("static", "also keep a HAR file's images, fonts, styles and scripts"),
     ],
   },
   "plan-capacity": {
@@ -307,14 +270,7 @@ export const COMMAND_SPECS = {
     positionals: [{ name: "PLAN|SCRIPT", required: true }],
     options: [
       { name: "node-cores", type: "integer", default: 16, min: 1, max: 1024, value: "N", help: "CPU cores per node" },
-      {
-        name: "nodes",
-        type: "integer",
-        default: null,
-        min: 1,
-        value: "N",
-        help: "number of nodes available (default: as many as needed)",
-      },
+      option("nodes", "integer", "N", "number of nodes available (default: as many as needed)", { min: 1 }),
       {
         name: "latency",
         type: "duration",
@@ -323,14 +279,13 @@ export const COMMAND_SPECS = {
         value: "TIME",
         help: "expected response time of the target",
       },
-      {
-        name: "requests-per-core",
-        type: "number",
-        default: null,
-        min: 1,
-        value: "R",
-        help: "requests per second of one load thread or process on your machines (default: assumed for each tool)",
-      },
+      option(
+        "requests-per-core",
+        "number",
+        "R",
+        "requests per second of one load thread or process on your machines (default: assumed for each tool)",
+        { min: 1 },
+      ),
       {
         name: "target-addresses",
         type: "integer",
@@ -363,14 +318,13 @@ export const COMMAND_SPECS = {
         value: "N",
         help: "local ports available per pod; k8s/ allows 1024 to 65535",
       },
-      {
-        name: "snat-ports",
-        type: "integer",
-        default: null,
-        min: 1,
-        value: "N",
-        help: "ports that a cloud's outbound NAT gives each node, if the load passes through it",
-      },
+      option(
+        "snat-ports",
+        "integer",
+        "N",
+        "ports that a cloud's outbound NAT gives each node, if the load passes through it",
+        { min: 1 },
+      ),
       {
         name: "conntrack",
         type: "integer",
@@ -451,13 +405,7 @@ export const COMMAND_SPECS = {
         default: false,
         help: "generate an operator key, which signs plans, instead of a swarm key",
       },
-      {
-        name: "out",
-        type: "string",
-        default: null,
-        value: "FILE",
-        help: "write the key to this new file (default: stdout)",
-      },
+      option("out", "string", "FILE", "write the key to this new file (default: stdout)"),
     ],
   },
   sim: {
@@ -496,7 +444,7 @@ export const COMMAND_SPECS = {
         value: "N,…",
         help: "skip the faults with these numbers in the scenario",
       },
-      { name: "html", type: "string", default: null, value: "FILE", help: "write an HTML page with a chart" },
+      option("html", "string", "FILE", "write an HTML page with a chart"),
       { name: "list", type: "boolean", default: false, help: "list the scenarios" },
       JSON_FLAG,
     ],
@@ -515,3 +463,8 @@ export const COMMAND_SPECS = {
 } as const satisfies Record<string, CommandSpec>;
 
 export type CommandName = keyof typeof COMMAND_SPECS;
+
+/** The names of the options of all commands. One config file may serve several commands, so it may use any of them. */
+export const OPTION_NAMES: ReadonlySet<string> = new Set(
+  Object.values(COMMAND_SPECS).flatMap(({ options }) => options.map(({ name }) => name)),
+);

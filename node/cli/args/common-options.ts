@@ -1,6 +1,6 @@
 // Defines the options that several commands share.
 
-import { flag, type OptionSpec } from "../../loader/options/spec.ts";
+import { flag, option, type OptionSpec, toggle } from "../../loader/options/spec.ts";
 
 /** By default, agents serve their HTTP API at this address and clients connect to it. */
 export const API_DEFAULT = "127.0.0.1:7480";
@@ -12,27 +12,24 @@ export const TO = {
   value: "URL",
   help: "k8s://NAMESPACE, or the API URL of any agent; several comma-separated URLs are tried in order",
 } as const satisfies OptionSpec;
-export const TOKEN_FILE = {
-  name: "token-file",
-  type: "string",
-  default: null,
-  value: "FILE",
-  help: "file with the token for an agent that uses --api-token-file (default: the value of LOADSWARM_TOKEN)",
-} as const satisfies OptionSpec;
-export const KUBE_CONTEXT = {
-  name: "kube-context",
-  type: "string",
-  default: null,
-  value: "NAME",
-  help: "context of the kubeconfig for --to k8s://NAMESPACE (default: the current one)",
-} as const satisfies OptionSpec;
-export const OPERATOR_KEY = {
-  name: "operator-key",
-  type: "string",
-  default: null,
-  value: "FILE",
-  help: "sign the plan with this key from keygen --operator, for agents that use --operators",
-} as const satisfies OptionSpec;
+export const TOKEN_FILE = option(
+  "token-file",
+  "string",
+  "FILE",
+  "file with the token for an agent that uses --api-token-file (default: the value of LOADSWARM_TOKEN)",
+);
+export const KUBE_CONTEXT = option(
+  "kube-context",
+  "string",
+  "NAME",
+  "context of the kubeconfig for --to k8s://NAMESPACE (default: the current one)",
+);
+export const OPERATOR_KEY = option(
+  "operator-key",
+  "string",
+  "FILE",
+  "sign the plan with this key from keygen --operator, for agents that use --operators",
+);
 export const AGENTS = {
   name: "agents",
   type: "integer",
@@ -43,13 +40,12 @@ export const AGENTS = {
   help: "number of agents to start, each in its own process",
 } as const satisfies OptionSpec;
 export const CLIENT = [TO, TOKEN_FILE, KUBE_CONTEXT] as const satisfies readonly OptionSpec[];
-export const SECRETS_DIR = {
-  name: "secrets-dir",
-  type: "string",
-  default: null,
-  value: "DIR",
-  help: "folder with one file for each secret of plans and scripts",
-} as const satisfies OptionSpec;
+export const SECRETS_DIR = option(
+  "secrets-dir",
+  "string",
+  "DIR",
+  "folder with one file for each secret of plans and scripts",
+);
 export const ALLOW_TARGET = {
   name: "allow-target",
   type: "list",
@@ -57,43 +53,13 @@ export const ALLOW_TARGET = {
   value: "HOST,…",
   help: "hosts, addresses and CIDR blocks that may receive load (default: loopback only)",
 } as const satisfies OptionSpec;
-export const JSON_FLAG = {
-  name: "json",
-  type: "boolean",
-  default: false,
-  help: "print JSON instead of text",
-  flagOnly: true,
-} as const satisfies OptionSpec;
+export const JSON_FLAG = toggle("json", "print JSON instead of text");
 export const OUTPUTS = [
-  { name: "json", type: "string", default: null, value: "FILE", help: "write the summary as JSON; - means stdout" },
-  {
-    name: "junit",
-    type: "string",
-    default: null,
-    value: "FILE",
-    help: "write thresholds and checks as JUnit XML; - means stdout",
-  },
-  {
-    name: "html",
-    type: "string",
-    default: null,
-    value: "FILE",
-    help: "write the summary as an HTML page with charts; - means stdout",
-  },
-  {
-    name: "csv",
-    type: "string",
-    default: null,
-    value: "FILE",
-    help: "write the figures of each step as CSV; - means stdout",
-  },
-  {
-    name: "markdown",
-    type: "string",
-    default: null,
-    value: "FILE",
-    help: "write the summary as Markdown, for the summary of a CI job; - means stdout",
-  },
+  option("json", "string", "FILE", "write the summary as JSON; - means stdout"),
+  option("junit", "string", "FILE", "write thresholds and checks as JUnit XML; - means stdout"),
+  option("html", "string", "FILE", "write the summary as an HTML page with charts; - means stdout"),
+  option("csv", "string", "FILE", "write the figures of each step as CSV; - means stdout"),
+  option("markdown", "string", "FILE", "write the summary as Markdown, for the summary of a CI job; - means stdout"),
   {
     name: "progress-interval",
     type: "duration",
@@ -134,31 +100,19 @@ export const BASELINE = [
   ),
 ] as const satisfies readonly OptionSpec[];
 export const ENGINE = [
-  {
-    name: "workers",
-    type: "integer",
-    default: null,
+  option("workers", "integer", "N", "load threads per agent (default: one per core, or 1 with run --agents)", {
     min: 1,
-    value: "N",
-    help: "load threads per agent (default: one per core, or 1 with run --agents)",
-  },
-  {
-    name: "swarm-key",
-    type: "string",
-    default: null,
-    value: "FILE",
-    help: "swarm key file from keygen; required to listen beyond loopback",
-  },
+  }),
+  option("swarm-key", "string", "FILE", "swarm key file from keygen; required to listen beyond loopback"),
   ALLOW_TARGET,
   SECRETS_DIR,
-  {
-    name: "script-memory",
-    type: "size",
-    default: null,
-    min: 128 * 1024 * 1024,
-    value: "SIZE",
-    help: "memory that the process of one script may use (default: a share of the available memory)",
-  },
+  option(
+    "script-memory",
+    "size",
+    "SIZE",
+    "memory that the process of one script may use (default: a share of the available memory)",
+    { min: 128 * 1024 * 1024 },
+  ),
 ] as const satisfies readonly OptionSpec[];
 export const logLevel = <D extends string>(level: D) =>
   ({
@@ -171,12 +125,6 @@ export const logLevel = <D extends string>(level: D) =>
 
 /** Every command accepts these options. */
 export const COMMON = [
-  {
-    name: "config",
-    type: "string",
-    default: null,
-    value: "FILE",
-    help: "read option values from this YAML or JSON file",
-  },
+  option("config", "string", "FILE", "read option values from this YAML or JSON file"),
   { name: "help", short: "h", type: "boolean", default: false, help: "print this help" },
 ] as const satisfies readonly OptionSpec[];

@@ -4,7 +4,7 @@ import { usageError } from "../../common/errors.ts";
 import type { Io } from "../../common/io.ts";
 import { DRY_RUN, MAX_FILES_SIZE, MIN_AGENTS, TRACE, ZONES } from "../../loader/options/source-options.ts";
 import type { OptionSpec } from "../../loader/options/spec.ts";
-import { COMMAND_SPECS } from "../args/command-specs.ts";
+import { COMMAND_SPECS, OPTION_NAMES } from "../args/command-specs.ts";
 import { AGENTS, BASELINE, CLIENT, ENGINE, OPERATOR_KEY } from "../args/common-options.ts";
 import { allowTargetHint, resolveOptions } from "../args/options.ts";
 import { PUSH } from "../args/push-options.ts";
@@ -69,7 +69,7 @@ export async function takeSwarmFlags(
   }
   // Read only the options in `flags` from the environment, so that LOADSWARM_RATE cannot override the tool's load.
   const options = all.map((spec) => (flags.includes(spec) ? spec : { ...spec, flagOnly: true }));
-  const known = new Set(Object.values(COMMAND_SPECS).flatMap((spec) => spec.options.map(({ name }) => name)));
-  const { values } = await resolveOptions(command, { summary: "", positionals: [], options }, [], known, ours, io.env);
+  const commandSpec = { summary: "", positionals: [], options };
+  const { values } = await resolveOptions(command, commandSpec, [], OPTION_NAMES, ours, io.env);
   return { destination: { command, values } as unknown as Destination, rest };
 }
