@@ -1,6 +1,6 @@
 // Defines the hooks with which a tool, such as k6 or Locust, can change what a command does. Every hook is optional.
 
-import type { Member } from "../client/client.ts";
+import type { MemberView } from "../agent/agent.ts";
 import type { Io } from "../common/io.ts";
 import type { GuardPolicy } from "../engine/base/guard.ts";
 import type { LoadedPlan } from "../loader/files/plan-file.ts";
@@ -15,7 +15,7 @@ export interface OutChoice {
   /** Selects what local agents push for `--out experimental-prometheus-rw`: k6's series if true, otherwise ours. */
   readonly pushesK6Series: boolean;
   /** `run` passes the numbers of local agents and load threads. `publish` passes a function that lists the members. */
-  readonly swarm: { readonly agents: number; readonly workers: number } | { members(): Promise<readonly Member[]> };
+  readonly swarm: { readonly agents: number; readonly workers: number } | { members(): Promise<readonly MemberView[]> };
   /** The value of `--python`. */
   readonly python: string | null;
 }

@@ -1,5 +1,6 @@
 // Sends one request to an agent's HTTP API and turns failures into errors that a user can act on.
 
+import type { MemberView } from "../agent/agent.ts";
 import type { RunView } from "../agent/run-view.ts";
 import { boundedBody } from "../common/bounded-body.ts";
 import type { PlanDiagnostic } from "../common/diagnostic.ts";
@@ -30,28 +31,13 @@ export interface PublishResponse {
   readonly created: boolean;
 }
 
-export interface Member {
-  readonly id: string;
-  readonly name: string;
-  readonly zone: string;
-  readonly state: string;
-  readonly weight: number;
-  /** The fraction of the swarm's load that this member sends, from 0 to 1. */
-  readonly share: number;
-  readonly protocolLevel: number;
-  /** This is the origin of the member's HTTP API, or empty if it has no API. */
-  readonly api: string;
-}
-
 export interface MembersResponse {
   readonly self: string;
   /** False while the agent cannot reach a majority of the swarm's members. */
   readonly quorum: boolean;
   readonly view: unknown;
-  readonly members: readonly Member[];
+  readonly members: readonly MemberView[];
 }
-
-export type RunEntry = RunView;
 
 const CODE_OF_STATUS: Readonly<Record<number, ErrorCode>> = {
   400: "PLAN_INVALID",
@@ -109,6 +95,11 @@ export interface Call {
   /** The time that the agent gets to respond to the request or to a liveness probe. At least `TIMEOUT_MS` is used. */
   readonly responseTimeoutMs?: number;
   readonly maxResponseBytes?: number;
+}
+
+/** Sends requests to an agent of its own choice, and returns their JSON responses. `FailoverClient` is the usual one. */
+export interface Caller {
+  call(request: Call): Promise<Record<string, unknown>>;
 }
 
 export interface RawResponse {
@@ -178,46 +169,40 @@ function unshared(bytes: Uint8Array): Uint8Array<ArrayBuffer> {
   return bytes.buffer instanceof ArrayBuffer ? (bytes as Uint8Array<ArrayBuffer>) : new Uint8Array(bytes);
 }
 
-export const VERSION_HINT = "Check that the URL points to an agent of the same version as this command.";
+/** Creates the error for a successful response that does not have the form which this version expects. */
+export function unexpectedResponse(message: string): LoadswarmError {
+  const hint = "Check that the URL points to an agent of the same version as this command.";
+  return new LoadswarmError("UNREACHABLE", message, hint);
+}
 
 /** Fetches the summary of a run. Throws the same errors as `call`. */
-export async function fetchSummary(
-  caller: (call: Call) => Promise<Record<string, unknown>>,
-  run: string,
-  tablesAtSeconds?: number,
-): Promise<Summary> {
+export async function fetchSummary(caller: Caller, run: string, tablesAtSeconds?: number): Promise<Summary> {
   const query = tablesAtSeconds === undefined ? "" : `?tablesAt=${tablesAtSeconds}`;
-  const json = await caller({ method: "GET", path: runPath(run) + query, isGathered: true });
+  const json = await caller.call({ method: "GET", path: runPath(run) + query, isGathered: true });
   if (json["schema"] === "loadswarm.summary/1") return json as unknown as Summary;
-  throw new LoadswarmError(
-    "UNREACHABLE",
-    `run ${run}: the agent's response is not a loadswarm.summary/1 document`,
-    VERSION_HINT,
-  );
+  throw unexpectedResponse(`run ${run}: the agent's response is not a loadswarm.summary/1 document`);
 }
 
 export const runPath = (run: string): string => `/api/v1/runs/${encodeURIComponent(run)}`;
 
 /** Fetches the swarm's members as one agent sees them. Throws the same errors as `call`. */
-export async function fetchMembers(caller: (call: Call) => Promise<Record<string, unknown>>): Promise<MembersResponse> {
-  const json = await caller({ method: "GET", path: "/api/v1/members" });
+export async function fetchMembers(caller: Caller): Promise<MembersResponse> {
+  const json = await caller.call({ method: "GET", path: "/api/v1/members" });
   if (Array.isArray(json["members"])) return json as unknown as MembersResponse;
-  throw new LoadswarmError("UNREACHABLE", "the agent's response is not a list of members", VERSION_HINT);
+  throw unexpectedResponse("the agent's response is not a list of members");
 }
 
 /**
  * Fetches the runs that an agent knows, newest first. With `withStored`, the list includes runs that exist only in the
  * history on disk. Throws the same errors as `call`.
  */
-export async function fetchRuns(
-  caller: (call: Call) => Promise<Record<string, unknown>>,
-  withStored = false,
-  limit?: number,
-): Promise<RunEntry[]> {
-  const { runs } = await caller({ method: "GET", path: `/api/v1/runs${limit === undefined ? "" : `?limit=${limit}`}` });
-  if (!Array.isArray(runs))
-    throw new LoadswarmError("UNREACHABLE", "the agent's response is not a list of runs", VERSION_HINT);
-  return (runs as RunEntry[]).filter(({ archived }) => withStored || !archived);
+export async function fetchRuns(caller: Caller, withStored = false, limit?: number): Promise<RunView[]> {
+  const { runs } = await caller.call({
+    method: "GET",
+    path: `/api/v1/runs${limit === undefined ? "" : `?limit=${limit}`}`,
+  });
+  if (!Array.isArray(runs)) throw unexpectedResponse("the agent's response is not a list of runs");
+  return (runs as RunView[]).filter(({ archived }) => withStored || !archived);
 }
 
 const NO_AGENT_HINT =

@@ -10,7 +10,7 @@ import { notAfterOf } from "../core/runs/run-record.ts";
 import type { LoadedPlan } from "../loader/files/plan-file.ts";
 import { makePermit, readOperatorKey } from "../wire/permit.ts";
 import { planHash } from "../wire/plan-hash.ts";
-import type { Call } from "./client.ts";
+import type { Caller } from "./client.ts";
 
 /**
  * A permit is valid this much longer than its run needs, to allow for start delays and clock skew.
@@ -44,12 +44,12 @@ export function readKeyFile(file: string): KeyObject {
 
 /** Fetches the swarm's name from an agent and signs the plan for that swarm. `key` is the optional idempotency key. */
 export async function permitFor(
-  caller: (call: Call) => Promise<Record<string, unknown>>,
+  caller: Caller,
   operator: KeyObject,
   { plan, document }: LoadedPlan,
   key: string | null,
 ): Promise<string> {
-  const { swarm } = await caller({ method: "GET", path: "/api/v1/swarm" });
+  const { swarm } = await caller.call({ method: "GET", path: "/api/v1/swarm" });
   return makePermit(operator, {
     swarm: String(swarm),
     planHash: planHash(document),

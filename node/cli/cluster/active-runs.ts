@@ -1,9 +1,10 @@
 // Lists and stops the active runs of a swarm that `loadswarm up` created.
 
 import { setTimeout as sleep } from "node:timers/promises";
-import { type Call, fetchRuns, fetchSummary, type RunEntry } from "../../client/client.ts";
+import type { RunView } from "../../agent/run-view.ts";
+import { fetchRuns, fetchSummary } from "../../client/client.ts";
 import type { FailoverClient } from "../../client/failover.ts";
-import { agentPodOf, type PodObject } from "../../client/kubernetes/pods.ts";
+import { whyNotReady } from "../../client/kubernetes/pods.ts";
 import { LoadswarmError } from "../../common/errors.ts";
 import { hasEnded } from "../../summary/exit-code.ts";
 import type { KubeObject } from "./objects.ts";
@@ -15,24 +16,22 @@ const POLL_MS = 500;
 const FOLLOWER_MS = 5000;
 
 /** `own` holds the Kubernetes objects that `up` created. @throws LoadswarmError if no agent responds */
-export async function activeRuns(client: FailoverClient, own: readonly KubeObject[]): Promise<RunEntry[]> {
-  const pods = own.filter(({ kind }) => kind === "Pod").map((pod) => agentPodOf(pod as unknown as PodObject));
-  if (!pods.some(({ whyNotReady }) => whyNotReady === null)) return [];
-  const runs = await fetchRuns((request) => client.call(request)).catch((error: unknown) => {
+export async function activeRuns(client: FailoverClient, own: readonly KubeObject[]): Promise<RunView[]> {
+  if (!own.some((object) => object.kind === "Pod" && whyNotReady(object) === null)) return [];
+  const runs = await fetchRuns(client).catch((error: unknown) => {
     if (!(error instanceof LoadswarmError)) throw error;
     const hint = "Nothing was changed. Give --force to go on anyway.";
     throw new LoadswarmError(error.code, `cannot find out whether a run is active: ${error.message}`, hint, error);
   });
-  return runs.filter(({ state }) => state === "scheduled" || state === "running");
+  return runs.filter((run) => !hasEnded(run));
 }
 
 /** Stops the runs, then gives commands such as `watch` time to fetch the final summaries. @throws LoadswarmError */
-export async function stopRuns(client: FailoverClient, runs: readonly RunEntry[], signal: AbortSignal): Promise<void> {
-  const caller = (request: Call) => client.call(request);
-  await caller({ method: "POST", path: "/api/v1/stop" });
+export async function stopRuns(client: FailoverClient, runs: readonly RunView[], signal: AbortSignal): Promise<void> {
+  await client.call({ method: "POST", path: "/api/v1/stop" });
   const sinceMs = performance.now();
   for (const { run } of runs) {
-    while (!hasEnded(await fetchSummary(caller, run))) {
+    while (!hasEnded(await fetchSummary(client, run))) {
       if (performance.now() - sinceMs > END_WITHIN_MS)
         throw new LoadswarmError("UNREACHABLE", `run ${run} has not ended within ${END_WITHIN_MS / 1000} s`, "");
       await sleep(POLL_MS, undefined, { signal });

@@ -2,7 +2,7 @@
 
 import { randomBytes } from "node:crypto";
 import { loadswarmText, type Place, placeText } from "../../client/kubernetes/failures.ts";
-import { type Kubectl, KubectlError } from "../../client/kubernetes/kubectl.ts";
+import type { Kubectl } from "../../client/kubernetes/kubectl.ts";
 import { OPERATOR_SECRET, operatorKeyIn } from "../../client/kubernetes/operator-key.ts";
 import { usageError } from "../../common/errors.ts";
 import { newOperator, operatorOf } from "../../wire/permit.ts";
@@ -29,10 +29,7 @@ export interface SharedKeys {
 export async function sharedKeys(source: Kubectl, here: Place, existing: readonly KubeObject[]): Promise<SharedKeys> {
   const place = placeText(source.place);
   const read = async (name: string, field: string): Promise<string> => {
-    const theirs = await source.get<KubeObject>("secret", name).catch((error: unknown) => {
-      if (error instanceof KubectlError && error.reason.includes("(NotFound)")) return null;
-      throw error;
-    });
+    const theirs = await source.find<KubeObject>("secret", name);
     const key: string | undefined = theirs?.["data"]?.[field];
     if (!key) {
       const hint = `Nothing was changed. Start that site first: ${loadswarmText(source.place, "up")}`;

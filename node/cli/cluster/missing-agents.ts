@@ -1,7 +1,7 @@
 // Lists the Kubernetes nodes that should run an agent but do not, and says why.
 
 import type { Kubectl } from "../../client/kubernetes/kubectl.ts";
-import { agentPodOf, type PodObject } from "../../client/kubernetes/pods.ts";
+import { whyNotReady } from "../../client/kubernetes/pods.ts";
 import { isDown, isSelected, readNodes, taintAgainst } from "./nodes.ts";
 import { type KubeObject, nameOf } from "./objects.ts";
 import { type Observed, problemOfPod } from "./pod-problems.ts";
@@ -48,9 +48,9 @@ function nodeOf({ spec }: KubeObject): string | undefined {
 }
 
 function reasonOf(pod: KubeObject, observed: Observed): string {
-  const { whyNotReady } = agentPodOf(pod as unknown as PodObject);
-  if (whyNotReady === null)
+  const why = whyNotReady(pod);
+  if (why === null)
     return observed.current.includes(pod) ? "its agent has not joined the swarm" : "its pod has not been replaced yet";
-  const state = whyNotReady === "ContainerCreating" ? "still pulling the image or starting" : whyNotReady;
+  const state = why === "ContainerCreating" ? "still pulling the image or starting" : why;
   return problemOfPod(pod, observed)?.text ?? `its pod is ${state}`;
 }

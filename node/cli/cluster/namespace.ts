@@ -30,9 +30,8 @@ export async function list(kubectl: Kubectl, resources: readonly string[], ...fl
 export async function readNamespace(kubectl: Kubectl): Promise<KubeObject | null> {
   const name = kubectl.place.namespace;
   try {
-    return await kubectl.get<KubeObject>("namespace", name);
+    return await kubectl.find<KubeObject>("namespace", name);
   } catch (error) {
-    if (error instanceof KubectlError && error.reason.includes("(NotFound)")) return null;
     if (error instanceof LoadswarmError && error.code === "UNAUTHORIZED")
       return { kind: "Namespace", metadata: { name } };
     throw error;

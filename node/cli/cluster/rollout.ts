@@ -6,7 +6,7 @@ import { FailoverClient } from "../../client/failover.ts";
 import { kubectlText, loadswarmText } from "../../client/kubernetes/failures.ts";
 import type { Kubectl } from "../../client/kubernetes/kubectl.ts";
 import { podDirectory } from "../../client/kubernetes/pod-directory.ts";
-import { agentPodOf, type PodObject } from "../../client/kubernetes/pods.ts";
+import { whyNotReady } from "../../client/kubernetes/pods.ts";
 import { LoadswarmError } from "../../common/errors.ts";
 import type { Io } from "../../common/io.ts";
 import { missingAgents } from "./missing-agents.ts";
@@ -106,7 +106,7 @@ export async function untilOneSwarm(waiting: Waiting): Promise<Formed & { readon
 }
 
 function isReady(pod: KubeObject): boolean {
-  return agentPodOf(pod as unknown as PodObject).whyNotReady === null;
+  return whyNotReady(pod) === null;
 }
 
 async function stateOf({ kubectl, client, site }: Waiting): Promise<State> {
@@ -164,7 +164,7 @@ export async function membershipOf(
   all: readonly KubeObject[],
   tolerated: number,
 ): Promise<State> {
-  const { members, quorum } = await fetchMembers((request) => client.call(request));
+  const { members, quorum } = await fetchMembers(client);
   const alive = new Set(members.filter(({ state }) => state === "alive").map(({ name }) => name));
   const joined = pods.filter(({ metadata }) => alive.has(metadata.name));
   const progress = `${joined.length} of ${pods.length} agents have joined the swarm`;

@@ -17,7 +17,7 @@ const OPENERS: Partial<Record<NodeJS.Platform, string>> = { darwin: "open", win3
 export async function command({ values, io }: Invocation<"console">): Promise<number> {
   const client = watchingClient(values, io, (note) => io.stderr.write(`${printable(note)}\n`));
   // Make one request now, so that a wrong address or token is reported in the terminal and not in the browser.
-  await fetchMembers((request) => client.call(request));
+  await fetchMembers(client);
   const server = consoleProxy(client).listen(values.port, "127.0.0.1");
   await once(server, "listening").catch((error: Error) => {
     const hint = "Choose another port with --port, or leave that out for a free one.";

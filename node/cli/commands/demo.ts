@@ -63,7 +63,7 @@ async function runDemo(
   const survivor = others[0]!;
   for (const agent of [first, ...others]) print(`${agent.name}  ${agent.apiUrl}`);
   // Show the second agent's console, because the first agent gets killed.
-  print(`console  ${others[0]!.apiUrl}/`);
+  print(`console  ${survivor.apiUrl}/`);
   await Promise.all([first, ...others].map((agent) => untilMembers(agent.apiUrl, demo.AGENTS, JOIN_TIMEOUT_MS)));
   const { run, startsAt } = await call(first.apiUrl, {
     method: "POST",
@@ -135,7 +135,7 @@ async function watchTarget(
 async function settled(agent: AgentProcess, run: string): Promise<Summary> {
   const sinceMs = performance.now();
   for (;;) {
-    const summary = await fetchSummary((request) => call(agent.apiUrl, request), run);
+    const summary = await fetchSummary({ call: (request) => call(agent.apiUrl, request) }, run);
     if (hasEnded(summary)) return summary;
     if (performance.now() - sinceMs > SETTLE_MS) {
       throw new LoadswarmError("INTERNAL", `run ${run} is still ${summary.state} long after its end`, "");

@@ -67,7 +67,7 @@ export async function command(
   const client = watchingClient(values, io, (text) => note(text));
   const isOwn = values["own-run"];
   if (isOwn) await untilReachable(client);
-  const swarm = { members: async () => (await fetchMembers((request) => client.call(request))).members };
+  const swarm = { members: async () => (await fetchMembers(client)).members };
   const choice = { out: values.out, pushesK6Series: true, swarm, python: values.python };
   const { loaded, finish, note: noteInProgress } = await followerOf(plan, choice, { ...following, client }, io);
   note = noteInProgress;

@@ -21,5 +21,5 @@ export async function command({ values, positionals, io }: Invocation<"report">)
 }
 
 async function latestSummary(client: FailoverClient): Promise<Summary> {
-  return fetchSummary((call) => client.call(call), (await latestRun(client, true)).run);
+  return fetchSummary(client, (await latestRun(client, true)).run);
 }

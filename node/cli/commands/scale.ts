@@ -1,7 +1,7 @@
 // `loadswarm scale` changes the rate or the users of an active run.
 
-import { runPath, VERSION_HINT } from "../../client/client.ts";
-import { EXIT, LoadswarmError, usageError } from "../../common/errors.ts";
+import { runPath, unexpectedResponse } from "../../client/client.ts";
+import { EXIT, usageError } from "../../common/errors.ts";
 import { printable } from "../../common/printable.ts";
 import { clientOf } from "../follow/swarm-source.ts";
 import type { Invocation } from "../invocation.ts";
@@ -25,7 +25,7 @@ export async function command({ values, positionals, io }: Invocation<"scale">):
   });
   const { factor } = response;
   if (name === "factor" ? factor !== values.factor : typeof factor !== "number")
-    throw new LoadswarmError("UNREACHABLE", "the agent's response does not confirm the new rate", VERSION_HINT);
+    throw unexpectedResponse("the agent's response does not confirm the new rate");
   if (values.json) io.stdout.write(`${JSON.stringify(response)}\n`);
   else {
     const from =

@@ -1,6 +1,6 @@
 // `loadswarm status` lists the members and the runs of a swarm.
 
-import { type Call, fetchMembers, fetchRuns } from "../../client/client.ts";
+import { fetchMembers, fetchRuns } from "../../client/client.ts";
 import { EXIT } from "../../common/errors.ts";
 import { NO_QUORUM_ADVICE, TWO_SWARMS, TWO_SWARMS_ADVICE } from "../../common/swarm-advice.ts";
 import { percent, trim } from "../../summary/format.ts";
@@ -21,9 +21,8 @@ const OUTDATED = "run an older release\nPlans that use newer features are refuse
 
 export async function command({ values, io }: Invocation<"status">): Promise<number> {
   const client = clientOf(values, io);
-  const caller = (request: Call) => client.call(request);
-  const swarm = await fetchMembers(caller);
-  const runs = await fetchRuns(caller, true);
+  const swarm = await fetchMembers(client);
+  const runs = await fetchRuns(client, true);
   // The pod or workload named in --to. The names of a workload's pods start with the workload's name.
   const named = /^k8s:\/\/[^/]+\/(.+)$/.exec(values.to[0] ?? "")?.[1];
   if (named !== undefined && !`${client.current}-`.startsWith(`pod/${named}-`))
@@ -32,12 +31,10 @@ export async function command({ values, io }: Invocation<"status">): Promise<num
     io.stdout.write(`${JSON.stringify({ ...swarm, runs }, null, 2)}\n`);
     return EXIT.pass;
   }
-  const outdated = new Set(swarm.members.filter((one) => "outdated" in one && one.outdated).map(({ id }) => id));
-  const short = new Set(swarm.members.filter((one) => "shortOfCpu" in one && one.shortOfCpu).map(({ id }) => id));
-  const members = swarm.members.map(({ id, name, zone, state, weight, share, api }) => [
+  const members = swarm.members.map(({ id, name, zone, state, weight, share, api, outdated, shortOfCpu }) => [
     `${id === swarm.self ? "*" : " "} ${name}`,
     zone || "-",
-    [state, ...(outdated.has(id) ? ["outdated"] : []), ...(short.has(id) ? ["short of CPU"] : [])].join(", "),
+    [state, ...(outdated ? ["outdated"] : []), ...(shortOfCpu ? ["short of CPU"] : [])].join(", "),
     trim(weight),
     percent(share),
     api || "-",
@@ -50,8 +47,10 @@ export async function command({ values, io }: Invocation<"status">): Promise<num
   }
   if (runs.some(({ otherSwarm }) => otherSwarm))
     io.stdout.write(`\ntwo swarms: ${asLines(TWO_SWARMS)}${asLines(TWO_SWARMS_ADVICE)}`);
-  if (short.size > 0) io.stdout.write(`\nshort of CPU: ${short.size} of ${members.length} members ${SHORT_OF_CPU}`);
-  if (outdated.size > 0) io.stdout.write(`\noutdated: ${outdated.size} of ${members.length} members ${OUTDATED}`);
+  const short = swarm.members.filter((one) => one.shortOfCpu).length;
+  if (short > 0) io.stdout.write(`\nshort of CPU: ${short} of ${members.length} members ${SHORT_OF_CPU}`);
+  const outdated = swarm.members.filter((one) => one.outdated).length;
+  if (outdated > 0) io.stdout.write(`\noutdated: ${outdated} of ${members.length} members ${OUTDATED}`);
   io.stdout.write("\n");
   if (runs.length === 0) io.stdout.write("no runs\n");
   else {

@@ -1,7 +1,7 @@
 // `loadswarm stop` stops one run, or all runs, on every agent.
 
-import { runPath, VERSION_HINT } from "../../client/client.ts";
-import { EXIT, LoadswarmError, usageError } from "../../common/errors.ts";
+import { runPath, unexpectedResponse } from "../../client/client.ts";
+import { EXIT, usageError } from "../../common/errors.ts";
 import { printable } from "../../common/printable.ts";
 import { clientOf } from "../follow/swarm-source.ts";
 import type { Invocation } from "../invocation.ts";
@@ -14,7 +14,7 @@ export async function command({ values, positionals, io }: Invocation<"stop">): 
   const path = run === undefined ? "/api/v1/stop" : `${runPath(run)}/stop`;
   const response = await clientOf(values, io).call({ method: "POST", path });
   if (!Array.isArray(response["stopped"])) {
-    throw new LoadswarmError("UNREACHABLE", "the agent's response does not list the stopped runs", VERSION_HINT);
+    throw unexpectedResponse("the agent's response does not list the stopped runs");
   }
   if (values.json) io.stdout.write(`${JSON.stringify(response)}\n`);
   else {

@@ -105,12 +105,11 @@ async function namedRun(name: string, client: FailoverClient | undefined): Promi
 
 /** Returns the finished runs of the same test that started before the given run, oldest first. */
 async function historyOf({ run, plan, startedAt }: Summary, client: FailoverClient): Promise<Summary[]> {
-  const caller: Parameters<typeof fetchRuns>[0] = (request) => client.call(request);
-  const entries = (await fetchRuns(caller, true, LISTED_RUNS))
+  const entries = (await fetchRuns(client, true, LISTED_RUNS))
     .filter((one) => one.plan === plan && one.run !== run && one.state === "finished")
     .filter(({ startsAt }) => startsAt !== null && startedAt !== null && startsAt < startedAt)
     .slice(0, SEARCHED_RUNS);
   const summaries: Summary[] = [];
-  for (const entry of entries.reverse()) summaries.push(await fetchSummary(caller, entry.run));
+  for (const entry of entries.reverse()) summaries.push(await fetchSummary(client, entry.run));
   return summaries;
 }

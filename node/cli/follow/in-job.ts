@@ -39,7 +39,7 @@ export async function publishOwnRun(client: FailoverClient, publication: Publica
 /** Polls until an agent responds, because the client never retries its first request. Publishing reports any error. */
 export async function untilReachable(client: FailoverClient): Promise<void> {
   for (const sinceMs = performance.now(); performance.now() - sinceMs < FIRST_CONTACT_MS; await sleep(RETRY_MS)) {
-    const outcome: unknown = await fetchMembers((request) => client.call(request)).catch((error: unknown) => error);
+    const outcome: unknown = await fetchMembers(client).catch((error: unknown) => error);
     if (!(outcome instanceof LoadswarmError && outcome.code === "UNREACHABLE")) return;
   }
 }

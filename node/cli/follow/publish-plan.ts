@@ -1,20 +1,14 @@
 // Sends a plan to a swarm, and finds out whether the swarm created a new run or returned an existing one.
 
 import type { KeyObject } from "node:crypto";
-import {
-  type Call,
-  fetchMembers,
-  fetchRuns,
-  type PublishResponse,
-  RefusedError,
-  type RunEntry,
-} from "../../client/client.ts";
+import { type Caller, fetchMembers, fetchRuns, type PublishResponse, RefusedError } from "../../client/client.ts";
 import { remedyText, type SwarmAddress } from "../../client/command-text.ts";
 import type { FailoverClient } from "../../client/failover.ts";
 import { permitFor } from "../../client/permit.ts";
 import { LoadswarmError } from "../../common/errors.ts";
 import type { Io } from "../../common/io.ts";
 import { newJoinKey } from "../../common/join-key.ts";
+import type { RunState } from "../../core/events.ts";
 import type { LoadedPlan } from "../../loader/files/plan-file.ts";
 import { PlanError } from "../../loader/plan-error.ts";
 import { LIMITS } from "../../plan/defaults.ts";
@@ -37,13 +31,13 @@ export interface Publication {
 export interface Published {
   readonly response: PublishResponse;
   /** The state of the existing run that was joined, or null if this publication created the run. */
-  readonly joined: RunEntry["state"] | null;
+  readonly joined: RunState | null;
 }
 
 /** Publishes a plan. @throws PlanError or RefusedError if the swarm rejects it; LoadswarmError UNREACHABLE */
 export async function publishPlan(client: FailoverClient, publication: Publication, io: Io): Promise<Published> {
   const { plan, key } = publication;
-  const caller = (request: Call) => client.call(request, RETRY_FOR_MS);
+  const caller: Caller = { call: (request) => client.call(request, RETRY_FOR_MS) };
   const swarm = await fetchMembers(caller).catch(unlessRefused);
   const loadThreads = swarm?.members.reduce((sum, { weight }) => sum + weight, 0) ?? 0;
   if (loadThreads > 0) warnAboutVus(plan.plan, loadThreads, io);
@@ -73,10 +67,11 @@ function unlessRefused(error: unknown): null {
   throw error;
 }
 
-async function upload(caller: (call: Call) => Promise<unknown>, blobs: LoadedPlan["blobs"]): Promise<void> {
+async function upload(caller: Caller, blobs: LoadedPlan["blobs"]): Promise<void> {
   const headers = { "content-type": "application/octet-stream" };
   for (const [sha256, body] of blobs) {
-    await caller({ method: "PUT", path: `/api/v1/blobs/${sha256}`, headers, body, timeoutMs: transferMs(body.length) });
+    const path = `/api/v1/blobs/${sha256}`;
+    await caller.call({ method: "PUT", path, headers, body, timeoutMs: transferMs(body.length) });
   }
 }
 
@@ -86,7 +81,7 @@ export function transferMs(sizeBytes: number): number {
 }
 
 async function post(
-  caller: (call: Call) => Promise<Record<string, unknown>>,
+  caller: Caller,
   { file, plan, key }: Publication,
   permit: string | null,
   address: SwarmAddress,
@@ -100,7 +95,13 @@ async function post(
   try {
     const sizeBytes = plan.blobs.values().reduce((sum, { length }) => sum + length, 0);
     const limit = plan.blobs.size === 0 ? ({ isGathered: true } as const) : { timeoutMs: transferMs(sizeBytes) };
-    const response = await caller({ method: "POST", path: "/api/v1/runs", headers, body: plan.document, ...limit });
+    const response = await caller.call({
+      method: "POST",
+      path: "/api/v1/runs",
+      headers,
+      body: plan.document,
+      ...limit,
+    });
     return response as unknown as PublishResponse;
   } catch (error) {
     if (!(error instanceof RefusedError) || error.faults.length === 0) throw error;

@@ -15,8 +15,7 @@ import { readSummary } from "../../summary/read.ts";
  */
 export async function summaryOf(name: string, connect: () => FailoverClient): Promise<Summary> {
   if (isFile(name)) return readSummary(textOf(name), name);
-  const client = connect();
-  return fetchSummary((call) => client.call(call), name);
+  return fetchSummary(connect(), name);
 }
 
 /** Treats any name that looks like a path as a file, so a typo gets a file error. Run ids never look like paths. */

@@ -3,13 +3,13 @@
 import { stringify } from "node:querystring";
 import type { Duplex } from "node:stream";
 import type { Dispatcher } from "undici";
+import type { RunView } from "../../agent/run-view.ts";
 import {
   type Call,
   call,
   fetchMembers,
   fetchRuns,
   fetchSummary,
-  type RunEntry,
   runPath,
   UnavailableError,
 } from "../../client/client.ts";
@@ -58,9 +58,9 @@ export function watchingClient(values: ClientValues, io: Io, note: (text: string
 
 /** Creates the `RunSource` for a run on a swarm. `plan` is the plan's name, if an agent has confirmed the run exists. */
 export function swarmSource(client: FailoverClient, run: string, plan?: string): RunSource {
-  const caller = (request: Call) => client.call(request);
   // Polled requests try each agent at most once. An error response is final, because all agents would give the same.
   const askAny = (request: Call) => client.firstResponse((endpoint) => call(endpoint, request));
+  const members = async () => (await fetchMembers({ call: askAny })).members;
   return {
     run,
     async logs(after) {
@@ -77,7 +77,7 @@ export function swarmSource(client: FailoverClient, run: string, plan?: string):
     plan,
     address: client.address,
     samples: {
-      members: async () => (await fetchMembers(askAny)).members,
+      members,
       async read(member, after, isOver) {
         const path = `${runPath(run)}/samples?member=${encodeURIComponent(member)}&after=${after}&over=${isOver}`;
         // Imported here because only runs with --out need this validator.
@@ -86,7 +86,7 @@ export function swarmSource(client: FailoverClient, run: string, plan?: string):
       },
     },
     messages: {
-      members: async () => (await fetchMembers(askAny)).members,
+      members,
       async exchange(member, request) {
         const { letters, ...rest } = { letters: null, ...request };
         const how = letters === null ? { method: "GET" } : { method: "POST", body: JSON.stringify(letters) };
@@ -99,11 +99,11 @@ export function swarmSource(client: FailoverClient, run: string, plan?: string):
     },
     async setupData() {
       const limits = { timeoutMs: SAMPLES_TIMEOUT_MS, maxResponseBytes: MAX_UNPACKED_BYTES + '{"data":}'.length };
-      const { data = null } = await caller({ method: "GET", path: `${runPath(run)}/setup`, ...limits });
+      const { data = null } = await client.call({ method: "GET", path: `${runPath(run)}/setup`, ...limits });
       return data === null ? null : JSON.stringify(data);
     },
     isOutOfReach: () => client.isOutOfReach,
-    summary: (tablesAtSeconds) => fetchSummary(caller, run, tablesAtSeconds),
+    summary: (tablesAtSeconds) => fetchSummary(client, run, tablesAtSeconds),
     stop: async () => void (await client.call({ method: "POST", path: `${runPath(run)}/stop` })),
   };
 }
@@ -126,14 +126,14 @@ async function upgrade({ origin, token, dispatcher }: Endpoint, path: string): P
 }
 
 /** Returns the most recently published run. @throws LoadswarmError RUN_UNKNOWN if there are no runs */
-export async function latestRun(client: FailoverClient, withStored = false): Promise<RunEntry> {
-  const [latest] = await fetchRuns((request) => client.call(request), withStored);
+export async function latestRun(client: FailoverClient, withStored = false): Promise<RunView> {
+  const [latest] = await fetchRuns(client, withStored);
   if (latest !== undefined) return latest;
   const hint = `Publish one: ${commandText("publish PLAN", client.address)}`;
   throw new LoadswarmError("RUN_UNKNOWN", "the swarm has no runs yet", hint);
 }
 
-export async function fetchZones(client: ReturnType<typeof clientOf>): Promise<string[]> {
-  const { members } = await fetchMembers((request) => client.call(request));
+export async function fetchZones(client: FailoverClient): Promise<string[]> {
+  const { members } = await fetchMembers(client);
   return members.map(({ zone }) => zone);
 }

@@ -175,7 +175,7 @@ export async function untilMembers(apiUrl: string, count: number, timeoutMs: num
   const sinceMs = performance.now();
   const seenAlive = new Set<string>();
   for (;;) {
-    const { members, quorum } = await fetchMembers((request) => call(apiUrl, request));
+    const { members, quorum } = await fetchMembers({ call: (request) => call(apiUrl, request) });
     for (const { id, state } of members) if (state === "alive") seenAlive.add(id);
     const alive =
       quorum === false ? 1 : members.filter(({ id, state }) => state !== "left" && seenAlive.has(id)).length;

@@ -94,6 +94,16 @@ export class Kubectl {
     return found;
   }
 
+  /** Resolves to one object, or to null if the object does not exist. Throws the same errors as `get`. */
+  async find<T>(kind: string, name: string): Promise<T | null> {
+    try {
+      return await this.get<T>(kind, name);
+    } catch (error) {
+      if (error instanceof KubectlError && error.reason.includes("(NotFound)")) return null;
+      throw error;
+    }
+  }
+
   /** Runs a kubectl command with `input` as its `--filename`, and returns its stdout. Throws the same errors as `get`. */
   async run(args: readonly string[], input?: string): Promise<string> {
     const output = await this.#output([...this.#placeFlags(), ...args], input);

@@ -4,7 +4,7 @@ import type { KeyObject } from "node:crypto";
 import { invalidConfig, LoadswarmError } from "../../common/errors.ts";
 import { decodeText } from "../../common/text-encoding.ts";
 import { readOperatorKey } from "../../wire/permit.ts";
-import { type Kubectl, KubectlError } from "./kubectl.ts";
+import type { Kubectl } from "./kubectl.ts";
 
 /** No agent mounts this Secret. */
 export const OPERATOR_SECRET = "loadswarm-operator";
@@ -25,9 +25,9 @@ export function operatorKeyIn(data: Data): KeyObject {
 /** Resolves to null if the Secret is missing or forbidden. That is no error, as agents may accept unsigned plans. */
 export async function readOperatorSecret(kubectl: Kubectl): Promise<KeyObject | null> {
   try {
-    return operatorKeyIn((await kubectl.get<{ data: Data }>("secret", OPERATOR_SECRET)).data);
+    const secret = await kubectl.find<{ data: Data }>("secret", OPERATOR_SECRET);
+    return secret && operatorKeyIn(secret.data);
   } catch (error) {
-    if (error instanceof KubectlError && error.reason.includes("(NotFound)")) return null;
     if (error instanceof LoadswarmError && error.code === "UNAUTHORIZED") return null;
     throw error;
   }

@@ -115,8 +115,7 @@ class PodDirectory implements Directory {
   /** Throws if the namespace does not exist. Permission errors are ignored, because few users may read namespaces. */
   async #checkNamespace(): Promise<void> {
     const { place } = this.#kubectl;
-    const error = await this.#kubectl.get("namespace", place.namespace).catch((failure: unknown) => failure);
-    if (!(error instanceof KubectlError && error.reason.includes("(NotFound)"))) return;
+    if ((await this.#kubectl.find("namespace", place.namespace).catch(() => undefined)) !== null) return;
     const find = kubectlText(place, `get pods -A -l ${AGENT_SELECTOR}`);
     const hint = `Choose another context with --kube-context, or find the namespace of the agents: ${find}`;
     throw new LoadswarmError("USAGE", `${placeText(place)} does not exist`, hint);
@@ -176,14 +175,11 @@ class PodDirectory implements Directory {
   /** Reads the API token from its Secret. It is not cached, because tokens may be replaced during a long run. */
   async #tokenOf({ tokenSecret }: AgentPod): Promise<string | null> {
     if (tokenSecret === null) return null;
-    const [{ chooseToken }, { data }] = await Promise.all([
+    const [{ chooseToken }, secret] = await Promise.all([
       import("../../api/access/tokens.ts"),
-      this.#kubectl.get<{ data?: Record<string, string> }>("secret", tokenSecret).catch((error: unknown) => {
-        if (error instanceof KubectlError && error.reason.includes("(NotFound)")) return { data: undefined };
-        throw error;
-      }),
+      this.#kubectl.find<{ data?: Record<string, string> }>("secret", tokenSecret),
     ]);
-    const token = chooseToken(decodeText(Buffer.from(data?.["tokens"] ?? "", "base64")), TOKEN_NAME);
+    const token = chooseToken(decodeText(Buffer.from(secret?.data?.["tokens"] ?? "", "base64")), TOKEN_NAME);
     if (token !== null) return token;
     throw new LoadswarmError(
       "UNAUTHORIZED",

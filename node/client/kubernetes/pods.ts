@@ -70,7 +70,8 @@ export function agentPodOf(pod: PodObject): AgentPod {
   };
 }
 
-function whyNotReady({ metadata, status = {} }: PodObject): string | null {
+/** Returns null if the pod is ready. */
+export function whyNotReady({ metadata, status = {} }: Pick<PodObject, "metadata" | "status">): string | null {
   const { phase, conditions = [], containerStatuses = [] } = status;
   if (metadata.deletionTimestamp !== undefined) return "Terminating";
   if (conditions.some((each) => each.type === "Ready" && each.status === "True")) return null;
