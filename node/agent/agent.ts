@@ -3,7 +3,7 @@
 import { randomBytes } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { PlanDiagnostic } from "../common/diagnostic.ts";
-import { LoadswarmError } from "../common/errors.ts";
+import type { LoadswarmError } from "../common/errors.ts";
 import { isJoinKey } from "../common/join-key.ts";
 import { timeText } from "../common/time-text.ts";
 import type { SwarmEvent } from "../core/events.ts";
@@ -24,9 +24,10 @@ import { Unmet } from "../metrics/unmet-rate.ts";
 import { phaseTimeoutMs } from "../plan/phase-limits.ts";
 import { requiredLevel } from "../plan/required-level.ts";
 import { notRunnable } from "../plan/runnable.ts";
-import { factorFor, type Ramp } from "../plan/schedule/scaling.ts";
+import type { Ramp } from "../plan/schedule/scaling.ts";
 import type { Assignment } from "../plan/schedule/schedule.ts";
 import type { BlobRef, Plan } from "../plan/types.ts";
+import { hasEnded } from "../summary/exit-code.ts";
 import { withoutTables } from "../summary/live-tables.ts";
 import { withOutcome } from "../summary/verdict.ts";
 import type { Operators } from "../wire/permit.ts";
@@ -39,7 +40,7 @@ import { AgentMetrics } from "./metrics/agent-metrics.ts";
 import { type Push, startPushes } from "./metrics/push.ts";
 import { AgentSamples } from "./metrics/samples.ts";
 import { operatorsOf } from "./operators.ts";
-import { checkFactor, checkPublishRequest, rampOf } from "./permission.ts";
+import { checkFactor, checkPublishRequest, factorOf, rampOf } from "./permission.ts";
 import { QuorumWarning } from "./quorum-warning.ts";
 import { readPlan } from "./read-plan.ts";
 import { RefusalWarning } from "./refusal-warning.ts";
@@ -78,8 +79,6 @@ const MAX_START_LEAD_MS = 10_000;
 const SOLO_START_LEAD_MS = 20;
 /** The load threads get this long to receive the result of `setup`. A lower value could drop the first iteration. */
 const LEAD_AFTER_SETUP_MS = 400;
-
-export type { RunView };
 
 export type Published =
   | {
@@ -376,11 +375,9 @@ export class Agent {
   async logs(run: string, after = 0): Promise<RunLogs> {
     const { LOG_DELAY_MS, pageOfLogs } = await import("./runs/logs.ts");
     const { machine } = this.#shell;
-    const record = machine.runs.get(run);
-    if (record === undefined) throw this.#unknownRun(run);
     const nowMs = this.#clock.nowMs();
-    const state = runStateAt(record, nowMs);
-    const mayGrow = machine.view().members.length > 1 && (state === "scheduled" || state === "running");
+    const state = runStateAt(this.#recordOf(run), nowMs);
+    const mayGrow = machine.view().members.length > 1 && !hasEnded({ state });
     const untilMs = mayGrow ? nowMs - LOG_DELAY_MS : Number.POSITIVE_INFINITY;
     return pageOfLogs(machine.logs(run), after, untilMs, (id) => machine.members.get(id)?.name || id);
   }
@@ -419,7 +416,7 @@ export class Agent {
       if (!stored) throw error;
       return stored.summary;
     });
-    if (summary.state === "scheduled" || summary.state === "running") return summary;
+    if (!hasEnded(summary)) return summary;
     return this.#history?.settle(record, summary) ?? summary;
   }
 
@@ -460,7 +457,7 @@ export class Agent {
     const reply = await this.#shell.request({ kind: "summarise", run, ...tables });
     if (reply.kind === "unknownRun") throw this.#unknownRun(run);
     if (reply.kind !== "summary") throw unexpected(reply);
-    const isLive = reply.summary.state === "scheduled" || reply.summary.state === "running";
+    const isLive = !hasEnded(reply.summary);
     if (reply.isFolded && !isLive) return this.#gather(run);
     const summary = reply.isFolded ? withoutTables(reply.summary, tablesAtSeconds!) : reply.summary;
     // Add `noQuorum` only while the run is live, because a final summary must be the same on every agent.
@@ -482,9 +479,7 @@ export class Agent {
    * or null if the run is still waiting for agents. Throws RUN_UNKNOWN, RUN_FIXED, USAGE, KEY_MISSING or UNREACHABLE.
    */
   async scale(run: string, factor: number, ramp?: Omit<Ramp, "from">): Promise<{ readonly fromMs: number | null }> {
-    const record = this.#shell.machine.runs.get(run);
-    if (record === undefined) throw this.#unknownRun(run);
-    checkFactor(record, factor, this.#operators);
+    checkFactor(this.#recordOf(run), factor, this.#operators);
     const reply = await this.#shell.request({ kind: "scale", run, factor, ramp });
     if (reply.kind === "unknownRun") throw this.#unknownRun(run);
     if (reply.kind === "noQuorum") throw new NoQuorumError("the rate was not changed");
@@ -496,9 +491,7 @@ export class Agent {
 
   /** Ramps a run to `vus` VUs in the whole swarm and keeps it there. Throws the same errors as `scale`. */
   async ramp(run: string, vus: number, spawnRate: number): Promise<{ factor: number; fromMs: number | null }> {
-    const record = this.#shell.machine.runs.get(run);
-    if (record === undefined) throw this.#unknownRun(run);
-    const { factor, ramp } = rampOf(record, vus, spawnRate, this.#clock.nowMs());
+    const { factor, ramp } = rampOf(this.#recordOf(run), vus, spawnRate, this.#clock.nowMs());
     return { factor, fromMs: (await this.scale(run, factor, ramp)).fromMs };
   }
 
@@ -511,17 +504,8 @@ export class Agent {
    * Returns the factor that brings a run to a number of VUs, or of iterations per second, in the whole swarm. Throws
    * RUN_UNKNOWN or RUN_FIXED.
    */
-  factorFor(run: string, level: Parameters<typeof factorFor>[1]): number {
-    const record = this.#shell.machine.runs.get(run);
-    if (record === undefined) throw this.#unknownRun(run);
-    const nowMs = this.#clock.nowMs();
-    const factor = factorFor(record.spec.plan, level, Math.max(0, nowMs - (record.control.startAtMs ?? nowMs)));
-    if (typeof factor === "number") return factor;
-    throw new LoadswarmError(
-      "RUN_FIXED",
-      `"${run}" cannot be scaled: ${factor}`,
-      "a factor works for any run that has a rate or VUs",
-    );
+  factorFor(run: string, level: Parameters<typeof factorOf>[1]): number {
+    return factorOf(this.#recordOf(run), level, this.#clock.nowMs());
   }
 
   /** Resolves when this agent's part of a newly published run has ended, including the run's teardown. */
@@ -677,23 +661,15 @@ export class Agent {
     return new AgentMetrics({
       version: ownVersion(),
       detail: config.metricsDetail,
-      self: this.member,
+      machine: this.#shell.machine,
+      engine: this.#engine,
+      network: this.#network,
       now: () => this.#clock.nowMs(),
       uptimeMs: () => process.uptime() * 1000,
       clockOffsetMs: () => this.#clock.nowMs() - this.#clock.localMs(),
-      viewNumber: () => this.#shell.machine.view().number,
-      memberShares: () => this.#shell.machine.memberShares(),
-      hasQuorum: () => this.hasQuorum(),
       otherSwarmRuns: () => this.otherSwarmRuns(),
-      measure: () => this.#engine.measure(),
-      network: () => this.#network.counters(),
       unmetPerSecond: () => this.#unmet.perSecond(this.#clock.nowMs()),
-      record: (run) => this.#shell.machine.runs.get(run) ?? null,
       summary: (run, tablesAtSeconds) => this.#gather(run, tablesAtSeconds),
-      sandboxUsage: () => this.#engine.sandboxUsage(),
-      openCounts: () => this.#engine.openCounts(),
-      dropped: () => this.#shell.machine.dropped,
-      framesUnheard: () => this.#shell.machine.untrustedFrames,
       runsRefused: () => this.#shell.machine.runs.refused + this.#operators.refused,
     });
   }
@@ -707,7 +683,14 @@ export class Agent {
         .memberShares()
         .flatMap(({ member, state }) => (state === "alive" && member.id !== this.member ? [member] : []));
     const peers = config.listen === null ? undefined : { network: this.#network.pushes, members };
-    this.#pushes = await startPushes(config, identity, this.#metrics, now, this.log, this.samples, peers);
+    this.#pushes = await startPushes(config, {
+      identity,
+      metrics: this.#metrics,
+      samples: this.samples,
+      peers,
+      now,
+      log: this.log,
+    });
   }
 
   #event(event: SwarmEvent): void {
@@ -731,6 +714,13 @@ export class Agent {
       members.reduce((threads, { weight }) => threads + Math.ceil(weight), 0),
     );
     return message === null ? [] : [{ path: "scenarios", line: 1, column: 1, message }];
+  }
+
+  /** Throws RUN_UNKNOWN. */
+  #recordOf(run: string): RunRecord {
+    const record = this.#shell.machine.runs.get(run);
+    if (record === undefined) throw this.#unknownRun(run);
+    return record;
   }
 
   #unknownRun(run: string): LoadswarmError {

@@ -5,11 +5,10 @@ import { LoadswarmError, usageError } from "../common/errors.ts";
 import type { RunRecord } from "../core/records.ts";
 import { notAfterOf } from "../core/runs/run-record.ts";
 import { keyedId } from "../core/runs/runs.ts";
-import { MAX_FACTOR, type Ramp, rampTo, whyNotScaled } from "../plan/schedule/scaling.ts";
+import { factorFor, MAX_FACTOR, type Ramp, rampTo, whyNotScaled } from "../plan/schedule/scaling.ts";
 import type { Plan } from "../plan/types.ts";
 import { keyHashOf, type Operators } from "../wire/permit.ts";
 
-/** A client sends this request to publish a plan. */
 export interface PublishRequest {
   readonly plan: Plan;
   readonly planHash: string;
@@ -73,20 +72,31 @@ export function checkFactor({ spec }: RunRecord, factor: number, operators: Oper
   throw new LoadswarmError("KEY_MISSING", `this agent only runs plans that an operator has signed: ${refusal}`, hint);
 }
 
+/** Returns the factor that brings a run to a number of VUs, or of iterations per second. Throws RUN_FIXED. */
+export function factorOf(run: RunRecord, level: Parameters<typeof factorFor>[1], nowMs: number): number {
+  const factor = factorFor(run.spec.plan, level, elapsedMs(run, nowMs));
+  if (typeof factor === "string") throw notScalable(run, factor);
+  return factor;
+}
+
 /** Returns the change that ramps a run to a number of VUs. Throws RUN_FIXED. */
 export function rampOf(
-  { spec, control }: RunRecord,
+  run: RunRecord,
   vus: number,
   spawnRate: number,
   nowMs: number,
 ): { factor: number; ramp: Omit<Ramp, "from"> } {
-  const found = rampTo(spec.plan, vus, Math.max(0, nowMs - (control.startAtMs ?? nowMs)));
-  if (typeof found === "string")
-    throw new LoadswarmError(
-      "RUN_FIXED",
-      `"${spec.id}" cannot be scaled: ${found}`,
-      "a factor works for any run that has a rate or VUs",
-    );
+  const found = rampTo(run.spec.plan, vus, elapsedMs(run, nowMs));
+  if (typeof found === "string") throw notScalable(run, found);
   const { factor, ...ramp } = found;
   return { factor, ramp: { ...ramp, spawnRate } };
+}
+
+function elapsedMs({ control }: RunRecord, nowMs: number): number {
+  return Math.max(0, nowMs - (control.startAtMs ?? nowMs));
+}
+
+function notScalable({ spec }: RunRecord, why: string): LoadswarmError {
+  const hint = "a factor works for any run that has a rate or VUs";
+  return new LoadswarmError("RUN_FIXED", `"${spec.id}" cannot be scaled: ${why}`, hint);
 }

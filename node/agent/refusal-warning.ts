@@ -16,9 +16,9 @@ export class RefusalWarning {
   /** Logs each refused target in this agent's snapshot, once per run. `targets` is the plan's list of targets. */
   check({ run, done, totals }: Snapshot, targets: readonly string[]): void {
     for (const { target: position } of totals.refusals ?? []) {
-      const logged = this.#logged.get(run) ?? new Set();
+      const logged = this.#logged.getOrInsert(run, new Set());
       if (logged.has(position)) continue;
-      this.#logged.set(run, logged.add(position));
+      logged.add(position);
       const target = targets[position];
       this.#log.warn(
         { run, target },

@@ -2,7 +2,7 @@
 // local browser, such as pages from a development server or from the system under test.
 
 import type { IncomingHttpHeaders } from "node:http";
-import { isLoopback } from "../agent/config/config.ts";
+import { isLoopback } from "../agent/config/loopback.ts";
 
 /**
  * Returns false if a browser sent the request on behalf of a page from another origin. Other clients send no Origin,

@@ -18,7 +18,7 @@ export function isFailing({ ok, level }: ThresholdResult): boolean {
   return !ok && level !== "warn";
 }
 
-export function hasEnded({ state }: Summary): boolean {
+export function hasEnded({ state }: Pick<Summary, "state">): boolean {
   return state !== "scheduled" && state !== "running";
 }
 

@@ -46,7 +46,13 @@ const LAYERS: Record<string, string[]> = {
     "plan metrics",
     "common",
   ],
-  "node/agent": [".", "runs", "files history metrics observe runtime", "config", "run-view.ts log.ts version.ts"],
+  "node/agent": [
+    ".",
+    "runs",
+    "files history metrics observe runtime",
+    "config",
+    "known-swarm.ts run-view.ts log.ts version.ts",
+  ],
   "node/api": ["start.ts", "server.ts", "pages.ts", "console", ".", "access"],
   "node/cli": [
     "cli.ts",

@@ -26,8 +26,6 @@ import {
   type RemoteWriteConfig,
 } from "./remote-write-config.ts";
 
-export { isLoopback };
-
 export interface AgentConfig extends NamedPrograms, ApiAccessConfig {
   /** Other agents connect to this `HOST:PORT`. With null the agent runs solo and never loads libp2p. */
   readonly listen: string | null;
@@ -74,7 +72,7 @@ export interface AgentConfig extends NamedPrograms, ApiAccessConfig {
   /** Each file in this directory is one secret, which is named after the file. */
   readonly secretsDir?: string | null;
   /** The maximum total size of one run's files. */
-  readonly maxFilesBytes?: number;
+  readonly maxFilesBytes?: number | null;
   /** Where to store ended runs. If unset, the agent stores none, but still lists and reads runs stored by other agents. */
   readonly history?: HistoryConfig | null;
   /** The directory for the agent's Paxos votes. If unset, an agent that restarts in a run does not count for the quorum. */
@@ -126,7 +124,7 @@ export interface CheckedConfig {
 }
 
 /** The default of `--max-files-size`. Agents hold a run's files in memory, so a higher value would need larger pods. */
-export const DEFAULT_MAX_FILES_BYTES = 256 * 1024 * 1024;
+const DEFAULT_MAX_FILES_BYTES = 256 * 1024 * 1024;
 /** Offsets into a file must fit into 31 bits. */
 const MAX_FILES_BYTES = 2 ** 31 - 1;
 const MAX_WORKERS = 1024;
@@ -158,7 +156,7 @@ export function checkConfig(config: AgentConfig): CheckedConfig {
     node: config.node,
     workers,
     swarmKey,
-    guard: guardOf(config, listen),
+    guard: guardOf(config.allowTargets, listen),
     operators: checkOperators(config.operators ?? []),
     planAtStart: config.planAtStart ?? null,
     targetUrl: checkTargetUrl(config.targetUrl ?? null),
@@ -256,9 +254,9 @@ function checkListen(listen: HostPort, swarmKey: Uint8Array | null): void {
  * Returns which targets the agent may send load to. An agent that listens beyond loopback must list its allowed
  * targets. Any other agent may omit the list, and can then send load only to loopback addresses.
  */
-function guardOf(config: AgentConfig, listen: HostPort | null): GuardPolicy {
-  for (const entry of config.allowTargets) checkAllowEntry(entry);
-  if (config.allowTargets.length > 0) return { allow: config.allowTargets };
+export function guardOf(allowTargets: readonly string[], listen: HostPort | null): GuardPolicy {
+  for (const entry of allowTargets) checkAllowEntry(entry);
+  if (allowTargets.length > 0) return { allow: allowTargets };
   if (listen === null || isLoopback(listen.host)) return { loopbackOnly: true };
   throw invalidConfig(
     `an agent that listens on ${listen.host} needs to know which targets it may send load to`,

@@ -76,7 +76,7 @@ export class History {
     }
     const record = this.#options.record(event.run);
     if (record === undefined) return;
-    if (event.state === "scheduled" || event.state === "running") {
+    if (!hasEnded(event)) {
       if (this.#store !== null) this.#inBackground(this.#store.supersede(event.run, publishedAtOf(record)));
     } else if (this.#store !== null && !this.#archiving.has(event.run)) {
       const done = this.#inBackground(this.#archive(record)).finally(() => this.#archiving.delete(event.run));
@@ -114,7 +114,7 @@ export class History {
 
   /** Adds verdicts to the runs that the swarm remembers, and appends stored runs until there are `limit` in all. */
   async list(known: readonly RunView[], limit: number): Promise<RunView[]> {
-    const ended = known.filter(({ state }) => state !== "scheduled" && state !== "running").map(({ run }) => run);
+    const ended = known.filter(hasEnded).map(({ run }) => run);
     const stored = new Map((await this.#entries(limit)).map((entry) => [exactIdOf(entry), entry]));
     const keyOf = (run: string): string => {
       const record = this.#options.record(run);

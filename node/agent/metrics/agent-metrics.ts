@@ -1,11 +1,10 @@
 // Collects all metrics that an agent exports. They are read on demand, by a scraper or by the periodic push.
 
-import type { Dropped } from "../../core/dropped.ts";
 import type { MemberShare, Observation, SwarmEvent } from "../../core/events.ts";
-import type { RunRecord } from "../../core/records.ts";
-import type { OpenCounts } from "../../engine/base/open-count.ts";
+import type { SwarmMachine } from "../../core/machine.ts";
+import type { LoadEngine } from "../../engine/engine.ts";
 import type { Measured } from "../../engine/recording/report.ts";
-import type { NetworkCounters } from "../../mesh/network.ts";
+import type { Network } from "../../mesh/network.ts";
 import { HEALTH_METERS, type Meter, RUN_METERS, SWARM_METERS as M } from "../../metrics/catalogue/meters.ts";
 import { ProcessReadings } from "../../metrics/catalogue/process-readings.ts";
 import { labelValue, type Reading } from "../../metrics/catalogue/reading.ts";
@@ -21,36 +20,23 @@ import { usersOf } from "../../plan/schedule/round-robin.ts";
 import { withRates } from "../../plan/schedule/scaling.ts";
 import { stripeAt } from "../../plan/schedule/schedule.ts";
 import { hasVuTime, vusNow } from "../../plan/schedule/vu-time.ts";
+import { hasEnded } from "../../summary/exit-code.ts";
 import { SwarmMetrics, type SwarmResults } from "./swarm-metrics.ts";
 
-/** The agent supplies the values of its metrics through these functions. */
 export interface MetricsSources {
   readonly version: string;
   readonly detail: Detail | "auto";
+  readonly machine: SwarmMachine;
+  readonly engine: LoadEngine;
+  readonly network: Network;
   /** Returns the current swarm time in milliseconds. */
   now(): number;
   /** Returns the time since the agent started, measured on a monotonic clock. */
   uptimeMs(): number;
   clockOffsetMs(): number;
-  /** Returns the number of the agreed view. */
-  viewNumber(): number;
-  memberShares(): readonly MemberShare[];
-  hasQuorum(): boolean;
   otherSwarmRuns(): number;
-  readonly self: string;
-  /** Returns the current measurements of the active runs. */
-  measure(): readonly Measured[];
-  network(): NetworkCounters;
-  /** Returns the counts of connections to targets and of requests in flight. */
-  openCounts(): OpenCounts;
-  /** Returns the CPU time and memory of the script processes, which are added to the agent's own usage. */
-  sandboxUsage?(): { readonly cpuSeconds: number; readonly residentBytes: number };
   unmetPerSecond(): number;
-  dropped(): Readonly<Dropped>;
-  framesUnheard(): number;
   runsRefused(): number;
-  /** Returns the record of a run, or null if this agent does not know the run. */
-  record(run: string): RunRecord | null;
   /** Gathers the thresholds and per-step results of a run from the whole swarm. */
   summary(run: string, tablesAtSeconds?: number): Promise<SwarmResults>;
 }
@@ -99,7 +85,7 @@ export class AgentMetrics {
   constructor(sources: MetricsSources) {
     this.#sources = sources;
     this.#startMs = sources.now();
-    this.#swarmMetrics = new SwarmMetrics(sources.self, this.#startMs, (...args) => sources.summary(...args));
+    this.#swarmMetrics = new SwarmMetrics(sources.machine.self, this.#startMs, sources.summary);
   }
 
   event(event: SwarmEvent): void {
@@ -107,7 +93,7 @@ export class AgentMetrics {
     this.#events.set(what, (this.#events.get(what) ?? 0) + 1);
     if (event.type !== "run") return;
     if (event.state === "scheduled") this.#recordDelivery(event.run, event.atMs);
-    if (event.state === "scheduled" || event.state === "running") this.#activeRuns.add(event.run);
+    if (!hasEnded(event)) this.#activeRuns.add(event.run);
     else if (this.#activeRuns.delete(event.run)) {
       this.#observations.delete(event.run);
       this.#gatherFinal(event.run);
@@ -137,9 +123,9 @@ export class AgentMetrics {
    * skipped, because this agent fetched those runs when it joined the swarm.
    */
   #recordDelivery(run: string, atMs: number): void {
-    const { record, uptimeMs, self } = this.#sources;
-    const spec = record(run)?.spec;
-    if (spec === undefined || spec.author === self) return;
+    const { machine, uptimeMs } = this.#sources;
+    const spec = machine.runs.get(run)?.spec;
+    if (spec === undefined || spec.author === machine.self) return;
     const tookMs = atMs - spec.publishedAtMs;
     if (tookMs <= uptimeMs()) this.#delivery.record(tookMs);
   }
@@ -157,7 +143,7 @@ export class AgentMetrics {
     const endMs = this.#sources.now();
     this.#forgetFinished(endMs);
     const before = this.#phases.get(run) ?? { series: [], startMs };
-    const plan = this.#sources.record(run)?.spec.plan.name ?? "";
+    const plan = this.#sources.machine.runs.get(run)?.spec.plan.name ?? "";
     this.#phases.set(run, { plan, series: mergeSeries(before.series, series), startMs: before.startMs, endMs });
   }
 
@@ -174,17 +160,17 @@ export class AgentMetrics {
   }
 
   read(): Reading[] {
-    const { memberShares, now } = this.#sources;
+    const { machine, engine, now } = this.#sources;
     const nowMs = now();
     this.#forgetFinished(nowMs);
-    const running = this.#sources.measure();
+    const running = engine.measure();
     const ended = [...this.#finished.values()].map(({ measured }) => measured);
     const measured = [...ended, ...running];
     const isMeasured = (run: string) => measured.some((one) => one.assignment.run === run);
     for (const run of this.#details.keys()) if (!isMeasured(run) && !this.#phases.has(run)) this.#details.delete(run);
     for (const run of this.#foldings.keys()) if (!isMeasured(run)) this.#foldings.delete(run);
-    const all = memberShares();
-    const share = all.find(({ member }) => member.id === this.#sources.self)?.share ?? 0;
+    const all = machine.memberShares();
+    const share = all.find(({ member }) => member.id === machine.self)?.share ?? 0;
     const ofRuns = [
       ...measured.flatMap((one) => this.#runReadings(one, all.length)),
       ...[...this.#phases].flatMap(([run, { plan, series, startMs }]) =>
@@ -214,7 +200,8 @@ export class AgentMetrics {
   }
 
   #processReadings(): Reading[] {
-    const { cpuSeconds = 0, residentBytes = 0 } = this.#sources.sandboxUsage?.() ?? {};
+    // The CPU time and memory of the script processes are added to the agent's own usage.
+    const { cpuSeconds, residentBytes } = this.#sources.engine.sandboxUsage();
     return this.#process.read().map((reading) => {
       const { meter, value } = reading;
       const more =
@@ -237,9 +224,7 @@ export class AgentMetrics {
   #detailOf(run: string, members: number): Detail {
     const wanted =
       this.#sources.detail === "auto" ? (members > LEAN_ABOVE_MEMBERS ? "lean" : "full") : this.#sources.detail;
-    const detail = this.#details.get(run) ?? wanted;
-    this.#details.set(run, detail);
-    return detail;
+    return this.#details.getOrInsert(run, wanted);
   }
 
   #observedReadings({ run, plan, startAtMs }: Measured["assignment"], nowMs: number): Reading[] {
@@ -255,17 +240,16 @@ export class AgentMetrics {
   }
 
   #versionOf(run: string, startMs: number): Reading[] {
-    const record = this.#sources.record(run);
-    return record === null
+    const record = this.#sources.machine.runs.get(run);
+    return record === undefined
       ? []
       : [{ meter: RUN_METERS.planVersion, labels: [run], value: record.control.sequence, startMs }];
   }
 
   #swarmReadings(memberShares: readonly MemberShare[], share: number): Reading[] {
-    const { version, clockOffsetMs, viewNumber, network, unmetPerSecond, dropped, framesUnheard, runsRefused } =
-      this.#sources;
-    const counters = network();
-    const connections = this.#sources.openCounts();
+    const { version, machine, engine, network, clockOffsetMs, unmetPerSecond, runsRefused } = this.#sources;
+    const counters = network.counters();
+    const connections = engine.openCounts();
     const states = new Map<string, number>();
     for (const { state } of memberShares) states.set(state, (states.get(state) ?? 0) + 1);
     const reading = (meter: Meter, value: number, ...labels: string[]): Reading => ({
@@ -277,10 +261,10 @@ export class AgentMetrics {
     return [
       reading(M.agentInfo, 1, version),
       ...[...states].map(([state, count]) => reading(M.members, count, state)),
-      reading(M.quorum, this.#sources.hasQuorum() ? 1 : 0),
+      reading(M.quorum, machine.hasQuorum() ? 1 : 0),
       reading(M.otherSwarmRuns, this.#sources.otherSwarmRuns()),
       reading(M.share, share),
-      reading(M.view, viewNumber()),
+      reading(M.view, machine.view().number),
       reading(M.resplits, this.#events.get("resplit") ?? 0),
       ...[...this.#events].map(([what, count]) => reading(M.events, count, what)),
       reading(M.clockOffset, clockOffsetMs() / 1000),
@@ -300,11 +284,11 @@ export class AgentMetrics {
       reading(M.framesDropped, counters.framesDropped),
       reading(M.framesRefused, counters.framesRefused),
       reading(M.membersRefused, counters.membersRefused),
-      reading(M.framesUnheard, framesUnheard()),
+      reading(M.framesUnheard, machine.untrustedFrames),
       reading(M.runsRefused, runsRefused()),
       reading(M.connectionsRefused, counters.connectionsRefused),
       reading(M.peersRefused, counters.peersRefused),
-      ...Object.entries(dropped()).map(([what, count]) => reading(M.dropped, count, what)),
+      ...Object.entries(machine.dropped).map(([what, count]) => reading(M.dropped, count, what)),
     ];
   }
 }

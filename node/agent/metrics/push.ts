@@ -3,6 +3,7 @@
 import { withNewExemplars } from "../../metrics/catalogue/exemplars.ts";
 import type { OtlpEvent } from "../../outputs/otlp/otlp.ts";
 import type { SenderEvent } from "../../outputs/remote-write/sender.ts";
+import type { CheckedConfig } from "../config/config.ts";
 import type { CheckedOtlp } from "../config/otlp-config.ts";
 import type { CheckedRemoteWrite } from "../config/remote-write-config.ts";
 import type { Logger } from "../log.ts";
@@ -10,11 +11,15 @@ import type { AgentMetrics } from "./agent-metrics.ts";
 import type { RelayPeers } from "./push-relay.ts";
 import type { AgentSamples } from "./samples.ts";
 
-export interface PushIdentity {
-  readonly name: string;
-  readonly node: string;
-  readonly zone: string;
-  readonly version: string;
+/** What the exporters need from their agent. */
+export interface PushSources {
+  readonly identity: { readonly name: string; readonly node: string; readonly zone: string; readonly version: string };
+  readonly metrics: AgentMetrics;
+  readonly samples: AgentSamples;
+  /** A solo agent has no peers. */
+  readonly peers: RelayPeers | undefined;
+  readonly log: Logger;
+  now(): number;
 }
 
 export interface Push {
@@ -25,31 +30,18 @@ export interface Push {
 /**
  * Starts the configured exporters. Their modules are imported lazily, so an agent that pushes nothing never loads them.
  */
-export async function startPushes(
-  { remoteWrite, otlp }: { readonly remoteWrite: CheckedRemoteWrite | null; readonly otlp: CheckedOtlp | null },
-  identity: PushIdentity,
-  metrics: AgentMetrics,
-  now: () => number,
-  log: Logger,
-  samples?: AgentSamples,
-  peers?: RelayPeers,
-): Promise<Push[]> {
+export async function startPushes({ remoteWrite, otlp }: CheckedConfig, sources: PushSources): Promise<Push[]> {
   const pushes: Push[] = [];
-  if (remoteWrite !== null && remoteWrite.names !== "k6")
-    pushes.push(await startRemoteWrite(remoteWrite, identity, metrics, now, log, peers));
-  if (remoteWrite !== null && remoteWrite.names !== "loadswarm" && samples !== undefined)
-    pushes.push(await startK6Push(remoteWrite, identity, samples, now, log));
-  if (otlp?.warning !== undefined) log.warn(otlp.warning);
-  if (otlp?.url) pushes.push(await startOtlp({ ...otlp, url: otlp.url }, identity, metrics, now, log));
+  if (remoteWrite !== null && remoteWrite.names !== "k6") pushes.push(await startRemoteWrite(remoteWrite, sources));
+  if (remoteWrite !== null && remoteWrite.names !== "loadswarm") pushes.push(await startK6Push(remoteWrite, sources));
+  if (otlp?.warning !== undefined) sources.log.warn(otlp.warning);
+  if (otlp?.url) pushes.push(await startOtlp({ ...otlp, url: otlp.url }, sources));
   return pushes;
 }
 
 async function startOtlp(
   config: CheckedOtlp & { readonly url: string },
-  { name, node, zone, version }: PushIdentity,
-  metrics: AgentMetrics,
-  now: () => number,
-  log: Logger,
+  { identity, metrics, now, log }: PushSources,
 ): Promise<Push> {
   const { OtlpExport } = await import("../../outputs/otlp/otlp.ts");
   const { resourceOf } = await import("../../outputs/otlp/resource.ts");
@@ -57,12 +49,12 @@ async function startOtlp(
     ...config,
     resource: {
       "service.name": "loadswarm",
-      "service.version": version,
-      "host.name": node,
-      "cloud.availability_zone": zone,
+      "service.version": identity.version,
+      "host.name": identity.node,
+      "cloud.availability_zone": identity.zone,
       ...resourceOf(process.env, (text) => log.warn(text)),
       // Agents that shared an id would write to the same series.
-      "service.instance.id": name,
+      "service.instance.id": identity.name,
     },
     collect: withNewExemplars(() => metrics.read()),
     now,
@@ -79,11 +71,7 @@ async function startOtlp(
 
 async function startRemoteWrite(
   config: CheckedRemoteWrite,
-  identity: PushIdentity,
-  metrics: AgentMetrics,
-  now: () => number,
-  log: Logger,
-  peers?: RelayPeers,
+  { identity, metrics, peers, now, log }: PushSources,
 ): Promise<Push> {
   const { RemoteWrite } = await import("../../outputs/remote-write/remote-write.ts");
   const relay = peers && new (await import("./push-relay.ts")).PushRelay(peers, String(config.receiver.url));
@@ -105,19 +93,13 @@ async function startRemoteWrite(
   return push;
 }
 
-async function startK6Push(
-  config: CheckedRemoteWrite,
-  { name, version }: PushIdentity,
-  samples: AgentSamples,
-  now: () => number,
-  log: Logger,
-): Promise<Push> {
+async function startK6Push(config: CheckedRemoteWrite, { identity, samples, now, log }: PushSources): Promise<Push> {
   const { K6Push } = await import("./k6-push.ts");
   const push = new K6Push({
     ...config,
-    receiver: { ...config.receiver, userAgent: `loadswarm/${version}` },
+    receiver: { ...config.receiver, userAgent: `loadswarm/${identity.version}` },
     hasHistograms: config.histograms === "native",
-    instance: name,
+    instance: identity.name,
     log,
     now,
     record: (run) => samples.recordOf(run),

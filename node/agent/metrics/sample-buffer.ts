@@ -4,7 +4,7 @@ import type { SampleBatch } from "../../metrics/samples/batch.ts";
 import type { SamplePage } from "../../metrics/samples/page.ts";
 
 /** Enough for about 400,000 requests with one check each. A larger buffer would let the reader pause for longer. */
-export const MAX_BUFFER_BYTES = 64 * 1024 * 1024;
+const MAX_BUFFER_BYTES = 64 * 1024 * 1024;
 /** This many bytes are kept after they have been read, in case a second command follows the same run. */
 const MAX_READ_BYTES = 4 * 1024 * 1024;
 /** The size limit of one response from `read`. A higher value would stall the main thread while it encodes the bytes. */

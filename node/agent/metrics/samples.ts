@@ -3,13 +3,13 @@
 
 import { setTimeout as sleep } from "node:timers/promises";
 import * as v from "valibot";
-import { LoadswarmError } from "../../common/errors.ts";
 import type { RunRecord } from "../../core/records.ts";
-import type { CallNetwork, Reachable } from "../../mesh/network.ts";
+import type { CallNetwork } from "../../mesh/network.ts";
 import type { SampleBatch } from "../../metrics/samples/batch.ts";
 import { readSamplePage, type SamplePage } from "../../metrics/samples/page.ts";
 import { keepsSamples } from "../../plan/script-settings.ts";
 import type { Plan } from "../../plan/types.ts";
+import { type KnownSwarm, reach } from "../known-swarm.ts";
 import { SampleBuffer } from "./sample-buffer.ts";
 
 /** Samples are freed when none has been added or read for this long. */
@@ -24,13 +24,6 @@ const REQUEST = v.object({
   after: v.pipe(v.number(), v.integer(), v.minValue(0)),
   isOver: v.boolean(),
 });
-
-/** The swarm state that `AgentSamples` needs. */
-export interface KnownSwarm {
-  readonly self: string;
-  readonly runs: { get(run: string): RunRecord | undefined };
-  readonly members: { get(id: string): Reachable | undefined };
-}
 
 interface Kept {
   readonly buffer: SampleBuffer;
@@ -78,15 +71,10 @@ export class AgentSamples {
   /** Returns the next samples of one member. `isOver` is true if the caller knows that the run has ended. Throws UNREACHABLE. */
   async read(run: string, member: string, after: number, isOver: boolean): Promise<SamplePage> {
     if (member === this.#swarm.self) return this.#page(run, after, isOver);
-    try {
-      const to = this.#swarm.members.get(member);
-      if (to === undefined) throw new Error("it is no member of this swarm");
+    return reach(this.#swarm, member, "the samples of that agent cannot be fetched", async (to) => {
       const response = await this.#network.call(to, Buffer.from(JSON.stringify({ run, after, isOver })));
       return readSamplePage(JSON.parse(response.toString()));
-    } catch (cause) {
-      const message = `the samples of that agent cannot be fetched: ${(cause as Error).message}`;
-      throw new LoadswarmError("UNREACHABLE", message, "try again in a moment", cause);
-    }
+    });
   }
 
   /** Waits until the commands have read the last samples. Call this only after the agent has stopped recording. */

@@ -6,13 +6,14 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { LoadswarmError } from "../../common/errors.ts";
 import { type MailPage, type MailRequest, readMailPage, readMailRequest } from "../../engine/base/mail-schema.ts";
 import { Mailbox } from "../../engine/base/mailbox.ts";
-import type { Reachable, StreamNetwork } from "../../mesh/network.ts";
-import type { KnownSwarm } from "../metrics/samples.ts";
+import type { StreamNetwork } from "../../mesh/network.ts";
+import { type KnownSwarm, reach } from "../known-swarm.ts";
 
 /** At this interval, messages are discarded from mailboxes that no CLI command is reading. */
 const SWEEP_MS = 300_000;
 /** A leaving agent waits this long for the CLI command to read the last messages. */
 const DRAIN_MS = 3000;
+const NO_EXCHANGE = "no messages can be exchanged with that agent";
 
 export class AgentMessages {
   readonly #network: StreamNetwork;
@@ -48,7 +49,7 @@ export class AgentMessages {
   /** Passes a request to the mailbox of one member. Throws RUN_UNKNOWN, RUN_FIXED or UNREACHABLE. */
   async exchange(run: string, member: string, request: MailRequest): Promise<MailPage> {
     if (member === this.#swarm.self) return this.#own(run).respond(request);
-    return this.#reach(member, async (to) => {
+    return reach(this.#swarm, member, NO_EXCHANGE, async (to) => {
       const response = await this.#network.call(to, Buffer.from(JSON.stringify({ run, request })));
       return readMailPage(JSON.parse(response.toString()));
     });
@@ -56,8 +57,10 @@ export class AgentMessages {
 
   /** Opens a stream on which one member's mailbox pushes messages to the CLI command `follower`. Throws like `exchange`. */
   async open(run: string, member: string, follower: string): Promise<Duplex> {
-    if (member !== this.#swarm.self)
-      return this.#reach(member, (to) => this.#network.open(to, Buffer.from(JSON.stringify({ run, follower }))));
+    if (member !== this.#swarm.self) {
+      const request = Buffer.from(JSON.stringify({ run, follower }));
+      return reach(this.#swarm, member, NO_EXCHANGE, (to) => this.#network.open(to, request));
+    }
     const [near, far] = duplexPair();
     this.#own(run).admit(follower).connect(far);
     return near;
@@ -68,17 +71,6 @@ export class AgentMessages {
     clearInterval(this.#sweeper);
     const untilMs = performance.now() + DRAIN_MS;
     while (performance.now() < untilMs && this.#mailboxes.values().some(({ isAwaited }) => isAwaited)) await sleep(50);
-  }
-
-  async #reach<T>(member: string, send: (to: Reachable) => Promise<T>): Promise<T> {
-    try {
-      const to = this.#swarm.members.get(member);
-      if (to === undefined) throw new Error("it is not a member of this swarm");
-      return await send(to);
-    } catch (cause) {
-      const message = `no messages can be exchanged with that agent: ${(cause as Error).message}`;
-      throw new LoadswarmError("UNREACHABLE", message, "try again in a moment", cause);
-    }
   }
 
   #own(run: string): Mailbox {

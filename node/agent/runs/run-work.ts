@@ -1,23 +1,20 @@
 // Executes the core state machine's requests to prepare a run, to run its setup and teardown, and to release it.
 
-import type { Effect, In } from "../../core/events.ts";
-import type { RunRecord } from "../../core/records.ts";
 import type { LoadEngine } from "../../engine/engine.ts";
-import type { Series } from "../../metrics/series/series.ts";
 import type { Logger } from "../log.ts";
+import type { AgentMetrics } from "../metrics/agent-metrics.ts";
+import type { RunEffect, Shell } from "../runtime/shell.ts";
 import type { Preparations } from "./preparations.ts";
-
-export type RunEffect = Extract<Effect, { kind: "preload" | "prepare" | "runPhase" | "cancelPhase" | "release" }>;
+import type { SetupResults } from "./setup-results.ts";
 
 export interface RunWorkOptions {
   readonly preparations: Preparations;
-  readonly engine: Pick<LoadEngine, "prepare" | "preloadFlows" | "runPhase">;
+  readonly setupResults: SetupResults;
+  readonly shell: Shell;
+  readonly engine: LoadEngine;
+  readonly metrics: AgentMetrics;
   readonly log: Logger;
   nowMs(): number;
-  record(run: string): RunRecord | undefined;
-  input(input: In): void;
-  /** Receives the metrics that a setup or teardown recorded. The phase began at `startMs`. */
-  measured(run: string, series: readonly Series[], startMs: number): void;
   released(run: string): void;
 }
 
@@ -31,13 +28,16 @@ export class RunWork {
   }
 
   take(effect: RunEffect): void {
-    const { preparations, record, released } = this.#options;
+    const { preparations, shell, released } = this.#options;
     const { run } = effect;
     switch (effect.kind) {
       case "preload":
         return void this.#preload(effect);
       case "prepare":
-        return preparations.begin(run, { plan: effect.plan, planHash: record(run)?.spec.planHash ?? "" });
+        return preparations.begin(run, {
+          plan: effect.plan,
+          planHash: shell.machine.runs.get(run)?.spec.planHash ?? "",
+        });
       case "runPhase":
         return void this.#runPhase(effect);
       case "cancelPhase":
@@ -49,14 +49,14 @@ export class RunWork {
   }
 
   async #preload({ run, plan }: Extract<RunEffect, { kind: "preload" }>): Promise<void> {
-    const { engine, input } = this.#options;
+    const { engine, shell } = this.#options;
     // Ignore a thread that cannot start: the engine reports that error, and waiting for the thread would not help.
     await (plan === null ? engine.prepare() : engine.preloadFlows(plan)).catch(() => {});
-    input({ kind: "preloaded", run });
+    shell.input({ kind: "preloaded", run });
   }
 
   async #runPhase({ run, plan, phase, setupData }: Extract<RunEffect, { kind: "runPhase" }>): Promise<void> {
-    const { preparations, engine, log, nowMs, input, measured } = this.#options;
+    const { preparations, setupResults, shell, metrics, log, nowMs } = this.#options;
     const key = `${phase} ${run}`;
     const cancel = new AbortController();
     this.#phases.set(key, cancel);
@@ -64,12 +64,12 @@ export class RunWork {
     const startMs = nowMs();
     const inputs = { ...preparations.inputsOf(run), setupData };
     // The engine applies the phase's timeout, and turns every error into a result.
-    const result = await engine.runPhase(phase, run, plan, inputs, cancel.signal);
-    measured(run, result.series, startMs);
+    const result = await setupResults.runPhase(phase, run, plan, inputs, cancel.signal);
+    metrics.phaseEnded(run, result.series, startMs);
     // If the phase was cancelled and started again, drop this late result, which belongs to the old attempt.
     if (this.#phases.get(key) !== cancel) return;
     this.#phases.delete(key);
     log[result.outcome === "passed" ? "info" : "warn"]({ run, error: result.error }, `${phase} ${result.outcome}`);
-    input({ kind: "phaseEnded", run, phase, result });
+    shell.input({ kind: "phaseEnded", run, phase, result });
   }
 }

@@ -9,7 +9,7 @@ import type { MemberRecord } from "../../core/records.ts";
 import { canRun } from "../../core/view/levels.ts";
 import type { SharedValue, ValuesRequest, ValuesResponse } from "../../engine/threads/process-engine.ts";
 import type { CallNetwork } from "../../mesh/network.ts";
-import type { KnownSwarm } from "../metrics/samples.ts";
+import type { KnownSwarm } from "../known-swarm.ts";
 
 /**
  * The pause between syncs is at least `MIN_PAUSE_MS`. It grows with the size of the swarm, so that the agent with the
@@ -27,11 +27,6 @@ const VALUES = v.array(v.strictTuple([v.string(), v.string(), v.number(), v.stri
  */
 const REQUEST = v.object({ run: v.string(), hub: v.string(), after: v.number(), values: VALUES });
 const RESPONSE = v.object({ hub: v.string(), version: v.number(), values: VALUES });
-
-interface Swarm extends KnownSwarm {
-  readonly members: { get(id: string): MemberRecord | undefined };
-  view(): { readonly members: readonly string[] };
-}
 
 class Copy {
   readonly id = randomUUID();
@@ -62,10 +57,10 @@ class Copy {
 
 export class SharedValues {
   readonly #network: CallNetwork;
-  readonly #swarm: Swarm;
+  readonly #swarm: KnownSwarm;
   readonly #copies = new Map<string, Copy>();
 
-  constructor(network: CallNetwork, swarm: Swarm) {
+  constructor(network: CallNetwork, swarm: KnownSwarm) {
     this.#network = network;
     this.#swarm = swarm;
   }

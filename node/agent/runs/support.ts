@@ -44,7 +44,7 @@ export class RunSupport {
   readonly #observed = new Map<string, AbortController>();
 
   constructor(options: SupportOptions) {
-    const { config, shell, engine, network, metrics, log, nowMs, released } = options;
+    const { config, shell, engine, network, log } = options;
     this.#options = options;
     this.store = new BlobStore(config.maxFilesBytes);
     this.#files = new SwarmFiles(this.store, network.blobs, () => this.#keepers());
@@ -70,20 +70,7 @@ export class RunSupport {
       publishedAtMs: (run) => shell.machine.runs.get(run)?.spec.publishedAtMs ?? 0,
       prepared: (run, refusal) => shell.input({ kind: "prepared", run, refusal }),
     });
-    this.work = new RunWork({
-      preparations: this.preparations,
-      engine: {
-        prepare: () => engine.prepare(),
-        preloadFlows: (plan) => engine.preloadFlows(plan),
-        runPhase: this.setupResults.runPhase,
-      },
-      log,
-      nowMs,
-      record: (run) => shell.machine.runs.get(run),
-      input: (input) => shell.input(input),
-      measured: (run, series, startMs) => metrics.phaseEnded(run, series, startMs),
-      released,
-    });
+    this.work = new RunWork({ ...options, preparations: this.preparations, setupResults: this.setupResults });
   }
 
   /** Stores the files of the `--publish` plan permanently, and starts serving files to peers. Throws PLAN_TOO_LARGE. */

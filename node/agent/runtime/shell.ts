@@ -14,6 +14,8 @@ import type { Network, NetworkEvents } from "../../mesh/network.ts";
 import type { Assignment } from "../../plan/schedule/schedule.ts";
 import type { SwarmClock } from "./clock.ts";
 
+export type RunEffect = Extract<Effect, { kind: "preload" | "prepare" | "runPhase" | "cancelPhase" | "release" }>;
+
 export interface ShellOptions {
   readonly self: SelfDescription;
   readonly clock: SwarmClock;
@@ -27,7 +29,7 @@ export interface ShellOptions {
   event(event: SwarmEvent): void;
   /** Synchronously saves the state that must survive a restart. */
   store?(state: StableState | null): void;
-  runEffect(effect: Extract<Effect, { kind: "preload" | "prepare" | "runPhase" | "cancelPhase" | "release" }>): void;
+  runEffect(effect: RunEffect): void;
   /** Reports that an assertion of the core has failed. The shell stops right afterwards. */
   broken(error: BrokenInvariant): void;
 }
@@ -60,7 +62,7 @@ export class Shell implements NetworkEvents {
   /** The core wants to be woken at local time `#wakeAtMs`. The timer fires at `#timerAtMs`, which may be earlier. */
   #wakeAtMs = Number.POSITIVE_INFINITY;
   #timerAtMs = Number.POSITIVE_INFINITY;
-  #timer: NodeJS.Timeout | null = null;
+  #timer: NodeJS.Timeout | undefined;
   readonly #left = Promise.withResolvers<void>();
   /**
    * Resolves when a graceful leave is complete: the share has moved to other agents and the results are replicated. It
@@ -127,7 +129,7 @@ export class Shell implements NetworkEvents {
   /** Stops the shell. Pending commands are rejected and later inputs are ignored. */
   stop(): void {
     this.#stopped = true;
-    if (this.#timer !== null) clearTimeout(this.#timer);
+    clearTimeout(this.#timer);
     for (const { reject } of this.#pending.values()) reject(closing());
     this.#pending.clear();
   }
@@ -240,13 +242,12 @@ export class Shell implements NetworkEvents {
   }
 
   #armTimer(waitMs: number): void {
-    if (this.#timer !== null) clearTimeout(this.#timer);
+    clearTimeout(this.#timer);
     this.#timerAtMs = this.#wakeAtMs;
     this.#timer = setTimeout(this.#onTimer, Math.min(Math.max(0, Math.ceil(waitMs)), MAX_TIMER_MS));
   }
 
   readonly #onTimer = (): void => {
-    this.#timer = null;
     this.#timerAtMs = Number.POSITIVE_INFINITY;
     const waitMs = this.#wakeAtMs - this.#options.clock.localMs();
     if (waitMs > 0) {
