@@ -1,7 +1,7 @@
 // Runs the command line: selects the command, reads its options, and turns errors into messages and exit codes.
 
 import { ownVersion } from "../agent/version.ts";
-import { EXIT, LoadswarmError } from "../common/errors.ts";
+import { EXIT, LoadswarmError, usageError } from "../common/errors.ts";
 import type { Io } from "../common/io.ts";
 import { printable } from "../common/printable.ts";
 import { PlanError } from "../loader/plan-error.ts";
@@ -114,7 +114,7 @@ function unknownCommand(name: string): LoadswarmError {
     ? `k6 ${name}`
     : nearest(name, Object.keys({ ...COMMAND_SPECS, ...toolCommands() }));
   const hint = near === null ? "See: loadswarm --help" : `Did you mean: loadswarm ${near}`;
-  return new LoadswarmError("USAGE", `unknown command ${name}`, hint);
+  return usageError(`unknown command ${name}`, hint);
 }
 
 /** Prints an error with its hint and returns the corresponding exit code. */

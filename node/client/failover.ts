@@ -2,7 +2,7 @@
 
 import type { KeyObject } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
-import { LoadswarmError } from "../common/errors.ts";
+import { LoadswarmError, usageError } from "../common/errors.ts";
 import { type Call, call, RefusedError, SilenceError, UnavailableError } from "./client.ts";
 import { commandText, type SwarmAddress } from "./command-text.ts";
 import { type Directory, type Endpoint, endpointAt } from "./endpoint.ts";
@@ -53,7 +53,7 @@ export class FailoverClient {
   /** `agents` is either a list of origins or a function that opens a `Directory`, which is called at the first request. */
   constructor(agents: readonly string[] | (() => Promise<Directory>), options: FailoverOptions = {}) {
     if (typeof agents !== "function" && agents.length === 0) {
-      throw new LoadswarmError("USAGE", "no agent URL was given", "Give one with --to URL.");
+      throw usageError("no agent URL was given", "Give one with --to URL.");
     }
     this.#openDirectory = typeof agents === "function" ? agents : null;
     this.#known = typeof agents === "function" ? [] : [...agents];

@@ -3,7 +3,7 @@
 import { randomBytes, type KeyObject } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { keyHash } from "../agent/permission.ts";
-import { LoadswarmError } from "../common/errors.ts";
+import { invalidConfig, LoadswarmError } from "../common/errors.ts";
 import { fileReason } from "../common/file-errors.ts";
 import { decodeText } from "../common/text-encoding.ts";
 import { notAfterOf } from "../core/runs/run-record.ts";
@@ -38,7 +38,7 @@ export function readKeyFile(file: string): KeyObject {
   try {
     return readOperatorKey(pem);
   } catch (cause) {
-    throw new LoadswarmError("CONFIG_INVALID", `${file} is not an operator key`, keygenHint, cause);
+    throw invalidConfig(`${file} is not an operator key`, keygenHint, cause);
   }
 }
 

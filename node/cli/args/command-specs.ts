@@ -16,7 +16,6 @@ import { MAX_FACTOR } from "../../plan/schedule/scaling.ts";
 import { ARTILLERY_OPTIONS, SCRIPT_OPTIONS } from "../../tools/flags.ts";
 import { AGENT } from "./agent-options.ts";
 import { BREAKPOINT } from "./breakpoint-options.ts";
-import { ITERATION_OPTIONS } from "./capacity-options.ts";
 import { DOWN, FOR_JOBS, JOB, UP } from "./cluster-options.ts";
 import {
   AGENTS,
@@ -334,7 +333,19 @@ export const COMMAND_SPECS = {
         help: "size of a node's connection tracking table",
       },
       ...PUSH_VOLUME,
-      ...ITERATION_OPTIONS,
+      option(
+        "requests-per-iteration",
+        "number",
+        "N",
+        "requests in an average iteration (default: counted in a plan, and 1 for a script or a locustfile)",
+        { min: 0.001 },
+      ),
+      option(
+        "think-time",
+        "duration",
+        "TIME",
+        "pauses in an average iteration (default: added up in a plan, and none for a script or a locustfile)",
+      ),
       ...INPUTS,
       JSON_FLAG,
     ],

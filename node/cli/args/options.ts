@@ -3,7 +3,7 @@
 import { readFileSync } from "node:fs";
 import { parseArgs } from "node:util";
 import { remedyText } from "../../client/command-text.ts";
-import { FlagError, LoadswarmError } from "../../common/errors.ts";
+import { FlagError, invalidConfig, type LoadswarmError, usageError } from "../../common/errors.ts";
 import { fileReason } from "../../common/file-errors.ts";
 import { decodeText } from "../../common/text-encoding.ts";
 import { type OptionSpec, type Values, parseOption } from "../../loader/options/spec.ts";
@@ -152,22 +152,17 @@ function readFlags(command: string, specs: readonly OptionSpec[], argv: readonly
 function checkPositionals(command: string, commandSpec: CommandSpec, given: readonly string[]): void {
   const missing = commandSpec.positionals.slice(given.length).find((positional) => positional.required);
   if (missing !== undefined) {
-    throw new LoadswarmError("USAGE", `${command} needs ${missing.name}`, USAGE_HINT(command));
+    throw usageError(`${command} needs ${missing.name}`, USAGE_HINT(command));
   }
   const extra = given[commandSpec.positionals.length];
   if (extra !== undefined && !commandSpec.positionals.at(-1)?.isRepeated) {
-    throw new LoadswarmError("USAGE", `unexpected argument ${extra} for ${command}`, USAGE_HINT(command));
+    throw usageError(`unexpected argument ${extra} for ${command}`, USAGE_HINT(command));
   }
 }
 
 async function readConfig(file: string, known: ReadonlySet<string>): Promise<Map<string, string>> {
   const invalid = (message: string, cause?: unknown): LoadswarmError =>
-    new LoadswarmError(
-      "CONFIG_INVALID",
-      `${file}: ${message}`,
-      "A config file maps option names to values, like `rate: 100`.",
-      cause,
-    );
+    invalidConfig(`${file}: ${message}`, "A config file maps option names to values, like `rate: 100`.", cause);
   let document: unknown;
   try {
     const text = decodeText(readFileSync(file), isOnlyInYamlComments);
@@ -178,11 +173,7 @@ async function readConfig(file: string, known: ReadonlySet<string>): Promise<Map
   }
   if (typeof document !== "object" || Array.isArray(document)) throw invalid("not a map of option names to values");
   if (Object.hasOwn(document as object, "config"))
-    throw new LoadswarmError(
-      "CONFIG_INVALID",
-      `${file}: unknown option config`,
-      "For an Artillery config file, use --artillery-config.",
-    );
+    throw invalidConfig(`${file}: unknown option config`, "For an Artillery config file, use --artillery-config.");
   const config = new Map<string, string>();
   for (const [name, value] of Object.entries(document as object)) {
     if (!known.has(name)) {

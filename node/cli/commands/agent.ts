@@ -3,7 +3,7 @@
 import { resolve } from "node:path";
 import type { AgentConfig } from "../../agent/config/config.ts";
 import { usableCores } from "../../agent/config/cores.ts";
-import { checkPlanAtStart } from "../../agent/publish-at-start.ts";
+import { checkPlanAtStart, publishAtStart } from "../../agent/publish-at-start.ts";
 import { EXIT } from "../../common/errors.ts";
 import type { Io } from "../../common/io.ts";
 import type { LoadedPlan } from "../../loader/files/plan-file.ts";
@@ -34,7 +34,7 @@ export async function command({ values, io }: Invocation<"agent">): Promise<numb
   const leaving = new AbortController();
   try {
     const plan = await planAtStart(values, io);
-    const agent = await startAgent({ ...configOf(values, plan), ...storageOf(values, io) });
+    const { agent, apiUrl, listen, leave } = await startAgent({ ...configOf(values, plan), ...storageOf(values, io) });
     // libp2p does not catch every failure of a peer connection, and those failures must not stop the load.
     process.on("unhandledRejection", (cause) =>
       agent.log.error({ err: cause }, "unhandled promise rejection; continuing"),
@@ -51,17 +51,17 @@ export async function command({ values, io }: Invocation<"agent">): Promise<numb
       first.resolve();
     });
     if (values.json) {
-      io.stdout.write(`${JSON.stringify({ member: agent.member, api: agent.apiUrl, listen: agent.listen })}\n`);
+      io.stdout.write(`${JSON.stringify({ member: agent.member, api: apiUrl, listen })}\n`);
     }
     if (plan !== null) {
-      agent.publishAtStart(plan, leaving.signal).catch((cause: unknown) => {
+      publishAtStart(agent, plan, leaving.signal).catch((cause: unknown) => {
         if (!leaving.signal.aborted)
           agent.log.error({ err: cause }, "the plan given with --publish could not be published");
       });
     }
     await first.promise;
     leaving.abort();
-    const left = agent.leave().then(
+    const left = leave().then(
       () => (hasCrashed ? EXIT.internal : EXIT.pass),
       (cause: unknown) => {
         if (!hasCrashed) throw cause;
@@ -96,7 +96,7 @@ function configOf(values: Invocation<"agent">["values"], plan: LoadedPlan | null
     isPythonLocal: values["local-python"],
     sharedVariables: values["share-env"],
     secretsDir: values["secrets-dir"],
-    ...(values["max-files-size"] === null ? {} : { maxFilesBytes: values["max-files-size"] }),
+    maxFilesBytes: values["max-files-size"],
     scriptMemoryBytes: values["script-memory"],
     apiTokenFile: values["api-token-file"],
     apiCert: values["api-cert"],

@@ -1,9 +1,8 @@
 // `loadswarm debug` runs setup, one iteration of each scenario and teardown, and prints all that they send and receive.
 
-import { checkConfig } from "../../agent/config/config.ts";
+import { guardOf } from "../../agent/config/config.ts";
 import { SecretsDirectory } from "../../agent/runs/secrets.ts";
 import { LoadswarmError, usageError } from "../../common/errors.ts";
-import type { GuardPolicy } from "../../engine/base/guard.ts";
 import { Job } from "../../engine/sandbox/job.ts";
 import { filesOf } from "../../loader/files/plan-files.ts";
 import { secretNames } from "../../plan/secret-names.ts";
@@ -22,18 +21,17 @@ export async function command({ values, positionals, io }: Invocation<"debug">):
   const [source] = positionals as [string];
   const loaded = await loadSource(source, values, io);
   const { plan } = loaded;
+  const scenarios = chosenScenarios(plan, values.scenario).map((scenario) => plan.scenarios.indexOf(scenario));
+  // This is the policy of an agent that runs solo, so `debug` allows exactly the targets that `run` does.
+  const guard = guardOf(await allowedTargets(plan, values["allow-target"], io), null);
   const debug = toolOf(plan).hooks?.().debug;
-  if (debug !== undefined) {
-    chosenScenarios(plan, values.scenario);
-    const guard = guardOf(await allowedTargets(plan, values["allow-target"], io));
-    return debug(plan, guard, values, io);
-  }
+  if (debug !== undefined) return debug(plan, guard, values, io);
   const files = filesOf(loaded);
   const directory = new SecretsDirectory(values["secrets-dir"], []);
   const input: DebugInput = {
     plan,
-    scenarios: chosenScenarios(plan, values.scenario).map((scenario) => plan.scenarios.indexOf(scenario)),
-    guard: guardOf(await allowedTargets(plan, values["allow-target"], io)),
+    scenarios,
+    guard,
     secrets: await directory.read([...secretNames(plan), ...(plan.hasCode ? await directory.list() : [])]),
     showsSecrets: values["show-secrets"],
     hasFullBodies: values["full-bodies"],
@@ -43,9 +41,7 @@ export async function command({ values, positionals, io }: Invocation<"debug">):
     const shared = Object.entries(files).map(([name, bytes]) => [name, inSharedMemory(bytes)]);
     return job(input, { files: Object.fromEntries(shared), emit: write });
   }
-  return new Job<DebugInput, number, string>(new URL("../debug/sandbox-job.ts", import.meta.url), {
-    guard: input.guard,
-  })
+  return new Job<DebugInput, number, string>(new URL("../debug/sandbox-job.ts", import.meta.url), { guard })
     .run(input, { files, timeoutMs: SCRIPT_TIMEOUT_MS, onEvent: write })
     .catch(({ message }: Error) => {
       throw new LoadswarmError("SCRIPT_FAILED", `${source} failed: ${message}`, "The output shows how far it came.");
@@ -65,11 +61,4 @@ function chosenScenarios({ scenarios }: Plan, chosen: readonly string[]): readon
   const near = nearest(unknown, names);
   const hint = near === null ? `Its scenarios are: ${names.join(", ")}.` : `Did you mean --scenario ${near}?`;
   throw usageError(`the plan has no scenario ${unknown}`, hint);
-}
-
-/** Returns the target policy of a single local agent, so that `debug` allows exactly the targets that `run` does. */
-function guardOf(allowTargets: readonly string[]): GuardPolicy {
-  const addresses = { listen: null, api: null, health: null, join: [], joinDns: [] };
-  const rest = { name: "", zone: "", node: "", workers: 1, swarmKeyFile: null, logLevel: "silent" };
-  return checkConfig({ ...addresses, ...rest, allowTargets }).guard;
 }

@@ -12,10 +12,8 @@ import { publishOwnRun, untilReachable, withPrefixedVariables } from "../follow/
 import { type Published, publishPlan } from "../follow/publish-plan.ts";
 import { clientOf, swarmSource, watchingClient, fetchZones } from "../follow/swarm-source.ts";
 import type { Adaptation, Invocation } from "../invocation.ts";
-import { inputFiles } from "../output/input-files.ts";
-import { followerOf, warnIfUnfollowed } from "../source/follower.ts";
+import { followerOf, followOptionsOf, warnIfUnfollowed } from "../source/follower.ts";
 import { loadSource } from "../source/load-source.ts";
-import { toolOf } from "../tools.ts";
 
 /** Matches idempotency keys that are safe in an HTTP header, where outer spaces are lost and non-ASCII text varies. */
 const IS_KEY = /^[!-~]([ -~]*[!-~])?$/;
@@ -55,14 +53,7 @@ export async function command(
     io.stdout.write(`${values.json === "-" ? json : printable(response.run)}\n`);
     return EXIT.pass;
   }
-  const inputs = [file, ...plan.files, ...inputFiles(values)];
-  const usual = {
-    ...values,
-    onInterrupt: "stop",
-    inputs,
-    afterRun: toolOf(plan.plan).hooks?.().afterRun?.(plan, values),
-  } as const;
-  const following = { ...usual, ...adaptation.follow?.(plan, usual) };
+  const following = followOptionsOf(file, plan, values, adaptation);
   let note = (text: string): void => void io.stderr.write(`${text}\n`);
   const client = watchingClient(values, io, (text) => note(text));
   const isOwn = values["own-run"];

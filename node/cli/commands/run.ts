@@ -13,11 +13,10 @@ import { boundHeap } from "../heap.ts";
 import type { Adaptation, Invocation } from "../invocation.ts";
 import { localPrograms } from "../local/local-programs.ts";
 import { withLocalSwarm } from "../local/local-swarm.ts";
-import { inputFiles } from "../output/input-files.ts";
 import { allowedTargets } from "../source/allowed-targets.ts";
-import { followerOf } from "../source/follower.ts";
+import { followerOf, followOptionsOf } from "../source/follower.ts";
 import { loadSource } from "../source/load-source.ts";
-import { toolOf, toolOfFile } from "../tools.ts";
+import { toolOfFile } from "../tools.ts";
 import { warnAboutVus } from "../vu-warning.ts";
 
 export async function command(
@@ -70,13 +69,6 @@ async function prepare(
   const loaded = await (adaptation.load?.() ?? loadSource(source, values, io));
   const swarm = { agents: values.agents, workers: values.workers ?? (values.agents === 1 ? usableCores() : 1) };
   warnAboutVus(loaded.plan, swarm.agents * swarm.workers, io);
-  const inputs = [source, ...loaded.files, ...inputFiles(values)];
-  const usual = {
-    ...values,
-    onInterrupt: "stop",
-    inputs,
-    afterRun: toolOf(loaded.plan).hooks?.().afterRun?.(loaded, values),
-  } as const;
   const out = { out: values.out, pushesK6Series: adaptation.usesK6Names === true, swarm, python: values.python };
-  return followerOf(loaded, out, { ...usual, ...adaptation.follow?.(loaded, usual) }, io);
+  return followerOf(loaded, out, followOptionsOf(source, loaded, values, adaptation), io);
 }

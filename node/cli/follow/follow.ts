@@ -34,7 +34,6 @@ const MAX_POLL_INTERVALS = 5;
 
 /** A run source polls and stops a run, either through an agent in this process or through an agent's HTTP API. */
 export interface RunSource {
-  /** The run's id. */
   readonly run: string;
   /** The name of the run's plan, if an agent has confirmed that the run exists. */
   readonly plan?: string | undefined;

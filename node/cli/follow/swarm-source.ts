@@ -16,7 +16,7 @@ import {
 import { commandText } from "../../client/command-text.ts";
 import type { Endpoint } from "../../client/endpoint.ts";
 import { FailoverClient, type FailoverOptions } from "../../client/failover.ts";
-import { LoadswarmError } from "../../common/errors.ts";
+import { LoadswarmError, usageError } from "../../common/errors.ts";
 import type { Io } from "../../common/io.ts";
 import { MAX_UNPACKED_BYTES } from "../../common/packed-json.ts";
 import { warn } from "../warnings.ts";
@@ -38,7 +38,7 @@ export function clientOf(values: ClientValues, io: Io, options: FailoverOptions 
   }
   if (values.to.length > 1) {
     const hint = "It stands for all agents of that swarm, so give it alone.";
-    throw new LoadswarmError("USAGE", `--to ${address} cannot be combined with other addresses`, hint);
+    throw usageError(`--to ${address} cannot be combined with other addresses`, hint);
   }
   const open = async () =>
     (await import("../../client/kubernetes/pod-directory.ts")).podDirectory(address, context, token, io);

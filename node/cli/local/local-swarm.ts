@@ -1,5 +1,6 @@
 // Runs a command's agents on this machine. One runs in this process, and --agents adds others as child processes.
 
+import type { Agent } from "../../agent/agent.ts";
 import { EXIT, usageError } from "../../common/errors.ts";
 import type { Io } from "../../common/io.ts";
 import type { LocustFormHandler } from "../../common/locust-form.ts";
@@ -11,7 +12,7 @@ import { type PUSH, pushConfig, pushEnvironment } from "../args/push-options.ts"
 import type { RunSource } from "../follow/follow.ts";
 import { warn } from "../warnings.ts";
 import type { AgentProcesses } from "./spawn-agents.ts";
-import { type RunningAgent, startAgent } from "./start-agent.ts";
+import { publishOn, type RunningAgent, startAgent } from "./start-agent.ts";
 
 /** The agents have this long to find each other and agree on the membership before a plan is published. */
 const JOIN_TIMEOUT_MS = 20_000;
@@ -56,19 +57,9 @@ export async function withLocalSwarm(
     const using = use({
       consoleUrl: started.apiUrl,
       async start(document, file, blobs) {
-        const run = await started.publish(document, file, blobs);
+        const run = await publishOn(started.agent, document, file, blobs);
         undo();
-        return {
-          run,
-          summary: (tablesAtSeconds) => started.summary(run, tablesAtSeconds),
-          logs: async (after) => started.logs(run, after),
-          showsDebug: ["debug", "trace"].includes(values["log-level"]),
-          setupData: async () => started.setupData(run),
-          samples: started.samples(run),
-          messages: started.messages(run),
-          stop: async () => void (await started.stop(run)),
-          ending: started.untilOver(run),
-        };
+        return { ...localSource(started.agent, run), showsDebug: ["debug", "trace"].includes(values["log-level"]) };
       },
     });
     return await Promise.race([using, interrupted.promise.then(() => EXIT.interrupted)]);
@@ -76,6 +67,24 @@ export async function withLocalSwarm(
     undo();
     await Promise.all([(agent as RunningAgent | null)?.leave(), others?.end()]);
   }
+}
+
+function localSource(agent: Agent, run: string): RunSource {
+  const members = async () => agent.members();
+  return {
+    run,
+    summary: (tablesAtSeconds) => agent.summary(run, tablesAtSeconds),
+    logs: (after) => agent.logs(run, after),
+    setupData: () => agent.setupData(run),
+    samples: { members, read: (...which) => agent.samples.read(run, ...which) },
+    messages: {
+      members,
+      exchange: (...which) => agent.messages.exchange(run, ...which),
+      open: (...which) => agent.messages.open(run, ...which),
+    },
+    stop: async () => void (await agent.stop(run)),
+    ending: agent.untilOver(run),
+  };
 }
 
 function checkZones({ localZones: zones, agents }: LocalValues, io: Io): void {
@@ -111,7 +120,7 @@ async function startAgents(
     isPythonLocal: true,
     secretsDir: values["secrets-dir"],
     scriptMemoryBytes: values["script-memory"],
-    ...(values["max-files-size"] === null ? {} : { maxFilesBytes: values["max-files-size"] }),
+    maxFilesBytes: values["max-files-size"],
     logLevel: values["log-level"],
     ...pushConfig(values),
   };

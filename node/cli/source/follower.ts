@@ -3,10 +3,26 @@
 import { usageError } from "../../common/errors.ts";
 import type { Io } from "../../common/io.ts";
 import type { LoadedPlan } from "../../loader/files/plan-file.ts";
+import type { Loaded } from "../../loader/load.ts";
 import { type Follower, follower, type FollowOptions } from "../follow/follow.ts";
 import type { OutChoice } from "../hooks.ts";
+import type { Adaptation, Invocation } from "../invocation.ts";
+import { inputFiles } from "../output/input-files.ts";
 import { toolOf } from "../tools.ts";
 import { warn } from "../warnings.ts";
+
+/** Returns the options with which `run` and `publish` follow a test, after any changes that `adaptation` makes. */
+export function followOptionsOf(
+  source: string,
+  loaded: Loaded,
+  values: Invocation<"run">["values"] | Invocation<"publish">["values"],
+  adaptation: Adaptation,
+): FollowOptions {
+  const inputs = [source, ...loaded.files, ...inputFiles(values)];
+  const afterRun = toolOf(loaded.plan).hooks?.().afterRun?.(loaded, values);
+  const usual = { ...values, onInterrupt: "stop", inputs, afterRun } as const;
+  return { ...usual, ...adaptation.follow?.(loaded, usual) };
+}
 
 /** The caller must publish the returned plan in place of `loaded`. @throws LoadswarmError USAGE or CONFIG_INVALID */
 export async function followerOf<L extends LoadedPlan>(

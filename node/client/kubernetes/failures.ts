@@ -1,6 +1,6 @@
 // Converts kubectl's error output into one error that names the cause and the remedy.
 
-import { LoadswarmError } from "../../common/errors.ts";
+import { invalidConfig, LoadswarmError } from "../../common/errors.ts";
 import { commandText, shellWord } from "../command-text.ts";
 
 /** The namespace and context in which kubectl ran, for use in messages. */
@@ -53,7 +53,7 @@ export function lastingFailure(stderr: string, place: Place): LoadswarmError | n
     const why = code === "ENOENT" ? "is not on the PATH" : `cannot be started (${code})`;
     const hint =
       "Install it (https://kubernetes.io/docs/tasks/tools/). Only --to with the URL of an agent works without it.";
-    return new LoadswarmError("CONFIG_INVALID", `k8s:// needs kubectl, which ${why}`, hint);
+    return invalidConfig(`k8s:// needs kubectl, which ${why}`, hint);
   }
   const [, user, verb, resource] = FORBIDDEN.exec(stderr) ?? [];
   if (user !== undefined) return forbidden(user, verb!, resource!, place);

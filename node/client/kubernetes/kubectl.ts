@@ -76,7 +76,7 @@ export class Kubectl {
       .catch((error: unknown) => {
         if (!(error instanceof KubectlError)) throw error;
         const hint = "Correct the file, or name another one in KUBECONFIG.";
-        throw new LoadswarmError("CONFIG_INVALID", `kubectl cannot read its kubeconfig: ${error.reason}`, hint);
+        throw invalidConfig(`kubectl cannot read its kubeconfig: ${error.reason}`, hint);
       });
     const context = contextIn(config, wanted, io.env, flag);
     const user = config.contexts?.find(({ name }) => name === context)?.context?.user;

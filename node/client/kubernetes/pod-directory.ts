@@ -1,7 +1,7 @@
 // Implements `--to k8s://NAMESPACE`: it lists the ready agents of a namespace and keeps forwarded ports to them.
 
 import type { KeyObject } from "node:crypto";
-import { LoadswarmError } from "../../common/errors.ts";
+import { LoadswarmError, usageError } from "../../common/errors.ts";
 import type { Io } from "../../common/io.ts";
 import { decodeText } from "../../common/text-encoding.ts";
 import { exchange, SilenceError } from "../client.ts";
@@ -118,7 +118,7 @@ class PodDirectory implements Directory {
     if ((await this.#kubectl.find("namespace", place.namespace).catch(() => undefined)) !== null) return;
     const find = kubectlText(place, `get pods -A -l ${AGENT_SELECTOR}`);
     const hint = `Choose another context with --kube-context, or find the namespace of the agents: ${find}`;
-    throw new LoadswarmError("USAGE", `${placeText(place)} does not exist`, hint);
+    throw usageError(`${placeText(place)} does not exist`, hint);
   }
 
   /** Lists the agents' DaemonSets and Deployments. Returns an empty list on error, as the user may lack permission. */

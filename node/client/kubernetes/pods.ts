@@ -1,6 +1,6 @@
 // Reads from Kubernetes' pods which swarm each agent belongs to, whether it is ready, and how to reach its API.
 
-import { LoadswarmError } from "../../common/errors.ts";
+import { LoadswarmError, usageError } from "../../common/errors.ts";
 import { kubectlText, loadswarmText, type Place, placeText } from "./failures.ts";
 
 /** Only agent pods have this label. The Kubernetes manifests and the Helm chart of every release set it. */
@@ -96,7 +96,7 @@ export function chooseSwarm(pods: readonly AgentPod[], wanted: string | null, pl
     return `--to k8s://${place.namespace}/${isShared ? name : workload}`;
   });
   const problem = swarms.size === 0 ? `has no workload or pod of agents named ${wanted}` : `has ${swarms.size} swarms`;
-  throw new LoadswarmError("USAGE", `${placeText(place)} ${problem}`, `Choose a swarm: ${choices.join(" or ")}`);
+  throw usageError(`${placeText(place)} ${problem}`, `Choose a swarm: ${choices.join(" or ")}`);
 }
 
 /** Returns the labels that a workload's nodes must have, as KEY=VALUE. */

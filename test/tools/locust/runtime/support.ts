@@ -7,7 +7,7 @@ import { readFileSync } from "node:fs";
 import { createServer } from "node:http";
 import { join } from "node:path";
 import { promisify } from "node:util";
-import { startAgent } from "../../../../node/cli/local/start-agent.ts";
+import { publishOn, startAgent } from "../../../../node/cli/local/start-agent.ts";
 import "../../../../node/tools/table.ts";
 import { LOCUST_2 } from "../../../support/python.ts";
 import { until } from "../../../support/until.ts";
@@ -42,8 +42,8 @@ export function countsOf(pairs) {
   return counts;
 }
 
-export function startOwnAgent(config = {}) {
-  return startAgent({
+export async function startOwnAgent(config = {}) {
+  const running = await startAgent({
     listen: null,
     api: null,
     join: [],
@@ -60,16 +60,17 @@ export function startOwnAgent(config = {}) {
     logLevel: "silent",
     ...config,
   });
+  return { ...running, stop: (run) => running.agent.stop(run) };
 }
 
-export function publish(agent, locust, rest = {}) {
+export function publish({ agent }, locust, rest = {}) {
   const bytes = readFileSync(join(FILES, locust.file));
   const sha256 = createHash("sha256").update(bytes).digest("hex");
   const files = { [locust.file]: { sha256, sizeBytes: bytes.length } };
-  return agent.publish(JSON.stringify({ name: "test", locust, files, ...rest }), "plan", new Map([[sha256, bytes]]));
+  return publishOn(agent, JSON.stringify({ name: "test", locust, files, ...rest }), "plan", new Map([[sha256, bytes]]));
 }
 
-export async function finalSummary(agent, run) {
+export async function finalSummary({ agent }, run) {
   return until("the end of the run", async () => {
     await new Promise((done) => setTimeout(done, 100));
     const summary = await agent.summary(run);
@@ -77,7 +78,7 @@ export async function finalSummary(agent, run) {
   });
 }
 
-export async function logOf(agent, run) {
+export async function logOf({ agent }, run) {
   return (await agent.logs(run, 0)).lines.map(({ level, text }) => `${level} ${text}`).join("\n");
 }
 
