@@ -66,8 +66,8 @@ const RESERVED_CORES = 1;
 const HEADROOM = 0.7;
 /** A swarm of fewer agents cannot distinguish a crashed agent from a network partition. */
 const MIN_AGENTS = 3;
-/** This is the size of the largest swarm that has been simulated. */
-const MAX_AGENTS = 3000;
+/** The estimate says that a plan does not fit if it needs more agents. The simulator has run swarms of this size. */
+const MAX_RECOMMENDED_AGENTS = 3000;
 /** Linux reserves the port of a closed connection for 60 s and keeps its conntrack entry for 120 s. */
 const TIME_WAIT_S = 60;
 const CONNTRACK_TIME_WAIT_S = 120;
@@ -176,6 +176,6 @@ function limitsOf({ demand, cost }: Workload, machines: Machines, workers: numbe
       nodeGbps * 1000,
       "computed: --exchange-bytes",
     ),
-    limit(MEMBERS, agents, MAX_AGENTS, "simulated"),
+    limit(MEMBERS, agents, MAX_RECOMMENDED_AGENTS, "simulated"),
   ];
 }

@@ -62,7 +62,7 @@ export const DEFAULTS: Settings = {
 /** The lowest --memory that is accepted. An idle agent uses half of it. */
 const MIN_MEMORY_MIB = 256;
 /** The upper limit for --agents. No larger swarm has been simulated, so a higher number is most likely a typo. */
-const MAX_AGENTS = 10_000;
+const MAX_REPLICAS = 10_000;
 
 /** Returns the settings that the flags change. @throws LoadswarmError USAGE, CONFIG_INVALID */
 export function givenSettings(values: Invocation<"up">["values"]): Partial<Settings> {
@@ -70,8 +70,8 @@ export function givenSettings(values: Invocation<"up">["values"]): Partial<Setti
   const { "allow-target": allowTargets, "remote-write-url": remoteWriteUrl, "pull-secret": pullSecret } = values;
   if ([agents !== null, daemonset, values.for !== null].filter(Boolean).length > 1)
     throw usageError("--agents, --daemonset and --for each decide the number of agents", "Give one of them.");
-  if (agents !== null && agents > MAX_AGENTS)
-    throw usageError(`--agents is above ${MAX_AGENTS}`, "Give fewer agents more cores with --cpu.");
+  if (agents !== null && agents > MAX_REPLICAS)
+    throw usageError(`--agents is above ${MAX_REPLICAS}`, "Give fewer agents more cores with --cpu.");
   if (memory !== null && memory < MIN_MEMORY_MIB * 2 ** 20)
     throw usageError(`--memory is below ${MIN_MEMORY_MIB}MiB`, "Give it with its unit, as in --memory 1GiB.");
   for (const entry of allowTargets ?? []) checkAllowEntry(entry);
