@@ -24,23 +24,18 @@ export function variablesOfCollectors(
 ): Record<string, string> {
   const names = outputs.map((output) => output.split("=")[0]!).filter((name) => PREFIXES.has(name));
   const entries = names.flatMap((name) =>
-    Object.entries(collectors[name] ?? {}).flatMap(([key, value]) => {
-      const variable = PREFIXES.get(name)! + (IRREGULAR.get(key) ?? inCapitals(key));
-      if (key === "labels" && isMap(value))
-        return [
-          [
-            variable,
-            Object.entries(value)
-              .map((pair) => pair.join("="))
-              .join(),
-          ],
-        ];
-      // A map, such as `headers`, becomes one variable per entry.
-      if (isMap(value)) return Object.entries(value).map(([each, text]) => [`${variable}_${each}`, String(text)]);
-      return value === null ? [] : [[variable, String(value)]];
-    }),
+    Object.entries(collectors[name] ?? {}).flatMap(([key, value]) => variablesOf(PREFIXES.get(name)!, key, value)),
   );
   return Object.fromEntries(entries);
+}
+
+function variablesOf(prefix: string, key: string, value: unknown): [name: string, value: string][] {
+  const variable = prefix + (IRREGULAR.get(key) ?? inCapitals(key));
+  if (!isMap(value)) return value === null ? [] : [[variable, String(value)]];
+  const pairs = Object.entries(value);
+  if (key === "labels") return [[variable, pairs.map((pair) => pair.join("=")).join()]];
+  // A map, such as `headers`, becomes one variable per entry.
+  return pairs.map(([each, text]) => [`${variable}_${each}`, String(text)]);
 }
 
 function inCapitals(key: string): string {

@@ -2,7 +2,9 @@
 
 import { hash } from "node:crypto";
 import type { Metric, Summary } from "../../../core/summary-type.ts";
+import { sum } from "../../../core/summary/sums.ts";
 import { baseName, isTrend } from "../../../summary/metrics.ts";
+import { DEFAULT_TREND_STATS } from "../plan/options.ts";
 
 export interface K6Metric {
   type: "counter" | "gauge" | "rate" | "trend";
@@ -38,42 +40,32 @@ export interface K6Summary {
 /** The parts of k6's summary data that do not come from the results. */
 export interface SummaryContext {
   /** The script's options, under k6's names. */
-  readonly options?: Readonly<Record<string, unknown>>;
+  readonly options: Readonly<Record<string, unknown>>;
   /** The JSON text that setup returned. */
-  readonly setupData?: string | null;
+  readonly setupData: string | null;
   /** The custom metrics that the script declared as times. */
-  readonly timeMetrics?: readonly string[];
-  readonly isStdOutTTY?: boolean;
-  readonly isStdErrTTY?: boolean;
-  readonly noColor?: boolean;
+  readonly timeMetrics: readonly string[];
+  readonly isStdOutTTY: boolean;
+  readonly isStdErrTTY: boolean;
+  readonly noColor: boolean;
 }
 
-const DEFAULT_TREND_STATS = ["avg", "min", "med", "max", "p(90)", "p(95)"];
 const TIME_METRIC =
   /^(http_req_(?!failed$)\w+|(grpc_req|group|iteration|ws_session)_duration|ws_connecting|ws_ping|pacing_error)$/;
 const GROUP_SEPARATOR = "::";
 
-export function summaryData(summary: Summary, context: SummaryContext = {}): K6Summary {
-  const { summaryTrendStats: stats, summaryTimeUnit: unit } = context.options ?? {};
+export function summaryData(summary: Summary, context: SummaryContext): K6Summary {
+  const { options, setupData, isStdOutTTY, isStdErrTTY, noColor } = context;
+  const { summaryTrendStats: stats, summaryTimeUnit: unit } = options;
   const summaryTrendStats = Array.isArray(stats) ? stats.map(String) : DEFAULT_TREND_STATS;
   return {
     root_group: rootGroup(summary),
-    options: {
-      summaryTrendStats,
-      summaryTimeUnit: typeof unit === "string" ? unit : "",
-      noColor: context.noColor ?? false,
-    },
-    state: {
-      isStdOutTTY: context.isStdOutTTY ?? false,
-      isStdErrTTY: context.isStdErrTTY ?? false,
-      testRunDurationMs: summary.durationSeconds * 1000,
-    },
+    options: { summaryTrendStats, summaryTimeUnit: typeof unit === "string" ? unit : "", noColor },
+    state: { isStdOutTTY, isStdErrTTY, testRunDurationMs: summary.durationSeconds * 1000 },
     metrics: metricsOf(summary, summaryTrendStats, context),
-    ...(typeof context.setupData === "string" && { setup_data: JSON.parse(context.setupData) }),
+    ...(setupData !== null && { setup_data: JSON.parse(setupData) }),
   };
 }
-
-const sum = (values: readonly number[]): number => values.reduce((total, value) => total + value, 0);
 
 /** Returns k6's built-in metrics that our summary stores in other fields than `metrics`. */
 function totalsOf({ requests, iterations, checks, durationSeconds, script }: Summary): Record<string, Metric> {
@@ -120,8 +112,8 @@ function spellingsOf(thresholds: unknown): Map<string, string> {
 }
 
 function metricsOf(summary: Summary, stats: readonly string[], context: SummaryContext): K6Summary["metrics"] {
-  const { timeMetrics = [], options } = context;
-  const spellings = spellingsOf(options?.["thresholds"]);
+  const { timeMetrics, options } = context;
+  const spellings = spellingsOf(options["thresholds"]);
   const entries = Object.entries({ ...totalsOf(summary), ...summary.metrics }).flatMap(([name, metric]) => {
     const results = summary.thresholds.filter((threshold) => threshold.metric === name);
     if (results.length === 0 && !hasSamples(name, metric)) return [];

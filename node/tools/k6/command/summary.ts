@@ -3,9 +3,9 @@
 import type { Trend } from "../../../core/summary-type.ts";
 import { duration } from "../../../summary/format.ts";
 import { trendValue } from "../../../summary/metrics.ts";
+import { DEFAULT_TREND_STATS } from "../plan/options.ts";
 import type { K6Check, K6Group, K6Metric, K6Summary } from "./summary-data.ts";
 
-const DEFAULT_STATISTICS = ["avg", "min", "med", "max", "p(90)", "p(95)"];
 const UNITS: Readonly<Record<string, readonly [symbol: string, ms: number]>> = {
   s: ["s", 1000],
   ms: ["ms", 1],
@@ -25,7 +25,7 @@ export function trendCellsOf(
   return (selector, trend) => {
     const isTime = trendValue(selector, 0) === duration(0) || timeMetrics.includes(selector.split("{", 1)[0]!);
     const timeText = (ms: number): string => (unit ? `${(ms / unit[1]).toFixed(2)}${unit[0]}` : duration(ms));
-    return ((summaryTrendStats ?? DEFAULT_STATISTICS) as (keyof Trend)[]).map((name) => {
+    return ((summaryTrendStats ?? DEFAULT_TREND_STATS) as (keyof Trend)[]).map((name) => {
       const value = trend[name];
       return `${name}=${name === "count" ? value : isTime ? timeText(value) : trendValue(selector, value)}`;
     });

@@ -1,9 +1,11 @@
 // Formats options as k6 does in `inspect`, archives and `exec.test.options`. Every key is present, and null if unset.
 
+import { mapValues } from "../../../plan/syntax/is-map.ts";
 import { readDuration } from "../../../plan/syntax/units.ts";
 import { OPTIONS } from "./option-table.ts";
 
 type Entries = Record<string, unknown>;
+type Threshold = string | Entries;
 
 const SCENARIO_KEYS = "executor startTime gracefulStop env exec tags";
 const EXECUTOR_KEYS = new Map([
@@ -21,10 +23,11 @@ const IS_DURATION = /^(duration|startTime|gracefulStop|gracefulRampDown|timeUnit
 const SYSTEM_TAGS =
   "check error error_code expected_response group method name proto scenario service status subproto tls_version url";
 
+export const DEFAULT_TREND_STATS = ["avg", "min", "med", "max", "p(90)", "p(95)"];
+
 /** Adds the defaults of `summaryTrendStats` and `systemTags`, which k6 shows even if they are not set. */
 export function withDefaults(options: Readonly<Entries>): Entries {
-  const summaryTrendStats = ["avg", "min", "med", "max", "p(90)", "p(95)"];
-  return { summaryTrendStats, systemTags: SYSTEM_TAGS.split(" "), ...options };
+  return { summaryTrendStats: DEFAULT_TREND_STATS, systemTags: SYSTEM_TAGS.split(" "), ...options };
 }
 
 /** Returns the one scenario that `vus`, `duration`, `iterations` and `stages` stand for. */
@@ -51,30 +54,27 @@ export function asK6Writes(options: Readonly<Entries>): Entries {
     .map(([key]) => key);
   return {
     ...filled(keys.join(" "), options),
-    scenarios: mapped(scenarios, (scenario) => {
-      const own = EXECUTOR_KEYS.get(String((scenario as Entries).executor)) ?? "";
-      return { ...filled(`${SCENARIO_KEYS} ${own}`, scenario as Entries), ...picked(scenario as Entries, "options") };
-    }),
+    scenarios: scenarios === undefined ? null : mapValues(scenarios, (scenario) => scenarioOf(scenario as Entries)),
     dns: filled("ttl select policy", dns),
-    thresholds: mapped(thresholds, (list) => (list as (string | Entries)[]).map(thresholdOf)),
+    thresholds:
+      thresholds === undefined ? null : mapValues(thresholds, (list) => (list as Threshold[]).map(thresholdOf)),
     systemTags: (systemTags as string[] | undefined)?.toSorted() ?? null,
   };
 }
 
-function thresholdOf(threshold: string | Entries): unknown {
+function scenarioOf(scenario: Entries): Entries {
+  const own = EXECUTOR_KEYS.get(String(scenario.executor)) ?? "";
+  return {
+    ...filled(`${SCENARIO_KEYS} ${own}`, scenario),
+    ...("options" in scenario && { options: scenario.options }),
+  };
+}
+
+function thresholdOf(threshold: Threshold): unknown {
   if (typeof threshold === "string") return threshold;
   return threshold.abortOnFail === true
     ? filled("threshold abortOnFail delayAbortEval", threshold)
     : threshold.threshold;
-}
-
-function picked(entries: Entries, key: string): Entries {
-  return key in entries ? { [key]: entries[key] } : {};
-}
-
-function mapped(entries: Entries | undefined, write: (value: unknown) => unknown): Entries | null {
-  if (entries === undefined) return null;
-  return Object.fromEntries(Object.entries(entries).map(([key, value]) => [key, write(value)]));
 }
 
 function filled(keys: string, entries: Readonly<Entries>): Entries {
