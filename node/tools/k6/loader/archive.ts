@@ -102,7 +102,7 @@ async function compileIn(
   const { download } = await import("./compile/download.ts");
   const fetchUrl = async (url: string) => {
     const stored = files.get(url.replace(/^http:/, "https:"));
-    return stored === undefined ? download(url) : Buffer.from(stored).toString();
+    return stored === undefined ? download(url) : { text: Buffer.from(stored).toString(), url };
   };
   const compiled = await compiler(join(root, entry), { root, fetchUrl });
   const outside = compiled.files.find((path) => !path.startsWith(root + sep));

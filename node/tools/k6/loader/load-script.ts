@@ -87,7 +87,7 @@ export async function loadScript(
     );
     if (mustRepeat) checkShared(file, fromSystem, warnOf);
     const name = nameOf(archive?.entry ?? file);
-    const withRows = withSharedArrays({ bundle, opened: opened.contents }, init, warnOf);
+    const withRows = withSharedArrays({ bundle: JSON.stringify(bundle), opened: opened.contents }, init, warnOf);
     const parts = { name, env, options, functions, metrics, ...withRows };
     const loaded = planOf(file, parts, script, warnOf);
     checkExtensions([
@@ -106,12 +106,8 @@ export async function loadScript(
   });
 }
 
-export interface InitialisedScript extends Pick<CompiledScript, "checkExtensions" | "extensionsOf"> {
+export interface InitialisedScript extends CompiledScript {
   readonly init: InitOutput;
-  /** The JSON text of the compiled script. */
-  readonly bundle: string;
-  /** The paths of the modules. */
-  readonly files: readonly string[];
   readonly opened: OpenedFiles;
   /** The script's `__ENV`. `fromSystem` lists the names in it that come from the system's environment. */
   readonly env: Variables;
@@ -153,7 +149,6 @@ export async function initScript(
       return { init, compiled, uses, listed };
     },
   });
-  const { bundle, files, checkExtensions, extensionsOf } = compiled;
   if (init.abortReason !== null)
     throw new LoadswarmError("SCRIPT_ABORTED", `${file} aborted the test: ${init.abortReason}`, "");
   const env = { ...picked(system, init.read), ...listed };
@@ -162,18 +157,7 @@ export async function initScript(
   const variables = { ...context.env, ...(includesSystem ? given : {}) };
   const sources = { exported: archive?.options ?? init.options, variables, flags: k6?.flags ?? flags, k6 };
   const computesNames = uses.isComputed && includesSystem && !mayTakeAll;
-  return {
-    init,
-    bundle: JSON.stringify(bundle),
-    files,
-    opened,
-    env,
-    fromSystem,
-    computesNames,
-    sources,
-    checkExtensions,
-    extensionsOf,
-  };
+  return { ...compiled, init, opened, env, fromSystem, computesNames, sources };
 }
 
 /** Turns an error in an option into one that names the script. */

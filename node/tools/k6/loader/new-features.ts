@@ -4,16 +4,11 @@ import type { ScriptFeature } from "../../../plan/required-level.ts";
 import type { CompiledScript } from "./compile/compile.ts";
 import type { Entries } from "./options/values.ts";
 
-interface Compiled extends Pick<CompiledScript, "extensionsOf"> {
-  /** The JSON text of the compiled script. */
-  readonly bundle: string;
-}
-
 /** Matches a use of `http.query`. If this pattern misses a call, the call throws on agents of the previous release. */
 const QUERY = /\bhttp\w*(?:\.query\b|, \\"query\\")|\\"k6\/http\\"\)\[\\"query\\"\]/;
 
 /** Returns the plan's document with `script.uses`, if there is anything to list. */
-export function withNewFeatures(document: Entries, compiled: Compiled): Entries {
+export function withNewFeatures(document: Entries, compiled: CompiledScript): Entries {
   const { script, scenarios } = document as { script: Entries; scenarios: Record<string, { exec: string }> };
   const { features = [], httpDebug, httpDebugRedact, tlsAIAFetch } = script["options"] as Entries;
   const functions = [...Object.values(scenarios).map(({ exec }) => exec), "setup", "teardown"];
@@ -21,6 +16,6 @@ export function withNewFeatures(document: Entries, compiled: Compiled): Entries 
   if ((features as string[]).includes("async-metric-context")) uses.push("async-metric-context");
   if (httpDebug && httpDebugRedact === true) uses.push("httpDebugRedact");
   if (tlsAIAFetch === true) uses.push("tlsAIAFetch");
-  if (QUERY.test(compiled.bundle)) uses.push("http.query()");
+  if (QUERY.test(JSON.stringify(compiled.bundle))) uses.push("http.query()");
   return uses.length === 0 ? document : { ...document, script: { ...script, uses } };
 }

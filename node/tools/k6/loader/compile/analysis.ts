@@ -333,7 +333,7 @@ export function builtInOf(node: AnyNode, depth = 0): BuiltIn | undefined {
 }
 
 /** Returns the position of the argument that a well-known function calls before it returns, or -1. */
-export function positionOfCallbacks({ type, callee }: Call): number {
+function positionOfCallbacks({ type, callee }: Call): number {
   const builtIn = builtInOf(callee);
   if (builtIn?.name !== undefined) return CALLING_EXPORTS[builtIn.module]?.includes(builtIn.name) ? 1 : -1;
   if (type === "NewExpression") return isGlobal(callee, "Promise") ? 0 : -1;

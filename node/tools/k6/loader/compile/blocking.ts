@@ -1,5 +1,5 @@
 // Lists the k6 functions that block, and those that call back into the script. A new blocking function needs an entry
-// here and a `blocking()` wrapper in its module. Without the entry, calling it is reported at run time.
+// here, and must return the result of `suspend`. Without the entry, calling it is reported at run time.
 
 /** The exports that block, by module. */
 export const BLOCKING_EXPORTS: Readonly<Record<string, readonly string[]>> = {

@@ -8,21 +8,10 @@ import type { Bundle } from "../../runtime/contract.ts";
 import { EXTENSIONS } from "../../runtime/modules.ts";
 import { bundle } from "./bundler.ts";
 import { download } from "./download.ts";
-import type { FetchUrl } from "./imports.ts";
+import type { FetchUrl, Sources } from "./imports.ts";
 import { extensionFinder } from "./requirements.ts";
 import type { Syntax } from "./syntax.ts";
 import { analyse, transform, type Transformed } from "./transform.ts";
-
-export interface CompileOptions {
-  /** If set, this function is called instead of downloading a module that is imported by URL. */
-  readonly fetchUrl?: FetchUrl | undefined;
-  /** The content of the entry script. If it is set, the script's file does not need to exist. */
-  readonly text?: Uint8Array | undefined;
-  /** Imports by an absolute path or a `file:` URL are looked up below this folder, as in an unpacked archive. */
-  readonly root?: string | undefined;
-  /** The modules that the init code required by a computed name. Paths are relative to the entry script's folder. */
-  readonly required?: readonly string[];
-}
 
 export interface CompiledScript extends Pick<Transformed, "checkExtensions"> {
   readonly bundle: Bundle;
@@ -33,16 +22,14 @@ export interface CompiledScript extends Pick<Transformed, "checkExtensions"> {
 }
 
 /** Rejects with a `LoadswarmError` whose message begins with the file and line of what is wrong or not supported. */
-export async function compileScript(file: string, options: CompileOptions = {}): Promise<CompiledScript> {
+export async function compileScript(file: string, options: Partial<Sources> = {}): Promise<CompiledScript> {
   if (options.text === undefined)
     await access(file, constants.R_OK).catch((error: unknown) => {
       const message = `The script ${file} cannot be read, because ${fileReason(error, "read")}.`;
       throw new LoadswarmError("PLAN_UNREADABLE", message, "Check the path.", error);
     });
   const downloads = new Map<string, ReturnType<FetchUrl>>();
-  const fetchUrl: FetchUrl = (url) => {
-    return downloads.getOrInsertComputed(url, () => (options.fetchUrl ?? download)(url));
-  };
+  const fetchUrl: FetchUrl = (url) => downloads.getOrInsertComputed(url, options.fetchUrl ?? download);
   let bundled = await bundle(resolve(file), { ...options, fetchUrl });
   let analysed = analyse(bundled);
   if (analysed.analysis.hasBlockingFields) {

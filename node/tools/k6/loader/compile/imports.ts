@@ -19,14 +19,17 @@ const MAX_DOWNLOADS = 500;
 
 const REQUIRE_OF_PATTERN = /(?<![\w$.])require\((?=\s*(?:`\.\.?\/[^`]*\$\{|["']\.\.?\/[^"']*["']\s*\+))/g;
 
-/** Returns the text of the module at a URL. */
-export type FetchUrl = (url: string) => Promise<string | Download>;
+export type FetchUrl = (url: string) => Promise<Download>;
 
-/** Says where the modules come from. `CompileOptions` explains the fields. */
+/** Says where the modules come from. */
 export interface Sources {
+  /** Gets a module that is imported by URL. */
   readonly fetchUrl: FetchUrl;
+  /** The content of the entry script. If it is set, the script's file does not need to exist. */
   readonly text?: Uint8Array | undefined;
+  /** Imports by an absolute path or a `file:` URL are looked up below this folder, as in an unpacked archive. */
   readonly root?: string | undefined;
+  /** The modules that the init code required by a computed name. Paths are relative to the entry script's folder. */
   readonly required?: readonly string[];
 }
 
@@ -136,8 +139,7 @@ export class Imports implements Plugin {
   async #download(url: string): Promise<OnLoadResult> {
     try {
       if (++this.#downloads > MAX_DOWNLOADS) throw new Error(`the script imports more than ${MAX_DOWNLOADS} URLs`);
-      const result = await this.#sources.fetchUrl(url);
-      const { text, url: base } = typeof result === "string" ? { text: result, url } : result;
+      const { text, url: base } = await this.#sources.fetchUrl(url);
       this.#size.add(url, Buffer.byteLength(text));
       checkNesting(url, text);
       return { contents: text, loader: loaderOf(new URL(base).pathname), pluginData: base };

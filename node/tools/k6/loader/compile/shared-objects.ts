@@ -6,7 +6,7 @@ import { STANDARD } from "../../runtime/program/realm.ts";
 import { type Binding, nameOf, type Of } from "./syntax.ts";
 
 /** The built-in objects that are copied for a VU if the script changes them. */
-export const COPIED_NAMES: readonly string[] = ["JSON", "Math"];
+const COPIED_NAMES: readonly string[] = ["JSON", "Math"];
 
 /** Libraries set these properties for their own purposes, and nothing else depends on them. */
 const HARMLESS = new Set(["prepareStackTrace", "stackTraceLimit"]);

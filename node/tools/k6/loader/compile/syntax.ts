@@ -226,27 +226,34 @@ class Linker {
 }
 
 function bindingIn(scope: Scope, name: string): Binding {
-  let binding = (scope.names ??= new Map()).get(name);
-  if (binding === undefined) scope.names.set(name, (binding = { declarations: [], reads: [], values: [] }));
-  return binding;
+  return (scope.names ??= new Map()).getOrInsert(name, { declarations: [], reads: [], values: [] });
 }
 
-function declare(pattern: AnyNode | null, scope: Scope, value: AnyNode | null | undefined): void {
+/** `value` is what the pattern is initialised with. The names inside a destructuring pattern get unknown values. */
+function declare(pattern: AnyNode, scope: Scope, value: AnyNode | null | undefined): void {
+  for (const name of namesIn(pattern)) {
+    name.binding = bindingIn(scope, name.name);
+    name.binding.declarations.push(name);
+    if (name !== pattern) name.binding.values.push(null);
+    else if (value !== undefined) name.binding.values.push(value);
+  }
+}
+
+/** Returns the names that a parameter or the left side of a declaration declares. */
+export function namesIn(pattern: AnyNode | null): Identifier[] {
   switch (pattern?.type) {
     case "Identifier":
-      pattern.binding = bindingIn(scope, pattern.name);
-      pattern.binding.declarations.push(pattern);
-      if (value !== undefined) pattern.binding.values.push(value);
-      return;
+      return [pattern];
     case "ObjectPattern":
-      return pattern.properties.forEach((each) => declare(each.type === "Property" ? each.value : each, scope, null));
+      return pattern.properties.flatMap((each) => namesIn(each.type === "Property" ? each.value : each));
     case "ArrayPattern":
-      return pattern.elements.forEach((each) => declare(each, scope, null));
+      return pattern.elements.flatMap(namesIn);
     case "AssignmentPattern":
-      return declare(pattern.left, scope, null);
+      return namesIn(pattern.left);
     case "RestElement":
-      return declare(pattern.argument, scope, null);
+      return namesIn(pattern.argument);
     default:
+      return [];
   }
 }
 

@@ -15,6 +15,7 @@ import {
   isGlobal,
   isTarget,
   nameOf,
+  namesIn,
   type Of,
   ownerOf,
 } from "./syntax.ts";
@@ -178,19 +179,5 @@ export class WaitingRewriter {
 }
 
 function redeclaredParameters({ params }: FunctionNode): string[] {
-  const namesIn = (pattern: AnyNode | null): string[] => {
-    switch (pattern?.type) {
-      case "Identifier":
-        return pattern.binding!.declarations.length > 1 ? [pattern.name] : [];
-      case "ObjectPattern":
-        return pattern.properties.flatMap((each) => namesIn(each.type === "Property" ? each.value : each));
-      case "ArrayPattern":
-        return pattern.elements.flatMap(namesIn);
-      case "AssignmentPattern":
-        return namesIn(pattern.left);
-      default:
-        return pattern?.type === "RestElement" ? namesIn(pattern.argument) : [];
-    }
-  };
-  return params.flatMap(namesIn);
+  return params.flatMap(namesIn).flatMap(({ name, binding }) => (binding!.declarations.length > 1 ? [name] : []));
 }

@@ -3,6 +3,7 @@
 
 import { pathText } from "../../../../plan/syntax/diagnostics.ts";
 import { didYouMean } from "../../../../plan/syntax/suggest.ts";
+import type { K6Command } from "../../flags.ts";
 import { type Option, OPTIONS } from "../../plan/option-table.ts";
 import { FROM_ITEMS, READERS } from "./readers.ts";
 import { Selection } from "./selection.ts";
@@ -15,12 +16,7 @@ export interface OptionSources {
   /** A flag that was not given is absent, null, false or an empty list. */
   readonly flags: Readonly<Entries>;
   /** Only `loadswarm k6` sets this. */
-  readonly k6?:
-    | {
-        readonly config: { readonly file: string; readonly options: Readonly<Entries> };
-        readonly features: readonly string[] | null;
-      }
-    | undefined;
+  readonly k6?: Pick<K6Command, "config" | "features"> | undefined;
 }
 
 export type Warn = (warning: string) => void;

@@ -1,5 +1,6 @@
 // Derives a plan's scenarios from a script's options, with k6's defaults and its shortcuts such as `duration`.
 
+import { mapValues } from "../../../../plan/syntax/is-map.ts";
 import { didYouMean } from "../../../../plan/syntax/suggest.ts";
 import { scenarioOfShortcuts } from "../../plan/options.ts";
 import type { Warn } from "./combine.ts";
@@ -22,10 +23,8 @@ export function scenariosOf(options: Readonly<Entries>, functions: readonly stri
   refuseConflicts(options);
   const given = usesShortcuts(options) ? { default: fromShortcuts(options, warn) } : (options.scenarios as Entries);
   if (!usesShortcuts(options) && "vus" in options) warn("vus has no effect, because each scenario sets its own VUs");
-  const whole = Object.fromEntries(
-    Object.entries(given).map(([name, scenario]) => [name, planned(name, scenario as Entries, functions, warn)]),
-  );
-  return inSegment(whole, options);
+  const whole = mapValues(given, (scenario, name) => planned(name, scenario as Entries, functions, warn));
+  return inSegment(whole as Record<string, Entries>, options);
 }
 
 /** @throws OptionError if the options set the load in two ways */
