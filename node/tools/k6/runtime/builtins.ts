@@ -36,7 +36,10 @@ const MODULES: Readonly<Record<BuiltInModule, (vu: Vu) => object>> = {
     (require("./experimental/streams.ts") as typeof import("./experimental/streams.ts")).createStreamsModule(vu.loop),
   "k6/experimental/webcrypto": (vu) => ({ crypto: webCryptoOf(vu) }),
   "k6/experimental/websockets": (vu) => vu.require("k6/websockets")["default"] as object,
-  "k6/html": () => ({ ...(require("./html/module.ts") as typeof import("./html/module.ts")).HTML_MODULE }),
+  "k6/html"() {
+    const { parseHTML } = require("./html/selection.ts") as typeof import("./html/selection.ts");
+    return { parseHTML: (html: string) => parseHTML(html) };
+  },
   "k6/http": httpModule,
   "k6/metrics": metricsModule,
   "k6/net/grpc": (vu) => (require("./grpc/module.ts") as typeof import("./grpc/module.ts")).grpcModule(vu),

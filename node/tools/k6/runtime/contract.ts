@@ -115,14 +115,6 @@ export function claim(): Promise<unknown> {
   return promise;
 }
 
-/** Wraps a function that blocks in k6. If it returns a promise, the script waits for that promise. */
-export function blocking<F extends (...args: never[]) => unknown>(fn: F): F {
-  return function (this: unknown, ...args: never[]): unknown {
-    const result = Reflect.apply(fn, this, args) as unknown;
-    return result instanceof Promise && !isSuspended(result) ? suspend(result) : result;
-  } as F;
-}
-
 /** Calls `next` with a script function's result, after waiting if it blocked. `next` and `failed` may block too. */
 export function andThen(
   result: unknown,
@@ -163,7 +155,7 @@ async function finish(steps: Steps, first: IteratorResult<unknown>): Promise<unk
   return isSuspended(step.value) ? claim() : new Box(step.value);
 }
 
-type Callable = (this: unknown, ...args: unknown[]) => unknown;
+export type Callable = (this: unknown, ...args: unknown[]) => unknown;
 
 /**
  * Wraps a synchronous function so that its callbacks may block. When a callback blocks, `fn` is aborted and later run

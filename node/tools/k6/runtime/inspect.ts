@@ -20,8 +20,6 @@ export interface Inspection {
   readonly metrics: Readonly<Record<string, CustomMetricType>>;
   /** The custom metrics whose values are milliseconds. */
   readonly timeMetrics: readonly string[];
-  /** The paths that the script passed to `open`. Each must become a key of `Plan.files`. */
-  readonly files: readonly string[];
   /** Maps the name of each SharedArray to its rows, encoded as the contents of a file. */
   readonly arrays: ReadonlyMap<string, Uint8Array>;
   /** The names of SharedArrays that are not in `arrays`, because they may depend on values that only agents have. */
@@ -73,7 +71,6 @@ export async function inspectScript(
     functions: Object.keys(exports).filter((name) => typeof exports[name] === "function"),
     metrics: Object.fromEntries(metrics.map(([name, { type }]) => [name, type])),
     timeMetrics: metrics.filter(([, { isTime }]) => isTime).map(([name]) => name),
-    files: [...files.keys()],
     arrays,
     arraysOfAgents,
     abortReason: outcome.kind === "returned" ? null : outcome.text,

@@ -11,9 +11,7 @@ export const NO_RESOURCES: RunResources = { ...NO_INPUTS, log() {}, abort() {} }
 const loaded = new WeakMap<RunResources, Script>();
 
 export function scriptOf(plan: Plan, resources: RunResources = NO_RESOURCES): Script {
-  let script = loaded.get(resources);
-  if (script === undefined) loaded.set(resources, (script = load(plan, resources)));
-  return script;
+  return loaded.getOrInsertComputed(resources, () => load(plan, resources));
 }
 
 function load(plan: Plan, resources: RunResources): Script {

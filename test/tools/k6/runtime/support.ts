@@ -24,8 +24,12 @@ function shared(bytes: Uint8Array) {
 export async function loadFile(file: string, settings = {}) {
   const { env = {}, secrets = {}, selectors = [], policy = { loopbackOnly: true }, gate, planned = {} } = settings;
   const { bundle } = await compileScript(file);
-  const read = (path) => readFileSync(resolve(dirname(file), path));
-  const { options, metrics, files: opened } = await inspectScript(bundle, env, read);
+  const files = { bundle: shared(Buffer.from(JSON.stringify(bundle))) };
+  const { options, metrics } = await inspectScript(bundle, env, (path) => {
+    const bytes = readFileSync(resolve(dirname(file), path));
+    files[path] = shared(bytes);
+    return bytes;
+  });
   const executor = { kind: "per-vu-iterations", vus: 10_000, iterations: 1, maxDurationMs: 1000 };
   const plan = {
     kind: "k6",
@@ -36,8 +40,6 @@ export async function loadFile(file: string, settings = {}) {
     script: { bundle: "bundle", env, options, metrics },
     ...planned,
   };
-  const files = Object.fromEntries(opened.map((path) => [path, shared(read(path))]));
-  files.bundle = shared(Buffer.from(JSON.stringify(bundle)));
   const [logs, aborts] = [[], []];
   const resources = {
     files,

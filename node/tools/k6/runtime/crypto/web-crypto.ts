@@ -35,7 +35,7 @@ function withOwnProperties(result: unknown): unknown {
 }
 
 /** Creates `crypto`. Each promise of `crypto.subtle` is passed to `track`, so that the iteration can wait for it. */
-export function createWebCrypto(track: Track = (promise) => promise) {
+export function createWebCrypto(track: Track) {
   const { webcrypto } = crypto;
   const native = webcrypto.subtle as unknown as Record<string, Method>;
   const call = (name: string, args: unknown[]) =>

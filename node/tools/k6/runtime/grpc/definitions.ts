@@ -150,6 +150,5 @@ function attempt<T>(what: string, act: () => T): T {
 const libraries = new WeakMap<Script, Library>();
 
 export function libraryOf(script: Script): Library {
-  if (!libraries.has(script)) libraries.set(script, new Library(script));
-  return libraries.get(script)!;
+  return libraries.getOrInsertComputed(script, () => new Library(script));
 }

@@ -112,8 +112,7 @@ function decrypted(key: string, passphrase: string): string {
 const destinations = new WeakMap<Scope, Map<string, Destination>>();
 
 export function destinationOf(scope: Scope, address: string, params: ConnectParams): Destination {
-  if (!destinations.has(scope)) destinations.set(scope, new Map());
-  const known = destinations.get(scope)!;
+  const known = destinations.getOrInsertComputed(scope, () => new Map());
   const key = JSON.stringify([address, params.plaintext, params.authority, params.tls]);
   if (known.size >= MAX_DESTINATIONS) known.clear();
   if (!known.has(key)) known.set(key, new Destination(scope, address, params));

@@ -1,5 +1,6 @@
 // The module `k6/net/grpc`: Client, Stream and the constants.
 
+import { memoized } from "../../../../engine/javascript/memoized.ts";
 import { GRPC_CODES } from "../../../../plan/schema/grpc-codes.ts";
 import type { Rpc } from "../../../../plan/schema/protos.ts";
 import { suspend } from "../contract.ts";
@@ -134,18 +135,15 @@ class ClientState {
   }
 }
 
-const paths = new Map<unknown, string>();
-/** The `paths` cache is cleared at this size. Only a script that generates method names can reach it. */
+/** The cache of paths is cleared at this size. Only a script that generates method names can reach it. */
 const MAX_PATHS = 1000;
 
 /** Returns the method name with a leading slash. It is cached because V8 rehashes every new string in a lookup. */
+const withSlash = memoized(MAX_PATHS, (method: string): string => (method.startsWith("/") ? method : `/${method}`));
+
 function pathOf(method: unknown): string {
-  let path = paths.get(method);
-  if (path !== undefined) return path;
   if (typeof method !== "string" || method === "") throw new TypeError("method to invoke cannot be empty");
-  if (paths.size >= MAX_PATHS) paths.clear();
-  paths.set(method, (path = method.startsWith("/") ? method : `/${method}`));
-  return path;
+  return withSlash(method);
 }
 
 export function grpcModule(vu: Vu): object {

@@ -2,7 +2,6 @@
 
 import type { Call, Driver, Exchange, PreparedRequest, Sink } from "../../../../engine/base/driver.ts";
 import { NO_EVALUATION } from "../../../../engine/session/evaluation.ts";
-import { StepFailures } from "../../../../engine/session/failures.ts";
 import { reservedTags } from "../../../../engine/session/keys.ts";
 import { Operation, type OperationBase } from "../../../../engine/session/operation.ts";
 import { GRPC_CODES, numberOfCode } from "../../../../plan/schema/grpc-codes.ts";
@@ -31,13 +30,6 @@ const EVALUATION = {
   isExpected: (exchange: Exchange) => codeOf(exchange) <= numberOfCode("CANCELLED"),
 };
 
-function baseOf({ context, scenario }: Scope, set: TagSet): OperationBase {
-  const name = set.tags.find((tag) => tag.name === "name") ?? { value: "", isReserved: true };
-  const { recorder } = set.table;
-  const failures = new StepFailures(recorder, scenario?.name ?? "", name.value, NO_EVALUATION, name.isReserved);
-  return { name: name.value, protocol: "grpc", driver: DRIVER, evaluation: EVALUATION, context, failures };
-}
-
 /**
  * Records gRPC calls. As in plans, the `status` tag holds the equivalent HTTP status, and `grpc_status` the gRPC status
  * code that k6 reports.
@@ -48,7 +40,7 @@ export class CallOperation extends Operation {
   readonly #byCode: Operation[] = [];
 
   constructor(scope: Scope, set: TagSet) {
-    const base = baseOf(scope, set);
+    const base = scope.baseOf(set, "grpc", DRIVER, EVALUATION);
     const own = set.tags.filter(({ name }) => !/^(?:protocol|(?:grpc_)?status|expected_response)$/.test(name));
     super(base, [...own, ...reservedTags({ protocol: "grpc" })]);
     this.#base = base;
@@ -67,7 +59,7 @@ export class ConnectOperation extends Operation {
   override readonly ifUnread = "fail";
 
   constructor(scope: Scope, set: TagSet) {
-    super(baseOf(scope, set), [...set.tags, ...reservedTags({ protocol: "grpc" })]);
+    super(scope.baseOf(set, "grpc", DRIVER, EVALUATION), [...set.tags, ...reservedTags({ protocol: "grpc" })]);
   }
 
   override record(_request: PreparedRequest, { bytesSent, bytesReceived, error }: Exchange): boolean {

@@ -53,17 +53,3 @@ export function formValues(nodes: readonly Node[]): FormValue[] {
     : nodes.filter(isControl);
   return controls.filter(isSubmitted).map((node) => ({ name: attribute(node, "name")!, value: valueOf(node) }));
 }
-
-function escapeField(text: string): string {
-  return encodeURIComponent(text.toWellFormed())
-    .replace(/[!'()*]/g, (character) => `%${character.charCodeAt(0).toString(16).toUpperCase()}`)
-    .replaceAll("%20", "+");
-}
-
-/** Encodes fields as `application/x-www-form-urlencoded`, sorted by name as in k6. */
-export function encodeFields(fields: Readonly<Record<string, FormValue["value"]>>): string {
-  return Object.keys(fields)
-    .sort()
-    .flatMap((name) => [fields[name] ?? []].flat().map((value) => `${escapeField(name)}=${escapeField(value)}`))
-    .join("&");
-}

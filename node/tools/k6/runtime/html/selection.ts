@@ -1,10 +1,12 @@
 // Implements k6's Selection, a list of nodes with the methods of jQuery.
 
 import { isTag } from "domhandler";
+import { mapValues } from "../../../../plan/syntax/is-map.ts";
 import { resume, type Steps } from "../contract.ts";
 import { dataValue, dataValues } from "./data-attributes.ts";
 import { Element, nodeOf, type Page } from "./element.ts";
-import { encodeFields, type FormValue, formValues, valueOf } from "./forms.ts";
+import { formOf } from "./form-encoding.ts";
+import { type FormValue, formValues, valueOf } from "./forms.ts";
 import { innerHtml } from "./markup.ts";
 import { elementClassOf } from "./tags.ts";
 import {
@@ -235,7 +237,8 @@ export class Selection {
   }
 
   serialize(): string {
-    return encodeFields(this.serializeObject());
+    const fields = mapValues(this.serializeObject(), (value) => value ?? []);
+    return formOf(fields, String);
   }
 
   serializeArray(): FormValue[] {

@@ -4,6 +4,7 @@ import { compile } from "css-select";
 import { type AnyNode, type Element, hasChildren, isTag, isText } from "domhandler";
 import { parse } from "parse5";
 import { adapter } from "parse5-htmlparser2-tree-adapter";
+import { memoized } from "../../../../engine/javascript/memoized.ts";
 
 export type Node = AnyNode;
 export type NodeTest = (node: Node) => boolean;
@@ -111,22 +112,15 @@ function inStandardSyntax(selector: string): string {
     });
 }
 
-const compiled = new Map<string, NodeTest>();
-
 /** Returns the test for a CSS selector. As in k6, an invalid selector matches nothing. */
-export function matching(selector: string): NodeTest {
-  let test = compiled.get(selector);
-  if (test !== undefined) return test;
+export const matching = memoized(MAX_CACHED_SELECTORS, (selector: string): NodeTest => {
   try {
     const query = compile<Node, Element>(inStandardSyntax(selector), { pseudos: PSEUDOS, relativeSelector: false });
-    test = (node) => isTag(node) && query(node);
+    return (node) => isTag(node) && query(node);
   } catch {
-    test = () => false;
+    return () => false;
   }
-  if (compiled.size >= MAX_CACHED_SELECTORS) compiled.clear();
-  compiled.set(selector, test);
-  return test;
-}
+});
 
 export function nodeName(node: Node): string {
   if (isTag(node)) return node.name;

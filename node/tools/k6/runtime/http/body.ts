@@ -3,6 +3,7 @@
 import { randomBytes } from "node:crypto";
 import { brotliCompressSync, constants, deflateSync, gzipSync, zstdCompressSync } from "node:zlib";
 import { bytesOf } from "../crypto/bytes.ts";
+import { formOf } from "../html/form-encoding.ts";
 import { InvalidRequest } from "./errors.ts";
 import { percentEncoded } from "./url.ts";
 
@@ -43,23 +44,6 @@ export function encodeBody(body: unknown, mayChange: boolean, warn: (text: strin
   };
   if (Object.values(fields).some((value) => value instanceof FileData)) return multipartOf(fields, textOf);
   return { body: formOf(fields, textOf), contentType: "application/x-www-form-urlencoded" };
-}
-
-/** As in k6, the fields are sorted by name, and an array gives one field for each of its items. */
-export function formOf(fields: Fields, textOf: (value: unknown) => string): string {
-  const pairs: string[] = [];
-  for (const name of Object.keys(fields).sort()) {
-    const value = fields[name];
-    for (const item of Array.isArray(value) ? value : [value]) pairs.push(`${escaped(name)}=${escaped(textOf(item))}`);
-  }
-  return pairs.join("&");
-}
-
-function escaped(text: string): string {
-  if (!/[^\w.~-]/.test(text)) return text;
-  return encodeURIComponent(text.toWellFormed())
-    .replace(/[!'()*]/g, percentEncoded)
-    .replaceAll("%20", "+");
 }
 
 function multipartOf(fields: Fields, textOf: (value: unknown) => string): EncodedBody {

@@ -193,7 +193,5 @@ function readsOcsp({ script, tags }: Scope): boolean {
 const clients = new WeakMap<Scope, HttpClient>();
 
 export function clientOf(scope: Scope): HttpClient {
-  let client = clients.get(scope);
-  if (client === undefined) clients.set(scope, (client = new HttpClient(scope)));
-  return client;
+  return clients.getOrInsertComputed(scope, () => new HttpClient(scope));
 }

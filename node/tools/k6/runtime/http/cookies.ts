@@ -1,5 +1,6 @@
 // The cookie jars of scripts, the cookies of one request, and those of a response.
 
+import type { Cookies } from "../../../../engine/base/driver.ts";
 import { CookieJar } from "../../../../protocols/http/cookies.ts";
 import { IS_TOKEN } from "../../../../protocols/http/grammar.ts";
 import type { Vu } from "../vu/vu.ts";
@@ -52,6 +53,15 @@ export function jarOfVu(vu: Vu): ScriptJar {
 
 export function storeOf(jar: unknown): CookieJar | undefined {
   return stores.get(jar as object);
+}
+
+/** Lets a driver read and store the cookies of `jar`, or those of the VU if `jar` is not a cookie jar. */
+export function cookiesOf(vu: Vu, jar: unknown): Cookies {
+  const store = storeOf(jar);
+  return {
+    headerFor: (url) => (store ?? vu.cookies)?.headerFor(url) ?? null,
+    store: (url, values) => keep(store ?? vu.jar(), url, values),
+  };
 }
 
 /** Stores `set-cookie` values. Unlike a browser, k6 accepts secure cookies without TLS and drops nameless cookies. */

@@ -1,7 +1,7 @@
 // Finds the request that submitting a form or clicking a link of a page would make.
 
+import { formOf } from "../html/form-encoding.ts";
 import type { Selection } from "../html/selection.ts";
-import { formOf } from "./body.ts";
 import { resolveUrl } from "./url.ts";
 
 export type Navigation = [method: string, url: string, body: unknown, params: unknown];

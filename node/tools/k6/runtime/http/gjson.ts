@@ -1,6 +1,7 @@
 // Evaluates the selector of `response.json()`, which has the path syntax of GJSON, on parsed JSON.
 
 import { truthOf } from "../../../../common/truth.ts";
+import { memoized } from "../../../../engine/javascript/memoized.ts";
 import type { PathStep } from "../../../../engine/session/json-scanner.ts";
 import { isMap } from "../../../../plan/syntax/is-map.ts";
 
@@ -17,7 +18,7 @@ interface Step {
 }
 
 const MAX_CACHED_PATHS = 1000;
-const paths = new Map<string, readonly Step[]>();
+const cachedStepsOf = memoized(MAX_CACHED_PATHS, stepsOf);
 
 /** Returns undefined if the path selects nothing. */
 export function select(value: Json, path: string): Json {
@@ -31,16 +32,7 @@ export function plainStepsOf(path: string): readonly PathStep[] | null {
   return steps.every(({ name }) => name !== null) ? steps : null;
 }
 
-function cachedStepsOf(path: string): readonly Step[] {
-  let steps = paths.get(path);
-  if (steps === undefined) {
-    if (paths.size >= MAX_CACHED_PATHS) paths.clear();
-    paths.set(path, (steps = stepsOf(path)));
-  }
-  return steps;
-}
-
-function stepsOf(path: string): Step[] {
+function stepsOf(path: string): readonly Step[] {
   let end = -1;
   return split(path, ".|").map((text) => {
     const isPiped = path[end] === "|";

@@ -1,21 +1,15 @@
 // Handles lists of headers in which names and values alternate. Names have k6's spelling, such as `Content-Type`.
 
+import { memoized } from "../../../../engine/javascript/memoized.ts";
 import { bytesAsText } from "./url.ts";
 
 const MAX_CACHED_NAMES = 1000;
 const NOT_ASCII = /[^\0-\x7f]/;
 const NEEDS_CARE = /[^\0-\x7f]|^\s|\s$/;
 
-const spellings = new Map<string, string>();
-
-export function canonicalName(name: string): string {
-  let spelling = spellings.get(name);
-  if (spelling !== undefined) return spelling;
-  spelling = name.toLowerCase().replace(/(?<=^|-)[a-z]/g, (letter) => letter.toUpperCase());
-  if (spellings.size >= MAX_CACHED_NAMES) spellings.clear();
-  spellings.set(name, spelling);
-  return spelling;
-}
+export const canonicalName = memoized(MAX_CACHED_NAMES, (name: string): string =>
+  name.toLowerCase().replace(/(?<=^|-)[a-z]/g, (letter) => letter.toUpperCase()),
+);
 
 export function headerOf(headers: readonly string[], name: string): string | undefined {
   for (let i = 0; i < headers.length; i += 2) if (headers[i] === name) return headers[i + 1];

@@ -2,8 +2,6 @@
 
 import type { Driver, Exchange, PreparedRequest, Setup } from "../../../../engine/base/driver.ts";
 import { decoded } from "../../../../engine/javascript/decoding.ts";
-import { NO_EVALUATION } from "../../../../engine/session/evaluation.ts";
-import { StepFailures } from "../../../../engine/session/failures.ts";
 import { reservedTags, seriesKey } from "../../../../engine/session/keys.ts";
 import { Operation } from "../../../../engine/session/operation.ts";
 import { PHASES } from "../../../../metrics/results.ts";
@@ -15,7 +13,7 @@ import { ExpectedStatuses } from "./expected.ts";
 import { ocspOf } from "./ocsp.ts";
 
 /** k6's tags for a request's outcome. A tag is recorded only if a threshold uses it, as it adds many metric series. */
-const OUTCOME_TAGS: Readonly<Record<string, (exchange: Exchange | null, failure: Failure | null) => string>> = {
+export const OUTCOME_TAGS: Readonly<Record<string, (exchange: Exchange | null, failure: Failure | null) => string>> = {
   error: (_, failure) => failure?.message ?? "",
   error_code: (exchange, failure) => String(errorCodeOf(exchange?.status ?? 0, failure) || ""),
   ip: (exchange) => exchange?.peer?.address ?? "",
@@ -83,14 +81,12 @@ export class ScriptOperation extends Operation {
   #sets: Map<number, TagSet> | null = null;
 
   constructor(scope: Scope, driver: Driver, set: TagSet, method: string, expected: ExpectedStatuses | null) {
-    const { context, scenario } = scope;
     const { table } = set;
-    const name = set.tags.find((tag) => tag.name === "name") ?? { name: "name", value: "", isReserved: true };
-    const failures = new StepFailures(table.recorder, scenario?.name ?? "", name.value, NO_EVALUATION, name.isReserved);
-    super({ name: name.value, protocol: "http", driver, evaluation: NO_EVALUATION, context, failures }, [
+    const base = scope.baseOf(set, "http", driver);
+    super(base, [
       ...set.tags.filter((tag) => !SYSTEM_TAGS.has(tag.name)),
       ...(set.get("protocol") === undefined ? reservedTags({ protocol: "http" }) : []),
-      ...(table.isSelectedBy("url") ? [table.tagOf("url", name.value)] : []),
+      ...(table.isSelectedBy("url") ? [table.tagOf("url", base.name)] : []),
       STANDARD_METHODS.has(method)
         ? { name: "method", value: method, isReserved: true }
         : table.tagOf("method", method),

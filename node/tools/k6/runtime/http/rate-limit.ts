@@ -10,22 +10,17 @@ import type { Plan } from "../../../../plan/types.ts";
 import { Delay } from "../vu/event-loop.ts";
 import type { Scope } from "../vu/scope.ts";
 import type { Script } from "../vu/script.ts";
+import type { Staged } from "../vu/stages.ts";
 
 /** How often a thread's share of `rps` is recomputed. A shorter interval follows ramps better but costs more CPU. */
 const SHARE_REFRESH_MS = 100;
 /** After a timer fires late, requests may catch up on at most this much time. The limit keeps bursts small. */
 const MAX_CATCH_UP_MS = 50;
 
-export interface Waiter {
-  /** True if the request's iteration has ended, in which case the request is dropped from the queue. */
-  readonly isStale: boolean;
-  start(): void;
-}
-
 class RateLimit {
   readonly #perSecond: number;
   readonly #scope: Scope;
-  readonly #waiting = new Set<Waiter>();
+  readonly #waiting = new Set<Staged>();
   #delay: Delay | null = null;
   #lastMs = Number.NEGATIVE_INFINITY;
   #share = 1;
@@ -36,7 +31,7 @@ class RateLimit {
     this.#scope = scope;
   }
 
-  add(waiter: Waiter): void {
+  add(waiter: Staged): void {
     this.#waiting.add(waiter);
     if (this.#delay === null) this.#delay = new Delay(0, this.#release);
   }
@@ -84,7 +79,7 @@ export function shareOf({ scenarios }: Pick<Plan, "scenarios">, stripe: Stripe, 
 const limits = new WeakMap<Script, RateLimit>();
 
 /** Queues a request until the `rps` limit lets it start. All scenarios of a thread share one queue. */
-export function startInTurn(waiter: Waiter, scope: Scope, perSecond: number): void {
+export function startInTurn(waiter: Staged, scope: Scope, perSecond: number): void {
   if (!limits.has(scope.script)) limits.set(scope.script, new RateLimit(perSecond, scope));
   limits.get(scope.script)!.add(waiter);
 }

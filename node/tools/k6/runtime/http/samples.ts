@@ -6,10 +6,10 @@ import { OTHER } from "../../../../metrics/series/series.ts";
 import { maskUrl } from "../../../../plan/syntax/secrets.ts";
 import { metadataOf } from "../vu/metadata.ts";
 import type { Hop } from "./client.ts";
-import { errorCodeOf, type Failure, SWITCHED } from "./errors.ts";
+import { type Failure, SWITCHED } from "./errors.ts";
 import { ExpectedStatuses } from "./expected.ts";
 import { ocspOf } from "./ocsp.ts";
-import { protoOf, type ScriptOperation, tlsVersionOf } from "./operation.ts";
+import { OUTCOME_TAGS, type ScriptOperation } from "./operation.ts";
 import type { ScriptRequest } from "./request.ts";
 
 /** A single HTTP request that has ended. `exchange` is null if the request could not be sent. */
@@ -66,20 +66,13 @@ function seriesOf(
 ): SeriesHandle {
   const { mask } = request.tags.table.recorder;
   const name = request.tags.get("name") ?? maskUrl(hop.target.url.name);
-  const outcome = {
-    error: failure?.message ?? "",
-    error_code: String(errorCodeOf(status, failure) || ""),
-    expected_response: Number.isNaN(failed) ? "" : String(failed === 0),
-    ip: exchange?.peer?.address ?? "",
-    ocsp_status: failure === null ? ocspOf(exchange!.peer).status : "",
-    proto: failure === null ? protoOf(exchange!) : "",
-    tls_version: failure === null ? tlsVersionOf(exchange!) : "",
-  };
+  const outcome = Object.entries(OUTCOME_TAGS).map(([tag, valueOf]) => [tag, valueOf(exchange, failure)]);
+  outcome.push(["expected_response", Number.isNaN(failed) ? "" : String(failed === 0)]);
   const tags = [
     ["group", ""],
     ...request.tags.tags.map((tag) => [tag.name, tag.value]),
     ...Object.entries({ name, url: name, method: hop.method, status: String(status) }),
-    ...Object.entries(outcome).filter(([, value]) => value !== ""),
+    ...outcome.filter(([, value]) => value !== ""),
   ];
   return sampler.seriesOf("http_reqs", "request", Object.fromEntries(tags.map(([tag, value]) => [tag, mask(value!)])));
 }

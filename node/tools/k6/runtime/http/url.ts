@@ -1,5 +1,6 @@
 // Parses the URL of a request as k6 does. Unlike a browser, k6 keeps dot segments and leaves the query as it is written.
 
+import { memoized } from "../../../../engine/javascript/memoized.ts";
 import { INVALID_URL, InvalidRequest } from "./errors.ts";
 
 const PARTS = /^(?:([a-z][a-z\d+.-]*):)?(?:\/\/(?:([^/?#]*)@)?([^/?#]*))?([^?#]*)(\?[^#]*)?(#.*)?$/is;
@@ -44,7 +45,9 @@ export class NamedUrl {
   }
 }
 
-const origins = new Map<string, string>();
+const parseOrigin = memoized(MAX_CACHED_ORIGINS, (start: string) =>
+  /[\\ ]/.test(start) ? undefined : URL.parse(start)?.origin,
+);
 /** Caches the last parsed origin, because most URLs have the same scheme and host as the previous URL. */
 let latest = { start: "", origin: "" };
 
@@ -87,12 +90,8 @@ function flawOf(scheme: string, host: string | undefined): string | null {
 }
 
 function originOf(start: string, text: string): string {
-  let origin = origins.get(start);
-  if (origin !== undefined) return origin;
-  origin = /[\\ ]/.test(start) ? undefined : URL.parse(start)?.origin;
+  const origin = parseOrigin(start);
   if (origin === undefined) throw invalid(text, "invalid host or port");
-  if (origins.size >= MAX_CACHED_ORIGINS) origins.clear();
-  origins.set(start, origin);
   return origin;
 }
 

@@ -7,8 +7,6 @@ import type { Script } from "../vu/script.ts";
 import type { Vu } from "../vu/vu.ts";
 import { ROWS_KEY, readRows, writeRows } from "./data-rows.ts";
 
-export { deepFrozen } from "./data-rows.ts";
-
 /** `withSeed` encrypts these zeros to get random bytes. Each random number uses 6 bytes, so the size is a multiple of 6. */
 const BLOCK = Buffer.alloc(6 * 1024);
 

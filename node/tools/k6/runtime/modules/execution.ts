@@ -11,7 +11,7 @@ import type { Scope } from "../vu/scope.ts";
 import type { Script } from "../vu/script.ts";
 import { tagValueOf } from "../vu/tags.ts";
 import type { Vu } from "../vu/vu.ts";
-import { deepFrozen } from "./data.ts";
+import { deepFrozen } from "./data-rows.ts";
 
 /** Returns a factory for per-VU objects that have one enumerable getter per reader. The objects share the getters. */
 function viewOf(readers: Readonly<Record<string, (vu: Vu) => unknown>>): (vu: Vu) => object {
@@ -122,17 +122,11 @@ const frozenOptions = new WeakMap<Script, object>();
 
 /** Returns `exec.test.options`. As in k6, shortcuts such as `vus` are omitted because `scenarios` includes them. */
 function optionsOf(script: Script): object {
-  if (!frozenOptions.has(script)) {
-    const {
-      vus: _vus,
-      iterations: _iterations,
-      duration: _duration,
-      stages: _stages,
-      ...rest
-    } = asK6Writes(derivedOptions(script.source.options));
-    frozenOptions.set(script, deepFrozen(structuredClone(rest)));
-  }
-  return frozenOptions.get(script)!;
+  return frozenOptions.getOrInsertComputed(script, () => {
+    const options = asK6Writes(derivedOptions(script.source.options));
+    for (const shortcut of ["vus", "iterations", "duration", "stages"]) delete options[shortcut];
+    return deepFrozen(structuredClone(options));
+  });
 }
 
 const metrics = new WeakMap<Vu, { readonly tags: object; readonly metadata: object }>();

@@ -5,17 +5,16 @@ import type { Call, Driver, Exchange, PreparedRequest, Sink } from "../../../../
 import type { Caller } from "../../../../engine/session/call.ts";
 import { MAX_EVENT_CHARS } from "../../../../protocols/sse/event-parser.ts";
 import { resume, type Steps, suspend } from "../contract.ts";
-import { keep, storeOf } from "../http/cookies.ts";
+import { cookiesOf } from "../http/cookies.ts";
 import { failureOf, InvalidRequest } from "../http/errors.ts";
 import { headerOf, responseHeadersOf, setHeader } from "../http/headers.ts";
 import { ScriptOperation } from "../http/operation.ts";
 import { requestOf, type ScriptRequest, Sender } from "../http/request.ts";
 import { sampleRequest } from "../http/samples.ts";
+import { errorOf, type Handler, Handlers } from "../vu/handlers.ts";
 import { MAX_DELAY_MS } from "../vu/limits.ts";
 import type { TagSet } from "../vu/tags.ts";
 import type { Vu } from "../vu/vu.ts";
-
-type Handler = (...args: unknown[]) => unknown;
 
 const METRIC = "sse_event";
 /** Follow up to ten redirects, like Go's client. The agent's allow-list still restricts their destinations. */
@@ -61,7 +60,7 @@ class EventStream implements Caller {
   readonly #sender: Sender;
   readonly #url: string;
   readonly #epoch: number;
-  readonly #handlers = new Map<string, Handler[]>();
+  readonly #handlers = new Handlers();
   readonly #decoder = new TextDecoder();
   /** `#pieces` holds chunks of complete lines that await the handlers. `#unfinished` is the incomplete last line. */
   readonly #pieces: string[] = [];
@@ -153,10 +152,7 @@ class EventStream implements Caller {
     const streamed: StreamRequest = {
       ...prepared,
       step: this,
-      cookies: {
-        headerFor: (url) => (storeOf(jar) ?? vu.cookies)?.headerFor(url) ?? null,
-        store: (url, values) => keep(storeOf(jar) ?? vu.jar(), url, values),
-      },
+      cookies: cookiesOf(vu, jar),
       http: { ...prepared.http, version: 1.1, redirects: REDIRECTS },
       onHead: (exchange) => this.#onHead(exchange),
       onBody: (_exchange, bytes, from, to) => this.#take(bytes.subarray(from, to)),
@@ -202,9 +198,9 @@ class EventStream implements Caller {
     } else if (field === undefined) yield* this.#emit("error", errorOf(`unknown event: ${line}\n`));
   }
 
-  *#emit(name: string, ...args: unknown[]): Steps<void> {
+  #emit(name: string, ...args: unknown[]): Steps<void> {
     this.#sender.vu.loop.markActive();
-    for (const handler of this.#handlers.get(name) ?? []) yield handler(...args);
+    return this.#handlers.emit(name, ...args);
   }
 
   /** Suspends the script until `#wake` is called. If the iteration is interrupted, the script never resumes. */
@@ -215,10 +211,7 @@ class EventStream implements Caller {
 
   #client(): object {
     return {
-      on: (name: unknown, handler: unknown): void => {
-        if (typeof handler !== "function") return;
-        this.#handlers.set(String(name), [...(this.#handlers.get(String(name)) ?? []), handler as Handler]);
-      },
+      on: (name: unknown, handler: unknown) => this.#handlers.add(name, handler),
       close: () => this.#close(),
     };
   }
@@ -232,8 +225,4 @@ class EventStream implements Caller {
   #end(): void {
     if (!this.#isDone && this.#epoch === this.#sender.vu.loop.epoch) this.#endRequest();
   }
-}
-
-function errorOf(text: string): object {
-  return { error: () => text, toString: () => text };
 }

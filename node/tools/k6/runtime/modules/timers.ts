@@ -7,14 +7,7 @@ import type { Vu } from "../vu/vu.ts";
 
 type Start = (callback: unknown, delayMs?: unknown, ...args: unknown[]) => number;
 
-export interface Timers {
-  readonly setTimeout: Start;
-  readonly setInterval: Start;
-  readonly clearTimeout: (id: unknown) => void;
-  readonly clearInterval: (id: unknown) => void;
-}
-
-export function timersModule(vu: Vu): Timers {
+export function timersModule(vu: Vu): object {
   const timers = new Map<unknown, Delay>();
   let lastId = 0;
   let iteration = vu.iteration;

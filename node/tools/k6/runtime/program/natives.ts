@@ -1,8 +1,7 @@
 // Provides versions of JavaScript's own higher-order functions whose callbacks may block.
 
-import { andThen, isSuspended, repeatable, resume, type Steps } from "../contract.ts";
+import { andThen, type Callable, repeatable, resume, type Steps } from "../contract.ts";
 
-export type Callable = (this: unknown, ...args: unknown[]) => unknown;
 type Loop = (list: unknown[], callback: Callable, rest: unknown[]) => Steps;
 
 const versions = new Map<unknown, Callable>();
@@ -13,8 +12,7 @@ export function waitingVersionOf(fn: unknown): unknown {
 }
 
 function define(owner: object, name: string, steps: (self: never, callback: Callable, rest: unknown[]) => Steps): void {
-  const native = Reflect.get(owner, name) as Callable | undefined;
-  if (native === undefined) return;
+  const native = Reflect.get(owner, name) as Callable;
   versions.set(native, function (...args) {
     if (typeof args[0] !== "function" || this === null || this === undefined) return native.apply(this, args);
     return resume(steps(Object(this) as never, args[0] as Callable, args.slice(1)));
@@ -143,8 +141,7 @@ export function newPromise(executor: unknown): unknown {
     return promise;
   };
   try {
-    const result: unknown = executor(resolve, reject);
-    return isSuspended(result) ? andThen(result, () => promise, fail) : promise;
+    return andThen(executor(resolve, reject), () => promise, fail);
   } catch (error) {
     return fail(error);
   }

@@ -4,9 +4,8 @@
 const originals = new Map<object, Map<string, PropertyDescriptor>>();
 
 export function keepOriginal(prototype: object, name: string): void {
-  const kept = originals.get(prototype) ?? new Map<string, PropertyDescriptor>();
-  originals.set(prototype, kept);
-  if (!kept.has(name)) kept.set(name, Object.getOwnPropertyDescriptor(prototype, name)!);
+  const kept = originals.getOrInsert(prototype, new Map());
+  kept.getOrInsert(name, Object.getOwnPropertyDescriptor(prototype, name)!);
 }
 
 /** Undoes all patches before a VU's init code runs, so that the code wraps the originals, not another VU's wrappers. */

@@ -2,10 +2,10 @@
 // member may expose more than a script can access anyway.
 
 import { posix } from "node:path";
-import { andThen, LazyFields, suspension, type VuHost } from "../contract.ts";
+import { andThen, type Callable, LazyFields, suspension, type VuHost } from "../contract.ts";
 import { AsyncFrame, Frame } from "./frame.ts";
 import { codeMakersOf } from "./generated-code.ts";
-import { type Callable, newPromise, waitingVersionOf } from "./natives.ts";
+import { newPromise, waitingVersionOf } from "./natives.ts";
 import { latest, STANDARD } from "./realm.ts";
 import { keepOriginal, withOwnProperties } from "./replacements.ts";
 import type { Turns } from "./turns.ts";

@@ -265,6 +265,6 @@ export class EventLoop {
 }
 
 /** Thrown to unwind a script that must stop. The script cannot catch this error, and it is never reported. */
-export class Halt extends Error {}
+class Halt extends Error {}
 
 export const CANCELLED = new Halt("The iteration was interrupted.");

@@ -1,15 +1,16 @@
 // Holds what the VUs of one scenario or phase share within a thread, such as the session context and initial tags.
 
-import type { Exchange } from "../../../../engine/base/driver.ts";
+import type { Driver, Exchange } from "../../../../engine/base/driver.ts";
 import { describeRefusal } from "../../../../engine/base/guard.ts";
 import type { SessionContext } from "../../../../engine/session/context.ts";
 import { NO_EVALUATION } from "../../../../engine/session/evaluation.ts";
 import { StepFailures } from "../../../../engine/session/failures.ts";
 import { reservedTags } from "../../../../engine/session/keys.ts";
+import type { OperationBase } from "../../../../engine/session/operation.ts";
 import { ReadDelays } from "../../../../engine/session/read-delays.ts";
 import { AnyTarget } from "../../../../engine/session/targets.ts";
 import { REFUSED_HOSTS } from "../../../../metrics/series/series.ts";
-import type { Plan, Scenario } from "../../../../plan/types.ts";
+import type { Plan, Protocol, Scenario } from "../../../../plan/types.ts";
 import type { Script } from "./script.ts";
 import { type TagSet, TagTable } from "./tags.ts";
 
@@ -52,6 +53,13 @@ export class Scope {
 
   swarmNowMs(): number {
     return this.context.timing?.clock.nowMs() ?? Date.now();
+  }
+
+  /** Returns the base of the `Operation` for requests with these tags. Their failures are listed under the `name` tag. */
+  baseOf({ tags, table }: TagSet, protocol: Protocol, driver: Driver, evaluation = NO_EVALUATION): OperationBase {
+    const { value: name, isReserved } = tags.find((tag) => tag.name === "name") ?? { value: "", isReserved: true };
+    const failures = new StepFailures(table.recorder, this.scenario?.name ?? "", name, NO_EVALUATION, isReserved);
+    return { name, protocol, driver, evaluation, context: this.context, failures };
   }
 
   /** Counts and logs an exception. Exceptions are grouped by message and by the top stack frame in the user's files. */

@@ -29,14 +29,6 @@ export interface DeclaredMetric {
   readonly isTime: boolean;
 }
 
-/** The counters behind `exec.instance`. An "instance" is one load thread here. */
-export class InstanceCounts {
-  iterationsCompleted = 0;
-  iterationsInterrupted = 0;
-  vusActive = 0;
-  vusInitialized = 0;
-}
-
 export class Script {
   readonly source: ScriptSource;
   readonly program: Program;
@@ -44,7 +36,8 @@ export class Script {
   readonly metrics = new Map<string, DeclaredMetric>();
   readonly sharedArrays = new Map<string, readonly unknown[]>();
   readonly unsetVariables = new UnsetVariables();
-  readonly counts = new InstanceCounts();
+  /** The counters behind `exec.instance`. An "instance" is one load thread here. */
+  readonly counts = { iterationsCompleted: 0, iterationsInterrupted: 0, vusActive: 0, vusInitialized: 0 };
   /** True once the init code has run in this thread. */
   isPrepared = false;
   /** True once the script has read a value that only agents have, such as a secret, while it was being inspected. */
@@ -71,9 +64,7 @@ export class Script {
   }
 
   mentions(word: string): boolean {
-    let isMentioned = this.#mentions.get(word);
-    if (isMentioned === undefined) this.#mentions.set(word, (isMentioned = this.source.bundle.code.includes(word)));
-    return isMentioned;
+    return this.#mentions.getOrInsertComputed(word, () => this.source.bundle.code.includes(word));
   }
 
   /** Records a read of an unset variable, unless the code names it as `__ENV.NAME`: those are always sent if set. */

@@ -3,8 +3,6 @@
 import type { Exchange, PreparedRequest } from "../../../../engine/base/driver.ts";
 import type { ErrorDetail } from "../../../../engine/base/error-details.ts";
 import type { Network } from "../../../../engine/base/network.ts";
-import { NO_EVALUATION } from "../../../../engine/session/evaluation.ts";
-import { StepFailures } from "../../../../engine/session/failures.ts";
 import { Operation } from "../../../../engine/session/operation.ts";
 import { SWITCHING_PROTOCOLS } from "../../../../protocols/ws/handshake.ts";
 import { networkOfScript } from "../vu/network.ts";
@@ -22,12 +20,8 @@ export class HandshakeOperation extends Operation {
     return operations.getOrInsertComputed(tags, () => new HandshakeOperation(scope, tags));
   }
 
-  private constructor(scope: Scope, { table, tags }: TagSet) {
-    const { context, scenario } = scope;
-    const { value: name, isReserved } = tags.find((tag) => tag.name === "name")!;
-    const failures = new StepFailures(table.recorder, scenario?.name ?? "", name, NO_EVALUATION, isReserved);
-    const driver = context.protocols.driverOf("ws");
-    super({ name, protocol: "ws", driver, evaluation: NO_EVALUATION, context, failures }, tags);
+  private constructor(scope: Scope, set: TagSet) {
+    super(scope.baseOf(set, "ws", scope.context.protocols.driverOf("ws")), set.tags);
     this.network = networks.getOrInsertComputed(scope, () => networkOfScript(scope));
   }
 

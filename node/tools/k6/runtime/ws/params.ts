@@ -2,7 +2,7 @@
 
 import type { Cookies } from "../../../../engine/base/driver.ts";
 import { USER_AGENT } from "../../../../protocols/http/user-agent.ts";
-import { keep, storeOf } from "../http/cookies.ts";
+import { cookiesOf } from "../http/cookies.ts";
 import { canonicalName, setHeader } from "../http/headers.ts";
 import { bytesAsText } from "../http/url.ts";
 import type { TagSet } from "../vu/tags.ts";
@@ -24,14 +24,5 @@ export function paramsOf(vu: Vu, params: unknown): SocketParams {
   const algorithm = String(compression ?? "").trim();
   if (algorithm !== "" && algorithm !== "deflate")
     throw new Error(`unsupported compression algorithm '${algorithm}', supported algorithm is 'deflate'`);
-  const store = storeOf(jar);
-  return {
-    headers,
-    tags: current.withAll(tags),
-    cookies: {
-      headerFor: (url) => (store ?? vu.cookies)?.headerFor(url) ?? null,
-      store: (url, values) => keep(store ?? vu.jar(), url, values),
-    },
-    compresses: algorithm !== "",
-  };
+  return { headers, tags: current.withAll(tags), cookies: cookiesOf(vu, jar), compresses: algorithm !== "" };
 }

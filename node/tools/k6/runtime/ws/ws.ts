@@ -6,11 +6,10 @@ import { CODES } from "../../../../protocols/ws/frames.ts";
 import { resume, type Steps, suspend } from "../contract.ts";
 import { responseHeadersOf } from "../http/headers.ts";
 import { CANCELLED, Delay } from "../vu/event-loop.ts";
+import { errorOf, type Handler, Handlers } from "../vu/handlers.ts";
 import type { Vu } from "../vu/vu.ts";
 import { errorTextOf, Link, type LinkEvent } from "./link.ts";
 import { paramsOf, type SocketParams } from "./params.ts";
-
-type Handler = (...args: unknown[]) => unknown;
 
 const CLOSE_SENT = "websocket: close sent";
 
@@ -31,7 +30,7 @@ class SocketLoop {
   readonly #vu: Vu;
   readonly #url: string;
   readonly #link: Link;
-  readonly #handlers = new Map<string, Handler[]>();
+  readonly #handlers = new Handlers();
   readonly #delays = new Set<Delay>();
   #wake: (() => void) | null = null;
   /** The code that the socket was closed with, or null while it is open. */
@@ -64,7 +63,7 @@ class SocketLoop {
     const response = responseOf(this.#url, exchange, "");
     try {
       yield setUp(this.#socket());
-      yield* this.#emit("open");
+      yield* this.#handlers.emit("open");
       while (this.#closeCode === null) {
         const event = link.next();
         if (event === undefined) yield this.#wait();
@@ -90,50 +89,43 @@ class SocketLoop {
     this.#vu.loop.markActive();
     if (event.type === "message") {
       this.#link.count("ws_msgs_received");
-      yield* this.#emit(typeof event.data === "string" ? "message" : "binaryMessage", event.data);
+      yield* this.#handlers.emit(typeof event.data === "string" ? "message" : "binaryMessage", event.data);
     } else if (event.type === "task") yield event.run();
     else if (event.type === "closed") yield* this.#onClosed(event.closure);
-    else yield* this.#emit(event.type);
+    else yield* this.#handlers.emit(event.type);
   }
 
   *#onClosed(closure: Closure): Steps<void> {
     const { code, reason, error } = closure;
     // After a reset or an invalid frame, k6 emits an error for its failed close frame, then closes with 1001.
     if (error !== null && error !== CLOSED_ABRUPTLY) {
-      yield* this.#emit("error", errorOf(error.kind === "protocol" ? CLOSE_SENT : error.reason));
+      yield* this.#handlers.emit("error", errorOf(error.kind === "protocol" ? CLOSE_SENT : error.reason));
       return yield* this.#close(CODES.GOING_AWAY);
     }
     const text = errorTextOf(closure);
-    if (text !== null) yield* this.#emit("error", { code, text: reason, ...errorOf(text) });
+    if (text !== null) yield* this.#handlers.emit("error", { code, text: reason, ...errorOf(text) });
     yield* this.#close(code);
-  }
-
-  *#emit(name: string, ...args: unknown[]): Steps<void> {
-    for (const handler of this.#handlers.get(name) ?? []) yield handler(...args);
   }
 
   *#close(code: number): Steps<void> {
     if (this.#closeCode !== null) return;
     this.#closeCode = code;
     this.#link.close(code, "");
-    yield* this.#emit("close", code);
+    yield* this.#handlers.emit("close", code);
   }
 
   /** Returns the socket object that the script gets. It keeps `#link`, and so loadswarm's internals, out of reach. */
   #socket(): object {
     const link = this.#link;
     const whileOpen = (write: () => void): unknown =>
-      this.#closeCode === null ? write() : resume(this.#emit("error", errorOf(CLOSE_SENT)));
+      this.#closeCode === null ? write() : resume(this.#handlers.emit("error", errorOf(CLOSE_SENT)));
     const send = (payload: string | Uint8Array): unknown => {
       // As in k6, a message counts even if it cannot be sent.
       if (this.#closeCode !== null) link.count("ws_msgs_sent");
       return whileOpen(() => link.send(payload));
     };
     return {
-      on: (name: unknown, handler: unknown): void => {
-        if (typeof handler !== "function") return;
-        this.#handlers.set(String(name), [...(this.#handlers.get(String(name)) ?? []), handler as Handler]);
-      },
+      on: (name: unknown, handler: unknown) => this.#handlers.add(name, handler),
       send: (message: unknown) => send(String(message ?? "")),
       sendBinary(message: unknown): unknown {
         if (message instanceof ArrayBuffer) return send(new Uint8Array(message));
@@ -167,10 +159,6 @@ class SocketLoop {
     };
     if (this.#closeCode === null) arm();
   }
-}
-
-function errorOf(text: string): object {
-  return { error: () => text, toString: () => text };
 }
 
 /** Builds the result of `ws.connect`. As in k6, if the server refuses the upgrade, it has a status but no error. */

@@ -5,7 +5,7 @@ import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { setImmediate } from "node:timers/promises";
 import { compileScript } from "../../../../../node/tools/k6/loader/compile/compile.ts";
-import { andThen, blocking, resume } from "../../../../../node/tools/k6/runtime/contract.ts";
+import { andThen, resume, suspend } from "../../../../../node/tools/k6/runtime/contract.ts";
 import { Program } from "../../../../../node/tools/k6/runtime/program/program.ts";
 
 const ROOT = mkdtempSync(join(tmpdir(), "loadswarm-compile-"));
@@ -78,12 +78,10 @@ export function makeVu(program, { globals = {}, modules = {} } = {}) {
   const effects = [];
   const unsupported = [];
   const all = {
-    ...modulesFor(effects, (start, end) =>
-      blocking((value) => {
-        start(value);
-        return setImmediate().then(() => end(value));
-      }),
-    ),
+    ...modulesFor(effects, (start, end) => (value) => {
+      start(value);
+      return suspend(setImmediate().then(() => end(value)));
+    }),
     ...modules,
   };
   const instance = program.instantiate({
