@@ -2,10 +2,12 @@
 
 import { REASON } from "../common/reasons.ts";
 import type { Failure } from "../core/summary-type.ts";
+import { sentence } from "./words.ts";
 
 type Cause = Pick<Failure, "kind" | "status" | "reason">;
 
 const BROKER_REFUSED = "The broker was reached, and refused this. Its log may say more.";
+const BROKER_CREDENTIALS = "The broker rejects the credentials. Check the user name and the password.";
 
 /** Hints that are chosen by the failure's kind and the text of its reason. The first match wins. */
 const BY_REASON: readonly (readonly [kinds: RegExp, reason: RegExp | string, hint: string])[] = [
@@ -78,11 +80,7 @@ const BY_REASON: readonly (readonly [kinds: RegExp, reason: RegExp | string, hin
     "The target closes new connections at once. If the port speaks TLS, use https:// instead of http://. Otherwise " +
       "it may have reached its limit of connections.",
   ],
-  [
-    /^refused$/,
-    /^CONNACK (?:[45]|13[45])\b/,
-    "The broker rejects the credentials. Check the user name and the password.",
-  ],
+  [/^refused$/, /^CONNACK (?:[45]|13[45])\b/, BROKER_CREDENTIALS],
   [/^refused$/, /^CONNACK/, "The broker rejects the connection. Its log should say why."],
   [
     /^refused$/,
@@ -114,7 +112,7 @@ const BY_REASON: readonly (readonly [kinds: RegExp, reason: RegExp | string, hin
   [
     /^refused$/,
     /Authorization Violation|\b(?:ACCESS_REFUSED: Login|SASL_AUTHENTICATION_FAILED|WRONGPASS|NOAUTH)\b/,
-    "The broker rejects the credentials. Check the user name and the password.",
+    BROKER_CREDENTIALS,
   ],
   [
     /^refused$/,
@@ -178,23 +176,15 @@ const BY_STATUS: Readonly<Record<number, string>> = {
 
 /** Returns what to do about a failure, or null if its cause is not a common one. */
 export function hintFor({ kind, status, reason }: Cause): string | null {
-  // These failures get no hint. gRPC's NOT_FOUND has the status 404, but the hint about unknown paths does not fit it.
-  if (
-    kind === "check" ||
-    kind === "iteration_failed" ||
-    kind === "test_fail" ||
-    (kind === "status" && /^NOT_FOUND\b/.test(reason))
-  )
-    return null;
+  if (kind === "check" || kind === "iteration_failed" || kind === "test_fail") return null;
+  // gRPC's NOT_FOUND has the status 404, but the hint about unknown paths does not fit it.
+  if (kind === "status" && /^NOT_FOUND\b/.test(reason)) return null;
   const has = (part: RegExp | string): boolean =>
     typeof part === "string" ? reason.includes(part) : part.test(reason);
   const match = BY_REASON.find(([kinds, part]) => kind !== "missing_capture" && kinds.test(kind) && has(part));
-  if (kind === "status" && match === undefined) return BY_STATUS[status] ?? null;
   if (match !== undefined) return match[2];
+  if (kind === "status") return BY_STATUS[status] ?? null;
   if (Object.hasOwn(BY_KIND, kind)) return BY_KIND[kind]!;
-  return (
-    adviceFor(kind)
-      ?.replace(/^./, (first) => first.toUpperCase())
-      .concat(".") ?? null
-  );
+  const advice = adviceFor(kind);
+  return advice === null ? null : sentence(advice);
 }

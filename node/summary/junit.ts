@@ -7,7 +7,7 @@ import { hasEnded, isFailing } from "./exit-code.ts";
 import { causeOf, onOneLine, sampleOf, timesText } from "./failures.ts";
 import { adviceFor, explained, hintFor } from "./hints.ts";
 import { escaped } from "./markup.ts";
-import { measuredText } from "./metrics.ts";
+import { measuredText, phasesOf } from "./metrics.ts";
 import { lostVuSpans } from "./missing-load.ts";
 import { vuTimeText } from "./text.ts";
 import { type Warning, warningsOf, warningText } from "./warnings.ts";
@@ -64,11 +64,9 @@ function endCase(summary: Summary, warnings: readonly Warning[]): Case {
 
 /** Returns the cases of setup, of teardown and of `exec.test.fail()`, for a run that has them. */
 function scriptCases(summary: Summary, warnings: readonly Warning[]): Case[] {
-  const phases = (["setup", "teardown"] as const).flatMap((name): Case[] => {
-    const { outcome, error } = summary[name] ?? {};
-    if (outcome === undefined) return [];
-    if (outcome === "failed" || outcome === "aborted") return [{ name, failure: onOneLine(error ?? outcome) }];
-    return [{ name, failure: null, skipped: outcome === "passed" ? null : outcome }];
+  const phases = phasesOf(summary).map(([name, { outcome, error }]): Case => {
+    if (outcome === "failed" || outcome === "aborted") return { name, failure: onOneLine(error ?? outcome) };
+    return { name, failure: null, skipped: outcome === "passed" ? null : outcome };
   });
   const marked = { name: "the script did not mark the test as failed", failure: textOf(warnings, "marked as failed") };
   return summary.markedFailed === undefined ? phases : [...phases, marked];

@@ -7,7 +7,17 @@ import { peakNote } from "./agents.ts";
 import { hasEnded, isFailing } from "./exit-code.ts";
 import { causeOf } from "./failures.ts";
 import { duration, percent, perSecond, trim } from "./format.ts";
-import { figuresOf, isCustom, isTrend, measuredText, nounOf, phaseText, trendOf, trendValue } from "./metrics.ts";
+import {
+  figuresOf,
+  isCustom,
+  isTrend,
+  measuredText,
+  nounOf,
+  phasesOf,
+  phaseText,
+  trendOf,
+  trendValue,
+} from "./metrics.ts";
 import { byGravity, select, selectChecks, selectFailures, type Selection, selectSteps } from "./selection.ts";
 import { subjectOf } from "./subject.ts";
 import { verdictOf } from "./verdict.ts";
@@ -89,9 +99,7 @@ function facts(summary: Summary): string[] {
     generator: generator.verdict,
   };
   const ledger = `${iterations.scheduled} iterations scheduled = ${iterations.started} started + ${dropped} dropped + ${iterations.lost} lost`;
-  const phases = (["setup", "teardown"] as const).flatMap((name) =>
-    summary[name] ? [`The ${name}: ${code(phaseText(summary[name]))}.`] : [],
-  );
+  const phases = phasesOf(summary).map(([name, phase]) => `The ${name}: ${code(phaseText(phase))}.`);
   return [
     table(Object.keys(figures), 0, [Object.values(figures)]),
     [`Run ${code(summary.run)}: ${ledger}.`, ...phases].join(" "),

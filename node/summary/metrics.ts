@@ -13,7 +13,6 @@ function metricOf({ metrics }: Pick<Summary, "metrics">, name: string): Metric |
   return Object.hasOwn(metrics, name) ? metrics[name] : undefined;
 }
 
-/** Returns the trend with this name, or null if the summary has none. */
 export function trendOf(summary: Pick<Summary, "metrics">, name: string): Trend | null {
   const metric = metricOf(summary, name);
   return metric !== undefined && isTrend(metric) ? metric : null;
@@ -42,6 +41,11 @@ const GAUGE_UNITS: ReadonlyMap<string, (value: number) => string> = new Map([
   ["vus", trim],
   ["vus_max", trim],
 ]);
+
+/** Returns the setup and the teardown, as far as the run has them. */
+export function phasesOf(summary: Summary): [name: "setup" | "teardown", phase: PhaseSummary][] {
+  return (["setup", "teardown"] as const).flatMap((name) => (summary[name] ? [[name, summary[name]]] : []));
+}
 
 /** Describes a setup or teardown, as in `passed after 1.2s on agent-3`. */
 export function phaseText({ outcome, agent, attempts, durationSeconds }: PhaseSummary): string {
@@ -100,8 +104,8 @@ export function thresholdValue(
       ? percent(value)
       : `${trim(value)}/s`;
   }
-  if (aggregator === "rate" && name === "http_req_failed") return percent(value);
-  if (aggregator === "rate") return name === "checks" ? percent(value) : `${trim(value)}/s`;
+  if (aggregator === "rate")
+    return name === "checks" || name === "http_req_failed" ? percent(value) : `${trim(value)}/s`;
   if (aggregator === "count") return name.startsWith("data_") ? bytes(value) : trim(value);
   // Round to six decimals like a trend's statistics, so that both show the same figure.
   return duration(Math.round(value * 1e6) / 1e6);

@@ -29,18 +29,18 @@ const LOST_CAUSES =
   "agents that crashed, were too old for the plan or had no quorum (could not reach a majority of the swarm)";
 
 /** `brief` is the text without its details. `fraction` is the part of the load that was not sent, if that is known. */
-interface Shortfall {
+export interface Reason {
   readonly text: string;
   readonly brief: string;
   readonly fraction?: number;
 }
 
-const because = (what: string, detail: string, brief = what): Shortfall[] => [{ text: `${what}: ${detail}`, brief }];
+const because = (what: string, detail: string, brief = what): Reason[] => [{ text: `${what}: ${detail}`, brief }];
 
 /** Shortens a name for the headline. `shortened` clips only single words, so it would miss a long name with spaces. */
 const briefName = (name: string): string => clipped(printable(name), MIN_WORD_COLUMNS);
 
-function unsent(fraction: number, text: string, cause: LossCause | null = null): Shortfall[] {
+function unsent(fraction: number, text: string, cause: LossCause | null = null): Reason[] {
   const share = `${percent(fraction)} of the load`;
   if (cause === null) return [{ text, brief: `the generator did not send ${share}`, fraction }];
   const brief = cause.isSole
@@ -59,7 +59,7 @@ export function missingLoad(summary: Summary): string[] {
 }
 
 /** Returns one explanation for each way in which the generator missed more load than is tolerated. */
-export function shortfallsOf(summary: Summary): Shortfall[] {
+export function shortfallsOf(summary: Summary): Reason[] {
   const isFinished = summary.state === "finished";
   if (isFinished && summary.startedAt === null) return because("the run never started", "too few agents joined");
   const reasons = [
@@ -77,7 +77,7 @@ export function shortfallsOf(summary: Summary): Shortfall[] {
     : reasons;
 }
 
-function refusals({ refusals = [] }: Summary): Shortfall[] {
+function refusals({ refusals = [] }: Summary): Reason[] {
   return [...Map.groupBy(refusals, ({ target }) => target)].flatMap(([target, all]) => {
     const agents = `${all.length === 1 ? "agent" : "agents"} ${all.map(({ agent }) => agent).join(", ")}`;
     return because(
@@ -89,7 +89,7 @@ function refusals({ refusals = [] }: Summary): Shortfall[] {
 }
 
 /** Reports zones that lost all their agents. There is no minimum loss, as a small zone may have under 1 % of the load. */
-function emptyZones({ zones = {}, iterations, vuTime }: Summary): Shortfall[] {
+function emptyZones({ zones = {}, iterations, vuTime }: Summary): Reason[] {
   if (iterations.started >= iterations.scheduled && !vuTime?.lostSeconds) return [];
   const lost = (zone: string): string => `the zone ${zone} lost all its agents`;
   return Object.entries(zones).flatMap(([zone, { withoutAgents }]) =>
@@ -98,14 +98,14 @@ function emptyZones({ zones = {}, iterations, vuTime }: Summary): Shortfall[] {
 }
 
 /** Reports a thread crash if any load was missed, because even drops at the plan's limits may result from the crash. */
-function crashedThreads({ failures = [], iterations, vuTime }: Summary): Shortfall[] {
+function crashedThreads({ failures = [], iterations, vuTime }: Summary): Reason[] {
   const crashes = failures.filter(({ kind }) => kind === THREAD_CRASH);
   if (crashes.length === 0 || (iterations.completed >= iterations.scheduled && !vuTime?.lostSeconds)) return [];
   const times = timesText(crashes.reduce((sum, { count }) => sum + count, 0));
   return because(`a load thread crashed ${times}, and load was lost`, onOneLine(crashes[0]!.reason));
 }
 
-function exhaustedData({ failedIterations, failures = [] }: Summary): Shortfall[] {
+function exhaustedData({ failedIterations, failures = [] }: Summary): Reason[] {
   if (!failedIterations?.dataExhausted) return [];
   const tables = new Set(failures.filter(({ kind }) => kind === "data_exhausted").map(({ name }) => name));
   return because(
@@ -115,7 +115,7 @@ function exhaustedData({ failedIterations, failures = [] }: Summary): Shortfall[
   );
 }
 
-function missedIterations(summary: Summary): Shortfall[] {
+function missedIterations(summary: Summary): Reason[] {
   const { iterations, generator, state, refusals } = summary;
   const { scheduled, lost } = iterations;
   // A run that was ended early drops its remaining iterations on purpose.
@@ -141,7 +141,7 @@ function missedIterations(summary: Summary): Shortfall[] {
   return unsent(missed / scheduled, `${reason}; ${why}`, cause);
 }
 
-function lostVuTime(summary: Summary): Shortfall[] {
+function lostVuTime(summary: Summary): Reason[] {
   const { vuTime, refusals, failedIterations, failures = [], agents } = summary;
   if (vuTime === undefined) return [];
   const { lostSeconds, plannedSeconds } = vuTime;
@@ -170,7 +170,7 @@ function lostVuTime(summary: Summary): Shortfall[] {
 }
 
 /** Reports iterations that count as started although their requests never left the agent. */
-function unsentRequests({ errors, requests }: Summary): Shortfall[] {
+function unsentRequests({ errors, requests }: Summary): Reason[] {
   const countOf = (kind: string): number => errors.find((error) => error.kind === kind)?.count ?? 0;
   const { total, bytesSent } = requests;
   const exhausted = countOf("generator");

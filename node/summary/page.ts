@@ -15,6 +15,7 @@ import {
   isTrend,
   measuredText,
   nounOf,
+  phasesOf,
   phaseText,
   protocolOf,
   protocolsOf,
@@ -76,9 +77,7 @@ function head(summary: Summary, title: Markup): Markup {
   const list = (texts: readonly string[]): Markup[] => texts.map((text) => html`<li>${text}</li>`);
   const facts = [
     ...subjectOf(summary).map(([label, entries]) => `${label} ${entries.join("; ")}`),
-    ...(["setup", "teardown"] as const).flatMap((name) =>
-      summary[name] ? [`${name} ${phaseText(summary[name])}`] : [],
-    ),
+    ...phasesOf(summary).map(([name, phase]) => `${name} ${phaseText(phase)}`),
     `run ${summary.run}`,
   ];
   const tiles = tilesOf(summary).map(

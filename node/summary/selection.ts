@@ -5,7 +5,6 @@ import { OTHER } from "../metrics/series/series.ts";
 
 export interface Selection<T> {
   readonly shown: readonly T[];
-  /** This is the number of entries that are not shown. */
   readonly leftOut: number;
 }
 

@@ -4,7 +4,7 @@ import type { Metric, Summary } from "../core/summary-type.ts";
 import { packed, padded, widthOf } from "./columns.ts";
 import { failedIterationCounts } from "./failures.ts";
 import { bytes, counted, perSecond } from "./format.ts";
-import { baseName, figuresOf, isCustom, isTrend, nounOf, phaseText, trendOf, trendValue } from "./metrics.ts";
+import { baseName, figuresOf, isCustom, isTrend, nounOf, phasesOf, phaseText, trendOf, trendValue } from "./metrics.ts";
 import { lostVuSpans } from "./missing-load.ts";
 import { select } from "./selection.ts";
 import { checkLines, markedThresholds } from "./text-lists.ts";
@@ -74,12 +74,9 @@ export function compactResults(summary: Summary, style: Style): string[] {
     ...line("data", [`${bytes(requests.bytesReceived)} received`, `${bytes(requests.bytesSent)} sent`]),
     ...selection.shown.flatMap(metric),
     ...leftOutLines(selection, "metric", style),
-    ...(["setup", "teardown"] as const).flatMap((name) => {
-      const phase = summary[name];
-      return phase === undefined || (phase.outcome === "passed" && phase.attempts < 2)
-        ? []
-        : lineIf(name, [phaseText(phase)]);
-    }),
+    ...phasesOf(summary)
+      .filter(([, { outcome, attempts }]) => outcome !== "passed" || attempts > 1)
+      .flatMap(([name, phase]) => lineIf(name, [phaseText(phase)])),
     ...lineIf("vus_lost", lostVuSpans(summary)),
     ...(generator.verdict === "ok" ? [] : line("generator", [style.warn(GENERATOR[generator.verdict])])),
     ...checks(summary, style, (share) => line("checks_succeeded", [share])),

@@ -9,7 +9,7 @@ import { failedIterationCounts } from "./failures.ts";
 import { bytes, duration, percent, perSecond, trim } from "./format.ts";
 import { adviceFor } from "./hints.ts";
 import { followsK6 } from "./k6-conventions.ts";
-import { baseName, isCustom, isOfDelivery, phaseText, protocolsOf } from "./metrics.ts";
+import { baseName, isCustom, isOfDelivery, phasesOf, phaseText, protocolsOf } from "./metrics.ts";
 import { lostVuSpans } from "./missing-load.ts";
 import { stateText } from "./outcome.ts";
 import { select } from "./selection.ts";
@@ -247,9 +247,6 @@ function execution(summary: Summary, style: Style): string[] {
   const lostVUs = lostVuSpans(summary);
   const trends = metricsOf(summary, (name) => ["group_duration", "iteration_duration", "pacing_error"].includes(name));
   const failed = failedIterationCounts(summary.failedIterations).map(([why, count]) => style.bad(`${count} by ${why}`));
-  const phases = (["setup", "teardown"] as const).flatMap((name) =>
-    summary[name] ? line(name, phaseText(summary[name])) : [],
-  );
   return [
     `    ${style.strong("EXECUTION")}`,
     ...(droppedTotal === 0 ? [] : total(summary, style, "dropped_iterations", droppedText)),
@@ -261,7 +258,7 @@ function execution(summary: Summary, style: Style): string[] {
       metricsOf(summary, (name) => name === "vus" || name === "vus_max"),
       style,
     ),
-    ...phases,
+    ...phasesOf(summary).flatMap(([name, phase]) => line(name, phaseText(phase))),
     ...(lostVUs.length === 0 ? [] : line("vus_lost", style.bad(lostVUs.join(", ")))),
     ...line("generator", verdict === "ok" ? style.good(verdict) : style.bad(verdict)),
   ];

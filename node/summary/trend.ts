@@ -3,7 +3,7 @@
 
 import type { Summary } from "../core/summary-type.ts";
 import type { ChartProps, Line } from "./chart.ts";
-import { changeText, mean, varianceOf } from "./comparison.ts";
+import { type Change, changeText, mean, varianceOf } from "./comparison.ts";
 import { duration, percent } from "./format.ts";
 import { trendOf } from "./metrics.ts";
 import { outcomeOf } from "./outcome.ts";
@@ -25,16 +25,10 @@ export interface TrendRun {
   readonly leftOut: string | null;
 }
 
-export interface LastingChange {
+export interface LastingChange extends Omit<Change, "noise" | "isChance"> {
   /** This is the number of the first run with the new level. */
   readonly number: number;
   readonly run: string;
-  readonly metric: string;
-  readonly statistic: string;
-  readonly before: number;
-  readonly after: number;
-  readonly change: number | null;
-  readonly isWorse: boolean;
 }
 
 export interface RunTrend {

@@ -10,7 +10,7 @@ import { exitCode, hasEnded, isFailing } from "./exit-code.ts";
 import { causeOf } from "./failures.ts";
 import { counted, duration } from "./format.ts";
 import { baseName, measuredText, nounOf } from "./metrics.ts";
-import { shortfallsOf } from "./missing-load.ts";
+import { type Reason, shortfallsOf } from "./missing-load.ts";
 import { stateText } from "./outcome.ts";
 import { type Warning, warningsOf, warningText } from "./warnings.ts";
 
@@ -22,11 +22,6 @@ export interface Verdict {
   /** The text after `word`. It gives the reasons, shortened to fit one line, or the evidence if the run passed. */
   readonly headline: string;
   readonly isShortened: boolean;
-}
-
-interface Reason {
-  readonly text: string;
-  readonly brief: string;
 }
 
 /** These exit codes mean that the target was not tested as planned, so the run has neither passed nor failed. */
@@ -228,10 +223,11 @@ function baselineReasons({ baseline }: Summary): Reason[] {
   });
 }
 
+const plain = (text: string): Reason[] => [{ text, brief: text }];
+
 function reasonsOf(summary: Summary, result: Outcome["result"]): Reason[] {
-  const plain = (text: string): Reason => ({ text, brief: text });
   const after = duration(summary.durationSeconds * 1000);
-  if (summary.partial) return [plain(`no results came after ${after}, so the end is unknown`)];
+  if (summary.partial) return plain(`no results came after ${after}, so the end is unknown`);
   const deciding = warningsOf(summary)
     .filter(({ topic }) => DECIDING.includes(topic))
     // Only the first warning keeps its full text in the brief form, because "setup failed" alone does not say why.
@@ -247,9 +243,9 @@ function reasonsOf(summary: Summary, result: Outcome["result"]): Reason[] {
   const ofTarget = [...crossed, ...baselineReasons(summary), ...failed, ...(isExplained ? [] : untested(summary))];
   return [
     ...deciding,
-    ...(summary.state === "stopped" ? [plain(`the run was stopped after ${after}`)] : []),
+    ...(summary.state === "stopped" ? plain(`the run was stopped after ${after}`) : []),
     ...(result === "failed" ? [...ofTarget, ...unsent] : [...unsent, ...ofTarget]),
-    ...(isAborted ? [plain(`a threshold aborted the run after ${after}`)] : []),
+    ...(isAborted ? plain(`a threshold aborted the run after ${after}`) : []),
     ...unsentVariables(summary),
   ];
 }
@@ -271,7 +267,6 @@ export function crossedReasons(summary: Summary): string[] {
  */
 function untested(summary: Summary): Reason[] {
   const { requests, errors, iterations, failedIterations, state } = summary;
-  const plain = (text: string): Reason[] => [{ text, brief: text }];
   const sent = requests.total + requests.unanswered;
   const unreached = errors.reduce((sum, { kind, count }) => sum + (NO_RESPONSE.has(kind) ? count : 0), 0);
   const ended = errors.reduce((sum, { count }) => sum + count, 0);
@@ -317,10 +312,7 @@ function failedRequests(summary: Summary): Reason[] {
   if (requests.failed === 0) return [];
   const share = `${requests.failed} of ${counted(requests.total, nounOf(summary))}`;
   const timeouts = errors.find(({ kind }) => kind === "timeout")?.count ?? 0;
-  if (timeouts >= requests.failed) {
-    const text = `the target did not answer ${share}`;
-    return [{ text, brief: text }];
-  }
+  if (timeouts >= requests.failed) return plain(`the target did not answer ${share}`);
   const top = failures.find(({ kind }) => kind === "status" || errors.some((error) => error.kind === kind));
   return [{ text: `${share} failed${top ? `, most often with ${causeOf(top)}` : ""}`, brief: `${share} failed` }];
 }
