@@ -2,6 +2,7 @@
 
 import type { Phase } from "../../../engine/base/resources.ts";
 import type { SessionContext } from "../../../engine/session/context.ts";
+import { NO_EVALUATION } from "../../../engine/session/evaluation.ts";
 import { StepFailures } from "../../../engine/session/failures.ts";
 import { reservedTags, seriesKey } from "../../../engine/session/keys.ts";
 import { GROUP_DURATION, type IterationFailure, MAX_SERIES } from "../../../metrics/series/series.ts";
@@ -9,7 +10,6 @@ import { ITERATION_FAILED } from "../../../plan/syntax/thresholds.ts";
 import { BoundRequest } from "./bound-request.ts";
 import type { Flow } from "./flow.ts";
 import type { Instruction } from "./instructions.ts";
-import { NO_EVALUATION } from "./request.ts";
 
 export interface FlowOptions {
   /** If true, think steps take no time. */
@@ -65,12 +65,9 @@ export class BoundFlow {
   /** Records why an iteration failed. Setup and teardown are skipped, as they report failures in their result. */
   recordFailure({ kind, step, reason }: Failure): void {
     if (this.options.phase !== undefined) return;
-    let failures = this.#failures.get(step);
-    if (failures === undefined) {
-      failures = new StepFailures(this.#context.arena.series, this.#scenario, step, NO_EVALUATION);
-      this.#failures.set(step, failures);
-    }
-    failures.unsent(kind, reason);
+    const create = (): StepFailures =>
+      new StepFailures(this.#context.arena.series, this.#scenario, step, NO_EVALUATION);
+    this.#failures.getOrInsertComputed(step, create).unsent(kind, reason);
     this.#context.observer?.onFailed?.(step, reason);
   }
 

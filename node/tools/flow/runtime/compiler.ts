@@ -163,13 +163,11 @@ class Compiler {
 
   #loop(step: LoopStep, place: Place): void {
     const scope = this.#scope;
-    const [round, rounds, elements, element, index] = [
-      scope.newSlot(),
-      scope.newSlot(),
-      scope.newSlot(),
-      scope.newSlot(),
-      scope.newSlot(),
-    ];
+    const round = scope.newSlot();
+    const rounds = scope.newSlot();
+    const elements = scope.newSlot();
+    const element = scope.newSlot();
+    const index = scope.newSlot();
     const measure = compileRounds(step, scope, elements);
     this.addAction((iteration) => {
       iteration.slots[round] = -1;

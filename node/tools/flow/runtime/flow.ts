@@ -54,7 +54,7 @@ export function compileFlows(plan: Plan, inputs: RunInputs = NO_INPUTS, scenario
     const scope = new Scope(plan, scenario, inputs);
     const localAddresses = scenario.http?.localAddresses;
     const network = localAddresses === undefined ? common : networkOf(plan, inputs, localAddresses);
-    const { instructions, start } = programOf({
+    const program = programOf({
       ...shared,
       network,
       identityOf: identities?.compileIdentity(plan.tls!, network!, scope, inputs),
@@ -65,16 +65,7 @@ export function compileFlows(plan: Plan, inputs: RunInputs = NO_INPUTS, scenario
     const { named, lastingCount, slotCount } = scope;
     const initialSlots = new Array<unknown>(slotCount).fill(null);
     for (const [name, value] of ofSetup) if (named.has(name)) initialSlots[named.get(name)!] = value;
-    return {
-      scenario,
-      instructions,
-      start,
-      initialSlots,
-      lastingCount,
-      named,
-      ratesIterations,
-      reserved,
-    };
+    return { ...program, scenario, initialSlots, lastingCount, named, ratesIterations, reserved };
   });
 }
 

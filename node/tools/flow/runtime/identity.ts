@@ -22,10 +22,8 @@ export function compileIdentity(
   inputs: RunInputs,
 ): (variables: Variables) => Network {
   if (shared.flaw !== null) return () => shared;
-  const [certTemplate, keyTemplate] = [
-    compileTemplate(tls.cert!, scope, verbatim),
-    compileTemplate(tls.key!, scope, verbatim),
-  ];
+  const certTemplate = compileTemplate(tls.cert!, scope, verbatim);
+  const keyTemplate = compileTemplate(tls.key!, scope, verbatim);
   const known = new Map<string, { readonly key: string; readonly network: Network }>();
   const ca = pemOf("ca", tls.ca, inputs);
   const read = (text: string): string =>

@@ -6,8 +6,8 @@ import type { RunInputs } from "../../../engine/base/resources.ts";
 import type { Unsendable } from "../../../engine/session/session.ts";
 import { decodeBytes } from "../../../plan/syntax/bytes.ts";
 import type { Bytes, Part, Payload } from "../../../plan/types.ts";
-import { type EscapeContext, verbatim } from "./values/escape.ts";
-import type { Template } from "./values/template.ts";
+import { verbatim } from "./values/escape.ts";
+import type { Compile, Template } from "./values/template.ts";
 import type { Variables } from "./values/variables.ts";
 
 /** The result is null if a template needs a variable that has no value. */
@@ -21,7 +21,7 @@ export interface CompiledPayload {
 
 export interface PayloadContext {
   readonly files: RunInputs["files"];
-  template(text: string, escapes: EscapeContext): Template;
+  readonly template: Compile;
 }
 
 export function compilePayload(payload: Payload, context: PayloadContext): CompiledPayload {

@@ -7,7 +7,7 @@ import type { Cookies, PreparedRequest } from "../../../engine/base/driver.ts";
 import type { Network } from "../../../engine/base/network.ts";
 import type { Body } from "../../../engine/base/request-body.ts";
 import type { RunInputs } from "../../../engine/base/resources.ts";
-import type { Evaluation } from "../../../engine/session/evaluation.ts";
+import { type Evaluation, NO_EVALUATION } from "../../../engine/session/evaluation.ts";
 import type { Unsendable } from "../../../engine/session/session.ts";
 import type { RequestStep } from "../../../plan/types.ts";
 import { httpOptionsOf, settingsOf } from "../../../protocols/http-options.ts";
@@ -15,24 +15,16 @@ import type { Finish } from "../../../protocols/http/sent-body.ts";
 import { siteUrlOf } from "../../../protocols/http/virtual-host.ts";
 import { type CompileContext, type CompiledSettings, type ProtocolSettings, rowOf } from "../../../protocols/table.ts";
 import type { CompiledPayload, PayloadContext } from "./payload.ts";
-import { type EscapeContext, escapeCookie, inBody, inUrl, verbatim } from "./values/escape.ts";
+import { escapeCookie, inBody, inUrl, verbatim } from "./values/escape.ts";
 import { compileQuery } from "./values/query.ts";
-import { compileTemplate, type Template } from "./values/template.ts";
+import { type Compile, compileTemplate, type Template } from "./values/template.ts";
 import { NO_VARIABLES, type Scope, type Variables } from "./values/variables.ts";
 
 // The code for checks and payloads is loaded lazily, so that a plain request starts sooner.
 const require = createRequire(import.meta.url);
 
 /** The evaluation for a step that has neither checks nor captures. */
-export const NO_EVALUATION: Evaluation = {
-  checks: [],
-  captures: [],
-  needsBody: false,
-  needsHeaders: false,
-  isExpected: ({ status }) => status < 400,
-  evaluate() {},
-  actualOf: () => "",
-};
+const BELOW_400: Evaluation = { ...NO_EVALUATION, isExpected: ({ status }) => status < 400 };
 
 export interface RequestContext extends CompileContext {
   readonly scope: Scope;
@@ -52,9 +44,6 @@ interface Destination {
 
 /** Returns a value, or null if a template needs a variable that has no value. */
 type Rendering<T> = (variables: Variables) => T | null;
-
-/** Compiles a template that is required: the request is not sent if the template has no value. */
-type Compile = (text: string, escapes: EscapeContext) => Template;
 
 export class CompiledRequest {
   readonly kind = "request";
@@ -167,9 +156,9 @@ export class CompiledRequest {
 }
 
 function evaluationOf(step: RequestStep, scope: Scope): Evaluation {
-  if (step.checks.length + step.captures.length === 0 && (step.failOn ?? step.awaited) === undefined)
-    return NO_EVALUATION;
-  return (require("./checks/checks.ts") as typeof import("./checks/checks.ts")).compileEvaluation(step, scope);
+  if (step.checks.length + step.captures.length === 0 && (step.failOn ?? step.awaited) === undefined) return BELOW_400;
+  const { StepEvaluation } = require("./checks/checks.ts") as typeof import("./checks/checks.ts");
+  return new StepEvaluation(step, scope);
 }
 
 function payloadOf({ payload }: RequestStep, context: PayloadContext): CompiledPayload | null {

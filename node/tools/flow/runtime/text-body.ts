@@ -4,9 +4,9 @@ import { isUtf8 } from "node:buffer";
 import { createRequire } from "node:module";
 import type { Unsendable } from "../../../engine/session/session.ts";
 import type { RequestStep } from "../../../plan/types.ts";
-import { type EscapeContext, escapeComponent, inBody } from "./values/escape.ts";
+import { escapeComponent, inBody } from "./values/escape.ts";
 import { compileQuery } from "./values/query.ts";
-import type { Template } from "./values/template.ts";
+import type { Compile } from "./values/template.ts";
 import type { Scope, Variables } from "./values/variables.ts";
 
 const require = createRequire(import.meta.url);
@@ -16,7 +16,7 @@ const MARK = "%\0";
 
 export function compileTextBody(
   { body, bodyFormat = "text", textBody }: RequestStep,
-  compile: (text: string, escapes: EscapeContext) => Template,
+  compile: Compile,
   scope: Scope,
 ): (variables: Variables) => string | Uint8Array | Unsendable | null {
   const { hasFields, charset } = textBody!;

@@ -46,7 +46,7 @@ interface CompiledCapture {
   readonly failure: string | null;
 }
 
-class StepEvaluation implements Evaluation {
+export class StepEvaluation implements Evaluation {
   readonly checks: readonly CheckLabel[];
   readonly captures: readonly string[];
   readonly needsBody: boolean;
@@ -150,10 +150,6 @@ class StepEvaluation implements Evaluation {
     }
     return failure;
   }
-}
-
-export function compileEvaluation(step: RequestStep, scope: Scope): Evaluation {
-  return new StepEvaluation(step, scope);
 }
 
 /** Returns the part of the response that a check reads, or null if it needs neither headers nor body. */

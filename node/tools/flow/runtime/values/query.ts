@@ -2,13 +2,12 @@
 
 import { valid } from "../../../../plan/syntax/read-result.ts";
 import { lastFilterOf, mapLiterals, parseTemplate, type TemplatePart } from "../../../../plan/syntax/template.ts";
-import { type EscapeContext, escapeComponent, inQuery } from "./escape.ts";
-import { readerOf, type Template } from "./template.ts";
+import { escapeComponent, inQuery } from "./escape.ts";
+import { type Compile, readerOf, type Template } from "./template.ts";
 import { textOf } from "./values.ts";
 import type { Scope } from "./variables.ts";
 
 type Parameters = Pick<Template, "constant" | "render">;
-type Compile = (text: string, escapes: EscapeContext) => Template;
 
 /** `query` is the template of `name=value&…`. Its literal text is percent-encoded, so every `&` separates two pairs. */
 export function compileQuery(query: string, compile: Compile, scope: Scope): Parameters {

@@ -27,6 +27,9 @@ export interface Template {
   missing(variables: Variables): string | null;
 }
 
+/** Compiles a template that is required: the request is not sent if the template has no value. */
+export type Compile = (text: string, escapes: EscapeContext) => Template;
+
 type Rendering = (variables: Variables) => string | null;
 
 /**

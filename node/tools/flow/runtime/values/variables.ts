@@ -144,8 +144,7 @@ export class Scope {
     const { openTables } =
       require("../../../../engine/data/tables.ts") as typeof import("../../../../engine/data/tables.ts");
     const table = (this.#tables ??= openTables(this.#plan, this.#inputs.files))[name]!;
-    if (!this.#rows.has(name)) this.#rows.set(name, this.newSlot());
-    const slot = this.#rows.get(name)!;
+    const slot = this.#rows.getOrInsertComputed(name, () => this.newSlot());
     return (variables) => {
       const row = (variables.slots[slot] ??=
         ownRow === null ? variables.rowOf(table, name) : ownRow(variables) % table.rowCount) as number;

@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Exchange } from "../../../../../node/engine/base/driver.ts";
 import type { Capture, Check } from "../../../../../node/plan/types.ts";
-import { compileEvaluation } from "../../../../../node/tools/flow/runtime/checks/checks.ts";
+import { StepEvaluation } from "../../../../../node/tools/flow/runtime/checks/checks.ts";
 import { Scope } from "../../../../../node/tools/flow/runtime/values/variables.ts";
 import { step } from "../../../../engine/support.ts";
 
@@ -31,7 +31,7 @@ function exchangeOf({ text = "", headers = {}, ...more }: FakeResponse): Exchang
 
 function evaluate(response: FakeResponse, checks: readonly Check[], captures: readonly Capture[] = []) {
   const source = step("/", { checks, captures });
-  const evaluation = compileEvaluation(source, new Scope({ data: {} }, { flow: [source] }));
+  const evaluation = new StepEvaluation(source, new Scope({ data: {} }, { flow: [source] }));
   const passed: boolean[] = [];
   const captured: (string | null)[] = [];
   evaluation.evaluate(exchangeOf(response), {
