@@ -43,14 +43,11 @@ export function overrideLoad(document: Document, plan: Plan, file: string, value
     return null;
   }
   if (rate === null && duration === null) return null;
-  if (duration !== null && isForever(duration)) {
+  const isEndless = plan.scenarios.some(({ executor }) => isForever(executorDurationMs(executor)));
+  if (duration !== null && (isForever(duration) || isEndless)) {
     const warning = overrideLoad(document, plan, file, { ...values, duration: null });
-    holdForever(document, plan);
-    return warning;
-  }
-  if (duration !== null && plan.scenarios.some(({ executor }) => isForever(executorDurationMs(executor)))) {
-    const warning = overrideLoad(document, plan, file, { ...values, duration: null });
-    endAfter(document, plan, duration);
+    if (isForever(duration)) holdForever(document, plan);
+    else endAfter(document, plan, duration);
     return warning;
   }
   const paced = plan.scenarios.flatMap(({ name, executor }) => ("curve" in executor ? [{ name, executor }] : []));
@@ -78,7 +75,7 @@ function scaleArrivals(
   timeFactor: number,
 ): void {
   const { curve } = executor;
-  const peak = Math.max(curve.startPerSecond, ...curve.stages.map((stage) => stage.targetPerSecond));
+  const peak = peakOf(executor);
   const rateFactor = rate === null ? 1 : rate / peak;
   scenario["timeUnit"] = "1s";
   if (executor.kind === "constant-arrival-rate") {

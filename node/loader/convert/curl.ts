@@ -3,21 +3,12 @@
 import { isIP } from "node:net";
 import { basename, extname } from "node:path";
 import { LIMITS } from "../../plan/defaults.ts";
+import { METHOD_NAME } from "../../plan/protocols/http.ts";
 import { readText } from "../files/plan-file.ts";
 import { type CurlOptions, LEFT_OUT, readOptions } from "./curl-options.ts";
 import { mediaTypeOf } from "./http.ts";
 import { filled, literal } from "./plan-text.ts";
-import {
-  type Conversion,
-  type Recorded,
-  type Values,
-  credentialNotes,
-  isPlanMethod,
-  planOf,
-  refusal,
-  stepOf,
-  takeSharedHeaders,
-} from "./recorded.ts";
+import { type Conversion, type Recorded, type Values, credentialNotes, planOf, refusal } from "./recorded.ts";
 import { type Command, ShellError, splitCommands } from "./shell-words.ts";
 
 /** The most redirects that a plan can follow. curl itself follows up to 50. */
@@ -54,14 +45,10 @@ export function convertCurl(commands: readonly Command[], file: string | null): 
   });
   const requests = calls.flatMap((call) => call.requests());
   if (requests.length === 0) throw refusal(`${file} has no curl command`, "Give a file with a curl command.");
-  const origins = [...new Set(requests.map(({ url }) => url.origin))];
-  const steps = requests.map((request) => stepOf(request, origins[0]!));
-  const { http, ...settings } = calls[0]!.settings();
-  if (calls.some((call) => JSON.stringify(call.settings()) !== JSON.stringify(calls[0]!.settings())))
+  const settings = calls[0]!.settings();
+  if (calls.some((call) => JSON.stringify(call.settings()) !== JSON.stringify(settings)))
     notes.push("the commands differ in TLS, proxy or HTTP version; the plan has those of the first");
-  const defaults = { ...filled("headers", takeSharedHeaders(steps)), ...(http === undefined ? {} : { http }) };
-  const plan = planOf("curl", origins, { ...settings, ...filled("defaults", defaults) }, steps);
-  return { plan, notes: [...notes, ...credentialNotes(requests)] };
+  return { plan: planOf("curl", requests, settings), notes: [...notes, ...credentialNotes(requests)] };
 }
 
 /** One curl command. */
@@ -85,7 +72,7 @@ class Call {
     const body = inQuery ? {} : this.#body(data);
     const implied = this.#has("upload-file") ? "PUT" : Object.keys(body).length > 0 ? "POST" : "GET";
     const method = this.#last("request") ?? (this.#has("head") ? "HEAD" : implied);
-    if (!isPlanMethod(method))
+    if (!METHOD_NAME.test(method))
       throw refusal(`${this.#place}a plan cannot send the method ${method}`, "Name a method other than CONNECT.");
     const query = [
       ...(inQuery ? [this.#joined(data)] : []),

@@ -2,18 +2,9 @@
 
 import { isIP } from "node:net";
 import * as v from "valibot";
+import { METHOD_NAME } from "../../plan/protocols/http.ts";
 import { filled, literal } from "./plan-text.ts";
-import {
-  type Conversion,
-  type Recorded,
-  type Values,
-  credentialNotes,
-  isPlanMethod,
-  planOf,
-  refusal,
-  stepOf,
-  takeSharedHeaders,
-} from "./recorded.ts";
+import { type Conversion, type Recorded, type Values, credentialNotes, planOf, refusal } from "./recorded.ts";
 
 /** The shortest gap between requests that becomes think time. A shorter gap is the browser's work, not the user's. */
 const MIN_THINK_MS = 100;
@@ -88,12 +79,9 @@ export function convertHar(text: string, file: string, name: string, options: Ha
   if (kept.length === 0) throw refusal([`${file} has no request to convert`, ...notes].join("; "), HINT);
   const jar = new Map<string, string | null>();
   const requests = kept.map((entry) => requestOf(entry, jar, notes));
-  const origins = [...new Set(requests.map(({ url }) => url.origin))];
-  const steps = requests.map((request) => stepOf(request, origins[0]!));
   const usesHttp2 = kept.some(({ request }) => /^(?:h|http\/)[23]/i.test(request.httpVersion));
   const http = { cookies: true, pool: "per-iteration", ...(usesHttp2 ? { version: "auto" } : {}) };
-  const defaults = { ...filled("headers", takeSharedHeaders(steps)), http };
-  const plan = planOf(name, origins, { defaults }, flowOf(kept, steps));
+  const plan = planOf(name, requests, { http }, (steps) => flowOf(kept, steps));
   return { plan, notes: [...notes, ...credentialNotes(requests)].map((note) => `${file}: ${note}`) };
 }
 
@@ -137,7 +125,7 @@ function reasonsFor(entries: readonly Entry[], { hosts, keepsStatic }: HarOption
     if (_fromCache || _fetchType === "Memory Cache" || _fetchType === "Disk Cache")
       return "the browser took the response from its cache";
     if (startedDateTime === UNKNOWN_TIME || request.method === "") return "the browser recorded no time or no method";
-    if (!isPlanMethod(request.method)) return `a plan cannot send the method ${request.method}`;
+    if (!METHOD_NAME.test(request.method)) return `a plan cannot send the method ${request.method}`;
     if (response.status <= 0) return "the request was blocked or got no response";
     if (response.content.mimeType.startsWith("text/event-stream")) return "event streams are not converted";
     const isStatic =

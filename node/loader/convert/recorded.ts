@@ -1,7 +1,7 @@
 // Turns literal requests, such as those of a HAR file or a curl command, into the steps of a plan.
 
 import { LoadswarmError, usageError } from "../../common/errors.ts";
-import { METHOD_NAME, requestKeysOf } from "../../plan/protocols/http.ts";
+import { requestKeysOf } from "../../plan/protocols/http.ts";
 import { isCredentialName, maskText } from "../../plan/syntax/secrets.ts";
 import { isTransportHeader } from "./http.ts";
 import { filled, literal } from "./plan-text.ts";
@@ -21,12 +21,8 @@ export interface Recorded {
   readonly keys: Values;
 }
 
-export function isPlanMethod(method: string): boolean {
-  return METHOD_NAME.test(method);
-}
-
 /** Converts a request to a step. A URL on `origin`, the plan's first target, is written as a relative path. */
-export function stepOf({ method, url, headers, keys }: Recorded, origin: string): Values {
+function stepOf({ method, url, headers, keys }: Recorded, origin: string): Values {
   const kept = new Map<string, string>();
   for (const [written, value] of headers) {
     const name = written.toLowerCase();
@@ -41,7 +37,7 @@ export function stepOf({ method, url, headers, keys }: Recorded, origin: string)
 }
 
 /** Removes the headers that all steps share and returns them for the plan's `defaults`. Needs two steps or more. */
-export function takeSharedHeaders(steps: readonly Values[]): Values {
+function takeSharedHeaders(steps: readonly Values[]): Values {
   const all = steps.map((step) => (step["headers"] ?? {}) as Values);
   if (all.length < 2) return {};
   const shared = Object.entries(all[0]!).filter(([name, value]) => all.every((headers) => headers[name] === value));
@@ -52,13 +48,25 @@ export function takeSharedHeaders(steps: readonly Values[]): Values {
   return Object.fromEntries(shared);
 }
 
-/** Builds a plan that sends the requests only once, because repeating a recorded request may do harm. */
-export function planOf(name: string, origins: readonly string[], settings: Values, flow: readonly Values[]): Values {
+/**
+ * Builds a plan that sends the requests only once, because repeating a recorded request may do harm. `settings` has
+ * further keys of the plan, and the `http` of its `defaults`.
+ */
+export function planOf(
+  name: string,
+  requests: readonly Recorded[],
+  { http, ...settings }: Values,
+  flowOf = (steps: Values[]): Values[] => steps,
+): Values {
+  const origins = [...new Set(requests.map(({ url }) => url.origin))];
+  const steps = requests.map((request) => stepOf(request, origins[0]!));
+  const defaults = { ...filled("headers", takeSharedHeaders(steps)), ...(http === undefined ? {} : { http }) };
   return {
     name,
     target: origins.length === 1 ? origins[0] : origins,
     ...settings,
-    scenarios: { [name]: { executor: "shared-iterations", vus: 1, iterations: 1, flow } },
+    ...filled("defaults", defaults),
+    scenarios: { [name]: { executor: "shared-iterations", vus: 1, iterations: 1, flow: flowOf(steps) } },
   };
 }
 

@@ -1,7 +1,7 @@
 // Reads a user-supplied file, pipe or device with a size limit.
 
 import { type Stats, closeSync, fstatSync, openSync, readSync, statSync } from "node:fs";
-import { decodeText, type IsOnlyInComments } from "../../common/text-encoding.ts";
+import { decodeText } from "../../common/text-encoding.ts";
 
 const STDIN = 0;
 /** A read is retried at this interval if another process has made the shared stdin non-blocking. */
@@ -13,9 +13,9 @@ const PART_BYTES = 64 * 1024;
  * Reads and decodes a file, or stdin for `-`. Returns null as soon as the input exceeds `maxBytes`. Throws the errors
  * of the file system and of `decodeText` unchanged.
  */
-export function readBounded(file: string, maxBytes: number, isOnlyInComments?: IsOnlyInComments): string | null {
+export function readBounded(file: string, maxBytes: number): string | null {
   const bytes = readBoundedBytes(file, maxBytes);
-  return bytes === null ? null : decodeText(bytes, isOnlyInComments);
+  return bytes === null ? null : decodeText(bytes);
 }
 
 /**
@@ -30,16 +30,14 @@ export function readBoundedBytes(file: string, maxBytes: number): Buffer | null 
     if (expectedBytes > maxBytes) return null;
     const parts: Buffer[] = [];
     let sizeBytes = 0;
-    for (
-      let part: Buffer = Buffer.from(new SharedArrayBuffer(expectedBytes));
-      ;
-      part = Buffer.allocUnsafe(PART_BYTES)
-    ) {
+    let part: Buffer = Buffer.from(new SharedArrayBuffer(expectedBytes));
+    for (;;) {
       const filled = fill(descriptor, part);
       parts.push(part.subarray(0, filled));
       sizeBytes += filled;
       if (sizeBytes > maxBytes) return null;
       if (filled < part.length) break;
+      part = Buffer.allocUnsafe(PART_BYTES);
     }
     if (sizeBytes === expectedBytes) return parts[0]!;
     const whole = Buffer.from(new SharedArrayBuffer(sizeBytes));

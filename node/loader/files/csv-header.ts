@@ -103,7 +103,7 @@ function readingsOf(lines: readonly Line[], separator: string): Reading[] {
   const title: (readonly Cell[])[] = [];
   for (const tail of lines) {
     const sample = { bytes: tail.bytes.subarray(0, SAMPLE_BYTES), line: tail.line };
-    const [header, ...rows] = readRecords(sample, separator, SAMPLE_RECORDS).records;
+    const [header, ...rows] = readRecords(sample, separator, SAMPLE_RECORDS).survey.records;
     if (header?.line !== tail.line) continue;
     readings.push({ ok: true, separator, tail, cells: header.cells, rows, title: [...title] });
     title.push(header.cells);
@@ -175,7 +175,7 @@ function mayBeTitleOf(upper: Reading, lower: Reading): boolean {
 }
 
 /** Returns the number of cells up to the last one that is not empty. */
-export function usedWidth(cells: readonly Cell[]): number {
+function usedWidth(cells: readonly Cell[]): number {
   return cells.findLastIndex((cell) => !isEmpty(cell)) + 1;
 }
 

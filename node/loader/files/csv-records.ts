@@ -18,12 +18,6 @@ export interface CsvRecord {
   readonly cells: readonly Cell[];
 }
 
-/** The records that could be read, and the error that ended the reading, if any. */
-export interface Records {
-  readonly records: readonly CsvRecord[];
-  readonly error: CsvError | null;
-}
-
 /** A visitor that receives the records of a file one by one. */
 export interface Survey {
   add(record: CsvScanner): void;
@@ -32,6 +26,7 @@ export interface Survey {
 /** The result of one pass over a file, with the parser settings that the file needs. */
 export interface Surveyed<S> {
   readonly survey: S;
+  /** The error that ended the reading, if any. The survey has the records before the error. */
   readonly error: CsvError | null;
   readonly allowsPadding: boolean;
   /** True if the blanks around unquoted values are padding, which is trimmed. */
@@ -73,9 +68,8 @@ export function surveyRecords<S extends Survey>(
 }
 
 /** Reads up to `maxRecords` records. Empty lines and rows of separators only are skipped. */
-export function readRecords(tail: Tail, separator: string, maxRecords = Infinity): Records {
-  const { survey, error } = surveyRecords(tail, separator, () => new RecordList(), maxRecords);
-  return { records: survey.records, error };
+export function readRecords(tail: Tail, separator: string, maxRecords = Infinity): Surveyed<RecordList> {
+  return surveyRecords(tail, separator, () => new RecordList(), maxRecords);
 }
 
 class RecordList implements Survey {
@@ -92,14 +86,8 @@ class RecordList implements Survey {
 }
 
 /** Returns the values of the records. Unquoted values are trimmed only if the file is padded, as in `a, b`. */
-export function valuesOf(records: readonly CsvRecord[]): string[][] {
-  const padding = new Padding();
-  for (const [record, { cells }] of records.entries()) {
-    for (const [i, { written }] of cells.entries())
-      if (written !== "") padding.add(record, i, cells.length, /^\s/.test(written), /\s$/.test(written));
-  }
-  const padded = padding.isFound;
-  return records.map(({ cells }) => cells.map((cell) => (padded || cell.isQuoted ? cell.value : cell.written)));
+export function valuesOf({ survey: { records }, isPadded }: Surveyed<RecordList>): string[][] {
+  return records.map(({ cells }) => cells.map((cell) => (isPadded || cell.isQuoted ? cell.value : cell.written)));
 }
 
 export function isEmpty(cell: Cell): boolean {

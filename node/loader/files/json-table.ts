@@ -120,7 +120,5 @@ function parseObject(text: string, at: number): Record<string, unknown> {
 }
 
 function asWritten(_: string, value: unknown, context?: { source?: string }): unknown {
-  return typeof value === "number"
-    ? (JSON as JSON & { rawJSON(text: string): unknown }).rawJSON(context!.source!)
-    : value;
+  return typeof value === "number" ? JSON.rawJSON(context!.source!) : value;
 }

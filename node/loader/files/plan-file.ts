@@ -91,9 +91,10 @@ function withFiles(document: string, source: FileSource, files: string[]): Pick<
 }
 
 function withProtoFiles(document: string, { name: file, folder }: FileSource, files: string[]): string {
+  const hint = `${file}: protos refers to it; paths are relative to the plan.`;
   const read = (path: string): string => {
     files.push(path);
-    return readText(path, MAX_FILE_BYTES, referredBy(`${file}: protos`), `.proto file ${path}`, isOnlyInProtoComments);
+    return readText(path, MAX_FILE_BYTES, hint, `.proto file ${path}`, isOnlyInProtoComments);
   };
   const find = (path: string): string | null => (existsSync(path) ? realpathSync(path) : null);
   return withEmbeddedProtos(document, resolve(folder), { read, find });
@@ -132,11 +133,6 @@ export function parseOrThrow(
   });
   if (!parsed.ok) throw new PlanError(file, parsed.faults);
   return { ...parsed, files: [], blobs: new Map() };
-}
-
-/** Returns the hint for an unreadable referenced file. `from` is the place in the plan that refers to it. */
-function referredBy(from: string): string {
-  return `${from} refers to it; paths are relative to the plan.`;
 }
 
 /**

@@ -3,9 +3,9 @@
 import { warn } from "../../../cli/warnings.ts";
 import { LoadswarmError } from "../../../common/errors.ts";
 import type { Io } from "../../../common/io.ts";
-import { OLDER_KEYS } from "../loader/ensure.ts";
+import { ENSURE_KEYS, OLDER_KEYS } from "../loader/ensure.ts";
 import { setting } from "../loader/templates.ts";
-import { listOf, mapOf } from "../loader/values.ts";
+import { listOf, mapOf } from "../plan/values.ts";
 import { compileExpression } from "../runtime/expression.ts";
 import { apdexOf, type Period, type Result } from "./report.ts";
 import type { TestFile } from "./totals.ts";
@@ -26,8 +26,7 @@ export function checksOf({ values, env }: Omit<TestFile, "plan">, io: Io): Check
   const ensure = mapOf(setting(config["ensure"] || plugins["ensure"], env));
   const { thresholds, conditions, maxErrorRate } = ensure;
   for (const key of Object.keys(ensure))
-    if (![...OLDER_KEYS, "thresholds", "conditions", "maxErrorRate"].includes(key))
-      warn(`ensure.${key} has no effect, as under Artillery`, io);
+    if (!ENSURE_KEYS.includes(key)) warn(`ensure.${key} has no effect, as under Artillery`, io);
   const below = (name: string, bound: unknown, shown = name): Check => ({
     text: `${shown} < ${bound}`,
     expression: `${quoted(name)} < ${bound}`,

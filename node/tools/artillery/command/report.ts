@@ -5,9 +5,9 @@ import { printable } from "../../../common/printable.ts";
 import type { Summary } from "../../../core/summary-type.ts";
 import type { ArtilleryTotals } from "../../../metrics/series/artillery.ts";
 import { trendQuantile, trendValueOf } from "../../../metrics/series/trend.ts";
-import { sketchCount, type SketchData } from "../../../metrics/sketch.ts";
-import { mapOf } from "../loader/values.ts";
+import { differenceOf, sketchCount, type SketchData } from "../../../metrics/sketch.ts";
 import { endpointPrefix } from "../plan/names.ts";
+import { mapOf } from "../plan/values.ts";
 import type { TestFile } from "./totals.ts";
 
 export const PERIOD_MS = 10_000;
@@ -140,18 +140,14 @@ export class Periods {
  */
 function since(later: SketchData, earlier: SketchData | undefined): SketchData {
   if (earlier === undefined) return later;
-  const known = new Map(earlier.index.map((bucket, i) => [bucket, earlier.count[i]!]));
-  const added = later.index
-    .map((bucket, i) => [bucket, later.count[i]! - (known.get(bucket) ?? 0)] as const)
-    .filter(([, count]) => count > 0);
-  const valueOf = ([bucket] = [0, 0] as readonly [number, number]): number =>
-    Math.min(later.max, Math.max(later.min, trendValueOf(bucket)));
+  const { index, count } = differenceOf(later, earlier);
+  const valueOf = (bucket = 0): number => Math.min(later.max, Math.max(later.min, trendValueOf(bucket)));
   return {
-    index: added.map(([bucket]) => bucket),
-    count: added.map(([, count]) => count),
+    index,
+    count,
     sum: later.sum - earlier.sum,
-    min: later.min < earlier.min ? later.min : valueOf(added[0]),
-    max: later.max > earlier.max ? later.max : valueOf(added.at(-1)),
+    min: later.min < earlier.min ? later.min : valueOf(index[0]),
+    max: later.max > earlier.max ? later.max : valueOf(index.at(-1)),
   };
 }
 

@@ -14,7 +14,7 @@ import type { Destination } from "../../../cli/tool-command/swarm-flags.ts";
 import { warn } from "../../../cli/warnings.ts";
 import { EXIT, LoadswarmError, usageError } from "../../../common/errors.ts";
 import type { Io } from "../../../common/io.ts";
-import { printable } from "../../../common/printable.ts";
+import { printableLines } from "../../../common/printable.ts";
 import { isScriptFile } from "../../../common/script-file.ts";
 import type { Summary } from "../../../core/summary-type.ts";
 import { Input } from "../../../loader/files/input.ts";
@@ -166,6 +166,6 @@ function silentProgress({ stderr }: Io): Progress {
     update() {},
     stop() {},
     untilNextMs: () => 0,
-    note: (text) => void stderr.write(`${text.split("\n").map(printable).join("\n")}\n`),
+    note: (text) => void stderr.write(`${printableLines(text)}\n`),
   };
 }

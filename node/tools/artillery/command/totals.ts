@@ -12,8 +12,8 @@ import type { Check, Plan, RequestStep } from "../../../plan/types.ts";
 import { Place } from "../loader/notes.ts";
 import { chosenScenarios, groupOf } from "../loader/scenarios.ts";
 import type { Environment } from "../loader/templates.ts";
-import { mapOf, type Values } from "../loader/values.ts";
 import { apdexThresholdMs, artilleryErrorCode, endpointPrefix, FAILED_CAPTURE, UNCAUGHT } from "../plan/names.ts";
+import { mapOf, type Values } from "../plan/values.ts";
 
 export interface TestFile {
   /** The Artillery file after its config file, environment and overrides have been merged in. */

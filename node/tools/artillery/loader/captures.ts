@@ -1,10 +1,10 @@
 // Converts the `capture` and `match` of an Artillery step.
 
 import { compileJsonPath } from "../../../plan/syntax/json-path.ts";
+import { type Values, listOf, mapOf, numberOf, quoted } from "../plan/values.ts";
 import type { Place } from "./notes.ts";
 import type { Scope } from "./scope.ts";
 import { expressionOf, hasTemplate } from "./templates.ts";
-import { type Values, listOf, mapOf, numberOf, quoted } from "./values.ts";
 
 const KEYS = ["json", "header", "regexp", "selector", "as", "value", "strict", "group", "flags", "attr", "index"];
 

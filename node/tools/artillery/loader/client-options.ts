@@ -2,8 +2,8 @@
 // supported (some only when the file runs as a script) or refused.
 
 import { REQUEST_OPTIONS, SOCKET_OPTIONS, TLS_OPTIONS, unsupportedSocketOptions } from "../plan/client-options.ts";
+import { mapOf, type Values } from "../plan/values.ts";
 import type { Place } from "./notes.ts";
-import { mapOf, type Values } from "./values.ts";
 
 /** Options of tough-cookie that would make the cookie jar stricter. They are refused, as our jar is lenient. */
 const STRICTER_JAR = { allowSpecialUseDomain: false, prefixSecurity: "strict" };
@@ -22,6 +22,7 @@ export function checkClients(config: Values, at: Place): void {
 export function checkRequestOptions(options: Values, at: Place): void {
   needScriptFor(REQUEST_OPTIONS, options, at);
   checkHeaders(options, at);
+  if ("timeout" in options) at.below("timeout").note("has no effect, as under Artillery; set config.http.timeout");
   for (const key of Object.keys(mapOf(options["https"])).filter((each) => !TLS_OPTIONS.includes(each)))
     at.below("https", key).refuseRun(`is not supported; https takes ${TLS_OPTIONS.join(", ")}`);
 }

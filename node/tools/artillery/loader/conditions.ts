@@ -1,10 +1,10 @@
 // Converts the expressions of `ifTrue` and of the `jmespath` expectation to those of a plan, token by token.
 
 import { parseExpression } from "../../../plan/syntax/expression.ts";
+import { quoted } from "../plan/values.ts";
 import type { Place } from "./notes.ts";
 import type { Scope } from "./scope.ts";
 import { grouped, variableOf } from "./templates.ts";
-import { quoted } from "./values.ts";
 
 const FILTREX_TOKEN = /\d+(?:\.\d+)?|[A-Za-z_$][\w$.]*|"(?:[^"\\]|\\.)*"|'(?:[^'\\]|\\.)*'|[=!<>~]=|\S/g;
 const JMESPATH_TOKEN =

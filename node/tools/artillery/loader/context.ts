@@ -1,9 +1,9 @@
 // Defines the context for converting an Artillery flow: the file's settings, and what the conversion has found.
 
+import type { Values } from "../plan/values.ts";
 import type { Place } from "./notes.ts";
 import type { Scope } from "./scope.ts";
 import type { Environment } from "./templates.ts";
-import type { Values } from "./values.ts";
 
 /** A part of `config`, with its location in the file. */
 export interface Section {

@@ -3,9 +3,11 @@
 import type { PlanDiagnostic } from "../../../common/diagnostic.ts";
 import { PlanError } from "../../../loader/plan-error.ts";
 import { type Path, toDiagnostics } from "../../../plan/syntax/diagnostics.ts";
+import { type Values, keysOf } from "../plan/values.ts";
 import type { Note, Place } from "./notes.ts";
 import type { Script } from "./script.ts";
-import { type Values, keysOf } from "./values.ts";
+
+type Placed = PlanDiagnostic & { readonly file: string };
 
 /** The same message is shown for at most this many places in the file. */
 const MAX_REPEATS = 3;
@@ -16,8 +18,12 @@ export function throwRefusals(script: Script, notes: readonly Note[]): void {
   if (refusals.length > 0) throw errorOf(script, refusals);
 }
 
-/** Maps a `path` in the converted plan to the closest matching path in the Artillery file. */
-export function originOf(plan: Values, at: Place, path: string): Path {
+/** Turns the diagnostics of the converted plan into notes, each at the closest matching path in the Artillery file. */
+export function notesOf(diagnostics: readonly PlanDiagnostic[], plan: Values, at: Place): Note[] {
+  return diagnostics.map(({ path, message }) => ({ path: originOf(plan, at, path), message, isRefusal: false }));
+}
+
+function originOf(plan: Values, at: Place, path: string): Path {
   let value: unknown = plan;
   let origin = at.originOf(plan)!;
   for (const key of keysOf(path)) {
@@ -29,7 +35,7 @@ export function originOf(plan: Values, at: Place, path: string): Path {
 }
 
 /** Returns the notes as diagnostics with file and line, in line order and without duplicates. */
-export function placed(script: Script, notes: readonly Note[]): (PlanDiagnostic & { readonly file: string })[] {
+export function placed(script: Script, notes: readonly Note[]): Placed[] {
   const distinct = new Map(notes.map((note) => [JSON.stringify([note.path, note.message]), note]));
   const shown = [...Map.groupBy(distinct.values(), ({ message }) => message).values()].flatMap((same) => {
     const more = same.length - MAX_REPEATS;
@@ -42,10 +48,7 @@ export function placed(script: Script, notes: readonly Note[]): (PlanDiagnostic 
   );
 }
 
-export function withoutFile({
-  file: _file,
-  ...diagnostic
-}: PlanDiagnostic & { readonly file: string }): PlanDiagnostic {
+export function withoutFile({ file: _file, ...diagnostic }: Placed): PlanDiagnostic {
   return diagnostic;
 }
 

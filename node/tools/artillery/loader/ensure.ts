@@ -1,11 +1,12 @@
 // Converts the checks of Artillery's ensure plugin to thresholds.
 
 import { customMetricName } from "../plan/names.ts";
+import { type Values, listOf, mapOf, numberOf, quoted } from "../plan/values.ts";
 import type { Place } from "./notes.ts";
-import { type Values, listOf, mapOf, numberOf, quoted } from "./values.ts";
 
 const STATISTICS: Readonly<Record<string, string>> = { min: "min", max: "max", median: "med", mean: "avg" };
 export const OLDER_KEYS = ["min", "max", "median", "p95", "p99"];
+export const ENSURE_KEYS = ["thresholds", "conditions", "maxErrorRate", ...OLDER_KEYS];
 const TREND = /^(.+)\.(p\d{2,3}|min|max|median|mean)$/;
 const ENDPOINT = /^plugins\.metrics-by-endpoint\.(?:response_time\.(.+)\.\w+|(.+)\.codes\.(\d{3}))$/;
 const TERM = /^(\S.*?)\s*(<=|>=|==|!=|<|>)\s*(-?[\d.]+)$/;
@@ -41,7 +42,7 @@ export interface Bound {
 
 export function boundsOf(ensure: Values, at: Place): Bound[] {
   const { thresholds, conditions, maxErrorRate } = ensure;
-  at.noteOthers(ensure, ["thresholds", "conditions", "maxErrorRate", ...OLDER_KEYS]);
+  at.noteOthers(ensure, ENSURE_KEYS);
   const bounds: Bound[] = [];
   const add = (name: string, comparison: string, written: unknown, place: Place, isStrict = true): void => {
     const bound = numberOf(written);

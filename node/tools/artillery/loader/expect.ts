@@ -1,12 +1,12 @@
 // Converts the expectations of Artillery's expect plugin to the checks of one request.
 
 import { jsonPathText } from "../../../plan/syntax/json-path.ts";
+import { type Values, keysOf, listOf, mapOf, numberOf } from "../plan/values.ts";
 import { headerNameOf } from "./captures.ts";
 import { jmespathOf } from "./conditions.ts";
 import type { Place } from "./notes.ts";
 import type { Scope } from "./scope.ts";
 import { expressionOf, hasTemplate } from "./templates.ts";
-import { type Values, keysOf, listOf, mapOf, numberOf } from "./values.ts";
 
 const CACHE_HEADERS = ["cf-cache-status", "x-cache", "x-vercel-cache"];
 

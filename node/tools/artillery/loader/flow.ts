@@ -4,13 +4,13 @@ import { LIMITS } from "../../../plan/defaults.ts";
 import { METHODS } from "../../../plan/protocols/http.ts";
 import { isMap } from "../../../plan/syntax/is-map.ts";
 import { durationMsOf } from "../plan/names.ts";
+import { type Values, durationText, listOf, numberOf } from "../plan/values.ts";
 import { capturedNames } from "./captures.ts";
 import type { FlowContext } from "./context.ts";
 import type { Place } from "./notes.ts";
 import { requestOf } from "./request.ts";
 import type { Value } from "./scope.ts";
 import { expressionOf, grouped, hasTemplate, jsonValue, setting, variableOf } from "./templates.ts";
-import { type Values, durationText, listOf, numberOf } from "./values.ts";
 
 /** Converts a step that sends something. Returns null if the engine has no such step. */
 type Sender = (key: string, written: unknown, context: FlowContext, at: Place) => Values[] | null;
@@ -20,6 +20,10 @@ interface Engine {
   readonly opening: readonly Values[];
   readonly send: Sender;
 }
+
+export const LOOP_KEYS = ["loop", "count", "over", "whileTrue", "loopValue", "loopElement"];
+export const NEVER_ENDS =
+  "never ends under Artillery; here its users are stopped at the end of the scenario's gracefulStop";
 
 const HTTP: Engine = {
   opening: [],
@@ -97,7 +101,7 @@ function thinkOf(step: Values, { settings, scope }: FlowContext, at: Place): Val
 
 function loopOf(step: Values, context: FlowContext, send: Sender, at: Place): Values[] {
   const { scope } = context;
-  at.noteOthers(step, ["loop", "count", "over", "whileTrue", "loopValue", "loopElement"]);
+  at.noteOthers(step, LOOP_KEYS);
   if (step["whileTrue"] !== undefined) at.below("whileTrue").refuseCall();
   const { bounds, first, before } = step["over"] === undefined ? countOf(step, context, at) : overOf(step, context, at);
   const [index, element] = [scope.fresh("round"), scope.fresh("element")];
@@ -134,8 +138,7 @@ function countOf(step: Values, { settings, scope }: FlowContext, at: Place): Rou
   let bounds: Values = { count: Math.max(0, Math.ceil(numberOf(count) ?? 0)) };
   if (hasTemplate(count)) bounds = { count: expressionOf(step["count"], scope, at.below("count")) };
   else if (!count || numberOf(count) === -1) {
-    if (step["whileTrue"] === undefined)
-      at.note("never ends under Artillery; here its users are stopped at the end of the scenario's gracefulStop");
+    if (step["whileTrue"] === undefined) at.note(NEVER_ENDS);
     bounds = { while: "true", max: LIMITS.loopRounds };
   } else if (numberOf(count) === null) at.below("count").refuse("must be a number, a range such as 1-5 or a template");
   return { bounds, first: 0, before: [] };

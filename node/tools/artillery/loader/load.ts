@@ -3,18 +3,16 @@
 import { mkdtempDisposableSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
-import type { PlanDiagnostic } from "../../../common/diagnostic.ts";
 import { LoadswarmError } from "../../../common/errors.ts";
 import { type LoadedPlan, loadPlanText } from "../../../loader/files/plan-file.ts";
 import { PlanError } from "../../../loader/plan-error.ts";
 import type { Context } from "../../../loader/source.ts";
 import type { ArtilleryFlags } from "../flags.ts";
-import { errorOf, originOf, placed, throwRefusals, withoutFile } from "./diagnostics.ts";
-import type { Note } from "./notes.ts";
+import type { Values } from "../plan/values.ts";
+import { errorOf, notesOf, placed, throwRefusals, withoutFile } from "./diagnostics.ts";
 import { type Converted, convertScript } from "./plan.ts";
 import { type Script, needsJavaScript, readScript } from "./script.ts";
 import type { Environment } from "./templates.ts";
-import type { Values } from "./values.ts";
 
 /**
  * Converts an Artillery file to a plan, and prints warnings. Returns null if the file must run as a script.
@@ -32,7 +30,7 @@ export function loadArtillery(
     writeFileSync(path, jsonLines);
     return path;
   };
-  const converted = convert(script, flags, env, store);
+  const converted = convertScript(script, flags, env, store);
   const beyond = converted.at.notes.find(({ needsScript }) => needsScript);
   if (beyond === undefined) {
     throwRefusals(script, converted.at.notes);
@@ -56,7 +54,7 @@ export function convertArtillery(
     const message = `${file} has a processor or the plugin fake-data, and a plan has no JavaScript`;
     throw new LoadswarmError("PLAN_INVALID", message, `Run the file as it is: loadswarm run ${file}`);
   }
-  const converted = convert(script, flags, env, null);
+  const converted = convertScript(script, flags, env, null);
   throwRefusals(
     script,
     converted.at.notes.filter(({ isOfRun }) => !isOfRun),
@@ -70,42 +68,26 @@ export function convertArtillery(
   return converted.plan;
 }
 
-function convert(script: Script, flags: ArtilleryFlags, env: Environment, store: ((text: string) => string) | null) {
-  return convertScript(script, {
-    folder: dirname(script.file),
-    env,
-    maxFilesBytes: flags["max-files-size"] ?? undefined,
-    scenarioName: flags["scenario-name"] ?? null,
-    isForReport: flags.command !== undefined,
-    store,
-  });
-}
-
 function validated(
   script: Script,
-  converted: Converted,
+  { plan, at, paths }: Converted,
   flags: ArtilleryFlags,
   env: Environment,
   warn: Context["warn"],
 ): LoadedPlan {
   const { file } = script;
-  const noteOf = ({ path, message }: PlanDiagnostic): Note => ({
-    path: originOf(converted.plan, converted.at, path),
-    message,
-    isRefusal: false,
-  });
   let loaded: LoadedPlan;
   try {
     const source = { name: file, folder: dirname(file), env, maxFilesBytes: flags["max-files-size"] ?? undefined };
-    loaded = loadPlanText(JSON.stringify(converted.plan), source);
+    loaded = loadPlanText(JSON.stringify(plan), source);
   } catch (error) {
-    throw error instanceof PlanError ? errorOf(script, error.faults.map(noteOf)) : error;
+    throw error instanceof PlanError ? errorOf(script, notesOf(error.faults, plan, at)) : error;
   }
   // Drop the warning about a skipped base path, because the converter adds that path to URLs that begin with a
   // variable.
   const ofPlan = loaded.warnings.filter(({ topic }) => topic !== "base-path-skipped");
-  const warnings = placed(script, [...converted.at.notes, ...ofPlan.map(noteOf)]);
+  const warnings = placed(script, [...at.notes, ...notesOf(ofPlan, plan, at)]);
   for (const warning of warnings) warn(warning);
-  const files = [...script.otherFiles, ...converted.paths, ...loaded.files];
+  const files = [...script.otherFiles, ...paths, ...loaded.files];
   return { ...loaded, files, warnings: warnings.map(withoutFile) };
 }

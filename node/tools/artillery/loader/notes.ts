@@ -13,28 +13,21 @@ export interface Note {
   readonly isOfRun?: boolean;
 }
 
-interface Store {
-  readonly notes: Note[];
-  /** Maps each object in the plan to the path in the Artillery file that the object was converted from. */
-  readonly origins: WeakMap<object, Path>;
-}
-
 /** A path to a value in the Artillery file. All `Place` objects of one conversion add to the same list of notes. */
 export class Place {
   readonly path: Path;
-  readonly #store: Store;
+  readonly notes: Note[];
+  /** Maps each object in the plan to the path in the Artillery file that the object was converted from. */
+  readonly #origins: WeakMap<object, Path>;
 
-  constructor(path: Path = [], store: Store = { notes: [], origins: new WeakMap() }) {
+  constructor(path: Path = [], notes: Note[] = [], origins = new WeakMap<object, Path>()) {
     this.path = path;
-    this.#store = store;
-  }
-
-  get notes(): readonly Note[] {
-    return this.#store.notes;
+    this.notes = notes;
+    this.#origins = origins;
   }
 
   below(...keys: Path): Place {
-    return new Place([...this.path, ...keys], this.#store);
+    return new Place([...this.path, ...keys], this.notes, this.#origins);
   }
 
   /** Returns the `Place` of item `index`, or `this` if `list` is a single value and not an array. */
@@ -43,23 +36,23 @@ export class Place {
   }
 
   note(message: string): void {
-    this.#store.notes.push({ path: this.path, message, isRefusal: false });
+    this.notes.push({ path: this.path, message, isRefusal: false });
   }
 
   refuse(message: string): void {
-    this.#store.notes.push({ path: this.path, message, isRefusal: true });
+    this.notes.push({ path: this.path, message, isRefusal: true });
   }
 
   noteForPlan(message: string): void {
-    this.#store.notes.push({ path: this.path, message, isRefusal: false, needsScript: true });
+    this.notes.push({ path: this.path, message, isRefusal: false, needsScript: true });
   }
 
   refuseForPlan(message: string): void {
-    this.#store.notes.push({ path: this.path, message, isRefusal: true, needsScript: true });
+    this.notes.push({ path: this.path, message, isRefusal: true, needsScript: true });
   }
 
   refuseRun(message: string): void {
-    this.#store.notes.push({ path: this.path, message, isRefusal: true, isOfRun: true });
+    this.notes.push({ path: this.path, message, isRefusal: true, isOfRun: true });
   }
 
   refuseCall(): void {
@@ -73,11 +66,11 @@ export class Place {
 
   /** Records that `part` of the plan was converted from this place, so that plan errors can point to the line. */
   gives<T extends object>(part: T): T {
-    this.#store.origins.set(part, this.path);
+    this.#origins.set(part, this.path);
     return part;
   }
 
   originOf(part: object): Path | undefined {
-    return this.#store.origins.get(part);
+    return this.#origins.get(part);
   }
 }

@@ -11,11 +11,11 @@ import { SEPARATORS, firstLines } from "../../../loader/files/csv-header.ts";
 import { readRecords, valuesOf } from "../../../loader/files/csv-records.ts";
 import { parseCsv } from "../../../loader/files/csv.ts";
 import { takeName, variableName } from "../../../plan/syntax/template.ts";
+import { type Values, listOf, mapOf, mapTexts } from "../plan/values.ts";
 import type { Payload } from "../runtime/bundle.ts";
 import type { Place } from "./notes.ts";
 import { type Deferred, RESERVED, type Value } from "./scope.ts";
 import { type Environment, refuseSetting, setting } from "./templates.ts";
-import { type Values, listOf, mapOf, mapTexts } from "./values.ts";
 
 const KEYS = [
   "path",
@@ -32,12 +32,14 @@ const KEYS = [
 /** A CSV file above this size is not inlined, to leave room within the plan's size limit for other tables and steps. */
 const MAX_INLINED_CHARS = 128 * 1024;
 
-export interface PayloadContext {
+/** Writes a table that is too large to inline to a file, and returns the path. It is null for `loadswarm convert`. */
+export type Store = ((jsonLines: string) => string) | null;
+
+interface PayloadContext {
   readonly folder: string;
   readonly env: Environment;
   readonly maxFilesBytes: number | undefined;
-  /** Writes a table that is too large to inline to a file, and returns the path. It is null for `loadswarm convert`. */
-  readonly store: ((jsonLines: string) => string) | null;
+  readonly store: Store;
 }
 
 export class Payloads {
@@ -188,9 +190,9 @@ function guessedRows(text: string, spec: Values, width: number): string[][] | nu
   const { lines, declared = spec["delimiter"] } = firstLines(text);
   if (lines[0] === undefined) return null;
   for (const separator of declared ? [String(declared)] : SEPARATORS) {
-    const { records, error } = readRecords(lines[0], separator);
-    const rows = valuesOf(records).slice(spec["skipHeader"] === true ? 1 : 0);
-    if (error === null && rows.length > 0 && rows.every((row) => row.length >= width)) return rows;
+    const read = readRecords(lines[0], separator);
+    const rows = valuesOf(read).slice(spec["skipHeader"] === true ? 1 : 0);
+    if (read.error === null && rows.length > 0 && rows.every((row) => row.length >= width)) return rows;
   }
   return null;
 }

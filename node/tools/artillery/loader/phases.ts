@@ -1,9 +1,9 @@
 // Converts Artillery's phases to an arrival rate.
 
 import { durationMsOf } from "../plan/names.ts";
+import { type Values, durationText, listOf, mapOf, numberOf } from "../plan/values.ts";
 import type { Place } from "./notes.ts";
 import { type Environment, refuseSetting, setting } from "./templates.ts";
-import { type Values, durationText, listOf, mapOf, numberOf } from "./values.ts";
 
 export interface Load {
   /** The keys of the plan's scenario that define its executor. */

@@ -1,14 +1,17 @@
 // Converts a merged Artillery file to a plan.
 
-import { basename, extname } from "node:path";
+import { basename, dirname, extname } from "node:path";
 import { filled, plainName } from "../../../loader/convert/plan-text.ts";
 import { isMap } from "../../../plan/syntax/is-map.ts";
 import { isLoopbackHost } from "../../../plan/syntax/url.ts";
+import type { ArtilleryFlags } from "../flags.ts";
+import { DEFAULT_REDIRECTS } from "../plan/client-options.ts";
+import { type Values, durationText, mapOf } from "../plan/values.ts";
 import type { Findings, FlowContext, Settings } from "./context.ts";
 import { type Bound, boundsOf, endpointOf, thresholdsOf } from "./ensure.ts";
 import { longestMs } from "./flow.ts";
 import { Place } from "./notes.ts";
-import { type PayloadContext, Payloads } from "./payload.ts";
+import { Payloads, type Store } from "./payload.ts";
 import { type Load, loadOf } from "./phases.ts";
 import { FAIL_ON } from "./request.ts";
 import { engineFlowOf, usersOf } from "./scenarios.ts";
@@ -17,11 +20,8 @@ import type { Script } from "./script.ts";
 import { builtInVariables, deferredVariables, settingsOf } from "./settings.ts";
 import { type Environment, lateSetting, presentOf, setting } from "./templates.ts";
 import { tlsOf } from "./tls.ts";
-import { type Values, durationText, mapOf } from "./values.ts";
 import { splitWsTarget } from "./websocket.ts";
 
-/** Artillery's HTTP client follows this many redirects. */
-const MAX_REDIRECTS = 10;
 /** The lower and upper limit for `gracefulStop`, the wait for the last virtual user. Artillery waits forever. */
 export const MIN_GRACEFUL_STOP_MS = 30_000;
 export const MAX_GRACEFUL_STOP_MS = 86_400_000;
@@ -37,21 +37,19 @@ export interface Converted {
   readonly paths: readonly string[];
 }
 
-export interface ConvertOptions extends PayloadContext {
-  readonly scenarioName: string | null;
-  /** True for `loadswarm artillery`: requests are tagged for Artillery's report, and the plan gets no thresholds. */
-  readonly isForReport: boolean;
-}
-
-export function convertScript({ file, values, environment }: Script, options: ConvertOptions): Converted {
+export function convertScript(script: Script, flags: ArtilleryFlags, env: Environment, store: Store): Converted {
+  const { file, values, environment } = script;
+  // For `loadswarm artillery`, requests are tagged for Artillery's report, and the plan gets no thresholds.
+  const isForReport = flags.command !== undefined;
   const at = new Place();
   const [config, configAt] = [mapOf(values["config"]), at.below("config")];
-  const bounds = options.isForReport ? [] : ensuredBy(config, options.env, configAt);
+  const bounds = isForReport ? [] : ensuredBy(config, env, configAt);
   const endpoints = new Set(bounds.flatMap((bound) => endpointOf(bound) ?? []));
-  const settings = settingsOf(config, options.env, environment, endpoints, options.isForReport, configAt);
+  const settings = settingsOf(config, env, environment, endpoints, isForReport, configAt);
   checkTarget(config, environment, configAt);
-  const load = loadOf(config, options.env, configAt);
-  const payloads = new Payloads(config["payload"], options, configAt.below("payload"));
+  const load = loadOf(config, env, configAt);
+  const files = { folder: dirname(file), env, maxFilesBytes: flags["max-files-size"] ?? undefined, store };
+  const payloads = new Payloads(config["payload"], files, configAt.below("payload"));
   const findings: Findings = { origins: new Set(), stepNames: new Map(), endpoints: new Set(), hasChecks: false };
   const scope = new Scope(
     new Map([...builtInVariables(settings.target, environment), ...payloads.variables]),
@@ -64,17 +62,17 @@ export function convertScript({ file, values, environment }: Script, options: Co
       : [];
   const setup = hook("before", scope);
   const contextOf = (): FlowContext => ({ settings, findings, scope: scope.inherited(), isHook: false });
-  const { name, flow } = usersOf(values, options.scenarioName, options.env, contextOf, at.below("scenarios"));
+  const { name, flow } = usersOf(values, flags["scenario-name"] ?? null, env, contextOf, at.below("scenarios"));
   const teardown = hook("after", scope.inherited());
   const thresholds = thresholdsOf(bounds, load.users, findings.endpoints);
   // With the expect plugin, one failed expectation fails the run.
-  if (settings.expect !== null && findings.hasChecks && !options.isForReport) thresholds["checks"] = ["rate==1"];
+  if (settings.expect !== null && findings.hasChecks && !isForReport) thresholds["checks"] = ["rate==1"];
   const waitMs = Math.min(MAX_GRACEFUL_STOP_MS, Math.max(MIN_GRACEFUL_STOP_MS, longestMs(flow, settings.timeoutMs)));
   const plan = {
     name: nameOf(file),
     target: targetsOf(settings, findings.origins, configAt.below("target")),
     ...tlsOf(config, configAt, lateSetting),
-    defaults: defaultsOf(config, settings, findings.origins, options.isForReport),
+    defaults: defaultsOf(config, settings, findings.origins, isForReport),
     ...filled("data", payloads.tables),
     ...filled("setup", setup),
     scenarios: { [name]: configAt.below("phases").gives({ ...scenarioOf(load, waitMs), flow }) },
@@ -140,6 +138,6 @@ function defaultsOf(
     headers: sharedHeaders,
     timeout: durationText(timeoutMs),
     failOn: FAIL_ON,
-    http: { cookies: true, redirects: MAX_REDIRECTS, pool, ...(mayBeLoopback && { secureLoopback: false }) },
+    http: { cookies: true, redirects: DEFAULT_REDIRECTS, pool, ...(mayBeLoopback && { secureLoopback: false }) },
   };
 }

@@ -4,9 +4,9 @@ import { checkTarget, variablesOf } from "../../../loader/options/checks.ts";
 import { withOverrides } from "../../../loader/overridden.ts";
 import type { Reader } from "../../../loader/source.ts";
 import type { ArtilleryFlags } from "../flags.ts";
+import { mapOf } from "../plan/values.ts";
 import { loadArtillery } from "./load.ts";
 import { needsJavaScript, readScript } from "./script.ts";
-import { mapOf } from "./values.ts";
 
 export const read: Reader = async (input, context) => {
   const { options, warn } = context;

@@ -7,6 +7,7 @@ import { ARTILLERY_ENDPOINT } from "../../../metrics/series/artillery.ts";
 import { isMap } from "../../../plan/syntax/is-map.ts";
 import { REQUEST_OPTIONS } from "../plan/client-options.ts";
 import { closesConnection, endpointName } from "../plan/names.ts";
+import { type Values, listOf, mapOf, numberOf, quoted } from "../plan/values.ts";
 import { capturesOf } from "./captures.ts";
 import { checkRequestOptions } from "./client-options.ts";
 import { conditionOf } from "./conditions.ts";
@@ -25,7 +26,6 @@ import {
   setting,
   template,
 } from "./templates.ts";
-import { type Values, listOf, mapOf, numberOf, quoted } from "./values.ts";
 
 export const HOOKS = ["beforeRequest", "afterResponse", "beforeScenario", "afterScenario", "onError"];
 /** In Artillery, a network error or a failed capture ends the virtual user, but an HTTP error status does not. */
@@ -70,11 +70,10 @@ export function requestOf(method: string, written: unknown, context: FlowContext
 
 function stepsOf(method: string, options: Values, context: FlowContext, at: Place): Values[] {
   const { scope, settings } = context;
-  const { ifTrue, probability, followRedirect, maxRedirects, timeout } = options;
+  const { ifTrue, probability, followRedirect, maxRedirects } = options;
   at.noteOthers(options, REQUEST_KEYS);
   checkRequestOptions(options, at);
   refuseHooks(options, at);
-  if (timeout !== undefined) at.below("timeout").note("has no effect, as under Artillery; set config.http.timeout");
   const hasBody = ["json", "body", "form", "formData"].some((key) => options[key]);
   if (hasBody && (method === "head" || (method === "get" && !options["allowGetBody"])))
     at.noteForPlan("has a body, with which Artillery does not send it; a GET needs allowGetBody: true");

@@ -2,12 +2,12 @@
 // arrival rate, one limit on users and one position in the CSV payload.
 
 import { plainName } from "../../../loader/convert/plan-text.ts";
+import { type Values, listOf, mapOf, numberOf } from "../plan/values.ts";
 import type { FlowContext } from "./context.ts";
 import { flowOf } from "./flow.ts";
 import type { Place } from "./notes.ts";
 import { HOOKS, refuseHooks } from "./request.ts";
 import { type Environment, refuseSetting, setting } from "./templates.ts";
-import { type Values, listOf, mapOf, numberOf } from "./values.ts";
 import { webSocketFlowOf } from "./websocket.ts";
 
 export interface Users {

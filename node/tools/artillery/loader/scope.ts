@@ -1,7 +1,7 @@
 // Tracks the variables of one Artillery flow, and the name that each variable has in the plan.
 
 import { BUILTINS, TIMESTAMP, takeName, variableName } from "../../../plan/syntax/template.ts";
-import type { Values } from "./values.ts";
+import type { Values } from "../plan/values.ts";
 
 /** An Artillery variable, translated to an expression in the plan's syntax. */
 export interface Value {

@@ -9,7 +9,7 @@ import { type Path, type Position, toDiagnostics } from "../../../plan/syntax/di
 import { isMap } from "../../../plan/syntax/is-map.ts";
 import { type Source, isOnlyInYamlComments, readYaml } from "../../../plan/syntax/source.ts";
 import type { ArtilleryFlags } from "../flags.ts";
-import { type Values, mapOf, mapTexts, merged } from "./values.ts";
+import { type Values, mapOf, mapTexts, merged } from "../plan/values.ts";
 
 export interface Script {
   readonly file: string;

@@ -1,14 +1,15 @@
 // Reads the parts of an Artillery file's `config` that apply to all of its requests.
 
 import { isMap } from "../../../plan/syntax/is-map.ts";
+import { ACCEPT_ENCODING, DEFAULT_TIMEOUT_SECONDS, traceIdPrefixOf } from "../plan/client-options.ts";
 import { endpointOptions } from "../plan/names.ts";
+import { type Values, mapOf, numberOf, quoted } from "../plan/values.ts";
 import { checkClients } from "./client-options.ts";
 import type { Section, Settings } from "./context.ts";
 import type { Place } from "./notes.ts";
 import { convertedHeaders } from "./request.ts";
 import { type Deferred, Scope, type Value } from "./scope.ts";
 import { type Environment, jsonValue, lateSetting, refuseSetting, setting } from "./templates.ts";
-import { type Values, mapOf, numberOf, quoted } from "./values.ts";
 
 const KEYS = [
   ..."target phases mode http defaults timeout tls variables payload ensure plugins environments".split(" "),
@@ -31,9 +32,6 @@ const REPORTING_PLUGINS = [
   "datadog",
   "influxdb",
 ];
-export const DEFAULT_TIMEOUT_SECONDS = 10;
-/** Artillery sends this Accept-Encoding header unless a request has `gzip: false`. */
-const ACCEPT_ENCODING = "gzip, deflate, br, zstd";
 /** Matches a template whose value differs between users. */
 const OF_A_USER = /\{\{(?!\{?\s*\$(?:env|processEnvironment|environment|testId|random))/;
 
@@ -126,11 +124,7 @@ function noteEarlyRandom(value: unknown, at: Place): void {
 function tracingOf(written: unknown): Values {
   const { enabled = true, sampled = true, traceIdPrefix = "" } = mapOf(written);
   if (!written || !enabled) return {};
-  const prefix =
-    String(traceIdPrefix)
-      .toLowerCase()
-      .replace(/[^\da-f]/g, "")
-      .slice(0, 8) || "a9";
+  const prefix = traceIdPrefixOf(traceIdPrefix);
   const hex = (length: number): string => `{{ randomString(${length}, '0123456789abcdef') }}`;
   return { traceparent: `00-${prefix}${hex(32 - prefix.length)}-${hex(16)}-${sampled ? "01" : "00"}` };
 }

@@ -3,9 +3,9 @@
 
 import { literal } from "../../../loader/convert/plan-text.ts";
 import { isMap } from "../../../plan/syntax/is-map.ts";
+import { keysOf, mapTexts, quoted } from "../plan/values.ts";
 import type { Place } from "./notes.ts";
 import type { Scope, Value } from "./scope.ts";
-import { keysOf, mapTexts, quoted } from "./values.ts";
 
 /** Matches a function call or a variable. Artillery leaves any other text between braces unchanged. */
 const PLACEHOLDER = /\{\{\s*(\$\w+)\s*\(([\w,\s]*)\)\s*\}\}|\{\{\{?([\s$\w.[\]'"-]+)\}\}\}?/g;

@@ -1,8 +1,8 @@
 // Translates `config.tls`, which Artillery hands to its HTTP client, into the `tls` of a plan.
 
 import { TLS_KEYS, TLS_OPTIONS } from "../plan/client-options.ts";
+import { type Values, mapOf } from "../plan/values.ts";
 import type { Place } from "./notes.ts";
-import { type Values, mapOf } from "./values.ts";
 
 /** Returns `{ tls }`, or `{}` if there are no TLS settings. `textOf` converts the templates in a value. */
 export function tlsOf(config: Values, at: Place, textOf: (written: string) => string = String): { tls?: Values } {

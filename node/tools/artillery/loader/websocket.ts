@@ -2,6 +2,7 @@
 
 import { filled } from "../../../loader/convert/plan-text.ts";
 import { isMap } from "../../../plan/syntax/is-map.ts";
+import { type Values, listOf, mapOf } from "../plan/values.ts";
 import { capturesOf } from "./captures.ts";
 import { checkSocketOptions } from "./client-options.ts";
 import type { FlowContext } from "./context.ts";
@@ -9,7 +10,6 @@ import { flowOf } from "./flow.ts";
 import type { Place } from "./notes.ts";
 import { convertedHeaders, reportTagOf, urlTemplate } from "./request.ts";
 import { jsonValue, template } from "./templates.ts";
-import { type Values, listOf, mapOf } from "./values.ts";
 
 const PROTOCOL_HEADER = "sec-websocket-protocol";
 

@@ -1,4 +1,12 @@
-// Lists the options that Artillery passes to its HTTP client (`got`) and its WebSocket client (`ws`).
+// Lists the options that Artillery passes to its HTTP client (`got`) and its WebSocket client (`ws`), and their defaults.
+
+import { mapOf, type Values } from "./values.ts";
+
+/** Artillery sends this Accept-Encoding header unless a request has `gzip: false`. */
+export const ACCEPT_ENCODING = "gzip, deflate, br, zstd";
+/** Artillery's HTTP client follows this many redirects. */
+export const DEFAULT_REDIRECTS = 10;
+export const DEFAULT_TIMEOUT_SECONDS = 10;
 
 /** Maps each TLS option to its key in a plan's `tls`. `got` and `ws` name some options differently. */
 export const TLS_KEYS: ReadonlyMap<string, string> = new Map([
@@ -29,6 +37,18 @@ const FIXED_SOCKET_OPTIONS: Readonly<Record<string, unknown>> = {
   autoPong: true,
 };
 
-export function unsupportedSocketOptions(options: Readonly<Record<string, unknown>>): string[] {
+export function unsupportedSocketOptions(options: Values): string[] {
   return Object.entries(FIXED_SOCKET_OPTIONS).flatMap(([key, value]) => ((options[key] ?? value) === value ? [] : key));
+}
+
+export function timeoutSecondsOf(config: Values): number {
+  return Number(config["timeout"] || mapOf(config["http"])["timeout"]) || DEFAULT_TIMEOUT_SECONDS;
+}
+
+/** Returns the hexadecimal digits with which each trace id begins, given Artillery's option `traceIdPrefix`. */
+export function traceIdPrefixOf(written: unknown): string {
+  const digits = String(written)
+    .toLowerCase()
+    .replace(/[^\da-f]/g, "");
+  return digits.slice(0, 8) || "a9";
 }

@@ -2,6 +2,7 @@
 
 import { percentDecoded } from "../../../common/percent-decoded.ts";
 import { codeOfReason } from "../../../common/reasons.ts";
+import { mapOf, type Values } from "./values.ts";
 
 /** The Artillery release whose flags, engines and plugins loadswarm imitates. */
 export const ARTILLERY_VERSION = "2.0.34";
@@ -26,7 +27,7 @@ export function customMetricName(emitted: string): string {
  * Returns the name under which the metrics-by-endpoint plugin counts a request, or "" if the plugin ignores the
  * request. `url` must already include the target.
  */
-export function endpointName(url: string, name: unknown, target: string, options: Record<string, unknown>): string {
+export function endpointName(url: string, name: unknown, target: string, options: Values): string {
   if (name && options["useOnlyRequestNames"]) return String(name);
   if (!name && options["ignoreUnnamedRequests"]) return "";
   const [[, host = "", port = "", path = "", query = ""], [, ownHost, ownPort]] = [
@@ -41,20 +42,18 @@ export function endpointName(url: string, name: unknown, target: string, options
 const URL_PARTS = /^(?:\w+:\/\/(?:[^/@]*@)?([^/:?#]*)(:\d+)?)?([^?#]*)([^#]*)/;
 
 /** Returns the options of the metrics-by-endpoint plugin. Artillery loads it even if `config.plugins` omits it. */
-export function endpointOptions(plugins: Readonly<Record<string, unknown>>): Record<string, unknown> {
-  return (plugins["metrics-by-endpoint"] as Record<string, unknown> | null | undefined) || { stripQueryString: true };
+export function endpointOptions(plugins: Values): Values {
+  return (plugins["metrics-by-endpoint"] as Values | null | undefined) || { stripQueryString: true };
 }
 
 /** Returns the prefix of the metric names of the metrics-by-endpoint plugin. */
-export function endpointPrefix(plugins: Readonly<Record<string, unknown>>): string {
+export function endpointPrefix(plugins: Values): string {
   return String(endpointOptions(plugins)["metricsNamespace"] || "plugins.metrics-by-endpoint");
 }
 
 /** Returns the apdex plugin's threshold: a response within this time counts as "satisfied". */
-export function apdexThresholdMs(config: Readonly<Record<string, unknown>>): number {
-  type Options = { threshold?: unknown } | null;
-  const { apdex, plugins } = config as { apdex?: Options; plugins?: { apdex?: Options } };
-  return Number(apdex?.threshold ?? plugins?.apdex?.threshold ?? 500);
+export function apdexThresholdMs({ apdex, plugins }: Values): number {
+  return Number(mapOf(apdex)["threshold"] ?? mapOf(mapOf(plugins)["apdex"])["threshold"] ?? 500);
 }
 
 const UNITS: readonly (readonly [pattern: RegExp, ms: number])[] = [

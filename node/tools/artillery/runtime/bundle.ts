@@ -54,9 +54,3 @@ export function refusedModuleText(name: string): string {
   const allowed = COMPUTING_MODULES.filter((each) => !each.includes("/")).join(", ");
   return `Node's module ${name} is not available to a processor, which has ${allowed} and fs for reading`;
 }
-
-/** Returns a value as a list. Artillery accepts a single item wherever it accepts a list. */
-// oxlint-disable-next-line typescript/no-explicit-any
-export function itemsOf(value: unknown): any[] {
-  return Array.isArray(value) ? value : value === undefined || value === null ? [] : [value];
-}

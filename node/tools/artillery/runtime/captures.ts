@@ -2,7 +2,8 @@
 
 import { createRequire } from "node:module";
 import { compileJsonPath, parseJsonPath } from "../../../plan/syntax/json-path.ts";
-import { itemsOf, type Loose } from "./bundle.ts";
+import { listOf } from "../plan/values.ts";
+import type { Loose } from "./bundle.ts";
 import { fill, setMember } from "./templates.ts";
 import type { User } from "./user.ts";
 
@@ -20,7 +21,7 @@ const queries = new Map<string, (document: unknown) => unknown[]>();
 export function applyCaptures(options: Loose, body: unknown, headers: Loose, { context }: User): string | null {
   const found: [string, unknown][] = [];
   let document: { value: unknown } | null | undefined;
-  for (const spec of [...itemsOf(options["capture"]), ...itemsOf(options["match"])] as Loose[]) {
+  for (const spec of [...listOf(options["capture"]), ...listOf(options["match"])] as Loose[]) {
     if (spec["json"] && document === undefined) document = parsed(body);
     const isUnreadable = Boolean(spec["json"]) && document === null;
     const value = isUnreadable ? undefined : extracted(spec, document?.value, body, headers, context);

@@ -2,7 +2,8 @@
 
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { durationMsOf } from "../plan/names.ts";
-import { itemsOf, type Loose } from "./bundle.ts";
+import { listOf } from "../plan/values.ts";
+import type { Loose } from "./bundle.ts";
 import { fill, memberOf } from "./templates.ts";
 import type { Scope } from "./test.ts";
 import { Failure, type Task, type User } from "./user.ts";
@@ -22,7 +23,7 @@ export function sequenceOf(steps: unknown, scope: Scope, engine: Engine): Task {
 }
 
 function tasksOf(steps: unknown, scope: Scope, engine: Engine): Task[] {
-  return itemsOf(steps)
+  return listOf<Loose>(steps)
     .flat(Number.POSITIVE_INFINITY)
     .map((step: Loose): Task => {
       if ("loop" in step) return loopOf(step, scope, sequenceOf(step["loop"], scope, engine));

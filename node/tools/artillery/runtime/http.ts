@@ -1,8 +1,10 @@
 // Runs the requests of Artillery's HTTP engine with their hooks and plugins, in Artillery's order.
 
 import { randomUUID } from "node:crypto";
+import { DEFAULT_REDIRECTS } from "../plan/client-options.ts";
 import { apdexThresholdMs, endpointName, endpointOptions, endpointPrefix, FAILED_CAPTURE } from "../plan/names.ts";
-import { itemsOf, type Loose } from "./bundle.ts";
+import { listOf } from "../plan/values.ts";
+import type { Loose } from "./bundle.ts";
 import { applyCaptures } from "./captures.ts";
 import { compileExpression } from "./expression.ts";
 import { sequenceOf } from "./flow.ts";
@@ -14,12 +16,11 @@ import { type Scope, Step } from "./test.ts";
 import { contentOf, firstByteMsOf, phasesOf, type Result, transfer } from "./transfer.ts";
 import { type Convention, Failure, type Task, type User } from "./user.ts";
 
-const DEFAULT_REDIRECTS = 10;
 const BEFORE: Convention = { failsWithResult: true };
 const AFTER: Convention = { failsWithResult: true, isUnguarded: true };
 
 export function httpFlowOf(scenario: Loose, scope: Scope, tags: Readonly<Record<string, string>>): Task {
-  const calls = (hook: string): Loose[] => itemsOf(scenario[hook]).map((name) => ({ function: name }));
+  const calls = (hook: string): Loose[] => listOf(scenario[hook]).map((name) => ({ function: name }));
   return sequenceOf([...calls("beforeScenario"), ...scenario["flow"], ...calls("afterScenario")], scope, (written) => {
     const request = new RequestStep(written, scenario, scope, tags);
     return (user) => request.run(user);
@@ -50,13 +51,13 @@ class RequestStep {
     const [key] = Object.keys(step) as [string];
     const written: Loose = (this.#written = isPlain(step[key]) ? step[key] : { url: step[key] });
     const url = String(written["url"] ?? written["uri"]);
-    const hooks = (name: string): Hooks => ({ ofScenario: itemsOf(scenario[name]), own: itemsOf(written[name]) });
+    const hooks = (name: string): Hooks => ({ ofScenario: listOf(scenario[name]), own: listOf(written[name]) });
     this.#scope = scope;
     this.#method = key.toUpperCase();
     this.#hooks = {
       before: hooks("beforeRequest"),
       after: hooks("afterResponse"),
-      onError: itemsOf(scenario["onError"]),
+      onError: listOf(scenario["onError"]),
     };
     this.#plugins = [...new Set([...Object.keys(scope.plugins), "metrics-by-endpoint"])];
     this.#isWanted = conditionOf(written, scope);

@@ -4,7 +4,8 @@ import { type Network, networkOf } from "../../../engine/base/network.ts";
 import type { RunInputs } from "../../../engine/base/resources.ts";
 import type { Plan } from "../../../plan/types.ts";
 import { TLS_KEYS } from "../plan/client-options.ts";
-import { itemsOf, type Loose } from "./bundle.ts";
+import { listOf } from "../plan/values.ts";
+import type { Loose } from "./bundle.ts";
 
 /** The cache of `Network` objects is cleared at this size, as a hook can give each user a different certificate. */
 const MAX_CACHED = 1000;
@@ -35,7 +36,7 @@ export class Networks {
       if (value === undefined || value === this.#ofConfig[name]) continue;
       if (name === "rejectUnauthorized") own["insecure"] = value === false;
       else if (key === "pfx" && value instanceof Uint8Array) own[key] = value.toBase64();
-      else if (key !== undefined) own[key] = itemsOf(value).join("\n");
+      else if (key !== undefined) own[key] = listOf(value).join("\n");
     }
     if (proxy === undefined && Object.keys(own).length === 0) return this.#usual;
     if (this.#others.size >= MAX_CACHED) this.#others.clear();

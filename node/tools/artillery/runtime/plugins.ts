@@ -2,7 +2,8 @@
 
 import { createRequire } from "node:module";
 import type { Exchange } from "../../../engine/base/driver.ts";
-import { itemsOf, type Loose } from "./bundle.ts";
+import { listOf } from "../plan/values.ts";
+import type { Loose } from "./bundle.ts";
 import { parsed } from "./captures.ts";
 import type { Metrics } from "./events.ts";
 import { fill, pathOf, type TemplateContext } from "./templates.ts";
@@ -14,7 +15,7 @@ type Expectation = (expected: unknown, response: Loose, body: unknown) => unknow
 const JSON_TYPE = /application\/(?:problem\+|ld\+)?json/;
 
 const isObject = (body: unknown): body is Loose => typeof body === "object" && body !== null;
-const hasStatus: Expectation = (codes, { statusCode }) => itemsOf(codes).some((code) => Number(code) === statusCode);
+const hasStatus: Expectation = (codes, { statusCode }) => listOf(codes).some((code) => Number(code) === statusCode);
 const matchesJmespath: Expectation = (path, _, body) =>
   isObject(body) && (require("jmespath") as typeof import("jmespath")).search(body, String(path));
 
@@ -34,12 +35,13 @@ export const EXPECTATIONS: Readonly<Record<string, Expectation>> = {
     type === "json" ? isObject(body) : headers["content-type"]?.toLowerCase() === String(type).toLowerCase(),
   hasHeader: (name, { headers }) => headers[String(name)],
   headerEquals(pair, { headers }) {
-    const [name, value] = itemsOf(pair);
-    return headers[name] && String(headers[name]) === String(value || "");
+    const [name, value] = listOf(pair);
+    const header = headers[String(name)];
+    return header && String(header) === String(value || "");
   },
   hasProperty: (path, _, body) => isObject(body) && hasPath(body, String(path)),
   notHasProperty: (path, _, body) => isObject(body) && !hasPath(body, String(path)),
-  equals: (values) => new Set(itemsOf(values).map(String)).size === 1,
+  equals: (values) => new Set(listOf(values).map(String)).size === 1,
   matchesRegexp: (pattern, _, body) => new RegExp(String(pattern)).test(String(body)),
   cdnHit: (isHit, { headers }) =>
     ["cf-cache-status", "x-cache", "x-vercel-cache"].some((name) =>
@@ -58,7 +60,7 @@ export interface Verdict {
 }
 
 export function readsBody(written: unknown): boolean {
-  const keys = itemsOf(written).flatMap((item) => Object.keys(item ?? {}));
+  const keys = listOf(written).flatMap((item) => Object.keys(item ?? {}));
   return keys.some((key) => !["statusCode", "notStatusCode", "hasHeader", "headerEquals", "cdnHit"].includes(key));
 }
 
@@ -73,8 +75,8 @@ export function verdictsOf(written: unknown, response: Loose, options: Loose, co
   const body: unknown = isJson ? (parsed(response["body"])?.value ?? null) : response["body"];
   return known.map(([key, value]) => {
     const expected: unknown = fill(value, context);
-    const type = key === "headerEquals" ? `header ${itemsOf(expected)[0]} values equals` : key;
-    const check = `${key} ${itemsOf(value).join(", ")}`;
+    const type = key === "headerEquals" ? `header ${listOf(expected)[0]} values equals` : key;
+    const check = `${key} ${listOf(value).join(", ")}`;
     try {
       return { type, check, passed: Boolean(EXPECTATIONS[key]!(expected, response, body)) };
     } catch {

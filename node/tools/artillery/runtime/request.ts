@@ -5,7 +5,7 @@ import { basename, dirname, resolve } from "node:path";
 import { stringify } from "node:querystring";
 import { REASON } from "../../../common/reasons.ts";
 import type { HttpOptions, PreparedRequest } from "../../../engine/base/driver.ts";
-import { TLS_OPTIONS } from "../plan/client-options.ts";
+import { ACCEPT_ENCODING, TLS_OPTIONS, traceIdPrefixOf } from "../plan/client-options.ts";
 import { closesConnection } from "../plan/names.ts";
 import type { Loose } from "./bundle.ts";
 import { isStreamed, readBody } from "./streamed-body.ts";
@@ -14,7 +14,6 @@ import { Failure, type User } from "./user.ts";
 
 /** Artillery's HTTP client gives this code to a request that it refuses to send. */
 const REFUSED = "ERR_GOT_REQUEST_ERROR";
-const ACCEPT_ENCODING = "gzip, deflate, br, zstd";
 const FORBIDDEN = /[^\t\x20-\x7e\x80-\xff]/;
 const TOKEN = /^[\w!#$%&'*+.^`|~-]+$/;
 const OWN_CONNECTION: HttpOptions = { pool: "per-iteration", passesHeaders: true };
@@ -194,11 +193,7 @@ function partOf(
 
 /** Returns a W3C `traceparent` header. Its trace id starts with Artillery's `traceIdPrefix`. */
 function traceparentOf({ sampled = true, traceIdPrefix = "" }: Loose): string {
-  const prefix =
-    String(traceIdPrefix)
-      .toLowerCase()
-      .replace(/[^\da-f]/g, "")
-      .slice(0, 8) || "a9";
+  const prefix = traceIdPrefixOf(traceIdPrefix);
   const random = randomBytes(24).toString("hex");
   return `00-${prefix}${random.slice(prefix.length, 32)}-${random.slice(32)}-${sampled ? "01" : "00"}`;
 }

@@ -15,6 +15,7 @@ import { CHECKS, REFUSED_HOSTS, type Tag } from "../../../metrics/series/series.
 import { ITERATION_FAILED } from "../../../plan/syntax/thresholds.ts";
 import type { Plan } from "../../../plan/types.ts";
 import { ARTILLERY_BUNDLE } from "../plan/bundle.ts";
+import { timeoutSecondsOf } from "../plan/client-options.ts";
 import { type Bundle, type Loose, TEST_ID_MARK } from "./bundle.ts";
 import { Metrics } from "./events.ts";
 import type { Files } from "./files.ts";
@@ -24,7 +25,6 @@ import { SocketLimit } from "./socket-limit.ts";
 
 /** Limits the step names for `fetch` and the logged warnings, because a processor can create any number of URLs. */
 const MAX_NAMES = 1000;
-const DEFAULT_TIMEOUT_SECONDS = 10;
 const BELOW_400 = { ...NO_EVALUATION, isExpected: ({ status }: Exchange) => status < 400 };
 
 export interface Test {
@@ -96,7 +96,7 @@ export class Scope {
     const pool: unknown = config["http"]?.pool;
     this.pool = pool === undefined ? null : new SocketLimit(Math.max(0, Number(pool)) || Number.POSITIVE_INFINITY);
     this.networkOfFetch = networkOf({ ...plan, proxies: undefined }, resources);
-    this.timeoutSeconds = Number(config["timeout"] || config["http"]?.timeout) || DEFAULT_TIMEOUT_SECONDS;
+    this.timeoutSeconds = timeoutSecondsOf(config);
     this.plugins = phase === null ? (config["plugins"] ?? {}) : {};
     this.skipsThinking = skipsThinking;
     const failed = seriesKey(ITERATION_FAILED, reservedTags({ scenario: this.name }));

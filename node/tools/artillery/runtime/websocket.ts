@@ -10,7 +10,8 @@ import { CODES } from "../../../protocols/ws/frames.ts";
 import { SWITCHING_PROTOCOLS } from "../../../protocols/ws/handshake.ts";
 import { unsupportedSocketOptions } from "../plan/client-options.ts";
 import { artilleryErrorCode, FAILED_CAPTURE } from "../plan/names.ts";
-import { itemsOf, type Loose } from "./bundle.ts";
+import { listOf } from "../plan/values.ts";
+import type { Loose } from "./bundle.ts";
 import { applyCaptures, parsed } from "./captures.ts";
 import { sequenceOf } from "./flow.ts";
 import { owners } from "./processor.ts";
@@ -46,7 +47,7 @@ async function destinationOf(connect: unknown, user: User): Promise<Loose> {
   const options: Loose = isPlain(connect) && !own["function"] ? own : config["ws"];
   const destination = {
     target: fill(target, user.context),
-    subprotocols: [...itemsOf(subprotocols)],
+    subprotocols: [...listOf(subprotocols)],
     options: { ...options, ...(headers && { headers: { ...headers } }) },
   };
   if (own["function"]) await user.call(own["function"], [destination, user.context]);
@@ -144,7 +145,7 @@ class Link implements Adopter, Waiter {
     if (options.origin) headers["origin"] = options.origin;
     if (options.auth) headers["authorization"] ??= `Basic ${Buffer.from(String(options.auth)).toString("base64")}`;
     const compresses = Boolean(options.perMessageDeflate);
-    const protocols = [...itemsOf(subprotocols), ...(inHeader?.split(",") ?? [])].map((name) => String(name).trim());
+    const protocols = [...listOf(subprotocols), ...(inHeader?.split(",") ?? [])].map((name) => String(name).trim());
     const exchange = await this.#user.send(this.#handshake, {
       method: "GET",
       origin: url.origin,

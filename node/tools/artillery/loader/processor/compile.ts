@@ -4,7 +4,7 @@ import { existsSync, readFileSync, realpathSync, statSync } from "node:fs";
 import { isBuiltin } from "node:module";
 import { dirname, extname, join, relative, resolve, sep } from "node:path";
 import { pathToFileURL } from "node:url";
-import { type BuildFailure, type Loader, type Plugin, transform } from "esbuild";
+import { type BuildFailure, type OnLoadResult, type Plugin, transform } from "esbuild";
 import { checkNesting, CodeSize, isOverLimit } from "../../../../common/code-limits.ts";
 import { PlacedError } from "../../../../common/diagnostic.ts";
 import { LoadswarmError } from "../../../../common/errors.ts";
@@ -25,6 +25,8 @@ export interface Compiled {
   /** True if the code definitely needs Node's streams, which agents of release 0.4 do not provide to a processor. */
   readonly usesStreams: boolean;
 }
+
+type Texts = Map<string, string>;
 
 const EXTENSIONS = [".js", ".cjs", ".mjs", ".ts", ".cts", ".mts"];
 const OWN_PLACE = /\b__(?:dir|file)name\b|\bimport\.meta\b/;
@@ -63,7 +65,8 @@ export async function compileProcessor(entry: string | null, folder: string, isC
 }
 
 async function bundle(entry: string, folder: string, isConfined: boolean, host: string): Promise<Compiled> {
-  const imports = new Imports(folder, isConfined);
+  const sources = new Map<string, string>();
+  const refused = new Map<string, string>();
   const contents = `import * as all from ${JSON.stringify(entry)}; ${HOST}.done(all);`;
   const { outputFiles, metafile } = await build({
     stdin: { contents, resolveDir: folder },
@@ -86,14 +89,13 @@ async function bundle(entry: string, folder: string, isConfined: boolean, host: 
     sourcemap: "external",
     sourcesContent: false,
     metafile: true,
-    plugins: [imports],
+    plugins: [importsPlugin(folder, isConfined, sources, refused)],
   }).catch((failure) => explain(failure, folder));
   const textOf = (extension: string): string => outputFiles.find(({ path }) => path.endsWith(extension))!.text;
   const inputs = Object.keys(metafile.inputs);
   const paths = inputs
     .filter((input) => !/^(?:node:|<|\(disabled\))/.test(input))
     .map((input) => resolve(folder, input));
-  const { sources, refused } = imports;
   const usesFs = inputs.some((input) => input.startsWith("node:fs"));
   const code = textOf(".js");
   const usesStreams = Object.entries(metafile.inputs).some(
@@ -106,78 +108,64 @@ async function bundle(entry: string, folder: string, isConfined: boolean, host: 
   return { code, map: textOf(".map"), sources, paths, refused, usesFs, usesStreams };
 }
 
-class Imports implements Plugin {
-  readonly name = "processor";
-  readonly setup: Plugin["setup"];
-  // These fields are private and have getters, because esbuild rejects a plugin that has unknown properties.
-  readonly #sources = new Map<string, string>();
-  readonly #refused = new Map<string, string>();
+/** The plugin adds to `sources` and `refused`, which become the fields of `Compiled`. */
+function importsPlugin(folder: string, isConfined: boolean, sources: Texts, refused: Texts): Plugin {
+  const size = new CodeSize();
+  const setup: Plugin["setup"] = (plugin) => {
+    plugin.onResolve({ filter: /^[a-z_:/\d]+$/ }, ({ path, importer }) => {
+      if (!isBuiltin(path)) return undefined;
+      const name = path.replace(/^node:/, "");
+      if (![...COMPUTING_MODULES, ...SUBSTITUTED_MODULES].includes(name)) {
+        const owner = packageOf(importer);
+        if (owner === null) return { errors: [{ text: refusedModuleText(name), detail: "refused" }] };
+        // Do not report form-data, because only its `submit` method uses the network.
+        if (owner !== "form-data") refused.set(name, owner);
+      }
+      return { path: name, namespace: "node" };
+    });
+    plugin.onResolve({ filter: /^form-data$/ }, async ({ kind, resolveDir }) => {
+      const { path } = await plugin.resolve("form-data/lib/form_data.js", { kind, resolveDir });
+      return path === "" ? undefined : { path: dirname(path), namespace: "node:form" };
+    });
+    plugin.onLoad({ filter: /./, namespace: "node:form" }, ({ path }) => ({
+      contents: FORM_DATA_ENTRY,
+      resolveDir: path,
+    }));
+    plugin.onLoad({ filter: /./, namespace: "node" }, ({ path }) => ({
+      contents: `module.exports = ${HOST}.module(${JSON.stringify(path)});`,
+    }));
+    plugin.onLoad({ filter: /./, namespace: "file" }, ({ path }) => {
+      if (isConfined && relative(realpathSync(folder), path).split(sep)[0] === "..")
+        return { errors: [{ text: "An uploaded processor may import only files that were uploaded with it" }] };
+      if (extname(path) === ".node") return { errors: [{ text: "A processor cannot load a native addon" }] };
+      size.add(relative(".", path), statSync(path).size);
+      return loadModule(path, isConfined, sources);
+    });
+  };
+  return { name: "processor", setup };
+}
 
-  constructor(folder: string, isConfined: boolean) {
-    const size = new CodeSize();
-    this.setup = (plugin) => {
-      plugin.onResolve({ filter: /^[a-z_:/\d]+$/ }, ({ path, importer }) => {
-        if (!isBuiltin(path)) return undefined;
-        const name = path.replace(/^node:/, "");
-        if (![...COMPUTING_MODULES, ...SUBSTITUTED_MODULES].includes(name)) {
-          const owner = packageOf(importer);
-          if (owner === null) return { errors: [{ text: refusedModuleText(name), detail: "refused" }] };
-          // Do not report form-data, because only its `submit` method uses the network.
-          if (owner !== "form-data") this.#refused.set(name, owner);
-        }
-        return { path: name, namespace: "node" };
-      });
-      plugin.onResolve({ filter: /^form-data$/ }, async ({ kind, resolveDir }) => {
-        const { path } = await plugin.resolve("form-data/lib/form_data.js", { kind, resolveDir });
-        return path === "" ? undefined : { path: dirname(path), namespace: "node:form" };
-      });
-      plugin.onLoad({ filter: /./, namespace: "node:form" }, ({ path }) => ({
-        contents: FORM_DATA_ENTRY,
-        resolveDir: path,
-      }));
-      plugin.onLoad({ filter: /./, namespace: "node" }, ({ path }) => ({
-        contents: `module.exports = ${HOST}.module(${JSON.stringify(path)});`,
-      }));
-      plugin.onLoad({ filter: /./, namespace: "file" }, ({ path }) => {
-        if (isConfined && relative(realpathSync(folder), path).split(sep)[0] === "..")
-          return { errors: [{ text: "An uploaded processor may import only files that were uploaded with it" }] };
-        if (extname(path) === ".node") return { errors: [{ text: "A processor cannot load a native addon" }] };
-        size.add(relative(".", path), statSync(path).size);
-        return this.#load(path, isConfined);
-      });
-    };
-  }
-
-  get sources(): ReadonlyMap<string, string> {
-    return this.#sources;
-  }
-
-  get refused(): ReadonlyMap<string, string> {
-    return this.#refused;
-  }
-
-  /** Loads a module and inlines its `__dirname`, `__filename` and `import.meta`, which bundling would lose. */
-  async #load(path: string, isConfined: boolean): Promise<{ contents: string; loader: Loader } | undefined> {
-    const bytes = readFileSync(path);
-    const isOwn = packageOf(path) === null && extname(path) !== ".json";
-    const whole = isOwn ? decodeText(bytes, () => true) : bytes.toString();
-    checkNesting(relative(".", path), whole);
-    if (extname(path) === ".json") return undefined;
-    // In an uploaded processor, disable source map comments, or esbuild would read any file that such a comment names.
-    const text = isConfined ? whole.replace(/(?<=[#@] )sourceMappingURL=/g, "sourceMappingUrl=") : whole;
-    const loader = path.endsWith("ts") ? "ts" : "js";
-    if (isOwn) this.#sources.set(path, text);
-    if (!OWN_PLACE.test(text)) return { contents: text, loader };
-    const meta = { url: pathToFileURL(path).href, dirname: dirname(path), filename: path };
-    const places = { __dirname: meta.dirname, __filename: path, "import.meta": meta };
-    const define = Object.fromEntries(Object.entries(places).map(([name, value]) => [name, JSON.stringify(value)]));
-    const options = { define, loader, sourcefile: path, sourcemap: "inline", sourcesContent: false } as const;
-    // On a syntax error, pass the text on unchanged, so that the bundler reports the error's position.
-    return transform(text, options).then(
-      ({ code }) => ({ contents: code, loader: "js" }),
-      () => ({ contents: text, loader }),
-    );
-  }
+/** Loads a module and inlines its `__dirname`, `__filename` and `import.meta`, which bundling would lose. */
+async function loadModule(path: string, isConfined: boolean, sources: Texts): Promise<OnLoadResult | undefined> {
+  const bytes = readFileSync(path);
+  const isOwn = packageOf(path) === null && extname(path) !== ".json";
+  const whole = isOwn ? decodeText(bytes, () => true) : bytes.toString();
+  checkNesting(relative(".", path), whole);
+  if (extname(path) === ".json") return undefined;
+  // In an uploaded processor, disable source map comments, or esbuild would read any file that such a comment names.
+  const text = isConfined ? whole.replace(/(?<=[#@] )sourceMappingURL=/g, "sourceMappingUrl=") : whole;
+  const loader = path.endsWith("ts") ? "ts" : "js";
+  if (isOwn) sources.set(path, text);
+  if (!OWN_PLACE.test(text)) return { contents: text, loader };
+  const meta = { url: pathToFileURL(path).href, dirname: dirname(path), filename: path };
+  const places = { __dirname: meta.dirname, __filename: path, "import.meta": meta };
+  const define = Object.fromEntries(Object.entries(places).map(([name, value]) => [name, JSON.stringify(value)]));
+  const options = { define, loader, sourcefile: path, sourcemap: "inline", sourcesContent: false } as const;
+  // On a syntax error, pass the text on unchanged, so that the bundler reports the error's position.
+  return transform(text, options).then(
+    ({ code }) => ({ contents: code, loader: "js" }),
+    () => ({ contents: text, loader }),
+  );
 }
 
 function packageOf(path: string): string | null {

@@ -25,10 +25,12 @@ import { didYouMean } from "../../../../plan/syntax/suggest.ts";
 import { ITERATION_FAILED } from "../../../../plan/syntax/thresholds.ts";
 import type { ArtilleryFlags } from "../../flags.ts";
 import { ARTILLERY_BUNDLE } from "../../plan/bundle.ts";
+import { timeoutSecondsOf } from "../../plan/client-options.ts";
 import { durationMsOf } from "../../plan/names.ts";
+import { type Values, listOf, mapOf } from "../../plan/values.ts";
 import { type Bundle, type Loose, TEST_ID_MARK } from "../../runtime/bundle.ts";
 import { fill, FUNCTIONS } from "../../runtime/templates.ts";
-import { errorOf, originOf, placed, throwRefusals } from "../diagnostics.ts";
+import { errorOf, notesOf, placed, throwRefusals } from "../diagnostics.ts";
 import { CustomMetrics, endpointOf, thresholdsOf } from "../ensure.ts";
 import { ASSUMED_PAUSE_MS, ASSUMED_ROUNDS } from "../flow.ts";
 import { Place } from "../notes.ts";
@@ -37,10 +39,9 @@ import { loadOf } from "../phases.ts";
 import { checkTarget, ensuredBy, MAX_GRACEFUL_STOP_MS, MIN_GRACEFUL_STOP_MS, nameOf, scenarioOf } from "../plan.ts";
 import { chosenScenarios, scenarioNameOf } from "../scenarios.ts";
 import { needsJavaScript, type Script } from "../script.ts";
-import { checkKeys, DEFAULT_TIMEOUT_SECONDS, noteEarlyTemplate } from "../settings.ts";
+import { checkKeys, noteEarlyTemplate } from "../settings.ts";
 import type { Environment } from "../templates.ts";
 import { tlsOf } from "../tls.ts";
-import { type Values, listOf, mapOf } from "../values.ts";
 import { type Compiled, compileProcessor, findProcessor } from "./compile.ts";
 import { type InitInput, type InitOutput, LISTING } from "./init-job.ts";
 import { RunFiles } from "./run-files.ts";
@@ -127,7 +128,7 @@ export async function loadWithProcessor(
 function waitMsOf(scenarios: readonly Loose[], config: Loose, { hasEndlessLoop }: Survey): number {
   if (hasEndlessLoop) return MIN_GRACEFUL_STOP_MS;
   if (config["processor"]) return LONGEST_USER_MS;
-  const timeoutMs = 1000 * (Number(config["timeout"] || config["http"]?.timeout) || DEFAULT_TIMEOUT_SECONDS);
+  const timeoutMs = 1000 * timeoutSecondsOf(config);
   const longestMs = (step: Loose): number => {
     if (Array.isArray(step)) return step.reduce((sum, each) => sum + longestMs(each), 0);
     const { think, loop, parallel, count, over } = step;
@@ -304,15 +305,8 @@ function planOf(
 ) {
   throwRefusals(script, at.notes);
   const parsed = parsePlan(document);
-  if (!parsed.ok)
-    throw errorOf(
-      script,
-      parsed.faults.map(({ path, message }) => ({ path: originOf(plan, at, path), message, isRefusal: true })),
-    );
-  for (const warning of placed(
-    script,
-    at.notes.filter(({ needsScript }) => !needsScript),
-  ))
-    warn(warning);
+  if (!parsed.ok) throw errorOf(script, notesOf(parsed.faults, plan, at));
+  const ofScript = at.notes.filter(({ needsScript }) => !needsScript);
+  for (const warning of placed(script, ofScript)) warn(warning);
   return { plan: parsed.plan, document: parsed.document, blobs, warnings: [] };
 }

@@ -4,16 +4,17 @@ import { METHODS } from "../../../../plan/protocols/http.ts";
 import { isMap } from "../../../../plan/syntax/is-map.ts";
 import { didYouMean } from "../../../../plan/syntax/suggest.ts";
 import { durationMsOf } from "../../plan/names.ts";
+import { type Values, listOf, mapOf } from "../../plan/values.ts";
 import type { Loose } from "../../runtime/bundle.ts";
 import { compileExpression } from "../../runtime/expression.ts";
 import { EXPECTATIONS } from "../../runtime/plugins.ts";
 import { fill } from "../../runtime/templates.ts";
 import { checkRequestOptions, checkSocketOptions } from "../client-options.ts";
+import { LOOP_KEYS, NEVER_ENDS } from "../flow.ts";
 import type { Place } from "../notes.ts";
 import { HOOKS, REQUEST_KEYS } from "../request.ts";
 import { engineOf } from "../scenarios.ts";
 import { hasTemplate } from "../templates.ts";
-import { type Values, listOf, mapOf } from "../values.ts";
 
 export class Survey {
   /** The paths of the files that requests upload. A path may contain templates. */
@@ -99,11 +100,10 @@ export class Survey {
       ["loop", "parallel", "think", "log", "function"].find((each) => each in step) ?? Object.keys(step)[0] ?? "";
     const [value, place] = [step[key], at.below(key)];
     if (key === "loop") {
-      at.noteOthers(step, ["loop", "count", "over", "whileTrue", "loopValue", "loopElement"]);
+      at.noteOthers(step, LOOP_KEYS);
       this.#call(step["whileTrue"], at.below("whileTrue"));
       const isEndless = (step["whileTrue"] || step["over"] || step["count"] || -1) === -1;
-      if (isEndless)
-        at.note("never ends under Artillery; here its users are stopped at the end of the scenario's gracefulStop");
+      if (isEndless) at.note(NEVER_ENDS);
       this.hasEndlessLoop ||= isEndless;
       if (!isEndless && (step["over"] || step["count"] || -1) === -1) this.#soleEnds.push(String(step["whileTrue"]));
     } else at.noteOthers(step, [key, ...(key === "think" ? ["jitter"] : key === "parallel" ? ["limit"] : [])]);
@@ -136,7 +136,6 @@ export class Survey {
       if (hook === "beforeRequest" || hook === "afterResponse") this.#call(options[hook], at.below(hook));
       else at.below(hook).note("has no effect on a request, as under Artillery; it belongs to the scenario");
     }
-    if ("timeout" in options) at.below("timeout").note("has no effect, as under Artillery; set config.http.timeout");
     if ("ifTrue" in options) this.#conditions.push({ text: String(options["ifTrue"]), at: at.below("ifTrue") });
     for (const [name, part] of Object.entries(mapOf(options["formData"]))) {
       const { fromFile } = mapOf(part);

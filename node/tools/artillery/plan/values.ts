@@ -1,12 +1,12 @@
-// Parses lists, numbers and durations in the forms that Artillery files allow.
+// Parses lists, numbers and durations in the forms that Artillery files allow, for the loader and the load engine.
 
 import { isMap } from "../../../plan/syntax/is-map.ts";
 
 export type Values = Record<string, unknown>;
 
 /** Returns a value as a list. Artillery accepts a single item wherever it accepts a list. */
-export function listOf(value: unknown): readonly unknown[] {
-  return Array.isArray(value) ? value : value === undefined || value === null ? [] : [value];
+export function listOf<T = unknown>(value: unknown): readonly T[] {
+  return Array.isArray(value) ? value : value === undefined || value === null ? [] : [value as T];
 }
 
 export function mapOf(value: unknown): Values {
