@@ -1,5 +1,7 @@
 // The agent's handle on a sandbox process that runs a load engine. It turns requests and their answers into promises.
 
+import { setTimeout as sleep } from "node:timers/promises";
+import { LEASE_RENEWAL_MS } from "../../plan/schedule/lease.ts";
 import type { SharedClock } from "../base/clock.ts";
 import type { PhaseResult, RunInputs } from "../base/resources.ts";
 import { failedPhase, type PhaseJob } from "../threads/phase.ts";
@@ -18,6 +20,8 @@ export class EngineSandbox {
   readonly #clock: SharedClock;
   readonly #pending = new Map<number, (answer: Answer) => void>();
   #nextId = 0;
+  /** The latest end of the leases that were sent since the last `catchUp`, in swarm time. */
+  #leasedUntilMs = Number.NEGATIVE_INFINITY;
   /** Why the process has ended, or null while it runs. */
   #why: string | null = null;
 
@@ -37,8 +41,26 @@ export class EngineSandbox {
     return this.#why !== null;
   }
 
+  /**
+   * The swarm time until which the sandbox may send load if it reads no further message. That is usually a second away.
+   * A long lease lasts for seconds, and the lease of a swarm's only member never ends.
+   */
+  get leasedUntilMs(): number {
+    return Math.max(this.#leasedUntilMs, this.#clock.nowMs() + LEASE_RENEWAL_MS);
+  }
+
   sendClock(): void {
-    void this.process.sendNow({ kind: "clock", words: BigInt64Array.from(new BigInt64Array(this.#clock.memory)) });
+    this.#leasedUntilMs = Math.max(this.#leasedUntilMs, this.#clock.lease().untilMs);
+    this.process.send({ kind: "clock", words: BigInt64Array.from(new BigInt64Array(this.#clock.memory)) });
+  }
+
+  /** Resolves when the sandbox has handled all earlier messages, has ended, or has no lease without reading them. */
+  catchUp(): Promise<void> {
+    const waitMs = this.leasedUntilMs - this.#clock.nowMs();
+    this.#leasedUntilMs = this.#clock.lease().untilMs;
+    // The sandbox handles messages in order, so any answer will do.
+    const answered = this.prepare().catch(() => {});
+    return Number.isFinite(waitMs) ? Promise.race([answered, sleep(waitMs, undefined, { ref: false })]) : answered;
   }
 
   /** Resolves when the load threads are ready, and have loaded the script if there is one. */

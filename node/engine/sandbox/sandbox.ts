@@ -9,7 +9,7 @@ import { lowerHelperThreads } from "../threads/helper-threads.ts";
 import type { FromSandbox, Purpose, ToSandbox, Usage } from "./messages.ts";
 import { restrictionsOf } from "./restrictions.ts";
 
-/** Files are sent in chunks of this size, so that they block neither lease renewals nor the main thread for long. */
+/** Files are sent in chunks of this size, so that they do not block the main thread for long. */
 const CHUNK_BYTES = 1024 * 1024;
 /** A sandbox is killed after this long without a message. A lower value would kill sandboxes on an overloaded machine. */
 const MAX_SILENT_SECONDS = 20;
@@ -75,27 +75,23 @@ export class Sandbox {
     const heard = watchSilence(this.ended, (seconds) => {
       if (seconds > MAX_SILENT_SECONDS) void this.kill("it no longer responded");
     });
-    void this.sendNow({ ...purpose, memoryBytes });
+    void this.#sendNow({ ...purpose, memoryBytes });
   }
 
-  /** Sends a message at once, even if earlier messages are waiting for file transfers. A dead sandbox gets nothing. */
-  sendNow(message: ToSandbox): Promise<void> {
-    return new Promise((sent) => (this.#child.connected ? this.#child.send(message, () => sent()) : sent()));
-  }
-
-  /** Sends those of the files that the sandbox does not have yet, and then the message. */
+  /**
+   * Sends those of the files that the sandbox does not have yet, and then the message. Messages keep their order, so a
+   * renewal of the lease never overtakes an assignment that reduces the load.
+   */
   send(message: ToSandbox, files: Readonly<Record<string, Uint8Array | SharedArrayBuffer>> = {}): void {
     const missing = Object.entries(files).filter(([name]) => !this.#sentFiles.has(name));
     for (const [name] of missing) this.#sentFiles.add(name);
-    // Send at once if possible. A queued message that reduces the load could otherwise arrive after a later lease
-    // renewal, which would let the sandbox send too much.
-    if (missing.length + this.#queued === 0) return void this.sendNow(message);
+    if (missing.length + this.#queued === 0) return void this.#sendNow(message);
     this.#queued++;
     this.#queue = this.#queue.then(async () => {
       for (const [name, file] of missing)
         await this.#sendFile(name, file instanceof Uint8Array ? file : new Uint8Array(file));
       this.#queued--;
-      await this.sendNow(message);
+      await this.#sendNow(message);
     });
   }
 
@@ -105,10 +101,15 @@ export class Sandbox {
     return this.ended;
   }
 
+  /** A dead sandbox gets nothing. */
+  #sendNow(message: ToSandbox): Promise<void> {
+    return new Promise((sent) => (this.#child.connected ? this.#child.send(message, () => sent()) : sent()));
+  }
+
   async #sendFile(name: string, file: Uint8Array): Promise<void> {
     const sizeBytes = file.byteLength;
     for (let offset = 0; offset === 0 || offset < sizeBytes; offset += CHUNK_BYTES)
-      await this.sendNow({
+      await this.#sendNow({
         kind: "chunk",
         name,
         sizeBytes,

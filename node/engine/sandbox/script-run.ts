@@ -1,6 +1,5 @@
 // One run of a script on this agent. It has one sandbox at a time, and starts another if that dies under load.
 
-import { setTimeout as sleep } from "node:timers/promises";
 import { isDeepStrictEqual } from "node:util";
 import { LoadswarmError } from "../../common/errors.ts";
 import { phaseTimeoutMs } from "../../plan/phase-limits.ts";
@@ -17,9 +16,6 @@ import type { PhaseJob } from "../threads/phase.ts";
 import type { EngineSandbox } from "./engine-sandbox.ts";
 import type { FromSandbox } from "./messages.ts";
 import { RunResults } from "./run-results.ts";
-
-/** The longest that a sandbox may go on sending under its current lease, unless a later message renews the lease. */
-const MAX_LEASE_MS = 1000;
 
 export interface ScriptRunHost {
   readonly member: string;
@@ -81,19 +77,18 @@ export class ScriptRun {
     // A run that has begun ignores a changed start time. The engine in the sandbox applies the same rule.
     const hasBegun = this.#host.clock.nowMs() >= load.assignment.startAtMs;
     const { startAtMs } = hasBegun ? load.assignment : assignment;
-    const segments = mergeSegments(load.assignment.segments, assignment.segments);
-    const nowMs = this.#host.clock.nowMs();
-    const isScaled = !isDeepStrictEqual(load.assignment.factors, assignment.factors);
-    const isUrgent = isScaled || losesPositions(load.assignment.segments, segments, nowMs, nowMs + MAX_LEASE_MS);
+    const before = load.assignment;
+    const segments = mergeSegments(before.segments, assignment.segments);
     load.assignment = { ...assignment, startAtMs, segments };
     if (load.restarts.isWaiting) return;
     this.#send(load, { ...assignment, startAtMs });
-    if (!isUrgent) return;
-    // Use `prepare` as a barrier. The sandbox handles messages in order, so its answer means that the assignment has
-    // arrived.
-    const answered = this.#running().prepare();
-    const lapsed = sleep(MAX_LEASE_MS, undefined, { ref: false });
-    this.#host.listener.onReleasing?.(Promise.race([answered.catch(() => {}), lapsed]));
+    // A stalled sandbox may use its old share for as long as the leases that were sent before this assignment last, so
+    // peers must not hear of a loss within that time yet. A later loss is safe, because every later lease follows the
+    // assignment to the sandbox, and from there to each load thread.
+    const sandbox = this.#running();
+    const isScaled = !isDeepStrictEqual(before.factors, assignment.factors);
+    if (isScaled || losesPositions(before.segments, segments, this.#host.clock.nowMs(), sandbox.leasedUntilMs))
+      this.#host.listener.onReleasing?.(sandbox.catchUp());
   }
 
   async runPhase(job: PhaseJob, signal: AbortSignal): Promise<PhaseResult> {

@@ -112,10 +112,10 @@ export class RunLoad {
   }
 
   /** Starts due iterations and interrupts those past their graceful stop. Returns true if more are already due. */
-  turn(nowMs: number): boolean {
+  turn(nowMs: number, agentLease: Lease): boolean {
     // Divide the limit on starts among the scenarios, so that a scenario that is behind does not starve the rest.
     const limit = Math.max(1, Math.floor(MAX_STARTS_PER_TURN / this.#parts.length));
-    const lease = this.#lease();
+    const lease = this.#start.ignoresLease ? UNBOUNDED : agentLease;
     this.#lapsed = nowMs > lease.untilMs;
     this.#turnMs = nowMs;
     let more = false;

@@ -3,6 +3,7 @@
 import { once } from "node:events";
 import { flushCompileCache } from "node:module";
 import { type MessagePort, parentPort, receiveMessageOnPort, workerData } from "node:worker_threads";
+import type { Lease } from "../../plan/schedule/lease.ts";
 import { Protocols } from "../../protocols/protocols.ts";
 import { SharedClock } from "../base/clock.ts";
 import { TargetGuard } from "../base/guard.ts";
@@ -76,7 +77,7 @@ let holdsFiles = false;
 let receivedMessages = 0;
 
 function loop(): void {
-  const atMs = receiveAll();
+  const { atMs, lease } = receiveAll();
   if (timer !== null) clearTimeout(timer);
   if (immediate !== null) clearImmediate(immediate);
   timer = null;
@@ -86,7 +87,7 @@ function loop(): void {
   let nextMs = Number.POSITIVE_INFINITY;
   let preciseMs = Number.POSITIVE_INFINITY;
   for (const run of runs.values()) {
-    if (run.turn(atMs)) more = true;
+    if (run.turn(atMs, lease)) more = true;
     if (run.isFinished(atMs)) {
       finish(run);
       continue;
@@ -102,14 +103,16 @@ function loop(): void {
 }
 
 /**
- * Handles all queued messages, and returns a swarm time at which the queue was empty. After a stall, timers fire before
- * messages are delivered. Without this call, the thread could start iterations that now belong to another agent.
+ * Handles all queued messages, and returns a swarm time and a lease that were read before the queue was found empty.
+ * After a stall, timers fire before messages are delivered. Without this call, the thread could start iterations that
+ * now belong to another agent. A lease that is read later would allow that too, because a sandbox that resumes after a
+ * stall posts a new share and renews the lease in the same moment.
  */
-function receiveAll(): number {
+function receiveAll(): { readonly atMs: number; readonly lease: Lease } {
   for (;;) {
-    const atMs = now();
+    const moment = { atMs: now(), lease: clock.lease() };
     const received = Atomics.load(posted, 0) === receivedMessages ? undefined : receiveMessageOnPort(port);
-    if (received === undefined) return atMs;
+    if (received === undefined) return moment;
     receive(received.message);
   }
 }

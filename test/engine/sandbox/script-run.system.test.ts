@@ -101,6 +101,36 @@ describe("a script in the engine", { concurrency: 4 }, () => {
     assert.equal(target.seen.length, seen);
   });
 
+  for (const [kind, leaseMs] of [
+    ["an endless lease", Number.POSITIVE_INFINITY],
+    ["a long lease", 60_000],
+  ]) {
+    it(`keeps a smaller share from its peers while its stalled sandbox has ${kind}`, async () => {
+      await using target = await startTarget();
+      const holds = [];
+      const onReleasing = (released) => holds.push(released);
+      await using run = await prepared(await endless(target.url), { onReleasing });
+      const assignment = run.start();
+      const losesAllIn = (ms) => [...assignment.segments, { fromMs: swarmNow() + ms, stripe: { low: 0, width: 0 } }];
+      // A first loss makes sure that the sandbox knows of the end of the harness's endless lease.
+      run.engine.setLease(swarmNow() + leaseMs);
+      run.engine.assign({ ...assignment, segments: losesAllIn(600_000) });
+      await holds.pop();
+      await until(() => target.seen.length > 0, "the load begins");
+      run.child.kill("SIGSTOP");
+      run.engine.setLease(swarmNow() + 1000);
+      run.engine.assign({ ...assignment, segments: losesAllIn(2000) });
+      const early = await Promise.race([Promise.all(holds), sleep(1500, "held")]);
+      run.child.kill("SIGCONT");
+      assert.equal(early, "held");
+      await holds.pop();
+      // The sandbox now has the short lease, so a loss after its end holds nothing back.
+      run.engine.assign({ ...assignment, segments: losesAllIn(600_000) });
+      run.engine.assign({ ...assignment, segments: losesAllIn(300_000) });
+      assert.equal(holds.length, 0);
+    });
+  }
+
   it("stops at once when it aborts, and shows a limited and masked console", async () => {
     await using target = await startTarget();
     const abort = `for (let i = 0; i < 2000; i++) console.log(i, "hunter2"); exec.test.abort("no hunter2")`;

@@ -51,7 +51,7 @@ function worker(held?: ReturnType<typeof holdClock>) {
     warmup.checkDeadline(clock.nowMs());
     const pass = runs.get(WARMUP);
     if (pass === undefined) return;
-    pass.turn(clock.nowMs());
+    pass.turn(clock.nowMs(), clock.lease());
     if (pass.isFinished(clock.nowMs())) warmup.endPass();
     else setTimeout(loop, 1);
   };
