@@ -5,7 +5,7 @@ import type { TargetGuard } from "../engine/base/guard.ts";
 import type { OpenCount } from "../engine/base/open-count.ts";
 import type { UserPools } from "../engine/base/user-pools.ts";
 import type { Protos } from "../plan/schema/protos.ts";
-import type { MessageSettings, Protocol, RequestStep, Scenario } from "../plan/types.ts";
+import type { Protocol, RequestStep, Scenario } from "../plan/types.ts";
 import type { HttpDriver } from "./http/driver.ts";
 
 /** These are the parts of a request that depend on its protocol. */
@@ -58,19 +58,4 @@ export interface Row<P extends Protocol> {
   preload?(driver: Drivers[P], scenario: Scenario): void;
   /** Copies a step so that it goes to the local warm-up server. Null if that server does not speak the protocol. */
   readonly warmUp: ((step: StepOf<P>, stub: Stub) => RequestStep) | null;
-}
-
-/** Compiles a step so that each request gets the step's `message`, with the variables in its `values` filled in. */
-export function compileMessage(
-  step: { readonly message: MessageSettings },
-  { scenario }: CompileContext,
-): CompiledSettings {
-  const message = "curve" in scenario.executor ? step.message : { ...step.message, waitsForBackoff: true };
-  if (message.values === undefined) return { settingsOf: () => ({ message }) };
-  return { templates: message.values, settingsOf: (values) => ({ message: { ...message, values } }) };
-}
-
-/** Builds the table entry for a protocol whose step URLs have no path, and whose settings are all in `message`. */
-export function messageRow<D extends RunDriver>(loadDriver: (host: DriverHost) => D) {
-  return { hasHttpUrl: false, usesCookies: false, compile: compileMessage, loadDriver, warmUp: null };
 }

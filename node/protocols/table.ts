@@ -3,8 +3,9 @@
 
 import { createRequire } from "node:module";
 import type { HttpStep, Protocol } from "../plan/types.ts";
-import { type Row, type Stub, messageRow } from "./row.ts";
+import type { Row, Stub } from "./row.ts";
 import type { Transports } from "./socket/channel.ts";
+import { messageRow, ROW as SOCKET } from "./socket/row.ts";
 
 export type { CompileContext, CompiledSettings, DriverHost, Drivers, ProtocolSettings, Stub } from "./row.ts";
 
@@ -25,7 +26,7 @@ const HTTP: Row<"http"> = {
 export const ROWS: { readonly [P in Protocol]: () => Row<P> } = {
   http: () => HTTP,
   grpc: () => (require("./grpc/row.ts") as typeof import("./grpc/row.ts")).ROW,
-  socket: () => (require("./socket/row.ts") as typeof import("./socket/row.ts")).ROW,
+  socket: () => SOCKET,
   mqtt: () => (require("./mqtt/row.ts") as typeof import("./mqtt/row.ts")).ROW,
   ws: () => (require("./ws/row.ts") as typeof import("./ws/row.ts")).ROW,
   sse: () => (require("./sse/row.ts") as typeof import("./sse/row.ts")).ROW,
@@ -37,10 +38,7 @@ export const ROWS: { readonly [P in Protocol]: () => Row<P> } = {
 
 /** Builds the table entry for a broker protocol. Most of these protocols differ only in their transports. */
 function broker(transports: () => Transports) {
-  const row = messageRow(({ guard, counts }) => {
-    const { MessageDriver } = require("./socket/driver.ts") as typeof import("./socket/driver.ts");
-    return new MessageDriver(guard, counts, transports());
-  });
+  const row = messageRow(transports);
   return () => row;
 }
 

@@ -1,11 +1,12 @@
 // Applies k6's options for connections: the hosts that are blocked, the use of DNS, local addresses and TLS versions.
 
 import type { LookupAddress } from "node:dns";
-import { BlockList, isIP } from "node:net";
+import { type BlockList, isIP } from "node:net";
 import type { SecureContextOptions, SecureVersion } from "node:tls";
 import { type AddressRange, addressText, parseAddressRanges } from "../../plan/syntax/address-ranges.ts";
 import { readDuration } from "../../plan/syntax/units.ts";
-import { matchesHost } from "./host-pattern.ts";
+import { blockListOf, isIn } from "./guard.ts";
+import { matchesHost } from "./hosts.ts";
 import { RequestError } from "./outcome.ts";
 
 /** These are k6's options, under k6's names. They were validated when the plan was published. */
@@ -35,18 +36,13 @@ export class ConnectionRules {
     this.ttlMs = dns?.ttl === "inf" ? Number.POSITIVE_INFINITY : ttl.ok ? ttl.value : null;
     this.tls = tlsOf(options);
     this.#ranges = localIPs === undefined ? [] : (parseAddressRanges(localIPs) ?? []);
-    this.#blacklist = blacklistIPs.map((block) => {
-      const [address = "", bits] = block.split("/");
-      const list = new BlockList();
-      list.addSubnet(address, Number(bits), familyOf(address));
-      return [block, list];
-    });
+    this.#blacklist = blacklistIPs.map((block) => [block, blockListOf([block])]);
   }
 
   /** Returns the error for a blocked name or address. */
   refusalOf(host: string): RequestError | null {
     if (isIP(host) !== 0) {
-      const [block] = this.#blacklist.find(([, list]) => list.check(host, familyOf(host))) ?? [];
+      const [block] = this.#blacklist.find(([, list]) => isIn(list, host)) ?? [];
       return block === undefined
         ? null
         : new RequestError("other", `IP (${host}) is in a blacklisted range (${block})`, "BLACKLISTED_IP");
@@ -80,10 +76,6 @@ export class ConnectionRules {
     }
     return undefined;
   }
-}
-
-function familyOf(address: string): "ipv4" | "ipv6" {
-  return address.includes(":") ? "ipv6" : "ipv4";
 }
 
 function tlsOf({ tlsVersion, tlsCipherSuites = [] }: ConnectionOptions): SecureContextOptions | null {

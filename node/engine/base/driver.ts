@@ -181,7 +181,7 @@ export interface Exchange {
   readonly resetCode?: number | undefined;
   /** The response body, which is empty unless the request set `keepBody`. */
   readonly body: Buffer;
-  /** The built-in HTTP clients count the bytes of the response body, whether it is kept or not. */
+  /** The HTTP clients count the bytes of the response body, whether it is kept or not. */
   readonly bodyBytes?: number;
 }
 

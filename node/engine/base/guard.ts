@@ -5,6 +5,7 @@ import { BlockList, isIP, type LookupFunction } from "node:net";
 import { domainToASCII } from "node:url";
 import { REASON } from "../../common/reasons.ts";
 import type { Plan } from "../../plan/types.ts";
+import { hostKey, unbracketed } from "./hosts.ts";
 import { errorOf, RequestError } from "./outcome.ts";
 import { proxyAddressFor } from "./proxy-choice.ts";
 
@@ -14,7 +15,7 @@ export type GuardPolicy = { readonly loopbackOnly: true } | { readonly allow: re
 type Addresses = readonly { readonly address: string; readonly family: number }[];
 
 /** Resolves a host name to all of its addresses, like `dns.lookup` with the `all` option. */
-export type Resolve = (hostname: string, done: (error: Error | null, addresses: Addresses) => void) => void;
+export type Resolve = (hostname: string, done: LookupCallback) => void;
 
 type LookupCallback = (error: Error | null, addresses: Addresses) => void;
 
@@ -61,7 +62,7 @@ const NOT_ALLOWED = `the address is not allowed by ${REASON.notAllowed}`;
 const UNKNOWN_BEHIND_PROXY = `the host name does not resolve here, so ${REASON.notAllowed} must list it for the proxy`;
 
 /** `entries` must be valid. `isIP` is avoided here, because its IPv6 pattern takes each thread 20 ms to compile. */
-function blockListOf(entries: readonly string[]): BlockList {
+export function blockListOf(entries: readonly string[]): BlockList {
   const list = new BlockList();
   for (const entry of entries) {
     const [address = "", bits] = entry.split("/");
@@ -115,7 +116,7 @@ export function allowEntryError(entry: string): string | null {
 
 const forbidden = blockListOf(FORBIDDEN);
 
-function isIn(list: BlockList, address: string): boolean {
+export function isIn(list: BlockList, address: string): boolean {
   // A zone (fe80::1%eth0) only selects an interface, so it is ignored when the address is checked.
   const bare = address.split("%", 1)[0]!;
   const family = isIP(bare);
@@ -150,7 +151,7 @@ export class TargetGuard {
    * which `lookup` checks later.
    */
   refusalOfHost(hostname: string): RequestError | null {
-    const bare = hostname.replace(/^\[(.*)\]$/, "$1");
+    const bare = unbracketed(hostname);
     return isIP(bare) === 0 ? null : this.#refusal(bare, bare);
   }
 
@@ -182,9 +183,7 @@ export class TargetGuard {
   checkProxied(hostname: string, done: (refusal: RequestError | null) => void): void {
     this.#sharedLookup(hostname, (error, addresses) => {
       if (error === null && addresses.length > 0) return done(this.#refusalOfAny(hostname, addresses));
-      done(
-        this.#hosts.has(hostKey(hostname)) ? null : new RequestError("blocked", UNKNOWN_BEHIND_PROXY, "NOT_ALLOWED"),
-      );
+      done(this.listsName(hostname) ? null : new RequestError("blocked", UNKNOWN_BEHIND_PROXY, "NOT_ALLOWED"));
     });
   }
 
@@ -217,7 +216,7 @@ export class TargetGuard {
         `${host} is ${address}, which is never a target`,
       );
     }
-    if (isIn(this.#allowed, address) || this.#hosts.has(hostKey(host))) return null;
+    if (isIn(this.#allowed, address) || this.listsName(host)) return null;
     return new RequestError(
       "blocked",
       NOT_ALLOWED,
@@ -225,11 +224,6 @@ export class TargetGuard {
       `${host} is ${address}, which this agent does not allow`,
     );
   }
-}
-
-/** Host names are compared case-insensitively and without the trailing dot of a fully qualified name. */
-function hostKey(host: string): string {
-  return host.toLowerCase().replace(/\.$/, "");
 }
 
 /** Rewrites a guard's refusal to name the proxy. Otherwise the user would be told to allow the target. */
@@ -250,7 +244,7 @@ export function describeRefusal(
   const proxy = refusal.errorCode === "PROXY_NOT_ALLOWED" ? proxyAddressFor(plan, new URL(origin))?.host : undefined;
   if (proxy !== undefined)
     return { host: proxy, text: `the proxy ${proxy}, which is not allowed. Allow it with --allow-target ${proxy}` };
-  const host = new URL(origin).hostname.replace(/^\[(.*)\]$/, "$1");
+  const host = unbracketed(new URL(origin).hostname);
   const advice = `If you may test that host, allow it with --allow-target ${host}`;
   const why = refusal.errorCode === "NOT_ALLOWED" ? `not allowed. ${advice}` : `refused: ${refusal.reason()}`;
   return { host, text: `${host}, which is ${why}` };

@@ -1,4 +1,4 @@
-// Finds the host and port that a URL leads to, with the replacements of a plan's `hosts`.
+// Compares host names, and finds the host and port that a URL leads to, with the replacements of a plan's `hosts`.
 
 import { isIP } from "node:net";
 import type { Plan } from "../../plan/types.ts";
@@ -13,9 +13,24 @@ export function isOverTls({ protocol }: URL): boolean {
   return protocol === "https:" || protocol === "wss:" || protocol === "tls:" || protocol === "mqtts:";
 }
 
+/** Removes the brackets that a URL has around an IPv6 address. */
+export function unbracketed(hostname: string): string {
+  return hostname.replace(/^\[(.*)\]$/, "$1");
+}
+
+/** Host names are compared case-insensitively and without the trailing dot of a fully qualified name. */
+export function hostKey(host: string): string {
+  return host.toLowerCase().replace(/\.$/, "");
+}
+
+/** Matches as k6's `blockHostnames` and `tlsAuth` do. A pattern is a host name, or `*` followed by a suffix. */
+export function matchesHost(pattern: string, host: string): boolean {
+  const wanted = pattern.toLowerCase();
+  return wanted.startsWith("*") ? hostKey(host).endsWith(wanted.slice(1)) : hostKey(host) === wanted;
+}
+
 export function addressOf(url: URL): Address {
-  const host = url.hostname.replace(/^\[(.*)\]$/, "$1");
-  return { host, port: url.port === "" ? (isOverTls(url) ? 443 : 80) : Number(url.port) };
+  return { host: unbracketed(url.hostname), port: url.port === "" ? (isOverTls(url) ? 443 : 80) : Number(url.port) };
 }
 
 export function authorityOf({ host, port }: Address): string {
@@ -28,7 +43,7 @@ export function authorityOf({ host, port }: Address): string {
  */
 export function mapped(hosts: Plan["hosts"], address: Address): Address {
   if (hosts === undefined) return address;
-  const host = address.host.toLowerCase().replace(/\.$/, "");
+  const host = hostKey(address.host);
   const replacement = bestMatch(hosts, `${host}:${address.port}`) ?? bestMatch(hosts, host);
   if (replacement === undefined) return address;
   if (isIP(replacement) !== 0) return { host: replacement, port: address.port };

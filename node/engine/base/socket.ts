@@ -160,13 +160,19 @@ export function openSocket(
 }
 
 /** Returns the TLS options that verify the server's certificate against `name`. */
-export function verifying(name: string, network: Network | undefined): ConnectionOptions {
+function verifying(name: string, network: Network | undefined): ConnectionOptions {
   return {
     // SNI cannot carry an IP address (RFC 6066, 3), and Node would then verify the address that was dialled.
     servername: isIP(name) === 0 ? name : "",
     checkServerIdentity: (_, certificate) => checkServerIdentity(name, certificate),
     rejectUnauthorized: network?.isInsecure !== true,
   };
+}
+
+/** Returns the run's TLS settings for a connection to `endpoint`, whose certificate must have `name`. */
+export function tlsOptionsOf(endpoint: Endpoint, name: string): ConnectionOptions {
+  const { network } = endpoint;
+  return { secureContext: (endpoint.context ??= defaultContext(network)), ...verifying(name, network) };
 }
 
 export function defaultContext(network: Network | undefined): SecureContext {
@@ -178,10 +184,9 @@ function secure(endpoint: Endpoint, protocols: readonly string[], transport: Con
   const { serverName, session, network } = endpoint;
   const socket = connectTls({
     ...transport,
-    secureContext: (endpoint.context ??= defaultContext(network)),
+    ...tlsOptionsOf(endpoint, serverName),
     // Offer only `protocols` by ALPN, so that the server cannot choose one that the plan did not ask for.
     ...(protocols.length === 0 ? {} : { ALPNProtocols: protocols as string[] }),
-    ...verifying(serverName, network),
     ...(session === null ? {} : { session }),
     ...(network?.asksForOcsp === true && { requestOCSP: true }),
   });

@@ -16,7 +16,7 @@ export abstract class HttpCall implements Call, Exchange, Expiring {
   status = 0;
   error: ErrorKind | null = null;
   readonly startMs: number;
-  setup: Setup | null = null;
+  setup: Setup | null | undefined = null;
   peer: Peer | null = null;
   writtenMs = 0;
   firstByteMs = 0;

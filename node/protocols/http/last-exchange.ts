@@ -2,6 +2,7 @@
 
 import { monotonicMs } from "../../engine/base/clock.ts";
 import type { Exchange, Peer, Setup, Sink } from "../../engine/base/driver.ts";
+import type { ErrorDetail } from "../../engine/base/error-details.ts";
 import type { ErrorKind } from "../../metrics/results.ts";
 
 const NO_BODY = Buffer.alloc(0);
@@ -10,6 +11,8 @@ export abstract class LastExchange implements Exchange {
   readonly startMs = monotonicMs();
   /** The most recent request that has ended, or null if none has. */
   protected last: Exchange | null = null;
+  /** Why the whole has failed, if that is not the last request's error. */
+  protected errorDetail: ErrorDetail | null = null;
   protected readonly sink: Sink;
 
   constructor(sink: Sink) {
@@ -29,7 +32,7 @@ export abstract class LastExchange implements Exchange {
   }
 
   get error(): ErrorKind | null {
-    return this.last?.error ?? null;
+    return this.errorDetail?.kind ?? this.last?.error ?? null;
   }
 
   abstract get setup(): Setup | null | undefined;
@@ -74,12 +77,16 @@ export abstract class LastExchange implements Exchange {
     return this.last?.resetCode;
   }
 
+  mayBegin(): boolean {
+    return this.sink.mayBegin();
+  }
+
   statusLine(): string {
     return this.last?.statusLine?.() ?? "";
   }
 
   reason(): string {
-    return this.last?.reason() ?? "no response";
+    return this.errorDetail?.reason ?? this.last?.reason() ?? "no response";
   }
 
   sample(): Buffer {

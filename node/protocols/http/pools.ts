@@ -5,7 +5,7 @@ import type { HttpOptions, PreparedRequest, Sink } from "../../engine/base/drive
 import type { Network } from "../../engine/base/network.ts";
 import type { Route } from "../../engine/base/socket.ts";
 import type { Divisible, UserPools } from "../../engine/base/user-pools.ts";
-import type { Pool } from "./idle-reaper.ts";
+import { IdleReaper, type Pool } from "./idle-reaper.ts";
 import { MAX_POOLS } from "./limits.ts";
 import { hostHeaderOf, serverNameOf } from "./virtual-host.ts";
 
@@ -14,11 +14,15 @@ const NO_OPTIONS: HttpOptions = {};
 /** Maps options, origin and `host` header to a connection pool. Nested maps avoid building a key for each request. */
 type Index<P> = WeakMap<HttpOptions, Map<string, Map<string | null, P>>>;
 
+type Create<P> = (origin: string, given: { route: Route; idleReaper: IdleReaper }, http: HttpOptions) => P;
+
 export class Pools<P extends Pool & Divisible<P>> {
   readonly #users: UserPools;
   readonly #variantOf: (http: HttpOptions) => string;
-  readonly #create: (origin: string, route: Route, http: HttpOptions) => P;
+  readonly #create: Create<P>;
+  /** The shared pools. Their `connections()` include the connections of the per-VU pools. */
   readonly #pools = new Map<string, P>();
+  readonly #idleReaper = new IdleReaper(() => this.#pools.values());
   /** The index for requests without `network` settings. `#networkIndexes` has a separate index for each `Network`. */
   #index: Index<P> = new WeakMap();
   #networkIndexes = new WeakMap<Network, Index<P>>();
@@ -28,11 +32,7 @@ export class Pools<P extends Pool & Divisible<P>> {
   #sweepAtSize = MAX_POOLS;
 
   /** `variantOf` turns options into a key. Requests only share connections if their keys are equal. */
-  constructor(
-    users: UserPools,
-    variantOf: (http: HttpOptions) => string,
-    create: (origin: string, route: Route, http: HttpOptions) => P,
-  ) {
+  constructor(users: UserPools, variantOf: (http: HttpOptions) => string, create: Create<P>) {
     this.#users = users;
     this.#variantOf = variantOf;
     this.#create = create;
@@ -58,21 +58,15 @@ export class Pools<P extends Pool & Divisible<P>> {
     return pool === "shared" ? shared : this.#users.of(shared, sink, pool === "per-iteration");
   }
 
-  /** Returns the shared pools. Their `connections()` include the connections of the per-VU pools. */
-  all(): Iterable<P> {
-    return this.#pools.values();
-  }
-
-  clear(): void {
+  close(): void {
+    for (const pool of this.#pools.values()) pool.close();
     this.#pools.clear();
     this.#clearIndexes();
+    this.#idleReaper.stop();
   }
 
   #indexOf(network: Network | undefined): Index<P> {
-    if (network === undefined) return this.#index;
-    let index = this.#networkIndexes.get(network);
-    if (index === undefined) this.#networkIndexes.set(network, (index = new WeakMap()));
-    return index;
+    return network === undefined ? this.#index : this.#networkIndexes.getOrInsertComputed(network, () => new WeakMap());
   }
 
   #add(request: PreparedRequest, http: HttpOptions, host: string | null): P {
@@ -80,8 +74,8 @@ export class Pools<P extends Pool & Divisible<P>> {
     if (this.#pools.size >= this.#sweepAtSize) this.#sweep();
     const serverName = serverNameOf(request);
     const key = `${origin} ${serverName ?? ""} ${this.#variantOf(http)} ${network?.key ?? ""}`;
-    const pool = this.#pools.get(key) ?? this.#create(origin, { serverName, network }, http);
-    this.#pools.set(key, pool);
+    const given = { route: { serverName, network }, idleReaper: this.#idleReaper };
+    const pool = this.#pools.getOrInsertComputed(key, () => this.#create(origin, given, http));
     const index = this.#indexOf(network);
     const byOrigin = index.get(http) ?? new Map<string, Map<string | null, P>>();
     const byHost = byOrigin.get(origin) ?? new Map<string | null, P>();

@@ -3,7 +3,6 @@
 import { monotonicMs } from "../../engine/base/clock.ts";
 import type { Call, Driver, Exchange, PreparedRequest, Setup, Sink } from "../../engine/base/driver.ts";
 import { type ErrorDetail, errorDetail, timedOut } from "../../engine/base/error-details.ts";
-import type { ErrorKind } from "../../metrics/results.ts";
 import { LastExchange } from "./last-exchange.ts";
 import { isRedirect, redirected } from "./redirect.ts";
 import { siteUrlOf } from "./virtual-host.ts";
@@ -18,7 +17,6 @@ export class RedirectChain extends LastExchange implements Call, Sink {
   #call: Call | null = null;
   /** The latest request as it was sent, with its cookies. */
   #sent: PreparedRequest | null = null;
-  #errorDetail: ErrorDetail | null = null;
   #sentBefore = 0;
   #receivedBefore = 0;
   #followed = 0;
@@ -32,14 +30,6 @@ export class RedirectChain extends LastExchange implements Call, Sink {
     this.#driver = driver;
     this.#request = { ...request, keepHeaders: true };
     this.#send();
-  }
-
-  override get error(): ErrorKind | null {
-    return this.#errorDetail?.kind ?? super.error;
-  }
-
-  override reason(): string {
-    return this.#errorDetail?.reason ?? super.reason();
   }
 
   /** The origin of the latest request, which a redirect may have changed. */
@@ -78,10 +68,6 @@ export class RedirectChain extends LastExchange implements Call, Sink {
     this.#isFirst = false;
     this.#request = next;
     this.#send(remainingMs);
-  }
-
-  mayBegin(): boolean {
-    return this.sink.mayBegin();
   }
 
   onDeferred(): void {
@@ -143,7 +129,7 @@ export class RedirectChain extends LastExchange implements Call, Sink {
   }
 
   #finish(cause: ErrorDetail | null = null): void {
-    this.#errorDetail = cause;
+    this.errorDetail = cause;
     this.#isOver = true;
     this.sink.onSettled(this);
   }

@@ -7,8 +7,9 @@ import type { buildConnector, Client, Dispatcher } from "undici";
 import type { Renewable } from "../../engine/base/address-book.ts";
 import { Bag } from "../../engine/base/bag.ts";
 import { monotonicMs } from "../../engine/base/clock.ts";
+import { Deadlines } from "../../engine/base/deadlines.ts";
 import type { Call, Driver, Exchange, Peer, PreparedRequest, Sink } from "../../engine/base/driver.ts";
-import { CLOSED, closedDuring, type ErrorDetail, TIMED_OUT } from "../../engine/base/error-details.ts";
+import { CLOSED, closedDuring, TIMED_OUT } from "../../engine/base/error-details.ts";
 import type { TargetGuard } from "../../engine/base/guard.ts";
 import { classify, errorOf, RequestError } from "../../engine/base/outcome.ts";
 import { piecesOf, sizeOf, SLICE_BYTES, slicesOf } from "../../engine/base/request-body.ts";
@@ -23,16 +24,13 @@ import {
 import { Unsent } from "../../engine/base/unsent-exchange.ts";
 import { UserPools } from "../../engine/base/user-pools.ts";
 import type { ErrorKind } from "../../metrics/results.ts";
-import { KeptBody, sizeErrorOf } from "./body.ts";
+import { HttpCall } from "./call.ts";
 import { ConnectTimings } from "./connect-timings.ts";
-import { type ReapableConnection, type Pool, IdleReaper } from "./idle-reaper.ts";
+import type { IdleReaper, Pool, ReapableConnection } from "./idle-reaper.ts";
 import { IdleTimeout, IdleTracker, keepAliveSecondsOf } from "./idle-timeout.ts";
 import { Pools } from "./pools.ts";
-import { extendedStart, FIRST_SAMPLED_STATUS, reasonOfStatus, sampleOf } from "./response-text.ts";
 import { closesAfterResponse, StepCache } from "./step-cache.ts";
 import { withUserAgent } from "./user-agent.ts";
-
-const NO_BODY = Buffer.alloc(0);
 
 const undici = createRequire(import.meta.url)("undici") as typeof import("undici");
 
@@ -45,7 +43,7 @@ const MAX_TIMER_MS = 2 ** 31 - 1;
 
 export class UndiciDriver implements Driver {
   readonly #origins: Pools<Origin>;
-  readonly #idleReaper = new IdleReaper(() => this.#origins.all());
+  readonly #deadlines = new Deadlines();
   readonly #steps = new StepCache((request) => ({
     method: request.method,
     headers: request.headers,
@@ -57,7 +55,7 @@ export class UndiciDriver implements Driver {
     this.#origins = new Pools(
       users,
       () => "",
-      (url, route) => new Origin(url, route, guard, this.#idleReaper),
+      (url, { route, idleReaper }) => new Origin(url, route, guard, idleReaper),
     );
   }
 
@@ -70,13 +68,11 @@ export class UndiciDriver implements Driver {
     connection.wasIdle = false;
     const { sent } = this.#steps.of(request)!;
     const headers = request.traceparent === undefined ? sent : [...sent, "traceparent", request.traceparent];
-    return new UndiciCall(connection, request, headers, sink, startMs);
+    return new UndiciCall(connection, request, sink, this.#deadlines, startMs).dispatch(headers);
   }
 
   close(): void {
-    for (const origin of this.#origins.all()) origin.close();
-    this.#origins.clear();
-    this.#idleReaper.stop();
+    this.#origins.close();
   }
 }
 
@@ -231,117 +227,60 @@ class Connection implements ReapableConnection, Renewable {
 }
 
 /** An in-flight request, which also acts as undici's dispatch handler. */
-class UndiciCall implements Call, Exchange, Dispatcher.DispatchHandler {
-  status = 0;
-  error: ErrorKind | null = null;
-  readonly startMs: number;
-  writtenMs = 0;
-  firstByteMs = 0;
-  endMs = 0;
-  bytesSent = 0;
-  bytesReceived = 0;
+class UndiciCall extends HttpCall implements Dispatcher.DispatchHandler {
+  /** undici does not say which request a connection was opened for, so no phases are recorded. */
+  override setup = undefined;
   #headers: Headers = NO_HEADERS;
-  readonly #body: KeptBody | null;
-  /** The first bytes of an error response whose body is not kept. */
-  #start: Buffer = NO_BODY;
-  #errorDetail: ErrorDetail | null = null;
   #sentBefore = 0;
   #receivedBefore = 0;
-  #settled = false;
   /** True once undici's `dispatch` has returned. If the request starts after that, it has waited for a connection. */
-  #deferred = false;
-  readonly #idleTimeoutMs: number | undefined;
+  #isDispatched = false;
+  #isComplete = false;
   readonly #connection: Connection;
-  readonly #sink: Sink;
-  readonly #timer: NodeJS.Timeout;
 
-  constructor(
-    connection: Connection,
-    request: PreparedRequest,
-    headers: readonly string[],
-    sink: Sink,
-    startMs: number,
-  ) {
-    this.startMs = startMs;
-    this.#idleTimeoutMs = request.http?.idleTimeoutMs;
+  constructor(connection: Connection, request: PreparedRequest, sink: Sink, deadlines: Deadlines, startMs: number) {
+    super(request, sink, deadlines, startMs);
     this.#connection = connection;
-    this.#sink = sink;
-    this.#body = request.keepBody ? new KeptBody() : null;
-    this.#timer = setTimeout(timeOut, request.timeoutMs, this);
-    connection.client.dispatch(dispatchOptionsOf(request, headers, connection.origin), this);
-    this.#deferred = true;
   }
 
-  get peer(): Peer | null {
-    return this.#connection.peer;
-  }
-
-  get body(): Buffer {
-    return this.#body === null ? NO_BODY : this.#body.bytes();
-  }
-
-  get errorCode(): string | undefined {
-    return this.#errorDetail?.errorCode;
-  }
-
-  reason(): string {
-    return this.#errorDetail?.reason ?? reasonOfStatus(this.status, this.#body?.bytes() ?? this.#start);
-  }
-
-  sample(): Buffer {
-    return sampleOf(this.#body?.bytes() ?? this.#start, this);
+  dispatch(headers: readonly string[]): this {
+    const { client, origin } = this.#connection;
+    client.dispatch(dispatchOptionsOf(this.request, headers, origin), this);
+    this.#isDispatched = true;
+    return this;
   }
 
   headers(): string[] {
     return Object.keys(this.#headers).flatMap((name) => this.values(name).flatMap((value) => [name, value]));
   }
 
-  header(name: string): string | null {
-    const values = this.values(name);
-    return values.length === 0 ? null : values.join(", ");
-  }
-
-  values(name: string): readonly string[] {
+  override values(name: string): readonly string[] {
     const value = this.#headers[name];
     return value === undefined ? [] : typeof value === "string" ? [value] : value;
   }
 
-  abort(): Exchange {
-    this.#end(null);
+  override abort(): Exchange {
+    this.settle(null);
     return this;
   }
 
-  expire(): void {
-    if (this.writtenMs > 0) return this.#fail(this.firstByteMs > 0 ? TIMED_OUT.reading : TIMED_OUT.waiting);
+  override expire(): void {
+    if (this.writtenMs > 0) return this.fail(this.firstByteMs > 0 ? TIMED_OUT.reading : TIMED_OUT.waiting);
     const { socket } = this.#connection;
-    this.#fail(socket === null ? TIMED_OUT.connecting : (openingTimeoutOf(socket) ?? TIMED_OUT.sending));
-  }
-
-  /** Fails the request and notifies the sink. */
-  #fail(errorDetail: ErrorDetail): void {
-    if (this.#settled) return;
-    this.#errorDetail = errorDetail === CLOSED ? closedDuring(this, this.#receivedBefore === 0) : errorDetail;
-    this.#end(errorDetail.kind);
-    this.#sink.onSettled(this);
+    this.fail(socket === null ? TIMED_OUT.connecting : (openingTimeoutOf(socket) ?? TIMED_OUT.sending));
   }
 
   onRequestStart(controller: Dispatcher.DispatchController): void {
     const { socket } = this.#connection;
-    if (this.#settled || socket === null) return;
-    if (this.#deferred && !this.#sink.mayBegin()) {
-      this.#settle();
-      controller.abort(new RequestError("other", "held back"));
-      this.#connection.close();
-      this.#sink.onDeferred();
-      return;
-    }
+    if (this.isSettled || socket === null) return;
+    if (this.#isDispatched && !this.mayBegin()) return controller.abort(new RequestError("other", "held back"));
     this.#sentBefore = socket.bytesWritten;
     this.#receivedBefore = socket.bytesRead;
   }
 
   onRequestSent(): void {
     this.writtenMs = monotonicMs();
-    this.#connection.idle.onWritten(this.writtenMs, this.#idleTimeoutMs);
+    this.#connection.idle.onWritten(this.writtenMs, this.request.http?.idleTimeoutMs);
   }
 
   onResponseStarted(): void {
@@ -357,41 +296,32 @@ class UndiciCall implements Call, Exchange, Dispatcher.DispatchHandler {
   }
 
   onResponseData(_controller: unknown, chunk: Buffer): void {
-    if (this.#settled) return;
-    if (this.#body === null && this.status >= FIRST_SAMPLED_STATUS) {
-      this.#start = extendedStart(this.#start, chunk, 0, chunk.length);
-    }
-    const isTaken = this.#body === null || this.#body.append(chunk, 0, chunk.length);
-    if (!isTaken) this.#fail(sizeErrorOf(this.#body));
+    if (!this.isSettled && !this.acceptBody(chunk, 0, chunk.length)) this.fail(this.sizeError);
   }
 
   onResponseEnd(): void {
-    if (this.#settled) return;
-    this.#settle();
-    this.#connection.release(this.endMs, this.#headers);
-    this.#sink.onSettled(this);
+    this.#isComplete = true;
+    this.succeed(monotonicMs());
   }
 
   onResponseError(_controller: unknown, error: Error): void {
-    if (!this.#settled) this.#fail(this.#connection.idle.errorOnLost(errorOf(error), monotonicMs()));
+    if (this.isSettled) return;
+    const errorDetail = this.#connection.idle.errorOnLost(errorOf(error), monotonicMs());
+    this.fail(errorDetail === CLOSED ? closedDuring(this, this.#receivedBefore === 0) : errorDetail);
   }
 
-  #end(kind: ErrorKind | null): void {
-    if (this.#settled) return;
-    this.error = kind;
-    this.#settle();
-    this.#connection.close();
-  }
-
-  #settle(): void {
-    this.#settled = true;
-    this.endMs = monotonicMs();
-    clearTimeout(this.#timer);
-    this.#body?.release();
-    const { socket } = this.#connection;
-    if (socket === null || this.writtenMs === 0) return;
-    this.bytesSent = socket.bytesWritten - this.#sentBefore;
-    this.bytesReceived = socket.bytesRead - this.#receivedBefore;
+  /** Also counts the bytes, and gives up the connection. Only a complete response leaves it fit for another request. */
+  protected override settle(kind: ErrorKind | null, endMs?: number): boolean {
+    if (!super.settle(kind, endMs)) return false;
+    const { socket, peer } = this.#connection;
+    this.peer = peer;
+    if (socket !== null && this.writtenMs > 0) {
+      this.bytesSent = socket.bytesWritten - this.#sentBefore;
+      this.bytesReceived = socket.bytesRead - this.#receivedBefore;
+    }
+    if (this.#isComplete) this.#connection.release(this.endMs, this.#headers);
+    else this.#connection.close();
+    return true;
   }
 }
 
@@ -411,8 +341,4 @@ function dispatchOptionsOf(
   // undici takes any iterable, although its types do not say so.
   const slices = slicesOf(piecesOf(body)) as unknown as Uint8Array;
   return { method, path: target, body: slices, headers: [...headers, ...length] };
-}
-
-function timeOut(call: UndiciCall): void {
-  call.expire();
 }

@@ -1,16 +1,13 @@
 // Tells the load engine how to run MQTT steps.
 
 import { createRequire } from "node:module";
-import { type Row, compileMessage, messageRow } from "../row.ts";
+import type { Row } from "../row.ts";
+import { compileMessage, messageRow } from "../socket/row.ts";
 
 const require = createRequire(import.meta.url);
 
 export const ROW: Row<"mqtt"> = {
-  ...messageRow(({ guard, counts }) => {
-    const { MessageDriver } = require("../socket/driver.ts") as typeof import("../socket/driver.ts");
-    const { MQTT_TRANSPORTS } = require("./transport.ts") as typeof import("./transport.ts");
-    return new MessageDriver(guard, counts, MQTT_TRANSPORTS);
-  }),
+  ...messageRow(() => (require("./transport.ts") as typeof import("./transport.ts")).MQTT_TRANSPORTS),
   compile(step, context) {
     const { values: templates, mqtt } = step.message;
     const { message } = compileMessage(step, context).settingsOf(templates!);

@@ -49,8 +49,7 @@ export class Device {
 
   subscriberOf(topic: string, sink: Sink, isShared: boolean, isOrdered: boolean): Subscriber {
     const subscribers = (this.#subscribers ??= new Map());
-    if (!subscribers.has(topic)) subscribers.set(topic, new Subscriber(sink, isShared, isOrdered));
-    return subscribers.get(topic)!;
+    return subscribers.getOrInsertComputed(topic, () => new Subscriber(sink, isShared, isOrdered));
   }
 
   /** `error` is null if the VU closed the connection. A timeout causes no backoff, as the VU has already waited. */

@@ -4,7 +4,6 @@
 import { monotonicMs } from "../../engine/base/clock.ts";
 import type { Call, Driver, DriverSeries, Exchange, PreparedRequest, Sink } from "../../engine/base/driver.ts";
 import { type ErrorDetail, errorDetail, timedOut } from "../../engine/base/error-details.ts";
-import type { ErrorKind } from "../../metrics/results.ts";
 import type { SseSettings } from "../../plan/protocols/sse.ts";
 import { LastExchange } from "../http/last-exchange.ts";
 import { EventParser, MAX_EVENT_CHARS, type ServerEvent } from "./event-parser.ts";
@@ -47,7 +46,6 @@ class Stream extends LastExchange implements Call, Sink {
   #matched = 0;
   /** With `read: all`, this is the data of all events so far. */
   #all: string | null = null;
-  #errorDetail: ErrorDetail | null = null;
   #isAccepted = false;
   #state: "reading" | "complete" | "over" = "reading";
 
@@ -66,16 +64,8 @@ class Stream extends LastExchange implements Call, Sink {
     return this.last?.setup;
   }
 
-  override get error(): ErrorKind | null {
-    return this.#errorDetail?.kind ?? super.error;
-  }
-
   override get body(): Buffer {
     return this.#isAccepted ? Buffer.from(this.#all ?? this.#event?.data ?? "") : super.body;
-  }
-
-  override reason(): string {
-    return this.#errorDetail?.reason ?? super.reason();
   }
 
   override sample(): Buffer {
@@ -85,10 +75,6 @@ class Stream extends LastExchange implements Call, Sink {
   override header(name: string): string | null {
     if (name === "sse-event") return this.#event?.type ?? null;
     return name === "sse-id" ? (this.#event?.id ?? null) : super.header(name);
-  }
-
-  mayBegin(): boolean {
-    return this.sink.mayBegin();
   }
 
   onDeferred(): void {
@@ -103,7 +89,7 @@ class Stream extends LastExchange implements Call, Sink {
     const isComplete = this.#state === "complete";
     if (!this.#end()) return;
     this.last = exchange;
-    if (!isComplete && !this.#takeLastLine(exchange)) this.#errorDetail = this.#errorAtEnd(exchange);
+    if (!isComplete && !this.#takeLastLine(exchange)) this.errorDetail = this.#errorAtEnd(exchange);
     this.sink.onSettled(this);
   }
 
@@ -138,8 +124,8 @@ class Stream extends LastExchange implements Call, Sink {
   #onDuration(): void {
     if (!this.#end()) return;
     const exchange = (this.last = this.#call.abort());
-    if (exchange.status === 0) this.#errorDetail = timedOut("waiting for the response");
-    else if (exchange.status < 400) this.#errorDetail ??= flawOf(exchange, this.#settings);
+    if (exchange.status === 0) this.errorDetail = timedOut("waiting for the response");
+    else if (exchange.status < 400) this.errorDetail ??= flawOf(exchange, this.#settings);
     this.sink.onSettled(this);
   }
 
@@ -176,7 +162,7 @@ class Stream extends LastExchange implements Call, Sink {
   /** Ends the step in a microtask. The delay lets the current read finish the response, so the connection is reusable. */
   #complete(error: ErrorDetail | null): void {
     this.#state = "complete";
-    this.#errorDetail = error;
+    this.errorDetail = error;
     queueMicrotask(() => {
       if (this.#state === "over") return;
       this.abort();

@@ -5,9 +5,10 @@ import { REASON } from "../../common/reasons.ts";
 import type { PreparedRequest } from "../../engine/base/driver.ts";
 import { type ErrorDetail, errorDetail, isTlsAlert, PLAIN_TO_TLS } from "../../engine/base/error-details.ts";
 import { HEADER_VALUE_PATTERN } from "../../plan/syntax/headers.ts";
-import { IS_PATH, IS_TOKEN, listOf, trimmed } from "../http/grammar.ts";
+import { IS_PATH, IS_TOKEN, listOf } from "../http/grammar.ts";
 import { malformed } from "../http/h1/error-details.ts";
 import { HeadCache } from "../http/h1/head-cache.ts";
+import { headersOf } from "../http/h1/head-text.ts";
 import { ResponseParser, type ResponseSink } from "../http/h1/parser.ts";
 import { withUserAgent } from "../http/user-agent.ts";
 import { siteUrlOf } from "../http/virtual-host.ts";
@@ -33,7 +34,7 @@ export function httpOriginOf(origin: string): string {
 export class Handshake implements ResponseSink {
   status = 0;
   /** The response's headers as a flat list: name, value, name, value, and so on. */
-  readonly headers: string[] = [];
+  headers: readonly string[] = [];
   /** This is the start of the body of a response that refuses the upgrade. */
   body: Buffer = Buffer.alloc(0);
   isDone = false;
@@ -108,13 +109,7 @@ export class Handshake implements ResponseSink {
 
   onHead({ status, head }: ResponseParser): boolean {
     this.status = status;
-    for (const line of head
-      .replace(/\r?\n[\t ]+/g, " ")
-      .split(/\r?\n/)
-      .slice(1, -2)) {
-      const colon = line.indexOf(":");
-      this.headers.push(trimmed(line.slice(0, colon)), trimmed(line.slice(colon + 1)));
-    }
+    this.headers = headersOf(head);
     const cookies = this.values("set-cookie");
     if (cookies.length > 0) this.#request.cookies?.store(siteUrlOf(this.#request), cookies);
     return true;

@@ -7,7 +7,6 @@ import type { TargetGuard } from "../../../engine/base/guard.ts";
 import { OpenCount } from "../../../engine/base/open-count.ts";
 import { Unsent } from "../../../engine/base/unsent-exchange.ts";
 import { UserPools } from "../../../engine/base/user-pools.ts";
-import { IdleReaper } from "../idle-reaper.ts";
 import { READ_BYTES } from "../limits.ts";
 import { Pools } from "../pools.ts";
 import { unsendable } from "../unsendable.ts";
@@ -17,15 +16,14 @@ import { Origin } from "./origin.ts";
 export class Http1Client implements Driver {
   readonly #origins: Pools<Origin>;
   readonly #deadlines = new Deadlines();
-  readonly #idleReaper = new IdleReaper(() => this.#origins.all());
 
   constructor(guard: TargetGuard, count = new OpenCount(), users = new UserPools()) {
     // All connections can share the buffer, because each read is fully processed before the next one starts.
-    const common = { guard, count, idleReaper: this.#idleReaper, readBuffer: Buffer.allocUnsafeSlow(READ_BYTES) };
+    const common = { guard, count, readBuffer: Buffer.allocUnsafeSlow(READ_BYTES) };
     this.#origins = new Pools(
       users,
       ({ pipelining = 1 }) => String(pipelining),
-      (url, route, { pipelining = 1 }) => new Origin(new URL(url), { ...common, route, depth: pipelining }),
+      (url, given, { pipelining = 1 }) => new Origin(new URL(url), { ...common, ...given, depth: pipelining }),
     );
   }
 
@@ -40,8 +38,6 @@ export class Http1Client implements Driver {
   }
 
   close(): void {
-    for (const origin of this.#origins.all()) origin.close();
-    this.#origins.clear();
-    this.#idleReaper.stop();
+    this.#origins.close();
   }
 }

@@ -7,7 +7,6 @@ import type { TargetGuard } from "../../../engine/base/guard.ts";
 import type { OpenCount } from "../../../engine/base/open-count.ts";
 import { Unsent } from "../../../engine/base/unsent-exchange.ts";
 import { UserPools } from "../../../engine/base/user-pools.ts";
-import { IdleReaper } from "../idle-reaper.ts";
 import { READ_BYTES } from "../limits.ts";
 import { Pools } from "../pools.ts";
 import { unsendable } from "../unsendable.ts";
@@ -19,17 +18,16 @@ import { withField } from "./request.ts";
 export class Http2Client implements Driver {
   readonly #origins: Pools<Origin>;
   readonly #deadlines = new Deadlines();
-  readonly #idleReaper = new IdleReaper(() => this.#origins.all());
 
   constructor(guard: TargetGuard, count: OpenCount, users = new UserPools()) {
     // All connections can share the buffer, because each read is fully processed before the next one starts.
-    const common = { guard, count, idleReaper: this.#idleReaper, readBuffer: Buffer.allocUnsafeSlow(READ_BYTES) };
+    const common = { guard, count, readBuffer: Buffer.allocUnsafeSlow(READ_BYTES) };
     this.#origins = new Pools(
       users,
       ({ streams = 1, sharesLast = false, version }) => `${streams} ${sharesLast} ${version === "auto"}`,
-      (url, route, { streams = 1, sharesLast = false, version }) => {
+      (url, given, { streams = 1, sharesLast = false, version }) => {
         const protocols = version === "auto" ? ["h2", "http/1.1"] : ["h2"];
-        return new Origin(new URL(url), { ...common, route, streams, sharesLast, protocols });
+        return new Origin(new URL(url), { ...common, ...given, streams, sharesLast, protocols });
       },
     );
   }
@@ -46,8 +44,6 @@ export class Http2Client implements Driver {
   }
 
   close(): void {
-    for (const origin of this.#origins.all()) origin.close();
-    this.#origins.clear();
-    this.#idleReaper.stop();
+    this.#origins.close();
   }
 }

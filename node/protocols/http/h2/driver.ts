@@ -33,7 +33,8 @@ export class Http2Driver implements Driver {
     if (!origin.startsWith("https:")) return this.#http1.send(request, sink, nowMs);
     const host = hostHeaderOf(request.headers);
     // Remember refusals of HTTP/2 per `network`, because other network settings may lead to another server.
-    const declined = network === undefined ? this.#declined : this.#declinedIn(network);
+    const declined =
+      network === undefined ? this.#declined : this.#declinedByNetwork.getOrInsertComputed(network, () => new Map());
     if (declined.get(origin)?.has(host) === true) return this.#http1.send(request, sink, nowMs);
     return new NegotiatedCall(this.#client, this.#http1, () => onDeclined(declined, origin, host), request, sink);
   }
@@ -41,12 +42,6 @@ export class Http2Driver implements Driver {
   close(): void {
     this.#declined.clear();
     this.#client.close();
-  }
-
-  #declinedIn(network: Network): Declined {
-    let declined = this.#declinedByNetwork.get(network);
-    if (declined === undefined) this.#declinedByNetwork.set(network, (declined = new Map()));
-    return declined;
   }
 }
 

@@ -121,12 +121,12 @@ export class HpackDecoder {
   }
 
   #name(index: number): string {
-    if (index >= 1 && index <= STATIC_ENTRIES) return STATIC[(index - 1) * 2]!;
+    if (index >= 1 && index <= STATIC_ENTRIES) return STATIC[index - 1]![0];
     return this.#names[this.#placeOf(index)] ?? "";
   }
 
   #value(index: number): string {
-    if (index >= 1 && index <= STATIC_ENTRIES) return STATIC[(index - 1) * 2 + 1]!;
+    if (index >= 1 && index <= STATIC_ENTRIES) return STATIC[index - 1]![1];
     return this.#values[this.#placeOf(index)] ?? "";
   }
 

@@ -40,10 +40,6 @@ export class NegotiatedCall extends LastExchange implements Call, Sink {
     this.#send(this.#http1, { ...this.#request, timeoutMs });
   }
 
-  mayBegin(): boolean {
-    return this.sink.mayBegin();
-  }
-
   onDeferred(): void {
     this.sink.onDeferred();
   }

@@ -44,9 +44,9 @@ const CONTENT_LENGTH_BYTES = 32;
 const MAX_STATIC_VALUE_LENGTH = 13;
 const NAME_INDEX = new Map<string, number>();
 const FIELD_INDEX = new Map<string, number>();
-for (let i = STATIC.length - 2; i >= 0; i -= 2) {
-  NAME_INDEX.set(STATIC[i]!, i / 2 + 1);
-  FIELD_INDEX.set(`${STATIC[i]} ${STATIC[i + 1]}`, i / 2 + 1);
+for (const [i, [name, value]] of STATIC.entries()) {
+  NAME_INDEX.getOrInsert(name, i + 1);
+  FIELD_INDEX.set(`${name} ${value}`, i + 1);
 }
 
 /** Encodes the requests to one origin. */

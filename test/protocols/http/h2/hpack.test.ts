@@ -183,7 +183,7 @@ it("the dynamic table keeps the newest entries that fit", () => {
 it("every field that the client encodes decodes to the same name and value", () => {
   const long = "v".repeat(20_000);
   const fields = [
-    ...STATIC,
+    ...STATIC.flat(),
     ":path",
     "/x?y=ü",
     "x-new",
