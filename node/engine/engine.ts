@@ -19,8 +19,6 @@ import { ThreadEngine } from "./threads/thread-engine.ts";
 import { ENGINE_TOOLS, runtimeOf } from "./threads/tools.ts";
 import { warmupLeadMs } from "./threads/warmup/warmup-plan.ts";
 
-export type { SpawnWorker } from "./threads/spawn.ts";
-
 export interface EngineOptions
   extends EngineListener, Pick<ToolEngineOptions, "programs" | "gather" | "share" | "mailboxOf"> {
   /** The id of this agent, which is put into its snapshots. */

@@ -124,7 +124,7 @@ const LAYERS: Record<string, string[]> = {
   "node/engine/threads": [
     ".",
     "warmup",
-    "run.ts tools.ts",
+    "run.ts standalone-context.ts tools.ts",
     "process-engine.ts",
     "listener.ts",
     "runners.ts thread-resources.ts",

@@ -4,7 +4,8 @@ import { createServer, type IncomingMessage, type Server, type ServerResponse } 
 import type { AddressInfo } from "node:net";
 import { monotonicMs } from "../../node/engine/base/clock.ts";
 import { Gate } from "../../node/engine/base/gate.ts";
-import { type EngineOptions, LoadEngine, type SpawnWorker } from "../../node/engine/engine.ts";
+import { type EngineOptions, LoadEngine } from "../../node/engine/engine.ts";
+import type { SpawnWorker } from "../../node/engine/threads/spawn.ts";
 import type { Snapshot } from "../../node/metrics/results.ts";
 import { requestsOf } from "../../node/plan/requests.ts";
 import type { Assignment, Segment } from "../../node/plan/schedule/schedule.ts";

@@ -1,7 +1,6 @@
 // An arena holds one worker's counts for one run in shared memory. The worker writes, and the main thread reads at any
 // time.
 
-import { NO_TOTALS } from "../../metrics/merge.ts";
 import { DROP_REASONS, nonZero, PHASES, type ScenarioTotals, type Totals } from "../../metrics/results.ts";
 import { BUCKETS, EMPTY_SKETCH, mergeSketch, Sketch, type SketchData, STATS } from "../../metrics/sketch.ts";
 import type { Setup } from "../base/driver.ts";
@@ -27,6 +26,11 @@ export interface IntervalCounts {
   readonly dropped: number;
   readonly requests: number;
   readonly failed: number;
+}
+
+export function sumCounts(all: readonly IntervalCounts[]): IntervalCounts {
+  const sum = (field: keyof IntervalCounts): number => all.reduce((total, counts) => total + counts[field], 0);
+  return { started: sum("started"), dropped: sum("dropped"), requests: sum("requests"), failed: sum("failed") };
 }
 
 /** Iteration counts, summed over all scenarios. */
@@ -264,7 +268,7 @@ export class Arena {
 
   /** Returns the totals of the scenarios. Requests, checks and failures are series, which a `SeriesReader` reads. */
   totals(): Totals {
-    return { ...NO_TOTALS, scenarios: Array.from({ length: this.shape.scenarios }, (_, i) => this.#scenario(i)) };
+    return { scenarios: Array.from({ length: this.shape.scenarios }, (_, i) => this.#scenario(i)) };
   }
 
   #scenario(index: number): ScenarioTotals {

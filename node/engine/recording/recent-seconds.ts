@@ -4,10 +4,7 @@ import { packed } from "../../metrics/packed-sketch.ts";
 import { type Interval, nonZero, RECENT_SECONDS } from "../../metrics/results.ts";
 import type { GeneratorVerdict } from "../../metrics/self-diagnosis.ts";
 import { differenceOf, EMPTY_SKETCH, type SketchData } from "../../metrics/sketch.ts";
-import type { Arena } from "./arena.ts";
-
-const FIELDS = ["started", "dropped", "requests", "failed"] as const;
-type Counts = Record<(typeof FIELDS)[number], number>;
+import { type Arena, type IntervalCounts, sumCounts } from "./arena.ts";
 
 /** The VU time that a thread had counted up to a swarm time. */
 interface Metered {
@@ -18,7 +15,7 @@ interface Metered {
 export class RecentSeconds {
   readonly #startAtMs: number;
   #seconds: Interval[] = [];
-  #counts: Counts = { started: 0, dropped: 0, requests: 0, failed: 0 };
+  #counts = sumCounts([]);
   #durations = EMPTY_SKETCH;
   readonly #metered = new Map<Arena, Metered>();
 
@@ -35,15 +32,12 @@ export class RecentSeconds {
     const index = Math.floor((atMs - this.#startAtMs) / 1000);
     const previous = this.#seconds.at(-1)?.index ?? index - 1;
     if (index <= previous) return;
-    const counts: Counts = { started: 0, dropped: 0, requests: 0, failed: 0 };
-    for (const arena of arenas)
-      for (let i = 0; i < arena.shape.intervals; i++) {
-        const interval = arena.interval(i);
-        for (const field of FIELDS) counts[field] += interval[field];
-      }
+    const counts = sumCounts(
+      arenas.flatMap((arena) => Array.from({ length: arena.shape.intervals }, (_, i) => arena.interval(i))),
+    );
     // If a stall has skipped some seconds, spread the counts evenly over them.
     const length = index - previous;
-    const share = (field: keyof Counts): number =>
+    const share = (field: keyof IntervalCounts): number =>
       Math.max(0, Math.round((counts[field] - this.#counts[field]) / length));
     const inFlight = arenas
       .flatMap((arena) => arena.totals().scenarios)

@@ -11,7 +11,7 @@ import type { Assignment } from "../../plan/schedule/schedule.ts";
 import { hasVuTime } from "../../plan/schedule/vu-time.ts";
 import type { Plan } from "../../plan/types.ts";
 import type { ArenaShape } from "./arena-layout.ts";
-import { allocateArena, Arena, type ArenaMemory } from "./arena.ts";
+import { allocateArena, Arena, type ArenaMemory, sumCounts } from "./arena.ts";
 import { type MonitoredThread, type ThreadDiagnosis, RunDiagnosis } from "./diagnosis.ts";
 import { RecentSeconds } from "./recent-seconds.ts";
 import { SeriesReader } from "./series-reader.ts";
@@ -175,32 +175,11 @@ export class RunReport {
   }
 
   #point(index: number): Point {
-    let started = 0;
-    let dropped = 0;
-    let requests = 0;
-    let failed = 0;
-    for (const arena of this.#arenas) {
-      const counts = arena.interval(index);
-      started += counts.started;
-      dropped += counts.dropped;
-      requests += counts.requests;
-      failed += counts.failed;
-    }
+    const counts = sumCounts(this.#arenas.map((arena) => arena.interval(index)));
     const duration = this.#durations[index] ?? EMPTY_SKETCH;
     const [ok = 0, strained = 0, bottleneck = 0] = this.#verdicts[index] ?? [];
     const judged = ok + strained + bottleneck;
-    return {
-      index,
-      started,
-      dropped,
-      requests,
-      failed,
-      duration,
-      judged,
-      strained,
-      bottleneck,
-      ...this.#vuTime(index),
-    };
+    return { index, ...counts, duration, judged, strained, bottleneck, ...this.#vuTime(index) };
   }
 
   /** Returns VU time in whole milliseconds, so that sums are exact. `missedVuMs` is rounded down and `vuMs` up. */

@@ -9,6 +9,7 @@ import type { GuardPolicy } from "../base/guard.ts";
 import type { OpenCounts } from "../base/open-count.ts";
 import type { LogLine, Phase, PhaseResult, RunInputs } from "../base/resources.ts";
 import type { Measured } from "../recording/report.ts";
+import type { Usage } from "../threads/process-engine.ts";
 import type { ListChanges } from "./list-changes.ts";
 import type { SeriesChanges } from "./series-changes.ts";
 
@@ -39,14 +40,7 @@ export type ToEngine =
       readonly inputs: InputsWithoutFiles;
       readonly isResumed: boolean;
     }
-  | {
-      readonly kind: "phase";
-      readonly id: number;
-      readonly phase: Phase;
-      readonly run: string;
-      readonly plan: Plan;
-      readonly inputs: InputsWithoutFiles;
-    }
+  | (ScriptOfRun & { readonly kind: "phase"; readonly id: number; readonly phase: Phase })
   | { readonly kind: "cancel"; readonly id: number }
   | { readonly kind: "close"; readonly id: number };
 
@@ -70,11 +64,6 @@ export interface Chunk {
 }
 
 export type ToSandbox = (Purpose & { readonly memoryBytes: number }) | Chunk | ToEngine | ToJob;
-
-export interface Usage extends OpenCounts {
-  readonly cpuSeconds: number;
-  readonly residentBytes: number;
-}
 
 /** A sandbox's report. `recent` and `all` are sent as differences, and are left out of `snapshot` and `measured`. */
 export interface ReportMessage {

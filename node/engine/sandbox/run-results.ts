@@ -1,6 +1,6 @@
 // Keeps the results of one script run on this agent, even if the run's sandbox process dies and is replaced.
 
-import { emptyTotals, intervalsOf, mergeIntervals, mergeTotals, NO_TOTALS } from "../../metrics/merge.ts";
+import { emptyTotals, intervalsOf, mergeIntervals, mergeTotals } from "../../metrics/merge.ts";
 import { packedPoint } from "../../metrics/packed-sketch.ts";
 import { nonEmpty, type Point, type Snapshot, type Totals } from "../../metrics/results.ts";
 import { mergeSeries, sortSeries } from "../../metrics/series/merge.ts";
@@ -34,8 +34,7 @@ export class RunResults {
   constructor({ run, plan }: Assignment, member: string) {
     this.#run = run;
     this.#member = member;
-    const { scenarios } = emptyTotals(plan.scenarios.length);
-    this.#none = { ...NO_TOTALS, scenarios };
+    this.#none = emptyTotals(plan.scenarios.length);
     this.#current = this.#empty();
   }
 

@@ -6,7 +6,8 @@ import { totalmem } from "node:os";
 import { keepText } from "../child/output.ts";
 import { watchSilence } from "../child/supervision.ts";
 import { lowerHelperThreads } from "../threads/helper-threads.ts";
-import type { FromSandbox, Purpose, ToSandbox, Usage } from "./messages.ts";
+import type { Usage } from "../threads/process-engine.ts";
+import type { FromSandbox, Purpose, ToSandbox } from "./messages.ts";
 import { restrictionsOf } from "./restrictions.ts";
 
 /** Files are sent in chunks of this size, so that they do not block the main thread for long. */

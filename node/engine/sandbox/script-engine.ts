@@ -7,9 +7,9 @@ import type { PhaseResult, RunInputs } from "../base/resources.ts";
 import type { Measured } from "../recording/report.ts";
 import type { EngineListener } from "../threads/listener.ts";
 import { failedPhase, type PhaseJob } from "../threads/phase.ts";
-import type { ProcessEngine } from "../threads/process-engine.ts";
+import type { ProcessEngine, Usage } from "../threads/process-engine.ts";
 import { EngineSandbox } from "./engine-sandbox.ts";
-import type { EngineSettings, Usage } from "./messages.ts";
+import type { EngineSettings } from "./messages.ts";
 import { memoryLimitBytes, NO_USAGE } from "./sandbox.ts";
 import { ScriptRun } from "./script-run.ts";
 

@@ -39,8 +39,7 @@ export class Answers {
 const byContext = new WeakMap<SessionContext, Answers>();
 
 export function answersOf(context: SessionContext): Answers {
-  if (!byContext.has(context)) byContext.set(context, new Answers());
-  return byContext.get(context)!;
+  return byContext.getOrInsertComputed(context, () => new Answers());
 }
 
 /** Returns false for streams and subscriptions. They stay open on purpose, so they are never overdue. */

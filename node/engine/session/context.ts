@@ -46,6 +46,5 @@ const keys = new WeakMap<SessionContext, string>();
 /** Returns the key of a run and scenario. Drivers identify a VU by this key and the VU's number. */
 export function scenarioKeyOf(context: SessionContext): string {
   // Cache the key, so that all sessions share one string object and map lookups need not compare characters.
-  if (!keys.has(context)) keys.set(context, `${context.run}/${context.scenario}`);
-  return keys.get(context)!;
+  return keys.getOrInsertComputed(context, ({ run, scenario }) => `${run}/${scenario}`);
 }

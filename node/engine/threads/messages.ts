@@ -33,18 +33,24 @@ export interface WorkerSettings {
   readonly connections: SharedArrayBuffer;
 }
 
-/** Starts a run in a worker, possibly partway through the run. All times are in swarm time. */
-export interface StartMessage {
-  readonly kind: "start";
+/** What can change while a worker has a run: its end, its rate, and the worker's part of the load. */
+export interface RunUpdate {
   readonly run: string;
-  readonly plan: Plan;
-  readonly startAtMs: number;
   readonly endAtMs: number;
   readonly graceMs?: number | undefined;
+  readonly factors?: readonly Factor[] | undefined;
   /** This thread's part of the load over time. Each segment gives a part and the time from which it applies. */
   readonly segments: readonly Segment[];
   /** For each scenario, the part of the load that this thread owns when the scenario starts. */
   readonly assigned: readonly Stripe[];
+  readonly late?: LateOrders | undefined;
+}
+
+/** Starts a run in a worker, possibly partway through the run. All times are in swarm time. */
+export interface StartMessage extends RunUpdate {
+  readonly kind: "start";
+  readonly plan: Plan;
+  readonly startAtMs: number;
   /** For each scenario, the time before which scheduled iterations are already handled or belong to another thread. */
   readonly fromMs: readonly number[];
   /** True if no other thread or process has run this thread's part of the load before. */
@@ -55,24 +61,14 @@ export interface StartMessage {
    */
   readonly thread: number;
   readonly ranges: readonly SharedArrayBuffer[];
-  readonly factors?: readonly Factor[] | undefined;
-  readonly late?: LateOrders | undefined;
   readonly ignoresLease: boolean;
   readonly inputs?: RunInputs | undefined;
   readonly shape: ArenaShape;
   readonly memory: ArenaMemory;
 }
 
-/** Updates a running run in the worker: its end, its rate, or the worker's part of the load. */
-export interface RetargetMessage {
+export interface RetargetMessage extends RunUpdate {
   readonly kind: "retarget";
-  readonly run: string;
-  readonly endAtMs: number;
-  readonly graceMs?: number | undefined;
-  readonly factors?: readonly Factor[] | undefined;
-  readonly segments: readonly Segment[];
-  readonly assigned: readonly Stripe[];
-  readonly late?: LateOrders | undefined;
 }
 
 /** Carries overdue iterations from a worker that cannot start them, or to the worker that should. */

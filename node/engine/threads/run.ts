@@ -6,7 +6,7 @@ import type { LateArrival } from "../../plan/schedule/late-pools.ts";
 import { type Lease, UNBOUNDED } from "../../plan/schedule/lease.ts";
 import { poolsOf } from "../../plan/schedule/pools.ts";
 import { RangeTable } from "../../plan/schedule/range-table.ts";
-import { type Factor, factorsOf } from "../../plan/schedule/scaling.ts";
+import { factorsOf } from "../../plan/schedule/scaling.ts";
 import { type Segment, stripeAt } from "../../plan/schedule/schedule.ts";
 import type { Stripe } from "../../plan/schedule/stripe.ts";
 import type { Executor } from "../../plan/types.ts";
@@ -14,7 +14,7 @@ import type { Protocols } from "../../protocols/protocols.ts";
 import type { SharedClock } from "../base/clock.ts";
 import { Gate } from "../base/gate.ts";
 import { NO_INPUTS } from "../base/resources.ts";
-import { ArrivalRateLoad } from "../executors/arrival-rate.ts";
+import { ArrivalRateLoad, type ArrivalRateLoadOptions } from "../executors/arrival-rate.ts";
 import { type DataOptions, dataOptionsOf } from "../executors/data-options.ts";
 import { FixedIterationsLoad } from "../executors/fixed-iterations.ts";
 import { InFlight, type ScenarioLoad, type Span, spanOf, type WorkerLoad } from "../executors/scenario.ts";
@@ -25,7 +25,7 @@ import { Arena } from "../recording/arena.ts";
 import { SamplingArena } from "../recording/sampling-arena.ts";
 import { Targets } from "../session/targets.ts";
 import { Tracer } from "../session/tracer.ts";
-import type { LateMessage, Notice, RetargetMessage, StartMessage } from "./messages.ts";
+import type { FromWorker, RetargetMessage, StartMessage } from "./messages.ts";
 import type { RunnerFactory, Runners } from "./runners.ts";
 import { type ThreadResources, threadResources } from "./thread-resources.ts";
 
@@ -39,11 +39,8 @@ export interface RunDeps {
   readonly clock: SharedClock;
   /** Schedules a call of `turn` as soon as possible. */
   wake(): void;
-  notify(notice: Notice): void;
-  /** Tells the main thread that a run has used up the iteration numbers that the agent has reserved so far. */
-  onLimited?(run: string): void;
-  /** Passes overdue iterations to the main thread, so that another thread or agent can start them. */
-  onReleased?(message: LateMessage): void;
+  /** Posts a message to the main thread. */
+  notify(message: FromWorker): void;
   readonly runners: Runners;
 }
 
@@ -224,13 +221,13 @@ export class RunLoad {
     const scenario = plan.scenarios[index]!;
     const span = spanOf(scenario, startAtMs, endAtMs, graceMs);
     const factors = factorsOf(scenario, this.#start.factors);
-    const common = { scenario: index, span, factors, segments, arena, inFlight, worker, gate, intervalAt };
+    const common = { scenario: index, span, factors, segments, arena, inFlight, worker, gate, clock, intervalAt };
     const { pacingMs, gracefulStopMs } = scenario;
     const onReleased = (ks: readonly number[]): void =>
-      this.#deps.onReleased?.({ kind: "late", run, arrivals: ks.map((k) => ({ scenario: index, k })) });
+      this.#deps.notify({ kind: "late", run, arrivals: ks.map((k) => ({ scenario: index, k })) });
     const { keepsIdleVus, placement } = runner;
     const options = { ...common, ...data, pacingMs, gracefulStopMs, onReleased, keepsIdleVus, placement };
-    const load = loadOf(scenario.executor, options, this.#start, clock);
+    const load = loadOf(scenario.executor, options, this.#start);
     const meter = load instanceof VusLoad ? this.#meterOf(index, load) : null;
     return { load, inFlight, meter, ownership, deal, span };
   }
@@ -246,7 +243,7 @@ export class RunLoad {
     const startMs = startAtMs + plan.scenarios[index]!.startTimeMs;
     const fromMs = isFirst === true ? Number.NEGATIVE_INFINITY : this.#start.fromMs[index]!;
     const owned = { startMs, fromMs, segments, lease: () => this.#lease() };
-    const onLimited = (): void => this.#deps.onLimited?.(run);
+    const onLimited = (): void => this.#deps.notify({ kind: "limited", run });
     const tables = poolsOf(plan).flatMap((pool, i) =>
       pool.scenario === index ? [new RangeTable(pool, ranges[i]!, onLimited)] : [],
     );
@@ -266,41 +263,21 @@ export class RunLoad {
 }
 
 /** The options that all executors receive. */
-interface CommonOptions extends DataOptions {
-  readonly pacingMs: number | undefined;
-  readonly scenario: number;
-  readonly span: Span;
-  readonly factors: readonly Factor[];
-  readonly segments: readonly Segment[];
-  readonly arena: Arena;
-  readonly inFlight: InFlight;
-  readonly worker: WorkerLoad;
-  readonly gate: Gate;
-  readonly gracefulStopMs: number;
-  intervalAt(swarmMs: number): number;
-  onReleased(ks: readonly number[]): void;
-}
+type CommonOptions = Omit<ArrivalRateLoadOptions, "executor" | "fromMs"> & DataOptions;
 
-function loadOf(executor: Executor, common: CommonOptions, start: StartMessage, clock: SharedClock): ScenarioLoad {
+function loadOf(executor: Executor, common: CommonOptions, start: StartMessage): ScenarioLoad {
   const { scenario } = common;
   switch (executor.kind) {
     case "constant-arrival-rate":
     case "ramping-arrival-rate":
-      return new ArrivalRateLoad({ ...common, executor, fromMs: start.fromMs[scenario]!, late: start.late, clock });
+      return new ArrivalRateLoad({ ...common, executor, fromMs: start.fromMs[scenario]!, late: start.late });
     case "constant-vus":
     case "ramping-vus":
-      return new VusLoad({ ...common, executor, clock });
+      return new VusLoad({ ...common, executor });
     case "shared-iterations":
     case "per-vu-iterations": {
       const assigned = start.assigned[scenario]!;
-      return new FixedIterationsLoad({
-        ...common,
-        executor,
-        assigned,
-        table: common.tables[0]!,
-        thread: start.thread,
-        clock,
-      });
+      return new FixedIterationsLoad({ ...common, executor, assigned, table: common.tables[0]!, thread: start.thread });
     }
   }
 }

@@ -12,7 +12,6 @@ import type { WorkerSettings } from "./messages.ts";
  */
 const YOUNG_GENERATION_MB = 12;
 
-/** Creates a load thread. */
 export type SpawnWorker = (settings: WorkerSettings) => Worker;
 
 /** Threads that were started ahead of time. Each waits to receive its settings on `port`. */

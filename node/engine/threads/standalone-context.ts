@@ -18,7 +18,7 @@ export interface StandaloneOptions {
   readonly memory: ArenaMemory;
   readonly resources: RunResources;
   readonly scenario?: number;
-  readonly observer?: Observer;
+  readonly observer?: Observer | undefined;
   /** The counters to record into. By default, a plain `Arena` is created over `memory`. */
   readonly arena?: Arena | undefined;
 }

@@ -17,7 +17,7 @@ import { type Measured, RunReport } from "../recording/report.ts";
 import { countCrash } from "./crash-report.ts";
 import type { EngineListener } from "./listener.ts";
 import { RunLog } from "./log.ts";
-import type { FinishedMessage, LateMessage, Notice } from "./messages.ts";
+import type { FinishedMessage, LateMessage, Notice, RunUpdate } from "./messages.ts";
 import { Precision } from "./precision.ts";
 import { type SpawnWorker, spawnThread } from "./spawn.ts";
 import { ThreadPool } from "./thread-pool.ts";
@@ -181,15 +181,7 @@ export class ThreadEngine {
     run.threadShares = threadShares(segments, this.#threads.count, run.threadShares, keptUntilMs);
     run.parts.forEach(({ finished }, index) => {
       if (finished) return void this.#resume(index, run);
-      this.#threads.post(index, {
-        kind: "retarget",
-        run: a.run,
-        endAtMs,
-        graceMs,
-        factors,
-        late: a.ranges?.late,
-        ...this.#sharesOf(index, run),
-      });
+      this.#threads.post(index, { kind: "retarget", ...this.#updateOf(index, run) });
     });
     this.#passLate(run);
     // Report asynchronously, because the caller may be the core, which is not re-entrant.
@@ -302,36 +294,33 @@ export class ThreadEngine {
   }
 
   #startIn(index: number, run: Run, isFirst: boolean): void {
-    const { run: id, plan, startAtMs, endAtMs, graceMs, factors, ignoresLease = false } = run.assignment;
+    const { plan, startAtMs, ignoresLease = false } = run.assignment;
     const { memory, fromMs, late } = run.parts[index]!;
     late.length = 0;
-    const { shape } = run.report;
-    const known = { run: id, plan, startAtMs, endAtMs, graceMs, factors, ...this.#sharesOf(index, run), ignoresLease };
     this.#threads.post(index, {
       kind: "start",
-      ...known,
+      ...this.#updateOf(index, run),
+      plan,
+      startAtMs,
+      ignoresLease,
       fromMs,
       thread: index,
       ranges: run.ranges.memories,
-      late: run.assignment.ranges?.late,
-      shape,
+      shape: run.report.shape,
       memory,
       isFirst,
       inputs: run.beginning.inputs,
     });
   }
 
-  /** Returns one thread's part of the agent's load: over time (`segments`), and at each scenario's start (`assigned`). */
-  #sharesOf(index: number, run: Run): { readonly segments: readonly Segment[]; readonly assigned: Stripe[] } {
-    const { plan, startAtMs } = run.assignment;
+  #updateOf(index: number, run: Run): RunUpdate {
+    const { run: id, plan, startAtMs, endAtMs, graceMs, factors, ranges } = run.assignment;
     const weights = new Array<number>(this.#threads.count).fill(1);
     const part = (stripe: Stripe): Stripe => ({ ...cut(weights, stripe)[index]!, within: stripe });
-    return {
-      segments: run.threadShares[index]!,
-      assigned: plan.scenarios.map(({ startTimeMs }) =>
-        startAtMs + startTimeMs < run.resumedAtMs ? NO_STRIPE : part(stripeAt(run.shares, startAtMs + startTimeMs)),
-      ),
-    };
+    const assigned = plan.scenarios.map(({ startTimeMs }) =>
+      startAtMs + startTimeMs < run.resumedAtMs ? NO_STRIPE : part(stripeAt(run.shares, startAtMs + startTimeMs)),
+    );
+    return { run: id, endAtMs, graceMs, factors, late: ranges?.late, segments: run.threadShares[index]!, assigned };
   }
 
   /** Distributes overdue iterations that were handed over. Each goes to its VU's thread, or else to any active thread. */
@@ -339,7 +328,7 @@ export class ThreadEngine {
     const late = run.ranges.takeLate();
     if (late.length === 0) return;
     const { run: id, plan } = run.assignment;
-    const stripes = run.parts.map((_, index) => stripeAt(this.#sharesOf(index, run).segments, this.#now()));
+    const stripes = run.threadShares.map((segments) => stripeAt(segments, this.#now()));
     const open = [...run.parts.keys()].filter((index) => !run.parts[index]!.finished);
     if (open.length === 0) return late.forEach((range) => run.ranges.releaseLate(range));
     const byThread = Map.groupBy(

@@ -20,12 +20,8 @@ export function threadResources(
   post: (notice: Notice) => void,
   plan?: Plan,
 ): ThreadResources {
-  const cleaners = new WeakMap<object, (text: string) => string>();
-  const clean = (text: string): string => {
-    const concealed = concealedOf(resources);
-    if (!cleaners.has(concealed)) cleaners.set(concealed, cleanerOf(concealed));
-    return cleaners.get(concealed)!(text);
-  };
+  const cleaners = new WeakMap<RunInputs["secrets"], (text: string) => string>();
+  const clean = (text: string): string => cleaners.getOrInsertComputed(concealedOf(resources), cleanerOf)(text);
   const limiter = new LogLimiter((lines) => post({ kind: "left-out", run, lines }), plan);
   const resources: ThreadResources = {
     ...inputs,

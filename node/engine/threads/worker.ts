@@ -16,15 +16,7 @@ import { concealedOf } from "../recording/concealed.ts";
 import { shapeOf } from "../recording/shape.ts";
 import { Alarm } from "./alarm.ts";
 import { collectGarbage } from "./garbage.ts";
-import type {
-  FromWorker,
-  LateMessage,
-  Notice,
-  PreloadMessage,
-  StartMessage,
-  ToWorker,
-  WorkerSettings,
-} from "./messages.ts";
+import type { FromWorker, PreloadMessage, StartMessage, ToWorker, WorkerSettings } from "./messages.ts";
 import { RunLoad } from "./run.ts";
 import { watchSaturation } from "./saturation.ts";
 import { standaloneContext } from "./standalone-context.ts";
@@ -61,10 +53,8 @@ const pulses = new Int32Array(settings.pulse);
 pulseInto(pulses, pulses.subarray(IS_LOADING));
 setInterval(pulse, PULSE_MS).unref();
 
-const notify = (notice: Notice): void => port.postMessage(notice);
-const onReleased = (message: LateMessage): void => port.postMessage(message satisfies FromWorker);
-const onLimited = (run: string): void => port.postMessage({ kind: "limited", run } satisfies FromWorker);
-const deps = { protocols, worker: { inFlight: 0, starts: 0 }, clock, wake, notify, onLimited, onReleased, runners };
+const notify = (message: FromWorker): void => port.postMessage(message);
+const deps = { protocols, worker: { inFlight: 0, starts: 0 }, clock, wake, notify, runners };
 watchSaturation(deps.worker);
 const runs = new Map<string, RunLoad>();
 const warmup = warmups && new warmups.WarmupRun({ clock, runs, runners, wake });
@@ -139,7 +129,7 @@ function finish(run: RunLoad): void {
   protocols.end(run.run);
   if (runs.size === 0) protocols.close();
   if (holdsFiles) setTimeout(freeFiles, COLLECT_AFTER_MS).unref();
-  port.postMessage({ kind: "finished", run: run.run, adopted: run.adopted } satisfies FromWorker);
+  notify({ kind: "finished", run: run.run, adopted: run.adopted });
   // Write the compile cache while the thread is idle. `preload` also writes it, but does not run for every plan.
   if (runs.size === 0) flushCompileCache();
 }
@@ -172,7 +162,7 @@ async function preload(message: PreloadMessage): Promise<void> {
   }
   // Write the compile cache now, because threads are terminated rather than exiting, which would skip the write.
   flushCompileCache();
-  port.postMessage({ kind: "preloaded" } satisfies FromWorker);
+  notify({ kind: "preloaded" });
 }
 
 async function warmUpClient(): Promise<void> {
@@ -211,4 +201,4 @@ port.on("message", (message: ToWorker) => {
   receive(message);
   loop();
 });
-port.postMessage({ kind: "ready" } satisfies FromWorker);
+notify({ kind: "ready" });

@@ -1,15 +1,13 @@
 // Runs iterations of one scenario in the current thread, one after the other and outside any run or swarm.
 
 import type { Plan } from "../../../plan/types.ts";
-import { Protocols } from "../../../protocols/protocols.ts";
 import { monotonicMs } from "../../base/clock.ts";
-import { Gate } from "../../base/gate.ts";
 import type { TargetGuard } from "../../base/guard.ts";
-import type { RunInputs } from "../../base/resources.ts";
-import { allocateArena, Arena, type ArenaMemory } from "../../recording/arena.ts";
+import { NO_INPUTS, type RunInputs } from "../../base/resources.ts";
+import { allocateArena, type ArenaMemory } from "../../recording/arena.ts";
 import { shapeOf } from "../../recording/shape.ts";
 import type { Observer } from "../../session/observer.ts";
-import { Targets } from "../../session/targets.ts";
+import { standaloneContext } from "../standalone-context.ts";
 import { runtimeOf } from "../tools.ts";
 
 export interface AloneOptions {
@@ -27,24 +25,16 @@ export interface AloneOptions {
 
 /** Runs a scenario as VU 0 from iteration 0, closes its connections, and returns what was recorded. */
 export async function runAlone(plan: Plan, scenario: number, options: AloneOptions): Promise<ArenaMemory> {
-  const { guard, observer = null, run = "debug", iterations = 1, skipsThinking = false } = options;
-  const shape = shapeOf(plan);
-  const memory = allocateArena(shape);
-  const arena = new Arena(shape, memory);
-  const protocols = new Protocols(guard);
-  const gate = new Gate(
-    () => true,
-    () => {},
-  );
-  const targets = new Targets(plan.targets);
-  const resources = options.inputs && { resources: { ...options.inputs, log() {}, abort() {} } };
-  const context = { ...resources, run, scenario, targets, arena, protocols, gate, observer, intervalOf: () => 0 };
+  const { guard, observer, run = "debug", inputs = NO_INPUTS, iterations = 1, skipsThinking = false } = options;
+  const memory = allocateArena(shapeOf(plan));
+  const resources = { ...inputs, log() {}, abort() {} };
+  const context = standaloneContext(plan, { run, guard, memory, resources, scenario, observer });
   try {
     const runner = runtimeOf(plan).runnersOf(plan, skipsThinking)(context);
     for (let k = 0; k < iterations; k++)
       await new Promise((ended) => runner.iterationOf(k, 0, k, ended).begin(null, monotonicMs()));
   } finally {
-    protocols.close();
+    context.protocols.close();
   }
   return memory;
 }
