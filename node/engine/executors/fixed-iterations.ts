@@ -3,14 +3,12 @@
 import { DROP_REASONS, type DropReason } from "../../metrics/results.ts";
 import { type Lease, leasedMs, ownedShareAt } from "../../plan/schedule/lease.ts";
 import { LIMITED, type RangeTable } from "../../plan/schedule/range-table.ts";
-import type { Stripe } from "../../plan/schedule/stripe.ts";
+import { EMPTY_STRIPE, type Stripe } from "../../plan/schedule/stripe.ts";
 import type { IterationsExecutor } from "../../plan/types.ts";
 import { monotonicMs, type SharedClock } from "../base/clock.ts";
 import { FULL_TICK_MS, MAX_IN_FLIGHT_PER_WORKER } from "../limits.ts";
 import { isEarly, type Paced, PacedUsers } from "./paced-users.ts";
 import type { ScenarioLoad, ScenarioOptions, Span } from "./scenario.ts";
-
-const EMPTY_STRIPE: Stripe = { low: 0, width: 0 };
 
 export interface FixedIterationsLoadOptions extends ScenarioOptions {
   readonly executor: IterationsExecutor;

@@ -1,6 +1,6 @@
 // Allocates VU numbers for an arrival-rate scenario, in which VUs are created and released on demand.
 
-import { CIRCLE, owns, type Stripe, StripeWalk } from "../../plan/schedule/stripe.ts";
+import { owns, type Stripe, StripeWalk, WHOLE_CIRCLE } from "../../plan/schedule/stripe.ts";
 
 /**
  * As in the closed model, this thread owns the VU numbers that lie in its `stripe`, its part of the load. Released
@@ -8,7 +8,7 @@ import { CIRCLE, owns, type Stripe, StripeWalk } from "../../plan/schedule/strip
  * active when the stripe changes keeps its number, even if another thread then owns that number.
  */
 export class VuNumbers {
-  #stripe: Stripe = { low: 0, width: CIRCLE };
+  #stripe: Stripe = WHOLE_CIRCLE;
   #walk = new StripeWalk(this.#stripe);
   /** The lowest number that has not been allocated since `#stripe` changed. */
   #next = this.#walk.seek(0);

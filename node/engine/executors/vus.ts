@@ -4,7 +4,7 @@ import { DROP_REASONS } from "../../metrics/results.ts";
 import { DEFAULTS } from "../../plan/defaults.ts";
 import { type Factor, factorAt } from "../../plan/schedule/scaling.ts";
 import { type Segment, stripeAt } from "../../plan/schedule/schedule.ts";
-import type { Stripe } from "../../plan/schedule/stripe.ts";
+import { EMPTY_STRIPE, type Stripe } from "../../plan/schedule/stripe.ts";
 import { plannedVus } from "../../plan/schedule/vu-ids.ts";
 import { BY_NUMBER, type VuPlacement } from "../../plan/schedule/vu-placement.ts";
 import { type VusExecutor, vusWith } from "../../plan/schedule/vu-time.ts";
@@ -65,7 +65,7 @@ export class VusLoad implements ScenarioLoad {
   #rowStride = 0;
   #span: Span;
   #segments: readonly Segment[];
-  #stripe: Stripe = { low: 0, width: 0 };
+  #stripe: Stripe = EMPTY_STRIPE;
   #vus = 0;
   /** The VUs by number. Entries are never removed, which avoids map churn when thousands of VUs come and go. */
   readonly #users = new Map<number, User>();

@@ -8,7 +8,7 @@ import { poolsOf } from "../../plan/schedule/pools.ts";
 import { RangeTable } from "../../plan/schedule/range-table.ts";
 import { factorsOf } from "../../plan/schedule/scaling.ts";
 import { type Segment, stripeAt } from "../../plan/schedule/schedule.ts";
-import type { Stripe } from "../../plan/schedule/stripe.ts";
+import { EMPTY_STRIPE, type Stripe } from "../../plan/schedule/stripe.ts";
 import type { Executor } from "../../plan/types.ts";
 import type { Protocols } from "../../protocols/protocols.ts";
 import type { SharedClock } from "../base/clock.ts";
@@ -235,7 +235,7 @@ export class RunLoad {
   /** Returns a lookup of this thread's past shares of the load. A replacement thread has no share before its own start. */
   #historyOf(ownership: NonNullable<Part["ownership"]>): (fromMs: number, toMs: number) => Stripe[] {
     const knownFromMs = this.#start.isFirst === true ? Number.NEGATIVE_INFINITY : this.#deps.clock.nowMs();
-    return (fromMs, toMs) => (fromMs < knownFromMs ? [{ low: 0, width: 0 }] : ownership.stripesBetween(fromMs, toMs));
+    return (fromMs, toMs) => (fromMs < knownFromMs ? [EMPTY_STRIPE] : ownership.stripesBetween(fromMs, toMs));
   }
 
   #dataOptionsOf(index: number): DataOptions {

@@ -6,7 +6,7 @@ import { LEASE_RENEWAL_MS } from "../../plan/schedule/lease.ts";
 import type { Range, WithRanges } from "../../plan/schedule/pools.ts";
 import { RunRanges } from "../../plan/schedule/run-ranges.ts";
 import { type Assignment, mergeSegments, type Segment, stripeAt } from "../../plan/schedule/schedule.ts";
-import { CIRCLE, cut, owns, position, type Stripe } from "../../plan/schedule/stripe.ts";
+import { CIRCLE, cut, EMPTY_STRIPE, owns, position, type Stripe } from "../../plan/schedule/stripe.ts";
 import type { Plan } from "../../plan/types.ts";
 import type { SharedClock } from "../base/clock.ts";
 import type { GuardPolicy } from "../base/guard.ts";
@@ -62,8 +62,6 @@ const MIN_DIAGNOSED_MS = 500;
  * not list the agent's share of the load that far back.
  */
 const FRESH_START_MS = 250;
-
-const NO_STRIPE: Stripe = { low: 0, width: 0 };
 
 /** The state of one run in one load thread. */
 interface Part {
@@ -318,7 +316,7 @@ export class ThreadEngine {
     const weights = new Array<number>(this.#threads.count).fill(1);
     const part = (stripe: Stripe): Stripe => ({ ...cut(weights, stripe)[index]!, within: stripe });
     const assigned = plan.scenarios.map(({ startTimeMs }) =>
-      startAtMs + startTimeMs < run.resumedAtMs ? NO_STRIPE : part(stripeAt(run.shares, startAtMs + startTimeMs)),
+      startAtMs + startTimeMs < run.resumedAtMs ? EMPTY_STRIPE : part(stripeAt(run.shares, startAtMs + startTimeMs)),
     );
     return { run: id, endAtMs, graceMs, factors, late: ranges?.late, segments: run.threadShares[index]!, assigned };
   }
