@@ -21,7 +21,7 @@ import { Gossip, type Origin } from "./gossip/gossip.ts";
 import { OlderPeers } from "./gossip/older-peers.ts";
 import type { Peer } from "./gossip/peer.ts";
 import { TimeSync } from "./gossip/time-sync.ts";
-import { DISSOLVE_MS, DISSOLVE_PREPARING_MS, FOLLOW_WINDOWS, MAX_ROUND_TRIP_MS, startOf, windowOf } from "./limits.ts";
+import { DISSOLVE_MS, DISSOLVE_PREPARING_MS, FOLLOW_WINDOWS, MAX_ROUND_TRIP_MS, windowOf } from "./limits.ts";
 import type { Members, Tables } from "./membership/members.ts";
 import { Membership } from "./membership/membership.ts";
 import { type Heard, Outbox } from "./outbox.ts";
@@ -164,7 +164,7 @@ export class SwarmMachine {
     const { chain, view } = agreement;
     const unreachable = new Set(agreement.unreachable(this.#nowMs));
     const shortOfCpu = new Set(agreement.shortOfCpu(this.#nowMs));
-    const inEffect = chain.all().findLast((one) => startOf(one.fromWindow) <= this.#nowMs) ?? view;
+    const inEffect = chain.inEffectAt(this.#nowMs);
     return view.members.flatMap(({ id }) => {
       const member = this.members.get(id);
       if (member === undefined) return [];
@@ -336,7 +336,7 @@ export class SwarmMachine {
     const { peerStatus } = frame;
     if (peerStatus === undefined || this.runs.hasCeded(peerStatus)) return "elsewhere";
     const lineage = { id: peerStatus.lineage, bornMs: peerStatus.bornMs };
-    const isNonMember = this.#membership.agreement.view.positionOf(peer.id) < 0;
+    const isNonMember = !this.#membership.agreement.view.has(peer.id);
     const yields = this.#membership.yieldsTo(peerStatus, this.#activity());
     if (!yields || !this.#membership.follow(lineage, frame, peer.id, peerStatus.sentAtMs)) return "elsewhere";
     // We already know the new swarm's runs, or get them from this frame.

@@ -11,12 +11,13 @@
 import type { Segment } from "../../plan/schedule/schedule.ts";
 import { assert } from "../assert.ts";
 import { type Dropped, nothingDropped } from "../dropped.ts";
-import type { Suspicion, Commit, Frame, HeartbeatTerms, Lineage, ViewChange } from "../frame.ts";
+import type { Suspicion, Commit, Frame, HeartbeatTerms, Lineage, ViewChange, ViewMember } from "../frame.ts";
 import { LEASE_RENEWAL_MS, LEASE_WINDOWS, MAX_HURRIED_MEMBERS, MUTE_WINDOWS, startOf, windowOf } from "../limits.ts";
-import type { MemberId } from "../records.ts";
+import type { MemberId, RunSpec } from "../records.ts";
 import type { Promises } from "../stable-state.ts";
-import { count, emptyBitset, has, insert, isEmpty, listed, EMPTY_BITSET } from "../view/bitset.ts";
+import { count, has, isEmpty, EMPTY_BITSET } from "../view/bitset.ts";
 import type { Chain } from "../view/chain.ts";
+import { canRun } from "../view/levels.ts";
 import type { Adopted, AgreedView } from "../view/view.ts";
 import { Ballots } from "./consensus/ballots.ts";
 import { isAcceptable, type ViewRequests } from "./consensus/candidate.ts";
@@ -105,7 +106,7 @@ export class Agreement {
     this.#hearsSinceWindow = this.#sentWindow = windowOf(nowMs);
     this.#localSuspicions = new LocalSuspicions(self, chain, nowMs);
     this.#ballots = new Ballots(chain.current, this.#position, dropped, slowdown);
-    this.#watchNeighbours(nowMs);
+    this.#failureDetector.watch(this.view.neighbourIdsOf(this.#self), nowMs);
   }
 
   get view(): AgreedView {
@@ -141,6 +142,16 @@ export class Agreement {
     return this.#position >= 0;
   }
 
+  /** Returns true if this agent is the only member. */
+  isAlone(): boolean {
+    return this.isMember() && this.view.size === 1;
+  }
+
+  /** Returns the members that are not excluded and are new enough for the run, in id order. */
+  ableMembers(spec: Pick<RunSpec, "level">): ViewMember[] {
+    return this.view.members.filter((member) => !this.isExcluded(member.id) && canRun(member, spec));
+  }
+
   /**
    * Returns true if the next frame is urgent: updates other than heartbeats are waiting, the lease is in short-lease
    * mode, or the swarm has just left idle mode.
@@ -169,7 +180,7 @@ export class Agreement {
 
   /** Returns the members whose heartbeats have lately said that they are short of CPU. */
   shortOfCpu(nowMs: number): MemberId[] {
-    return listed(this.#liveness.shortOfCpu(windowOf(nowMs))).map((position) => this.view.memberAt(position).id);
+    return this.view.idsOf(this.#liveness.shortOfCpu(windowOf(nowMs)));
   }
 
   /** Records activity, which keeps the whole swarm out of idle mode for the next `IDLE_AFTER_WINDOWS` windows. */
@@ -210,9 +221,8 @@ export class Agreement {
   /** Returns the other members of the view whose heartbeats are overdue. */
   unreachable(nowMs: number): MemberId[] {
     if (!this.#expectsHeartbeats(nowMs)) return [];
-    return listed(this.#liveness.overdue(windowOf(nowMs), this.#expectsSinceWindow()))
-      .filter((position) => position !== this.#position)
-      .map((position) => this.view.memberAt(position).id);
+    const overdue = this.#liveness.overdue(windowOf(nowMs), this.#expectsSinceWindow());
+    return this.view.idsOf(overdue).filter((id) => id !== this.#self);
   }
 
   /**
@@ -235,7 +245,7 @@ export class Agreement {
    */
   leaseUntilMs(nowMs: number): number {
     if (!this.isMember() && this.widthAt(nowMs) === 0) return Number.NEGATIVE_INFINITY;
-    if (this.isMember() && this.view.size === 1) return Number.POSITIVE_INFINITY;
+    if (this.isAlone()) return Number.POSITIVE_INFINITY;
     const untilMs = Math.max(
       this.#lease.renewedUntilMs(windowOf(nowMs), nowMs, this.#failureDetector.degradedFromMs()),
       this.#lease.longUntilMs(nowMs, this.slowdown),
@@ -278,10 +288,7 @@ export class Agreement {
   /** Returns true if a quorum has sent heartbeats under the newest view, so that the view works without this agent. */
   isAdoptedByQuorum(): boolean {
     const { view } = this;
-    const adopted = emptyBitset(view.size);
-    for (let position = 0; position < view.size; position++)
-      if (this.#acks.hasAcked(view, position)) insert(adopted, position);
-    return view.isQuorum(adopted);
+    return view.isQuorum(view.setWhere((_, position) => this.#acks.hasAcked(view, position)));
   }
 
   isExcluded(id: MemberId): boolean {
@@ -305,7 +312,7 @@ export class Agreement {
 
   /** Records that the link to `peer` closed without a goodbye. If the peer is a member, short-lease mode begins. */
   linkClosed(peer: MemberId, nowMs: number): void {
-    if (this.view.positionOf(peer) >= 0) this.#lease.shorten(windowOf(nowMs));
+    if (this.view.has(peer)) this.#lease.shorten(windowOf(nowMs));
   }
 
   /** Records that a dial to `peer` was refused while there was no link to it. */
@@ -567,7 +574,7 @@ export class Agreement {
     this.#acks.prune();
     this.#suspicions.viewChanged();
     this.#updatePresence();
-    this.#watchNeighbours(nowMs);
+    this.#failureDetector.watch(this.view.neighbourIdsOf(this.#self), nowMs);
     for (const { id } of commit.change.added) this.#failureDetector.reset(id, nowMs);
     this.requestsChanged();
     // The new view may shrink this agent's share of the load immediately, so `turn` must run now.
@@ -575,14 +582,6 @@ export class Agreement {
     // A heartbeat for a past window would claim that the view was adopted earlier than it was. If the window has
     // changed since the last turn, the next turn sends the heartbeat.
     if (this.#window === windowOf(nowMs)) this.#sendHeartbeat();
-  }
-
-  #watchNeighbours(nowMs: number): void {
-    const watched = this.#position < 0 ? [] : this.view.neighboursOf(this.#position);
-    this.#failureDetector.watch(
-      watched.map((one) => this.view.memberAt(one).id),
-      nowMs,
-    );
   }
 }
 

@@ -10,7 +10,6 @@ import type { MemberId, RunId, RunRecord } from "../records.ts";
 import { endAtMs, startMsOf } from "../runs/run-record.ts";
 import type { Runs } from "../runs/runs.ts";
 import type { Summary } from "../summary-type.ts";
-import { canRun } from "../view/levels.ts";
 import { firstInHashOrder } from "../view/rings.ts";
 
 export class AbortMonitor {
@@ -82,11 +81,7 @@ export class AbortMonitor {
 
   /** Returns whether this agent is one of the members that monitor the run. Agents too old for the run are never chosen. */
   isMonitor(run: RunId): boolean {
-    const { agreement } = this.#membership;
-    const spec = this.#runs.get(run)?.spec ?? {};
-    const ids = agreement.view.members
-      .filter((one) => !agreement.isExcluded(one.id) && canRun(one, spec))
-      .map(({ id }) => id);
+    const ids = this.#membership.agreement.ableMembers(this.#runs.get(run)?.spec ?? {}).map(({ id }) => id);
     return firstInHashOrder(run, ids, ABORT_MONITORS).includes(this.#self);
   }
 }

@@ -15,7 +15,6 @@ import type { Decision, MemberId, Miss, RunId, RunRecord } from "../records.ts";
 import { inBatches } from "../runs/batches.ts";
 import { idOf, isOpen } from "../runs/decision-record.ts";
 import type { Runs } from "../runs/runs.ts";
-import { canRun } from "../view/levels.ts";
 import { bounded, divergenceOf, isOverruled, missesOf, untilCaughtUp, wholeCircle, withoutMisses } from "./misses.ts";
 import { Receipts } from "./receipts.ts";
 
@@ -85,7 +84,7 @@ export class Decisions {
    */
   linkUp(peer: MemberId, nowMs: number): void {
     const { out, runs, membership } = this.#deps;
-    const isMember = membership.agreement.view.positionOf(peer) >= 0;
+    const isMember = membership.agreement.view.has(peer);
     const mayLack = (one: Decision): boolean => !isMember || isOpen(one);
     const changed = runs.active(nowMs).filter(({ control }) => control.decisions?.some(mayLack));
     for (const batch of inBatches(changed)) out.send(peer, { runs: batch });
@@ -145,10 +144,9 @@ export class Decisions {
   #send(nowMs: number): void {
     const { out, membership } = this.#deps;
     const [{ agreement }, self] = [membership, membership.own().id];
-    const isAlone = agreement.isMember() && agreement.view.size === 1;
     const all = [...this.#tracked.values()].flatMap(({ receipts }) => {
       const known = receipts.all(self, agreement.chain);
-      if (isAlone) for (const receipt of known) receipts.take(receipt, agreement.chain, nowMs);
+      if (agreement.isAlone()) for (const receipt of known) receipts.take(receipt, agreement.chain, nowMs);
       return known;
     });
     this.#sentMs = nowMs;
@@ -167,8 +165,8 @@ export class Decisions {
   #close(run: RunRecord, nowMs: number): boolean {
     const { membership, change } = this.#deps;
     const [{ agreement }, self] = [membership, membership.own().id];
-    const members = agreement.view.members.filter((one) => !agreement.isExcluded(one.id) && canRun(one, run.spec));
-    if (members.sort((a, b) => a.fromWindow - b.fromWindow)[0]?.id !== self || !agreement.hasLease(nowMs)) return false;
+    const [oldest] = agreement.ableMembers(run.spec).sort((a, b) => a.fromWindow - b.fromWindow);
+    if (oldest?.id !== self || !agreement.hasLease(nowMs)) return false;
     const { spec, control } = run;
     const decisions = control.decisions!.filter(isOpen).flatMap((decision) => {
       const misses = this.#missesOf(run, decision);

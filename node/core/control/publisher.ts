@@ -13,7 +13,7 @@ import { needsPreparation } from "../runs/phase-record.ts";
 import { endAtMs, firstControl, isActive, notAfterOf, withdrawn } from "../runs/run-record.ts";
 import type { Runs } from "../runs/runs.ts";
 import { changedFrom, withRamp } from "../runs/scale-factors.ts";
-import { canRun, tooOldIn } from "../view/levels.ts";
+import { tooOldIn } from "../view/levels.ts";
 
 type Published = Extract<Reply, { kind: "published" | "tooManyRuns" | "keySpent" | "needsUpgrade" | "missingZones" }>;
 
@@ -141,8 +141,7 @@ export class Publisher {
     const { agreement } = this.#membership;
     if (!agreement.hasLease(nowMs) || nowMs < this.#mayStartMs() || this.#leavesAlone()) return [];
     return this.#runs.active(nowMs).flatMap((run) => {
-      const first = agreement.view.members.find((one) => !agreement.isExcluded(one.id) && canRun(one, run.spec));
-      if (first?.id !== this.#self) return [];
+      if (agreement.ableMembers(run.spec)[0]?.id !== this.#self) return [];
       const change = this.#changeOf(run, nowMs);
       return change === null ? [] : [this.amend(run, change, nowMs)];
     });

@@ -10,7 +10,7 @@ import type { MemberId, RunRecord } from "../records.ts";
 import type { Gather } from "../results/coordinator.ts";
 import type { Results } from "../results/results.ts";
 import { needsPreparation } from "../runs/phase-record.ts";
-import { EMPTY_BITSET, isWithin, listed } from "../view/bitset.ts";
+import { EMPTY_BITSET, isWithin } from "../view/bitset.ts";
 import { THREADS_QUERY } from "./warm-up.ts";
 
 type Publish = Extract<In, { kind: "publish" }>;
@@ -83,9 +83,8 @@ export class QuorumGate {
   /** Returns whether the request is accepted, or null if that is not known yet. */
   #decide(request: Request, nowMs: number, localMs: number): boolean | null {
     const { agreement } = this.#membership;
-    const isAlone = agreement.isMember() && agreement.view.size === 1;
     // An agent that was never admitted needs no quorum. It sets no start time, so the run starts in the swarm it joins.
-    if (isAlone || !agreement.chain.remembers(this.#self)) return true;
+    if (agreement.isAlone() || !agreement.chain.remembers(this.#self)) return true;
     if (request.confirmedAtMs !== null) return this.#decideWhenWarm(request, request.confirmedAtMs, nowMs, localMs);
     if (!agreement.hasQuorum(nowMs)) return false;
     if (!this.#isConfirmed(request)) {
@@ -108,7 +107,7 @@ export class QuorumGate {
     const { agreement } = this.#membership;
     const { cold, gather } = request;
     this.#noteCold(request);
-    for (const id of cold) if (agreement.view.positionOf(id) < 0 || agreement.isExcluded(id)) cold.delete(id);
+    for (const id of cold) if (!agreement.view.has(id) || agreement.isExcluded(id)) cold.delete(id);
     const waitedMs = localMs - sinceMs;
     const haveAllResponded = gather === null || isWithin(gather.wanted, gather.pendingQuery.collected.heard);
     const isWarm = cold.size === 0 && (haveAllResponded || waitedMs >= WARM_UP_POLL_MS);
@@ -122,8 +121,8 @@ export class QuorumGate {
   #noteCold({ gather, cold }: Request): void {
     if (gather === null) return;
     const { view, collected } = gather.pendingQuery;
-    for (const position of listed(collected.heard)) cold.delete(view.ids[position]!);
-    for (const position of listed(collected.ready ?? EMPTY_BITSET)) cold.add(view.ids[position]!);
+    for (const id of view.idsOf(collected.heard)) cold.delete(id);
+    for (const id of view.idsOf(collected.ready ?? EMPTY_BITSET)) cold.add(id);
   }
 
   #query(request: Request, againMs: number, nowMs: number, localMs: number): void {

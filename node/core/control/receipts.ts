@@ -3,7 +3,7 @@
 import type { Receipt } from "../frame.ts";
 import type { Decision, MemberId, RunId } from "../records.ts";
 import { idOf } from "../runs/decision-record.ts";
-import { fits, listed, positionsOf } from "../view/bitset.ts";
+import { fits, positionsOf } from "../view/bitset.ts";
 import type { Chain } from "../view/chain.ts";
 import type { AgreedView } from "../view/view.ts";
 
@@ -25,8 +25,7 @@ export class Receipts {
     const view = chain.at(number);
     if (view === undefined || !fits(members, view.size)) return false;
     const atMs = byMs || this.#fromMs + STEP_MS * Math.ceil((nowMs - this.#fromMs) / STEP_MS);
-    const ids = listed(members).map((position) => view.ids[position]!);
-    const news = ids.filter((id) => atMs < (this.knownByMs.get(id) ?? Number.POSITIVE_INFINITY));
+    const news = view.idsOf(members).filter((id) => atMs < (this.knownByMs.get(id) ?? Number.POSITIVE_INFINITY));
     for (const id of news) this.knownByMs.set(id, atMs);
     return news.length > 0;
   }
@@ -47,8 +46,7 @@ export class Receipts {
   }
 
   hasQuorum(self: MemberId, view: AgreedView): boolean {
-    const ids = view.ids.filter((id) => id === self || this.knownByMs.has(id));
-    return view.isQuorum(setOf(ids, view));
+    return view.isQuorum(view.setWhere((id) => id === self || this.knownByMs.has(id)));
   }
 }
 

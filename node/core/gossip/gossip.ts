@@ -231,7 +231,7 @@ export class Gossip {
    */
   #suspectSwitchedMember(id: MemberId, nowMs: number): void {
     const { agreement } = this.#membership;
-    if (agreement.view.positionOf(id) >= 0 && agreement.hasLease(nowMs)) this.#membership.refused(id, nowMs);
+    if (agreement.view.has(id) && agreement.hasLease(nowMs)) this.#membership.refused(id, nowMs);
   }
 
   /**
@@ -322,7 +322,7 @@ export class Gossip {
   }
 
   #isMember(id: MemberId): boolean {
-    return this.#membership.agreement.view.positionOf(id) >= 0;
+    return this.#membership.agreement.view.has(id);
   }
 
   #votesForPredecessor(id: MemberId): boolean {
@@ -440,7 +440,7 @@ export class Gossip {
   #isSpare({ id, peerStatus }: Peer): boolean {
     const { agreement, neighbours } = this.#membership;
     if (neighbours.includes(id) || peerStatus === null || !this.#isSameLineage(peerStatus)) return false;
-    return peerStatus.view === agreement.view.number && agreement.view.positionOf(id) >= 0 && agreement.isMember();
+    return peerStatus.view === agreement.view.number && agreement.view.has(id) && agreement.isMember();
   }
 
   #closeUnusedLinks(localMs: number): void {

@@ -72,9 +72,7 @@ export class OlderPeers {
       const group = new Set([first]);
       for (const id of group) {
         reached.add(id);
-        const position = view.positionOf(id);
-        for (const next of position < 0 ? [] : view.neighboursOf(position))
-          if (!reached.has(view.ids[next]!)) group.add(view.ids[next]!);
+        for (const next of view.neighbourIdsOf(id)) if (!reached.has(next)) group.add(next);
       }
     }
     return effects;

@@ -2,7 +2,6 @@
 
 import { owns, position, type Stripe } from "../../plan/schedule/stripe.ts";
 import { assert } from "../assert.ts";
-import { startOf } from "../limits.ts";
 import type { Membership } from "../membership/membership.ts";
 import { type Group, groupsIn, stripesIn, zoningOf } from "../membership/run-stripes.ts";
 import type { MemberId, RunRecord, RunSpec } from "../records.ts";
@@ -31,7 +30,7 @@ export class Owners {
   constructor(membership: Membership, run: RunRecord, isClosed: boolean, nowMs: number) {
     const { control, spec } = run;
     const { chain, view: newest } = membership.agreement;
-    const view = chain.all().findLast(({ fromWindow }) => startOf(fromWindow) <= nowMs) ?? newest;
+    const view = chain.inEffectAt(nowMs);
     const absences = (control.absences ?? []).filter(({ fromMs, untilMs }) => fromMs <= nowMs && nowMs < untilMs);
     const absent = new Set(absences.map(({ member }) => member));
     this.#self = membership.own().id;
@@ -46,7 +45,7 @@ export class Owners {
     this.recipients = this.#groups.flatMap(({ recipients }) => recipients);
     this.#stripes = stripesIn(view, this.#groups);
     // Check the newest view too, because a newcomer whose clock is slightly behind may already be receiving iterations.
-    const isMember = view.positionOf(this.#self) >= 0 || newest.positionOf(this.#self) >= 0;
+    const isMember = view.has(this.#self) || newest.has(this.#self);
     this.staysHere = !isClosed && isMember && !absent.has(this.#self);
   }
 

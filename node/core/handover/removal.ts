@@ -26,8 +26,8 @@ export function firstRemoved(
   for (; pair.view < agreement.view.number; pair.view++) {
     const next = agreement.chain.at(pair.view + 1);
     if (next === undefined) return "unknown";
-    if (next.positionOf(pair.backup) < 0) return "backup";
-    if (next.positionOf(pair.primary) < 0) return nowMs >= startOf(next.fromWindow) ? "primary" : "neither";
+    if (!next.has(pair.backup)) return "backup";
+    if (!next.has(pair.primary)) return nowMs >= startOf(next.fromWindow) ? "primary" : "neither";
   }
   return "neither";
 }

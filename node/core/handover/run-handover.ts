@@ -69,7 +69,7 @@ export class RunHandover {
   /** Returns true if this agent holds no iterations, and all its transfers to current members have been acknowledged. */
   isEmpty(): boolean {
     const { view } = this.#membership.agreement;
-    const isSending = this.#transfers.values().some(({ to }) => view.positionOf(to) >= 0);
+    const isSending = this.#transfers.values().some(({ to }) => view.has(to));
     return !isSending && this.#applied >= this.#awaited && this.#held.length + this.#loose.length === 0;
   }
 
@@ -123,7 +123,7 @@ export class RunHandover {
     }
     const { agreement } = this.#membership;
     const { view, lineage } = agreement;
-    if (message.view !== view.number || view.positionOf(from) < 0 || !agreement.isMember()) return;
+    if (message.view !== view.number || !view.has(from) || !agreement.isMember()) return;
     if (sequence < (this.#backups.get(from)?.message.sequence ?? 0)) return;
     const backup = this.#membership.own().id;
     this.#backups.set(from, { primary: from, backup, lineage: lineage.id, view: view.number, message });
@@ -186,7 +186,7 @@ export class RunHandover {
     for (const [sequence, transfer] of this.#transfers) {
       const { to, ranges, sentAtMs } = transfer;
       // Keep a transfer to a removed member without resending it, because that member may rejoin.
-      if (nowMs < sentAtMs + HANDOVER.retryMs || this.#membership.agreement.view.positionOf(to) < 0) continue;
+      if (nowMs < sentAtMs + HANDOVER.retryMs || !this.#membership.agreement.view.has(to)) continue;
       transfer.sentAtMs = nowMs;
       this.#send(to, { kind: "transfer", sequence, view: 0, untilMs: 0, ranges });
     }

@@ -182,7 +182,7 @@ export class Members {
   /** Updates `fromMs` and `untilMs` of all records from several views that were learned at once, given oldest first. */
   catchUp(views: readonly AgreedView[]): void {
     for (const record of this.all()) {
-      const last = views.findLastIndex((view) => view.positionOf(record.id) >= 0);
+      const last = views.findLastIndex((view) => view.has(record.id));
       if (last < 0 || record.id === this.#self) continue;
       const next = views[last + 1];
       if (next === undefined) this.replace(asAgreed(record, views[last]!.memberOf(record.id)));

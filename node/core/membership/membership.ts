@@ -82,8 +82,8 @@ export class Membership {
 
   /** Returns true if an agent is a member of the view, or has restarted in the place of one. */
   hasVote(id: MemberId, view = this.#agreement.view): boolean {
-    if (view.positionOf(id) >= 0) return true;
-    return this.members.get(id)?.predecessors?.some((one) => view.positionOf(one.id) >= 0) ?? false;
+    if (view.has(id)) return true;
+    return this.members.get(id)?.predecessors?.some((one) => view.has(one.id)) ?? false;
   }
 
   // --- Member records ---
@@ -219,7 +219,7 @@ export class Membership {
   follow(lineage: Lineage, state: Frame, from: MemberId, nowMs: number): boolean {
     const chain = state.chain === undefined ? null : Chain.of(state.chain);
     if (chain === null) return false;
-    const isListed = chain.current.positionOf(this.#self) >= 0;
+    const isListed = chain.current.has(this.#self);
     // Do not follow a swarm without a majority: it cannot admit anyone, and agents would pull each other back into it
     // forever. The exception is a swarm with a run in which this agent has a vote, which may restore the majority.
     const hasVote = isListed || (this.hasVote(this.#self, chain.current) && !this.#formerLineages.find(lineage));
@@ -293,7 +293,7 @@ export class Membership {
   /** Records that there is no link to a peer and that a dial to it was refused. */
   refused(peer: MemberId, nowMs: number): void {
     this.#agreement.refused(peer, nowMs);
-    if (this.#isMember(peer)) this.#neighbours.markUnreachable(peer);
+    if (this.#agreement.view.has(peer)) this.#neighbours.markUnreachable(peer);
   }
 
   /**
@@ -320,7 +320,7 @@ export class Membership {
    */
   #mayFollowAgain(data: ChainData): boolean {
     if (this.hasRequestedJoin || !this.isNewcomer() || this.own().state === "left") return false;
-    const chain = [...this.#out.links].some((id) => this.#isMember(id)) ? null : Chain.of(data);
+    const chain = this.#isLinkedToMember() ? null : Chain.of(data);
     return chain !== null && chain.current.number > this.#agreement.view.number && !chain.remembers(this.#self);
   }
 
@@ -366,13 +366,13 @@ export class Membership {
    */
   #acceptsStateFrom({ current }: Chain, from: MemberId, nowMs: number): boolean {
     if (this.#agreement.isMember() && nowMs < this.#majorityMs + DISSOLVE_MS) return false;
-    if ([...this.#out.links].some((id) => this.#isMember(id))) return false;
+    if (this.#isLinkedToMember()) return false;
     // If this agent is not a member, it has cast no votes, even if it was admitted without learning of it.
-    return current.positionOf(from) >= 0 && !(this.#agreement.isMember() && current.positionOf(this.#self) >= 0);
+    return current.has(from) && !(this.#agreement.isMember() && current.has(this.#self));
   }
 
-  #isMember(id: MemberId): boolean {
-    return this.#agreement.view.positionOf(id) >= 0;
+  #isLinkedToMember(): boolean {
+    return this.#out.links.values().some((id) => this.#agreement.view.has(id));
   }
 
   /** Returns when this agent last saw a majority of its swarm, or entered that swarm. */
@@ -390,8 +390,7 @@ export class Membership {
     if (decides) for (const id of this.#agreement.unheard(nowMs)) this.#neighbours.markUnreachable(id);
     this.#neighbours.turn(this.#agreement.view);
     if (nowMs >= this.#rejoinRequestMs) this.#requestRejoin();
-    if ((this.#agreement.isMember() && this.#agreement.view.size === 1) || this.#agreement.seesMajority(nowMs))
-      this.#majorityMs = nowMs;
+    if (this.#agreement.isAlone() || this.#agreement.seesMajority(nowMs)) this.#majorityMs = nowMs;
     // Do not found a new swarm if this one has a run and we have had a vote in it, or if its majority may soon admit
     // us.
     const isBound = !isIdle && !this.isNewcomer();
@@ -432,7 +431,7 @@ export class Membership {
   #apply({ view, before }: Adopted, nowMs: number): void {
     const atMs = startOf(view.fromWindow);
     for (const member of view.members) {
-      if (before.positionOf(member.id) >= 0) continue;
+      if (before.has(member.id)) continue;
       const record = this.members.get(member.id) ?? placeholder(member);
       this.#out.emit({ type: "joined", member: member.id, name: record.name, atMs: nowMs });
       // A member's new record may arrive after the view that admits it. Its start time is then kept until the record
@@ -442,7 +441,7 @@ export class Membership {
       else this.#admitted.set(member.id, { incarnation: member.incarnation, fromMs: atMs });
     }
     for (const { id } of before.members) {
-      if (view.positionOf(id) >= 0) continue;
+      if (view.has(id)) continue;
       this.#admitted.delete(id);
       const record = this.members.get(id);
       // The member may already know of its removal and have requested to rejoin, because several views often arrive at

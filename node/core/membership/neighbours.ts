@@ -52,9 +52,8 @@ export class Neighbours {
     if (this.#isStale) this.choose(view);
   }
 
-  /** Chooses the neighbours for a view. */
   choose(view: AgreedView): void {
-    for (const id of this.#unreachable) if (view.positionOf(id) < 0) this.#unreachable.delete(id);
+    for (const id of this.#unreachable) if (!view.has(id)) this.#unreachable.delete(id);
     const wanted = this.#inRings(view);
     const isSame = wanted.length === this.#ids.length && wanted.every((id) => this.#ids.includes(id));
     if (isSame && !this.#isStale) return;
@@ -69,7 +68,7 @@ export class Neighbours {
    * counting the other waiting agents, hundreds of newcomers would all link to the same few members.
    */
   #contacts(view: AgreedView): MemberId[] {
-    const isMember = (id: MemberId): boolean => view.positionOf(id) >= 0;
+    const isMember = (id: MemberId): boolean => view.has(id);
     const waiting = this.#members.all().filter(({ id, state }) => state === "alive" && !isMember(id));
     const future = neighbours(this.#self, [...view.ids, ...waiting.map(({ id }) => id), this.#self]).filter(isMember);
     if (future.length >= MIN_CONTACTS) return future;
@@ -80,12 +79,10 @@ export class Neighbours {
   }
 
   #inRings(view: AgreedView): MemberId[] {
-    const position = view.positionOf(this.#self);
     const among = (ids: readonly MemberId[]) =>
       neighbours(this.#self, [...ids.filter((id) => id !== this.#self), this.#self]);
     // Unreachable neighbours are still dialled, because a firewall may be blocking all of them.
-    const agreed =
-      position < 0 ? this.#contacts(view) : view.neighboursOf(position).map((one) => view.memberAt(one).id);
+    const agreed = view.has(this.#self) ? view.neighbourIdsOf(this.#self) : this.#contacts(view);
     const isUnreachable = (id: MemberId) => this.#unreachable.has(id);
     if (agreed.some(isUnreachable))
       return [...new Set([...agreed, ...among(view.ids.filter((id) => !isUnreachable(id)))])];

@@ -55,7 +55,7 @@ export class PendingChanges implements ViewRequests {
     const found: ViewMember[] = [];
     for (const id of this.#pending.values()) {
       const record = this.#members.get(id);
-      if (record === undefined || view.positionOf(id) >= 0 || !this.#mayJoin(record)) continue;
+      if (record === undefined || view.has(id) || !this.#mayJoin(record)) continue;
       found.push(joinerOf(record));
     }
     this.#joiners = { view, found: found.sort((a, b) => (a.id < b.id ? -1 : 1)) };
@@ -72,7 +72,7 @@ export class PendingChanges implements ViewRequests {
   }
 
   hasReplaced(view: AgreedView): boolean {
-    for (const id of this.#members.replaced()) if (view.positionOf(id) >= 0) return true;
+    for (const id of this.#members.replaced()) if (view.has(id)) return true;
     return false;
   }
 

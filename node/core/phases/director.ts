@@ -140,7 +140,7 @@ export class Director {
   }
 
   #isAbandoned({ member, result }: PhaseRecord): boolean {
-    return result === undefined && this.#agreement().view.positionOf(member) < 0;
+    return result === undefined && !this.#agreement().view.has(member);
   }
 
   /** Begins the setup or the load once most of the members that have not refused the run are ready. */

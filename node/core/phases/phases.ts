@@ -17,7 +17,7 @@ import { needsPreparation } from "../runs/phase-record.ts";
 import { closedAtMs, isActive, isEnding, isUnfinished } from "../runs/run-record.ts";
 import type { Runs } from "../runs/runs.ts";
 import type { Summary } from "../summary-type.ts";
-import { EMPTY_BITSET, listed } from "../view/bitset.ts";
+import { EMPTY_BITSET } from "../view/bitset.ts";
 import { aborted, Director, type Poll } from "./director.ts";
 import { Logs } from "./logs.ts";
 import { OwnReport } from "./own-report.ts";
@@ -197,7 +197,7 @@ export class Phases {
     const { view, collected } = gather.pendingQuery;
     if (view !== membership.agreement.view) return;
     const idsOf = (set: Bitset, hasSelf: boolean): Set<MemberId> =>
-      new Set([...listed(set).map((position) => view.ids[position]!), ...(hasSelf ? [self] : [])]);
+      new Set([...view.idsOf(set), ...(hasSelf ? [self] : [])]);
     const poll: Poll = {
       view,
       heard: idsOf(collected.heard, true),

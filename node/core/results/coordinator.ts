@@ -111,7 +111,8 @@ export class Coordinator {
 
   open(params: QueryParams, settings: Pick<Gather, "withSeries" | "extraMs" | "mayDial">, nowMs: number): Gather {
     const { view, lineage } = this.#membership.agreement;
-    const lost = this.#lost();
+    // Members that are considered lost are not queried. Peers that hold their reports respond for them.
+    const lost = view.setWhere((id) => this.#membership.agreement.isExcluded(id));
     const wanted = complement(lost, view.size);
     remove(wanted, view.positionOf(this.#self));
     return this.#begin(
@@ -187,16 +188,6 @@ export class Coordinator {
   /** Returns the duration of the given number of round trips, which is added to timeouts on high-latency networks. */
   #roundTripsMs(roundTrips: number): number {
     return roundTrips * this.#roundTripMs();
-  }
-
-  /** Returns the members that are considered lost. They are not queried. Peers that hold their reports respond for them. */
-  #lost(): Bitset {
-    const { agreement } = this.#membership;
-    const lost = emptyBitset(agreement.view.size);
-    agreement.view.ids.forEach((id, position) => {
-      if (agreement.isExcluded(id)) insert(lost, position);
-    });
-    return lost;
   }
 
   #begin(gather: Gather, avoid: Bitset): Gather {

@@ -18,7 +18,7 @@ import type { MemberId, MemberRecord, RunControl, RunId, RunRecord } from "../re
 import { isActive } from "../runs/run-record.ts";
 import type { Summary } from "../summary-type.ts";
 import { summarise } from "../summary/summary.ts";
-import { isWithin, listed } from "../view/bitset.ts";
+import { isWithin } from "../view/bitset.ts";
 import { canRun } from "../view/levels.ts";
 import { type Gather, Coordinator, type Deps } from "./coordinator.ts";
 import { FanOut } from "./fan-out.ts";
@@ -150,7 +150,7 @@ export class Results {
     const inProgress = this.#coordinator.inProgress(id, withSeries, isFolded);
     if (inProgress !== undefined) return inProgress;
     const { view, slowdown } = this.#membership.agreement;
-    const gone = this.#reports.members(id).filter((member) => view.positionOf(member) < 0);
+    const gone = this.#reports.members(id).filter((member) => !view.has(member));
     const have = gone.map((member) => ({ member, sequence: this.#reports.sequence(id, member) }));
     const series = withSeries ? this.#series.wanted(id) : { fromPoint: NO_SERIES, sinceMs: nowMs };
     const slowerMs = slowdown.scale(QUERY_TIMEOUT_MS, "capped") - QUERY_TIMEOUT_MS;
@@ -214,8 +214,7 @@ export class Results {
     }
     for (const report of pendingQuery.held.values())
       if (report.snapshot.member !== this.#self) this.#reports.add(report);
-    const idsOf = (set: typeof collected.done) => new Set(listed(set).map((position) => view.members[position]!.id));
-    const reported = idsOf(collected.reported);
+    const reported = new Set(view.idsOf(collected.reported));
     const all = withSeries
       ? this.#series.complete(run, params.fromPoint, collected, reported, askedAtMs)
       : { intervals: collected.intervals, recent: [] };
@@ -234,8 +233,15 @@ export class Results {
       if (!params.isFolded) this.#whole.set(run.spec.id, { sizeBytes, foldable });
     }
     // A quorum would remove dead members from the view. So with a quorum, a member that did not respond is only slow.
-    const living = this.hasQuorum(gather) ? new Set(view.ids) : idsOf(collected.heard).add(this.#self);
-    const others = { totals, intervals: all.intervals, reported, done: idsOf(collected.done), atMs, living };
+    const living = this.hasQuorum(gather) ? new Set(view.ids) : new Set(view.idsOf(collected.heard)).add(this.#self);
+    const others = {
+      totals,
+      intervals: all.intervals,
+      reported,
+      done: new Set(view.idsOf(collected.done)),
+      atMs,
+      living,
+    };
     const single = this.#reports.of(run.spec.id, reported, params.isFolded);
     return summarise(run, this.#membersFor(run), single, nowMs, others, askedAtMs);
   }

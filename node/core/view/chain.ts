@@ -2,7 +2,7 @@
 
 import { assert } from "../assert.ts";
 import type { Chain as ChainData, Commit } from "../frame.ts";
-import { CHAIN_KEPT, ONE_LOSS_WINDOWS } from "../limits.ts";
+import { CHAIN_KEPT, ONE_LOSS_WINDOWS, startOf } from "../limits.ts";
 import type { MemberId } from "../records.ts";
 import { fits } from "./bitset.ts";
 import { AgreedView } from "./view.ts";
@@ -40,6 +40,11 @@ export class Chain {
     return this.#views[number - this.oldest.number];
   }
 
+  /** Returns the newest view that has taken effect by `nowMs`, or the current view if none has. */
+  inEffectAt(nowMs: number): AgreedView {
+    return this.#views.findLast(({ fromWindow }) => startOf(fromWindow) <= nowMs) ?? this.current;
+  }
+
   /** Returns the commit that created the successor of `view`, or undefined if `view` is the current one. */
   commitAfter(view: AgreedView): Commit | undefined {
     return this.#commits[view.number - this.oldest.number];
@@ -63,7 +68,7 @@ export class Chain {
 
   /** Returns the newest remembered view that contains the agent. */
   newestWith(id: MemberId): AgreedView | undefined {
-    return this.#views.findLast((view) => view.positionOf(id) >= 0);
+    return this.#views.findLast((view) => view.has(id));
   }
 
   /** Returns true if the agent is a member of any remembered view. */

@@ -5,7 +5,7 @@ import { assert } from "../assert.ts";
 import type { Bitset, View, ViewChange, ViewMember } from "../frame.ts";
 import { RINGS } from "../limits.ts";
 import type { MemberId } from "../records.ts";
-import { complement, count, has } from "./bitset.ts";
+import { complement, count, has, listed, positionsOf } from "./bitset.ts";
 import { hash32 } from "./rings.ts";
 
 /** Pairs a newly adopted view with its predecessor. */
@@ -22,7 +22,8 @@ export class AgreedView {
   readonly fromWindow: number;
   /** The members are sorted by id. A member's index in this list is its position. */
   readonly members: readonly ViewMember[];
-  readonly #plain: View;
+  /** The view as plain data, for a frame. */
+  readonly plain: View;
   #ids: readonly MemberId[] | null = null;
   #positions: Map<MemberId, number> | null = null;
   #stripes: readonly Stripe[] | null = null;
@@ -33,7 +34,7 @@ export class AgreedView {
   readonly #positionsIn = new WeakMap<AgreedView, Int32Array>();
 
   private constructor(view: View) {
-    this.#plain = view;
+    this.plain = view;
     this.number = view.number;
     this.fromWindow = view.fromWindow;
     this.members = view.members;
@@ -66,15 +67,24 @@ export class AgreedView {
     return this.#newestJoinWindow;
   }
 
-  /** Returns the view as plain data for a frame. */
-  get plain(): View {
-    return this.#plain;
-  }
-
   /** Returns the agent's position in the view, or -1 if it is not a member. */
   positionOf(id: MemberId): number {
     this.#positions ??= new Map(this.members.map((member, position) => [member.id, position]));
     return this.#positions.get(id) ?? -1;
+  }
+
+  has(id: MemberId): boolean {
+    return this.positionOf(id) >= 0;
+  }
+
+  idsOf(set: Bitset): MemberId[] {
+    return listed(set).map((position) => this.memberAt(position).id);
+  }
+
+  /** Returns the positions of the members that satisfy `isIncluded`. */
+  setWhere(isIncluded: (id: MemberId, position: number) => boolean): Bitset {
+    const positions = this.ids.keys().filter((position) => isIncluded(this.ids[position]!, position));
+    return positionsOf(positions, this.size);
   }
 
   /** Maps each position in this view to the same member's position in `other`, or to -1 if it is not a member there. */
@@ -127,10 +137,14 @@ export class AgreedView {
     return this.#neighbours[position] ?? [];
   }
 
+  /** Returns the agent's neighbours, or none if it is not a member. */
+  neighbourIdsOf(id: MemberId): MemberId[] {
+    return this.has(id) ? this.neighboursOf(this.positionOf(id)).map((position) => this.memberAt(position).id) : [];
+  }
+
   /** Returns true if both agents are members and `observer` is a ring neighbour of `target`. */
   watches(observer: MemberId, target: MemberId): boolean {
-    const position = this.positionOf(target);
-    return position >= 0 && this.neighboursOf(position).includes(this.positionOf(observer));
+    return this.neighbourIdsOf(target).includes(observer);
   }
 
   /** Returns the view that results from `change`, which must have passed `isApplicable`. */
@@ -162,7 +176,7 @@ export class AgreedView {
     return (
       rises(removed) &&
       rises(reweighed.map(({ position }) => position)) &&
-      added.every(({ id }, i) => this.positionOf(id) < 0 && (i === 0 || id > added[i - 1]!.id)) &&
+      added.every(({ id }, i) => !this.has(id) && (i === 0 || id > added[i - 1]!.id)) &&
       this.size - removed.length + added.length > 0
     );
   }

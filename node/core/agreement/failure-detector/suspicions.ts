@@ -102,12 +102,12 @@ export class Suspicions {
    * not hear the other members, so its earlier suspicions are void even after it rejoins.
    */
   #hasStayed(observer: MemberId, since: AgreedView): boolean {
-    return this.#chain.all().every((view) => view.number < since.number || view.positionOf(observer) >= 0);
+    return this.#chain.all().every((view) => view.number < since.number || view.has(observer));
   }
 
   /** For a removed member only "closed" suspicions matter, because they shorten the wait for its lease to end. */
   #matters({ kind }: Suspicion, target: MemberId): boolean {
-    return kind === "closed" || this.#chain.current.positionOf(target) >= 0;
+    return kind === "closed" || this.#chain.current.has(target);
   }
 
   #suspectOf(id: MemberId): Suspect {
@@ -229,7 +229,7 @@ export class Suspicions {
     const suspected = this.#suspected.get(id);
     if (suspected === undefined || this.#isRefuted(suspected)) return false;
     for (const [observer, entry] of suspected.entries) {
-      if (current.positionOf(observer) >= 0 && suspects(entry, current.memberOf(id))) return true;
+      if (current.has(observer) && suspects(entry, current.memberOf(id))) return true;
     }
     return false;
   }
@@ -275,7 +275,7 @@ export class Suspicions {
       suspected.backlog = null;
       for (const [observer, { suspicion }] of suspected.entries) {
         const isObsolete = suspected.position < 0 && suspicion.kind !== "closed";
-        if (isObsolete || current.positionOf(observer) < 0) suspected.entries.delete(observer);
+        if (isObsolete || !current.has(observer)) suspected.entries.delete(observer);
       }
       if (suspected.position < 0 || suspected.entries.size === 0) this.#unrefuted.delete(suspected);
       if (suspected.entries.size > 0 && this.#chain.remembers(id)) continue;

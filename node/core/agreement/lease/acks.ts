@@ -159,7 +159,7 @@ export class Acks {
       if (position >= 0) insert(moved, position);
     }
     for (const [id, untilWindow] of this.#deadAfter)
-      if (untilWindow < beforeWindow && view.positionOf(id) >= 0) insert(moved, view.positionOf(id));
+      if (untilWindow < beforeWindow && view.has(id)) insert(moved, view.positionOf(id));
     return moved;
   }
 

@@ -68,7 +68,7 @@ export class HandoffBarrier {
       // Count only acknowledgements from before `window`, because a member may send its old load until it acknowledges.
       const acknowledged = id === this.#self ? view.number : this.#acks.of(id, window);
       if (acknowledged >= view.number) continue;
-      const held = older.filter((one) => one.number >= acknowledged && one.positionOf(id) >= 0);
+      const held = older.filter((one) => one.number >= acknowledged && one.has(id));
       if (!this.#isLapsed(id, held, window)) holders.push(...held.map((one) => ({ id, view: one })));
     }
     return holders;
@@ -85,7 +85,7 @@ export class HandoffBarrier {
   /** Returns the views among `views` under which the member may still be sending load. */
   #held(id: MemberId, views: readonly AgreedView[]): AgreedView[] {
     const acknowledged = this.#acks.of(id);
-    return views.filter((one) => one.number >= acknowledged && one.positionOf(id) >= 0);
+    return views.filter((one) => one.number >= acknowledged && one.has(id));
   }
 
   /** Returns true if the member's lease cannot have been renewed in the given windows under any of the `held` views. */
