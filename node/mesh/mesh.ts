@@ -187,13 +187,12 @@ export class Mesh implements Network {
   send(to: Reachable, frame: Frame): void {
     const bytes = this.#encode(frame);
     if (this.#sendNow(to.id, bytes)) return;
-    const waiting = this.#waiting.get(to.id) ?? [];
+    const waiting = this.#waiting.getOrInsert(to.id, []);
     if (waiting.length >= MAX_WAITING_FRAMES) {
       waiting.shift();
       this.#links.droppedFrames++;
     }
     waiting.push(bytes);
-    this.#waiting.set(to.id, waiting);
     void this.#dialer?.dial(to).finally(() => this.#dropWaiting(to.id));
   }
 

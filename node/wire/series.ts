@@ -40,11 +40,7 @@ type Intern = (text: string) => number;
 /** Encodes series. Excess tags are dropped and long strings are cut, or the receiver would refuse the whole frame. */
 export function seriesToWire(list: readonly Series[]): Loose {
   const positions = new Map<string, number>([["", 0]]);
-  const intern: Intern = (string) => {
-    let position = positions.get(string);
-    if (position === undefined) positions.set(string, (position = positions.size));
-    return position;
-  };
+  const intern: Intern = (string) => positions.getOrInsert(string, positions.size);
   const series = list.map(({ metric, tags, value }) => {
     const pairs: number[] = [];
     for (const tag of tags.slice(0, MAX_TAGS)) pairs.push(2 * intern(tag.name) + +tag.isReserved, intern(tag.value));

@@ -80,8 +80,7 @@ export class Blocks {
       const own = held.filter((range) => range.pool === block.pool && !this.isBlock(range));
       if (!this.isBlock(block) || own.length === 0) return [];
       const { vu } = own.reduce((a, b) => (b.from < a.from ? b : a));
-      const key = keyOf({ ...block, vu });
-      this.#asking.set(key, [...(this.#asking.get(key) ?? []), requester]);
+      this.#asking.getOrInsert(keyOf({ ...block, vu }), []).push(requester);
       return [{ ...block, vu }];
     });
   }

@@ -151,9 +151,7 @@ export class Handovers {
 
   #of(run: RunRecord): RunHandover {
     const { membership, out } = this.#deps;
-    const handover = this.#runs.get(run.spec.id) ?? new RunHandover(run, membership, out);
-    this.#runs.set(run.spec.id, handover);
-    return handover;
+    return this.#runs.getOrInsertComputed(run.spec.id, () => new RunHandover(run, membership, out));
   }
 }
 

@@ -284,10 +284,8 @@ export function wasLostElsewhere(received: MemberRecord, view: number): boolean 
  * `revised`, all agents that learn of the member from the same view share one object.
  */
 export function placeholder(member: ViewMember): MemberRecord {
-  const known = placeholders.get(member);
-  if (known !== undefined) return known;
   const nothing = { name: "", zone: "", addresses: [], api: "" };
-  const made = {
+  return placeholders.getOrInsert(member, {
     id: member.id,
     incarnation: 0,
     state: "alive",
@@ -296,9 +294,7 @@ export function placeholder(member: ViewMember): MemberRecord {
     view: 0,
     fromMs: NEVER,
     untilMs: NEVER,
-  } as const;
-  placeholders.set(member, made);
-  return made;
+  });
 }
 
 const placeholders = new WeakMap<ViewMember, MemberRecord>();

@@ -93,11 +93,8 @@ export class PendingChanges implements ViewRequests {
 
 /** Returns the view entry for a joining agent. The same record always yields the same object. */
 function joinerOf(record: MemberRecord): ViewMember {
-  const known = joiners.get(record);
-  if (known !== undefined) return known;
-  const joiner = { id: record.id, incarnation: record.incarnation, weight: weightOf(record), fromWindow: 0 };
-  joiners.set(record, joiner);
-  return joiner;
+  const { id, incarnation } = record;
+  return joiners.getOrInsertComputed(record, () => ({ id, incarnation, weight: weightOf(record), fromWindow: 0 }));
 }
 
 const joiners = new WeakMap<MemberRecord, ViewMember>();

@@ -220,15 +220,13 @@ export class Phases {
 
   #track(run: RunId): Tracked {
     const { self, out, membership, startLeadMs } = this.#deps;
-    const tracked = this.#tracked.get(run) ?? {
+    return this.#tracked.getOrInsertComputed(run, () => ({
       report: new OwnReport(self),
       zoneReport: new ZoneReport(membership),
       logs: new Logs(self, run, out),
       director: new Director(() => membership.agreement, startLeadMs),
       participant: null,
-    };
-    this.#tracked.set(run, tracked);
-    return tracked;
+    }));
   }
 
   #report(run: RunRecord): void {

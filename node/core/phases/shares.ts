@@ -53,7 +53,7 @@ export function isComputable({ view, followed, holders }: Share, zoning?: Zoning
 export function stripesWithout(absent: ReadonlySet<MemberId>, zoning?: Zoning): StripeIn {
   const byView = new Map<AgreedView, readonly Stripe[]>();
   return (view, member) => {
-    if (!byView.has(view)) byView.set(view, stripesIn(view, groupsIn(view, absent, zoning)));
-    return byView.get(view)![view.positionOf(member)] ?? EMPTY_STRIPE;
+    const stripes = byView.getOrInsertComputed(view, () => stripesIn(view, groupsIn(view, absent, zoning)));
+    return stripes[view.positionOf(member)] ?? EMPTY_STRIPE;
   };
 }

@@ -88,7 +88,7 @@ export class Replication {
     for (const peer of replicas) {
       const delta = deltas.get(peer);
       if (delta === undefined) continue;
-      this.#replicated.set(peer, (this.#replicated.get(peer) ?? new Map<RunId, number>()).set(run, sequence));
+      this.#replicated.getOrInsert(peer, new Map()).set(run, sequence);
       this.#sentWithoutShare ||= !this.#hasShare();
       this.#transfers.send(peer, delta);
     }

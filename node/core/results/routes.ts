@@ -17,9 +17,8 @@ export function routes(view: AgreedView, ask: Bitset, sources: readonly number[]
     via[position] = source;
     if (!has(avoid, position)) queue.push(position);
     if (!has(ask, position)) return false;
-    const group = groups.get(source) ?? emptyBitset(view.size);
+    const group = groups.getOrInsertComputed(source, () => emptyBitset(view.size));
     insert(group, position);
-    groups.set(source, group);
     return true;
   };
   let left = count(ask);

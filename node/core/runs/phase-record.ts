@@ -13,9 +13,7 @@ const mayUseSecrets = new WeakMap<Plan, boolean>();
  */
 export function needsPreparation({ plan, document, level }: Pick<RunSpec, "plan" | "document" | "level">): boolean {
   if (plan.hasCode || (plan.files ?? plan.setup ?? plan.teardown) !== undefined) return true;
-  if (level === undefined) return false;
-  if (!mayUseSecrets.has(plan)) mayUseSecrets.set(plan, /\bsecret\./.test(document));
-  return mayUseSecrets.get(plan)!;
+  return level !== undefined && mayUseSecrets.getOrInsertComputed(plan, () => /\bsecret\./.test(document));
 }
 
 /**

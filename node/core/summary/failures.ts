@@ -27,8 +27,7 @@ function byCause({ readings }: Merged): Failure[] {
     const [name, kind, reason] = [tagOf(series, "name"), tagOf(series, "kind"), tagOf(series, "reason")];
     const status = Number(tagOf(series, "status")) || 0;
     const key = JSON.stringify([name, status, kind, reason]);
-    const failure = failures.get(key) ?? { name, status, kind, reason, count: 0 };
-    failures.set(key, failure);
+    const failure = failures.getOrInsert(key, { name, status, kind, reason, count: 0 });
     failure.count += count;
     if (sample !== "" && (failure.sample === undefined || sample < failure.sample)) failure.sample = sample;
     if (traceId !== undefined && traceId <= (failure.traceId ?? traceId)) failure.traceId = traceId;

@@ -213,13 +213,10 @@ export class Readings {
   }
 
   #once<S extends readonly SeriesKey[]>(metric: string, selected: S, read: (all: S) => Reading | null): Reading | null {
-    const known = this.#known.get(selected) ?? new Map<string, Reading | null>();
-    this.#known.set(selected, known);
-    if (!known.has(metric)) {
+    return this.#known.getOrInsert(selected, new Map()).getOrInsertComputed(metric, () => {
       const reading = read(selected);
-      known.set(metric, reading === null || isEmpty(reading) ? null : reading);
-    }
-    return known.get(metric)!;
+      return reading === null || isEmpty(reading) ? null : reading;
+    });
   }
 }
 

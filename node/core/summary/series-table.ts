@@ -20,9 +20,7 @@ export class SeriesTable<S extends SeriesKey> {
 
   /** Returns the series grouped by their value of one tag. */
   by(name: string): ReadonlyMap<string, readonly S[]> {
-    const index = this.#indexes.get(name) ?? Map.groupBy(this.all, (series) => tagOf(series, name));
-    this.#indexes.set(name, index);
-    return index;
+    return this.#indexes.getOrInsertComputed(name, () => Map.groupBy(this.all, (series) => tagOf(series, name)));
   }
 
   /** Returns the series that have all the given tags. Equal selectors return the same array, so it can be a cache key. */
@@ -32,12 +30,8 @@ export class SeriesTable<S extends SeriesKey> {
       .filter(({ found }) => found.length < this.all.length)
       .sort((a, b) => a.found.length - b.found.length);
     if (others.length === 0) return narrowest?.found ?? this.all;
-    const key = JSON.stringify(tags);
-    const selection =
-      this.#selections.get(key) ??
-      narrowest!.found.filter((series) => others.every(({ name, value }) => tagOf(series, name) === value));
-    this.#selections.set(key, selection);
-    return selection;
+    const hasOthers = (series: S): boolean => others.every(({ name, value }) => tagOf(series, name) === value);
+    return this.#selections.getOrInsertComputed(JSON.stringify(tags), () => narrowest!.found.filter(hasOthers));
   }
 }
 

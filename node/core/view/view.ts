@@ -41,11 +41,7 @@ export class AgreedView {
   }
 
   static of(view: View): AgreedView {
-    const known = interned.get(view);
-    if (known !== undefined) return known;
-    const agreed = new AgreedView(view);
-    interned.set(view, agreed);
-    return agreed;
+    return interned.getOrInsertComputed(view, () => new AgreedView(view));
   }
 
   get size(): number {
@@ -89,11 +85,8 @@ export class AgreedView {
 
   /** Maps each position in this view to the same member's position in `other`, or to -1 if it is not a member there. */
   positionsIn(other: AgreedView): Int32Array {
-    const known = this.#positionsIn.get(other);
-    if (known !== undefined) return known;
-    const positions = Int32Array.from(this.members, ({ id }) => other.positionOf(id));
-    this.#positionsIn.set(other, positions);
-    return positions;
+    const compute = (): Int32Array => Int32Array.from(this.members, ({ id }) => other.positionOf(id));
+    return this.#positionsIn.getOrInsertComputed(other, compute);
   }
 
   memberOf(id: MemberId): ViewMember | undefined {
@@ -207,13 +200,11 @@ function neighboursInRings(ids: readonly MemberId[]): number[][] {
 
 /** Returns a string that is equal for two changes exactly if they are the same proposal. */
 export function keyOf(change: ViewChange): string {
-  const known = keys.get(change);
-  if (known !== undefined) return known;
-  const added = change.added.map(({ id, incarnation, weight }) => `${id}:${incarnation}:${weight}`);
-  const reweighed = change.reweighed.map(({ position, weight }) => `${position}:${weight}`);
-  const key = `${change.fromWindow}|${change.removed.join()}|${added.join()}|${reweighed.join()}`;
-  keys.set(change, key);
-  return key;
+  return keys.getOrInsertComputed(change, () => {
+    const added = change.added.map(({ id, incarnation, weight }) => `${id}:${incarnation}:${weight}`);
+    const reweighed = change.reweighed.map(({ position, weight }) => `${position}:${weight}`);
+    return `${change.fromWindow}|${change.removed.join()}|${added.join()}|${reweighed.join()}`;
+  });
 }
 
 const keys = new WeakMap<ViewChange, string>();

@@ -315,9 +315,7 @@ export class Ballots {
     const digest = change.added.length > MAX_SMALL_CHANGE ? digestOf(key) : 0;
     const proposal = { ballot, change, key, digest, ...sets, isLocked: false, isUnsent: false, wasSent: false };
     this.#proposals.add(proposal);
-    const same = this.#byKey.get(key);
-    if (same === undefined) this.#byKey.set(key, new Map([[ballot, proposal]]));
-    else same.set(ballot, proposal);
+    this.#byKey.getOrInsertComputed(key, () => new Map()).set(ballot, proposal);
     return proposal;
   }
 

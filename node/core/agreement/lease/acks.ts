@@ -135,9 +135,7 @@ export class Acks {
    */
   movedOn(view: AgreedView, beforeWindow: number): Bitset {
     const key = (view.number % KEY_VIEWS) * KEY_WINDOWS + beforeWindow;
-    let moved = this.#movedOn.get(key);
-    if (moved === undefined) this.#movedOn.set(key, (moved = this.#computeMovedOn(view, beforeWindow)));
-    return moved;
+    return this.#movedOn.getOrInsertComputed(key, () => this.#computeMovedOn(view, beforeWindow));
   }
 
   #computeMovedOn(view: AgreedView, beforeWindow: number): Bitset {
@@ -177,18 +175,12 @@ export class Acks {
   }
 
   #of(view: AgreedView): ViewAcks {
-    let viewAcks = this.#byView.get(view.number);
-    if (viewAcks === undefined) {
-      const baseWindow = view.fromWindow - EARLY_WINDOWS;
-      viewAcks = {
-        positions: emptyBitset(view.size),
-        since: new Uint16Array(view.size),
-        baseWindow,
-        missing: view.size,
-        latest: 0,
-      };
-      this.#byView.set(view.number, viewAcks);
-    }
-    return viewAcks;
+    return this.#byView.getOrInsertComputed(view.number, () => ({
+      positions: emptyBitset(view.size),
+      since: new Uint16Array(view.size),
+      baseWindow: view.fromWindow - EARLY_WINDOWS,
+      missing: view.size,
+      latest: 0,
+    }));
   }
 }

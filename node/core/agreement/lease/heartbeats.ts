@@ -194,10 +194,7 @@ export class Heartbeats {
     const found: Window = this.#window(window) ?? { number: window, groups: [], byExcludedHash: new Map(), count: 0 };
     if (found.groups.length === 0) this.#windows.set(window, found);
     found.groups.push(group);
-    const hash = hashOf(excluded);
-    const sameHash = found.byExcludedHash.get(hash);
-    if (sameHash === undefined) found.byExcludedHash.set(hash, [group]);
-    else sameHash.push(group);
+    found.byExcludedHash.getOrInsert(hashOf(excluded), []).push(group);
     return group;
   }
 

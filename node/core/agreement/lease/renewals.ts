@@ -119,13 +119,7 @@ export class Renewals {
   }
 
   #of(view: AgreedView, position: number): MemberCache {
-    let positions = this.#byMember.get(view);
-    if (positions === undefined) this.#byMember.set(view, (positions = new Map()));
-    let cache = positions.get(position);
-    if (cache === undefined) {
-      cache = { fromWindow: 0, beforeWindow: 0, window: 0, count: 0, excluders: null };
-      positions.set(position, cache);
-    }
-    return cache;
+    const empty = (): MemberCache => ({ fromWindow: 0, beforeWindow: 0, window: 0, count: 0, excluders: null });
+    return this.#byMember.getOrInsertComputed(view, () => new Map()).getOrInsertComputed(position, empty);
   }
 }
