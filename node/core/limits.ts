@@ -1,6 +1,10 @@
 // Defines every bound and delay of the swarm machine, with the consequence of changing it. The protocol that uses them
 // is described in docs/internals/membership.md.
 
+/** `NEVER` is the time of an event that is not planned, and `LONG_AGO` that of an event that has not happened yet. */
+export const NEVER = Number.POSITIVE_INFINITY;
+export const LONG_AGO = Number.NEGATIVE_INFINITY;
+
 /** Swarm time is divided into windows of this length. The load is redivided only on window boundaries. */
 export const WINDOW_MS = 500;
 

@@ -21,7 +21,7 @@ import { Gossip, type Origin } from "./gossip/gossip.ts";
 import { OlderPeers } from "./gossip/older-peers.ts";
 import type { Peer } from "./gossip/peer.ts";
 import { TimeSync } from "./gossip/time-sync.ts";
-import { DISSOLVE_MS, DISSOLVE_PREPARING_MS, FOLLOW_WINDOWS, MAX_ROUND_TRIP_MS, windowOf } from "./limits.ts";
+import { DISSOLVE_MS, DISSOLVE_PREPARING_MS, FOLLOW_WINDOWS, MAX_ROUND_TRIP_MS, NEVER, windowOf } from "./limits.ts";
 import type { Members, Tables } from "./membership/members.ts";
 import { Membership } from "./membership/membership.ts";
 import { type Heard, Outbox } from "./outbox.ts";
@@ -35,8 +35,6 @@ import { RunStates } from "./runs/run-states.ts";
 import { Runs } from "./runs/runs.ts";
 import { firstIncarnation, levelOf } from "./view/levels.ts";
 import type { AgreedView } from "./view/view.ts";
-
-const NEVER = Number.POSITIVE_INFINITY;
 
 /** One agent's state machine. It mutates its own state, and acts on the outside only by returning effects. */
 export class SwarmMachine {
@@ -95,8 +93,8 @@ export class SwarmMachine {
     this.runs.lineage = this.#membership.agreement.lineage.id;
     this.#runStates = new RunStates(this.runs);
     this.#restarts = new Restarts(this.#out, this.#membership, this.runs, inherited?.state ?? null);
-    this.#publisher = new Publisher(self.id, startLeadMs, this.runs, this.#membership);
-    this.#quorumGate = new QuorumGate(self.id, this.#membership, this.#results, startsCold);
+    this.#publisher = new Publisher(startLeadMs, this.runs, this.#membership);
+    this.#quorumGate = new QuorumGate(this.#membership, this.#results, startsCold);
     const isPrepared = (run: RunId): boolean => this.#phases.isPrepared(run);
     this.#warmUp = new WarmUp({
       out: this.#out,
@@ -105,9 +103,9 @@ export class SwarmMachine {
       startsCold,
       isPrepared,
     });
-    this.#abortMonitor = new AbortMonitor(self.id, this.runs, this.#membership);
+    this.#abortMonitor = new AbortMonitor(this.runs, this.#membership);
     this.#leaving = new GracefulLeave(this.#membership, this.runs, this.#results);
-    this.#weightController = new WeightController(self.id, self.weight, this.#membership, this.runs);
+    this.#weightController = new WeightController(self.weight, this.#membership, this.runs);
     this.#assignments = new Assignments(this.#out, this.runs, this.#membership, this.#leaving, (run) =>
       this.#phases.segmentsOf(run, this.#nowMs),
     );
@@ -122,7 +120,7 @@ export class SwarmMachine {
       reassign: () => this.#assignments.assignAll(this.#nowMs),
       clockErrorMs: () => this.#time.errorMs(this.#time.localMs(this.#nowMs)),
     });
-    this.#olderPeers = new OlderPeers(self.id, this.#membership, this.runs);
+    this.#olderPeers = new OlderPeers(this.#membership, this.runs);
     this.#gossip = new Gossip(this.#out, this.#membership, this.#time, {
       activity: () => this.#activity(),
       runsDigest: () => this.runs.digest(),
@@ -200,7 +198,6 @@ export class SwarmMachine {
 
   // --- Inputs ---
 
-  /** Routes an input to its handler. */
   #dispatch(input: In, localMs: number): Heard {
     switch (input.kind) {
       case "linkUp":
@@ -445,7 +442,7 @@ export class SwarmMachine {
     if (this.#leaving.atMs() !== wasAtMs) this.#assignments.assignAll(this.#nowMs);
     if (mayExit) {
       // Flush before exiting: the others may need this agent's latest vote or acknowledgement of a view for a quorum.
-      this.#gossip.flushNow(localMs);
+      this.#gossip.flush(localMs);
       this.#assignments.handOver(this.#nowMs);
       this.#results.flushReplicas();
       this.#out.spread({ goodbye: true }, null);

@@ -8,6 +8,7 @@
 // Input is only recorded, and `turn` draws the conclusions. A wrong suspicion causes a needless view but never too much
 // load, because the load depends on the lease and the ballots alone. Try any change on the simulator in sim/.
 
+import { nonEmpty } from "../../metrics/results.ts";
 import type { Segment } from "../../plan/schedule/schedule.ts";
 import { assert } from "../assert.ts";
 import { type Dropped, nothingDropped } from "../dropped.ts";
@@ -423,20 +424,22 @@ export class Agreement {
   takeUpdates(): Frame {
     const commits = this.#commits;
     this.#commits = [];
-    return frameOf({
-      commits,
-      heartbeats: this.#heartbeats.takeUpdates(),
-      ballots: this.#ballots.takeUpdates(),
-      suspicions: this.#suspicions.takeUpdates(),
-    });
+    return {
+      ...nonEmpty({ commits }),
+      ...nonEmpty({ heartbeats: this.#heartbeats.takeUpdates() }),
+      ...nonEmpty({ ballots: this.#ballots.takeUpdates() }),
+      ...nonEmpty({ suspicions: this.#suspicions.takeUpdates() }),
+    };
   }
 
   /** Returns the complete agreement state, for a peer that has none. */
   state(): Frame {
-    const agreed = { heartbeats: this.#heartbeats.all(), adoptions: this.#acks.all() };
     return {
       chain: this.chain.data(),
-      ...frameOf({ ...agreed, ballots: this.#ballots.all(), suspicions: this.#suspicions.all() }),
+      ...nonEmpty({ heartbeats: this.#heartbeats.all() }),
+      ...nonEmpty({ adoptions: this.#acks.all() }),
+      ...nonEmpty({ ballots: this.#ballots.all() }),
+      ...nonEmpty({ suspicions: this.#suspicions.all() }),
     };
   }
 
@@ -445,7 +448,10 @@ export class Agreement {
    * frame is empty if there is no ballot or suspicion.
    */
   undecided(nowMs: number): Frame {
-    const open = frameOf({ ballots: this.#ballots.all(), suspicions: this.#suspicions.open(nowMs) });
+    const open = {
+      ...nonEmpty({ ballots: this.#ballots.all() }),
+      ...nonEmpty({ suspicions: this.#suspicions.open(nowMs) }),
+    };
     return Object.keys(open).length === 0 ? open : { ...open, heartbeats: this.#heartbeats.all() };
   }
 
@@ -583,20 +589,4 @@ export class Agreement {
     // changed since the last turn, the next turn sends the heartbeat.
     if (this.#window === windowOf(nowMs)) this.#sendHeartbeat();
   }
-}
-
-/** Builds a frame from the given lists and omits those that are empty. */
-function frameOf(lists: Pick<Frame, "commits" | "heartbeats" | "adoptions" | "ballots" | "suspicions">): Frame {
-  const { commits, heartbeats, adoptions, ballots, suspicions } = lists;
-  const frame: { -readonly [K in keyof typeof lists]: (typeof lists)[K] } = {};
-  if (isNonEmpty(commits)) frame.commits = commits;
-  if (isNonEmpty(heartbeats)) frame.heartbeats = heartbeats;
-  if (isNonEmpty(adoptions)) frame.adoptions = adoptions;
-  if (isNonEmpty(ballots)) frame.ballots = ballots;
-  if (isNonEmpty(suspicions)) frame.suspicions = suspicions;
-  return frame;
-}
-
-function isNonEmpty<T>(list: readonly T[] | undefined): list is readonly T[] {
-  return list !== undefined && list.length > 0;
 }

@@ -6,21 +6,19 @@ import { hasFixedIterations } from "../../plan/schedule/iteration-shares.ts";
 import type { Plan } from "../../plan/types.ts";
 import { ABORT_CHECK_EVERY_MS, ABORT_MONITORS } from "../limits.ts";
 import type { Membership } from "../membership/membership.ts";
-import type { MemberId, RunId, RunRecord } from "../records.ts";
-import { endAtMs, startMsOf } from "../runs/run-record.ts";
+import type { RunId, RunRecord } from "../records.ts";
+import { amended, endAtMs, startMsOf } from "../runs/run-record.ts";
 import type { Runs } from "../runs/runs.ts";
 import type { Summary } from "../summary-type.ts";
 import { firstInHashOrder } from "../view/rings.ts";
 
 export class AbortMonitor {
-  readonly #self: MemberId;
   readonly #runs: Runs;
   readonly #membership: Membership;
   /** For each run, the swarm time of this agent's next check. */
   readonly #nextCheckMs = new Map<RunId, number>();
 
-  constructor(self: MemberId, runs: Runs, membership: Membership) {
-    this.#self = self;
+  constructor(runs: Runs, membership: Membership) {
     this.#runs = runs;
     this.#membership = membership;
   }
@@ -67,8 +65,7 @@ export class AbortMonitor {
     if (!failed && !isFinished) return null;
     // A finished run has nothing left to abort, even if a threshold fails.
     const stopReason = isFinished ? "finished" : "aborted";
-    const sequence = run.control.sequence + 1;
-    return { spec: run.spec, control: { ...run.control, sequence, author: this.#self, stopAtMs: nowMs, stopReason } };
+    return amended(run, { stopAtMs: nowMs, stopReason }, this.#membership.self);
   }
 
   forget(run: RunId): void {
@@ -82,7 +79,7 @@ export class AbortMonitor {
   /** Returns whether this agent is one of the members that monitor the run. Agents too old for the run are never chosen. */
   isMonitor(run: RunId): boolean {
     const ids = this.#membership.agreement.ableMembers(this.#runs.get(run)?.spec ?? {}).map(({ id }) => id);
-    return firstInHashOrder(run, ids, ABORT_MONITORS).includes(this.#self);
+    return firstInHashOrder(run, ids, ABORT_MONITORS).includes(this.#membership.self);
   }
 }
 

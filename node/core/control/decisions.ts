@@ -7,18 +7,18 @@
 import type { Segment } from "../../plan/schedule/schedule.ts";
 import type { Step } from "../agreement/lease/timeline.ts";
 import { type Frame, MAX_RECEIPTS } from "../frame.ts";
-import { WINDOW_MS } from "../limits.ts";
+import { NEVER, WINDOW_MS } from "../limits.ts";
 import type { Membership } from "../membership/membership.ts";
 import { zoningOf } from "../membership/run-stripes.ts";
 import type { Heard, Outbox } from "../outbox.ts";
 import type { Decision, MemberId, Miss, RunId, RunRecord } from "../records.ts";
 import { inBatches } from "../runs/batches.ts";
 import { idOf, isOpen } from "../runs/decision-record.ts";
+import { amended } from "../runs/run-record.ts";
 import type { Runs } from "../runs/runs.ts";
 import { bounded, divergenceOf, isOverruled, missesOf, untilCaughtUp, wholeCircle, withoutMisses } from "./misses.ts";
 import { Receipts } from "./receipts.ts";
 
-const NEVER = Number.POSITIVE_INFINITY;
 /** New receipts are batched for this long. They should reach all members in the second before a decision applies. */
 const BATCH_MS = 40;
 
@@ -53,7 +53,7 @@ export class Decisions {
   /** Returns `segments` without the arrivals that a member may have sent because it missed a decision. */
   narrowed(run: RunRecord, segments: Segment[]): Segment[] {
     const misses = (run.control.decisions ?? []).flatMap((one) => untilCaughtUp(run, one, this.#missesOf(run, one)));
-    return withoutMisses(segments, misses, this.#restarted.has(run.spec.id) ? null : this.#deps.membership.own().id);
+    return withoutMisses(segments, misses, this.#restarted.has(run.spec.id) ? null : this.#deps.membership.self);
   }
 
   /** Records that the engine's process has died. Its replacement does not know which arrivals were already sent. */
@@ -126,7 +126,7 @@ export class Decisions {
     });
     const steps = agreement.steps();
     tracked.steps = [...tracked.steps.filter(({ fromMs }) => fromMs < steps[0]!.fromMs), ...steps];
-    tracked.hasQuorum ||= tracked.receipts.hasQuorum(this.#deps.membership.own().id, agreement.view);
+    tracked.hasQuorum ||= tracked.receipts.hasQuorum(this.#deps.membership.self, agreement.view);
     return tracked;
   }
 
@@ -143,7 +143,7 @@ export class Decisions {
 
   #send(nowMs: number): void {
     const { out, membership } = this.#deps;
-    const [{ agreement }, self] = [membership, membership.own().id];
+    const { agreement, self } = membership;
     const all = [...this.#tracked.values()].flatMap(({ receipts }) => {
       const known = receipts.all(self, agreement.chain);
       if (agreement.isAlone()) for (const receipt of known) receipts.take(receipt, agreement.chain, nowMs);
@@ -164,16 +164,15 @@ export class Decisions {
    */
   #close(run: RunRecord, nowMs: number): boolean {
     const { membership, change } = this.#deps;
-    const [{ agreement }, self] = [membership, membership.own().id];
+    const { agreement, self } = membership;
     const [oldest] = agreement.ableMembers(run.spec).sort((a, b) => a.fromWindow - b.fromWindow);
     if (oldest?.id !== self || !agreement.hasLease(nowMs)) return false;
-    const { spec, control } = run;
-    const decisions = control.decisions!.filter(isOpen).flatMap((decision) => {
+    const decisions = run.control.decisions!.filter(isOpen).flatMap((decision) => {
       const misses = this.#missesOf(run, decision);
       return misses.every(({ untilMs }) => untilMs <= nowMs) ? [{ ...decision, misses: bounded(misses) }] : [];
     });
     if (decisions.length === 0) return false;
-    change({ spec, control: { ...control, decisions, sequence: control.sequence + 1, author: self } }, nowMs);
+    change(amended(run, { decisions }, self), nowMs);
     return true;
   }
 }

@@ -8,6 +8,7 @@ import {
   LEAVE_JOINING_MS,
   LEAVE_POLL_MS,
   LEAVE_TIMEOUT_MS,
+  NEVER,
   SLOW_LEAVE_TIMEOUT_MS,
 } from "../limits.ts";
 import type { Membership } from "../membership/membership.ts";
@@ -16,7 +17,6 @@ import type { Results } from "../results/results.ts";
 import { endAtMs } from "../runs/run-record.ts";
 import type { Runs } from "../runs/runs.ts";
 
-const NEVER = Number.POSITIVE_INFINITY;
 /** If an engine has sent any load, its first report arrives within this time after the run's start. */
 const FIRST_REPORT_MS = 2500;
 
@@ -61,7 +61,7 @@ export class GracefulLeave {
    * Advances the leave, and returns true once, when the agent may exit. The exit waits up to `DRAIN_MS` for
    * `isHandedOver` to return true.
    */
-  turn(nowMs: number, isHandedOver = (): boolean => true): boolean {
+  turn(nowMs: number, isHandedOver: () => boolean): boolean {
     if (this.#begunMs === NEVER || this.#isDone) return false;
     if (this.#atMs === NEVER) this.#atMs = this.#endMs(nowMs);
     const { agreement } = this.#membership;

@@ -9,15 +9,14 @@ import { factorAt, factorsOf, scaled } from "../../plan/schedule/scaling.ts";
 import { type Segment, stripeAt } from "../../plan/schedule/schedule.ts";
 import { type Stripe, WHOLE_CIRCLE, widestGap } from "../../plan/schedule/stripe.ts";
 import type { Step } from "../agreement/lease/timeline.ts";
-import { ABSENCE_LEAD_MS, RETURN_LEAD_MS } from "../limits.ts";
+import { ABSENCE_LEAD_MS, NEVER, RETURN_LEAD_MS } from "../limits.ts";
 import type { Zoning } from "../membership/run-stripes.ts";
-import { isComputable, stripesWithout } from "../phases/shares.ts";
+import { instantsFrom, isComputable, stripesWithout } from "../phases/shares.ts";
 import type { Absence, Decision, MemberId, Miss, RunRecord } from "../records.ts";
 import { MAX_MISSES } from "../runs/decision-record.ts";
+import { absentAt } from "../runs/phase-record.ts";
 import { startMsOf } from "../runs/run-record.ts";
 import { hash32 } from "../view/rings.ts";
-
-const NEVER = Number.POSITIVE_INFINITY;
 
 /** A member that missed a change to the run may deviate from `fromMs` on, at up to `maxFactor` times the planned rate. */
 interface Divergence {
@@ -74,8 +73,7 @@ export function missesOf(
     const owners = [...(view?.ids.map((id) => ({ id, view })) ?? []), ...holders];
     const unaware = owners.filter(({ id }) => (knownByMs.get(id) ?? NEVER) > atMs);
     for (const version of versions) {
-      const absent = version.filter(({ fromMs, untilMs }) => fromMs <= atMs && atMs < untilMs);
-      const stripeIn = stripesWithout(new Set(absent.map(({ member }) => member)), zoning);
+      const stripeIn = stripesWithout(absentAt(version, atMs), zoning);
       for (const owner of unaware) {
         const stripe = isKnown ? stripeIn(owner.view, owner.id) : WHOLE_CIRCLE;
         const key = `${owner.id} ${stripe.low} ${stripe.width}`;
@@ -148,12 +146,6 @@ export function withoutMisses(segments: Segment[], misses: readonly Miss[], self
 function gapIn(within: Stripe, misses: readonly Miss[]): Stripe {
   const taken = misses.map(({ stripe }) => stripe);
   return widestGap(within, taken);
-}
-
-/** Returns `firstMs` and all later instants at which one of the periods begins or ends, in order. */
-function instantsFrom(firstMs: number, periods: readonly { fromMs: number; untilMs?: number }[]): number[] {
-  const all = new Set(periods.flatMap(({ fromMs, untilMs = NEVER }) => [fromMs, untilMs]));
-  return [firstMs, ...[...all].filter((atMs) => atMs > firstMs && atMs < NEVER).sort((a, b) => a - b)];
 }
 
 function isSame(a: Stripe, b: Stripe): boolean {

@@ -7,10 +7,10 @@ import { missingZones } from "../../plan/zones.ts";
 import type { Reply, In } from "../events.ts";
 import { WINDOW_MS } from "../limits.ts";
 import type { Membership } from "../membership/membership.ts";
-import type { LineageId, MemberId, RunControl, RunId, RunRecord, RunSpec } from "../records.ts";
+import type { LineageId, RunControl, RunId, RunRecord, RunSpec } from "../records.ts";
 import { toAcknowledge } from "../runs/decision-record.ts";
 import { needsPreparation } from "../runs/phase-record.ts";
-import { endAtMs, firstControl, isActive, notAfterOf, withdrawn } from "../runs/run-record.ts";
+import { amended, endAtMs, firstControl, isActive, notAfterOf, withdrawn } from "../runs/run-record.ts";
 import type { Runs } from "../runs/runs.ts";
 import { changedFrom, withRamp } from "../runs/scale-factors.ts";
 import { tooOldIn } from "../view/levels.ts";
@@ -18,13 +18,11 @@ import { tooOldIn } from "../view/levels.ts";
 type Published = Extract<Reply, { kind: "published" | "tooManyRuns" | "keySpent" | "needsUpgrade" | "missingZones" }>;
 
 export class Publisher {
-  readonly #self: MemberId;
   readonly #startLeadMs: number;
   readonly #runs: Runs;
   readonly #membership: Membership;
 
-  constructor(self: MemberId, startLeadMs: number, runs: Runs, membership: Membership) {
-    this.#self = self;
+  constructor(startLeadMs: number, runs: Runs, membership: Membership) {
     this.#startLeadMs = startLeadMs;
     this.#runs = runs;
     this.#membership = membership;
@@ -65,7 +63,7 @@ export class Publisher {
         plan,
         document,
         planHash,
-        author: this.#self,
+        author: this.#membership.self,
         publishedAtMs: nowMs,
         notAfterMs: notAfterOf(plan, startAtMs),
         ...(permit === undefined ? {} : { permit }),
@@ -76,11 +74,11 @@ export class Publisher {
       control:
         stays &&
         !this.#leavesAlone() &&
-        this.#membership.agreement.chain.remembers(this.#self) &&
+        this.#membership.agreement.chain.remembers(this.#membership.self) &&
         nowMs >= this.#mayStartMs() &&
         this.#hasEnoughAgents(input)
-          ? firstControl(this.#self, needsPreparation(input) ? null : startAtMs, this.#lineage())
-          : firstControl(this.#self, null, null),
+          ? firstControl(this.#membership.self, needsPreparation(input) ? null : startAtMs, this.#lineage())
+          : firstControl(this.#membership.self, null, null),
     };
     return { kind: "published", run: record, created: true };
   }
@@ -141,7 +139,7 @@ export class Publisher {
     const { agreement } = this.#membership;
     if (!agreement.hasLease(nowMs) || nowMs < this.#mayStartMs() || this.#leavesAlone()) return [];
     return this.#runs.active(nowMs).flatMap((run) => {
-      if (agreement.ableMembers(run.spec)[0]?.id !== this.#self) return [];
+      if (agreement.ableMembers(run.spec)[0]?.id !== this.#membership.self) return [];
       const change = this.#changeOf(run, nowMs);
       return change === null ? [] : [this.amend(run, change, nowMs)];
     });
@@ -192,9 +190,7 @@ export class Publisher {
 
   /** Applies a change by this agent to `run.control` and returns the merged run. */
   amend(run: RunRecord, change: Partial<RunControl>, nowMs: number): RunRecord {
-    const sequence = run.control.sequence + 1;
-    const control = { ...run.control, ...change, sequence, author: this.#self };
-    this.#runs.merge({ spec: run.spec, control }, nowMs);
+    this.#runs.merge(amended(run, change, this.#membership.self), nowMs);
     return this.#runs.get(run.spec.id)!;
   }
 

@@ -35,14 +35,12 @@ interface Request {
 }
 
 export class QuorumGate {
-  readonly #self: MemberId;
   readonly #membership: Membership;
   readonly #results: Results;
   readonly #startsCold: boolean;
   readonly #requests = new Set<Request>();
 
-  constructor(self: MemberId, membership: Membership, results: Results, startsCold: boolean) {
-    this.#self = self;
+  constructor(membership: Membership, results: Results, startsCold: boolean) {
     this.#membership = membership;
     this.#results = results;
     this.#startsCold = startsCold;
@@ -84,7 +82,7 @@ export class QuorumGate {
   #decide(request: Request, nowMs: number, localMs: number): boolean | null {
     const { agreement } = this.#membership;
     // An agent that was never admitted needs no quorum. It sets no start time, so the run starts in the swarm it joins.
-    if (agreement.isAlone() || !agreement.chain.remembers(this.#self)) return true;
+    if (agreement.isAlone() || !agreement.chain.remembers(this.#membership.self)) return true;
     if (request.confirmedAtMs !== null) return this.#decideWhenWarm(request, request.confirmedAtMs, nowMs, localMs);
     if (!agreement.hasQuorum(nowMs)) return false;
     if (!this.#isConfirmed(request)) {

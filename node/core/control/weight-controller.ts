@@ -10,13 +10,12 @@ import type { Plan } from "../../plan/types.ts";
 import { RAMP_IN, WEIGHT_UNITS } from "../limits.ts";
 import type { Membership } from "../membership/membership.ts";
 import { weightOf } from "../membership/pending-changes.ts";
-import type { MemberId, RunId, RunRecord } from "../records.ts";
+import type { RunId, RunRecord } from "../records.ts";
 import type { Runs } from "../runs/runs.ts";
 import { factorNow } from "../runs/scale-factors.ts";
 import { Capacity } from "./capacity.ts";
 
 export class WeightController {
-  readonly #self: MemberId;
   readonly #membership: Membership;
   readonly #runs: Runs;
   readonly #capacity: Capacity;
@@ -27,11 +26,10 @@ export class WeightController {
   /** The time since which the agreed view has had the weight that this agent requested, or null while it has another. */
   #carriesSinceMs: number | null = null;
 
-  constructor(self: MemberId, threads: number, membership: Membership, runs: Runs) {
-    this.#self = self;
+  constructor(threads: number, membership: Membership, runs: Runs) {
     this.#membership = membership;
     this.#runs = runs;
-    this.#capacity = new Capacity(self, threads);
+    this.#capacity = new Capacity(membership.self, threads);
     this.#canCarry = threads;
   }
 
@@ -61,7 +59,7 @@ export class WeightController {
     if (this.#fraction === 1) return;
     // Stop ramping up when no run is active, because all agents will start the next run equally cold.
     if (this.#runs.active(nowMs).length === 0) return this.#request(1);
-    const member = this.#membership.agreement.followed(nowMs)?.memberOf(this.#self);
+    const member = this.#membership.agreement.followed(nowMs)?.memberOf(this.#membership.self);
     this.#carriesSinceMs = member?.weight === weightOf(this.#membership.own()) ? (this.#carriesSinceMs ?? nowMs) : null;
     if (nowMs >= (this.#carriesSinceMs ?? nowMs) + RAMP_IN.carryMs) this.#request(Math.min(1, 2 * this.#fraction));
   }

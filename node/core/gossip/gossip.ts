@@ -8,6 +8,7 @@ import {
   FLUSH_LATE_FACTOR,
   FLUSH_MS,
   FLUSH_SOON_MS,
+  LONG_AGO,
   MAX_NEWCOMER_LINKS,
   MAX_OPEN_PULLS,
   NEWCOMER_SPARE_LINK_MS,
@@ -23,7 +24,7 @@ import type { Membership } from "../membership/membership.ts";
 import { isLinkToRelay } from "../membership/relays.ts";
 import type { Outbox } from "../outbox.ts";
 import type { LineageId, MemberId } from "../records.ts";
-import { LONG_AGO, newPeer, type Peer } from "./peer.ts";
+import { newPeer, type Peer } from "./peer.ts";
 import type { TimeSync } from "./time-sync.ts";
 
 /** "elsewhere" means that the frame's sender is in another swarm (lineage), or that the frame does not say in which. */
@@ -154,7 +155,7 @@ export class Gossip {
     if (echo === undefined) return "ownLineage";
     // A restarted agent also takes the time from former members, because all current members may be dead.
     const { view, chain } = this.#membership.agreement;
-    const source = this.#votesForPredecessor(this.#membership.own().id) ? chain.newestWith(peer.id) : view;
+    const source = this.#votesForPredecessor(this.#membership.self) ? chain.newestWith(peer.id) : view;
     const member = source?.memberOf(peer.id);
     if (member === undefined) return "ownLineage";
     const isSettled = member.fromWindow <= windowOf(this.#time.swarmMs(localMs));
@@ -285,7 +286,7 @@ export class Gossip {
   #flushWhenActive(wasIdle: boolean, isUrgent: boolean, localMs: number): void {
     const hasUpdates = wasIdle || this.#hasUpdates();
     if (this.isDue(localMs)) {
-      if (hasUpdates || localMs >= this.#flushedMs + WINDOW_MS) return this.#flush(localMs);
+      if (hasUpdates || localMs >= this.#flushedMs + WINDOW_MS) return this.flush(localMs);
       this.#checkedMs = localMs;
       this.#flushAtMs = Number.POSITIVE_INFINITY;
     }
@@ -298,11 +299,6 @@ export class Gossip {
     if (hasUpdates) this.#flushAtMs = Math.min(this.#flushAtMs, Math.max(this.#flushedMs + everyMs, soonMs));
     if (!this.#membership.agreement.isUndecided()) return;
     this.#flushAtMs = Math.min(this.#flushAtMs, Math.max(Math.max(this.#flushedMs, this.#checkedMs) + batchMs, soonMs));
-  }
-
-  /** Sends pending updates at once, regardless of the flush schedule. */
-  flushNow(localMs: number): void {
-    this.#flush(localMs);
   }
 
   /** Returns the local time of the next flush. Returns Infinity in idle mode, where frames go out with the heartbeat. */
@@ -318,7 +314,7 @@ export class Gossip {
   #flushWhenIdle(nowMs: number, localMs: number): void {
     this.#flushAtMs = Number.POSITIVE_INFINITY;
     const heartbeatMs = this.#membership.agreement.idleMode.lastIdleHeartbeatMs(nowMs);
-    if (this.#time.swarmMs(this.#flushedMs) < heartbeatMs) this.#flush(localMs);
+    if (this.#time.swarmMs(this.#flushedMs) < heartbeatMs) this.flush(localMs);
   }
 
   #isMember(id: MemberId): boolean {
@@ -365,10 +361,10 @@ export class Gossip {
   }
 
   /**
-   * Sends the same frame to all peers, so that it is encoded once. Occasionally a peer gets a copy with an echo of its
-   * timestamp.
+   * Sends the pending updates now. All peers get the same frame, so that it is encoded once. Occasionally a peer gets a
+   * copy with an echo of its timestamp.
    */
-  #flush(localMs: number): void {
+  flush(localMs: number): void {
     this.#flushedMs = localMs;
     this.#flushAtMs = Number.POSITIVE_INFINITY;
     // Batch for longer only if timers were late in two intervals in a row. After a single stall, a pending vote is
@@ -454,7 +450,7 @@ export class Gossip {
         if (localMs >= peer.heardMs + this.#slowdown.scale(ZOMBIE_LINK_MS)) this.#unlink(peer);
       } else if (localMs >= peer.usedMs + spareMs) {
         const isAlive = localMs < peer.heardMs + this.#slowdown.scale(SPARE_LINK_MS);
-        if (isAlive && isLinkToRelay(this.#membership.members, this.#membership.own().id, peer.id)) {
+        if (isAlive && isLinkToRelay(this.#membership.members, this.#membership.self, peer.id)) {
           peer.usedMs = localMs;
           continue;
         }

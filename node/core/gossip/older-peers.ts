@@ -12,13 +12,11 @@ import type { Runs } from "../runs/runs.ts";
 import { canRun, levelOf, tooOldIn } from "../view/levels.ts";
 
 export class OlderPeers {
-  readonly #self: MemberId;
   readonly #level: number;
   readonly #membership: Membership;
   readonly #runs: Runs;
 
-  constructor(self: MemberId, membership: Membership, runs: Runs) {
-    this.#self = self;
+  constructor(membership: Membership, runs: Runs) {
     this.#level = levelOf(membership.own());
     this.#membership = membership;
     this.#runs = runs;
@@ -66,9 +64,9 @@ export class OlderPeers {
     if (reached.size === 0) return [{ kind: "broadcast", frame }];
     const effects: Effect[] = [];
     for (const id of view.ids) if (agreement.isExcluded(id)) reached.add(id);
-    for (const first of [this.#self, ...view.ids]) {
+    for (const first of [this.#membership.self, ...view.ids]) {
       if (reached.has(first)) continue;
-      if (first !== this.#self) effects.push({ kind: "send", to: first, frame });
+      if (first !== this.#membership.self) effects.push({ kind: "send", to: first, frame });
       const group = new Set([first]);
       for (const id of group) {
         reached.add(id);

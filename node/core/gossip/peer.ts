@@ -1,10 +1,9 @@
 // Defines the state that this agent keeps for each linked peer.
 
 import type { PeerStatus } from "../frame.ts";
+import { LONG_AGO } from "../limits.ts";
 import type { MemberId } from "../records.ts";
 import type { Neighbour } from "./time-sync.ts";
-
-export const LONG_AGO = Number.NEGATIVE_INFINITY;
 
 /** All times in a `Peer` are on the local clock. */
 export interface Peer {

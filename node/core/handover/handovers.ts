@@ -146,7 +146,7 @@ export class Handovers {
 
   #hasRecipient({ spec }: RunRecord): boolean {
     const { membership } = this.#deps;
-    return membership.agreement.view.ids.some((id) => id !== membership.own().id && isRecipient(membership, id, spec));
+    return membership.agreement.view.ids.some((id) => id !== membership.self && isRecipient(membership, id, spec));
   }
 
   #of(run: RunRecord): RunHandover {

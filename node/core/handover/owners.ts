@@ -5,6 +5,7 @@ import { assert } from "../assert.ts";
 import type { Membership } from "../membership/membership.ts";
 import { type Group, groupsIn, stripesIn, zoningOf } from "../membership/run-stripes.ts";
 import type { MemberId, RunRecord, RunSpec } from "../records.ts";
+import { absentAt } from "../runs/phase-record.ts";
 import { canRun } from "../view/levels.ts";
 
 /** Returns true if the agent may take over iterations of a run: it is a member, is not leaving, and can run the plan. */
@@ -31,9 +32,8 @@ export class Owners {
     const { control, spec } = run;
     const { chain, view: newest } = membership.agreement;
     const view = chain.inEffectAt(nowMs);
-    const absences = (control.absences ?? []).filter(({ fromMs, untilMs }) => fromMs <= nowMs && nowMs < untilMs);
-    const absent = new Set(absences.map(({ member }) => member));
-    this.#self = membership.own().id;
+    const absent = absentAt(control.absences ?? [], nowMs);
+    this.#self = membership.self;
     this.#ids = view.ids;
     this.#isRecipient = view.ids.map((id) => id !== this.#self && !absent.has(id) && isRecipient(membership, id, spec));
     const zoning = zoningOf(spec, membership.members);

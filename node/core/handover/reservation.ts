@@ -161,7 +161,7 @@ export class Reservation {
   #choosePair(): Pair | null {
     const membership = this.#membership;
     const { agreement, neighbours } = membership;
-    const primary = membership.own().id;
+    const primary = membership.self;
     const able = neighbours.filter((id) => isRecipient(membership, id, this.#spec));
     // The sequence number is hashed too, so that a retry can pick another backup.
     const [backup] = agreement.isMember() ? firstInHashOrder(`${primary} ${this.#sequence}`, able, 1) : [];

@@ -125,7 +125,7 @@ export class RunHandover {
     const { view, lineage } = agreement;
     if (message.view !== view.number || !view.has(from) || !agreement.isMember()) return;
     if (sequence < (this.#backups.get(from)?.message.sequence ?? 0)) return;
-    const backup = this.#membership.own().id;
+    const backup = this.#membership.self;
     this.#backups.set(from, { primary: from, backup, lineage: lineage.id, view: view.number, message });
     this.#send(from, { kind: "stored", ...reply });
   }

@@ -3,12 +3,10 @@
 
 import { type Dropped, nothingDropped } from "../dropped.ts";
 import type { ViewMember } from "../frame.ts";
-import { MEMBERS_KEPT, startOf } from "../limits.ts";
+import { MEMBERS_KEPT, NEVER, startOf } from "../limits.ts";
 import type { MemberId, MemberRecord } from "../records.ts";
 import { hash32 } from "../view/rings.ts";
 import type { AgreedView } from "../view/view.ts";
-
-const NEVER = Number.POSITIVE_INFINITY;
 
 /**
  * Merges two records of one agent. The fields that the agent declares come from the higher incarnation, which only the
@@ -215,7 +213,7 @@ export class Members {
   during(fromMs: number, untilMs: number): MemberRecord[] {
     return this.all()
       .filter((member) => member.fromMs < member.untilMs && member.fromMs < untilMs && member.untilMs > fromMs)
-      .sort(byId);
+      .sort((a, b) => (a.id < b.id ? -1 : 1));
   }
 
   #put(record: MemberRecord, instead?: MemberRecord): MemberRecord {
@@ -322,8 +320,4 @@ function isSame(a: MemberRecord, b: MemberRecord): boolean {
 /** Hashes a record's id, incarnation and state. The times are left out because they follow from the views. */
 function digestOf({ id, incarnation, state }: MemberRecord): number {
   return hash32(id, incarnation * 4 + ["alive", "left", "lost"].indexOf(state));
-}
-
-function byId(a: MemberRecord, b: MemberRecord): number {
-  return a.id < b.id ? -1 : a.id > b.id ? 1 : 0;
 }

@@ -7,7 +7,7 @@ import { Agreement } from "../agreement/agreement.ts";
 import { showsMajority } from "../agreement/lease/heartbeats.ts";
 import { assert } from "../assert.ts";
 import type { Chain as ChainData, Frame, Lineage, PeerStatus } from "../frame.ts";
-import { DISSOLVE_MS, startOf, windowOf } from "../limits.ts";
+import { DISSOLVE_MS, NEVER, startOf, windowOf } from "../limits.ts";
 import type { Outbox } from "../outbox.ts";
 import type { MemberId, MemberRecord } from "../records.ts";
 import { Chain } from "../view/chain.ts";
@@ -18,19 +18,17 @@ import { asAgreed, type Ids, Members, PLAIN_TABLES, revised, placeholder, wasLos
 import { Neighbours } from "./neighbours.ts";
 import { PendingChanges, weightOf } from "./pending-changes.ts";
 
-const NEVER = Number.POSITIVE_INFINITY;
-
 /** These frame fields are accepted only from agents that have a vote in the view. */
 const MEMBER_ONLY_FIELDS = ["commits", "chain", "heartbeats", "adoptions", "ballots", "suspicions"] as const;
 
 export class Membership {
+  readonly self: MemberId;
   readonly members: Members;
   /**
    * While this is true, the agent's record is gossiped and it may generate load. It is false until the agent knows
    * swarm time.
    */
   hasRequestedJoin = true;
-  readonly #self: MemberId;
   readonly #out: Outbox;
   #agreement: Agreement;
   readonly #formerLineages = new FormerLineages();
@@ -50,7 +48,7 @@ export class Membership {
   readonly #pendingChanges: PendingChanges;
 
   constructor(self: MemberRecord, out: Outbox, nowMs: number, tables = PLAIN_TABLES) {
-    this.#self = self.id;
+    this.self = self.id;
     this.#out = out;
     this.members = new Members(out.dropped, tables.records(), self.id);
     this.#pendingChanges = new PendingChanges(this.members, tables.ids());
@@ -70,14 +68,14 @@ export class Membership {
   }
 
   own(): MemberRecord {
-    const own = this.members.get(this.#self);
+    const own = this.members.get(this.self);
     assert(own !== undefined, "an agent keeps its own record");
     return own;
   }
 
   /** Returns true if this agent has never had a vote. Peers then accept only its own member record from it. */
   isNewcomer(): boolean {
-    return !this.#agreement.chain.remembers(this.#self) && !this.hasVote(this.#self);
+    return !this.#agreement.chain.remembers(this.self) && !this.hasVote(this.self);
   }
 
   /** Returns true if an agent is a member of the view, or has restarted in the place of one. */
@@ -110,7 +108,7 @@ export class Membership {
         continue;
       if (member !== undefined && wasLostElsewhere(received, this.#agreement.view.number)) continue;
       const record = asAgreed(received, member);
-      if (record.id === this.#self) {
+      if (record.id === this.self) {
         // Ignore what peers say about this agent. If their incarnation is higher, go above it, or it would override our
         // updates.
         if (record.incarnation > this.own().incarnation) this.#renew({}, record.incarnation + 1);
@@ -148,7 +146,7 @@ export class Membership {
   }
 
   hasOwnUpdate(): boolean {
-    return this.#updates.has(this.#self);
+    return this.#updates.has(this.self);
   }
 
   /** Returns and clears the records that are waiting to be gossiped, except those that were evicted in the meantime. */
@@ -173,7 +171,7 @@ export class Membership {
 
   /** Returns true once this agent has chosen to leave and no longer has a vote. */
   hasLeft(): boolean {
-    return this.#rejoinRequestMs === NEVER && this.own().state === "left" && !this.hasVote(this.#self);
+    return this.#rejoinRequestMs === NEVER && this.own().state === "left" && !this.hasVote(this.self);
   }
 
   /** Withdraws this agent's request to join, and repeats it at `untilMs`. */
@@ -197,7 +195,7 @@ export class Membership {
       .all()
       .every(
         ({ id, state, untilMs }) =>
-          id === this.#self || state !== "alive" || untilMs !== NEVER || this.members.isReplaced(id),
+          id === this.self || state !== "alive" || untilMs !== NEVER || this.members.isReplaced(id),
       );
   }
 
@@ -219,19 +217,16 @@ export class Membership {
   follow(lineage: Lineage, state: Frame, from: MemberId, nowMs: number): boolean {
     const chain = state.chain === undefined ? null : Chain.of(state.chain);
     if (chain === null) return false;
-    const isListed = chain.current.has(this.#self);
+    const isListed = chain.current.has(this.self);
     // Do not follow a swarm without a majority: it cannot admit anyone, and agents would pull each other back into it
     // forever. The exception is a swarm with a run in which this agent has a vote, which may restore the majority.
-    const hasVote = isListed || (this.hasVote(this.#self, chain.current) && !this.#formerLineages.find(lineage));
+    const hasVote = isListed || (this.hasVote(this.self, chain.current) && !this.#formerLineages.find(lineage));
     if (!showsMajority(chain, state.heartbeats ?? []) && !(hasVote && state.peerStatus?.rank === 2)) return false;
     if (isListed) return this.#rejoin(lineage, state.members ?? [], from, nowMs);
     // Refuse a view older than the one we remember from this swarm, because we could then vote twice in one view. A
     // newer view is safe, and replaces the remembered state.
     if (chain.current.number < (this.#formerLineages.find(lineage)?.view.number ?? 0)) return false;
-    this.#switchLineage(
-      new Agreement(this.#self, lineage, chain, this.#pendingChanges, nowMs, this.#out.dropped),
-      nowMs,
-    );
+    this.#switchLineage(this.#newAgreement(lineage, chain, nowMs), nowMs);
     this.take(state.members ?? [], nowMs);
     this.#agreement.take(state, nowMs);
     // The members of that swarm already know this state, so it is not gossiped back.
@@ -256,7 +251,7 @@ export class Membership {
     this.take(records, nowMs);
     this.#renew({
       view: former.view.number,
-      fromMs: startOf(former.view.memberOf(this.#self)?.fromWindow ?? NEVER),
+      fromMs: startOf(former.view.memberOf(this.self)?.fromWindow ?? NEVER),
       untilMs: NEVER,
     });
     this.#neighbours.choose(former.view);
@@ -276,12 +271,12 @@ export class Membership {
   /** Requests to join, or announces a rejoin. Call this once swarm time is known accurately enough. */
   requestJoin(): void {
     this.hasRequestedJoin = true;
-    this.#updates.add(this.#self);
+    this.#updates.add(this.self);
   }
 
   /** Returns the records to send to peers. This agent's own record is included only after it has requested to join. */
   known(): MemberRecord[] {
-    return this.members.all().filter(({ id }) => id !== this.#self || this.hasRequestedJoin);
+    return this.members.all().filter(({ id }) => id !== this.self || this.hasRequestedJoin);
   }
 
   /** Records that a peer of this swarm sent a frame. `idleFrom` comes from its `PeerStatus`. */
@@ -321,7 +316,7 @@ export class Membership {
   #mayFollowAgain(data: ChainData): boolean {
     if (this.hasRequestedJoin || !this.isNewcomer() || this.own().state === "left") return false;
     const chain = this.#isLinkedToMember() ? null : Chain.of(data);
-    return chain !== null && chain.current.number > this.#agreement.view.number && !chain.remembers(this.#self);
+    return chain !== null && chain.current.number > this.#agreement.view.number && !chain.remembers(this.self);
   }
 
   /**
@@ -343,15 +338,7 @@ export class Membership {
       return;
     if (!isTrusted) agreement.take({ commits: data.commits }, nowMs);
     if (agreement.view.number >= chain.current.number) return;
-    this.#agreement = new Agreement(
-      this.#self,
-      agreement.lineage,
-      chain,
-      this.#pendingChanges,
-      nowMs,
-      this.#out.dropped,
-      agreement.slowdown,
-    );
+    this.#agreement = this.#newAgreement(agreement.lineage, chain, nowMs, agreement.slowdown);
     this.members.catchUp(chain.all());
     this.#noteAllReplaced(nowMs);
     this.#pendingChanges.follow(chain);
@@ -368,7 +355,7 @@ export class Membership {
     if (this.#agreement.isMember() && nowMs < this.#majorityMs + DISSOLVE_MS) return false;
     if (this.#isLinkedToMember()) return false;
     // If this agent is not a member, it has cast no votes, even if it was admitted without learning of it.
-    return current.has(from) && !(this.#agreement.isMember() && current.has(this.#self));
+    return current.has(from) && !(this.#agreement.isMember() && current.has(this.self));
   }
 
   #isLinkedToMember(): boolean {
@@ -410,21 +397,25 @@ export class Membership {
     const window = windowOf(nowMs);
     this.#renew({ view: 1, fromMs: startOf(window), untilMs: NEVER });
     const member = {
-      id: this.#self,
+      id: this.self,
       incarnation: this.own().incarnation,
       weight: weightOf(this.own()),
       fromWindow: window,
     };
-    const lineage = newLineage(this.#self, ++this.#foundings, nowMs);
+    const lineage = newLineage(this.self, ++this.#foundings, nowMs);
     const chain = new Chain(AgreedView.of({ number: 1, fromWindow: window, members: [member] }));
     this.#pendingChanges.follow(chain);
-    return new Agreement(this.#self, lineage, chain, this.#pendingChanges, nowMs, this.#out.dropped);
+    return this.#newAgreement(lineage, chain, nowMs);
+  }
+
+  #newAgreement(lineage: Lineage, chain: Chain, nowMs: number, slowdown?: Agreement["slowdown"]): Agreement {
+    return new Agreement(this.self, lineage, chain, this.#pendingChanges, nowMs, this.#out.dropped, slowdown);
   }
 
   /** Discards the records of the current members, which are valid only in this swarm. Departed members are kept as history. */
   #forgetLineage(): void {
     this.#formerLineages.leave(this.#agreement, this.hasRequestedJoin);
-    this.members.leaveLineage(this.#self);
+    this.members.leaveLineage(this.self);
     this.#updates.clear();
   }
 
@@ -449,7 +440,7 @@ export class Membership {
       if (record === undefined || this.members.resetIfRejoining(record, view.number, atMs)) continue;
       const type = record.state === "left" ? "left" : "lost";
       this.members.merge(revised(record, type, record.fromMs, atMs));
-      if (id === this.#self) this.#removed(view, type, nowMs);
+      if (id === this.self) this.#removed(view, type, nowMs);
       else this.#gone.push(id);
       this.#out.emit({ type, member: id, name: record.name, atMs: nowMs });
     }
@@ -479,7 +470,7 @@ export class Membership {
   #renew(change: Partial<MemberRecord>, incarnation = this.own().incarnation + 1): void {
     const record = { ...this.own(), ...change, incarnation };
     this.members.replace(record);
-    if (this.hasRequestedJoin) this.#updates.add(this.#self);
+    if (this.hasRequestedJoin) this.#updates.add(this.self);
     if (this.#agreement === undefined) return;
     this.#pendingChanges.review(record);
     this.#agreement.requestsChanged();

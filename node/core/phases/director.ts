@@ -11,6 +11,7 @@ import {
   MAX_PHASE_ATTEMPTS,
   MIN_DIRECTOR_POLL_MS,
   MIN_PREPARED_LEAD_MS,
+  NEVER,
   PHASE_SLACK_MS,
   PREPARE_TIMEOUT_MS,
   RETURN_LEAD_MS,
@@ -23,8 +24,6 @@ import { endAtMs, isActive, teardownUntilMs } from "../runs/run-record.ts";
 import { canRun } from "../view/levels.ts";
 import { firstInHashOrder } from "../view/rings.ts";
 import type { AgreedView } from "../view/view.ts";
-
-const NEVER = Number.POSITIVE_INFINITY;
 
 /** The members' responses to a readiness poll. A member that is in `reported` but not in `ready` has refused the run. */
 export interface Poll {

@@ -4,13 +4,12 @@
 import { MAX_SETUP_DATA_BYTES, phaseTimeoutMs } from "../../plan/phase-limits.ts";
 import { assert } from "../assert.ts";
 import type { PhaseResult } from "../events.ts";
-import { MAX_REASON_LENGTH, RETURN_LEAD_MS } from "../limits.ts";
+import { LONG_AGO, MAX_REASON_LENGTH, RETURN_LEAD_MS } from "../limits.ts";
 import type { Outbox } from "../outbox.ts";
 import type { MemberId, Phase, PhaseRecord, RunControl, RunRecord } from "../records.ts";
 import { isActive, startMsOf, teardownUntilMs } from "../runs/run-record.ts";
 import type { OwnReport } from "./own-report.ts";
 
-const LONG_AGO = Number.NEGATIVE_INFINITY;
 const PHASES = ["setup", "teardown"] as const;
 
 const STILL_PREPARING = "it was still fetching the run's files or starting its load threads";

@@ -6,9 +6,10 @@ import { EMPTY_STRIPE, type Stripe } from "../../plan/schedule/stripe.ts";
 import type { Agreement } from "../agreement/agreement.ts";
 import { type StripeIn, stripeOfShare, type Share } from "../agreement/lease/share.ts";
 import { assert } from "../assert.ts";
-import { PAST_SHARES_MS } from "../limits.ts";
+import { NEVER, PAST_SHARES_MS } from "../limits.ts";
 import { groupsIn, knowsZones, stripesIn, type Zoning } from "../membership/run-stripes.ts";
 import type { Absence, MemberId } from "../records.ts";
+import { absentAt } from "../runs/phase-record.ts";
 import type { AgreedView } from "../view/view.ts";
 
 /** Returns the part of the load of member `self` over time. It is empty before `readyFromMs` and during `absences`. */
@@ -24,17 +25,10 @@ export function segmentsWithout(
   const firstMs = Math.max(plain[0]!.fromMs, nowMs - PAST_SHARES_MS);
   if (absences.length === 0 && readyFromMs <= firstMs && zoning === undefined) return plain;
   const steps = agreement.steps();
-  const instants = [
-    readyFromMs,
-    ...plain.map(({ fromMs }) => fromMs),
-    ...absences.flatMap(({ fromMs, untilMs }) => [fromMs, untilMs]),
-  ].filter((atMs) => atMs > firstMs && atMs < Number.POSITIVE_INFINITY);
   const segments: Segment[] = [];
-  for (const fromMs of [firstMs, ...new Set(instants.sort((a, b) => a - b))]) {
+  for (const fromMs of instantsFrom(firstMs, [{ fromMs: readyFromMs }, ...plain, ...absences])) {
     const step = steps.findLast((one) => one.fromMs <= fromMs) ?? steps[0]!;
-    const absent = new Set(
-      absences.filter((one) => one.fromMs <= fromMs && fromMs < one.untilMs).map((one) => one.member),
-    );
+    const absent = absentAt(absences, fromMs);
     const hasShare = fromMs >= readyFromMs && isComputable(step, zoning);
     const stripe = hasShare ? stripeOfShare(self, step, stripesWithout(absent, zoning)) : EMPTY_STRIPE;
     assert(stripe.width === 0 || !absent.has(self), "a member that is absent from a run has no share of it");
@@ -42,6 +36,12 @@ export function segmentsWithout(
     if (stripe.low !== last?.low || stripe.width !== last.width) segments.push({ fromMs, stripe });
   }
   return segments;
+}
+
+/** Returns `firstMs` and all later instants at which one of the periods begins or ends, in order. */
+export function instantsFrom(firstMs: number, periods: readonly { fromMs: number; untilMs?: number }[]): number[] {
+  const all = new Set(periods.flatMap(({ fromMs, untilMs = NEVER }) => [fromMs, untilMs]));
+  return [firstMs, ...[...all].filter((atMs) => atMs > firstMs && atMs < NEVER).sort((a, b) => a - b)];
 }
 
 /** Returns false while the zone of any member is unknown, because a guess could give an iteration two owners. */

@@ -44,7 +44,7 @@ export class Restarts {
     agreement.take({ commits: state.commits }, nowMs);
     // Catch up before voting. The predecessor's promises in older views were not stored, so we could break them.
     if (agreement.view.number < state.view || !state.runs.every((run) => this.#knows(run))) return;
-    const predecessors = state.agents.filter((id) => id !== this.#membership.own().id);
+    const predecessors = state.agents.filter((id) => id !== this.#membership.self);
     agreement.resume(predecessors, agreement.view.number === state.view ? state.promises : null);
     this.#agreement = agreement;
   }
@@ -63,7 +63,7 @@ export class Restarts {
     const kept = predecessors.filter((id, i) => chain.remembers(id) || i >= predecessors.length - RECENT_PREDECESSORS);
     this.#write({
       lineage: lineage.id,
-      agents: [...kept, this.#membership.own().id],
+      agents: [...kept, this.#membership.self],
       view: view.number,
       promises,
       commits: chain.data().commits,

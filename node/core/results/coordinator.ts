@@ -4,6 +4,7 @@
 import type { Agreement } from "../agreement/agreement.ts";
 import type { Bitset } from "../frame.ts";
 import {
+  LONG_AGO,
   RETRY_TIMEOUT_MS,
   RETRY_ROUND_TRIPS,
   DIAL_ROUND_TRIPS,
@@ -31,8 +32,6 @@ import {
 import type { FanOut } from "./fan-out.ts";
 import type { PartialAggregate } from "./partial-aggregate.ts";
 import { PendingQuery, type PendingQueries, type QueryParams } from "./pending-queries.ts";
-
-const LONG_AGO = Number.NEGATIVE_INFINITY;
 
 /** The retries made so far while collecting results. */
 interface Retries {

@@ -2,7 +2,7 @@
 // it forwards the query, and its stored copies of the reports of members that do not respond.
 
 import type { Query, Report, Scope } from "../frame.ts";
-import { MIN_TIMEOUT_MS, MAX_PENDING_QUERIES, PART_AFTER, PART_EVERY_MS, TIMEOUT_PER_HOP } from "../limits.ts";
+import { MIN_TIMEOUT_MS, MAX_PENDING_QUERIES, NEVER, PART_AFTER, PART_EVERY_MS, TIMEOUT_PER_HOP } from "../limits.ts";
 import type { Outbox } from "../outbox.ts";
 import type { MemberId, RunId } from "../records.ts";
 import { copyOf, emptyBitset, fits, has, insert, insertAll, isEmpty, positionsOf, remove } from "../view/bitset.ts";
@@ -13,8 +13,6 @@ import { PendingQuery, type PendingQueries } from "./pending-queries.ts";
 import type { Reports } from "./reports.ts";
 import { listBytes } from "./size.ts";
 import { transferMs, type Transfers } from "./transfers.ts";
-
-const NEVER = Number.POSITIVE_INFINITY;
 
 /** A peer's query that this agent is serving. */
 interface ServedQuery {

@@ -3,7 +3,7 @@
 import { phaseTimeoutMs } from "../../plan/phase-limits.ts";
 import type { Plan } from "../../plan/types.ts";
 import { MAX_ABSENCES } from "../limits.ts";
-import type { Absence, PhaseRecord, RunControl, RunRecord, RunSpec } from "../records.ts";
+import type { Absence, MemberId, PhaseRecord, RunControl, RunRecord, RunSpec } from "../records.ts";
 
 const mayUseSecrets = new WeakMap<Plan, boolean>();
 
@@ -67,6 +67,13 @@ export function mergeAbsences(a: Absences, b: Absences): Absences {
     merged.set(member, { member, fromMs: Math.min(fromMs, one.fromMs), untilMs: Math.min(untilMs, one.untilMs) });
   }
   return [...merged.values()].sort((left, right) => (left.member < right.member ? -1 : 1)).slice(0, MAX_ABSENCES);
+}
+
+/** Returns the members that are left out of a run at `atMs`. */
+export function absentAt(absences: readonly Absence[], atMs: number): Set<MemberId> {
+  return new Set(
+    absences.filter(({ fromMs, untilMs }) => fromMs <= atMs && atMs < untilMs).map(({ member }) => member),
+  );
 }
 
 function attemptText(record: PhaseRecord | undefined): string {

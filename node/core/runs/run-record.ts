@@ -176,6 +176,11 @@ export function mergeSpec(a: RunSpec, b: RunSpec): RunSpec {
   return a.author <= b.author ? a : b;
 }
 
+/** Returns the next version of a run, in which `author` has made `change`. */
+export function amended({ spec, control }: RunRecord, change: Partial<RunControl>, author: MemberId): RunRecord {
+  return { spec, control: { ...control, ...change, sequence: control.sequence + 1, author } };
+}
+
 /** Returns the run as stopped before it began. Every agent that withdraws a run produces the same record. */
 export function withdrawn({ spec, control }: RunRecord): RunRecord {
   return { spec, control: { ...control, stopAtMs: spec.publishedAtMs, stopReason: "stopped" } };

@@ -44,7 +44,7 @@ function abortMonitor(of = plan(10, 60, { thresholds: [FEWER()] }), startAtMs: n
   const run = runOf(of, startAtMs);
   runs.merge(run, NOW);
   const membership = new Membership(member("a", { incarnation: 0, fromMs: Infinity }), new Outbox(), NOW);
-  return { run, abortMonitor: new AbortMonitor("a", runs, membership) };
+  return { run, abortMonitor: new AbortMonitor(runs, membership) };
 }
 
 describe("an abort monitor", () => {
@@ -138,7 +138,7 @@ describe("the monitors of a run", () => {
     )!;
     const runs = new Runs();
     runs.merge(runOf(of, NOW, id), NOW);
-    const one = new AbortMonitor("a", runs, membership);
+    const one = new AbortMonitor(runs, membership);
     assert.deepEqual(one.due(NOW + ABORT_CHECK_EVERY_MS), []);
     const monitors = firstInHashOrder(id, view.ids, ABORT_MONITORS).map((monitor) => view.positionOf(monitor));
     const suspicions = monitors.flatMap((target) =>

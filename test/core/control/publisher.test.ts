@@ -125,7 +125,7 @@ describe("a run that waits for agents", () => {
     membership.turn(NOW, NOW, true);
     const runs = new Runs();
     runs.merge(runOf(plan(10, 60, start(3)), null), NOW);
-    const publisher = new Publisher("a", 2000, runs, membership);
+    const publisher = new Publisher(2000, runs, membership);
     assert.deepEqual(publisher.decide(NOW), []);
     const { view } = agreement;
     const present = set(view, "b");

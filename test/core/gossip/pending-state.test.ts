@@ -69,7 +69,7 @@ describe("an undecided ballot", () => {
       )[0]!;
       const ballotsSent = () => {
         a.membership.agreement.takeUpdates();
-        a.gossip.flushNow(NOW);
+        a.gossip.flush(NOW);
         return ballotsTo(a, standIn).length;
       };
       a.link(standIn).hear(standIn, { peerStatus: a.peerStatus() });

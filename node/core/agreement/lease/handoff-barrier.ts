@@ -41,14 +41,14 @@ export class HandoffBarrier {
       if (window <= longLeaseUntil) break;
       if (this.#ended.has(id) || this.#mayHaveBeenRenewed(id, window - 1) || !this.#suspicions.isClosed(id, nowMs))
         continue;
-      const held = this.#held(id, this.#chain.all());
+      const held = this.#held(id);
       const isPair = held.some((view) => view.size === 2);
       const since = window - SHORT_LEASE_WINDOWS - (isPair ? PAIR_EXTRA_WINDOWS : 0);
       if (this.#areRuledOut(id, held, since, window)) this.#ended.set(id, window);
     }
     if (this.#acks.changes === this.#seenAcks) return;
     this.#seenAcks = this.#acks.changes;
-    for (const id of this.#ended.keys()) if (this.#held(id, this.#chain.all()).length === 0) this.#ended.delete(id);
+    for (const id of this.#ended.keys()) if (this.#held(id).length === 0) this.#ended.delete(id);
   }
 
   /**
@@ -82,10 +82,10 @@ export class HandoffBarrier {
     return this.#areRuledOut(id, held, from, window);
   }
 
-  /** Returns the views among `views` under which the member may still be sending load. */
-  #held(id: MemberId, views: readonly AgreedView[]): AgreedView[] {
+  /** Returns the views under which the member may still be sending load. */
+  #held(id: MemberId): AgreedView[] {
     const acknowledged = this.#acks.of(id);
-    return views.filter((one) => one.number >= acknowledged && one.has(id));
+    return this.#chain.all().filter((one) => one.number >= acknowledged && one.has(id));
   }
 
   /** Returns true if the member's lease cannot have been renewed in the given windows under any of the `held` views. */

@@ -53,7 +53,7 @@ export class Liveness {
       const group = view === undefined ? null : this.#heartbeats.merge(heartbeat, view);
       if (group === null) continue;
       this.#noteTerms(group);
-      if (this.#noteAcks(group)) isNewAck = true;
+      if (this.#acks.note(group.view, group.present, group.window)) isNewAck = true;
       if (this.#matters(group, position) && !windows.includes(group.window)) windows.push(group.window);
     }
     for (const window of windows) this.#lookForMajority(window, position);
@@ -66,7 +66,7 @@ export class Liveness {
     if (group === null) return false;
     this.#noteTerms(group);
     if (this.#matters(group, position)) this.#lookForMajority(window, position);
-    return this.#noteAcks(group);
+    return this.#acks.note(group.view, group.present, group.window);
   }
 
   /**
@@ -142,10 +142,6 @@ export class Liveness {
       if (isNew(fromWindow)) insert(present, position);
     });
     return present;
-  }
-
-  #noteAcks({ view, present, window }: HeartbeatGroup): boolean {
-    return this.#acks.note(view, present, window);
   }
 
   /**
