@@ -170,6 +170,10 @@ export function runStateAt(run: RunRecord, nowMs: number): RunState {
   return run.control.startAtMs === null || nowMs < run.control.startAtMs ? "scheduled" : "running";
 }
 
+export function hasEnded(state: RunState): boolean {
+  return state !== "scheduled" && state !== "running";
+}
+
 /** Picks one of two specs that two agents published for the same run. All agents pick the same one in any order. */
 export function mergeSpec(a: RunSpec, b: RunSpec): RunSpec {
   if (a.publishedAtMs !== b.publishedAtMs) return a.publishedAtMs < b.publishedAtMs ? a : b;

@@ -2,7 +2,7 @@
 
 import type { RunState, SwarmEvent } from "../events.ts";
 import type { RunId, RunRecord } from "../records.ts";
-import { endAtMs, isActive, runStateAt, teardownUntilMs } from "./run-record.ts";
+import { endAtMs, hasEnded, isActive, runStateAt, teardownUntilMs } from "./run-record.ts";
 import type { Runs } from "./runs.ts";
 
 export class RunStates {
@@ -49,10 +49,6 @@ export class RunStates {
   forget(run: RunId): void {
     this.#emitted.delete(run);
   }
-}
-
-function hasEnded(state: RunState): boolean {
-  return state !== "scheduled" && state !== "running";
 }
 
 function changeAtMs(run: RunRecord, nowMs: number): number {

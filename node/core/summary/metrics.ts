@@ -17,7 +17,7 @@ import type { Plan, RequestStep } from "../../plan/types.ts";
 import type { Metric, Summary, Trend } from "../summary-type.ts";
 import type { Merged } from "./merge-reports.ts";
 import { countOf, type Quantile, quantileFor, type Reading, sketchOf } from "./readings.ts";
-import { compareText, tagOf } from "./series-table.ts";
+import { compareText, type SeriesOf, tagOf } from "./series-table.ts";
 import { sum } from "./sums.ts";
 import { selectorOf } from "./thresholds.ts";
 
@@ -171,22 +171,25 @@ export function checksOf({ planned, readings }: Merged): Summary["checks"] {
   const byName = readings.tableOf(CHECKS).by("check");
   const written = planned.flatMap(({ step }) => step.checks.map(({ name }) => name));
   return Object.fromEntries(
-    namesOf(written, byName.keys()).map((name) => {
-      const rates = (byName.get(name) ?? []).map(({ value }) => value as Rate);
-      const passes = sum(rates.map(({ hits }) => hits));
-      return [name, { passes, fails: sum(rates.map(({ total }) => total)) - passes }];
-    }),
+    namesOf(written, byName.keys()).map((name) => [name, passesAndFails(byName.get(name) ?? [])]),
   );
+}
+
+function passesAndFails(checks: readonly SeriesOf<Reading>[]): { passes: number; fails: number } {
+  const rates = checks.map(({ value }) => value as Rate);
+  const passes = sum(rates.map(({ hits }) => hits));
+  return { passes, fails: sum(rates.map(({ total }) => total)) - passes };
 }
 
 export function checksByGroupOf({ readings }: Merged): Pick<Summary, "checksByGroup"> {
   const groups = readings.tableOf(CHECKS).by("group");
   if (![...groups.keys()].some((group) => group !== "")) return {};
   const checksByGroup = [...groups].flatMap(([group, all]) =>
-    [...Map.groupBy(all, (series) => tagOf(series, "check"))].map(([name, series]) => {
-      const passes = sum(series.map(({ value }) => (value as Rate).hits));
-      return { group, name, passes, fails: sum(series.map(({ value }) => (value as Rate).total)) - passes };
-    }),
+    [...Map.groupBy(all, (series) => tagOf(series, "check"))].map(([name, series]) => ({
+      group,
+      name,
+      ...passesAndFails(series),
+    })),
   );
   return { checksByGroup: checksByGroup.sort((a, b) => compareText(a.group, b.group) || compareText(a.name, b.name)) };
 }

@@ -7,7 +7,7 @@ import { isForever } from "../../plan/syntax/forever.ts";
 import type { Members } from "../membership/members.ts";
 import type { MemberId, PhaseRecord, RunRecord } from "../records.ts";
 import { needsPreparation, needsTeardown } from "../runs/phase-record.ts";
-import { closedAtMs, endAtMs, isActive, teardownUntilMs } from "../runs/run-record.ts";
+import { closedAtMs, endAtMs, hasEnded, isActive, teardownUntilMs } from "../runs/run-record.ts";
 import type { PhaseSummary, Summary } from "../summary-type.ts";
 import type { Merged } from "./merge-reports.ts";
 import { round } from "./metrics.ts";
@@ -24,7 +24,7 @@ export function phasesOf(
 ): Phases {
   const { startAtMs, lineage, setup, teardown, abort } = run.control;
   if (!needsPreparation(run.spec)) return { state: loadState, ...(abort && { abort }) };
-  const isLoadOver = loadState !== "scheduled" && loadState !== "running";
+  const isLoadOver = hasEnded(loadState);
   const isTearingDown = isLoadOver && nowMs < teardownUntilMs(run);
   const isPreparing = startAtMs === null && lineage !== null && isActive(run, nowMs);
   const nameOf = (id: MemberId): string => members.get(id)?.name || id;

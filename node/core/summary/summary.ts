@@ -28,7 +28,7 @@ import type { RunState } from "../events.ts";
 import { DRAIN_MS, LATE_DRAIN_MS, LATE_REPORT_MS } from "../limits.ts";
 import type { Members } from "../membership/members.ts";
 import type { MemberId, MemberRecord, RunRecord } from "../records.ts";
-import { closedAtMs, endAtMs } from "../runs/run-record.ts";
+import { closedAtMs, endAtMs, hasEnded } from "../runs/run-record.ts";
 import type { IterationCounts, SeriesPoint, Summary } from "../summary-type.ts";
 import { failedCapturesOf, failedIterationsOf, failuresOf, markedFailedOf } from "./failures.ts";
 import { withEffectiveStop } from "./late-stop.ts";
@@ -81,6 +81,9 @@ interface Clock {
   /** The time for which the run has been running so far. */
   readonly elapsedMs: number;
   readonly state: RunState;
+  readonly isFinal: boolean;
+  /** The length of one interval of the time series. */
+  readonly widthMs: number;
 }
 
 /**
@@ -101,18 +104,18 @@ export function summarise(
   const reportedAtMs = Math.max(rest.atMs, ...snapshots.map(({ atMs }) => atMs));
   const merged = merge(plan, snapshots, rest, record.control.stopReason);
   const run = withEffectiveStop({ ...record, spec: { ...record.spec, plan } }, merged.intervals, reportedAtMs);
-  const { isAwaited, isClosed } = waitOf(run, members, snapshots, rest, done, nowMs);
-  const clock = clockOf(run, members, merged, done, { isAwaited, isClosed }, reportedAtMs, nowMs);
+  const wait = waitOf(run, members, snapshots, rest, done, nowMs);
+  const clock = clockOf(run, members, merged, done, wait, reportedAtMs, nowMs);
   const seconds = clock.elapsedMs / 1000;
-  const agents = agentsOf(members, reported, done, clock, isClosed, nowMs);
-  const reportedFraction = isFinal(clock) ? 1 : reportedFractionOf(clock, agents, nowMs - askedAtMs);
+  const agents = agentsOf(members, reported, done, clock, wait.isClosed, nowMs);
+  const reportedFraction = clock.isFinal ? 1 : reportedFractionOf(clock, agents, nowMs - askedAtMs);
   const thresholds = plan.thresholds.map((threshold) =>
     evaluateThreshold(threshold, { merged, seconds, reportedFraction }),
   );
   const scenarios = scenariosOf(record.spec.plan, merged, clock);
   const iterations = Object.values(scenarios).reduce((all, one) => addCounts(all, one.iterations), noCounts());
   // In a run without a duration, `LAST_INTERVAL` is open-ended, so it is complete only once the run has ended.
-  const complete = Math.min(completeIntervals(run, clock, askedAtMs), LAST_INTERVAL + Number(isFinal(clock)));
+  const complete = Math.min(completeIntervals(clock, askedAtMs), LAST_INTERVAL + Number(clock.isFinal));
   const vuLedger = vuLedgerOf(run, merged, clock.elapsedMs, complete);
   const { state, ...phases } = phasesOf(run, members, merged, clock.state, nowMs);
   const marked = markedFailedOf(merged);
@@ -125,14 +128,14 @@ export function summarise(
     ...(plan.countsAsK6 && { script: true }),
     verdict: marked.markedFailed === undefined ? verdictOfThresholds(thresholds) : "fail",
     startedAt: clock.elapsedMs > 0 ? timeText(clock.startAtMs) : null,
-    endedAt: isFinal(clock) && state === clock.state ? timeText(clock.endAtMs) : null,
+    endedAt: clock.isFinal && state === clock.state ? timeText(clock.endAtMs) : null,
     durationSeconds: round(seconds),
     ...plannedOf(plan, merged),
     ...unsetVariablesOf(merged),
-    ...((!isFinal(clock) || state !== clock.state) && endsWithinOf(run, nowMs)),
+    ...((!clock.isFinal || state !== clock.state) && endsWithinOf(run, nowMs)),
     agents: { ...agents, ...shortOfCpuOf(members, merged) },
-    ...unreportedOf(agents.lost > 0 ? silentOf(members, clock, done, rest) : [], snapshots, clock, isFinal(clock)),
-    ...(!isFinal(clock) && loadsOf(members, merged)),
+    ...unreportedOf(agents.lost > 0 ? silentOf(members, clock, done, rest) : [], snapshots, clock, clock.isFinal),
+    ...(!clock.isFinal && loadsOf(members, merged)),
     iterations,
     ...(vuLedger === null ? {} : { vuTime: vuTimeOf(vuLedger) }),
     changes: changesOf(run, clock),
@@ -144,7 +147,7 @@ export function summarise(
     metrics: metricsOf(merged, plan, seconds),
     scenarios,
     ...breakdownOf(merged),
-    ...zonesOf(plan, merged.readings, takingPart(members, clock), isFinal(clock) ? done : null),
+    ...zonesOf(plan, merged.readings, takingPart(members, clock), clock.isFinal ? done : null),
     ...observedOf(merged, plan),
     ...failedCapturesOf(merged),
     ...outcomesOf(merged),
@@ -152,7 +155,7 @@ export function summarise(
     ...overflowOf(merged),
     ...toolFieldsOf(merged, plan),
     thresholds,
-    generator: generatorOf(run, merged, iterations, clock),
+    generator: generatorOf(merged, iterations, clock),
     series,
     ...(clock.state === "running" && liveFiguresOf(run, members, merged, clock, series, askedAtMs)),
   };
@@ -232,14 +235,10 @@ function verdictOfThresholds(thresholds: Summary["thresholds"]): Summary["verdic
   return thresholds.every(({ ok, level }) => ok || level === "warn") ? "pass" : "fail";
 }
 
-function isFinal(clock: Clock): boolean {
-  return clock.state !== "scheduled" && clock.state !== "running";
-}
-
 /** Returns the number of series intervals on which every working agent had reported by `askedAtMs`. */
-function completeIntervals(run: RunRecord, clock: Clock, askedAtMs: number): number {
-  const widthMs = intervalMs(durationMs(run.spec.plan));
-  if (isFinal(clock)) return Math.ceil(clock.elapsedMs / widthMs);
+function completeIntervals(clock: Clock, askedAtMs: number): number {
+  const { widthMs } = clock;
+  if (clock.isFinal) return Math.ceil(clock.elapsedMs / widthMs);
   return Math.max(0, Math.floor(Math.min(clock.elapsedMs, askedAtMs - REPORT_AGE_MS - clock.startAtMs) / widthMs));
 }
 
@@ -326,7 +325,8 @@ function clockOf(
     : Number.POSITIVE_INFINITY;
   const end = Math.min(doneAtMs, endAtMs(run));
   const elapsedMs = Math.max(0, Math.min(nowMs, end) - startAtMs);
-  return { startAtMs, endAtMs: end, elapsedMs, state };
+  const widthMs = intervalMs(durationMs(run.spec.plan));
+  return { startAtMs, endAtMs: end, elapsedMs, state, isFinal: hasEnded(state), widthMs };
 }
 
 /**
@@ -373,7 +373,7 @@ function agentsOf(
   const isLost = (member: MemberRecord): boolean =>
     (member.state === "lost" && member.untilMs < clock.endAtMs) ||
     ((isClosed || !mayReport(member, nowMs)) && !done.has(member.id));
-  const isForgotten = (id: MemberId): boolean => isFinal(clock) && !done.has(id) && members.get(id) === undefined;
+  const isForgotten = (id: MemberId): boolean => clock.isFinal && !done.has(id) && members.get(id) === undefined;
   return {
     planned: planned.size,
     reported: reported.size,
@@ -409,7 +409,7 @@ function countsOf(scenario: Scenario, totals: ScenarioTotals, clock: Clock): Ite
     if (count > 0) dropped[reason] = count;
   });
   // While the run is running, agents' reports are up to a second apart, so a shortfall counts as lost only at the end.
-  const due = isFinal(clock) ? Math.max(totals.scheduled, dueBy(scenario, clock)) : totals.scheduled;
+  const due = clock.isFinal ? Math.max(totals.scheduled, dueBy(scenario, clock)) : totals.scheduled;
   return {
     scheduled: due,
     started: totals.started,
@@ -464,14 +464,16 @@ function targetOf(scenario: Scenario, elapsedMs: number): number {
  * Rates the load generators by the worst of three verdicts: from the run's totals, from the agents' per-second
  * self-diagnosis, and from delays in reading responses.
  */
-function generatorOf(run: RunRecord, merged: Merged, iterations: IterationCounts, clock: Clock): Summary["generator"] {
+function generatorOf(merged: Merged, iterations: IterationCounts, clock: Clock): Summary["generator"] {
   const delay = readDelayOf(merged);
   const verdict = worstVerdict([
     verdictInAll(merged, iterations),
-    verdictOfTime(during(run, merged, clock)),
+    verdictOfTime(during(merged, clock)),
     delay.readDelay === undefined ? "ok" : "strained",
   ]);
-  return { verdict, unmet: unmetPerSecond(merged, clock.elapsedMs / 1000), ...delay };
+  const seconds = clock.elapsedMs / 1000;
+  const unmet = seconds === 0 ? 0 : round(unmetOf(merged.scenarios.map(({ totals }) => totals)) / seconds);
+  return { verdict, unmet, ...delay };
 }
 
 function verdictOfTime(intervals: Merged["intervals"]): GeneratorVerdict {
@@ -493,10 +495,6 @@ function verdictInAll(merged: Merged, iterations: IterationCounts): GeneratorVer
   return sum(pacing.count) > 0 && quantile(pacing, 0.99) > STRAINED_PACING_MS ? "strained" : "ok";
 }
 
-function unmetPerSecond({ scenarios }: Merged, seconds: number): number {
-  return seconds === 0 ? 0 : round(unmetOf(scenarios.map(({ totals }) => totals)) / seconds);
-}
-
 /** Returns the time series. It has at least `complete` points, and more if later intervals have been reported. */
 function seriesOf(
   run: RunRecord,
@@ -506,11 +504,11 @@ function seriesOf(
   complete: number,
   vuLedger: VuLedger | null,
 ): SeriesPoint[] {
-  const widthMs = intervalMs(durationMs(run.spec.plan));
-  const reported = during(run, merged, clock);
+  const { widthMs } = clock;
+  const reported = during(merged, clock);
   const byIndex = new Map(reported.map((point) => [point.index, point]));
   const length = Math.min(LAST_INTERVAL, Math.max(complete, (reported.at(-1)?.index ?? -1) + 1));
-  const memberChanges = memberChangesOf(members, clock, widthMs);
+  const memberChanges = memberChangesOf(members, clock);
   const mean = (vuMs: number | undefined, index: number): number => meanVus(vuMs ?? 0, index * widthMs, widthMs, clock);
   return Array.from({ length }, (_, index) => byIndex.get(index) ?? { ...NO_INTERVAL, index }).map((point) => ({
     ...pointOf(run, point, widthMs, clock),
@@ -553,7 +551,7 @@ function liveFiguresOf(
     run,
     members,
     series,
-    widthMs: intervalMs(durationMs(run.spec.plan)),
+    widthMs: clock.widthMs,
     recent,
     reportedMs: Math.max(0, Math.min(clock.elapsedMs, askedAtMs - REPORT_AGE_MS - clock.startAtMs)),
     nowMs: clock.startAtMs + clock.elapsedMs,
@@ -564,11 +562,7 @@ function liveFiguresOf(
 type MemberChanges = Pick<SeriesPoint, "joined" | "left" | "lost">;
 
 /** Counts, for each interval, the members that joined, left or were lost. The times come from the agreed views. */
-function memberChangesOf(
-  members: Members,
-  { startAtMs, elapsedMs }: Clock,
-  widthMs: number,
-): Map<number, MemberChanges> {
+function memberChangesOf(members: Members, { startAtMs, elapsedMs, widthMs }: Clock): Map<number, MemberChanges> {
   const changes = new Map<number, MemberChanges>();
   const add = (kind: keyof MemberChanges, atMs: number): void => {
     if (atMs <= startAtMs || atMs >= startAtMs + elapsedMs) return;
@@ -585,7 +579,7 @@ function memberChangesOf(
   return changes;
 }
 
-function verdictOf({ bottleneck, strained }: Merged["intervals"][number]): GeneratorVerdict {
+function verdictOf({ bottleneck, strained }: Interval): GeneratorVerdict {
   return bottleneck > 0 ? "bottleneck" : strained > 0 ? "strained" : "ok";
 }
 
@@ -596,10 +590,8 @@ function meanVus(vuMs: number, fromMs: number, widthMs: number, clock: Clock): n
 }
 
 /** Returns the series intervals that began before the end of the run. */
-function during(run: RunRecord, merged: Merged, clock: Clock): Merged["intervals"] {
-  const widthMs = intervalMs(durationMs(run.spec.plan));
-  const lastMs = clock.endAtMs - clock.startAtMs;
-  return merged.intervals.filter(({ index }) => index * widthMs < lastMs);
+function during({ intervals }: Merged, { startAtMs, endAtMs, widthMs }: Clock): Interval[] {
+  return intervals.filter(({ index }) => index * widthMs < endAtMs - startAtMs);
 }
 
 /** Returns the planned arrivals per second within a series interval, for comparison with the `started` rate. */
