@@ -1,7 +1,7 @@
 // Encodes sets of view positions for the wire, as a bit field or as the gaps between positions, whichever is shorter.
 
 import type { Bitset } from "../core/frame.ts";
-import { bitsOf as bitsIn } from "../core/view/bitset.ts";
+import { count, listed, positionsOf } from "../core/view/bitset.ts";
 import { MAX_POSITIONS } from "./bounds.ts";
 import { bytes, invalid, list, type Loose } from "./check.ts";
 
@@ -20,15 +20,28 @@ export function bitsetToWire(set: Bitset): WireBitset {
   return gaps === null ? { bits: bitsOf(set, bitsBytes), gaps: undefined } : { bits: undefined, gaps };
 }
 
+/** Encodes each set into its two wire fields: `NAME` for the bits and `NAMEGaps` for the gaps. */
+export function bitsetsToWire(sets: Readonly<Record<string, Bitset>>): Loose {
+  const wire: Record<string, unknown> = {};
+  for (const field in sets) {
+    const { bits, gaps } = bitsetToWire(sets[field]!);
+    wire[field] = bits;
+    wire[`${field}Gaps`] = gaps;
+  }
+  return wire;
+}
+
 /**
  * Decodes a set from its two wire fields. The result has a canonical length, with no words after the highest position.
  */
-export function bitsetFromWire(wire: Loose, bitsField: string, gapsField: string): Bitset {
+export function bitsetFromWire(wire: Loose, bitsField: string): Bitset {
+  const gapsField = `${bitsField}Gaps`;
   const bits = bytes(wire, bitsField);
   const gaps = list(wire, gapsField) as readonly number[];
   if (gaps.length === 0) return setOfBits(bits, bitsField);
   if (bits.length > 0) throw invalid(`${bitsField} has both bits and gaps`);
-  return setOf(ascendingFromGaps(gaps, gapsField));
+  const positions = ascendingFromGaps(gaps, gapsField);
+  return positionsOf(positions, positions.at(-1)! + 1);
 }
 
 /** Encodes ascending positions as the number of positions skipped before each one. */
@@ -55,23 +68,10 @@ function lengthOf(set: Bitset): number {
 /** Returns the set's gaps if they take fewer than `limitBytes` as varints, and null otherwise. */
 function gapsWithin(set: Bitset, limitBytes: number): number[] | null {
   // Each gap takes at least one byte, so counting the bits quickly rules out the common case of a full set.
-  let members = 0;
-  for (const word of set) members += bitsIn(word);
-  if (members >= limitBytes) return null;
-  const gaps: number[] = [];
-  let sizeBytes = 0;
-  let previous = -1;
-  for (let index = 0; index < set.length; index++) {
-    for (let word = set[index]!; word !== 0; word &= word - 1) {
-      const position = 32 * index + 31 - Math.clz32(word & -word);
-      const gap = position - previous - 1;
-      sizeBytes += gap < 128 ? 1 : gap < 16_384 ? 2 : 3;
-      if (sizeBytes >= limitBytes) return null;
-      gaps.push(gap);
-      previous = position;
-    }
-  }
-  return gaps;
+  if (count(set) >= limitBytes) return null;
+  const gaps = gapsOf(listed(set));
+  const sizeBytes = gaps.reduce((sum, gap) => sum + (gap < 128 ? 1 : gap < 16_384 ? 2 : 3), 0);
+  return sizeBytes < limitBytes ? gaps : null;
 }
 
 function bitsOf(set: Bitset, sizeBytes: number): Uint8Array {
@@ -86,11 +86,5 @@ function setOfBits(bits: Uint8Array, field: string): Bitset {
   while (used > 0 && bits[used - 1] === 0) used--;
   const set = new Uint32Array(Math.ceil(used / 4));
   for (let i = 0; i < used; i++) set[i >> 2]! |= bits[i]! << (8 * (i & 3));
-  return set;
-}
-
-function setOf(ascending: readonly number[]): Bitset {
-  const set = new Uint32Array(((ascending.at(-1) ?? -1) >> 5) + 1);
-  for (const position of ascending) set[position >> 5]! |= 1 << (position & 31);
   return set;
 }

@@ -45,10 +45,14 @@ export function counts(from: Loose, field: string): number[] {
   return list(from, field).map((value) => countOf(value, field, Number.MAX_SAFE_INTEGER));
 }
 
+/** Reads a timestamp or a duration. */
+export function timeMs(from: Loose, field: string): number {
+  return number(from, field, 0, MAX_TIME_MS);
+}
+
 /** Reads a timestamp field. An unknown time is 0 on the wire and Infinity in the core. */
 export function instant(from: Loose, field: string): number {
-  const ms = number(from, field, 0, MAX_TIME_MS);
-  return ms === 0 ? Number.POSITIVE_INFINITY : ms;
+  return timeMs(from, field) || Number.POSITIVE_INFINITY;
 }
 
 export function texts(from: Loose, field: string, maxLength = MAX_TEXT_LENGTH): string[] {

@@ -38,6 +38,27 @@ export const MAX_FRAME_BYTES = 8 * 1024 * 1024;
 
 type Draft = { -readonly [Part in keyof Frame]: Frame[Part] };
 
+/** Decodes a part of a frame, or one entry if the part is a list. Window numbers are offsets from `base`. */
+type Decoder<Part> = (wire: Loose, base: number) => Part extends readonly (infer Entry)[] ? Entry : Part;
+
+const DECODERS = Object.entries({
+  heartbeats: heartbeatFromWire,
+  adoptions: adoptionFromWire,
+  ballots: ballotFromWire,
+  suspicions: suspicionFromWire,
+  echo: echoFromWire,
+  commits: commitFromWire,
+  chain: chainFromWire,
+  forgotten: forgottenFromWire,
+  reports: reportFromWire,
+  query: queryFromWire,
+  queryResponse: queryResponseFromWire,
+  logs: logsFromWire,
+  handover: handoverFromWire,
+  receipts: receiptFromWire,
+  seriesSlice: (wire) => ({ offset: count(wire, "offset"), series: seriesFromWire(message(wire, "series")) }),
+} satisfies { [Part in keyof Frame]: Decoder<NonNullable<Frame[Part]>> });
+
 /**
  * Encodes a frame. If `authority` is given, this agent's member record is signed and other records carry their known
  * signatures. A record without a known signature is omitted.
@@ -104,8 +125,9 @@ export function* decodeInSlices(
   // Decode the peer status first, because the frame's time window numbers are offsets from the time in that status.
   const peerStatus = message(wire, "peerStatus");
   if (peerStatus !== null) frame.peerStatus = peerStatusFromWire(peerStatus);
-  addViews(frame, wire, baseOf(frame.peerStatus));
-  addRuns(frame, wire, operators);
+  addParts(frame, wire, baseOf(frame.peerStatus));
+  const runs = messages(wire, "runs").flatMap((run) => runFor(run, operators));
+  if (runs.length > 0) frame.runs = runs;
   if (wire["hello"] === true) frame.hello = true;
   if (wire["pull"] === true) frame.pull = true;
   if (wire["goodbye"] === true) frame.goodbye = true;
@@ -114,21 +136,13 @@ export function* decodeInSlices(
   return frame;
 }
 
-function addViews(frame: Draft, wire: Loose, base: number): void {
-  const heartbeats = messages(wire, "heartbeats");
-  if (heartbeats.length > 0) frame.heartbeats = heartbeats.map((heartbeat) => heartbeatFromWire(heartbeat, base));
-  const adoptions = messages(wire, "adoptions");
-  if (adoptions.length > 0) frame.adoptions = adoptions.map(adoptionFromWire);
-  const ballots = messages(wire, "ballots");
-  if (ballots.length > 0) frame.ballots = ballots.map((ballot) => ballotFromWire(ballot, base));
-  const suspicions = messages(wire, "suspicions");
-  if (suspicions.length > 0) frame.suspicions = suspicions.map(suspicionFromWire);
-  const echo = message(wire, "echo");
-  if (echo !== null) frame.echo = echoFromWire(echo);
-  const commits = messages(wire, "commits");
-  if (commits.length > 0) frame.commits = commits.map((commit) => commitFromWire(commit, base));
-  const chain = message(wire, "chain");
-  if (chain !== null) frame.chain = chainFromWire(chain, base);
+function addParts(frame: Record<string, unknown>, wire: Loose, base: number): void {
+  for (const [field, decode] of DECODERS) {
+    const part = wire[field] as Loose | Loose[] | null;
+    if (part === null) continue;
+    if (!Array.isArray(part)) frame[field] = decode(part, base);
+    else if (part.length > 0) frame[field] = part.map((one) => decode(one, base));
+  }
 }
 
 /** Decodes a run into a list of one, or returns an empty list if this agent may not run it. */
@@ -144,26 +158,4 @@ function runFor(wire: Loose, operators: Operators | null): RunRecord[] {
     operators.refuse(String(wire["id"]), cause.message);
     return [];
   }
-}
-
-function addRuns(frame: Draft, wire: Loose, operators: Operators | null): void {
-  const runs = messages(wire, "runs").flatMap((run) => runFor(run, operators));
-  if (runs.length > 0) frame.runs = runs;
-  const forgotten = messages(wire, "forgotten");
-  if (forgotten.length > 0) frame.forgotten = forgotten.map(forgottenFromWire);
-  const reports = messages(wire, "reports");
-  if (reports.length > 0) frame.reports = reports.map(reportFromWire);
-  const query = message(wire, "query");
-  if (query !== null) frame.query = queryFromWire(query);
-  const queryResponse = message(wire, "queryResponse");
-  if (queryResponse !== null) frame.queryResponse = queryResponseFromWire(queryResponse);
-  const logs = message(wire, "logs");
-  if (logs !== null) frame.logs = logsFromWire(logs);
-  const handover = message(wire, "handover");
-  if (handover !== null) frame.handover = handoverFromWire(handover);
-  const receipts = messages(wire, "receipts");
-  if (receipts.length > 0) frame.receipts = receipts.map(receiptFromWire);
-  const slice = message(wire, "seriesSlice");
-  if (slice !== null)
-    frame.seriesSlice = { offset: count(slice, "offset"), series: seriesFromWire(message(slice, "series")) };
 }

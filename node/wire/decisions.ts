@@ -4,8 +4,8 @@ import type { Receipt } from "../core/frame.ts";
 import type { Decision, Miss } from "../core/records.ts";
 import { MAX_FACTOR } from "../plan/schedule/scaling.ts";
 import { CIRCLE } from "../plan/schedule/stripe.ts";
-import { bitsetFromWire, bitsetToWire } from "./bitset.ts";
-import { count, counts, identifier, invalid, type Loose, MAX_TIME_MS, number } from "./check.ts";
+import { bitsetFromWire, bitsetsToWire } from "./bitset.ts";
+import { count, counts, identifier, invalid, type Loose, MAX_TIME_MS, number, timeMs } from "./check.ts";
 
 export function decisionToWire({ decidedAtMs, fromMs, rate, misses }: Decision): Loose {
   const numbers = misses?.flatMap((one) => [one.memberHash, one.stripe.low, one.stripe.width, one.fromMs, one.untilMs]);
@@ -22,11 +22,11 @@ export function decisionToWire({ decidedAtMs, fromMs, rate, misses }: Decision):
 export function decisionFromWire(wire: Loose): Decision {
   const rate = {
     factor: number(wire, "factor", 0, MAX_FACTOR),
-    previousMs: number(wire, "previousMs", 0, MAX_TIME_MS),
+    previousMs: timeMs(wire, "previousMs"),
   };
   return {
-    decidedAtMs: number(wire, "decidedAtMs", 0, MAX_TIME_MS),
-    fromMs: number(wire, "fromMs", 0, MAX_TIME_MS),
+    decidedAtMs: timeMs(wire, "decidedAtMs"),
+    fromMs: timeMs(wire, "fromMs"),
     ...(wire["isOfRate"] === true && { rate }),
     ...(wire["isClosed"] === true && { misses: missesFromWire(counts(wire, "misses")) }),
   };
@@ -45,8 +45,7 @@ function missesFromWire(numbers: readonly number[]): Miss[] {
 }
 
 export function receiptToWire(receipt: Receipt): Loose {
-  const { bits, gaps } = bitsetToWire(receipt.members);
-  return { ...receipt, members: bits, membersGaps: gaps };
+  return { ...receipt, ...bitsetsToWire({ members: receipt.members }) };
 }
 
 export function receiptFromWire(wire: Loose): Receipt {
@@ -54,7 +53,7 @@ export function receiptFromWire(wire: Loose): Receipt {
     run: identifier(wire, "run"),
     decision: count(wire, "decision"),
     view: count(wire, "view"),
-    members: bitsetFromWire(wire, "members", "membersGaps"),
+    members: bitsetFromWire(wire, "members"),
     byMs: count(wire, "byMs", MAX_TIME_MS),
   };
 }

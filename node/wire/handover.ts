@@ -1,7 +1,7 @@
 // Converts `Handover` messages to and from their wire form, in which the iteration ranges are one list of numbers.
 
 import { type Handover, HANDOVER_KINDS } from "../core/frame.ts";
-import { choice, count, counts, identifier, invalid, type Loose, MAX_TIME_MS, number } from "./check.ts";
+import { choice, count, counts, identifier, invalid, type Loose, timeMs } from "./check.ts";
 
 export const NUMBERS_PER_RANGE = 4;
 
@@ -19,7 +19,7 @@ export function handoverFromWire(wire: Loose): Handover {
     kind: choice(wire, "kind", HANDOVER_KINDS),
     sequence: count(wire, "sequence"),
     view: count(wire, "view"),
-    untilMs: number(wire, "untilMs", 0, MAX_TIME_MS),
+    untilMs: timeMs(wire, "untilMs"),
     ranges: Array.from({ length: numbers.length / NUMBERS_PER_RANGE }, (_, i) => {
       const at = i * NUMBERS_PER_RANGE;
       return { pool: numbers[at]!, vu: numbers[at + 1]!, from: numbers[at + 2]!, to: numbers[at + 3]! };

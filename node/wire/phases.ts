@@ -11,12 +11,11 @@ import {
   identifier,
   invalid,
   type Loose,
-  MAX_TIME_MS,
   message,
   messages,
-  number,
   text,
   texts,
+  timeMs,
 } from "./check.ts";
 
 const OUTCOMES = [null, "passed", "failed", "aborted"] as const;
@@ -63,13 +62,13 @@ function phaseFromWire(wire: Loose, maxDataBytes: number): PhaseRecord {
   const attempt = {
     attempt: count(wire, "attempt", MAX_PHASE_ATTEMPTS),
     member: identifier(wire, "member"),
-    beganAtMs: number(wire, "beganAtMs", 0, MAX_TIME_MS),
+    beganAtMs: timeMs(wire, "beganAtMs"),
   };
   const outcome = choice(wire, "outcome", OUTCOMES);
   if (outcome === null) return attempt;
   const data = text(wire, "data", maxDataBytes);
   if (Buffer.byteLength(data) > maxDataBytes) throw invalid("the result of a setup is too large");
-  const endedAtMs = number(wire, "endedAtMs", 0, MAX_TIME_MS);
+  const endedAtMs = timeMs(wire, "endedAtMs");
   const result = { outcome, endedAtMs, data: data || null, error: text(wire, "error", MAX_REASON_LENGTH) };
   return { ...attempt, result: wire["timedOut"] === true ? { ...result, timedOut: true } : result };
 }
@@ -90,7 +89,7 @@ export function logsToWire({ run, lines }: Logs): Loose {
 export function logsFromWire(wire: Loose): Logs {
   const lines = messages(wire, "lines").map((line) => ({
     member: identifier(line, "member"),
-    atMs: number(line, "atMs", 0, MAX_TIME_MS),
+    atMs: timeMs(line, "atMs"),
     level: choice(line, "level", LOG_LEVELS),
     text: text(line, "text", LOGS.maxLength),
   }));

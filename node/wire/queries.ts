@@ -2,8 +2,8 @@
 
 import type { Query, QueryResponse, Part, Scope } from "../core/frame.ts";
 import { EMPTY_BITSET, isEmpty } from "../core/view/bitset.ts";
-import { bitsetFromWire, bitsetToWire } from "./bitset.ts";
-import { count, identifier, type Loose, MAX_TIME_MS, message, messages, number } from "./check.ts";
+import { bitsetFromWire, bitsetsToWire } from "./bitset.ts";
+import { count, identifier, type Loose, message, messages, timeMs } from "./check.ts";
 import { intervalFromWire, pointToWire, totalsFromWire, totalsToWire } from "./reports.ts";
 
 /** The maximum timeout that a query may specify. */
@@ -28,7 +28,7 @@ export function queryFromWire(wire: Loose): Query {
   if (scope === null) return query;
   query.scope = scopeFromWire(scope);
   query.fromPoint = count(wire, "fromPoint");
-  query.sinceMs = number(wire, "sinceMs", 0, MAX_TIME_MS);
+  query.sinceMs = timeMs(wire, "sinceMs");
   const fromSecond = count(wire, "fromSecond");
   if (fromSecond > 0) query.fromSecond = fromSecond;
   if (wire["folded"] === true) query.isFolded = true;
@@ -48,54 +48,24 @@ export function queryResponseFromWire(wire: Loose): QueryResponse {
 }
 
 function scopeToWire({ lineage, view, ask, avoid, silent, timeoutMs }: Scope): Loose {
-  const [asked, avoided, silenced] = [bitsetToWire(ask), bitsetToWire(avoid), bitsetToWire(silent)];
-  return {
-    lineage,
-    view,
-    ask: asked.bits,
-    askGaps: asked.gaps,
-    avoid: avoided.bits,
-    avoidGaps: avoided.gaps,
-    silent: silenced.bits,
-    silentGaps: silenced.gaps,
-    timeoutMs: Math.ceil(timeoutMs),
-  };
+  return { lineage, view, ...bitsetsToWire({ ask, avoid, silent }), timeoutMs: Math.ceil(timeoutMs) };
 }
 
 function scopeFromWire(wire: Loose): Scope {
   return {
     lineage: identifier(wire, "lineage"),
     view: count(wire, "view"),
-    ask: bitsetFromWire(wire, "ask", "askGaps"),
-    avoid: bitsetFromWire(wire, "avoid", "avoidGaps"),
-    silent: bitsetFromWire(wire, "silent", "silentGaps"),
+    ask: bitsetFromWire(wire, "ask"),
+    avoid: bitsetFromWire(wire, "avoid"),
+    silent: bitsetFromWire(wire, "silent"),
     timeoutMs: count(wire, "timeoutMs", MAX_TIMEOUT_MS),
   };
 }
 
-function partToWire({
-  heard,
-  reported,
-  done,
-  failed,
-  ready = EMPTY_BITSET,
-  totals,
-  intervals,
-  isStale,
-  atMs,
-}: Part): Loose {
-  const sets = [heard, reported, done, failed, ready].map(bitsetToWire);
+function partToWire(part: Part): Loose {
+  const { heard, reported, done, failed, ready = EMPTY_BITSET, totals, intervals, isStale, atMs } = part;
   return {
-    heard: sets[0]!.bits,
-    heardGaps: sets[0]!.gaps,
-    reported: sets[1]!.bits,
-    reportedGaps: sets[1]!.gaps,
-    done: sets[2]!.bits,
-    doneGaps: sets[2]!.gaps,
-    failed: sets[3]!.bits,
-    failedGaps: sets[3]!.gaps,
-    ready: sets[4]!.bits,
-    readyGaps: sets[4]!.gaps,
+    ...bitsetsToWire({ heard, reported, done, failed, ready }),
     stale: isStale || undefined,
     atMs,
     ...totalsToWire(totals),
@@ -104,16 +74,16 @@ function partToWire({
 }
 
 function partFromWire(wire: Loose): Part {
-  const ready = bitsetFromWire(wire, "ready", "readyGaps");
+  const ready = bitsetFromWire(wire, "ready");
   return {
     ...(isEmpty(ready) ? {} : { ready }),
-    heard: bitsetFromWire(wire, "heard", "heardGaps"),
-    reported: bitsetFromWire(wire, "reported", "reportedGaps"),
-    done: bitsetFromWire(wire, "done", "doneGaps"),
-    failed: bitsetFromWire(wire, "failed", "failedGaps"),
+    heard: bitsetFromWire(wire, "heard"),
+    reported: bitsetFromWire(wire, "reported"),
+    done: bitsetFromWire(wire, "done"),
+    failed: bitsetFromWire(wire, "failed"),
     totals: totalsFromWire(wire),
     intervals: messages(wire, "intervals").map(intervalFromWire),
     isStale: wire["stale"] === true,
-    atMs: number(wire, "atMs", 0, MAX_TIME_MS),
+    atMs: timeMs(wire, "atMs"),
   };
 }

@@ -22,12 +22,12 @@ import {
   invalid,
   type Loose,
   MAX_SUM_MS,
-  MAX_TIME_MS,
   message,
   messages,
   number,
   text,
   texts,
+  timeMs,
 } from "./check.ts";
 import { seriesFromWire, seriesToWire } from "./series.ts";
 
@@ -77,7 +77,7 @@ export function reportFromWire(wire: Loose): Report {
     run: identifier(wire, "run"),
     member: identifier(wire, "member"),
     sequence: count(wire, "sequence"),
-    atMs: number(wire, "atMs", 0, MAX_TIME_MS),
+    atMs: timeMs(wire, "atMs"),
     done: wire["done"] === true,
     totals: totalsFromWire(wire),
     points: messages(wire, "points").map(pointFromWire),

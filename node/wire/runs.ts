@@ -14,12 +14,12 @@ import {
   identifier,
   invalid,
   type Loose,
-  MAX_TIME_MS,
   message,
   messages,
   number,
   required,
   text,
+  timeMs,
 } from "./check.ts";
 import { decisionFromWire, decisionToWire } from "./decisions.ts";
 import { phasesFromWire, phasesToWire } from "./phases.ts";
@@ -83,8 +83,8 @@ export function runFromWire(wire: Loose): RunRecord {
       plan,
       ...received,
       author: identifier(wire, "author"),
-      publishedAtMs: number(wire, "publishedAtMs", 0, MAX_TIME_MS),
-      notAfterMs: number(wire, "notAfterMs", 0, MAX_TIME_MS),
+      publishedAtMs: timeMs(wire, "publishedAtMs"),
+      notAfterMs: timeMs(wire, "notAfterMs"),
       ...(permit === "" ? {} : { permit }),
     },
     control,
@@ -93,14 +93,14 @@ export function runFromWire(wire: Loose): RunRecord {
 
 function controlFromWire(wire: Loose): RunControl {
   const stopReason = choice(wire, "stopReason", STOP_REASONS);
-  const stopAtMs = number(wire, "stopAtMs", 0, MAX_TIME_MS) || null;
+  const stopAtMs = timeMs(wire, "stopAtMs") || null;
   if ((stopAtMs === null) !== (stopReason === null)) throw invalid("a stop needs both its time and its reason");
   const scaling = message(wire, "scaling");
   const decisions = messages(wire, "decisions").map(decisionFromWire);
   return {
     sequence: count(wire, "sequence"),
     author: identifier(wire, "author"),
-    startAtMs: number(wire, "startAtMs", 0, MAX_TIME_MS) || null,
+    startAtMs: timeMs(wire, "startAtMs") || null,
     lineage: text(wire, "lineage") || null,
     stopAtMs,
     stopReason,
@@ -112,17 +112,17 @@ function controlFromWire(wire: Loose): RunControl {
 
 function scalingFromWire(wire: Loose): NonNullable<RunControl["scaling"]> {
   const factors = messages(wire, "factors").map((one) => ({
-    fromMs: number(one, "fromMs", 0, MAX_TIME_MS),
+    fromMs: timeMs(one, "fromMs"),
     factor: number(one, "factor", 0, MAX_FACTOR),
     ...rampFromWire(message(one, "ramp")),
   }));
   if (factors.some(({ fromMs }, i) => fromMs < (factors[i - 1]?.fromMs ?? 0)))
     throw invalid("a run's rate changes are not in order");
-  return { orderedAtMs: number(wire, "orderedAtMs", 0, MAX_TIME_MS), factors };
+  return { orderedAtMs: timeMs(wire, "orderedAtMs"), factors };
 }
 
 export function forgottenFromWire(wire: Loose): ForgottenRun {
-  return { id: identifier(wire, "id"), endedMs: number(wire, "endedMs", 0, MAX_TIME_MS) };
+  return { id: identifier(wire, "id"), endedMs: timeMs(wire, "endedMs") };
 }
 
 /**

@@ -29,6 +29,7 @@ import {
   number,
   text,
   texts,
+  timeMs,
 } from "./check.ts";
 
 /** Types are sent by index, so new ones must be appended. */
@@ -182,8 +183,8 @@ function tracedFromWire(wire: Loose): TracedRequest {
     scenario: text(wire, "scenario", MAX_KEY_TEXT_LENGTH),
     name: text(wire, "name", MAX_KEY_TEXT_LENGTH),
     isFailed: wire["isFailed"] === true,
-    durationMs: number(wire, "durationMs", 0, MAX_TIME_MS),
-    endMs: number(wire, "endMs", 0, MAX_TIME_MS),
+    durationMs: timeMs(wire, "durationMs"),
+    endMs: timeMs(wire, "endMs"),
     member: text(wire, "member"),
   };
 }

@@ -50,8 +50,6 @@ export class SignedMembers implements Authority {
   readonly #signatures = new Map<string, Uint8Array>();
   /** The number of records that were dropped because their member had not signed them. */
   refused = 0;
-  /** The number of records that could not be forwarded because their signature is unknown. */
-  unsigned = 0;
 
   constructor(self: MemberId, key: Ed25519PrivateKey, capacity = MAX_CACHED_SIGNATURES) {
     this.#self = self;
@@ -69,7 +67,6 @@ export class SignedMembers implements Authority {
       this.#remember(digestOf(payloadOf(record, record.state === "left")), signature);
       return signature;
     }
-    this.unsigned++;
     return null;
   }
 

@@ -16,20 +16,9 @@ import type {
   ViewChange,
   ViewMember,
 } from "../core/frame.ts";
-import { ascendingFromGaps, gapsOf, bitsetFromWire, bitsetToWire } from "./bitset.ts";
+import { ascendingFromGaps, bitsetsToWire, gapsOf, bitsetFromWire } from "./bitset.ts";
 import { MAX_POSITIONS, MAX_WORKERS } from "./bounds.ts";
-import {
-  choice,
-  count,
-  identifier,
-  invalid,
-  list,
-  type Loose,
-  MAX_TIME_MS,
-  messages,
-  number,
-  required,
-} from "./check.ts";
+import { choice, count, identifier, invalid, list, type Loose, messages, number, required, timeMs } from "./check.ts";
 
 /** The length of a time window, as used by `baseOf`. It is part of the wire format, so it does not follow `WINDOW_MS`. */
 const BASE_MS = 500;
@@ -53,12 +42,12 @@ export function peerStatusFromWire(wire: Loose): PeerStatus {
   const longLeaseUntil = count(wire, "longLeaseUntil");
   return {
     lineage: identifier(wire, "lineage"),
-    bornMs: number(wire, "bornMs", 0, MAX_TIME_MS),
+    bornMs: timeMs(wire, "bornMs"),
     rank: choice(wire, "rank", RANKS),
     view: count(wire, "view"),
     digest: count(wire, "digest"),
     ...(runs === 0 ? {} : { runs }),
-    sentAtMs: number(wire, "sentAtMs", 0, MAX_TIME_MS),
+    sentAtMs: timeMs(wire, "sentAtMs"),
     idleFrom: count(wire, "idleFrom"),
     ...(longLeaseUntil === 0 ? {} : { longLeaseUntil }),
   };
@@ -66,18 +55,7 @@ export function peerStatusFromWire(wire: Loose): PeerStatus {
 
 export function heartbeatToWire(heartbeat: Heartbeat, base: number): Loose {
   const { view, window, present, excluded, slowdown, grantsLongLease } = heartbeat;
-  const those = bitsetToWire(present);
-  const others = bitsetToWire(excluded);
-  return {
-    view,
-    window: distance(window, base),
-    present: those.bits,
-    presentGaps: those.gaps,
-    excluded: others.bits,
-    excludedGaps: others.gaps,
-    slowdown,
-    grantsLongLease,
-  };
+  return { view, window: distance(window, base), ...bitsetsToWire({ present, excluded }), slowdown, grantsLongLease };
 }
 
 export function heartbeatFromWire(wire: Loose, base: number): Heartbeat {
@@ -85,33 +63,29 @@ export function heartbeatFromWire(wire: Loose, base: number): Heartbeat {
   return {
     view: count(wire, "view"),
     window: windowFrom(wire, "window", base),
-    excluded: bitsetFromWire(wire, "excluded", "excludedGaps"),
-    present: bitsetFromWire(wire, "present", "presentGaps"),
+    excluded: bitsetFromWire(wire, "excluded"),
+    present: bitsetFromWire(wire, "present"),
     ...(slowdown > 1 ? { slowdown } : {}),
     ...(wire["grantsLongLease"] === true ? { grantsLongLease: true } : {}),
   };
 }
 
 export function adoptionToWire({ view, members, byWindow }: Adoption): Loose {
-  const those = bitsetToWire(members);
-  return { view, members: those.bits, membersGaps: those.gaps, byWindow };
+  return { view, ...bitsetsToWire({ members }), byWindow };
 }
 
 export function adoptionFromWire(wire: Loose): Adoption {
-  const members = bitsetFromWire(wire, "members", "membersGaps");
+  const members = bitsetFromWire(wire, "members");
   return { view: count(wire, "view"), members, byWindow: count(wire, "byWindow") };
 }
 
 export function ballotToWire({ view, ballot, change, changeDigest, votes, locks }: Ballot, base: number): Loose {
-  const voted = bitsetToWire(votes);
   return {
     view,
     ballot: distance(ballot, base),
     change: changeToWire(change, base),
     changeDigest,
-    votes: voted.bits,
-    votesGaps: voted.gaps,
-    ...locksToWire(locks),
+    ...bitsetsToWire({ votes, locks }),
   };
 }
 
@@ -122,8 +96,8 @@ export function ballotFromWire(wire: Loose, base: number): Ballot {
     ballot: windowFrom(wire, "ballot", base),
     change: changeFromWire(required(wire, "change"), base),
     ...(changeDigest > 0 && { changeDigest }),
-    votes: bitsetFromWire(wire, "votes", "votesGaps"),
-    locks: bitsetFromWire(wire, "locks", "locksGaps"),
+    votes: bitsetFromWire(wire, "votes"),
+    locks: bitsetFromWire(wire, "locks"),
   };
 }
 
@@ -142,11 +116,16 @@ export function suspicionFromWire(wire: Loose): Suspicion {
 }
 
 export function echoFromWire(wire: Loose): Echo {
-  return { sentAtMs: number(wire, "sentAtMs", 0, MAX_TIME_MS), heldMs: number(wire, "heldMs", 0, MAX_TIME_MS) };
+  return { sentAtMs: timeMs(wire, "sentAtMs"), heldMs: timeMs(wire, "heldMs") };
 }
 
 export function commitToWire({ number: made, ballot, change, locks }: Commit, base: number): Loose {
-  return { number: made, ballot: distance(ballot, base), change: changeToWire(change, base), ...locksToWire(locks) };
+  return {
+    number: made,
+    ballot: distance(ballot, base),
+    change: changeToWire(change, base),
+    ...bitsetsToWire({ locks }),
+  };
 }
 
 export function commitFromWire(wire: Loose, base: number): Commit {
@@ -154,7 +133,7 @@ export function commitFromWire(wire: Loose, base: number): Commit {
     number: count(wire, "number"),
     ballot: windowFrom(wire, "ballot", base),
     change: changeFromWire(required(wire, "change"), base),
-    locks: bitsetFromWire(wire, "locks", "locksGaps"),
+    locks: bitsetFromWire(wire, "locks"),
   };
 }
 
@@ -225,11 +204,6 @@ function viewMembersFromWire(wire: Loose, field: string, viewFromWindow: number)
       fromWindow: windowFrom(entry, "fromWindow", viewFromWindow),
     };
   });
-}
-
-function locksToWire(locks: Uint32Array): Loose {
-  const { bits, gaps } = bitsetToWire(locks);
-  return { locks: bits, locksGaps: gaps };
 }
 
 /** Reads the weight of a view member, which must be an integer of at least 1. */

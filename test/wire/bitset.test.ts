@@ -11,7 +11,7 @@ import { allPositions, positions } from "./frames.ts";
 const NONE = new Uint8Array();
 
 function received(bits: Uint8Array = NONE, gaps: readonly number[] = []): Bitset {
-  return bitsetFromWire({ set: bits, setGaps: gaps }, "set", "setGaps");
+  return bitsetFromWire({ set: bits, setGaps: gaps }, "set");
 }
 
 function roundtrip(set: Bitset): Bitset {

@@ -138,10 +138,9 @@ describe("records between agents with keys", () => {
     assert.ok(authority.refused < 20, `${authority.refused} were checked`);
   });
 
-  it("are omitted and counted as unsigned if the sender never saw their signature", async () => {
+  it("are omitted if the sender never saw their signature", async () => {
     const { authority } = await agent();
     assert.deepEqual(taken(sent(a.record, authority), b.authority), []);
-    assert.equal(authority.unsigned, 1);
   });
 
   it("have their signatures evicted from the cache in least-recently-used order", async () => {
