@@ -6,13 +6,13 @@ import { needsRelay } from "../core/membership/relays.ts";
 import type { MemberRecord } from "../core/records.ts";
 import { hash32 } from "../core/view/rings.ts";
 import { isLoopbackAddress } from "./addresses.ts";
-import { dialTimeout, slowdownOf } from "./dial-timeout.ts";
+import { dialTimeout } from "./dial-timeout.ts";
 import { discover, type HostPort, hostPortText } from "./discovery.ts";
 import type { Host } from "./host.ts";
 import { JoinWarnings } from "./join-warnings.ts";
 import type { Links } from "./links.ts";
 import type { Logger } from "./logger.ts";
-import type { Reachable } from "./network.ts";
+import type { NetworkEvents, Reachable } from "./network.ts";
 import { NotAtRelaysError, Routes, type Topology } from "./routes.ts";
 
 /**
@@ -56,7 +56,9 @@ const SECOND_DIAL_MS = 200;
  */
 const FIRST_CONTACT_MS = 300;
 
-export interface DialerOptions extends Topology {
+type Swarm = Topology & Pick<NetworkEvents, "isMember" | "isAt" | "memberAddresses" | "refused">;
+
+export interface DialerOptions {
   /** True if other networks reach this agent only through a relay. */
   readonly needsRelay?: boolean;
   readonly join: readonly HostPort[];
@@ -64,20 +66,13 @@ export interface DialerOptions extends Topology {
   readonly log: Logger;
   /** True if this agent has a swarm key. */
   readonly hasKey: boolean;
-  /** Returns true if the peer is in the agreed view. */
-  isMember(peer: string): boolean;
-  /** Returns true if the peer advertises this address. */
-  isAt(peer: string, address: string): boolean;
-  /** Returns the addresses that the members of the agreed view advertise. */
-  memberAddresses?(): ReadonlySet<string> | undefined;
-  /** Called when a dial to a member was refused at all of its addresses, which means that its process is gone. */
-  refused(peer: string): void;
 }
 
 export class Dialer {
   readonly #host: Host;
   readonly #links: Links;
   readonly #routes: Routes;
+  readonly #swarm: Swarm;
   readonly #options: DialerOptions;
   #wanted = new Map<string, MemberRecord>();
   /** Wanted members whose first dial is being delayed. */
@@ -94,10 +89,11 @@ export class Dialer {
   #nextDiscoveryMs = 0;
   #nextRecheckMs = 0;
 
-  constructor(host: Host, links: Links, options: DialerOptions) {
+  constructor(host: Host, links: Links, swarm: Swarm, options: DialerOptions) {
     this.#host = host;
     this.#links = links;
-    this.#routes = new Routes(host, options);
+    this.#routes = new Routes(host, swarm);
+    this.#swarm = swarm;
     this.#options = options;
     this.#warnings = new JoinWarnings(options.log, options.hasKey, performance.now());
   }
@@ -113,8 +109,8 @@ export class Dialer {
 
   hold(members: readonly MemberRecord[]): void {
     const self = this.#host.peerId.toString();
-    const { isMember } = this.#options;
-    const slowdown = slowdownOf(this.#options);
+    const isMember = (peer: string): boolean => this.#swarm.isMember(peer);
+    const slowdown = this.#swarm.slowdown();
     const knowsMember = this.#host.getConnections().some(({ remotePeer }) => isMember(remotePeer.toString()));
     for (const { id } of members) {
       if (this.#wanted.has(id) || !isMember(id)) continue;
@@ -161,8 +157,8 @@ export class Dialer {
     try {
       await this.#routes.connect(member);
     } catch (cause) {
-      if (cause instanceof NotAtRelaysError && hadLink) return this.#options.refused(member.id);
-      if (wasRefused(cause)) return this.#options.refused(member.id);
+      if (cause instanceof NotAtRelaysError && hadLink) return this.#swarm.refused(member.id);
+      if (wasRefused(cause)) return this.#swarm.refused(member.id);
       this.#options.log.debug({ peer: member.id, err: cause }, "member not reached");
     }
   }
@@ -192,12 +188,12 @@ export class Dialer {
     const now = performance.now();
     const alone = this.#links.count() === 0;
     if (join.length + joinNames.length === 0 || (!alone && now < this.#nextDiscoveryMs)) return;
-    const every = join.length === 0 ? REDISCOVER_NAMES_MS : slowdownOf(this.#options).scale(REDISCOVER_MS, "capped");
+    const every = join.length === 0 ? REDISCOVER_NAMES_MS : this.#swarm.slowdown().scale(REDISCOVER_MS, "capped");
     this.#nextDiscoveryMs = now + every * (0.5 + Math.random());
     const { addresses, failed } = await discover(join, joinNames);
     if (this.#stopped) return;
     // Skip the addresses of members. Otherwise each agent would eventually do a useless handshake with every other one.
-    const ofMembers = alone ? undefined : this.#options.memberAddresses?.();
+    const ofMembers = alone ? undefined : this.#swarm.memberAddresses();
     // A member on another machine may advertise the same loopback address as a seed on this one.
     const isOfMember = (address: string): boolean => ofMembers?.has(address) === true && !isLoopbackAddress(address);
     const candidates = addresses.filter((one) => !isOfMember(one) && !this.#own.has(one) && !this.#isKnown(one));
@@ -224,7 +220,7 @@ export class Dialer {
   async #dialSeed(address: string): Promise<boolean> {
     try {
       const { remotePeer } = await this.#host.dial(multiaddr(address), {
-        signal: dialTimeout(SEED_DIAL_TIMEOUT_MS, this.#options),
+        signal: dialTimeout(SEED_DIAL_TIMEOUT_MS, this.#swarm),
       });
       if (this.#found.size > MAX_FOUND) this.#found.clear();
       this.#found.set(address, remotePeer.toString());
@@ -234,7 +230,7 @@ export class Dialer {
     } catch (cause) {
       // Do not warn of a wrong key after a timeout if this address has passed a handshake before, or if the swarm is
       // short of CPU. The agent there is more likely stalled.
-      const isStalled = (this.#found.has(address) || slowdownOf(this.#options).isActive) && isTimeout(cause);
+      const isStalled = (this.#found.has(address) || this.#swarm.slowdown().isActive) && isTimeout(cause);
       if (!isStalled) this.#warnings.dialled(hostPortOf(address), isHandshakeFailure(cause));
       if (cause instanceof Error && /dial self|own peer/i.test(cause.message)) this.#own.add(address);
       return false;
@@ -259,12 +255,12 @@ export class Dialer {
     if (this.#own.has(address))
       return !this.#host.getMultiaddrs().some((own) => `${own.toString()}/`.startsWith(`${address}/`));
     const peer = this.#found.get(address);
-    return peer !== undefined && !this.#options.isAt(peer, address);
+    return peer !== undefined && !this.#swarm.isAt(peer, address);
   }
 
   /** Returns true if the peer is a member and this agent has any link, since the peer is then probably reachable. */
   #isReachableMember(peer: string): boolean {
-    return this.#links.count() > 0 && this.#options.isMember(peer);
+    return this.#links.count() > 0 && this.#swarm.isMember(peer);
   }
 }
 

@@ -150,18 +150,14 @@ export class Links {
    * Flushes the queued frames and closes every connection to a peer. This takes at most a second, even if the peer is
    * dead. `down` is called as for any other closed link.
    */
-  close(peer: string): Promise<void> {
-    return this.#closeWithin(peer, CLOSE_TIMEOUT_MS);
+  close(peer: string, timeoutMs = CLOSE_TIMEOUT_MS): Promise<void> {
+    const close = () => this.#close(peer, timeoutMs).finally(() => this.#closing.delete(peer));
+    return this.#closing.getOrInsertComputed(peer, close);
   }
 
   /** Closes the links to all peers like `close`, but allows more time to flush queued frames. */
   async closeAll(): Promise<void> {
-    await Promise.all(Array.from(this.#links.keys(), (peer) => this.#closeWithin(peer, FLUSH_TIMEOUT_MS)));
-  }
-
-  #closeWithin(peer: string, timeoutMs: number): Promise<void> {
-    const close = () => this.#close(peer, timeoutMs).finally(() => this.#closing.delete(peer));
-    return this.#closing.getOrInsertComputed(peer, close);
+    await Promise.all(Array.from(this.#links.keys(), (peer) => this.close(peer, FLUSH_TIMEOUT_MS)));
   }
 
   /** Resolves when no connection to the peer is being closed. Until then, a dial would reuse the closing connection. */

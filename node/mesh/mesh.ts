@@ -17,7 +17,6 @@ import { Admission } from "./admission.ts";
 import { BlobStreams } from "./blob-streams.ts";
 import { Calls } from "./calls.ts";
 import { Circuits } from "./circuits.ts";
-import { slowdownOf } from "./dial-timeout.ts";
 import { Dialer } from "./dialer.ts";
 import { type HostPort, multiaddrOf } from "./discovery.ts";
 import { createHost, type Host, TOPIC } from "./host.ts";
@@ -113,7 +112,7 @@ export class Mesh implements Network {
     this.samples = new Calls(host, streamEvents, "/loadswarm/samples/1");
     this.values = new Calls(host, streamEvents, "/loadswarm/values/1");
     this.messages = new Calls(host, streamEvents, "/loadswarm/messages/1");
-    const wasMember = (peer: string): boolean => this.#events?.wasMember?.(peer) ?? false;
+    const wasMember = (peer: string): boolean => this.#events?.wasMember(peer) ?? false;
     this.pushes = new Calls(host, { ...streamEvents, isMember: wasMember }, "/loadswarm/pushes/1");
   }
 
@@ -166,21 +165,9 @@ export class Mesh implements Network {
     if (publicAddressOf(this) !== undefined) await new Circuits(this.#host).serve();
     await this.#links.start();
     keepTopicPeers(this.#host);
-    const { join, joinNames, log } = this.#options;
-    this.#dialer = new Dialer(this.#host, this.#links, {
-      join,
-      joinNames,
-      log,
-      hasKey: this.#options.swarmKey !== null,
-      isMember: (peer) => events.isMember(peer),
-      isAt: (peer, address) => events.isAt(peer, address),
-      memberAddresses: () => events.memberAddresses?.(),
-      needsRelay: needsRelay(this),
-      zoneOf: (member) => events.zoneOf?.(member),
-      relays: () => events.relays?.() ?? [],
-      slowdown: () => slowdownOf(events),
-      refused: (peer) => events.refused(peer),
-    });
+    const { join, joinNames, log, swarmKey } = this.#options;
+    const options = { join, joinNames, log, hasKey: swarmKey !== null, needsRelay: needsRelay(this) };
+    this.#dialer = new Dialer(this.#host, this.#links, events, options);
     this.#dialer.start();
   }
 

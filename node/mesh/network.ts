@@ -108,16 +108,16 @@ export interface NetworkEvents {
   /** Returns true if the peer is in the agreed view. */
   isMember(peer: MemberId): boolean;
   /** Returns true if the peer is in the agreed view or was in an earlier one. */
-  wasMember?(peer: MemberId): boolean;
+  wasMember(peer: MemberId): boolean;
   /** Returns true if the peer advertises this address. */
   isAt(peer: MemberId, address: string): boolean;
   /** Returns the addresses that the members of the agreed view advertise. */
-  memberAddresses?(): ReadonlySet<string>;
-  zoneOf?(member: MemberId): string | undefined;
+  memberAddresses(): ReadonlySet<string>;
+  zoneOf(member: MemberId): string | undefined;
   /** Returns the members that relay connections to agents that can only dial out. */
-  relays?(): readonly Reachable[];
+  relays(): readonly Reachable[];
   /** Stretches the timeouts of dials while agents are short of CPU. */
-  slowdown?(): TimeoutScale;
+  slowdown(): TimeoutScale;
   linkUp(peer: MemberId): void;
   linkDown(peer: MemberId): void;
   /** Called when a dial was refused, which means that the member's process is gone. */

@@ -42,7 +42,7 @@ export class Routes {
   async connect(member: Reachable): Promise<Connection> {
     const advertised = publicAddressOf(member);
     const own = member.addresses.filter((address) => address !== advertised && !address.endsWith(CIRCUIT));
-    const relays = needsRelay(member) ? (this.#topology.relays?.() ?? []) : [];
+    const relays = needsRelay(member) ? this.#topology.relays() : [];
     // Addresses are tried in sequence, so the timeout leaves time for the last one even if all earlier ones are silent.
     const near = () => this.#dial(member, own, DIAL_TIMEOUT_MS + (own.length - 1) * CONNECT_TIMEOUT_MS);
     if (advertised === undefined && relays.length === 0) return near();
@@ -51,14 +51,14 @@ export class Routes {
         ? this.#throughAny(relays, member)
         : this.#dial(member, [advertised], DISTANT_TIMEOUT_MS);
     // Skip the private addresses of a member in another zone, because here they would lead to unrelated machines.
-    const zone = this.#topology.zoneOf?.(member.id) ?? "";
-    if (own.length === 0 || zone !== (this.#topology.zoneOf?.(this.#self) ?? "")) return far();
+    const zone = this.#topology.zoneOf(member.id) ?? "";
+    if (own.length === 0 || zone !== (this.#topology.zoneOf(this.#self) ?? "")) return far();
     return zone === "" ? far().catch((cause) => near().catch(() => Promise.reject(cause))) : near().catch(far);
   }
 
   /** Registers this agent with each relay that does not know it yet. `failed` is called for each attempt that fails. */
   keepReservations(failed: (relay: string, cause: unknown) => void): void {
-    for (const relay of this.#topology.relays?.() ?? []) {
+    for (const relay of this.#topology.relays()) {
       if (this.#reserving.has(relay.id)) continue;
       this.#reserving.add(relay.id);
       this.connect(relay)

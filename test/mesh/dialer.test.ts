@@ -6,12 +6,13 @@ import { getServers, setServers } from "node:dns/promises";
 import { after, afterEach, before, beforeEach, describe, it, mock } from "node:test";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { pino } from "pino";
-import { Dialer, type DialerOptions } from "../../node/mesh/dialer.ts";
+import { Dialer } from "../../node/mesh/dialer.ts";
 import { discover, type HostPort } from "../../node/mesh/discovery.ts";
 import type { Host } from "../../node/mesh/host.ts";
 import type { Links } from "../../node/mesh/links.ts";
-import "../../node/tools/table.ts";
 import { NameServer } from "../support/dns.ts";
+import "../../node/tools/table.ts";
+import { NO_SWARM } from "./support.ts";
 
 const PODS = 3000;
 const NAME = "loadswarm.loadswarm.svc.cluster.local";
@@ -26,9 +27,6 @@ const DEFAULT_OPTIONS = {
   joinNames: [],
   log: pino({ level: "silent" }),
   hasKey: true,
-  isMember: () => false,
-  isAt: () => true,
-  refused: () => {},
 };
 
 /** Creates a dialer with a stub host whose dials only fail and are recorded in the returned list. */
@@ -42,7 +40,10 @@ function recordingDialer(joinNames: readonly HostPort[], links: number): { diale
     getConnections: () => [],
   } as unknown as Host;
   const rest = { ...DEFAULT_OPTIONS, joinNames };
-  return { dialer: new Dialer(host, { has: () => false, count: () => links } as unknown as Links, rest), dialled };
+  return {
+    dialer: new Dialer(host, { has: () => false, count: () => links } as unknown as Links, NO_SWARM, rest),
+    dialled,
+  };
 }
 
 async function until(holds: () => boolean): Promise<void> {
@@ -157,7 +158,7 @@ describe("a seed address at which a peer has responded", () => {
   /**
    * Counts the dials to the only seed address within ten minutes. `respond` returns the peer found there, or throws.
    */
-  async function dialsToSeed(links: number, respond: () => string, more: Partial<DialerOptions> = {}): Promise<number> {
+  async function dialsToSeed(links: number, respond: () => string, swarm = {}, more = {}): Promise<number> {
     let nowMs = 1000;
     mock.method(performance, "now", () => nowMs);
     let dials = 0;
@@ -169,7 +170,12 @@ describe("a seed address at which a peer has responded", () => {
     const getMultiaddrs = () => ["/ip4/192.0.2.7/tcp/7400/p2p/a"];
     const host = { dial, getConnections: () => [], getMultiaddrs } as unknown as Host;
     const options = { ...DEFAULT_OPTIONS, join: [{ host: "192.0.2.1", port: 7400 }], ...more };
-    const dialer = new Dialer(host, { has: () => false, count: () => links } as unknown as Links, options);
+    const dialer = new Dialer(
+      host,
+      { has: () => false, count: () => links } as unknown as Links,
+      { ...NO_SWARM, ...swarm },
+      options,
+    );
     dialer.start();
     for (; nowMs < 10 * MINUTE_MS; nowMs += 500) {
       for (let turn = 0; turn < 5; turn++) await nextTurn();
@@ -209,7 +215,7 @@ describe("a seed address at which a peer has responded", () => {
   };
 
   it("is not dialled again if the peer was the agent itself at one of its own addresses", async () => {
-    assert.equal(await dialsToSeed(0, self, { join: [{ host: "192.0.2.7", port: 7400 }] }), 1);
+    assert.equal(await dialsToSeed(0, self, {}, { join: [{ host: "192.0.2.7", port: 7400 }] }), 1);
   });
 
   it("is dialled occasionally if the peer was the agent itself at an address that it does not listen on", async () => {
@@ -236,7 +242,7 @@ for (const [host, shown] of [
     } as unknown as Host;
     const join = [7401, 7402].map((port) => ({ host, port }));
     const links = { has: () => false, count: () => 0 } as unknown as Links;
-    const dialer = new Dialer(network, links, { ...DEFAULT_OPTIONS, log, join });
+    const dialer = new Dialer(network, links, NO_SWARM, { ...DEFAULT_OPTIONS, log, join });
     const later = performance.now() + MINUTE_MS;
     t.mock.method(performance, "now", () => later);
     dialer.start();

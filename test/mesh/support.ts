@@ -4,6 +4,7 @@ import { once } from "node:events";
 import { connect, createServer, type AddressInfo, type Server, type Socket } from "node:net";
 import { Worker } from "node:worker_threads";
 import { pino } from "pino";
+import { NO_SLOWDOWN } from "../../node/core/agreement/failure-detector/slowdown.ts";
 import type { Frame } from "../../node/core/frame.ts";
 import type { MemberRecord } from "../../node/core/records.ts";
 import { firstIncarnation, PROTOCOL_LEVEL } from "../../node/core/view/levels.ts";
@@ -25,6 +26,18 @@ export interface Node extends AsyncDisposable {
   readonly record: MemberRecord;
 }
 
+/** What a mesh learns from an agent that knows no other members. */
+export const NO_SWARM = {
+  isMember: () => false,
+  wasMember: () => false,
+  isAt: () => true,
+  memberAddresses: () => new Set(),
+  zoneOf: () => undefined,
+  relays: () => [],
+  slowdown: () => NO_SLOWDOWN,
+  refused: () => {},
+};
+
 export async function startNode(more: Partial<MeshOptions> = {}, isMember = () => false, topology = {}): Promise<Node> {
   const logged: Node["logged"] = [];
   const log = pino({ level: "debug" }, { write: (line: string) => void logged.push(JSON.parse(line)) });
@@ -35,9 +48,9 @@ export async function startNode(more: Partial<MeshOptions> = {}, isMember = () =
   const frames: Node["frames"] = [];
   const topics: Frame[] = [];
   await mesh.start({
+    ...NO_SWARM,
     ...topology,
     isMember,
-    isAt: () => true,
     linkUp: (peer) => {
       links.add(peer);
       events.push(`up:${peer}`);
