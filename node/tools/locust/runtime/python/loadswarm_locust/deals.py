@@ -2,6 +2,9 @@
 
 from __future__ import annotations
 
+import base64
+import json
+import zlib
 from typing import Any
 
 CIRCLE = 2**32
@@ -30,34 +33,66 @@ def position_of(user: int, deals: list[Any]) -> int:
     return position
 
 
-def runs_of(stripes: list[dict[str, int]]) -> list[list[int]]:
-    """Run-length encodes the workers' intervals. Each group of adjacent, equal intervals becomes [start, end, count].
+def encoded(sources: list[dict[str, int]], stripes: list[dict[str, int]], before: list[dict[str, int]]) -> Any:
+    """Encodes a deal of the users in `sources` to `stripes`. `before` holds the stripes of the previous deal.
 
-    Every worker must know all intervals, since it may take over any user without a message. Sending each worker the
-    full list would be quadratic in the number of workers, whereas equal workers in sorted order encode as one group.
+    Every worker must know all intervals, since it may take over any user without a message, so deals must be short.
+    If some workers have quit and nothing else has changed, their indexes in `before` suffice. Any other deal is
+    compressed, because unequal agents still come in few sizes.
     """
+    by_low = {source["low"]: source for source in sources}
+    gone = [index for index, stripe in enumerate(before) if by_low.get(stripe["low"]) == stripe]
+    if len(gone) == len(sources) and [stripe for stripe in before if stripe["low"] not in by_low] == stripes:
+        return {"gone": gone}
+    return base64.b64encode(zlib.compress(json.dumps([sources, _runs_of(stripes)]).encode())).decode()
+
+
+def decoded(deals: list[Any]) -> list[Any]:
+    """Expands results of `encoded` into the pairs that `position_of` takes. A master of release 0.4 sends pairs."""
+    pairs = []
+    for deal in deals:
+        if isinstance(deal, str):
+            sources, runs = json.loads(zlib.decompress(base64.b64decode(deal)))
+            stripes = _stripes_of(runs)
+        elif isinstance(deal, dict):
+            gone = set(deal["gone"])
+            sources = [_widened(stripes[index]) for index in deal["gone"]]
+            stripes = [stripe for index, stripe in enumerate(stripes) if index not in gone]
+        else:
+            sources, stripes = [deal[0]], deal[1]
+        pairs += [[source, stripes] for source in sources]
+    return pairs
+
+
+def _runs_of(stripes: list[dict[str, int]]) -> list[list[int]]:
+    """Run-length encodes intervals. Each group of adjacent, equal ones becomes [gap before it, total width, count]."""
     runs: list[list[int]] = []
-    first_width = 0
+    end = first_width = 0
     for stripe in stripes:
         low, width = stripe["low"], stripe["width"]
-        if runs and runs[-1][1] == low and abs(width - first_width) <= ROUNDING and width > 4 * ROUNDING * runs[-1][2]:
-            runs[-1][1:] = low + width, runs[-1][2] + 1
+        if runs and low == end and abs(width - first_width) <= ROUNDING and width > 4 * ROUNDING * runs[-1][2]:
+            runs[-1][1] += width
+            runs[-1][2] += 1
         else:
-            runs.append([low, low + width, 1])
+            runs.append([low - end, width, 1])
             first_width = width
+        end = low + width
     return runs
 
 
-def stripes_of(runs: list[list[int]]) -> list[dict[str, int]]:
-    """Decodes the result of `runs_of`. Each interval shrinks by a rounding margin, to lie within the original."""
+def _stripes_of(runs: list[list[int]]) -> list[dict[str, int]]:
+    """Decodes the result of `_runs_of`. Each interval shrinks by a rounding margin, to lie within the original."""
     stripes = []
-    for low, end, count in runs:
+    end = 0
+    for gap, total, count in runs:
+        low = end + gap
         margin = ROUNDING * (count - 1)
-        width = (end - low) // count - 2 * margin
-        stripes += [{"low": low + (end - low) * i // count + margin, "width": width} for i in range(count)]
+        width = total // count - 2 * margin
+        stripes += [{"low": low + total * i // count + margin, "width": width, "margin": margin} for i in range(count)]
+        end = low + total
     return stripes
 
 
-def unfolded(deals: list[Any]) -> list[Any]:
-    """Expands the master's encoded user assignments, `(sources, runs)`, into the pairs that `position_of` takes."""
-    return [[source, stripes] for sources, runs in deals for stripes in [stripes_of(runs)] for source in sources]
+def _widened(stripe: dict[str, int]) -> dict[str, int]:
+    """Grows an interval from `_stripes_of` so that it contains the original, but none of the other decoded ones."""
+    return {"low": stripe["low"] - 2 * stripe["margin"], "width": stripe["width"] + 4 * stripe["margin"]}

@@ -9,7 +9,6 @@ from __future__ import annotations
 import argparse
 import logging
 import time
-from itertools import islice
 from types import SimpleNamespace
 from typing import Any, Callable, Iterator
 
@@ -20,7 +19,8 @@ from locust import runners
 from locust.rpc import Message
 
 from . import pipe, protocol
-from .deals import CIRCLE, WHOLE, runs_of, unfolded
+from .clients import STATE_SPAWNING, Clients
+from .deals import CIRCLE, WHOLE, decoded, encoded
 from .shape import change_of
 from .swarm_runner import Swarm
 from .users import note_unhandled
@@ -31,11 +31,12 @@ MAX_SKEW_SECONDS = 3
 MAX_RESULTS_WAIT_SECONDS = 4
 #: A worker that has been silent for this long is missing. Locust's three seconds are too few for relayed messages.
 MISSING_SECONDS = 10
-#: If several workers quit within this time, their users are reassigned together. Each reassignment costs a message to
-#: every worker.
+#: If several workers quit within this time, their users are reassigned together.
 DEAL_SECONDS = 0.1
+#: Each reassignment costs a message to every worker, so in a large swarm the next one waits to keep to this rate. With
+#: a lower rate, the users of a worker that has quit would pause for longer.
+MAX_DEAL_MESSAGES_PER_SECOND = 200
 
-_SPAWNING = getattr(runners, "STATE_SPAWNING", "hatching")
 logger = logging.getLogger("locust.runners")
 
 
@@ -61,7 +62,7 @@ class _Worker:
         self.known_deals = 0
         self.heard_at = time.monotonic()
         self.stripe: dict[str, int] | None = None
-        self.is_ending = self.is_stopped = False
+        self.is_ending = self.is_stopped = self.has_quit = False
 
 
 class Master(Swarm):
@@ -81,6 +82,7 @@ class Master(Swarm):
         runners.MasterRunner.heartbeat_worker = lambda _runner: self._mark_missing()
         runners.MasterRunner.check_stopped = lambda _runner: None
         super().__init__(environment.create_master_runner("*", 0))
+        self.runner.clients = Clients()
         self.runner.target_user_count = options.num_users
         self.runner.start = self._on_start
         self.runner.hatch_rate = self.runner.spawn_rate = options.spawn_rate
@@ -93,19 +95,21 @@ class Master(Swarm):
         self._ids: dict[tuple[str, int], str] = {}
         self._unnumbered: dict[tuple[str, int], str] = {}
         self._deals: list[Any] = []
+        self._dealt_to: list[dict[str, int]] = []
         self._handed_over: list[dict[str, int]] = []
         self._target: dict[str, Any] | None = None
         self._starting = self._stopping = self._spawned = self._finishing = None
         self._has_started = self._is_ending = False
         self._reported_requests = 0
-        self._last_hello_at = self._last_stop_at = 0.0
+        self._last_hello_at = self._last_stop_at = self._next_deal_at = 0.0
 
     def begin_run(self) -> None:
         """Resets the state, because the console can start several runs, each with new workers."""
         if self._workers or self._starting is not None:
             super().begin_run()
             self._forget_run()
-            self.runner.clients.clear()
+            for client_id in self.runner.clients:
+                del self.runner.clients[client_id]
             self.runner.state = runners.STATE_INIT
 
     def take(self, letter: dict[str, Any]) -> None:
@@ -150,7 +154,7 @@ class Master(Swarm):
         self._unnumbered[worker.place] = worker.zone or ""
 
     def _number_workers(self) -> None:
-        """Numbers workers by zone, agent and process. That sorts their intervals, so `runs_of` can merge them."""
+        """Numbers workers by zone, agent and process. That sorts their intervals, so a deal can merge them."""
         while len(self._ids) < self._expected and time.monotonic() < self._last_hello_at + MAX_SKEW_SECONDS:
             gevent.sleep(0.01)
         for place in sorted(self._unnumbered, key=lambda each: (self._unnumbered[each], each)):
@@ -178,7 +182,7 @@ class Master(Swarm):
         elif kind == protocol.SPAWNED:
             self._complete_spawning(message.node_id, data)
         elif kind == protocol.HAND_OVER:
-            self._hand_over(worker)
+            self._hand_over(worker, data or worker.stripe)
         elif kind == protocol.ENDING:
             worker.is_ending = True
         elif kind == protocol.STOPPED:
@@ -188,8 +192,11 @@ class Master(Swarm):
         else:
             if kind == "stats":
                 self._reported_requests += data.get("stats_total", {}).get("num_requests", 0)
-            # Locust calls `stop` when its last worker quits. Skip that stop request if the run is already ending.
-            self._is_ending |= kind == "quit" and worker.is_ending and not any(islice(self._living(), 1, 2))
+            elif kind == "heartbeat":
+                worker.stripe = data.get("stripe", worker.stripe)
+            elif kind == "quit" and worker.is_ending:
+                # Locust calls `stop` when its last worker quits. Skip that stop request, as the run is already ending.
+                self._is_ending |= len(self.runner.clients) - len(self.runner.clients.missing) <= 1
             return False
         return True
 
@@ -201,34 +208,37 @@ class Master(Swarm):
 
     def _stripes(self) -> list[dict[str, int]]:
         """Returns each live worker's stripe (the interval that selects its users), ordered by worker index."""
-        workers = sorted(self._living(), key=lambda worker: self._indexes[worker.place])
+        workers = [worker for worker in self._living() if not worker.has_quit]
+        workers.sort(key=lambda worker: self._indexes[worker.place])
         return [worker.stripe for worker in workers if worker.stripe and worker.stripe["width"] > 0]
 
     def _deal(self, sources: list[dict[str, int]]) -> None:
         if stripes := self._stripes():
-            self._deals.append([sources, runs_of(stripes)])
+            self._deals.append(encoded(sources, stripes, self._dealt_to))
+            self._dealt_to = stripes
 
-    def _hand_over(self, worker: _Worker) -> None:
-        if worker.stripe is None:
+    def _hand_over(self, worker: _Worker, stripe: dict[str, int] | None) -> None:
+        if stripe is None or worker.has_quit:
             return
+        worker.has_quit = True
         if not self._handed_over:
             self._spawn(self._deal_handed_over)
-        self._handed_over.append(worker.stripe)
-        worker.stripe = None
+        self._handed_over.append(stripe)
 
     def _deal_handed_over(self) -> None:
-        gevent.sleep(DEAL_SECONDS)
+        gevent.sleep(max(DEAL_SECONDS, self._next_deal_at - time.monotonic()))
         self._deal(self._handed_over)
         self._handed_over = []
+        self._next_deal_at = time.monotonic() + len(self.runner.clients) / MAX_DEAL_MESSAGES_PER_SECOND
         for client_id in self.runner.clients:
-            if self._workers[client_id].stripe is not None:
+            if self._workers[client_id].stripe is not None and not self._workers[client_id].has_quit:
                 self._send_deals(client_id)
 
     def _send_deals(self, client_id: str) -> None:
         if (worker := self._workers.get(client_id)) is None:
             return
         if worker.zone is None:
-            self._tell(client_id, protocol.DEALS, unfolded(self._deals))
+            self._tell(client_id, protocol.DEALS, decoded(self._deals))
         else:
             self._tell(client_id, protocol.MORE_DEALS, [worker.known_deals, self._deals[worker.known_deals :]])
         worker.known_deals = len(self._deals)
@@ -263,12 +273,12 @@ class Master(Swarm):
                 note_unhandled(error)
             self.stop()
         if runner.state == runners.STATE_INIT:
-            runner.state = _SPAWNING
+            runner.state = STATE_SPAWNING
 
     def _start_worker(self, client_id: str) -> None:
         gevent.wait([self._starting])
         environment = self.runner.environment
-        if self.runner.state not in (_SPAWNING, runners.STATE_RUNNING):
+        if self.runner.state not in (STATE_SPAWNING, runners.STATE_RUNNING):
             return
         options = {}
         for name in self._sent_options:
@@ -279,7 +289,7 @@ class Master(Swarm):
         self._send_deals(client_id)
         if self._target is not None:
             self._tell(client_id, protocol.TARGET, self._target)
-        self._tell(client_id, protocol.START, {"host": environment.host, "options": options})
+        self._tell(client_id, protocol.START, {"host": environment.host, "options": options, "readsHeartbeats": True})
 
     def _complete_spawning(self, client_id: str, data: dict[str, Any]) -> None:
         runner, events = self.runner, self.runner.environment.events
@@ -290,7 +300,7 @@ class Master(Swarm):
             self._spawned = data["at"]
             self.user_count = runner.target_user_count = data["total"]
             runner.spawning_completed = True
-            if runner.state in (_SPAWNING, runners.STATE_RUNNING):
+            if runner.state in (STATE_SPAWNING, runners.STATE_RUNNING):
                 hook = events.spawning_complete if hasattr(events, "spawning_complete") else events.hatch_complete
                 self._spawn(lambda: hook.fire(user_count=data["total"]))
 

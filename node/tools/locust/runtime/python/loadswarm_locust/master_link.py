@@ -14,7 +14,7 @@ from locust import runners
 from locust.rpc import Message
 
 from . import pipe, protocol
-from .deals import unfolded
+from .deals import decoded
 from .loading import LoadError
 
 #: After its users have stopped, a worker waits this long for the master's `test_stop`, which may send it messages.
@@ -32,11 +32,14 @@ class MasterLink:
         """`kept` holds the worker index and user assignments of the process that this one replaces, or None."""
         self.kind = kind
         self.index: int | None = kept["index"] if kept else None
-        self.deals: list[Any] = kept["deals"] if kept else []
+        self._encoded_deals: list[Any] = kept["deals"] if kept else []
+        self.deals = decoded(self._encoded_deals)
         self.is_alone = False
         self.on_deals: Callable[[], None] = lambda: None
         self.on_target: Callable[[dict[str, Any]], None] = lambda _change: None
         self._zone = zone
+        #: The stripe of this process, or None if it has not changed since the run began.
+        self._stripe: dict[str, int] | None = None
         self._id = ""
         self._inbox = Queue()
         self._replies: dict[str, Any] = {}
@@ -94,6 +97,15 @@ class MasterLink:
             environment.host = job["host"]
             vars(environment.parsed_options).update(job["options"])
 
+    def set_stripe(self, stripe: dict[str, int]) -> None:
+        """Tells the master of a new stripe. All stripes change with each agent that joins or leaves."""
+        self._stripe = stripe
+        if not self._replies.get(protocol.START, {}).get("readsHeartbeats"):
+            self.tell(protocol.STRIPE, stripe)
+
+    def hand_over(self) -> None:
+        self.tell(protocol.HAND_OVER, self._stripe)
+
     def _connect(self, _host: str, _port: int, client_id: str) -> MasterLink:
         self._id = client_id
         welcome = self.ask(protocol.HELLO, self._zone, protocol.WELCOME)
@@ -108,17 +120,20 @@ class MasterLink:
         return self
 
     def _set_deals(self, deals: list[Any]) -> None:
-        self.deals = deals
+        self._encoded_deals = deals
+        self.deals = decoded(deals)
         self._keep()
         self.on_deals()
 
     def _keep(self) -> None:
-        pipe.send({"kind": "keep", "kept": {"index": self.index, "deals": self.deals}})
+        pipe.send({"kind": "keep", "kept": {"index": self.index, "deals": self._encoded_deals}})
 
     def send(self, message: Any) -> None:
         """Implements Locust's `rpc.Client`, together with `recv`."""
         if message.type in _NOT_SENT or (self.is_alone and message.type == "heartbeat"):
             return
+        if message.type == "heartbeat" and self._stripe is not None:
+            message.data["stripe"] = self._stripe
         post = {"kind": "post", "data": protocol.packed(message), "isUrgent": message.type not in _ROUTINE}
         pipe.send_soon(post)
 
@@ -133,7 +148,7 @@ class MasterLink:
                 self._set_deals(message.data)
             elif message.type == protocol.MORE_DEALS:
                 known, more = message.data
-                self._set_deals((self.deals if known else []) + unfolded(more))
+                self._set_deals((self._encoded_deals if known else []) + more)
             elif message.type == protocol.TARGET:
                 self.on_target(message.data)
             elif message.type in (protocol.INITIALISED, protocol.START, protocol.FINISH):

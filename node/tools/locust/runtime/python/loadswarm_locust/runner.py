@@ -18,6 +18,7 @@ from locust import runners
 
 from . import pipe
 from .bounded_stats import bound_keys, forget_old_seconds
+from .clients import STATE_SPAWNING
 from .deals import CIRCLE, holds, position_of
 from .loading import Loaded, LoadError
 from .mix import Mix
@@ -35,7 +36,6 @@ LEASE_RECHECK_SECONDS = 0.01
 #: Other greenlets get a turn after this many users have started.
 USERS_PER_TURN = 100
 
-_SPAWNING = getattr(runners, "STATE_SPAWNING", "hatching")
 HAS_DISPATCHER = hasattr(runners, "UsersDispatcher")
 
 
@@ -170,7 +170,7 @@ class AgentRunner:
     def _begin(self) -> None:
         environment = self._environment
         self._runner.target_user_count = self._wanted["target"]
-        self._runner.state = _SPAWNING
+        self._runner.state = STATE_SPAWNING
         environment.stats.clear_all()
         environment._filter_tasks_by_tags()
         self._fire("test_start")
@@ -210,7 +210,7 @@ class AgentRunner:
             if count % USERS_PER_TURN == 0:
                 gevent.sleep(0.001)
         if wanted["spawned"] is None:
-            self._runner.state = _SPAWNING
+            self._runner.state = STATE_SPAWNING
         elif self._is_leased and wanted["spawned"] != self._spawned:
             self._spawned = wanted["spawned"]
             self._complete_spawning(total)

@@ -51,7 +51,7 @@ class AgentWorker(AgentRunner):
             self._is_graceful = command["isGraceful"]
             self._dismissed.set()
         elif command["kind"] == "users" and self._wanted and command["stripe"] != self._wanted["stripe"]:
-            self._link.tell(protocol.STRIPE, command["stripe"])
+            self._link.set_stripe(command["stripe"])
         super()._take(command)
 
     def _begin(self) -> None:
@@ -80,7 +80,7 @@ class AgentWorker(AgentRunner):
             self._has_quit = True
             self._stop_all(self._timeout_seconds())
             if hands_over:
-                self._link.tell(protocol.HAND_OVER)
+                self._link.hand_over()
         super()._on_quit()
 
     def _on_exit(self, kind: Any, error: BaseException, tb: Any = None) -> None:
