@@ -53,7 +53,7 @@ class Clients(MutableMapping[str, Any]):
         return len(self._clients)
 
     def _set_state(self, client: Any, state: str) -> None:
-        is_moved = self._clients.get(client.id) is client and state != client.state
+        is_moved = self._clients.get(client.id) is client and state != vars(client)["state"]
         if is_moved:
             self._unlist(client.id)
         vars(client)["state"] = state
