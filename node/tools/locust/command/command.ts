@@ -49,12 +49,8 @@ export async function command(argv: readonly string[], io: Io): Promise<number> 
 /** Prints the help. Locust prints its own options first, if it is installed. */
 async function help(main: LocustMain, io: Io): Promise<number> {
   await main.started.catch(() => io.stdout.write("Usage: loadswarm locust [options of Locust] [UserClass ...]\n"));
-  io.stdout.write(
-    `\n${flagSection(
-      "Options that loadswarm adds",
-      OUR_FLAGS.map(({ short: _unused, ...spec }) => spec),
-    )}`,
-  );
+  const withoutShortNames = OUR_FLAGS.map(({ short: _unused, ...spec }) => spec);
+  io.stdout.write(`\n${flagSection("Options that loadswarm adds", withoutShortNames)}`);
   io.stdout.write(`\n${flagSection("Options of Locust that do not apply", Object.values(NOT_HONOURED))}`);
   return EXIT.pass;
 }

@@ -1,8 +1,11 @@
 // Defines how the loader recognises and reads a locustfile, or a plan that runs one.
 
+import type { Input } from "../../../loader/files/input.ts";
 import type { Source } from "../../../loader/source.ts";
+import { isMap } from "../../../plan/syntax/is-map.ts";
+import { readYaml } from "../../../plan/syntax/source.ts";
 import { INCLUDE, MASTER_KIND } from "../flags.ts";
-import { isForLocust } from "./detect.ts";
+import { isLocustfile } from "../plan/file-name.ts";
 
 export const sources: readonly Source[] = [
   {
@@ -15,3 +18,11 @@ export const sources: readonly Source[] = [
     module: () => import("./read.ts"),
   },
 ];
+
+function isForLocust(input: Input): boolean {
+  if (isLocustfile(input.name)) return true;
+  // Search the text first, so that plans without a `locust` key are not parsed twice.
+  if (!/\blocust["']?\s*:/.test(input.text())) return false;
+  const { value } = readYaml(input.text());
+  return isMap(value) && value["locust"] !== undefined;
+}

@@ -23,7 +23,7 @@ import {
 import { MASTER_KINDS } from "./types.ts";
 
 /** A plan stores at most this many user-count changes of a load shape, because every summary iterates over them. */
-export const MAX_SHAPE_CHANGES = 2_000;
+const MAX_SHAPE_CHANGES = 2_000;
 const MAX_PROCESSES = 1_024;
 const MAX_NAMES = 1_000;
 

@@ -2,13 +2,14 @@
 
 import { setTimeout as sleep } from "node:timers/promises";
 import { printableLines } from "../../../common/printable.ts";
+import type { Summary } from "../../../core/summary-type.ts";
 import { networksOf } from "../../../engine/base/guard.ts";
 import type { ProgramSettings } from "../../../engine/base/program.ts";
 import { type RunInputs, agentVariables } from "../../../engine/base/resources.ts";
-import type { ChildOptions } from "../../../engine/child/child-run.ts";
 import type { ChildTest, RunControl } from "../../../engine/child/contract.ts";
 import type { Command, OnOutput } from "../../../engine/child/process.ts";
 import type { Arena } from "../../../engine/recording/arena.ts";
+import type { ToolEngineOptions } from "../../../engine/threads/process-engine.ts";
 import type { Factor } from "../../../plan/schedule/scaling.ts";
 import type { Plan, Scenario } from "../../../plan/types.ts";
 import { BatchRecorder } from "./batches.ts";
@@ -23,12 +24,7 @@ import { createWorkspace, type Workspace } from "./workspace.ts";
  */
 const MAX_GATHERS_PER_SECOND = 10;
 
-export interface LocustRunOptions extends ChildOptions {
-  readonly workers: number;
-  readonly python: ProgramSettings;
-  /** Fetches the Locust statistics of the whole swarm (`LocustResults`), and counts the agents that contributed. */
-  statisticsOf?(run: string): Promise<{ readonly entries: readonly unknown[]; readonly agents: number }>;
-}
+type LocustRunOptions = ToolEngineOptions & { readonly python: ProgramSettings };
 
 export class LocustRun implements ChildTest {
   readonly subject = "the locustfile";
@@ -102,8 +98,9 @@ export class LocustRun implements ChildTest {
     if (this.#isSharing) return;
     this.#isSharing = true;
     while (!run.isEnding) {
-      const { entries, agents = 0 } = (await this.#options.statisticsOf?.(this.#run).catch(() => null)) ?? {};
-      if (entries) run.broadcast({ kind: "statistics", entries });
+      const summary = (await this.#options.gather?.(this.#run).catch(() => null)) as Summary | null | undefined;
+      if (summary) run.broadcast({ kind: "statistics", entries: summary.locust?.entries ?? [] });
+      const agents = summary?.agents.reported ?? 0;
       await sleep(Math.max(1000, (1000 * agents) / MAX_GATHERS_PER_SECOND), null, { ref: false });
     }
   }

@@ -38,10 +38,8 @@ class LoadError(Exception):
 class Loaded:
     environment: Any
     all_classes: dict[str, Any]
-    parser: Any
     #: The arguments that the files have added to the parser.
     own_actions: list[argparse.Action]
-    modules: list[ModuleType]
 
 
 def import_locust() -> Any:
@@ -112,8 +110,7 @@ def error_of(error: BaseException, path: str | None = None) -> LoadError:
     return LoadError(describe(error), "Correct the file. It fails under Locust in the same way.", file, line)
 
 
-def import_files(paths: list[str]) -> list[ModuleType]:
-    import_locust()
+def _import_files(paths: list[str]) -> list[ModuleType]:
     sys.path.insert(0, os.getcwd())
     modules = []
     for path in map(os.path.abspath, paths):
@@ -134,21 +131,17 @@ def import_files(paths: list[str]) -> list[ModuleType]:
 
 def load(
     settings: dict[str, Any],
-    modules: list[ModuleType] | None = None,
     create_runner: Callable[[Any], object] = lambda environment: environment.create_local_runner(),
 ) -> Loaded:
-    """Loads locustfiles. `settings` needs only the key `files`. Pass `modules` if the files are already imported."""
+    """Loads locustfiles. `settings` needs only the key `files`."""
     locust = import_locust()
     sys.argv = ["locust"]
-    if modules is None:
-        sys.path[:0] = map(os.path.abspath, settings.get("pythonPath", []))
-        modules = import_files(settings["files"])
+    sys.path[:0] = map(os.path.abspath, settings.get("pythonPath", []))
+    modules = _import_files(settings["files"])
     try:
         loaded = _assemble(locust, settings, modules)
         create_runner(loaded.environment)
         return loaded
-    except LoadError:
-        raise
     except (Exception, SystemExit) as error:
         raise error_of(error) from None
 
@@ -190,7 +183,7 @@ def _assemble(locust: Any, settings: dict[str, Any], modules: list[ModuleType]) 
             environment.update_user_class(config)
     if getattr(options, "equal_weights", False):
         environment.assign_equal_weights()
-    return Loaded(environment, all_classes, parser, own_actions, modules)
+    return Loaded(environment, all_classes, own_actions)
 
 
 def _members(modules: list[ModuleType]) -> list[tuple[str, Any]]:

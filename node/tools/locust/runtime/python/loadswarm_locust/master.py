@@ -7,7 +7,6 @@ and stops the users, so the runner's start and stop methods are replaced.
 from __future__ import annotations
 
 import argparse
-import logging
 import time
 from types import SimpleNamespace
 from typing import Any, Callable, Iterator
@@ -23,7 +22,7 @@ from .clients import STATE_SPAWNING, Clients
 from .deals import CIRCLE, WHOLE, decoded, encoded
 from .shape import change_of
 from .swarm_runner import Swarm
-from .users import note_unhandled
+from .users import logger, note_start_error
 
 #: All workers begin and end at the same instant. The master waits this long for the last worker's message.
 MAX_SKEW_SECONDS = 3
@@ -36,8 +35,6 @@ DEAL_SECONDS = 0.1
 #: Each reassignment costs a message to every worker, so in a large swarm the next one waits to keep to this rate. With
 #: a lower rate, the users of a worker that has quit would pause for longer.
 MAX_DEAL_MESSAGES_PER_SECOND = 200
-
-logger = logging.getLogger("locust.runners")
 
 
 class _MasterOptions(argparse.Namespace):
@@ -267,10 +264,7 @@ class Master(Swarm):
         try:
             environment.events.test_start.fire(environment=environment)
         except Exception as error:
-            if type(error).__name__ == "StopTest":
-                logger.error(error)
-            else:
-                note_unhandled(error)
+            note_start_error(error)
             self.stop()
         if runner.state == runners.STATE_INIT:
             runner.state = STATE_SPAWNING

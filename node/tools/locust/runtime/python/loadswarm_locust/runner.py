@@ -25,7 +25,7 @@ from .mix import Mix
 from .results import Results
 from .shape import change_of
 from .shape_view import ShapeView
-from .users import Users, logger, note_unhandled
+from .users import Users, logger, note_start_error, note_unhandled
 
 #: Results are sent to the agent at this interval, and double as a heartbeat. The interval divides one second evenly,
 #: so no batch spans two seconds.
@@ -161,10 +161,7 @@ class AgentRunner:
                 if not self._ending.is_set():
                     self._apply(self._wanted)
         except Exception as error:
-            if type(error).__name__ == "StopTest":
-                logger.error(error)
-            else:
-                note_unhandled(error)
+            note_start_error(error)
             self._quit()
 
     def _begin(self) -> None:

@@ -32,6 +32,14 @@ def note_unhandled(error: BaseException) -> None:
     locust.log.unhandled_greenlet_exception = True
 
 
+def note_start_error(error: Exception) -> None:
+    """Logs an exception that keeps the test from starting. A listener may raise StopTest on purpose."""
+    if type(error).__name__ == "StopTest":
+        logger.error(error)
+    else:
+        note_unhandled(error)
+
+
 def _status_of(holder: Any) -> int:
     try:
         status = holder.status_code
