@@ -6,6 +6,7 @@ import { HITS_DEFAULTS } from "./hits.ts";
 
 const TEXT = { type: "string" };
 const NUMBER = { type: "number" };
+const FLAG = { type: "boolean" };
 const TIME = { type: ["string", "null"], description: "An RFC 3339 time, or null while the run waits for agents" };
 
 const shape = (description: string, properties: object) => ({ type: "object", description, properties });
@@ -31,7 +32,7 @@ const LETTER = shape("A message of one process, which only loadswarm's own comma
 const MESSAGES = {
   200: shape("The agent's messages, numbered from `first`", { first: NUMBER, letters: list(LETTER) }),
 };
-const READY = { 200: shape("The agent is healthy", { ok: { type: "boolean" }, member: TEXT }) };
+const READY = { 200: shape("The agent is healthy", { ok: FLAG, member: TEXT }) };
 const HITS = {
   hits_per_sec: { ...NUMBER, default: HITS_DEFAULTS.hits_per_sec, description: "The rate of the whole swarm" },
   duration_sec: { ...NUMBER, default: HITS_DEFAULTS.duration_sec, description: "The length of the test" },
@@ -83,7 +84,6 @@ const SWARM = shape("Information about the swarm", {
   members: list(shape("An agent", MEMBER)),
 });
 
-const FLAG = { type: "boolean" };
 const PUBLISHED = shape("The published run", {
   ...RUN,
   members: NUMBER,
@@ -186,8 +186,8 @@ const ROUTE_DOCS: Readonly<Record<string, RouteDocs>> = {
         next: NUMBER,
         count: NUMBER,
         total: NUMBER,
-        hasMore: { type: "boolean" },
-        isLast: { type: "boolean" },
+        hasMore: FLAG,
+        isLast: FLAG,
       }),
     },
   },
@@ -218,7 +218,7 @@ const ROUTE_DOCS: Readonly<Record<string, RouteDocs>> = {
   "POST /api/v1/stop": { response: STOPPED },
   "GET /api/v1/members": { response: { 200: SWARM } },
   "GET /api/v1/swarm": {
-    response: { 200: shape("Information about the swarm", { swarm: TEXT, asksOperators: { type: "boolean" } }) },
+    response: { 200: shape("Information about the swarm", { swarm: TEXT, asksOperators: FLAG }) },
   },
   "GET /api/v1/events": {
     produces: ["text/event-stream"],

@@ -59,6 +59,7 @@ const STATUS_OF: Readonly<Record<string, number>> = {
   USAGE: 400,
   KEY_MISSING: 403,
   TARGET_REFUSED: 403,
+  UNREACHABLE: 503,
 };
 
 /** Starts the API server and returns it with the URL at which it listens. Throws ADDRESS_IN_USE. */
@@ -218,10 +219,8 @@ function reasonOf(cause: unknown): string {
 }
 
 function errorResponse(error: FastifyError | LoadswarmError): { status: number; body: object } {
-  if (error instanceof LoadswarmError) {
-    const status = error.code === "UNREACHABLE" ? 503 : (STATUS_OF[error.code] ?? 500);
-    return { status, body: { error: error.message, code: error.code, hint: error.hint } };
-  }
+  if (error instanceof LoadswarmError)
+    return { status: STATUS_OF[error.code] ?? 500, body: { error: error.message, code: error.code, hint: error.hint } };
   const status = error.statusCode ?? 500;
   if (status === 413) return { status, body: { error: "the plan is larger than 1 MiB", code: "PLAN_TOO_LARGE" } };
   return { status, body: { error: error.message } };

@@ -2,11 +2,9 @@
 
 import { hostname } from "node:os";
 import type { FastifyInstance } from "fastify";
-import { Agent, type Published } from "../agent/agent.ts";
+import { Agent } from "../agent/agent.ts";
 import { type AgentConfig as OwnConfig, checkConfig } from "../agent/config/config.ts";
 import type { LocustFormHandler } from "../common/locust-form.ts";
-
-export type { Published };
 
 /** If `locustForm` is set, the web console shows a form that starts the locustfile given to `loadswarm locust`. */
 export type AgentConfig = OwnConfig & { readonly locustForm?: LocustFormHandler | undefined };

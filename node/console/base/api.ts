@@ -1,7 +1,6 @@
 // Calls the API of the agent that served the page. The browser adds the token that the user entered at login.
 
 import type { Diagnostic } from "../../common/diagnostic.ts";
-import { newJoinKey } from "../../common/join-key.ts";
 import { printableLines } from "../../common/printable.ts";
 
 /** Use an absolute URL: a relative URL would inherit credentials from the address bar, which `fetch` refuses. */
@@ -42,18 +41,6 @@ export async function fetchText(path: string, init: RequestInit = {}): Promise<s
 
 export async function send<T>(method: string, path: string, body?: BodyInit, signal?: AbortSignal): Promise<T> {
   return parsed(await fetchText(path, { method, body: body ?? null, signal: signal ?? null }));
-}
-
-let startKey = newJoinKey();
-
-/**
- * Starts a run and resolves to its id. The idempotency key is reused until a start succeeds, because a request that got
- * no response may have started the run, and the user's next click must not start a second run.
- */
-export async function startRun(path: string, upload: FormData | string): Promise<string> {
-  const text = await fetchText(path, { method: "POST", body: upload, headers: { "idempotency-key": startKey } });
-  startKey = newJoinKey();
-  return parsed<{ run: string }>(text).run;
 }
 
 /** Parses JSON and escapes control characters in its strings, as bidirectional controls could reorder the text. */

@@ -8,7 +8,7 @@ import { number } from "../../summary/words.ts";
 const PAGE_ROWS = 50;
 /** A table with fewer rows than this has no filter field, because it can be read at a glance. */
 const MIN_FILTERED_ROWS = 12;
-const COLLATOR = new Intl.Collator("en", { numeric: true });
+export const COLLATOR = new Intl.Collator("en", { numeric: true });
 
 export interface Column<T> {
   readonly title: string;
@@ -131,7 +131,7 @@ function Row<T>({ row, columns }: { row: T; columns: readonly Column<T>[] }): VN
 }
 
 /** Returns a column of numbers in the given format. */
-export function figures<T>(title: string, value: (row: T) => number | null, format: (value: number) => string) {
+export function figures<T>(title: string, value: (row: T) => number | null, format: (value: number) => VNode | string) {
   const cell = (row: T) => (value(row) === null ? null : format(value(row)!));
   return { title, value, cell } satisfies Column<T>;
 }

@@ -5,9 +5,9 @@ import { useState } from "preact/hooks";
 import type { Diagnostic } from "../../common/diagnostic.ts";
 import type { Summary } from "../../core/summary-type.ts";
 import { trim } from "../../summary/format.ts";
-import { problemsOf, runPath, send, startRun } from "../base/api.ts";
-import { linkTo } from "../base/browser.ts";
+import { problemsOf, runPath, send } from "../base/api.ts";
 import { Problems } from "../base/parts.tsx";
+import { useStart } from "../base/start.ts";
 
 const LABELS = { rate: "Iterations per second", vus: "Users", factor: "Multiple of the plan" };
 
@@ -94,22 +94,11 @@ export function Controls({ summary, changed }: { summary: Summary; changed(): vo
 }
 
 export function RunAgain({ run }: { run: string }): VNode {
-  const [problems, setProblems] = useState<readonly Diagnostic[]>([]);
-  const [isStarting, setStarting] = useState(false);
-  const start = async (): Promise<void> => {
-    setProblems([]);
-    setStarting(true);
-    try {
-      location.hash = linkTo("runs", await startRun(`${runPath(run)}/again`, ""));
-    } catch (error) {
-      setProblems(problemsOf(error));
-    }
-    setStarting(false);
-  };
+  const { start, isBusy, problems } = useStart(`${runPath(run)}/again`);
   return (
     <>
       <div class="controls">
-        <button type="button" disabled={isStarting} onClick={start}>
+        <button type="button" disabled={isBusy} onClick={() => start("")}>
           Run again
         </button>
       </div>

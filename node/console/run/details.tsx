@@ -11,7 +11,7 @@ import { hintFor } from "../../summary/hints.ts";
 import { figuresOf, isCustom, isTrend, measuredText, trendValue } from "../../summary/metrics.ts";
 import { heading, number } from "../../summary/words.ts";
 import { Badge, Bar, Empty } from "../base/parts.tsx";
-import { type Column, Table } from "../base/table.tsx";
+import { type Column, figures, Table } from "../base/table.tsx";
 
 const NAME: Column<{ name: string }> = { title: "Name", kind: "wide", value: ({ name }) => name };
 const nameOf = ({ name }: { name: string }): string => name;
@@ -49,7 +49,7 @@ export function Slowest({ summary: { slowest = [], traceLink } }: { summary: Sum
       keyOf={(request) => JSON.stringify(request)}
       columns={[
         NAME,
-        { title: "Duration", value: ({ durationMs }) => durationMs, cell: ({ durationMs }) => duration(durationMs) },
+        figures("Duration", ({ durationMs }) => durationMs, duration),
         { title: "Started", value: ({ atMs }) => atMs, cell: ({ atMs }) => new Date(atMs).toLocaleTimeString() },
         { title: "Agent", kind: "text", value: ({ agent }) => agent },
         {

@@ -1,10 +1,9 @@
 // Shared parts of the forms that start a run: the fields that correspond to flags, the upload and the start request.
 
 import type { VNode } from "preact";
-import { useId, useState } from "preact/hooks";
+import { useId } from "preact/hooks";
 import type { Diagnostic } from "../../common/diagnostic.ts";
-import { problemsOf, startRun } from "../base/api.ts";
-import { linkTo, useStored } from "../base/browser.ts";
+import { useStored } from "../base/browser.ts";
 
 /** The fields have the names of the flags of `loadswarm publish`. */
 const LABELS = {
@@ -85,24 +84,6 @@ export function inTermsOfFields(problems: readonly Diagnostic[]): Diagnostic[] {
   const reworded = (text: string) =>
     text.replace(/--([a-z-]+)/g, (flag, name: Name) => (Object.hasOwn(LABELS, name) ? `“${LABELS[name]}”` : flag));
   return problems.map((one) => ({ ...one, message: reworded(one.message), hint: reworded(one.hint ?? "") }));
-}
-
-/** Returns a function that starts a run and goes to it, and the state of the last attempt. */
-export function useStart(route = "start") {
-  const [isBusy, setBusy] = useState(false);
-  const [problems, setProblems] = useState<readonly Diagnostic[]>([]);
-  const start = async (upload: FormData | string): Promise<void> => {
-    if (isBusy) return;
-    setBusy(true);
-    setProblems([]);
-    try {
-      location.hash = linkTo("runs", await startRun(route, upload));
-    } catch (error) {
-      setProblems(inTermsOfFields(problemsOf(error)));
-    }
-    setBusy(false);
-  };
-  return { start, isBusy, problems, forget: () => setProblems([]) };
 }
 
 export function StartButton({ isBusy, mayStart }: { isBusy: boolean; mayStart: boolean }): VNode {

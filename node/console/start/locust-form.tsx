@@ -6,7 +6,8 @@ import type { Diagnostic } from "../../common/diagnostic.ts";
 import type { FilledLocustForm, LocustForm as Form, OwnOption } from "../../common/locust-form.ts";
 import { problemsOf, send } from "../base/api.ts";
 import { Empty, Notice, Problems } from "../base/parts.tsx";
-import { Field, type Fields, StartButton, useStart, withUnit } from "./form.tsx";
+import { useStart } from "../base/start.ts";
+import { Field, type Fields, inTermsOfFields, StartButton, withUnit } from "./form.tsx";
 
 export function LocustForm(): VNode {
   const [form, setForm] = useState<Form | null>(null);
@@ -60,7 +61,7 @@ function Filled({ form }: { form: Form }): VNode {
         />
       ))}
       <div role="alert">
-        <Problems problems={problems} />
+        <Problems problems={inTermsOfFields(problems)} />
       </div>
       <StartButton isBusy={isBusy} mayStart />
     </form>

@@ -6,6 +6,7 @@ import { MAX_UPLOAD_BYTES, type Status, type Validation } from "../../common/con
 import { bytes } from "../../summary/format.ts";
 import { problemsOf, send } from "../base/api.ts";
 import { Notice, Problems } from "../base/parts.tsx";
+import { useStart } from "../base/start.ts";
 import { type Draft, EXAMPLES, isEditable, useDraft } from "./draft.ts";
 import { Editor, moveCursor } from "./editor.tsx";
 import * as form from "./form.tsx";
@@ -20,7 +21,7 @@ export function PlanForm({ status, mayStart }: { status: Status; mayStart: boole
   const draft = useDraft();
   const of = form.useFields("overrides", {});
   const area = useRef<HTMLTextAreaElement>(null);
-  const { start, isBusy, problems, forget } = form.useStart();
+  const { start, isBusy, problems, forget } = useStart("start");
   const { main, files } = draft;
   const upload = (): FormData => {
     const options = {
@@ -34,7 +35,7 @@ export function PlanForm({ status, mayStart }: { status: Status; mayStart: boole
   const inputs = [main, files, of.values];
   const { result, isStale } = useValidation(status.readOnly ? null : upload, sizeBytes, inputs);
   useEffect(forget, inputs);
-  const faults = problems.length > 0 ? problems : form.inTermsOfFields(result?.faults ?? []);
+  const faults = form.inTermsOfFields(problems.length > 0 ? problems : (result?.faults ?? []));
   const goTo = (line: number, column: number) => moveCursor(area.current!, line, column);
   const submit = (event: SubmitEvent): void => {
     event.preventDefault();

@@ -2,13 +2,14 @@
 
 import type { VNode } from "preact";
 import { Problems } from "../base/parts.tsx";
-import { Field, type Fields, linesOf, StartButton, uploadOf, useFields, useStart, withUnit } from "./form.tsx";
+import { useStart } from "../base/start.ts";
+import { Field, type Fields, inTermsOfFields, linesOf, StartButton, uploadOf, useFields, withUnit } from "./form.tsx";
 
 const INITIAL = { model: "rate", rate: "10", vus: "10", duration: "1m" };
 
 export function UrlForm({ mayStart }: { mayStart: boolean }): VNode {
   const of = useFields("url", INITIAL);
-  const { start, isBusy, problems } = useStart();
+  const { start, isBusy, problems } = useStart("start");
   const { url = "", model, rate, vus, duration, method, header, body, timeout, insecure, http2 } = of.values;
   const submit = (event: SubmitEvent): void => {
     event.preventDefault();
@@ -53,7 +54,7 @@ export function UrlForm({ mayStart }: { mayStart: boolean }): VNode {
         <Switch of={of} name="insecure" text="Do not verify the target's certificate" />
       </details>
       <div role="alert">
-        <Problems problems={problems} />
+        <Problems problems={inTermsOfFields(problems)} />
       </div>
       <StartButton isBusy={isBusy} mayStart={mayStart} />
     </form>

@@ -9,7 +9,7 @@ import { runPath } from "../base/api.ts";
 import { useTitle } from "../base/browser.ts";
 import { Badge, Bar, Empty, Problems, Tile, type Tone } from "../base/parts.tsx";
 import { usePoll } from "../base/poll.ts";
-import { type Column, figures, Table } from "../base/table.tsx";
+import { COLLATOR, figures, Table } from "../base/table.tsx";
 import type { RunEntry } from "./runs.tsx";
 
 /** This page shows no tables of a run. Claiming tables from the far future lets the agent leave large ones out. */
@@ -63,20 +63,15 @@ function highestLoad(members: readonly Member[]): number | null {
   return known.length === 0 ? null : Math.max(...known);
 }
 
-function loadColumn<T>(title: string, value: (row: T) => number | null): Column<T> {
-  const bar = (load: number) => (
-    <Bar fraction={load} text={`${Math.round(100 * load)}%`} tone={load > 0.8 ? "warn" : ""} />
-  );
-  return { title, value, cell: (row) => (value(row) === null ? null : bar(value(row)!)) };
-}
+const loadText = (load: number): string => `${Math.round(100 * load)}%`;
+const loadBar = (load: number): VNode => <Bar fraction={load} text={loadText(load)} tone={load > 0.8 ? "warn" : ""} />;
 
 export function Swarm(): VNode {
   const { value, error } = usePoll<Members>("members", 2000);
   const runs = usePoll<{ runs: RunEntry[] }>("runs?stored=false", 3000).value?.runs;
   const running = runs?.find(({ state }) => state === "running");
-  // Tables from the far future are never renewed, and this view needs none.
-  const loads = usePoll<Summary>(running === undefined ? null : `${runPath(running.run)}?${WITHOUT_TABLES}`, 2000).value
-    ?.members;
+  const summaryPath = running === undefined ? null : `${runPath(running.run)}?${WITHOUT_TABLES}`;
+  const loads = usePoll<Summary>(summaryPath, 2000).value?.members;
   useTitle("Swarm");
   // The map can have thousands of squares, so render it again only when the members or their loads change.
   const view = useMemo(() => {
@@ -87,7 +82,7 @@ export function Swarm(): VNode {
 }
 
 function Overview({ self, quorum, members: unsorted }: Members): VNode {
-  const { compare } = new Intl.Collator("en", { numeric: true });
+  const { compare } = COLLATOR;
   const rank = (member: Member) => RANKS.indexOf(conditionOf(member));
   const known = ({ load }: Member) => Number(load !== undefined);
   const members = unsorted.toSorted((a, b) => rank(a) - rank(b) || known(b) - known(a) || compare(a.name, b.name));
@@ -116,7 +111,7 @@ function Overview({ self, quorum, members: unsorted }: Members): VNode {
         <Tile name="Load threads" value={number(sum(members, ({ weight }) => weight))} note="in the whole swarm" />
         <Tile
           name="Highest load"
-          value={load === null ? "–" : `${Math.round(100 * load)}%`}
+          value={load === null ? "–" : loadText(load)}
           note={load === null ? "measured during a run" : `known for ${counted(measured, "agent")}`}
         />
       </dl>
@@ -132,7 +127,7 @@ function Overview({ self, quorum, members: unsorted }: Members): VNode {
           { title: "State", kind: "text", value: conditionOf, cell: badge },
           { title: "Threads", value: ({ weight }) => weight },
           figures("Share", ({ share }) => share, percent),
-          loadColumn("Load", ({ load }) => load ?? null),
+          figures("Load", ({ load }) => load ?? null, loadBar),
         ]}
       />
     </>
@@ -152,7 +147,7 @@ function Zones({ zones }: { zones: readonly Zone[] }): VNode {
         { title: "Agents", value: ([, members]) => members.length },
         { title: "Unreachable", value: ([, members]) => unreachableIn(members) },
         figures("Share", ([, members]) => sum(members, ({ share }) => share), percent),
-        loadColumn("Highest load", ([, members]) => highestLoad(members)),
+        figures("Highest load", ([, members]) => highestLoad(members), loadBar),
       ]}
     />
   );

@@ -1,0 +1,33 @@
+// Starts a run and goes to it.
+
+import { useState } from "preact/hooks";
+import type { Diagnostic } from "../../common/diagnostic.ts";
+import { newJoinKey } from "../../common/join-key.ts";
+import { fetchText, parsed, problemsOf } from "./api.ts";
+import { linkTo } from "./browser.ts";
+
+/**
+ * The idempotency key is reused until a start succeeds, because a request that got no response may have started the
+ * run, and the user's next click must not start a second run.
+ */
+let startKey = newJoinKey();
+
+/** Returns a function that posts to `path`, and the state of the last attempt. */
+export function useStart(path: string) {
+  const [isBusy, setBusy] = useState(false);
+  const [problems, setProblems] = useState<readonly Diagnostic[]>([]);
+  const start = async (body: FormData | string): Promise<void> => {
+    if (isBusy) return;
+    setBusy(true);
+    setProblems([]);
+    try {
+      const text = await fetchText(path, { method: "POST", body, headers: { "idempotency-key": startKey } });
+      startKey = newJoinKey();
+      location.hash = linkTo("runs", parsed<{ run: string }>(text).run);
+    } catch (error) {
+      setProblems(problemsOf(error));
+    }
+    setBusy(false);
+  };
+  return { start, isBusy, problems, forget: () => setProblems([]) };
+}
