@@ -9,7 +9,6 @@ const REASONS: Readonly<Record<string, string>> = {
   EMFILE: "too many files are open",
 };
 
-/** Returns a readable reason for an error that was thrown while reading or writing a file. */
 export function fileReason(error: unknown, operation: "read" | "write"): string {
   const code = (error as NodeJS.ErrnoException | null)?.code ?? "";
   if (code === "ENOENT") return operation === "read" ? "there is no such file" : "there is no such folder";

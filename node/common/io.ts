@@ -48,7 +48,6 @@ const INTERRUPTS = ["SIGINT", "SIGTERM", "SIGHUP"] as const;
  */
 const DUPLICATE_SIGNAL_MS = 300;
 
-/** Returns the `Io` of the real process. */
 export function processIo(): Io {
   // Our Node library sets this variable. Delete it so that child agents, which also use IPC, do not inherit it.
   const isCalledByLibrary = process.env["LOADSWARM_LIBRARY"] === "1";

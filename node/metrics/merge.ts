@@ -150,17 +150,13 @@ function mergeScenario(a: ScenarioTotals, b: ScenarioTotals): ScenarioTotals {
     started: a.started + b.started,
     completed: a.completed + b.completed,
     interrupted: a.interrupted + b.interrupted,
-    dropped: addAll(a.dropped, b.dropped),
+    dropped: pairwise(a.dropped, b.dropped, 0, (left, right) => left + right),
     iterationDuration: mergeSketch(a.iterationDuration, b.iterationDuration),
     pacing: mergeSketch(a.pacing, b.pacing),
     phases: pairwise(a.phases, b.phases, EMPTY_SKETCH, mergeSketch),
     ...nonZero({ meteredStarts: (a.meteredStarts ?? 0) + (b.meteredStarts ?? 0) }),
     ...nonZero({ madeUp: (a.madeUp ?? 0) + (b.madeUp ?? 0) }),
   };
-}
-
-function addAll(a: readonly number[], b: readonly number[]): number[] {
-  return pairwise(a, b, 0, (left, right) => left + right);
 }
 
 function pairwise<T>(a: readonly T[], b: readonly T[], none: T, merge: (a: T, b: T) => T): T[] {

@@ -32,7 +32,6 @@ export const BUCKETS = PER_OCTAVE * OCTAVES;
  */
 export const PROMETHEUS_OFFSET = LOWEST_EXPONENT * PER_OCTAVE + 1;
 
-/** This sketch has no observations. */
 export const EMPTY_SKETCH: SketchData = { index: [], count: [], sum: 0, min: 0, max: 0 };
 
 /** Holds the inclusive upper bound of each bucket, in milliseconds. */
@@ -111,11 +110,7 @@ export class Sketch {
   /** Records a duration in milliseconds. A negative value, which clock rounding can produce, counts as zero. */
   record(valueMs: number): void {
     const value = valueMs > 0 ? valueMs : 0;
-    this.recordIn(bucketOf(value), value);
-  }
-
-  /** Records a non-negative value whose bucket the caller has already computed. */
-  recordIn(bucket: number, value: number): void {
+    const bucket = bucketOf(value);
     const stats = this.#stats;
     stats[0]! += value;
     if (stats[3]!++ === 0 || value < stats[1]!) stats[1] = value;

@@ -38,16 +38,9 @@ export function cpuQuota(read: ReadText = readText): CpuQuota {
   const lines = read("/proc/self/cgroup")
     .split("\n")
     .map((line) => line.split(":"));
-  const v2 =
-    lines
-      .find(([, controllers]) => controllers === "")
-      ?.slice(2)
-      .join(":") ?? "/";
-  const v1 =
-    lines
-      .find(([, controllers = ""]) => controllers.split(",").includes("cpu"))
-      ?.slice(2)
-      .join(":") ?? "/";
+  // The line of cgroup v2 has an empty list of controllers.
+  const v2 = lines.find(([, controllers]) => controllers === "");
+  const v1 = lines.find(([, controllers = ""]) => controllers.split(",").includes("cpu"));
   const quotas = [
     ...foldersOf(V2_ROOT, v2).map((folder) => quotaOfV2(folder, read)),
     ...V1_ROOTS.flatMap((root) => foldersOf(root, v1)).map((folder) => quotaOfV1(folder, read)),
@@ -68,10 +61,12 @@ export function throttling({ stat }: CpuQuota, read: ReadText = readText): Throt
 }
 
 /**
- * Returns the folders of a cgroup and all its ancestors. A path that leads outside the mounted tree is not followed.
+ * Returns the folders of the cgroup in a line of /proc/self/cgroup, and of all its ancestors. A path that leads outside
+ * the mounted tree is not followed.
  */
-function foldersOf(root: string, path: string): string[] {
+function foldersOf(root: string, [, , ...path]: readonly string[] = []): string[] {
   const names = path
+    .join(":")
     .trim()
     .split("/")
     .filter((name) => name !== "");

@@ -5,8 +5,6 @@ import { OTHER, type Tag } from "../series/series.ts";
 import type { Meter } from "./meters.ts";
 import { type Label, labelValue } from "./reading.ts";
 
-export type CustomType = "counter" | "gauge" | "rate" | "trend";
-
 /** The metric's type is part of its exported name, so that the gauge `x_total` and the counter `x` do not collide. */
 const KINDS = {
   counter: { type: "counter", suffix: "_total", labels: [], help: "A custom counter" },
@@ -20,7 +18,7 @@ const MAX_TAG_LABELS = 16;
 const MAX_NAME_LENGTH = 128;
 const VALID_NAME = new RegExp(`^\\w{1,${MAX_NAME_LENGTH}}$`);
 
-export function customMeter(metric: string, kind: CustomType): Meter {
+export function customMeter(metric: string, kind: keyof typeof KINDS): Meter {
   const { type, suffix, labels, help } = KINDS[kind];
   const name = `loadswarm_${kind}_${validName(metric)}${suffix}`;
   return { name, type, unit: "", labels: ["run_id", "scenario", ...labels], help, isCustom: true };

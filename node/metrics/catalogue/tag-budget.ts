@@ -8,7 +8,7 @@ import { addUp, type Label, type Reading, readingKey } from "./reading.ts";
  * Users' tags may add this many series, which is half of the limit on series with names from the plan. The first tag
  * combination of each series is not counted, so a tag with a constant value costs nothing.
  */
-export const MAX_TAG_SERIES = 400;
+const MAX_TAG_SERIES = 400;
 
 interface Decision {
   readonly place: "free" | "paid" | "refused";

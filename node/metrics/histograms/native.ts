@@ -69,23 +69,18 @@ function distinct(ascending: readonly number[], steps: number): number {
 
 function layOut({ index: ascending, count: counts }: Side, steps: number): NativeBuckets {
   const spans: { offset: number; length: number }[] = [];
-  const deltas: number[] = [];
+  const totals: number[] = [];
   let last = 0;
-  let total = 0;
-  let before = 0;
   for (let i = 0; i < ascending.length; i++) {
     const index = coarser(ascending[i]!, steps);
     if (i > 0 && index === last) {
-      total += counts[i]!;
+      totals[totals.length - 1]! += counts[i]!;
       continue;
     }
-    if (i > 0) deltas.push(total - before);
-    before = i > 0 ? total : 0;
-    total = counts[i]!;
-    if (i > 0 && index === last + 1) spans[spans.length - 1]!.length++;
+    totals.push(counts[i]!);
+    if (i > 0 && index === last + 1) spans.at(-1)!.length++;
     else spans.push({ offset: i === 0 ? index : index - last - 1, length: 1 });
     last = index;
   }
-  if (ascending.length > 0) deltas.push(total - before);
-  return { spans, deltas };
+  return { spans, deltas: totals.map((total, i) => (i === 0 ? total : total - totals[i - 1]!)) };
 }
