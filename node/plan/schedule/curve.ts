@@ -127,9 +127,5 @@ const curves = new WeakMap<ArrivalRateExecutor, RateCurve>();
  * Returns the rate curve of an executor. Curves are cached, because a summary needs one for each point of its series.
  */
 export function curveOf(executor: ArrivalRateExecutor): RateCurve {
-  const known = curves.get(executor);
-  if (known !== undefined) return known;
-  const curve = new RateCurve(executor.curve, executor.poisson);
-  curves.set(executor, curve);
-  return curve;
+  return curves.getOrInsertComputed(executor, () => new RateCurve(executor.curve, executor.poisson));
 }

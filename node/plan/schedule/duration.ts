@@ -1,6 +1,6 @@
 // Computes how long a plan lasts from its executors.
 
-import type { Executor, Plan } from "../types.ts";
+import type { Executor, Plan, Scenario } from "../types.ts";
 import { hasFixedIterations } from "./iteration-shares.ts";
 
 /** Returns the length of the period in which an executor starts iterations. */
@@ -19,14 +19,13 @@ export function executorDurationMs(executor: Executor): number {
   }
 }
 
+function lastStartMs({ startTimeMs, executor }: Scenario): number {
+  return startTimeMs + executorDurationMs(executor);
+}
+
 /** Returns the time from the start of the run until no more iterations start. Cached, since it is needed very often. */
 export function durationMs(plan: Plan): number {
-  const known = durations.get(plan);
-  if (known !== undefined) return known;
-  const ends = plan.scenarios.map((scenario) => scenario.startTimeMs + executorDurationMs(scenario.executor));
-  const duration = Math.max(...ends);
-  durations.set(plan, duration);
-  return duration;
+  return durations.getOrInsertComputed(plan, () => Math.max(...plan.scenarios.map(lastStartMs)));
 }
 
 const durations = new WeakMap<Plan, number>();
@@ -38,14 +37,10 @@ const durations = new WeakMap<Plan, number>();
 export function minDurationMs(plan: Plan): number {
   if (plan.mayEndEarly) return 0;
   const timed = plan.scenarios.filter(({ executor }) => !hasFixedIterations(executor));
-  return Math.max(0, ...timed.map((scenario) => scenario.startTimeMs + executorDurationMs(scenario.executor)));
+  return Math.max(0, ...timed.map(lastStartMs));
 }
 
 /** Returns the time from the start of the run until the last iteration has finished or been interrupted. */
 export function endMs(plan: Plan): number {
-  return Math.max(
-    ...plan.scenarios.map(
-      (scenario) => scenario.startTimeMs + executorDurationMs(scenario.executor) + scenario.gracefulStopMs,
-    ),
-  );
+  return Math.max(...plan.scenarios.map((scenario) => lastStartMs(scenario) + scenario.gracefulStopMs));
 }

@@ -8,13 +8,12 @@ const LOGIN_KEYS = ["clientId", "username", "password", "token"];
 
 /** Returns one step's settings for each distinct broker login in a scenario. Cached, because it is called very often. */
 function messagesOf(scenario: Scenario): readonly MessageSettings[] {
-  if (!messages.has(scenario)) {
+  return messages.getOrInsertComputed(scenario, () => {
     const steps = requestsIn([...(scenario.vuSetup ?? []), ...scenario.flow]);
     const all = steps.flatMap((step) => ("message" in step ? (step.message ?? []) : []));
     const loginOf = ({ values = {} }: MessageSettings): string => JSON.stringify(LOGIN_KEYS.map((key) => values[key]));
-    messages.set(scenario, [...new Map(all.map((one) => [loginOf(one), one])).values()]);
-  }
-  return messages.get(scenario)!;
+    return [...new Map(all.map((one) => [loginOf(one), one])).values()];
+  });
 }
 
 const messages = new WeakMap<Scenario, readonly MessageSettings[]>();

@@ -5,12 +5,11 @@ import { formatDuration } from "../syntax/units.ts";
 import type { Executor, Scenario } from "../types.ts";
 import { curveOf } from "./curve.ts";
 import { executorDurationMs } from "./duration.ts";
+import { hasFixedIterations, iterationsDue } from "./iteration-shares.ts";
 
 export function iterationsOf(executor: Executor): number | null {
   if ("curve" in executor) return isForever(executorDurationMs(executor)) ? null : curveOf(executor).total;
-  if (executor.kind === "shared-iterations") return executor.iterations;
-  if (executor.kind === "per-vu-iterations") return executor.iterations * executor.vus;
-  return null;
+  return hasFixedIterations(executor) ? iterationsDue(executor) : null;
 }
 
 export function loadText({ executor, startTimeMs }: Scenario): string {

@@ -3,9 +3,7 @@
 
 import { type Lease, ownedAgainFromMs } from "./lease.ts";
 import { mergeSegments, type Segment, stripeAt } from "./schedule.ts";
-import type { Stripe } from "./stripe.ts";
-
-const NOTHING: Stripe = { low: 0, width: 0 };
+import { EMPTY_STRIPE, type Stripe } from "./stripe.ts";
 
 export interface OwnershipOptions {
   /** The swarm time at which the scenario starts. */
@@ -51,14 +49,14 @@ export class Ownership {
 
   /** Returns the thread's stripe (its part of the load) at the start of the scenario, which must be in the past. */
   firstStripe(): Stripe {
-    return this.followLease() < this.startMs ? NOTHING : this.periodAt(this.startMs).stripe;
+    return this.followLease() < this.startMs ? EMPTY_STRIPE : this.periodAt(this.startMs).stripe;
   }
 
   /** Returns the stripes (parts of the load) that the thread owned in the past interval [`fromMs`, `toMs`). */
   stripesBetween(fromMs: number, toMs: number): Stripe[] {
     this.followLease();
     // An agent that joined late may not know how the load was divided as early as `fromMs`.
-    if (fromMs < (this.#segments[0]?.fromMs ?? fromMs)) return [NOTHING];
+    if (fromMs < (this.#segments[0]?.fromMs ?? fromMs)) return [EMPTY_STRIPE];
     let period = this.periodAt(fromMs);
     const stripes = [period.stripe];
     while (period.untilMs < toMs) {
@@ -73,7 +71,7 @@ export class Ownership {
     let untilMs = this.#segments.find(({ fromMs }) => fromMs > atMs)?.fromMs ?? Number.POSITIVE_INFINITY;
     for (const { fromMs, toMs } of this.#gaps) {
       if (fromMs > atMs) untilMs = Math.min(untilMs, fromMs);
-      else if (toMs > atMs) return { stripe: NOTHING, untilMs: toMs };
+      else if (toMs > atMs) return { stripe: EMPTY_STRIPE, untilMs: toMs };
     }
     return { stripe: stripeAt(this.#segments, atMs), untilMs };
   }

@@ -3,6 +3,7 @@
 import { LIMITS } from "../defaults.ts";
 import type { ArrivalRateExecutor, Executor, Plan, RateCurveSpec, Scenario } from "../types.ts";
 import { executorDurationMs } from "./duration.ts";
+import { hasFixedIterations } from "./iteration-shares.ts";
 import { plannedVus } from "./vu-ids.ts";
 
 /** A scaling step: from `fromMs` after the start of the run, the load is `factor` times the planned load. */
@@ -156,23 +157,10 @@ function plannedLevel(executor: Executor, elapsedMs: number): number {
 
 /** Returns the executor's peak rate or VU count as a fraction of the limit, or null for fixed iterations. */
 function demandOf(executor: Executor): number | null {
-  switch (executor.kind) {
-    case "constant-arrival-rate":
-    case "ramping-arrival-rate":
-      return (
-        executor.curve.stages.reduce(
-          (max, stage) => Math.max(max, stage.targetPerSecond),
-          executor.curve.startPerSecond,
-        ) / LIMITS.ratePerSecond
-      );
-    case "constant-vus":
-      return executor.vus / LIMITS.vus;
-    case "ramping-vus":
-      return executor.stages.reduce((max, stage) => Math.max(max, stage.target), executor.startVUs) / LIMITS.vus;
-    case "shared-iterations":
-    case "per-vu-iterations":
-      return null;
-  }
+  if (hasFixedIterations(executor)) return null;
+  if (!("curve" in executor)) return plannedVus(executor) / LIMITS.vus;
+  const { startPerSecond, stages } = executor.curve;
+  return stages.reduce((max, stage) => Math.max(max, stage.targetPerSecond), startPerSecond) / LIMITS.ratePerSecond;
 }
 
 /** Multiplies a curve by factors. Each factor splits a stage in two and inserts a zero-length stage for the jump. */

@@ -5,7 +5,7 @@ import type { Plan } from "../types.ts";
 import type { RateCurve } from "./curve.ts";
 import type { RangeOrders } from "./pools.ts";
 import type { Factor } from "./scaling.ts";
-import { type Stripe, StripeWalk, type Walk } from "./stripe.ts";
+import { EMPTY_STRIPE, type Stripe, StripeWalk, type Walk } from "./stripe.ts";
 
 /** From `fromMs` until the next segment begins, a load thread or agent owns `stripe`, its part of the arrivals. */
 export interface Segment {
@@ -37,7 +37,7 @@ export interface Assignment {
 
 /** Returns the part of the arrivals that is owned at `nowMs`. The first segment also applies to all earlier instants. */
 export function stripeAt(segments: readonly Segment[], nowMs: number): Stripe {
-  let stripe = segments[0]?.stripe ?? { low: 0, width: 0 };
+  let stripe = segments[0]?.stripe ?? EMPTY_STRIPE;
   for (const segment of segments) if (segment.fromMs <= nowMs) stripe = segment.stripe;
   return stripe;
 }

@@ -33,7 +33,6 @@ export function position(k: number): number {
   return Math.imul(k, PHI) >>> 0;
 }
 
-/** Returns true if `stripe` owns arrival `k`. */
 export function owns(stripe: Stripe, k: number): boolean {
   const x = position(k);
   return x >= stripe.low && x < stripe.low + stripe.width;
