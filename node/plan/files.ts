@@ -2,10 +2,8 @@
 
 import type { Path } from "./syntax/diagnostics.ts";
 import { identityTemplates } from "./syntax/identity.ts";
-import { isMap } from "./syntax/is-map.ts";
+import { type Values, isMap } from "./syntax/is-map.ts";
 import { writtenSteps } from "./syntax/step-tree.ts";
-
-type Values = Readonly<Record<string, unknown>>;
 
 /** `name` is the path as it is written, relative to the plan, and the file's key under `files`. */
 export type FileReference = { readonly name: string; readonly path: Path } & (

@@ -68,12 +68,9 @@ function rejected(message: string): ParsedPlan {
   return { ok: false, faults: [{ path: "", line: 1, column: 1, message }] };
 }
 
-function parseYaml(source: Source, options: ParseOptions): ParsedPlan {
-  if (source.problems.length > 0) {
-    const positions = new Map<Problem, { line: number; column: number }>(source.problems.map((p) => [p, p.position]));
-    return { ok: false, faults: toDiagnostics(source.problems, (problem) => positions.get(problem)!) };
-  }
-  return parseValue(source.value, options, (problem) => source.locate(problem));
+function parseYaml({ value, problems, locate }: Source, options: ParseOptions): ParsedPlan {
+  if (problems.length > 0) return { ok: false, faults: toDiagnostics(problems, ({ position }) => position) };
+  return parseValue(value, options, locate);
 }
 
 function parseValue(value: unknown, options: ParseOptions, locate: (problem: Problem) => Position): ParsedPlan {

@@ -53,7 +53,7 @@ export function builtInTags(scenario: Pick<Scenario, "name">, step: RequestStep)
 }
 
 /** Returns those tags of a step or a scenario that use no variable. */
-export function constantTags({ tags = {} }: { readonly tags?: Tags }): Tags {
+function constantTags({ tags = {} }: { readonly tags?: Tags }): Tags {
   return Object.fromEntries(Object.entries(tags).filter(([, template]) => !template.includes("{{")));
 }
 

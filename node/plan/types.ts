@@ -87,6 +87,7 @@ export interface BlobRef {
   readonly sizeBytes: number;
 }
 
+/** As in k6, a counter is a sum, a gauge a latest value, a rate a fraction of events, and a trend a distribution. */
 export type CustomMetricType = "counter" | "gauge" | "rate" | "trend";
 
 /** What the publisher found out by compiling a k6 script and running its init code. */
@@ -559,7 +560,6 @@ export type Aggregator = "avg" | "min" | "med" | "max" | "count" | "rate" | "val
 export type Comparison = "<" | "<=" | ">" | ">=" | "==" | "!=";
 
 export interface Threshold {
-  /** The name of the metric, such as `http_req_duration`. */
   readonly metric: string;
   /** The tags to select by, as in k6's `metric{scenario:x}`. An empty value also matches results without that tag. */
   readonly tags: Readonly<Record<string, string>>;

@@ -6,8 +6,9 @@ import { expression } from "../schema/matcher.ts";
 import { readTemplate, readTemplatesWithin } from "../schema/step.ts";
 import { readTagValue } from "../schema/tags.ts";
 import { isMap } from "../syntax/is-map.ts";
-import { type Read, bad, good, shown } from "../syntax/read-result.ts";
+import { type Read, bad, shown } from "../syntax/read-result.ts";
 import {
+  type Reader,
   type Schema,
   atMostOne,
   choice,
@@ -18,6 +19,7 @@ import {
   oneOf,
   optional,
   present,
+  readNumber,
   readText,
   struct,
 } from "../syntax/schema-kit.ts";
@@ -27,7 +29,7 @@ import { DURATION_PATTERN, readDuration, readPositiveDuration } from "../syntax/
  * Defines a think time, which must have a unit. A bare number would be ambiguous: it means milliseconds in k6's options
  * and elsewhere in a plan, but seconds in the pauses of k6 and Artillery.
  */
-function pause(description: string, read: (input: unknown) => Read<unknown>): Schema {
+function pause(description: string, read: Reader): Schema {
   const check = (input: unknown): Read<unknown> =>
     typeof input === "number" ? bad(`must have a unit: ${input}s or ${input}ms`) : read(input);
   return leaf(check, { type: "string", pattern: DURATION_PATTERN }, description);
@@ -51,11 +53,6 @@ const THINK = struct("A pause between two steps.", {
     (input) => (isMap(input) ? thinkRange : String(input).includes("{{") ? thinkTemplate : thinkTime),
   ),
 });
-
-function readWeight(input: unknown): Read<unknown> {
-  const isValid = typeof input === "number" && input >= 0 && input <= 1e9;
-  return isValid ? good(input) : bad(`must be a number from 0 to 1000000000, but is ${shown(input)}`);
-}
 
 const ROUNDS = integer("A number of rounds.", 0, LIMITS.loopRounds);
 const ROUND_RANGE = struct(
@@ -130,7 +127,7 @@ export function controlSteps(step: Schema): Readonly<Record<string, Schema>> {
   const branch = struct("One of the flows to choose from.", {
     weight: optional(
       leaf(
-        readWeight,
+        readNumber(0, 1e9),
         { type: "number", minimum: 0 },
         "The share of this branch, relative to the others. Default: `1`.",
       ),

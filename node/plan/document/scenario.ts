@@ -9,12 +9,21 @@ import { tags } from "../schema/tags.ts";
 import { FOREVER } from "../syntax/forever.ts";
 import { isMap } from "../syntax/is-map.ts";
 import { type Read, bad, good, shown } from "../syntax/read-result.ts";
-import { type Schema, choice, integer, leaf, list, oneOf, optional, struct } from "../syntax/schema-kit.ts";
+import {
+  type Entries,
+  type Reader,
+  type Schema,
+  choice,
+  integer,
+  leaf,
+  list,
+  oneOf,
+  optional,
+  struct,
+} from "../syntax/schema-kit.ts";
 import { didYouMean } from "../syntax/suggest.ts";
 import { RATE_PATTERN, readRate } from "../syntax/units.ts";
 import { FLOW, SCENARIO_DEFAULTS, steps } from "./flow.ts";
-
-type Entries = Readonly<Record<string, Schema>>;
 
 const rateJson = {
   anyOf: [
@@ -23,7 +32,7 @@ const rateJson = {
   ],
 };
 
-function rate(description: string, readPlanRate: (input: unknown) => Read<unknown> = readRate): Schema {
+function rate(description: string, readPlanRate: Reader = readRate): Schema {
   return leaf(readPlanRate, rateJson, description);
 }
 
@@ -110,6 +119,11 @@ function orForever(finite: (description: string) => Schema, description: string)
   return choice(description, [time, forever], (input) => (input === FOREVER ? forever : time));
 }
 
+const DURATION = orForever(
+  positiveDuration,
+  "How long the scenario lasts, such as 30s, or `forever` until the run is stopped.",
+);
+
 const ARRIVAL_STAGE = {
   maxVUs: optional(integer("During this stage, no iteration starts while this many are in flight.", 1, LIMITS.vus)),
   arrivals: optional(
@@ -153,10 +167,7 @@ function arrivalExecutors(common: Entries): Entries {
         readPositiveRate,
       ),
       timeUnit: TIME_UNIT,
-      duration: orForever(
-        positiveDuration,
-        "How long the scenario lasts, such as 30s, or `forever` until the run is stopped.",
-      ),
+      duration: DURATION,
       ...ARRIVAL_VUS,
       ...common,
     }),
@@ -182,10 +193,7 @@ function vuExecutors(common: Entries): Entries {
       {
         executor: kind("constant-vus"),
         vus: VUS,
-        duration: orForever(
-          positiveDuration,
-          "How long the scenario lasts, such as 30s, or `forever` until the run is stopped.",
-        ),
+        duration: DURATION,
         ...PACING,
         ...common,
       },

@@ -12,11 +12,9 @@ import { scalarJson } from "../schema/matcher.ts";
 import { PROTOS } from "../schema/proto-settings.ts";
 import { SCRIPT } from "../schema/script.ts";
 import { ZONES } from "../schema/zones.ts";
-import { isMap } from "../syntax/is-map.ts";
-import { bad, good, shown } from "../syntax/read-result.ts";
+import { bad } from "../syntax/read-result.ts";
 import {
   type Schema,
-  choice,
   dictionary,
   flag,
   integer,
@@ -24,7 +22,10 @@ import {
   list,
   oneOf,
   optional,
+  orList,
+  orMap,
   readMatch,
+  readNumber,
   readScalar,
   readText,
   struct,
@@ -67,11 +68,7 @@ const ABORTING = struct(
       ? ["has level: warn, which fails nothing, and abortOnFail; remove one of them"]
       : [],
 );
-const THRESHOLD = choice(
-  "An expression, or `{ threshold, abortOnFail, delayAbortEval, level }`.",
-  [EXPRESSION, ABORTING],
-  (input) => (isMap(input) ? ABORTING : EXPRESSION),
-);
+const THRESHOLD = orMap("An expression, or `{ threshold, abortOnFail, delayAbortEval, level }`.", EXPRESSION, ABORTING);
 
 const OBSERVE = struct(
   "The target's own Prometheus endpoint, which gives the metrics `target_cpu` and `target_memory`.",
@@ -87,10 +84,7 @@ const OBSERVE = struct(
 
 const TRACE = struct("Gives every HTTP and gRPC request a W3C `traceparent`, and lists the slowest sampled requests.", {
   sample: leaf(
-    (input) =>
-      typeof input === "number" && input >= 0 && input <= 1
-        ? good(input)
-        : bad(`must be a number from 0 to 1, but is ${shown(input)}`),
+    readNumber(0, 1),
     { type: "number", minimum: 0, maximum: 1 },
     "The fraction of the requests that are marked as sampled.",
   ),
@@ -111,12 +105,12 @@ export const KEYS = {
     "The name of the plan: 1 to 64 letters, digits, dots, underscores or hyphens.",
   ),
   target: optional(
-    choice(
+    orList(
       "The origin that the plan sends load to, or a list of origins. No other origin is contacted. A path " +
         "after the origin is put before the steps' paths. `--target` replaces it. Default: the " +
         "value of `--target-url`.",
-      [TARGET, TARGETS],
-      (input) => (Array.isArray(input) ? TARGETS : TARGET),
+      TARGET,
+      TARGETS,
     ),
   ),
   start: optional(
@@ -147,10 +141,7 @@ export const KEYS = {
       "has none.",
     readName,
     SCENARIO,
-    {
-      min: 1,
-      max: LIMITS.scenarios,
-    },
+    { min: 1, max: LIMITS.scenarios },
   ),
   setup: optional(steps("Steps that one agent runs before the load starts. Their variables are visible everywhere.")),
   teardown: optional(steps("Steps that one agent runs after the load has ended, also after a stop or an abort.")),

@@ -4,7 +4,7 @@
 import type { Format } from "../format.ts";
 import { SCENARIO_SETTINGS } from "../protocols/protocols.ts";
 import type { Path, Problem } from "../syntax/diagnostics.ts";
-import { isMap } from "../syntax/is-map.ts";
+import { isMap, mapOrEmpty } from "../syntax/is-map.ts";
 import { SCENARIO_FLOWS, writtenSteps } from "../syntax/step-tree.ts";
 import { isUsedAsText } from "../syntax/text-values.ts";
 
@@ -15,7 +15,7 @@ export type Environment = (name: string) => string | undefined;
 
 /** Returns a lookup for `env.NAME`. The variables in `given` override the defaults under the document's `env` key. */
 export function environmentOf(document: Values, given: Readonly<Record<string, string | undefined>> = {}): Environment {
-  const own = isMap(document["env"]) ? document["env"] : {};
+  const own = mapOrEmpty(document["env"]);
   return (name) =>
     (Object.hasOwn(given, name) ? given[name] : undefined) ??
     (Object.hasOwn(own, name) ? String(own[name]) : undefined);
@@ -48,7 +48,7 @@ const NOT_OF_SCENARIO: readonly string[] = [...SCENARIO_FLOWS, "tags", "defaults
 
 /** Yields the maps of a document that hold settings, each with its path and the keys of those settings. */
 function* settingsOf(document: Values, { own }: Format): Generator<readonly [unknown, Path, readonly string[]]> {
-  const entries = (key: string): [string, unknown][] => Object.entries(isMap(document[key]) ? document[key] : {});
+  const entries = (key: string): [string, unknown][] => Object.entries(mapOrEmpty(document[key]));
   yield [document, [], OF_PLAN];
   if (own?.settings !== undefined) yield [document[own.key], [own.key], own.settings];
   yield [document["defaults"], ["defaults"], ["timeout", "http"]];

@@ -3,7 +3,7 @@
 import { DEFAULTS, LIMITS } from "../defaults.ts";
 import type { Path, Problem } from "../syntax/diagnostics.ts";
 import { FOREVER_MS, isForever } from "../syntax/forever.ts";
-import { type Read, bad, good, shown, valid } from "../syntax/read-result.ts";
+import { type Read, bad, shown, valid } from "../syntax/read-result.ts";
 import { formatDuration, ms, readPerSecond, readRate } from "../syntax/units.ts";
 import type { ArrivalRateExecutor, Executor, RateCurveSpec } from "../types.ts";
 
@@ -90,7 +90,7 @@ function checkVUs({ preAllocatedVUs, maxVUs }: ScenarioOptions, report: Report):
 function vusOf(
   { maxVUs, connections }: ScenarioOptions,
   report: Report,
-): { maxVUs: number | null; connections?: number } {
+): Pick<ArrivalRateExecutor, "maxVUs" | "connections"> {
   if (connections === undefined) return { maxVUs: maxVUs ?? null };
   if (maxVUs !== undefined)
     report(["maxVUs"], "cannot be combined with connections, which already sets the number of VUs; remove one of them");
@@ -122,10 +122,7 @@ function poissonOf({ stages = [] }: ScenarioOptions, spec: RateCurveSpec): Pick<
   return poisson.length === 0 ? {} : { poisson };
 }
 
-function curve(
-  options: ScenarioOptions,
-  report: Report,
-): { startPerSecond: number; stages: { durationMs: number; targetPerSecond: number }[] } {
+function curve(options: ScenarioOptions, report: Report): RateCurveSpec {
   const perSecond = (input: unknown, at: Path): number => {
     const read = ratePerSecond(input, options.timeUnit);
     if (read.ok) return read.value;
@@ -141,9 +138,9 @@ function curve(
     durationMs: ms(stage.duration, 0),
     targetPerSecond: perSecond(stage.target, ["stages", i, "target"]),
   }));
-  checkStages(stages, report);
-  checkHeld([startPerSecond, ...stages.map((stage) => stage.targetPerSecond)], stages, report);
-  if (startPerSecond === 0 && stages.every((stage) => stage.targetPerSecond === 0)) {
+  const rates = [startPerSecond, ...stages.map((stage) => stage.targetPerSecond)];
+  checkStages(stages, rates, report);
+  if (rates.every((rate) => rate === 0)) {
     report(["stages"], "must have a rate above 0 in at least one stage, or nothing would ever start");
   }
   return { startPerSecond, stages };
@@ -154,21 +151,15 @@ function ratePerSecond(input: unknown, timeUnit: unknown): Read<number> {
   if (perMs !== null && timeUnit !== undefined) {
     return bad(`already has a time unit (${shown(input)}): leave timeUnit out, or write a bare number`);
   }
-  const read = readPerSecond(input, ms(timeUnit, DEFAULTS.timeUnitMs));
-  return read.ok ? good(read.value) : read;
+  return readPerSecond(input, ms(timeUnit, DEFAULTS.timeUnitMs));
 }
 
-/** Checks that a last stage that lasts forever keeps the previous target, because an endless ramp would never move. */
-function checkHeld(
-  levels: readonly number[],
+/** `levels` holds the rate or the number of VUs at the start, and then the target of each stage. */
+function checkStages(
   stages: readonly { readonly durationMs: number }[],
+  levels: readonly number[],
   report: Report,
 ): void {
-  if (isForever(stages.at(-1)!.durationMs) && levels.at(-1) !== levels.at(-2))
-    report(["stages", stages.length - 1, "target"], "must equal the target before it, because the stage lasts forever");
-}
-
-function checkStages(stages: readonly { readonly durationMs: number }[], report: Report): void {
   const total = stages.reduce((sum, stage) => sum + stage.durationMs, 0);
   if (total === 0) report(["stages"], "must last longer than 0 in total");
   const endless = stages.findIndex((stage) => isForever(stage.durationMs));
@@ -179,6 +170,9 @@ function checkStages(stages: readonly { readonly durationMs: number }[], report:
       ["stages"],
       `must last at most ${formatDuration(LIMITS.durationMs)} in total, but last ${formatDuration(total)}`,
     );
+  // An endless ramp would never move.
+  if (isForever(stages.at(-1)!.durationMs) && levels.at(-1) !== levels.at(-2))
+    report(["stages", stages.length - 1, "target"], "must equal the target before it, because the stage lasts forever");
 }
 
 function rampingVus(options: ScenarioOptions, report: Report): Executor {
@@ -186,9 +180,8 @@ function rampingVus(options: ScenarioOptions, report: Report): Executor {
     durationMs: ms(stage.duration, 0),
     target: stage.target as number,
   }));
-  checkStages(stages, report);
-  checkHeld([options.startVUs ?? DEFAULTS.startVUs, ...stages.map((stage) => stage.target)], stages, report);
   const startVUs = options.startVUs ?? DEFAULTS.startVUs;
+  checkStages(stages, [startVUs, ...stages.map((stage) => stage.target)], report);
   return {
     kind: "ramping-vus",
     startVUs,

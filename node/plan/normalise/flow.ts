@@ -7,9 +7,8 @@ import { PROTOCOLS, definitionOf } from "../protocols/protocols.ts";
 import type { Tags } from "../requests.ts";
 import { requestsIn } from "../steps.ts";
 import type { Path } from "../syntax/diagnostics.ts";
-import { isMap } from "../syntax/is-map.ts";
+import { isMap, mapOrEmpty } from "../syntax/is-map.ts";
 import { controlKeyOf, definedBy, definedIn } from "../syntax/step-tree.ts";
-import { stringsIn } from "../syntax/template.ts";
 import { ms } from "../syntax/units.ts";
 import type { LoopStep, Step } from "../types.ts";
 import { type FlowContext, requestOf } from "./request.ts";
@@ -56,13 +55,10 @@ const CONTROL: Readonly<Record<NonNullable<ReturnType<typeof controlKeyOf>>, Rea
     return { kind: "if", condition: written["if"] as string, flow: flow!, otherwise: otherwise! };
   },
   set(written, path, { variables }) {
-    const values = Object.entries(isMap(written["set"]) ? written["set"] : {});
+    const values = Object.entries(mapOrEmpty(written["set"]));
     for (const [name, value] of values) {
       const at = [...path, "set", name];
-      variables.checkTemplates(
-        stringsIn(value).map((text) => [at, text]),
-        false,
-      );
+      variables.checkWithin(value, at);
       variables.define(name, at);
     }
     return { kind: "set", values };
@@ -73,22 +69,18 @@ const CONTROL: Readonly<Record<NonNullable<ReturnType<typeof controlKeyOf>>, Rea
 function think({ think: written }: Written, path: Path, { problems, isValid, variables }: FlowContext): Step | null {
   if (!isValid(path)) return null;
   if (typeof written === "string" && written.includes("{{")) {
-    variables.checkTemplates([[[...path, "think"], written]], false);
+    variables.checkWithin(written, [...path, "think"]);
     return { kind: "think", minMs: 0, maxMs: 0, template: written };
   }
-  const [minMs, maxMs] = (isMap(written) ? [written["min"], written["max"]] : [written, written]).map((each) =>
-    ms(each, 0),
-  );
-  if (minMs! > maxMs!)
-    problems.push({
-      path: [...path, "think", "min"],
-      message: `must be at most max (${String((written as Written)["max"])})`,
-    });
-  return { kind: "think", minMs: minMs!, maxMs: maxMs! };
+  const { min, max } = isMap(written) ? written : { min: written, max: written };
+  const [minMs, maxMs] = [ms(min, 0), ms(max, 0)];
+  if (minMs > maxMs)
+    problems.push({ path: [...path, "think", "min"], message: `must be at most max (${String(max)})` });
+  return { kind: "think", minMs, maxMs };
 }
 
 function choose(written: Written, path: Path, context: FlowContext): Step {
-  const options = (Array.isArray(written["choose"]) ? written["choose"] : []).map((each) => (isMap(each) ? each : {}));
+  const options = (Array.isArray(written["choose"]) ? written["choose"] : []).map(mapOrEmpty);
   const branches = context.variables.inBranches(options, ({ weight = 1, flow }, i) => ({
     weight: weight as number,
     flow: normaliseFlow(flow, [...path, "choose", i, "flow"], context),
@@ -108,15 +100,11 @@ function choose(written: Written, path: Path, context: FlowContext): Step {
 
 function loop(written: Written, path: Path, context: FlowContext): Step {
   const { variables } = context;
-  const options = isMap(written["loop"]) ? written["loop"] : {};
+  const options = mapOrEmpty(written["loop"]);
   const { count, over, max = LIMITS.loopRounds } = options;
   const check = (key: string): void => variables.checkExpression(options[key], [...path, "loop", key]);
   ["count", "over"].forEach(check);
-  if (Array.isArray(over))
-    variables.checkTemplates(
-      stringsIn(over).map((text) => [[...path, "loop", "over"], text]),
-      false,
-    );
+  if (Array.isArray(over)) variables.checkWithin(over, [...path, "loop", "over"]);
   const own = definedBy({ loop: options });
   for (const [name, at] of own) variables.checkName(name, [...path, ...at]);
   const flow = variables.inLoop(

@@ -5,7 +5,7 @@ import { SCENARIO_SETTINGS } from "../protocols/protocols.ts";
 import { requestsIn } from "../steps.ts";
 import type { Path } from "../syntax/diagnostics.ts";
 import { identityTemplates } from "../syntax/identity.ts";
-import { isMap } from "../syntax/is-map.ts";
+import { isMap, mapOrEmpty } from "../syntax/is-map.ts";
 import { definedIn } from "../syntax/step-tree.ts";
 import type { HttpSettings, Plan, Scenario, Step } from "../types.ts";
 import { normaliseFlow } from "./flow.ts";
@@ -51,7 +51,7 @@ export function normaliseFlows(document: Written, plan: PlanContext): Flows {
   const setup = phaseOf("setup", document, { ...ofPlan, inherited: [] });
   const shared = { ...ofPlan, inherited: setup.defined };
   const scenarios = new Map(
-    Object.entries(isMap(document["scenarios"]) ? document["scenarios"] : {}).map(([name, scenario]) => [
+    Object.entries(mapOrEmpty(document["scenarios"])).map(([name, scenario]) => [
       name,
       isMap(scenario) ? scenarioOf(scenario, ["scenarios", name], shared) : { flow: [] },
     ]),

@@ -12,7 +12,7 @@ import { k6OptionsOf } from "../script-settings.ts";
 import { requestsIn } from "../steps.ts";
 import type { Path, Problem } from "../syntax/diagnostics.ts";
 import { isForever } from "../syntax/forever.ts";
-import { isMap } from "../syntax/is-map.ts";
+import { type Values, isMap, mapOrEmpty } from "../syntax/is-map.ts";
 import { valid } from "../syntax/read-result.ts";
 import { writtenSteps } from "../syntax/step-tree.ts";
 import type { Selector } from "../syntax/thresholds.ts";
@@ -27,8 +27,6 @@ import { readTags } from "./request.ts";
 import { declaredMetrics, readSettings } from "./settings.ts";
 import { StepNames } from "./step-names.ts";
 import { readThresholds } from "./thresholds.ts";
-
-type Values = Readonly<Record<string, unknown>>;
 
 /** These keys of a scenario are errors if none of its steps uses them. */
 const ONLY_FOR_SOME_STEPS = [
@@ -64,7 +62,7 @@ export function normalise(
   const targets = hasTargets ? readTargets(document["target"], problems, isValid) : [];
   const settings = readSettings(document, targets, problems, isValid);
   const protos = readProtos(document["protos"], problems, isValid);
-  const scenarioMap = isMap(document["scenarios"]) ? document["scenarios"] : {};
+  const scenarioMap = mapOrEmpty(document["scenarios"]);
   // Reject a list here, because the schema accepts it as a map of indexes, which would give a plan without load.
   if (Array.isArray(document["scenarios"]) && document["scenarios"].length > 0)
     problems.push({ path: ["scenarios"], message: "must be a map from names to scenarios, but is a list" });
@@ -177,7 +175,7 @@ function readTargets(target: unknown, problems: Problem[], isValid: (path: Path)
 
 function readTables(data: unknown, problems: Problem[], isValid: (path: Path) => boolean): Record<string, DataTable> {
   const tables: Record<string, DataTable> = {};
-  for (const [name, table] of Object.entries(isMap(data) ? data : {})) {
+  for (const [name, table] of Object.entries(mapOrEmpty(data))) {
     const path = ["data", name];
     tables[name] = isValid(path) ? readTable(table as TableDocument, path, problems) : UNREAD;
   }

@@ -1,7 +1,13 @@
 // Converts a step that sends something. It gives the step its defaults, its tags and a unique name.
 
 import { DEFAULTS, LIMITS } from "../defaults.ts";
-import type { PlacedTemplate, ProtocolDefinition, StepContext, Written } from "../protocols/protocol.ts";
+import {
+  type PlacedTemplate,
+  type ProtocolDefinition,
+  type StepContext,
+  type Written,
+  operandsOf,
+} from "../protocols/protocol.ts";
 import { withTextBody } from "../protocols/text-body.ts";
 import type { Tags } from "../requests.ts";
 import type { Path } from "../syntax/diagnostics.ts";
@@ -64,12 +70,6 @@ function* operands(expect: unknown, path: Path): Generator<PlacedTemplate> {
   for (const key of ["body", "bodySize"]) yield* operandsOf(expect[key], [...path, key]);
   for (const key of ["json", "headers", "css", "xpath"])
     for (const [name, expected] of Object.entries(expect[key] ?? {})) yield* operandsOf(expected, [...path, key, name]);
-}
-
-function* operandsOf(expected: unknown, path: Path): Generator<PlacedTemplate> {
-  if (typeof expected === "string") yield [path, expected];
-  if (typeof expected !== "object" || expected === null) return;
-  for (const [key, operand] of Object.entries(expected)) if (key !== "regex") yield* operandsOf(operand, path);
 }
 
 /** Returns the tags as they are written under a valid `tags` key, with numbers and booleans as text. */

@@ -1,7 +1,7 @@
 // Checks a threshold's selector against the tags that the plan's results can have. A threshold without data passes, so
 // a selector that can never match is reported as an error.
 
-import { PROTOCOLS, definitionsFor } from "../protocols/protocols.ts";
+import { PROTOCOLS, protocolsFor } from "../protocols/protocols.ts";
 import { type PlannedRequest, type Tags, allRequestsOf, builtInTags, scenarioTags } from "../requests.ts";
 import { GRPC_CODES } from "../schema/grpc-codes.ts";
 import { BUILT_IN_TAGS } from "../schema/tags.ts";
@@ -143,9 +143,9 @@ export class Selectable {
     const { scenario, name } = tags;
     let where = scenario === undefined ? "the plan" : `scenario ${scenario}`;
     let requests = this.#requests.filter((request) => (scenario ?? request.scenario.name) === request.scenario.name);
-    const definitions = definitionsFor(metric);
-    const noun = definitions[0]?.noun;
-    if (noun !== undefined) requests = requests.filter(({ step }) => definitions.includes(PROTOCOLS[step.protocol]));
+    const protocols = protocolsFor(metric);
+    const noun = protocols[0] && PROTOCOLS[protocols[0]].noun;
+    if (noun !== undefined) requests = requests.filter(({ step }) => protocols.includes(step.protocol));
     if (noun !== undefined && requests.length === 0) return bad(`measures ${noun}, but ${where} has none`);
     if (name !== undefined) {
       const named = this.#selectName(name, { requests, where }, noun === undefined ? "" : ` among its ${noun}`);

@@ -3,7 +3,7 @@
 import { DEFAULTS } from "../defaults.ts";
 import { definitionOf } from "../protocols/protocols.ts";
 import type { Path, Problem } from "../syntax/diagnostics.ts";
-import { isMap } from "../syntax/is-map.ts";
+import { type Values, isMap, mapOrEmpty } from "../syntax/is-map.ts";
 import { writtenSteps } from "../syntax/step-tree.ts";
 import {
   type DeclaredMetrics,
@@ -16,7 +16,6 @@ import { ms } from "../syntax/units.ts";
 import { isHttpTarget } from "../syntax/url.ts";
 import type { Plan, ScriptSettings } from "../types.ts";
 
-type Values = Readonly<Record<string, unknown>>;
 type Settings = Pick<Plan, "files" | "script" | "tls" | "proxy" | "proxies" | "hosts" | "observe">;
 
 /** `targets` is null if the plan's targets are invalid. */
@@ -49,7 +48,7 @@ export function declaredMetrics(document: Values): DeclaredMetrics {
       ...(hasGroups ? [["group_duration", "trend"] as const] : []),
     ]);
   }
-  const own = (isMap(script["metrics"]) ? script["metrics"] : {}) as ScriptSettings["metrics"];
+  const own = mapOrEmpty(script["metrics"]) as ScriptSettings["metrics"];
   return new Map([...Object.entries(own), ...SCRIPT_METRICS]);
 }
 

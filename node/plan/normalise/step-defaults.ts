@@ -4,7 +4,7 @@ import { LIMITS } from "../defaults.ts";
 import type { Written } from "../protocols/protocol.ts";
 import { definitionOf } from "../protocols/protocols.ts";
 import type { Path, Problem } from "../syntax/diagnostics.ts";
-import { isMap } from "../syntax/is-map.ts";
+import { mapOrEmpty } from "../syntax/is-map.ts";
 import { present } from "../syntax/schema-kit.ts";
 import { stringsIn } from "../syntax/template.ts";
 import type { KnownVariables } from "./variables.ts";
@@ -35,7 +35,7 @@ export class StepDefaults {
 
   /** `written` must be valid. The `outer` defaults apply to whatever `written` does not set. */
   constructor(written: unknown, path: Path, outer: StepDefaults | null) {
-    this.#written = isMap(written) ? written : {};
+    this.#written = mapOrEmpty(written);
     this.#outer = outer;
     this.#added = outer === null ? { chars: 0 } : outer.#added;
     const add = (key: Entry["key"], name: string, value: unknown, at: Path): unknown =>
@@ -73,7 +73,7 @@ export class StepDefaults {
         entry.skippedIn = variables;
         continue;
       }
-      if (entry.usedIn !== variables.read) check(entry, variables);
+      if (entry.usedIn !== variables.read) variables.checkWithin(templates, entry.path, true);
       entry.usedIn = variables.read;
       result = { ...result, [key]: key === "auth" ? value : { ...(result[key] as object), [name]: value } };
     }
@@ -90,18 +90,11 @@ export class StepDefaults {
     for (const entry of this.#entries) {
       if (entry.usedIn !== null || entry.skippedIn === null) continue;
       const before = problems.length;
-      check(entry, entry.skippedIn);
+      entry.skippedIn.checkWithin(entry.templates, entry.path, true);
       const message = "applies to no step, because none comes after the step that defines its variable";
       if (problems.length === before) problems.push({ path: entry.path, message });
     }
   }
-}
-
-function check({ templates, path }: Entry, variables: KnownVariables): void {
-  variables.checkTemplates(
-    templates.map((text) => [path, text]),
-    true,
-  );
 }
 
 function hasOwn(step: Written, { key, name }: Entry): boolean {

@@ -3,7 +3,7 @@
 import { DEFAULTS, LIMITS } from "../defaults.ts";
 import type { Tags } from "../requests.ts";
 import type { Path, Problem } from "../syntax/diagnostics.ts";
-import { isMap } from "../syntax/is-map.ts";
+import { type Values, isMap } from "../syntax/is-map.ts";
 import { type Read, bad, good } from "../syntax/read-result.ts";
 import {
   type DeclaredMetrics,
@@ -15,8 +15,6 @@ import {
 import { ms } from "../syntax/units.ts";
 import type { Threshold } from "../types.ts";
 import { type KnownSteps, Selectable } from "./selectable.ts";
-
-type Values = Readonly<Record<string, unknown>>;
 
 export function readThresholds(
   written: unknown,

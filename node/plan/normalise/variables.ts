@@ -4,7 +4,7 @@ import { LIMITS } from "../defaults.ts";
 import type { Path, Problem } from "../syntax/diagnostics.ts";
 import { type Reference, parseExpression, referencesOf } from "../syntax/expression.ts";
 import { didYouMean } from "../syntax/suggest.ts";
-import { BUILTINS, TIMESTAMP, parseTemplate, referencesIn } from "../syntax/template.ts";
+import { BUILTINS, TIMESTAMP, parseTemplate, referencesIn, stringsIn, variablesIn } from "../syntax/template.ts";
 import { type Environment, missingVariable } from "./environment.ts";
 
 /** The environment variables and secrets that a plan's flows use. */
@@ -88,8 +88,7 @@ export class KnownVariables {
 
   /** Returns true if an earlier step or a table defines every variable of the template. */
   canRender(template: string): boolean {
-    const parts = parseTemplate(template);
-    return !parts.ok || referencesIn(parts.value).every(({ kind, name }) => kind !== "variable" || this.#has(name));
+    return variablesIn(template).every((name) => this.#has(name));
   }
 
   /**
@@ -102,6 +101,11 @@ export class KnownVariables {
       if (parts?.ok !== true) continue;
       this.#check(referencesIn(parts.value), path, isSent);
     }
+  }
+
+  /** Checks every string of a value as a template. */
+  checkWithin(value: unknown, path: Path, isSent = false): void {
+    for (const text of stringsIn(value)) this.checkTemplates([[path, text]], isSent);
   }
 
   checkExpression(text: unknown, path: Path): void {

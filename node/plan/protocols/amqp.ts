@@ -50,10 +50,6 @@ function matches(filter: string, key: string, subscribe: MessageSettings, publis
 
 export const AMQP = brokerDefinition({
   protocol: "amqp",
-  schemes: new Map([
-    ["amqp:", 5672],
-    ["amqps:", 5671],
-  ]),
   scenarioSchema: CONNECTION,
   publishKeys: {
     ...SHARED_KEYS,

@@ -37,7 +37,7 @@ const AWS = struct("Signs the request with AWS Signature Version 4. The values a
 export const BODY_OPTIONS = {
   bodySize: optional(
     leaf(
-      (input) => (readSize(input).ok ? good(input) : readSize(input)),
+      readSize,
       { type: ["integer", "string"] },
       "Sends this many random bytes, such as `5MB` or `2GiB`, without holding them in memory.",
     ),
@@ -54,12 +54,9 @@ export const BODY_OPTIONS = {
 
 /** `bodies` lists the body keys that the step has, such as `json` or `bodySize`. */
 export function bodyOptionConflicts(step: Written, bodies: readonly string[]): string[] {
-  const errors: string[] = [];
-  if (step["compress"] !== undefined) {
-    if (bodies.length === 0) errors.push("has compress but no body");
-    if (bodies.includes("bodySize")) errors.push("has compress, but the random bytes of bodySize do not compress");
-  }
-  return errors;
+  if (step["compress"] === undefined) return [];
+  if (bodies.length === 0) return ["has compress but no body"];
+  return bodies.includes("bodySize") ? ["has compress, but the random bytes of bodySize do not compress"] : [];
 }
 
 export function bodyOptionsOf(step: Written): { readonly bodyOptions?: BodyOptions } {

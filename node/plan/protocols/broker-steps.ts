@@ -2,23 +2,26 @@
 // target belongs to.
 
 import { captures } from "../schema/capture.ts";
-import { CHECKS } from "../schema/expect.ts";
-import { BODY_FILE, textOrBytes } from "../schema/payload.ts";
+import { REPLY_CHECKS } from "../schema/expect.ts";
+import { BODY_FILE, SIZE, textOrBytes } from "../schema/payload.ts";
 import { COMMON_KEYS, nameOfStep, template } from "../schema/step.ts";
 import { LEDGER_METRICS } from "../syntax/ledger.ts";
-import { good } from "../syntax/read-result.ts";
-import { type Schema, atMostOne, leaf, optional, readScalar, struct } from "../syntax/schema-kit.ts";
+import { type Entries, atMostOne, leaf, optional, readScalar, struct } from "../syntax/schema-kit.ts";
 import type { Schemes } from "../syntax/url.ts";
 import { checkedTargetOf, targetOf, toKey } from "./destination.ts";
 import { type ProtocolDefinition, type StepContext, type Written, templatesAt } from "./protocol.ts";
-import { SIZE } from "./size.ts";
 
 type Action = "publish" | "subscribe";
-type Brokers = readonly (readonly [name: string, definition: ProtocolDefinition])[];
+
+interface BrokerRow {
+  readonly name: string;
+  readonly schemes: Readonly<Record<string, number | null>>;
+  readonly definition: ProtocolDefinition;
+}
 
 const MAX_TOPIC_CHARS = 1_000;
 
-const OWN_KEYS: Readonly<Record<Action, Readonly<Record<string, Schema>>>> = {
+const OWN_KEYS: Readonly<Record<Action, Entries>> = {
   publish: {
     publish: template("The topic, subject, queue or channel, as a template without wildcards.", MAX_TOPIC_CHARS),
     message: optional(textOrBytes("The payload, as a template. `$STAMP` in it lets subscribers time and count it.")),
@@ -26,7 +29,7 @@ const OWN_KEYS: Readonly<Record<Action, Readonly<Record<string, Schema>>>> = {
     size: SIZE,
     ack: optional(
       leaf(
-        (input) => (readScalar(input).ok ? good(input) : readScalar(input)),
+        readScalar,
         { type: ["string", "integer"] },
         "The acknowledgement that the step waits for. Each broker has its own levels.",
       ),
@@ -37,18 +40,15 @@ const OWN_KEYS: Readonly<Record<Action, Readonly<Record<string, Schema>>>> = {
   },
 };
 
-const { json, body, bodySize, maxDuration, that } = CHECKS;
+const { maxDuration } = REPLY_CHECKS;
 
-const OUTCOME_KEYS: Readonly<Record<Action, Readonly<Record<string, Schema>>>> = {
+const OUTCOME_KEYS: Readonly<Record<Action, Entries>> = {
   publish: {
     expect: optional(
-      struct("Checks on the step. All but `maxDuration` need an `ack` that waits for a reply with a body.", {
-        json,
-        body,
-        bodySize,
-        maxDuration,
-        that,
-      }),
+      struct(
+        "Checks on the step. All but `maxDuration` need an `ack` that waits for a reply with a body.",
+        REPLY_CHECKS,
+      ),
     ),
     capture: optional(captures(["json", "regex"])),
   },
@@ -60,17 +60,17 @@ const DESCRIPTIONS: Readonly<Record<Action, string>> = {
   subscribe: "A subscription that lasts as long as the VU's connection. The step is skipped while it does.",
 };
 
-export function brokerStepsOf(brokers: Brokers): Readonly<Record<Action, ProtocolDefinition>> {
+export function brokerStepsOf(brokers: readonly BrokerRow[]): Readonly<Record<Action, ProtocolDefinition>> {
   return { publish: stepOf("publish", brokers), subscribe: stepOf("subscribe", brokers) };
 }
 
-function stepOf(action: Action, brokers: Brokers): ProtocolDefinition {
-  const schemes: Schemes = new Map(brokers.flatMap(([, definition]) => [...definition.schemes]));
-  const keysOf = ({ broker }: ProtocolDefinition): Readonly<Record<string, Schema>> => broker![`${action}Keys`];
-  const particular = Object.fromEntries(brokers.flatMap(([, definition]) => Object.entries(keysOf(definition))));
-  const brokerOf = (step: Written, context: StepContext): Brokers[number] => {
+function stepOf(action: Action, brokers: readonly BrokerRow[]): ProtocolDefinition {
+  const schemes: Schemes = new Map(brokers.flatMap((row) => Object.entries(row.schemes)));
+  const keysOf = ({ broker }: ProtocolDefinition): Entries => broker![`${action}Keys`];
+  const particular = Object.fromEntries(brokers.flatMap(({ definition }) => Object.entries(keysOf(definition))));
+  const brokerOf = (step: Written, context: StepContext): BrokerRow => {
     const [scheme = ""] = targetOf(step, schemes, context).split("//");
-    return brokers.find(([, definition]) => definition.schemes.has(scheme)) ?? brokers[0]!;
+    return brokers.find((row) => Object.hasOwn(row.schemes, scheme)) ?? brokers[0]!;
   };
   const keys = {
     ...OWN_KEYS[action],
@@ -81,13 +81,12 @@ function stepOf(action: Action, brokers: Brokers): ProtocolDefinition {
     ...COMMON_KEYS,
   };
   return {
-    ...brokers[0]![1],
-    schemes,
+    ...brokers[0]!.definition,
     schema: struct(DESCRIPTIONS[action], keys, atMostOne(["message", "bodyFile", "size"])),
     templates: (step) => templatesAt(step, [action, "message", ...Object.keys(particular)]),
     records: () => (action === "subscribe" ? LEDGER_METRICS : {}),
     normalise(step, common, path, context) {
-      const [name, definition] = brokerOf(step, context);
+      const { name, definition } = brokerOf(step, context);
       const url = checkedTargetOf(step, schemes, path, context);
       for (const key of Object.keys(step)) {
         if (url !== "" && Object.hasOwn(particular, key) && !Object.hasOwn(keysOf(definition), key))

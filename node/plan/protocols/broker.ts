@@ -4,8 +4,7 @@ import { usageError } from "../../common/errors.ts";
 import { isMap } from "../syntax/is-map.ts";
 import { LEDGER_METRICS, STAMP_BYTES, STAMP_MARKER } from "../syntax/ledger.ts";
 import { shown } from "../syntax/read-result.ts";
-import { type Schema } from "../syntax/schema-kit.ts";
-import type { Schemes } from "../syntax/url.ts";
+import type { Schema } from "../syntax/schema-kit.ts";
 import type { MessageSettings, MessageStep, Protocol, RequestStep } from "../types.ts";
 import { capturesOf, checksOf } from "./checks.ts";
 import { payloadOf } from "./payload.ts";
@@ -13,7 +12,6 @@ import type { BrokerSyntax, ProtocolDefinition, UrlRequest, Written } from "./pr
 
 export interface Broker extends Omit<BrokerSyntax, "covers"> {
   readonly protocol: Protocol;
-  readonly schemes: Schemes;
   readonly scenarioSchema: Schema;
   /** Pairs each value of the step's `ack` with whether the step then waits for the broker. The first is the default. */
   readonly acks: readonly (readonly [level: string, awaitsReply: boolean])[];
@@ -42,7 +40,7 @@ function outline(template: string): string {
  * `headers.trace`.
  */
 export function brokerDefinition(broker: Broker): ProtocolDefinition {
-  const { protocol, schemes, scenarioSchema, publishKeys, subscribeKeys, matches = (a, b) => a === b } = broker;
+  const { protocol, scenarioSchema, publishKeys, subscribeKeys, matches = (a, b) => a === b } = broker;
   const covers: BrokerSyntax["covers"] = (subscribe, publish) => {
     const [from, to] = [(publish as MessageStep).message, (subscribe as MessageStep).message];
     const filter = outline(to.values!["topic"]!).replace(broker.groupPrefix ?? "", "");
@@ -50,7 +48,6 @@ export function brokerDefinition(broker: Broker): ProtocolDefinition {
   };
   return {
     keys: ["publish", "subscribe"],
-    schemes,
     destination: "to",
     scenarioKeys: ["connections", protocol],
     scenarioSchema,

@@ -2,6 +2,7 @@
 
 import { isMap } from "../syntax/is-map.ts";
 import { parseJsonPath } from "../syntax/json-path.ts";
+import { truncated } from "../syntax/read-result.ts";
 import { MASK, isCredentialName, maskText, maskValue } from "../syntax/secrets.ts";
 import { formatDuration, ms } from "../syntax/units.ts";
 import type { Capture, Check, Matcher, Scalar, Source } from "../types.ts";
@@ -67,7 +68,7 @@ export function checksOf(step: string, expect: ExpectOptions): Check[] {
     checks.push({ name: `duration < ${formatDuration(maxMs)}`, kind: "maxDuration", maxMs });
   }
   for (const condition of [that].flat())
-    checks.push({ name: shortened(maskText(condition), MAX_WORDING), kind: "condition", condition });
+    checks.push({ name: truncated(maskText(condition), MAX_WORDING), kind: "condition", condition });
   return checks.map((check) => ({ ...check, name: `${step}: ${check.name}` }));
 }
 
@@ -136,10 +137,10 @@ function contentTypeCheck(type: string): Check {
  */
 function match(subject: string, source: Source, written: Expected, field = ""): Check {
   const { strict, ...matcher }: Tests = isMap(written) ? written : { eq: written as Scalar | null };
-  const expected = shortened(wording(matcher, field), MAX_WORDING);
+  const expected = truncated(wording(matcher, field), MAX_WORDING);
   const isStrict = strict === undefined ? {} : { isStrict: strict };
   return {
-    name: `${shortened(subject, MAX_WORDING)} ${expected}`,
+    name: `${truncated(subject, MAX_WORDING)} ${expected}`,
     kind: "match",
     source,
     matcher,
@@ -187,11 +188,7 @@ function maskedAt(field: string, value: Scalar | null): Scalar | null {
 }
 
 function clipped(value: Scalar | null): string {
-  return shortened(JSON.stringify(value), 64);
-}
-
-function shortened(text: string, length: number): string {
-  return text.length > length ? `${text.slice(0, length - 3)}...` : text;
+  return truncated(JSON.stringify(value), 64);
 }
 
 export function capturesOf(capture: unknown): Capture[] {

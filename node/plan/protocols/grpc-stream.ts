@@ -3,8 +3,7 @@
 import { positiveDuration } from "../schema/expect.ts";
 import type { Rpc } from "../schema/protos.ts";
 import type { Path, Problem } from "../syntax/diagnostics.ts";
-import { isMap } from "../syntax/is-map.ts";
-import { choice, flag, integer, optional, struct } from "../syntax/schema-kit.ts";
+import { flag, integer, optional, orMap, struct } from "../syntax/schema-kit.ts";
 import { formatDuration, ms } from "../syntax/units.ts";
 
 const MAX_COUNT = 1_000_000_000;
@@ -28,10 +27,10 @@ const BOUNDS = struct(
   { gt: optional(COUNT), gte: optional(COUNT), lt: optional(COUNT), lte: optional(COUNT) },
   (input) => (Object.keys(input).length === 0 ? ["must have gt, gte, lt or lte"] : []),
 );
-export const MESSAGE_COUNT = choice(
+export const MESSAGE_COUNT = orMap(
   "The number of messages that a stream must deliver, or bounds such as `{ gte: 1 }`.",
-  [COUNT, BOUNDS],
-  (input) => (isMap(input) ? BOUNDS : COUNT),
+  COUNT,
+  BOUNDS,
 );
 
 /** The stream-related keys of a step as the user wrote them, after schema validation. */

@@ -11,11 +11,21 @@ import { COMMON_KEYS, headers, nameOfStep, readHeaderName, readTemplatesWithin, 
 import type { Path } from "../syntax/diagnostics.ts";
 import { jsonPathText, parseJsonPath } from "../syntax/json-path.ts";
 import { type Read, bad, good, shown } from "../syntax/read-result.ts";
-import { type Schema, atMostOne, choice, leaf, list, optional, readMatch, struct } from "../syntax/schema-kit.ts";
+import {
+  type Schema,
+  atMostOne,
+  choice,
+  leaf,
+  list,
+  oneOf,
+  optional,
+  orList,
+  readMatch,
+  struct,
+} from "../syntax/schema-kit.ts";
 import { didYouMean } from "../syntax/suggest.ts";
 import { jsonTemplate } from "../syntax/template.ts";
 import { GRPC_METRICS } from "../syntax/thresholds.ts";
-import { HTTP_SCHEMES } from "../syntax/url.ts";
 import type { Capture, Check, GrpcStep, Matcher, Scalar } from "../types.ts";
 import { type ExpectOptions, capturesOf, checksOf } from "./checks.ts";
 import {
@@ -52,16 +62,11 @@ function readMetadataName(input: unknown): Read<unknown> {
 
 const code = leaf(readCode, { enum: NAMES }, "A gRPC status code.");
 const codes = list("A list of accepted gRPC status codes.", code, 1, NAMES.length);
-const status: Schema = choice(
-  "The expected gRPC status code, such as OK, or a list of accepted codes.",
-  [code, codes],
-  (input) => (Array.isArray(input) ? codes : code),
-);
+const status: Schema = orList("The expected gRPC status code, such as OK, or a list of accepted codes.", code, codes);
 
 const MESSAGE = leaf(readTemplatesWithin, { type: "object" }, "A message in ProtoJSON. Its strings are templates.");
-const COMPRESSION = leaf(
-  readMatch(/^(?:gzip|deflate)$/, "gzip or deflate"),
-  { enum: ["gzip", "deflate"] },
+const COMPRESSION = oneOf(
+  ["gzip", "deflate"],
   "Compresses the request messages with `gzip` or `deflate`. Compressed responses are read in any case.",
 );
 /** The limit on `messages`. Many more would not fit in a plan, and `stream.repeat` can send the list repeatedly. */
@@ -82,8 +87,7 @@ const CALL = struct(
         readTemplatesWithin,
         { type: "object" },
         "The request message in ProtoJSON. Its strings are templates. If a variable makes the message invalid, the " +
-          "call " +
-          "is not sent and fails with an error of kind `other`. Default: an empty message.",
+          "call is not sent and fails with an error of kind `other`. Default: an empty message.",
       ),
     ),
     messages: optional(list("The messages of a method that takes a stream, in order.", MESSAGE, 0, MAX_MESSAGES)),
@@ -129,7 +133,6 @@ type CallOptions = StreamOptions & {
 
 export const GRPC: ProtocolDefinition<GrpcStep> = {
   keys: ["grpc"],
-  schemes: HTTP_SCHEMES,
   destination: "method",
   scenarioKeys: ["http"],
   metrics: ["grpc_req_duration"],

@@ -7,12 +7,12 @@ import { AUTH, COOKIES, FORM, QUERY, USES_DEFAULTS } from "../schema/parameters.
 import { BODY_FILE, MULTIPART, textOrBytes } from "../schema/payload.ts";
 import { COMMON_KEYS, headers, nameOfStep, readTemplatesWithin, template } from "../schema/step.ts";
 import type { Path, Problem } from "../syntax/diagnostics.ts";
-import { valid } from "../syntax/read-result.ts";
-import { exactlyOne, integer, leaf, optional, present, readMatch, struct } from "../syntax/schema-kit.ts";
+import { truncated, valid } from "../syntax/read-result.ts";
+import { atMostOne, exactlyOne, integer, leaf, optional, present, readMatch, struct } from "../syntax/schema-kit.ts";
 import { maskUrl } from "../syntax/secrets.ts";
 import { nearest } from "../syntax/suggest.ts";
 import { jsonTemplate, parseTemplate } from "../syntax/template.ts";
-import { HTTP_SCHEMES, readStepUrl } from "../syntax/url.ts";
+import { readStepUrl } from "../syntax/url.ts";
 import type { BodyFormat, HttpStep, Scalar } from "../types.ts";
 import { BODY_OPTIONS, bodyOptionConflicts, bodyOptionsOf, headerConflicts } from "./body-options.ts";
 import { JSON_TYPE, capturesOf, checksOf } from "./checks.ts";
@@ -22,7 +22,7 @@ import { type ProtocolDefinition, type Written, templatesAt, templatesOfEntries 
 
 export const METHODS = ["get", "post", "put", "patch", "delete", "head", "options"] as const;
 /** A request has one of these keys, whose value is its URL. */
-export const URL_KEYS = [...METHODS, "url"] as const;
+const URL_KEYS = [...METHODS, "url"] as const;
 /** A method is a token (RFC 9110, 9.1). CONNECT opens a tunnel, so it has no path and its response has no end. */
 export const METHOD_NAME = /^(?![Cc][Oo][Nn][Nn][Ee][Cc][Tt]$)[\w!#$%&'*+.^`|~-]{1,40}$/;
 const BODIES = ["json", "body", "form", "multipart", "bodyFile", "bodySize"];
@@ -104,17 +104,15 @@ const REQUEST = struct(`An HTTP request. It has exactly one of ${URL_KEYS.join("
   const misspelt = Object.keys(input).some(
     (key) => !known.includes(key) && METHODS.includes(nearest(key, known) as "get"),
   );
-  const bodies = present(input, BODIES);
   return [
     ...(misspelt && present(input, METHODS).length === 0 ? [] : errors),
-    ...(bodies.length > 1 ? [`must have at most one of ${BODIES.join(", ")}, but has ${bodies.join(" and ")}`] : []),
-    ...bodyOptionConflicts(input, bodies),
+    ...atMostOne(BODIES)(input),
+    ...bodyOptionConflicts(input, present(input, BODIES)),
   ];
 });
 
 export const HTTP: ProtocolDefinition<HttpStep> = {
   keys: URL_KEYS,
-  schemes: HTTP_SCHEMES,
   destination: "url",
   scenarioKeys: ["http"],
   metrics: [],
@@ -128,9 +126,7 @@ export const HTTP: ProtocolDefinition<HttpStep> = {
   },
   templates: (step) => [
     ...templatesAt(step, [urlKeyOf(step), "body", "json", "auth", "sign"]),
-    ...["query", "cookies", "multipart"].flatMap((key) => templatesOfEntries(step, key)),
-    ...templatesOfEntries(step, "headers"),
-    ...templatesOfEntries(step, "form"),
+    ...["query", "cookies", "multipart", "headers", "form"].flatMap((key) => templatesOfEntries(step, key)),
   ],
   normalise(step, common, path, { targets, problems }) {
     const key = urlKeyOf(step);
@@ -178,7 +174,7 @@ export function requestKeysOf(method: string, url: string): Written {
 
 /** Truncates a URL for use in a step name. Step names become metric labels, which should not hold long queries. */
 export function shortened(url: string): string {
-  return url.length > 150 ? `${url.slice(0, 147)}...` : url;
+  return truncated(url, 150);
 }
 
 /** Returns the percent-encoded URL template. If `targets` is null (they are invalid), the origin is not checked. */

@@ -26,10 +26,6 @@ const CLIENT = struct(
 
 export const KAFKA = brokerDefinition({
   protocol: "kafka",
-  schemes: new Map([
-    ["kafka:", 9092],
-    ["kafka+tls:", 9093],
-  ]),
   scenarioSchema: CLIENT,
   publishKeys: {
     key: optionalText("The key of a Kafka record, as a template. It selects the partition as in the Java client."),

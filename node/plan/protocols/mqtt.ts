@@ -1,26 +1,17 @@
 // Defines what is particular to MQTT in the steps `publish` and `subscribe`, and the MQTT connection of a scenario.
 
-import { template } from "../schema/step.ts";
-import { type Read, bad, good, shown } from "../syntax/read-result.ts";
-import { flag, leaf, optional, present, readMatch, readText, struct } from "../syntax/schema-kit.ts";
-import { parseTemplate } from "../syntax/template.ts";
+import { LOGIN, MAX_TEXT_CHARS, optionalText } from "../schema/broker.ts";
+import { readTemplate, template } from "../schema/step.ts";
+import { type Read, bad, shown } from "../syntax/read-result.ts";
+import { flag, leaf, oneOfValues, optional, present, readMatch, struct } from "../syntax/schema-kit.ts";
 import { SHARED_FILTER, matchesFilter } from "../syntax/topic-filter.ts";
 import { ms, readDuration } from "../syntax/units.ts";
 import type { MqttSettings } from "../types.ts";
 import { VARIABLE, brokerDefinition } from "./broker.ts";
 import type { Written } from "./protocol.ts";
 
-const MAX_TEXT = 1_000;
 /** The keep-alive is a 16-bit number of seconds (MQTT 3.1.1, section 3.1.2.10). */
 const MAX_KEEP_ALIVE_MS = 65_535_000;
-
-function readQos(input: unknown): Read<unknown> {
-  return input === 0 || input === 1 || input === 2 ? good(input) : bad(`must be 0, 1 or 2, but is ${shown(input)}`);
-}
-
-function readVersion(input: unknown): Read<unknown> {
-  return input === "3.1.1" || input === 5 ? good(input) : bad(`must be 3.1.1 or 5, but is ${shown(input)}`);
-}
 
 function readKeepAlive(input: unknown): Read<unknown> {
   const read = readDuration(input);
@@ -29,8 +20,7 @@ function readKeepAlive(input: unknown): Read<unknown> {
 }
 
 function readClientId(input: unknown): Read<unknown> {
-  const text = readText(MAX_TEXT)(input);
-  const read = text.ok ? parseTemplate(text.value) : text;
+  const read = readTemplate(MAX_TEXT_CHARS)(input);
   if (!read.ok || read.value.some((part) => typeof part !== "string")) return read;
   return bad(
     `must contain a variable such as {{ vu }}, because a broker disconnects a client when another one uses the same id, but is ${shown(input)}`,
@@ -44,9 +34,9 @@ function flawOf(topic: string, subscribes: boolean): string | null {
 }
 
 const QOS = optional(
-  leaf(
-    readQos,
-    { enum: [0, 1, 2] },
+  oneOfValues(
+    [0, 1, 2],
+    "0, 1 or 2",
     "The MQTT quality of service: at most once (0), at least once (1) or exactly once (2). With 1 and 2, `publish` " +
       "waits for the broker's acknowledgement. Default: `0`.",
   ),
@@ -56,8 +46,8 @@ const RETAIN = optional(flag("If true, the MQTT broker keeps the message for lat
 const WILL = struct(
   "The message that the broker publishes if the connection ends without a DISCONNECT.",
   {
-    topic: template("The topic, as a template.", MAX_TEXT),
-    message: template("The payload, as a template.", MAX_TEXT),
+    topic: template("The topic, as a template.", MAX_TEXT_CHARS),
+    message: template("The payload, as a template.", MAX_TEXT_CHARS),
     qos: QOS,
     retain: RETAIN,
   },
@@ -78,14 +68,11 @@ const CONNECTION = struct(
           "generated id.",
       ),
     ),
-    username: optional(template("The user name, as a template.", MAX_TEXT)),
-    password: optional(
-      template(
-        "The password, as a template. It requires `username`. Use `{{ secret.NAME }}` to keep it out of the plan.",
-        MAX_TEXT,
-      ),
+    username: LOGIN.username,
+    password: optionalText(
+      "The password, as a template. It requires `username`. Use `{{ secret.NAME }}` to keep it out of the plan.",
     ),
-    version: optional(leaf(readVersion, { enum: ["3.1.1", 5] }, "The version of MQTT. Default: `3.1.1`.")),
+    version: optional(oneOfValues(["3.1.1", 5], "3.1.1 or 5", "The version of MQTT. Default: `3.1.1`.")),
     keepAlive: optional(
       leaf(
         readKeepAlive,
@@ -110,12 +97,6 @@ const CONNECTION = struct(
 
 export const MQTT = brokerDefinition({
   protocol: "mqtt",
-  schemes: new Map([
-    ["mqtt:", 1883],
-    ["mqtts:", 8883],
-    ["mqtt+ws:", 80],
-    ["mqtt+wss:", 443],
-  ]),
   scenarioSchema: CONNECTION,
   publishKeys: { qos: QOS, retain: RETAIN },
   subscribeKeys: { qos: QOS },

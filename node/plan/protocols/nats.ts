@@ -37,10 +37,6 @@ function matches(filter: string, subject: string): boolean {
 
 export const NATS = brokerDefinition({
   protocol: "nats",
-  schemes: new Map([
-    ["nats:", 4222],
-    ["nats+tls:", 4222],
-  ]),
   scenarioSchema: CONNECTION,
   publishKeys: { headers: MESSAGE_HEADERS },
   subscribeKeys: { queue: optionalText("The NATS queue group, whose members divide the messages among them.") },

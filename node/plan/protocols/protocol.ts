@@ -3,10 +3,9 @@
 import type { Protos } from "../schema/protos.ts";
 import type { Path, Problem } from "../syntax/diagnostics.ts";
 import { isMap } from "../syntax/is-map.ts";
-import { type Schema } from "../syntax/schema-kit.ts";
+import type { Entries, Schema } from "../syntax/schema-kit.ts";
 import { stringsIn } from "../syntax/template.ts";
 import type { MetricName } from "../syntax/thresholds.ts";
-import type { Schemes } from "../syntax/url.ts";
 import type { RequestStep } from "../types.ts";
 
 /** This is a step or a scenario as the user wrote it, after schema validation. */
@@ -32,7 +31,6 @@ export type CommonFields = Pick<RequestStep, "kind" | "name" | "timeoutMs" | "ta
 export interface ProtocolDefinition<Step extends RequestStep = RequestStep> {
   /** A step belongs to this protocol if it has one of these keys. */
   readonly keys: readonly string[];
-  readonly schemes: Schemes;
   /** How a step names its target: with a URL, with a gRPC method, or with the key `to`. */
   readonly destination: "url" | "method" | "to";
   /** These keys of a scenario apply to the protocol's steps. */
@@ -63,8 +61,8 @@ export interface ProtocolDefinition<Step extends RequestStep = RequestStep> {
 /** All brokers share the steps `publish` and `subscribe`. The scheme of a step's target selects the broker. */
 export interface BrokerSyntax {
   /** The broker's own optional step keys. If two brokers have a key with the same name, they must use the same schema. */
-  readonly publishKeys: Readonly<Record<string, Schema>>;
-  readonly subscribeKeys: Readonly<Record<string, Schema>>;
+  readonly publishKeys: Entries;
+  readonly subscribeKeys: Entries;
   /** Returns true if `subscribe` is sure to receive everything that `publish` sends, given the same target. */
   covers(subscribe: RequestStep, publish: RequestStep): boolean;
   /**
@@ -104,4 +102,11 @@ export function templatesOfEntries(step: Written, key: string): PlacedTemplate[]
 export function templatesOfSettings(value: unknown, path: Path): PlacedTemplate[] {
   if (typeof value === "string") return [[path, value]];
   return isMap(value) ? Object.entries(value).flatMap(([key, each]) => templatesOfSettings(each, [...path, key])) : [];
+}
+
+/** Returns the templates among the values that a check compares with. A regular expression is not a template. */
+export function operandsOf(expected: unknown, path: Path): PlacedTemplate[] {
+  if (typeof expected === "string") return [[path, expected]];
+  if (typeof expected !== "object" || expected === null) return [];
+  return Object.entries(expected).flatMap(([key, operand]) => (key === "regex" ? [] : operandsOf(operand, path)));
 }

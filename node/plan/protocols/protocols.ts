@@ -4,12 +4,12 @@ import { createRequire } from "node:module";
 import type { Read } from "../syntax/read-result.ts";
 import { type Schema, optional, recursive } from "../syntax/schema-kit.ts";
 import { METRICS, type MetricName } from "../syntax/thresholds.ts";
-import { type Schemes, type Target, readTargetOf } from "../syntax/url.ts";
+import { type Schemes, type Target, HTTP_SCHEMES, readTargetOf } from "../syntax/url.ts";
 import type { Protocol, RequestStep } from "../types.ts";
 import { GRPC } from "./grpc.ts";
 import { HTTP } from "./http.ts";
 import type { ProtocolDefinition, Written } from "./protocol.ts";
-import { SOCKET } from "./socket.ts";
+import { SOCKET, SOCKET_SCHEMES } from "./socket.ts";
 
 const require = createRequire(import.meta.url);
 
@@ -25,14 +25,14 @@ interface Row {
 
 const BROKER_KEYS = ["publish", "subscribe"];
 
-function loaded(definition: ProtocolDefinition): Row {
-  return { keys: definition.keys, schemes: Object.fromEntries(definition.schemes), load: () => definition };
+function loaded(definition: ProtocolDefinition, schemes: Schemes): Row {
+  return { keys: definition.keys, schemes: Object.fromEntries(schemes), load: () => definition };
 }
 
 const ROWS: Readonly<Record<Protocol, Row>> = {
-  http: loaded(HTTP),
-  grpc: loaded(GRPC),
-  socket: loaded(SOCKET),
+  http: loaded(HTTP, HTTP_SCHEMES),
+  grpc: loaded(GRPC, HTTP_SCHEMES),
+  socket: loaded(SOCKET, SOCKET_SCHEMES),
   mqtt: {
     keys: BROKER_KEYS,
     schemes: { "mqtt:": 1883, "mqtts:": 8883, "mqtt+ws:": 80, "mqtt+wss:": 443 },
@@ -92,7 +92,8 @@ export const SCENARIO_SETTINGS: Readonly<Record<string, Schema>> = Object.fromEn
 /** These definitions of `publish` and `subscribe` pass a step on to the broker that its target belongs to. */
 const brokerSteps = once(() => {
   const { brokerStepsOf } = require("./broker-steps.ts") as typeof import("./broker-steps.ts");
-  return brokerStepsOf(NAMES.filter((name) => ROWS[name].keys === BROKER_KEYS).map((name) => [name, PROTOCOLS[name]]));
+  const names = NAMES.filter((name) => ROWS[name].keys === BROKER_KEYS);
+  return brokerStepsOf(names.map((name) => ({ name, schemes: ROWS[name].schemes, definition: PROTOCOLS[name] })));
 });
 
 function once<T>(make: () => T): () => T {
@@ -124,10 +125,6 @@ export function protocolsFor(metric: string): Protocol[] {
   // No protocol lists these metrics, so return early instead of loading every protocol to check.
   if (!Object.hasOwn(METRICS, metric) || /^(?:http_|data_|iteration|dropped_|pacing_|checks$)/.test(metric)) return [];
   return NAMES.filter((name) => PROTOCOLS[name].metrics.includes(metric as MetricName));
-}
-
-export function definitionsFor(metric: string): ProtocolDefinition[] {
-  return protocolsFor(metric).map((name) => PROTOCOLS[name]);
 }
 
 /** Returns true if a key of a scenario applies to the step. */

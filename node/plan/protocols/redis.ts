@@ -4,7 +4,7 @@ import { usageError } from "../../common/errors.ts";
 import { LOGIN } from "../schema/broker.ts";
 import { captures } from "../schema/capture.ts";
 import { REPLY_CHECKS } from "../schema/expect.ts";
-import { BODY_FILE, textOrBytes } from "../schema/payload.ts";
+import { BODY_FILE, SIZE, textOrBytes } from "../schema/payload.ts";
 import { COMMON_KEYS, nameOfStep, readTemplatesWithin } from "../schema/step.ts";
 import { type Read, bad, shown } from "../syntax/read-result.ts";
 import { atMostOne, integer, leaf, optional, readScalar, struct } from "../syntax/schema-kit.ts";
@@ -14,7 +14,6 @@ import { capturesOf, checksOf } from "./checks.ts";
 import { checkedTargetOf, toKey } from "./destination.ts";
 import { payloadOf } from "./payload.ts";
 import { type ProtocolDefinition, type UrlRequest, type Written, templatesAt } from "./protocol.ts";
-import { SIZE } from "./size.ts";
 
 const SCHEMES: Schemes = new Map([
   ["redis:", 6379],
@@ -103,7 +102,6 @@ function scenarioOfUrl({ url, topic, username, password, ack, payload, subscribe
 
 export const REDIS: ProtocolDefinition<MessageStep<"redis">> = {
   keys: ["redis"],
-  schemes: SCHEMES,
   destination: "to",
   scenarioKeys: ["connections", "redis"],
   scenarioSchema: CONNECTION,

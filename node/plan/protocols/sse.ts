@@ -9,7 +9,6 @@ import { atMostOne, integer, leaf, oneOf, optional, present, readText, struct } 
 import { maskUrl } from "../syntax/secrets.ts";
 import { SSE_METRICS } from "../syntax/thresholds.ts";
 import { ms } from "../syntax/units.ts";
-import { HTTP_SCHEMES } from "../syntax/url.ts";
 import type { HttpStep, MessageStep } from "../types.ts";
 import { awaitedOf, templatesOfAwaited } from "./awaited.ts";
 import { HTTP, shortened } from "./http.ts";
@@ -82,7 +81,6 @@ const STEP = struct(
 
 export const SSE: ProtocolDefinition<MessageStep<"sse">> = {
   keys: ["sse"],
-  schemes: HTTP_SCHEMES,
   destination: "url",
   scenarioKeys: ["http"],
   metrics: [],

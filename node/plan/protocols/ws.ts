@@ -5,12 +5,12 @@ import { usageError } from "../../common/errors.ts";
 import { captures } from "../schema/capture.ts";
 import { CHECKS, EXPECTED_STATUS, readIdentifier, TOKEN } from "../schema/expect.ts";
 import { AUTH, COOKIES, QUERY, USES_DEFAULTS } from "../schema/parameters.ts";
-import { textOrBytes } from "../schema/payload.ts";
+import { SIZE, textOrBytes } from "../schema/payload.ts";
 import { COMMON_KEYS, headers, nameOfStep, readHeaderName, readTemplatesWithin, template } from "../schema/step.ts";
 import type { Path } from "../syntax/diagnostics.ts";
 import { isMap } from "../syntax/is-map.ts";
 import { type Read, bad, good, shown } from "../syntax/read-result.ts";
-import { atMostOne, choice, flag, integer, leaf, list, oneOf, optional } from "../syntax/schema-kit.ts";
+import { atMostOne, flag, integer, leaf, list, oneOf, optional, orMap } from "../syntax/schema-kit.ts";
 import { present, readMatch, struct } from "../syntax/schema-kit.ts";
 import { maskUrl } from "../syntax/secrets.ts";
 import { jsonTemplate } from "../syntax/template.ts";
@@ -24,7 +24,6 @@ import { cookiesOf, queryOf } from "./parameters.ts";
 import { payloadOf } from "./payload.ts";
 import { type ProtocolDefinition, type StepContext, templatesAt, templatesOfEntries } from "./protocol.ts";
 import type { UrlRequest, Written } from "./protocol.ts";
-import { SIZE } from "./size.ts";
 
 export type WsSettings = {
   /** Identifies the connection. A VU's steps with the same value share one connection. */
@@ -96,10 +95,10 @@ const STEP = struct(
     json: optional(leaf(readTemplatesWithin, {}, "A text message in JSON, of any shape. Its strings are templates.")),
     size: SIZE,
     wait: optional(
-      choice(
+      orMap(
         "Waits for the next message, or for one that passes tests. Default: true if a check or capture reads a message.",
-        [ANY_MESSAGE, WAIT],
-        (input) => (isMap(input) ? WAIT : ANY_MESSAGE),
+        ANY_MESSAGE,
+        WAIT,
       ),
     ),
     close: optional(
@@ -122,10 +121,6 @@ const STEP = struct(
 
 export const WS: ProtocolDefinition<MessageStep<"ws">> = {
   keys: ["ws"],
-  schemes: new Map([
-    ["ws:", 80],
-    ["wss:", 443],
-  ]),
   destination: "url",
   scenarioKeys: ["http", "connections"],
   metrics: [],

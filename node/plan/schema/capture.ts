@@ -23,7 +23,7 @@ const SOURCES = {
   json: leaf(readJsonPath, { type: "string" }, `The value in the JSON body at ${JSON_PATH_HELP}.`),
   header: leaf(anyHeaderName, { type: "string" }, "The name of a response header."),
   regex: leaf(
-    (input) => readRegex(input),
+    readRegex,
     { type: "string", maxLength: LIMITS.regexLength },
     "A regular expression that searches the body, or the `header` if there is one. The value is its first group, " +
       "or the whole match if it has no group.",

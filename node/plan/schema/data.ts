@@ -3,20 +3,12 @@
 
 import { LIMITS } from "../defaults.ts";
 import type { Path, Problem } from "../syntax/diagnostics.ts";
-import { parseExpression, referencesOf } from "../syntax/expression.ts";
-import { isMap } from "../syntax/is-map.ts";
+import { parseExpression, referencesOf, variablesOf } from "../syntax/expression.ts";
+import { mapOrEmpty } from "../syntax/is-map.ts";
 import { valid } from "../syntax/read-result.ts";
 import { readScalar } from "../syntax/schema-kit.ts";
 import { definedBy, expressionsOf, writtenSteps } from "../syntax/step-tree.ts";
-import {
-  BUILTINS,
-  TIMESTAMP,
-  parseTemplate,
-  referencesIn,
-  stringsIn,
-  takeName,
-  variableName,
-} from "../syntax/template.ts";
+import { BUILTINS, TIMESTAMP, stringsIn, takeName, variableName, variablesIn } from "../syntax/template.ts";
 import type { DataTable } from "../types.ts";
 
 /** One entry under the plan's `data` key, as the user wrote it. */
@@ -92,16 +84,9 @@ export interface VariableNames {
 /** Returns the variables that the templates and conditions of a valid document read. */
 export function usedVariables(plan: Readonly<Record<string, unknown>>): Set<string> {
   const templates = stringsIn([plan["scenarios"], plan["setup"], plan["teardown"], plan["defaults"], plan["tls"]]);
-  const references = [
-    ...templates.flatMap((text) => {
-      const parts = text.includes("{{") ? parseTemplate(text) : null;
-      return parts?.ok === true ? referencesIn(parts.value) : [];
-    }),
-    ...writtenSteps(plan).flatMap(([, step]) =>
-      expressionsOf(step).flatMap((text) => referencesOf(valid(parseExpression(text)))),
-    ),
-  ];
-  return new Set(references.flatMap(({ kind, name }) => (kind === "variable" ? name : [])));
+  const expressions = [...writtenSteps(plan)].flatMap(([, step]) => expressionsOf(step));
+  const references = expressions.flatMap((text) => referencesOf(valid(parseExpression(text))));
+  return new Set([...templates.flatMap(variablesIn), ...variablesOf(references)]);
 }
 
 export function variableNames(document: string): VariableNames {
@@ -109,7 +94,7 @@ export function variableNames(document: string): VariableNames {
   const used = usedVariables(plan);
   const defined = new Set(Object.keys(BUILTINS));
   for (const [, step] of writtenSteps(plan)) for (const [name] of definedBy(step)) defined.add(name);
-  for (const table of Object.values(tablesOf(plan)) as TableDocument[])
+  for (const table of Object.values(mapOrEmpty(plan["data"])) as TableDocument[])
     for (const name of table.fields ?? []) defined.add(name);
   return { used, defined };
 }
@@ -130,7 +115,7 @@ export function withTables(document: string, tables: Readonly<Record<string, Dat
   const columns = Object.values(tables).flatMap((table) => table.fields.map(renamed));
   const counts = Map.groupBy([...defined, ...columns], (name) => name);
   const taken = new Set(counts.keys());
-  const data = { ...tablesOf(plan) };
+  const data = { ...mapOrEmpty(plan["data"]) };
   for (const [name, table] of Object.entries(tables)) {
     const fields = table.fields
       .map(renamed)
@@ -169,9 +154,4 @@ function withinFieldLimit(table: DataTable, used: ReadonlySet<string>): DataTabl
   if (table.fields.length <= LIMITS.fields) return table;
   const kept = (values: readonly string[]): string[] => values.filter((_, i) => i === 0 || used.has(table.fields[i]!));
   return { fields: kept(table.fields), rows: table.rows.map(kept) };
-}
-
-function tablesOf(plan: unknown): Record<string, unknown> {
-  const data = isMap(plan) ? plan["data"] : undefined;
-  return isMap(data) ? data : {};
 }

@@ -3,7 +3,7 @@
 // protobufjs generates code from them.
 
 import { LIMITS } from "../defaults.ts";
-import { isMap } from "../syntax/is-map.ts";
+import { type Values, isMap } from "../syntax/is-map.ts";
 import { type Read, bad, good, shown } from "../syntax/read-result.ts";
 
 /** Matches a protobuf identifier. `__proto__` is excluded, because every JavaScript object has that property. */
@@ -12,7 +12,6 @@ const TYPE = /^\.?[A-Za-z_]\w*(?:\.[A-Za-z_]\w*)*$/;
 const MAX_NUMBER = 536_870_911;
 const MAX_INT32 = 2_147_483_647;
 
-type Values = Readonly<Record<string, unknown>>;
 type Predicate = (value: unknown) => boolean;
 
 const isFlag: Predicate = (value) => typeof value === "boolean";

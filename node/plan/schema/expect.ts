@@ -5,10 +5,12 @@ import {
   type Schema,
   choice,
   dictionary,
+  integer,
   leaf,
   list,
   optional,
-  readInteger,
+  orList,
+  orMap,
   readMatch,
   readScalar,
   readText,
@@ -40,30 +42,26 @@ const durationJson = {
 };
 
 export function duration(description: string): Schema {
-  return leaf((input) => readDuration(input), durationJson, description);
+  return leaf(readDuration, durationJson, description);
 }
 
 export function positiveDuration(description: string): Schema {
-  return leaf((input) => readPositiveDuration(input), durationJson, description);
+  return leaf(readPositiveDuration, durationJson, description);
 }
 
 export const anyHeaderName = readMatch(TOKEN, "a header name");
 
-/** Defines a check that is written either as one expected value or as a map of tests. */
-function valueOrTests(description: string, value: Schema): Schema {
-  return choice(description, [value, MATCHER], (input) => (isMap(input) ? MATCHER : value));
-}
-
-const statusJson = { type: "integer", minimum: 100, maximum: 599 };
-const statusCode = leaf(readInteger(100, 599), statusJson, "An HTTP status code.");
+const statusCode = integer("An HTTP status code.", 100, 599);
 const statusCodes = list("A list of accepted HTTP status codes.", statusCode, 1, 100);
-const EXPECTED = valueOrTests(
+const EXPECTED = orMap(
   "The expected value, or a map of tests.",
   operand(readExpected, { type: ["string", "number", "boolean", "null"] }, "Text, a number, true, false or null."),
+  MATCHER,
 );
-const EXPECTED_TEXT = valueOrTests(
+const EXPECTED_TEXT = orMap(
   "The expected text, or a map of tests.",
   operand(readScalar, scalarJson, "The text."),
+  MATCHER,
 );
 const CONDITION = expression("A condition.");
 const CONDITIONS = list("A list of conditions.", CONDITION, 1, 100);
@@ -72,19 +70,17 @@ const SOME = { min: 1, max: 100 };
 /** The checks that several protocols have in common. */
 export const CHECKS = {
   body: optional(
-    valueOrTests(
+    orMap(
       "Text that the response body must contain, or a map of tests.",
       operand(readText(10_000), { type: "string", minLength: 1 }, "Text that the response body must contain."),
+      MATCHER,
     ),
   ),
   bodySize: optional(
-    valueOrTests(
+    orMap(
       "The number of bytes in the body after decompression, or a map of tests.",
-      leaf(
-        readInteger(0, Number.MAX_SAFE_INTEGER),
-        { type: "integer", minimum: 0, maximum: Number.MAX_SAFE_INTEGER },
-        "The number of bytes.",
-      ),
+      integer("The number of bytes.", 0, Number.MAX_SAFE_INTEGER),
+      MATCHER,
     ),
   ),
   json: optional(
@@ -107,11 +103,7 @@ export const CHECKS = {
     positiveDuration("The maximum time from the start of the request to the last byte of the response."),
   ),
   that: optional(
-    choice(
-      "A condition that must hold after the step's captures, or a list of them.",
-      [CONDITION, CONDITIONS],
-      (input) => (Array.isArray(input) ? CONDITIONS : CONDITION),
-    ),
+    orList("A condition that must hold after the step's captures, or a list of them.", CONDITION, CONDITIONS),
   ),
 };
 
@@ -130,9 +122,9 @@ export const REPLY_CHECKS = { json, body, bodySize, maxDuration, that };
 
 export const EXPECT = struct("Checks on the response. Each entry is counted as a separate check.", {
   status: EXPECTED_STATUS,
-  json: CHECKS.json,
-  body: CHECKS.body,
-  bodySize: CHECKS.bodySize,
+  json,
+  body,
+  bodySize,
   headers: CHECKS.headers,
   contentType: optional(
     leaf(
@@ -160,6 +152,6 @@ export const EXPECT = struct("Checks on the response. Each entry is counted as a
       SOME,
     ),
   ),
-  maxDuration: CHECKS.maxDuration,
-  that: CHECKS.that,
+  maxDuration,
+  that,
 });

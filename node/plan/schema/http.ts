@@ -2,7 +2,7 @@
 
 import { parseAddressRanges } from "../syntax/address-ranges.ts";
 import { bad, good, type Read, shown } from "../syntax/read-result.ts";
-import { flag, integer, leaf, list, oneOf, optional, struct } from "../syntax/schema-kit.ts";
+import { flag, integer, leaf, list, oneOf, oneOfValues, optional, struct } from "../syntax/schema-kit.ts";
 import { DURATION_PATTERN, readPositiveDuration } from "../syntax/units.ts";
 
 /** The most pipelined requests per connection. A higher value would measure the target's queue, not the target. */
@@ -26,8 +26,6 @@ function readAddressRange(input: unknown): Read<unknown> {
   );
 }
 
-const VERSIONS = [1.1, 2, "auto"];
-
 /** Returns an error message for each combination of settings that conflict. */
 function conflicts(input: Readonly<Record<string, unknown>>): string[] {
   const has = (key: string): boolean => Object.hasOwn(input, key);
@@ -49,10 +47,9 @@ function conflicts(input: Readonly<Record<string, unknown>>): string[] {
 
 const ENTRIES = {
   version: optional(
-    leaf(
-      (input) =>
-        VERSIONS.includes(input as never) ? good(input) : bad(`must be 1.1, 2 or auto, but is ${shown(input)}`),
-      { enum: VERSIONS },
+    oneOfValues(
+      [1.1, 2, "auto"],
+      "1.1, 2 or auto",
       "The HTTP version. `2` uses ALPN with TLS and prior knowledge without. `auto` lets a TLS target choose and " +
         "uses 1.1 without TLS. Default: `1.1`.",
     ),

@@ -5,7 +5,7 @@ import { LIMITS } from "../defaults.ts";
 import { parseExpression } from "../syntax/expression.ts";
 import { isMap } from "../syntax/is-map.ts";
 import { compileJsonPath, parseJsonPath } from "../syntax/json-path.ts";
-import { type Read, bad, good, shown } from "../syntax/read-result.ts";
+import { type Read, attempt, bad, good, shown } from "../syntax/read-result.ts";
 import {
   type Schema,
   choice,
@@ -15,6 +15,7 @@ import {
   list,
   oneOf,
   optional,
+  orList,
   readMatch,
   readScalar,
   readText,
@@ -43,11 +44,9 @@ export function readJsonPath(input: unknown): Read<unknown> {
 export function readSelector(input: unknown): Read<unknown> {
   const text = readText(LIMITS.regexLength)(input);
   if (!text.ok) return text;
-  try {
-    return good((require("css-select") as typeof import("css-select")).compile(text.value));
-  } catch (error) {
-    return bad(`must be a CSS selector: ${error instanceof Error ? error.message : String(error)}`);
-  }
+  return attempt("must be a CSS selector", () =>
+    (require("css-select") as typeof import("css-select")).compile(text.value),
+  );
 }
 
 export function readXPath(input: unknown): Read<unknown> {
@@ -57,12 +56,7 @@ export function readXPath(input: unknown): Read<unknown> {
 
 export function readRegex(input: unknown, flags = ""): Read<RegExp> {
   const text = readText(LIMITS.regexLength)(input);
-  if (!text.ok) return text;
-  try {
-    return good(new RegExp(text.value, flags));
-  } catch (error) {
-    return bad(`must be a regular expression: ${error instanceof Error ? error.message : String(error)}`);
-  }
+  return text.ok ? attempt("must be a regular expression", () => new RegExp(text.value, flags)) : text;
 }
 
 export const readFlags = readMatch(/^(?!.*(.).*\1)[imsu]{1,4}$/, "some of the letters i, m, s and u");
@@ -121,9 +115,7 @@ const ENTRIES = {
       "The text contains this, the list has this element, or the object has this member.",
     ),
   ),
-  regex: optional(
-    leaf((input) => readRegex(input), { type: "string" }, "This regular expression finds a match in the text."),
-  ),
+  regex: optional(leaf(readRegex, { type: "string" }, "This regular expression finds a match in the text.")),
   flags: FLAGS,
   exists: optional(flag("The value is there, even if it is `null`. With `false` it must be absent.")),
   type: optional(
@@ -164,7 +156,7 @@ export const STATUS_MATCHER = struct(
   "The bounds of the accepted status codes, and those that are not accepted.",
   {
     ...Object.fromEntries(["gt", "gte", "lt", "lte"].map((key) => [key, optional(integer("A bound.", 100, 600))])),
-    not: optional(choice("The codes that fail.", [CODE, CODES], (input) => (Array.isArray(input) ? CODES : CODE))),
+    not: optional(orList("The codes that fail.", CODE, CODES)),
   },
   (input) => (Object.keys(input).length > 0 ? [] : ["must have at least one of gt, gte, lt, lte and not"]),
 );

@@ -1,7 +1,6 @@
 // Defines the schema of the query parameters, credentials and cookies of a request.
 
 import { LIMITS } from "../defaults.ts";
-import { isMap } from "../syntax/is-map.ts";
 import {
   choice,
   dictionary,
@@ -11,6 +10,8 @@ import {
   list,
   oneOf,
   optional,
+  orList,
+  orMap,
   readMatch,
   readScalar,
   struct,
@@ -25,7 +26,7 @@ const VALUES = list("The values of a parameter that is repeated.", VALUE, 1, 1_0
 export const QUERY = dictionary(
   "Parameters that are percent-encoded and added to the URL. The values are templates, and a list repeats the name.",
   readTemplate(LIMITS.nameLength),
-  choice("A value or a list of values.", [VALUE, VALUES], (input) => (Array.isArray(input) ? VALUES : VALUE)),
+  orList("A value or a list of values.", VALUE, VALUES),
   { min: 1, max: 100 },
 );
 
@@ -39,7 +40,7 @@ const FIELDS = list("The values of a field that is repeated.", FIELD, 1, 1_000);
 export const FORM = dictionary(
   "Form fields, sent as `application/x-www-form-urlencoded`. Names and values are templates, and a list repeats the name.",
   readTemplate(LIMITS.nameLength),
-  choice("A value or a list of values.", [FIELD, FIELDS], (input) => (Array.isArray(input) ? FIELDS : FIELD)),
+  orList("A value or a list of values.", FIELD, FIELDS),
   { min: 1, max: 100 },
 );
 
@@ -74,7 +75,7 @@ const COOKIE = struct("A cookie that is sent only below a path.", {
 export const COOKIES = dictionary(
   "Cookies to put into the VU's jar before the request, each as a template or as `{ value, path }`.",
   readMatch(TOKEN, "the name of a cookie"),
-  choice("A value, or `{ value, path }`.", [COOKIE_VALUE, COOKIE], (input) => (isMap(input) ? COOKIE : COOKIE_VALUE)),
+  orMap("A value, or `{ value, path }`.", COOKIE_VALUE, COOKIE),
   { min: 1, max: 50 },
 );
 

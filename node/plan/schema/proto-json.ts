@@ -6,14 +6,14 @@ import type { Field, Message, Type } from "protobufjs";
 import { ANY, typeOfUrl, withOpaqueTypes } from "../protobuf/any.ts";
 import { coerced, fieldNamed, WRITTEN_AS_STRING } from "../protobuf/coerce.ts";
 import { type Defaults, fromPlainJson, type PlainType, plainTypeOf, toPlainJson } from "../protobuf/plain.ts";
-import { isMap, mapValues } from "../syntax/is-map.ts";
+import { type Values, isMap, mapValues } from "../syntax/is-map.ts";
 import type { Read } from "../syntax/read-result.ts";
 import { Unquoted, jsonTemplate, lastFilterOf, lonePlaceholder, stringsIn } from "../syntax/template.ts";
 import { type Selection, select } from "./proto-path.ts";
 
 const require = createRequire(import.meta.url);
-const protojson = (): typeof import("protobufjs/ext/protojson.js") => require("protobufjs/ext/protojson.js");
-let loaded: ReturnType<typeof protojson> | undefined;
+let loaded: typeof import("protobufjs/ext/protojson.js") | undefined;
+const protojson = (): NonNullable<typeof loaded> => (loaded ??= require("protobufjs/ext/protojson.js"));
 
 /**
  * The maximum number of values in a decoded response, which bounds the decoding time. A short message can expand to
@@ -24,8 +24,6 @@ const MAX_VALUES = 100_000;
 const FLOAT_DIGITS = { min: 6, max: 9 } as const;
 /** Matches the well-known types in which any text is valid. */
 const TAKES_TEXT = /\.(?:Struct|(?:List|String)?Value)$/;
-
-type Values = Readonly<Record<string, unknown>>;
 
 /** The request type or the response type of a gRPC method. */
 export interface MessageType {
@@ -55,7 +53,6 @@ export interface MessageType {
 export function messageType(type: Type, isQuick = true): MessageType {
   let known: PlainType | null | undefined = isQuick ? undefined : null;
   const plain = (): PlainType | null => (known === undefined ? (known = plainTypeOf(type)) : known);
-  const fromJson = (message: unknown) => protojson().fromJson(type, message);
   return {
     prepare() {
       protojson();
@@ -72,7 +69,7 @@ export function messageType(type: Type, isQuick = true): MessageType {
     templateOf: (message) => jsonTemplate(mapStrings(type, message, unquoted)),
     errorOf(message) {
       try {
-        fromJson(sampleMessage(type, message));
+        protojson().fromJson(type, sampleMessage(type, message));
         return null;
       } catch (error) {
         // protobufjs puts a dot in front of type names, which is removed here.
@@ -85,7 +82,7 @@ export function messageType(type: Type, isQuick = true): MessageType {
 function encode(type: Type, plain: PlainType | null, message: unknown): Uint8Array {
   const quick = plain === null ? undefined : fromPlainJson(plain, message);
   if (quick !== undefined) return type.encode(quick).finish();
-  const { fromJson } = (loaded ??= protojson());
+  const { fromJson } = protojson();
   try {
     return type.encode(fromJson(type, message)).finish();
   } catch {
@@ -103,7 +100,7 @@ function decodeValue(type: Type, plain: PlainType | null, bytes: Uint8Array, sho
 }
 
 function jsonOf(type: Type, message: Message): unknown {
-  const { toJson } = (loaded ??= protojson());
+  const { toJson } = protojson();
   try {
     return toJson(type, message);
   } catch {

@@ -2,7 +2,7 @@
 
 import { LIMITS } from "../defaults.ts";
 import { isMap } from "../syntax/is-map.ts";
-import { choice, flag, leaf, list, optional, readText, struct } from "../syntax/schema-kit.ts";
+import { choice, flag, leaf, list, optional, orList, readText, struct } from "../syntax/schema-kit.ts";
 import { readDescriptor } from "./descriptor.ts";
 
 const PATH = { type: "string", minLength: 1 };
@@ -13,11 +13,7 @@ const FOLDER = leaf(readText(1_000), PATH, "A folder, relative to the plan.");
 const SETTINGS = struct(
   "Says where the types of the gRPC methods come from.",
   {
-    files: optional(
-      choice("The .proto files, relative to the plan or to one of `importPaths`.", [FILE, FILES], (input) =>
-        Array.isArray(input) ? FILES : FILE,
-      ),
-    ),
+    files: optional(orList("The .proto files, relative to the plan or to one of `importPaths`.", FILE, FILES)),
     importPaths: optional(
       list("The folders that are searched first for imports, like `-I` of protoc.", FOLDER, 1, LIMITS.protos),
     ),

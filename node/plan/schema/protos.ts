@@ -3,7 +3,7 @@
 import { createRequire } from "node:module";
 import type { Method, NamespaceBase, Root } from "protobufjs";
 import { isMap } from "../syntax/is-map.ts";
-import { type Read, bad, good } from "../syntax/read-result.ts";
+import { type Read, attempt, bad, good } from "../syntax/read-result.ts";
 import { writtenSteps } from "../syntax/step-tree.ts";
 import { didYouMean } from "../syntax/suggest.ts";
 import type { Descriptor } from "../types.ts";
@@ -74,13 +74,11 @@ export class Protos {
 
   /** Builds the types of a descriptor that `readDescriptor` has accepted. */
   static read({ nested, others = [], reflect }: Descriptor): Read<Protos> {
-    try {
+    return attempt("has types that cannot be resolved", () => {
       const root = protobuf().Root.fromJSON({ nested: nested as Record<string, never> });
       root.resolveAll();
-      return good(new Protos(root, others, reflect === true));
-    } catch (error) {
-      return bad(`has types that cannot be resolved: ${error instanceof Error ? error.message : String(error)}`);
-    }
+      return new Protos(root, others, reflect === true);
+    });
   }
 
   /** Returns true if the method's types must be fetched from the target by server reflection. */

@@ -5,12 +5,12 @@ import { HEADER_VALUE_PATTERN, REFUSED_HEADERS } from "../syntax/headers.ts";
 import { type Read, bad, good, shown } from "../syntax/read-result.ts";
 import {
   type Schema,
-  choice,
   dictionary,
   leaf,
   list,
   oneOf,
   optional,
+  orList,
   readMatch,
   readScalar,
   readText,
@@ -23,7 +23,7 @@ import { tags } from "./tags.ts";
 /** These headers frame the HTTP message. Only the client sets them, since a wrong value could corrupt the connection. */
 const FRAMING_HEADERS = ["content-length", "connection", "te", "trailer"];
 
-export function readTemplate(max: number): (input: unknown) => Read<unknown> {
+export function readTemplate(max: number): (input: unknown) => Read<TemplatePart[]> {
   return (input) => {
     const text = readText(max)(input);
     return text.ok ? parseTemplate(text.value) : text;
@@ -90,11 +90,11 @@ const ONE_FAILURE = oneOf(
   ["any", "none", "error", "status", "check", "capture"],
   "One kind of failure, or all or none.",
 );
-const FAIL_ON = choice(
+const FAIL_ON = orList(
   "The failures that end the iteration as failed: `error`, `status`, `check`, `capture`, a list of these, `any` or " +
     "`none`. Default: `none`, but `any` in `setup`, `vuSetup` and `teardown`.",
-  [ONE_FAILURE, FAILURES],
-  (input) => (Array.isArray(input) ? FAILURES : ONE_FAILURE),
+  ONE_FAILURE,
+  FAILURES,
 );
 
 /** The steps of every protocol end with these keys. */

@@ -3,19 +3,14 @@
 import { LIMITS } from "../defaults.ts";
 import type { Problem } from "../syntax/diagnostics.ts";
 import { isMap } from "../syntax/is-map.ts";
-import { type Read, bad, good, shown } from "../syntax/read-result.ts";
-import { dictionary, leaf, readText } from "../syntax/schema-kit.ts";
+import { dictionary, leaf, readNumber, readText } from "../syntax/schema-kit.ts";
 import type { Zone } from "../types.ts";
 
 /** With weights in this range, even the zone with the smallest weight gets a non-zero part of the load. */
 const MIN_WEIGHT = 0.001;
 const MAX_WEIGHT = 10_000;
 
-export function readZoneWeight(input: unknown): Read<number> {
-  return typeof input === "number" && input >= MIN_WEIGHT && input <= MAX_WEIGHT
-    ? good(input)
-    : bad(`must be a number from ${MIN_WEIGHT} to ${MAX_WEIGHT}, but is ${shown(input)}`);
-}
+export const readZoneWeight = readNumber(MIN_WEIGHT, MAX_WEIGHT);
 
 export const ZONES = dictionary(
   "Maps a zone of the agents to its weight. The load is divided by these weights, and agents of other zones send " +

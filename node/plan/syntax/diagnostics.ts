@@ -3,6 +3,7 @@
 import type { PlanDiagnostic } from "../../common/diagnostic.ts";
 import { printable } from "../../common/printable.ts";
 import { LIMITS } from "../defaults.ts";
+import { truncated } from "./read-result.ts";
 import { isCredentialName, MASK, maskSelector, maskText } from "./secrets.ts";
 
 export type Path = readonly (string | number)[];
@@ -26,7 +27,7 @@ export function pathText(path: Path): string {
   for (const key of path) {
     if (typeof key === "number") text += `[${key}]`;
     else if (/^[A-Za-z0-9_-]{1,200}$/.test(key)) text += text === "" ? key : `.${key}`;
-    else text += `[${JSON.stringify(key.length > 200 ? `${key.slice(0, 197)}...` : key)}]`;
+    else text += `[${JSON.stringify(truncated(key, 200))}]`;
   }
   return text;
 }
@@ -35,9 +36,9 @@ export function pathText(path: Path): string {
  * Returns the diagnostics in source order, with credentials masked, because they end up in logs. Problems beyond the
  * limit are only counted, in one final diagnostic.
  */
-export function toDiagnostics(
-  problems: readonly Problem[],
-  locate: (problem: Problem) => Position,
+export function toDiagnostics<P extends Problem>(
+  problems: readonly P[],
+  locate: (problem: P) => Position,
   kind: "errors" | "warnings" = "errors",
 ): PlanDiagnostic[] {
   const diagnostics = problems.slice(0, LIMITS.diagnostics).map((problem): PlanDiagnostic => {

@@ -214,3 +214,7 @@ export function referencesOf(expression: Expression): Reference[] {
   if (expression.kind === "literal") return [];
   return "args" in expression ? expression.args.flatMap(referencesOf) : [expression];
 }
+
+export function variablesOf(references: readonly Reference[]): string[] {
+  return references.flatMap(({ kind, name }) => (kind === "variable" ? name : []));
+}

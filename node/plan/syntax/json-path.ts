@@ -3,7 +3,7 @@
 
 import { createRequire } from "node:module";
 import type { JSONPathQuery } from "json-p3";
-import { type Read, bad, good, shown } from "./read-result.ts";
+import { type Read, attempt, bad, shown } from "./read-result.ts";
 
 const require = createRequire(import.meta.url);
 
@@ -34,11 +34,7 @@ export function parseJsonPath(path: string): (string | number)[] | null {
 export function compileJsonPath(path: unknown): Read<JSONPathQuery> {
   const help = `must be ${JSON_PATH_HELP}, but is ${shown(path)}`;
   if (typeof path !== "string" || !path.startsWith("$") || path.length > MAX_PATH) return bad(help);
-  try {
-    return good((require("json-p3") as typeof import("json-p3")).jsonpath.compile(path));
-  } catch (error) {
-    return bad(`${help}: ${error instanceof Error ? error.message : String(error)}`);
-  }
+  return attempt(help, () => (require("json-p3") as typeof import("json-p3")).jsonpath.compile(path));
 }
 
 /** Returns the path that `parseJsonPath` reads as these segments. */

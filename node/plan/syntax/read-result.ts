@@ -12,6 +12,15 @@ export function bad(message: string): Read<never> {
   return { ok: false, message };
 }
 
+/** Calls a library that throws on invalid input. The error's message is appended to `prefix`. */
+export function attempt<T>(prefix: string, make: () => T): Read<T> {
+  try {
+    return good(make());
+  } catch (error) {
+    return bad(`${prefix}: ${error instanceof Error ? error.message : String(error)}`);
+  }
+}
+
 /** Unwraps the result for a value that was validated earlier. A failure here is a programming error. */
 export function valid<T>(read: Read<T>): T {
   if (!read.ok) throw new TypeError(`read before it was validated: ${read.message}`);
@@ -24,6 +33,9 @@ export function shown(value: unknown): string {
   if (value === null) return "empty";
   if (Array.isArray(value)) return "a list";
   if (typeof value === "object") return "a map";
-  const text = typeof value === "string" ? JSON.stringify(value) : String(value);
-  return text.length > 80 ? `${text.slice(0, 77)}...` : text;
+  return truncated(typeof value === "string" ? JSON.stringify(value) : String(value), 80);
+}
+
+export function truncated(text: string, maxLength: number): string {
+  return text.length > maxLength ? `${text.slice(0, maxLength - 3)}...` : text;
 }

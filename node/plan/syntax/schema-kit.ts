@@ -6,15 +6,20 @@ import { isMap } from "./is-map.ts";
 import { type Read, bad, good, shown } from "./read-result.ts";
 
 export type Schema = v.GenericSchema<unknown, unknown>;
-type Entries = Readonly<Record<string, Schema>>;
+/** Validates one value. A schema uses only the verdict, and leaves the value as it was written. */
+export type Reader = (input: unknown) => Read<unknown>;
+export type Entries = Readonly<Record<string, Schema>>;
 
 /** Defines a single value that `read` validates. `json` expresses the same rule, as far as JSON Schema can. */
-export function leaf(read: (input: unknown) => Read<unknown>, json: object, description: string): Schema {
-  const check = v.rawCheck<unknown>(({ dataset, addIssue }) => {
+export function leaf(read: Reader, json: object, description: string): Schema {
+  return v.pipe(v.unknown(), checkOf(read), v.metadata({ ...json }), v.description(description));
+}
+
+function checkOf<T>(read: Reader): v.RawCheckAction<T> {
+  return v.rawCheck<T>(({ dataset, addIssue }) => {
     const outcome = read(dataset.value);
     if (!outcome.ok) addIssue({ message: outcome.message });
   });
-  return v.pipe(v.unknown(), check, v.metadata({ ...json }), v.description(description));
 }
 
 export function flag(description: string): Schema {
@@ -53,17 +58,11 @@ function mapCheck(check: ((input: Record<string, unknown>) => string[]) | undefi
 /** Defines a map whose keys are validated by `readKey` and whose values all have the same schema. */
 export function dictionary(
   description: string,
-  readKey: (input: unknown) => Read<unknown>,
+  readKey: Reader,
   value: Schema,
   limits: { readonly min?: number; readonly max: number },
 ): Schema {
-  const key = v.pipe(
-    v.string(),
-    v.rawCheck<string>(({ dataset, addIssue }) => {
-      const outcome = readKey(dataset.value);
-      if (!outcome.ok) addIssue({ message: outcome.message });
-    }),
-  );
+  const key = v.pipe(v.string(), checkOf<string>(readKey));
   const map = v.record(key, value, (issue) => `must be a map, but is ${shown(issue.input)}`);
   const size = mapCheck((input) => {
     const count = Object.keys(input).length;
@@ -98,6 +97,16 @@ export function choice(
     input === undefined ? v.union([...(typeof options === "function" ? options() : options)]) : pick(input),
   );
   return v.pipe(schema, v.description(description)) as Schema;
+}
+
+/** Defines a value that is either `plain` or a map. */
+export function orMap(description: string, plain: Schema, map: Schema): Schema {
+  return choice(description, [plain, map], (input) => (isMap(input) ? map : plain));
+}
+
+/** Defines a value that is either `one` or a list. */
+export function orList(description: string, one: Schema, many: Schema): Schema {
+  return choice(description, [one, many], (input) => (Array.isArray(input) ? many : one));
 }
 
 /** Defines a key that may be left out. An empty value (null) is still an error, because it is never intended. */
@@ -145,6 +154,20 @@ export function readInteger(min: number, max: number): (input: unknown) => Read<
     typeof input === "number" && Number.isInteger(input) && input >= min && input <= max
       ? good(input)
       : bad(`must be a whole number from ${min} to ${max}, but is ${shown(input)}`);
+}
+
+export function readNumber(min: number, max: number): (input: unknown) => Read<number> {
+  return (input) =>
+    typeof input === "number" && input >= min && input <= max
+      ? good(input)
+      : bad(`must be a number from ${min} to ${max}, but is ${shown(input)}`);
+}
+
+/** Defines one of a few values that are not all words. `help` lists them in the error message. */
+export function oneOfValues(values: readonly unknown[], help: string, description: string): Schema {
+  const read: Reader = (input) =>
+    values.includes(input) ? good(input) : bad(`must be ${help}, but is ${shown(input)}`);
+  return leaf(read, { enum: values }, description);
 }
 
 /** Accepts a string, a number or a boolean, which are the values that have an obvious text form. */

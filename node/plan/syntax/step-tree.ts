@@ -1,9 +1,7 @@
 // Walks the steps of a document as they are written, including nested ones. The document need not be valid.
 
 import type { Path } from "./diagnostics.ts";
-import { isMap } from "./is-map.ts";
-
-type Values = Record<string, unknown>;
+import { type Values, isMap, mapOrEmpty } from "./is-map.ts";
 
 /** A list of steps with its place in the document. */
 export type PlacedFlow = readonly [path: Path, steps: readonly unknown[]];
@@ -17,7 +15,7 @@ export const NESTED_FLOWS: readonly string[] = ["flow", "else", "parallel"];
 /** A step with one of these keys is a control step, which sends nothing itself. */
 export const CONTROL_KEYS = ["think", "choose", "loop", "if", "group", "parallel", "set", "fail"] as const;
 
-export function controlKeyOf(step: Readonly<Values>): (typeof CONTROL_KEYS)[number] | null {
+export function controlKeyOf(step: Values): (typeof CONTROL_KEYS)[number] | null {
   return CONTROL_KEYS.find((key) => Object.hasOwn(step, key)) ?? null;
 }
 
@@ -27,8 +25,8 @@ function listsAt(map: unknown, keys: readonly string[], path: Path): PlacedFlow[
 }
 
 /** Returns the outermost lists of steps: those of setup, of each scenario, and of teardown. */
-export function flowsOfDocument(document: Readonly<Values>): PlacedFlow[] {
-  const scenarios = Object.entries(isMap(document["scenarios"]) ? document["scenarios"] : {});
+export function flowsOfDocument(document: Values): PlacedFlow[] {
+  const scenarios = Object.entries(mapOrEmpty(document["scenarios"]));
   return [
     ...listsAt(document, ["setup"], []),
     ...scenarios.flatMap(([name, scenario]) => listsAt(scenario, SCENARIO_FLOWS, ["scenarios", name])),
@@ -49,16 +47,16 @@ export function* writtenStepsIn([path, steps]: PlacedFlow): Generator<readonly [
   }
 }
 
-export function* writtenSteps(document: Readonly<Values>): Generator<readonly [Path, Values]> {
+export function* writtenSteps(document: Values): Generator<readonly [Path, Values]> {
   for (const flow of flowsOfDocument(document)) yield* writtenStepsIn(flow);
 }
 
 /** Returns the names of the variables that a step itself defines, each with its place in the step. */
-export function definedBy(step: Readonly<Values>): (readonly [name: string, path: Path])[] {
-  const loop = isMap(step["loop"]) ? step["loop"] : {};
+export function definedBy(step: Values): (readonly [name: string, path: Path])[] {
+  const loop = mapOrEmpty(step["loop"]);
   return [
     ...["capture", "set"].flatMap((key) =>
-      Object.keys(isMap(step[key]) ? step[key] : {}).map((name) => [name, [key, name]] as const),
+      Object.keys(mapOrEmpty(step[key])).map((name) => [name, [key, name]] as const),
     ),
     ...["as", "index"].flatMap((key) => (typeof loop[key] === "string" ? [[loop[key], ["loop", key]] as const] : [])),
   ];
@@ -71,7 +69,7 @@ export function definedIn(flow: unknown): string[] {
 }
 
 /** Returns a step's conditions and other expressions that are written without `{{ }}`. */
-export function expressionsOf({ if: condition, loop, expect }: Readonly<Values>): string[] {
+export function expressionsOf({ if: condition, loop, expect }: Values): string[] {
   const ofLoop = isMap(loop) ? [loop["count"], loop["over"], loop["while"], loop["until"]] : [];
   const ofChecks = isMap(expect) ? [expect["that"]].flat() : [];
   return [condition, ...ofLoop, ...ofChecks].filter((each) => typeof each === "string");

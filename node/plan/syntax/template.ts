@@ -1,6 +1,6 @@
 // Parses templates, which are strings in which `{{ name }}` stands for a variable or another expression.
 
-import { type Expression, type Reference, parseUpTo, referencesOf } from "./expression.ts";
+import { type Expression, type Reference, parseUpTo, referencesOf, variablesOf } from "./expression.ts";
 import { type Read, bad, good, valid } from "./read-result.ts";
 
 /** The variables that are available in every template, with their descriptions for the step reference. */
@@ -89,6 +89,12 @@ export function textOf(part: Placeholder): string {
 
 export function referencesIn(parts: readonly TemplatePart[]): Reference[] {
   return parts.flatMap((part) => (typeof part === "string" ? [] : referencesOf(expressionOf(part))));
+}
+
+/** Returns the variables that a template reads. An invalid template reads none. */
+export function variablesIn(template: string): string[] {
+  const parts = template.includes("{{") ? parseTemplate(template) : null;
+  return parts?.ok === true ? variablesOf(referencesIn(parts.value)) : [];
 }
 
 /** Returns the template with `change` applied to its literal text and its variables left as they are. */

@@ -1,19 +1,13 @@
 // Parses thresholds in k6's syntax (`metric{tag:value}` and `p(95)<200`), and lists the metrics and their aggregations.
 
-import type { Aggregator, Comparison, Threshold } from "../types.ts";
+import type { Aggregator, Comparison, CustomMetricType, Threshold } from "../types.ts";
 import { LEDGER_METRICS } from "./ledger.ts";
 import { type Read, bad, good, shown } from "./read-result.ts";
 import { didYouMean } from "./suggest.ts";
 import { type IsKnown, readTagList } from "./tag-list.ts";
 
-/**
- * The metric types of k6: a trend is a distribution, a counter is a sum, a gauge is a latest value, and a rate is a
- * fraction of events.
- */
-export type MetricType = "trend" | "counter" | "gauge" | "rate";
-
 /** Maps the names of custom metrics to their types. */
-export type DeclaredMetrics = ReadonlyMap<string, MetricType>;
+export type DeclaredMetrics = ReadonlyMap<string, CustomMetricType>;
 
 /**
  * The metrics that a threshold may name. Trends are in milliseconds, `data_*` is in bytes, and rates range from 0 to 1.
@@ -38,7 +32,7 @@ export const METRICS = {
   checks: "rate",
   data_sent: "counter",
   data_received: "counter",
-} as const satisfies Record<string, MetricType>;
+} as const satisfies Record<string, CustomMetricType>;
 
 export type MetricName = keyof typeof METRICS;
 
@@ -103,14 +97,14 @@ export const METRIC_NAME = /^[A-Za-z_]\w{0,127}$/;
 /** Matches the metrics of k6 that a plan without a script does not measure. */
 const NOT_MEASURED = /^(group_duration|vus(_max)?|ws_ping|grpc_\w+)$/;
 
-export const AGGREGATORS: Readonly<Record<MetricType, readonly string[]>> = {
+export const AGGREGATORS: Readonly<Record<CustomMetricType, readonly string[]>> = {
   trend: ["avg", "min", "med", "max", "p(N)"],
   counter: ["count", "rate"],
   gauge: ["value"],
   rate: ["rate"],
 };
 
-const EXAMPLES: Readonly<Record<MetricType, string>> = {
+const EXAMPLES: Readonly<Record<CustomMetricType, string>> = {
   trend: "p(95)<200",
   counter: "count>100",
   gauge: "value<100",
@@ -124,7 +118,7 @@ export interface SelectorOptions {
   readonly isKnown?: IsKnown;
 }
 
-function typeOf(metric: string, declared?: DeclaredMetrics): MetricType | undefined {
+function typeOf(metric: string, declared?: DeclaredMetrics): CustomMetricType | undefined {
   return Object.hasOwn(METRICS, metric) ? METRICS[metric as MetricName] : declared?.get(metric);
 }
 

@@ -24,7 +24,6 @@ export function readDuration(input: unknown, maxMs: number = LIMITS.durationMs):
   return good(ms);
 }
 
-/** Reads a duration like `readDuration`, but also rejects zero. */
 export function readPositiveDuration(input: unknown, maxMs: number = LIMITS.durationMs): Read<number> {
   const read = readDuration(input, maxMs);
   return read.ok && read.value === 0 ? bad(`must be longer than 0, but is ${shown(input)}`) : read;

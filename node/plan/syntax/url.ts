@@ -12,6 +12,7 @@ export const HTTP_SCHEMES: Schemes = new Map([
   ["https:", 443],
 ]);
 const SCHEME = /^([A-Za-z][A-Za-z0-9+.-]*):/;
+const HAS_CREDENTIALS = bad("must not contain credentials: send them in a header of the step instead");
 
 /**
  * Reads an origin such as `http://127.0.0.1:8080` or `tcp://127.0.0.1:18000`, normalised by the WHATWG URL standard.
@@ -26,9 +27,7 @@ export function readOrigin(input: unknown, schemes: Schemes): Read<string> {
     const starts = Array.from(schemes.keys(), (scheme) => `${scheme}//`);
     return bad(`must begin with ${starts.join(", ")}, but is ${shown(input)}`);
   }
-  if (url.username !== "" || url.password !== "") {
-    return bad("must not contain credentials: send them in a header of the step instead");
-  }
+  if (url.username !== "" || url.password !== "") return HAS_CREDENTIALS;
   if (!["", "/"].includes(url.pathname) || url.search !== "" || url.hash !== "") {
     return bad(
       `must end after the port (${url.protocol}//${url.host}), but is ${shown(input)}; put the path in the steps`,
@@ -102,9 +101,7 @@ function checkOrigin(text: string, whole: boolean, targets: readonly string[] | 
   if (match[2] === "" && !whole) return null;
   const url = URL.parse(match[0]);
   if (url === null) return bad(`must be a URL, but is ${shown(text)}`);
-  if (url.username !== "" || url.password !== "") {
-    return bad("must not contain credentials: send them in a header of the step instead");
-  }
+  if (url.username !== "" || url.password !== "") return HAS_CREDENTIALS;
   if (targets === null || targets.includes(url.origin)) return null;
   const hint = didYouMean(url.origin, targets);
   return bad(

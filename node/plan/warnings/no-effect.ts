@@ -7,15 +7,13 @@ import { durationMs } from "../schedule/duration.ts";
 import { usedVariables } from "../schema/data.ts";
 import { encodingOf } from "../syntax/charset.ts";
 import type { Path, Problem } from "../syntax/diagnostics.ts";
-import { isMap } from "../syntax/is-map.ts";
+import { type Values, isMap } from "../syntax/is-map.ts";
 import { valid } from "../syntax/read-result.ts";
 import { valueAt } from "../syntax/step-tree.ts";
 import { METRICS, type MetricName } from "../syntax/thresholds.ts";
 import { isHttpTarget } from "../syntax/url.ts";
 import type { Plan, Scenario, Threshold } from "../types.ts";
 import { sharedLogins } from "./logins.ts";
-
-type Values = Readonly<Record<string, unknown>>;
 
 /** The `http` settings that gRPC ignores. It always uses HTTP/2 and the built-in client, without redirects or cookies. */
 const NOT_FOR_CALLS = ["client", "pipelining", "redirects", "cookies"];

@@ -4,6 +4,7 @@
 import type { Format } from "../format.ts";
 import { METHODS } from "../protocols/http.ts";
 import type { Path, Problem } from "../syntax/diagnostics.ts";
+import type { Values } from "../syntax/is-map.ts";
 import { NESTED_FLOWS, PHASES, SCENARIO_FLOWS, writtenSteps } from "../syntax/step-tree.ts";
 
 /** The places of a plan that hold a duration and accept a bare number. `*` stands for any key or index. */
@@ -33,8 +34,6 @@ export const STEP_DURATION_PATHS: readonly string[] = [
   "stream.interval",
   "stream.duration",
 ];
-
-type Values = Readonly<Record<string, unknown>>;
 
 function* matching(document: Values, ofPlan: readonly string[], ofStep: readonly string[]): Generator<[Path, unknown]> {
   for (const pattern of ofPlan) yield* valuesAt(document, pattern.split("."), []);
