@@ -12,9 +12,12 @@ import java.net.*;
 import java.security.*;
 import java.util.*;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.BooleanSupplier;
+import org.apache.jmeter.protocol.http.sampler.HTTPSamplerBase;
+import org.apache.jmeter.threads.JMeterContextService;
 
 @SuppressWarnings("removal")
-final class Guard extends ProxySelector {
+public final class Guard extends ProxySelector {
   @SuppressWarnings("serial")
   static final class Refused extends SecurityException {
     Refused(String host) {
@@ -32,8 +35,9 @@ final class Guard extends ProxySelector {
 
   /** The hosts that were refused since the last batch of results was sent to the agent. */
   static final Set<String> REFUSED = ConcurrentHashMap.newKeySet();
-  private static final Set<String> RESPONDED = ConcurrentHashMap.newKeySet();
-  /** The most hosts kept in `RESPONDED`. Hosts beyond this limit are checked again after each sample. */
+  /** The hosts that `checkProxied` has allowed. */
+  private static final Set<String> PROXIED = ConcurrentHashMap.newKeySet();
+  /** The most hosts kept in `PROXIED`. Hosts beyond this limit are checked again for each sample. */
   private static final int MAX_REMEMBERED = 10_000;
   private static Guard installed;
   private final ProxySelector usual = ProxySelector.getDefault();
@@ -52,12 +56,17 @@ final class Guard extends ProxySelector {
     public void checkConnect(String host, int port) {
       String name = lookedUp.get();
       if (port == -1) lookedUp.set(host);
-      else check(name != null && resolve(name).containsAll(resolve(host)) ? name : host, false);
+      else check(name != null && isAddressOf(name, host) ? name : host, Guard::hasOwnProxy);
+    }
+
+    private boolean isAddressOf(String name, String host) {
+      List<InetAddress> addresses = resolve(host);
+      return !addresses.isEmpty() && resolve(name).containsAll(addresses);
     }
 
     @Override
     public void checkMulticast(InetAddress address) {
-      check(address.getHostAddress(), false);
+      check(address.getHostAddress(), () -> false);
     }
 
     @Override
@@ -95,19 +104,20 @@ final class Guard extends ProxySelector {
     }
   }
 
-  /** Checks a host after it has responded. Behind a proxy, this is the first chance, as sockets see only the proxy. */
-  static void checkResponded(String host) {
-    if (RESPONDED.contains(host)) return;
-    installed.check(host, true);
-    if (RESPONDED.size() < MAX_REMEMBERED) RESPONDED.add(host);
+  /** Checks the target of a request through a proxy. No guard is installed while the command inspects a plan. */
+  public static void checkProxied(String host) {
+    if (installed == null || PROXIED.contains(host)) return;
+    installed.check(host, () -> true);
+    if (PROXIED.size() < MAX_REMEMBERED) PROXIED.add(host);
   }
 
   @Override
   public List<Proxy> select(URI uri) {
+    List<Proxy> proxies = usual.select(uri);
     // `getHost` returns null for a host name with an underscore, so fall back to the authority.
     check(uri.getHost() != null ? uri.getHost() : String.valueOf(uri.getAuthority()).replaceAll("^.*@|:\\d+$", ""),
-        false);
-    return usual.select(uri);
+        () -> proxies.stream().anyMatch(proxy -> proxy.type() != Proxy.Type.DIRECT));
+    return proxies;
   }
 
   @Override
@@ -115,14 +125,22 @@ final class Guard extends ProxySelector {
     usual.connectFailed(uri, address, error);
   }
 
-  private void check(String host, boolean hasResponded) {
+  /** A name that does not resolve here is harmless, unless a proxy would resolve it. It must then be listed. */
+  private void check(String host, BooleanSupplier isProxied) {
     boolean isListed = names.contains(plain(host));
     List<InetAddress> addresses = resolve(host);
     if (isListed && ofNames.size() < MAX_REMEMBERED) ofNames.addAll(addresses);
-    if (addresses.isEmpty() ? isListed || !hasResponded : addresses.stream().allMatch(one -> allows(one, isListed)))
+    if (addresses.isEmpty() ? isListed || !isProxied.getAsBoolean()
+                            : addresses.stream().allMatch(one -> allows(one, isListed)))
       return;
     REFUSED.add(host);
     throw new Refused(host);
+  }
+
+  /** Returns true if the running sampler names a proxy itself. Java's HTTP client then does not ask the selector. */
+  private static boolean hasOwnProxy() {
+    return JMeterContextService.getContext().getCurrentSampler() instanceof HTTPSamplerBase sampler
+        && !sampler.getProxyHost().isEmpty();
   }
 
   private boolean allows(InetAddress address, boolean isListed) {

@@ -144,9 +144,10 @@ final class Results {
           result.setAllThreads((int) Math.round(own / group.worker.shareOf(null)));
         }
         if (writesFile) write(event);
+        // A plug-in may reach a proxy with a client that the guard cannot see into, so check who has responded.
         if (result instanceof HTTPSampleResult && result.getURL() != null && result.getLatency() > 0
             && result.getHeadersSize() > 0)
-          Guard.checkResponded(result.getURL().getHost());
+          Guard.checkProxied(result.getURL().getHost());
       } catch (IOException error) {
         group.worker.died(group, error);
       } catch (Guard.Refused refused) {
