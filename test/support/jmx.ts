@@ -32,10 +32,10 @@ export function group({ threads = 1, loops = -1, seconds = 0, kind = "ThreadGrou
   return element(kind, kind, values, children.join(""), controller);
 }
 
-export function http(origin: string, path: string, { timeoutMs = 0 } = {}): string {
+export function http(origin: string, path: string, { timeoutMs = 0, ...more } = {}): string {
   const { hostname, port } = new URL(origin);
   const values = { domain: hostname, port, path, method: "GET", use_keepalive: true, response_timeout: timeoutMs };
-  const named = Object.entries(values).map(([name, value]) => [`HTTPSampler.${name}`, value]);
+  const named = Object.entries({ ...values, ...more }).map(([name, value]) => [`HTTPSampler.${name}`, value]);
   const none = `<elementProp name="HTTPsampler.Arguments" elementType="Arguments"><collectionProp name="Arguments.arguments"/></elementProp>`;
   return element("HTTPSamplerProxy", "get", Object.fromEntries(named), "", none);
 }

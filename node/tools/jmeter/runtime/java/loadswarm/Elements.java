@@ -308,7 +308,8 @@ public final class Elements {
         double atMs = 1000 * events.next();
         long number = count++;
         if (atMs >= group.schedule.endMs) return atMs;
-        if (atMs < group.ownedSinceMs) continue;
+        // Skip the times at which this process could not send, because catching up on them would be a burst.
+        if (atMs < Math.max(group.ownedSinceMs, group.worker.renewedAtMs - group.startMs)) continue;
         if ((long) atMs / LIST_EVERY_MS != listed) {
           listed = (long) atMs / LIST_EVERY_MS;
           active = group.schedule.activeAt(listed * LIST_EVERY_MS);

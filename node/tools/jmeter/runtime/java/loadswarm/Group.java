@@ -15,11 +15,6 @@ final class Group {
   private static final int MAX_TURN_MS = 50;
   /** How often the active threads are counted for the throughput timers. Each count visits all threads. */
   private static final int COUNT_EVERY_MS = 100;
-  /**
-   * An iteration that would start this late is dropped. A higher value would cause a longer burst of load after this
-   * process takes over from another agent.
-   */
-  private static final int MAX_LATE_MS = 2000;
 
   final AbstractThreadGroup element;
   final ListedHashTree tree;
@@ -47,6 +42,8 @@ final class Group {
   volatile int allActive;
   /** True once all threads of the swarm have stopped. */
   boolean isOver;
+  /** Null unless this is an Open Model group that has begun. */
+  private Pacer pacer;
   private JsonNode stripe;
   private final BitSet stopped = new BitSet();
   private double countedAtMs = Double.NEGATIVE_INFINITY;
@@ -101,6 +98,7 @@ final class Group {
     Schedule now = new Schedule(element, worker.seed + number);
     if (scenario >= 0 && !Link.isSame(describe(now), Link.JSON.valueToTree(describe(schedule)))) throw changed();
     schedule = now;
+    if (isOpen()) pacer = new Pacer(this);
     visible = element instanceof ThreadGroup stock ? stock : new ThreadGroup();
     if (visible != element) {
       visible.setName(element.getName());
@@ -140,15 +138,15 @@ final class Group {
     if (!hasBegun()) return loops == null || !candidates.isEmpty();
     double nowMs = elapsedMs();
     if (nowMs >= countedAtMs + COUNT_EVERY_MS) count(nowMs);
-    boolean hasMore = scenario >= 0 && (isOpen() || (loops == null && !endsEarly)) && nowMs < schedule.endMs;
+    if (isOpen() && nowMs < schedule.endMs) {
+      if (mayStart && Link.nowMs() < worker.leaseUntilMs) pacer.turn(nowMs);
+      return true;
+    }
+    boolean hasMore = scenario >= 0 && loops == null && !endsEarly && nowMs < schedule.endMs;
     for (int thread : candidates) {
-      if (isOpen() && nowMs < schedule.endMs) {
-        if (mayStart && Link.nowMs() < worker.leaseUntilMs) startArrivals(thread, nowMs);
-        continue;
-      }
       if ((!isOpen() && users.containsKey(thread)) || (loops == null && stopped.get(thread))) continue;
       if (nowMs >= schedule.endsMs[thread]) {
-        if (loops != null) drop(thread, "max_duration");
+        if (loops != null) drop(thread, reasonAtEnd());
         continue;
       }
       if (schedule.startsMs[thread] >= schedule.endsMs[thread] && loops == null) continue;
@@ -159,16 +157,7 @@ final class Group {
     return hasMore || !users.isEmpty();
   }
 
-  private void startArrivals(int thread, double nowMs) {
-    while (loops.has(thread) && elapsedMs() <= nowMs + MAX_TURN_MS) {
-      int arrival = (int) (thread + loops.threads * loops.roundsOf(thread)[0]);
-      if (nowMs < schedule.arrivalsMs[arrival] || loops.take(thread) < 0) return;
-      if (nowMs <= schedule.arrivalsMs[arrival] + MAX_LATE_MS) start(thread, arrival);
-      else worker.results.dropped(scenario, "late", 1);
-    }
-  }
-
-  private void start(int thread, int id) {
+  void start(int thread, int id) {
     User user = new User(this, thread, id);
     users.put(id, user);
     user.thread.start();
@@ -178,7 +167,12 @@ final class Group {
   void dropAll() {
     if (loops == null) return;
     for (int thread : loops.held())
-      drop(thread, hasBegun() && elapsedMs() >= schedule.endsMs[thread] ? "max_duration" : "stopped");
+      drop(thread, hasBegun() && elapsedMs() >= schedule.endsMs[thread] ? reasonAtEnd() : "stopped");
+  }
+
+  /** Every arrival of an Open Model group is due before the group's end, so one that is left over was late. */
+  private String reasonAtEnd() {
+    return isOpen() ? "late" : "max_duration";
   }
 
   private void count(double nowMs) {

@@ -67,6 +67,11 @@ final class Pool {
     return next.get(thread) < to.get(thread);
   }
 
+  synchronized boolean holds(long number) {
+    int thread = (int) (number % threads);
+    return next.get(thread) <= number / threads && number / threads < to.get(thread);
+  }
+
   synchronized List<Integer> held() {
     return new ArrayList<>(open);
   }

@@ -37,6 +37,8 @@ final class Schedule {
   final int threads;
   /** The time of each arrival in an Open Model group. Null for other kinds of group. */
   long[] arrivalsMs;
+  /** The highest rate of an Open Model group, per second. */
+  double peakRate;
   /** The number of loops per thread, or negative if the threads loop until their time is over. */
   final int loops;
   final long[] startsMs;
@@ -53,7 +55,7 @@ final class Schedule {
     replacesThreads = kind.equals(CONCURRENCY);
     if (group instanceof OpenModelThreadGroup open) {
       ThreadSchedule steps = Failable.get(() -> ThreadScheduleUtils.ThreadSchedule(open.getScheduleString()));
-      double peakRate = drawArrivals(steps, open.getRandomSeed() == 0 ? seed : open.getRandomSeed());
+      drawArrivals(steps, open.getRandomSeed() == 0 ? seed : open.getRandomSeed());
       int turns = (int) Math.max(MIN_TURNS, Math.min(MAX_TURNS, peakRate / ARRIVALS_PER_TURN));
       threads = Math.min(arrivalsMs.length, turns);
       loops = threads == 0 ? 0 : (arrivalsMs.length + threads - 1) / threads;
@@ -129,11 +131,10 @@ final class Schedule {
     return kept;
   }
 
-  /** Fills `arrivalsMs`, and returns the highest rate per second. */
-  private double drawArrivals(ThreadSchedule schedule, long seed) {
+  /** Sets `arrivalsMs` and `peakRate`. */
+  private void drawArrivals(ThreadSchedule schedule, long seed) {
     List<ThreadScheduleStep> steps = schedule.getSteps();
     double rate = 0;
-    double peakRate = 0;
     double count = 0;
     for (int i = 0; i < steps.size(); i++) {
       if (steps.get(i) instanceof ThreadScheduleStep.RateStep step) rate = step.getRate();
@@ -148,7 +149,6 @@ final class Schedule {
     var seconds = new ThreadScheduleProcessGenerator(new Random(seed), schedule);
     while (seconds.hasNext()) times.add(Math.round(1000 * seconds.nextDouble()));
     arrivalsMs = times.build().toArray();
-    return peakRate;
   }
 
   private static int loopsOf(LoopController controller) {

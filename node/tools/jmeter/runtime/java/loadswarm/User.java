@@ -39,7 +39,8 @@ final class User {
   private final Map<Sequence, Long> counts = new ConcurrentHashMap<>();
   private volatile boolean isDismissed;
   private boolean isSampling;
-  private boolean hasStarted;
+  private final double createdAtMs;
+  private volatile boolean hasStarted;
   private Throwable death;
   private double loopStartMs = Double.NaN;
 
@@ -74,6 +75,12 @@ final class User {
     jmeter.setScheduled(endMs != Schedule.NEVER);
     if (endMs != Schedule.NEVER) jmeter.setEndTime(System.currentTimeMillis() + Math.round(endMs - group.elapsedMs()));
     thread = new Thread(this::run, jmeter.getThreadName());
+    createdAtMs = group.elapsedMs();
+  }
+
+  /** Returns true if the thread was created before `atMs` of its group, and JMeter is still preparing it. */
+  boolean isStartingSince(double atMs) {
+    return !hasStarted && createdAtMs < atMs && thread.isAlive();
   }
 
   /** Stops the thread after its current sample, and ends a pause at once. */

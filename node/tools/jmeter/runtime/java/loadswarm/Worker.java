@@ -36,6 +36,8 @@ final class Worker {
     }
   };
   volatile double leaseUntilMs = Double.NEGATIVE_INFINITY;
+  /** When the lease was last renewed after it had lapsed. */
+  volatile double renewedAtMs = Double.NEGATIVE_INFINITY;
   volatile boolean isEnding;
   private final Script script;
   private final SetupData setupData;
@@ -124,9 +126,14 @@ final class Worker {
   private void listen() {
     for (;;) {
       JsonNode message = Link.read();
-      if (message.get("kind").asText().equals("lease")) leaseUntilMs = message.get("untilMs").asDouble();
+      if (message.get("kind").asText().equals("lease")) renew(message.get("untilMs").asDouble());
       else messages.add(message);
     }
+  }
+
+  private void renew(double untilMs) {
+    if (Double.isFinite(leaseUntilMs) && Link.nowMs() >= leaseUntilMs) renewedAtMs = Link.nowMs();
+    leaseUntilMs = untilMs;
   }
 
   /** Handles one message. Returns false if the process should end. */
