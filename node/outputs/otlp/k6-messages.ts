@@ -49,13 +49,8 @@ function metricsOf(totals: readonly Total[], { prefix, hasOneRateCounter }: Nami
     return { name: name + suffix, unit, sum: { dataPoints, aggregationTemporality: CUMULATIVE, isMonotonic: true } };
   };
   const each = (valueOf: (total: Total) => object): object[] => totals.map((total) => pointOf(total, valueOf(total)));
-  if (type === "counter")
-    return [
-      counter(
-        "",
-        each(({ sum }) => ({ asDouble: sum })),
-      ),
-    ];
+  const counterOf = (suffix: string, valueOf: (total: Total) => object): object => counter(suffix, each(valueOf));
+  if (type === "counter") return [counterOf("", ({ sum }) => ({ asDouble: sum }))];
   if (type === "gauge") return [{ name, unit, gauge: { dataPoints: each(({ last }) => ({ asDouble: last })) } }];
   if (type === "trend") {
     const dataPoints = each(({ count, sum, min, max, buckets }) => {
@@ -66,14 +61,8 @@ function metricsOf(totals: readonly Total[], { prefix, hasOneRateCounter }: Nami
   }
   if (!hasOneRateCounter)
     return [
-      counter(
-        ".occurred",
-        each(({ nonZero }) => ({ asInt: nonZero })),
-      ),
-      counter(
-        ".total",
-        each(({ count }) => ({ asInt: count })),
-      ),
+      counterOf(".occurred", ({ nonZero }) => ({ asInt: nonZero })),
+      counterOf(".total", ({ count }) => ({ asInt: count })),
     ];
   const conditions = totals.flatMap((total) =>
     Object.entries({ nonzero: total.nonZero, zero: total.count - total.nonZero })

@@ -6,6 +6,7 @@ import protobuf from "protobufjs";
 import type { Meter } from "../../metrics/catalogue/meters.ts";
 import { labelsOf, type Reading } from "../../metrics/catalogue/reading.ts";
 import { exponentialHistogram } from "../../metrics/histograms/exponential.ts";
+import type { Pairs } from "../../metrics/samples/sample.ts";
 import type { SketchData } from "../../metrics/sketch.ts";
 
 const root = protobuf
@@ -20,8 +21,6 @@ export const CUMULATIVE = 2;
  * to the name of a gauge with the unit 1.
  */
 const UNITS: Readonly<Record<Meter["unit"], string>> = { "": "", seconds: "s", bytes: "By", ratio: "1" };
-
-type Pairs = readonly (readonly [name: string, value: string])[];
 
 export interface PartialSuccess {
   /** The number of points that the collector rejected. It is 0 if the collector only sent a warning. */

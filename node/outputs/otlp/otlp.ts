@@ -83,9 +83,10 @@ export class OtlpExport {
     if (this.#timer !== null) clearTimeout(this.#timer);
     const late = new Promise<null>((resolve) => setTimeout(resolve, DRAIN_MS, null).unref());
     const isAccepted = await Promise.race([this.#export(), late]);
-    if (isAccepted === null) this.#ended(`the collector did not respond within ${DRAIN_MS} ms`);
-    if (isAccepted === null) void this.#collector.close();
-    return isAccepted === true;
+    if (isAccepted !== null) return isAccepted;
+    this.#ended(`the collector did not respond within ${DRAIN_MS} ms`);
+    void this.#collector.close();
+    return false;
   }
 
   async #export(): Promise<boolean> {

@@ -2,6 +2,7 @@
 
 import { readFile } from "node:fs/promises";
 import { invalidConfig } from "../../common/errors.ts";
+import type { TlsOptions } from "../../common/push-proxy.ts";
 import {
   CachedCredentials,
   credential,
@@ -63,15 +64,11 @@ function authority(env: NodeJS.ProcessEnv, path: string): TokenService {
     throw invalidConfig("AZURE_KUBERNETES_TOKEN_PROXY must begin with https://", "use the value that AKS sets");
   if (file && data)
     throw invalidConfig("AZURE_KUBERNETES_CA_FILE and AZURE_KUBERNETES_CA_DATA are both set", "set only one of them");
-  return tokenService(
-    address,
-    env,
-    "bind the identity to the cluster, and let the service account use it",
-    async () => {
-      const ca = file ? await readFile(file, "utf8") : data;
-      return { ...(ca && { ca }), ...(servername && { servername }) };
-    },
-  );
+  const tls = async (): Promise<TlsOptions> => {
+    const ca = file ? await readFile(file, "utf8") : data;
+    return { ...(ca && { ca }), ...(servername && { servername }) };
+  };
+  return tokenService(address, env, "bind the identity to the cluster, and let the service account use it", tls);
 }
 
 function managedIdentity(env: NodeJS.ProcessEnv): () => Promise<string> {

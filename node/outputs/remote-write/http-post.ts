@@ -1,7 +1,7 @@
 // Sends remote write requests over HTTP, and handles headers, authorization, TLS and timeouts. Callers encode the body.
 
 import { dispatcherFor, throughText } from "../../common/push-proxy.ts";
-import type { Protocol, ReceiverResponse } from "./receiver-response.ts";
+import type { Protocol } from "./receiver-response.ts";
 import type { ReceiverSettings } from "./receiver-settings.ts";
 import type { Post } from "./sender.ts";
 
@@ -56,24 +56,9 @@ export function createHttpPost(settings: ReceiverSettings, timeoutMs = TIMEOUT_M
       const reason = `${status} ${text.split(/\n|\\n/)[0]}`.trim();
       throw new Error(`the receiver refused the identity (${reason}); ${identity.remedy}`);
     }
-    return toResponse(status, response.headers, text);
+    return { status, body: text, header: (name) => response.headers[name]?.toString() ?? null };
   };
   return { post, close: () => pool.destroy() };
-}
-
-function toResponse(
-  status: number,
-  headers: Readonly<Record<string, string | string[] | undefined>>,
-  body: string,
-): ReceiverResponse {
-  return {
-    status,
-    body,
-    header(name) {
-      const value = headers[name];
-      return value === undefined ? null : Array.isArray(value) ? value.join(", ") : value;
-    },
-  };
 }
 
 /** Returns the start of a response body and discards the rest, which closes the connection if much is left. */

@@ -11,7 +11,7 @@ import type { Protocol } from "./receiver-response.ts";
 import type { ReceiverSettings } from "./receiver-settings.ts";
 import { QUEUE } from "./send-queue.ts";
 import { RemoteWriteSender, type SenderEvent } from "./sender.ts";
-import { type Batch, SeriesTable, STALE } from "./series-table.ts";
+import { batchOf, SeriesTable, STALE } from "./series-table.ts";
 
 export interface K6SeriesOptions {
   readonly receiver: ReceiverSettings;
@@ -108,12 +108,13 @@ export class K6Series {
     const sinceMs = this.#pushedAtMs;
     for (const [number, totals] of parts) {
       const table = this.#tables.getOrInsertComputed(number, () => new SeriesTable(["", instance], "native", sinceMs));
-      const batch = table.step(
+      const { atMs, entries } = table.step(
         totals.flatMap((total) => this.#readingsOf(total)),
         now(),
       );
-      this.#sender.enqueue(withoutStale(batch));
-      this.#pushedAtMs = batch.atMs + 1;
+      const active = entries.filter(({ points }) => points[0]!.value !== STALE);
+      this.#sender.enqueue(batchOf(atMs, active));
+      this.#pushedAtMs = atMs + 1;
       await nextTurn();
     }
   }
@@ -152,15 +153,4 @@ function labelsOf(tags: Pairs, hasInstance: boolean): Label[] {
     taken.add(name);
     return [name, value];
   });
-}
-
-function withoutStale(batch: Batch): Batch {
-  const ended = batch.entries.filter(({ points }) => points[0]!.value === STALE);
-  const histograms = ended.filter(({ series }) => series.isHistogram).length;
-  return {
-    atMs: batch.atMs,
-    entries: batch.entries.filter(({ points }) => points[0]!.value !== STALE),
-    samples: batch.samples - (ended.length - histograms),
-    histograms: batch.histograms - histograms,
-  };
 }

@@ -31,7 +31,6 @@ export const QUEUE: QueueLimits = { maxAgeMs: 720_000, maxBytes: 16 * 1024 * 102
 export class SendQueue {
   readonly #limits: QueueLimits;
   #pushes: Push[] = [];
-  #bytes = 0;
 
   constructor(limits: QueueLimits = QUEUE) {
     this.#limits = limits;
@@ -42,7 +41,7 @@ export class SendQueue {
   }
 
   get bytes(): number {
-    return this.#bytes;
+    return this.#pushes.reduce((sum, push) => sum + sizeBytes(push), 0);
   }
 
   /** Returns the number of samples and histograms in the queue. */
@@ -60,34 +59,26 @@ export class SendQueue {
    */
   add(push: Push, isHeadInFlight = false): Push[] {
     this.#pushes.push(push);
-    this.#bytes += sizeBytes(push);
     const first = isHeadInFlight ? 1 : 0;
     const gone: Push[] = [];
-    while (this.#bytes > this.#limits.maxBytes && this.#pushes.length > first + 1) {
+    while (this.bytes > this.#limits.maxBytes && this.#pushes.length > first + 1)
       gone.push(...this.#pushes.splice(first, 1));
-      this.#bytes -= sizeBytes(gone.at(-1)!);
-    }
     return gone;
   }
 
   /** Replaces the oldest push with another encoding of it. */
   replaceHead(push: Push): void {
-    this.#bytes += sizeBytes(push) - sizeBytes(this.#pushes[0]!);
     this.#pushes[0] = push;
   }
 
   shift(): Push | null {
-    const push = this.#pushes.shift();
-    if (push === undefined) return null;
-    this.#bytes -= sizeBytes(push);
-    return push;
+    return this.#pushes.shift() ?? null;
   }
 
   /** Removes and returns the pushes that are too old at `nowMs`. */
   expire(nowMs: number): Push[] {
     const kept = this.#pushes.findIndex((push) => nowMs - push.atMs <= this.#limits.maxAgeMs);
-    const count = kept === -1 ? this.#pushes.length : kept;
-    return Array.from({ length: count }, () => this.shift()!);
+    return this.#pushes.splice(0, kept === -1 ? this.#pushes.length : kept);
   }
 
   /** Removes and returns the skippable pushes, except for the newest. */
@@ -96,7 +87,6 @@ export class SendQueue {
     const isSkipped = (push: Push): boolean => push.isSkippable === true && push !== newest;
     const skipped = this.#pushes.filter(isSkipped);
     this.#pushes = this.#pushes.filter((push) => !isSkipped(push));
-    for (const push of skipped) this.#bytes -= sizeBytes(push);
     return skipped;
   }
 
@@ -112,7 +102,6 @@ export class SendQueue {
       const body = push.bodies[protocol];
       return body === undefined ? push : { ...push, bodies: { [protocol]: body } };
     });
-    this.#bytes = this.#pushes.reduce((sum, push) => sum + sizeBytes(push), 0);
   }
 }
 

@@ -43,6 +43,16 @@ export interface Batch {
   readonly histograms: number;
 }
 
+export function batchOf(atMs: number, entries: readonly Entry[]): Batch {
+  let samples = 0;
+  let histograms = 0;
+  for (const { series, points } of entries) {
+    if (series.isHistogram) histograms += points.length;
+    else samples += points.length;
+  }
+  return { atMs, entries, samples, histograms };
+}
+
 export type HistogramMode = "native" | "classic";
 
 /** Returns the number of series that a reading produces. */
@@ -130,13 +140,7 @@ export class SeriesTable {
       this.#known.delete(key);
     }
     this.#lastMs = atMs;
-    let samples = 0;
-    let histograms = 0;
-    for (const { series, points } of entries) {
-      if (series.isHistogram) histograms += points.length;
-      else samples += points.length;
-    }
-    return { atMs, entries, samples, histograms };
+    return batchOf(atMs, entries);
   }
 
   #add(

@@ -1,5 +1,6 @@
 // The output `opentelemetry`. It exports the whole swarm's totals under k6's metric names, by OTLP over gRPC or HTTP.
 
+import { unescape } from "node:querystring";
 import { ownVersion } from "../../agent/version.ts";
 import { invalidConfig } from "../../common/errors.ts";
 import { Totals } from "../../metrics/samples/totals.ts";
@@ -35,7 +36,7 @@ export function planOutput(argument: string, context: OutputContext): PlannedOut
   const intervalMs = intervalMsOf(given["EXPORT_INTERVAL"] ?? "10s", "K6_OTEL_EXPORT_INTERVAL");
   const attributes = (io.env["OTEL_RESOURCE_ATTRIBUTES"] ?? "").split(",").flatMap((entry) => {
     const [, name, value = ""] = /^\s*([^=]+?)\s*=\s*(.*?)\s*$/.exec(entry) ?? [];
-    return name === undefined ? [] : [[name, process.getBuiltinModule("node:querystring").unescape(value)] as const];
+    return name === undefined ? [] : [[name, unescape(value)] as const];
   });
   const resource = Object.entries({
     ...Object.fromEntries(attributes),
