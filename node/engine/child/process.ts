@@ -1,10 +1,12 @@
 // Starts a program that exchanges lines of JSON with this process, and makes sure that nothing of it is left behind.
 
 import { type ChildProcess, spawn } from "node:child_process";
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { hash } from "node:crypto";
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { dirname, join } from "node:path";
+import { dirname, join, relative, resolve } from "node:path";
 import type { Readable, Writable } from "node:stream";
+import type { Plan } from "../../plan/types.ts";
 import type { RunInputs } from "../base/resources.ts";
 import { readLines } from "./output.ts";
 
@@ -55,6 +57,17 @@ export function copyOf(files: RunInputs["files"], cwd: string, prefix: string): 
     throw error;
   }
   return { root, remove };
+}
+
+/** Returns the local folder that has the originals of the plan's files `names`, or null if none has, as for an upload. */
+export function rootOfOriginals({ files }: Plan, cwd: string, names: readonly string[]): string | null {
+  const root = resolve(relative(join("/", cwd), "/"));
+  const isOriginal = (name: string): boolean => hash("sha256", readFileSync(join(root, name))) === files![name]!.sha256;
+  try {
+    return join(root, cwd) === process.cwd() && names.every(isOriginal) ? root : null;
+  } catch {
+    return null;
+  }
 }
 
 export interface Command {

@@ -1,14 +1,12 @@
 // Creates the engine that runs JMeter plans. Each run gets its own JVM.
 
-import { createHash } from "node:crypto";
-import { readFileSync } from "node:fs";
-import { join, relative, resolve } from "node:path";
+import { join } from "node:path";
 import type { Summary } from "../../../core/summary-type.ts";
 import { networksOf } from "../../../engine/base/guard.ts";
 import { agentVariables, type RunInputs } from "../../../engine/base/resources.ts";
 import { ChildEngine } from "../../../engine/child/child-engine.ts";
 import type { ChildTest } from "../../../engine/child/contract.ts";
-import { copyOf } from "../../../engine/child/process.ts";
+import { copyOf, rootOfOriginals } from "../../../engine/child/process.ts";
 import type { EngineFactory, ToolEngineOptions } from "../../../engine/threads/process-engine.ts";
 import type { Plan } from "../../../plan/types.ts";
 import { settingsOf } from "../plan/types.ts";
@@ -26,7 +24,7 @@ function testOf(run: string, plan: Plan, inputs: RunInputs, options: ToolEngineO
   const jmeter = options.programs?.["jmeter"];
   if (jmeter === undefined) throw new Error("it has no JMeter");
   const { file, args, layout, results, acceptsLocal, ...settings } = settingsOf(plan);
-  const own = jmeter.isLocal ? rootOfOriginals(plan) : null;
+  const own = jmeter.isLocal ? rootOfOriginals(plan, settings.cwd, [file]) : null;
   const temporary = copyOf(own === null ? inputs.files : {}, settings.cwd, "loadswarm-jmeter-");
   const root = own ?? temporary.root;
   const cwd = join(root, settings.cwd);
@@ -42,7 +40,7 @@ function testOf(run: string, plan: Plan, inputs: RunInputs, options: ToolEngineO
   return {
     subject: "the JMeter plan",
     processes: 1,
-    command: javaCommand({ home: jmeter.path, cwd, env, jars }, "loadswarm.Main"),
+    command: javaCommand({ home: jmeter.path, cwd, env, jars }),
     metered: starts.metered,
     hasTeardown: layout.teardown,
     setup: () => ({
@@ -63,16 +61,4 @@ function testOf(run: string, plan: Plan, inputs: RunInputs, options: ToolEngineO
     shown,
     remove: temporary.remove,
   };
-}
-
-/** Returns the local folder with the plan's original files, or null if they are not here, as for an upload. */
-function rootOfOriginals(plan: Plan): string | null {
-  const { file, cwd } = settingsOf(plan);
-  const root = resolve(relative(join("/", cwd), "/"));
-  try {
-    const hash = createHash("sha256").update(readFileSync(join(root, file)));
-    return join(root, cwd) === process.cwd() && hash.digest("hex") === plan.files![file]!.sha256 ? root : null;
-  } catch {
-    return null;
-  }
 }

@@ -32,7 +32,7 @@ export async function inspect(
   const responses: Response[] = [];
   // Disable the optimising JIT compiler, which costs more than it saves in such a short process.
   const quick = { ...env, JVM_ARGS: `-XX:TieredStopAtLevel=1 ${env["JVM_ARGS"] ?? ""}` };
-  const command = javaCommand({ ...options, env: quick }, "loadswarm.Main");
+  const command = javaCommand({ ...options, env: quick });
   const job = new MessageProcess<Response>(command, undefined, (message) => void responses.push(message));
   job.send({ kind: "inspect", file, args: [...searchPathOf(cwd, jars), ...options.args] });
   const timer = setTimeout(() => void job.kill(`it took more than ${TIMEOUT_MS / 1000} s`), TIMEOUT_MS);

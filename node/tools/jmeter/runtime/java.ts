@@ -49,7 +49,7 @@ export function classPathOf(home: string): string[] {
 }
 
 /** @throws LoadswarmError CONFIG_INVALID */
-export function javaCommand({ home, cwd, env, jars }: JavaOptions, main: string, args: string[] = []): Command {
+export function javaCommand({ home, cwd, env, jars }: JavaOptions): Command {
   const java = findJava(env);
   const hash = createHash("sha256").update(`${java}\0${home}`);
   for (const name of readdirSync(SOURCES).sort()) hash.update(readFileSync(join(SOURCES, name)));
@@ -64,7 +64,7 @@ export function javaCommand({ home, cwd, env, jars }: JavaOptions, main: string,
     `-Dlog4j.configurationFile=${join(SOURCES, "..", "log4j2.xml")}`,
     ...`${env["HEAP"] ?? "-Xmx1g"} ${env["JVM_ARGS"] ?? ""}`.split(/\s+/).filter(Boolean),
   ];
-  const own = [java, classes, path, SOURCES, ...flags, main, ...args];
+  const own = [java, classes, path, SOURCES, ...flags, "loadswarm.Main"];
   return { program: "/bin/sh", args: ["-c", START, "jmeter", ...own], cwd, env };
 }
 

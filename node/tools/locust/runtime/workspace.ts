@@ -1,14 +1,11 @@
 // Decides where the Python processes of a run find its files, and which variables they get.
 
-import { createHash } from "node:crypto";
-import { readFileSync } from "node:fs";
-import { delimiter, dirname, join, relative, resolve } from "node:path";
+import { delimiter, dirname, join } from "node:path";
 import type { ProgramSettings, Variables } from "../../../engine/base/program.ts";
 import type { RunInputs } from "../../../engine/base/resources.ts";
-import { copyOf } from "../../../engine/child/process.ts";
+import { copyOf, rootOfOriginals } from "../../../engine/child/process.ts";
 import type { Plan } from "../../../plan/types.ts";
-import type { LocustSettings } from "../plan/types.ts";
-import { settingsOf, type LocustPlan } from "../plan/types.ts";
+import { type LocustSettings, settingsOf } from "../plan/types.ts";
 import { NETWORK_VARIABLE, withOwn } from "../plan/variables.ts";
 
 export interface Workspace {
@@ -25,7 +22,7 @@ export interface Workspace {
 
 export function createWorkspace(plan: Plan, files: RunInputs["files"], python: ProgramSettings): Workspace {
   const locust = settingsOf(plan);
-  const own = python.isLocal ? rootOfOriginals(plan) : null;
+  const own = python.isLocal ? rootOfOriginals(plan, locust.cwd, locust.files) : null;
   const { root, remove } = own === null ? copyOf(files, locust.cwd, "loadswarm-locust-") : { root: own, remove() {} };
   const path = [dirname(python.path), "/usr/local/bin", "/usr/bin", "/bin"].join(delimiter);
   // Set PYTHONUSERBASE, or Python would look for the packages of `pip install --user` under the new HOME.
@@ -43,20 +40,6 @@ export function createWorkspace(plan: Plan, files: RunInputs["files"], python: P
     shown: (text) => (own === null ? text.replaceAll(`${root}/`, "") : text),
     remove,
   };
-}
-
-/** Returns the root folder of the original locustfiles if the command runs next to them. Null for an upload. */
-function rootOfOriginals({ locust, files }: LocustPlan): string | null {
-  const root = resolve(relative(join("/", locust!.cwd), "/"));
-  const isOriginal = (name: string): boolean =>
-    createHash("sha256")
-      .update(readFileSync(join(root, name)))
-      .digest("hex") === files![name]!.sha256;
-  try {
-    return join(root, locust!.cwd) === process.cwd() && locust!.files.every(isOriginal) ? root : null;
-  } catch {
-    return null;
-  }
 }
 
 function userBase(): string | undefined {
