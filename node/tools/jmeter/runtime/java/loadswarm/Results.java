@@ -5,6 +5,7 @@ package loadswarm;
 import java.io.*;
 import java.nio.charset.StandardCharsets;
 import java.util.*;
+import org.apache.commons.lang3.StringUtils;
 import org.apache.jmeter.assertions.AssertionResult;
 import org.apache.jmeter.control.TransactionController;
 import org.apache.jmeter.engine.util.NoThreadClone;
@@ -120,6 +121,12 @@ final class Results {
     }
   }
 
+  /** A sample whose redirect was refused has the refused URL and the first response's sizes, but no status code. */
+  private static boolean isHttpResponse(SampleResult result) {
+    return result instanceof HTTPSampleResult && result.getURL() != null && result.getLatency() > 0
+        && result.getHeadersSize() > 0 && StringUtils.isNumeric(result.getResponseCode());
+  }
+
   private static String clipped(String text) {
     return text == null ? "" : text.length() > MAX_TEXT_LENGTH ? text.substring(0, MAX_TEXT_LENGTH) : text;
   }
@@ -145,9 +152,7 @@ final class Results {
         }
         if (writesFile) write(event);
         // A plug-in may reach a proxy with a client that the guard cannot see into, so check who has responded.
-        if (result instanceof HTTPSampleResult && result.getURL() != null && result.getLatency() > 0
-            && result.getHeadersSize() > 0)
-          Guard.checkProxied(result.getURL().getHost());
+        if (isHttpResponse(result)) Guard.checkProxied(result.getURL().getHost());
       } catch (IOException error) {
         group.worker.died(group, error);
       } catch (Guard.Refused refused) {
