@@ -3,9 +3,9 @@
 import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
 import { once } from "node:events";
-import { rmSync, writeFileSync } from "node:fs";
+import { mkdtempDisposableSync, writeFileSync } from "node:fs";
 import { createServer } from "node:http";
-import { hostname } from "node:os";
+import { hostname, tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, describe, it } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -15,7 +15,6 @@ import { LoadEngine } from "../../../node/engine/engine.ts";
 import { DROP_REASONS } from "../../../node/metrics/results.ts";
 import { parsePlan } from "../../../node/plan/parse.ts";
 import { startTarget } from "../../engine/support.ts";
-import { temporaryFolder } from "../../support/cli.ts";
 import { JMETER } from "../../support/jmeter.ts";
 import { element, group, http, jmx, script, timer } from "../../support/jmx.ts";
 import { until } from "../../support/until.ts";
@@ -94,10 +93,7 @@ describe("a JVM", { skip: JMETER.skip }, () => {
     target = resources.use(await startTarget());
     proxy = resources.use(await startProxy());
     // With a hosts file, Java asks no DNS server.
-    const hosts = join(
-      resources.adopt(temporaryFolder(), (folder) => rmSync(folder, { recursive: true })),
-      "hosts",
-    );
+    const hosts = join(resources.use(mkdtempDisposableSync(join(tmpdir(), "loadswarm-test-"))).path, "hosts");
     writeFileSync(hosts, `127.0.0.1 localhost ${hostname()}\n`);
     process.env.JVM_ARGS = `-XX:TieredStopAtLevel=1 -Djdk.net.hosts.file=${hosts}`;
     const { plan, inputs } = planOf(target.url, proxy.url);
@@ -167,7 +163,6 @@ describe("a JVM", { skip: JMETER.skip }, () => {
     assert.equal(new Set(all.map(({ number }) => number)).size, all.length);
     const skipped = Math.max(...all.map(({ number }) => number)) - all.length;
     const { dropped } = latest.totals.scenarios[1];
-    t.diagnostic(`${skipped} ${dropped} ${all.length} ${all.map((first) => countFrom(first).length)}`);
     const late = dropped[DROP_REASONS.indexOf("late")];
     assert.ok(late > 0 && Math.abs(skipped - late) <= RATE / 2, `${skipped} were skipped, and ${late} counted as late`);
     assert.deepEqual(aborts, []);

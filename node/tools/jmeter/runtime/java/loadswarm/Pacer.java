@@ -15,6 +15,8 @@ final class Pacer {
   private static final int MAX_HARMLESS_DELAY_MS = 20;
   /** This many seconds of arrivals may wait, and older ones are dropped. Making up one second takes 33 s. */
   private static final int BACKLOG_SECONDS = 2;
+  /** At a low rate more may wait, so that a short delay drops nothing. */
+  private static final int MIN_BACKLOG_PER_THREAD = 4;
 
   private final Group group;
   private final Pool pool;
@@ -33,7 +35,7 @@ final class Pacer {
     // The allowed excess is rounded up to a whole arrival, so at a rate of 1/s an arrival may be a second late.
     double allowedRate = Math.ceil(rate * (1 + LATE_LIMIT_MS / 1000.0));
     limitMs = rate < 1000.0 / LATE_LIMIT_MS ? 1000 * (allowedRate / rate - 1) : LATE_LIMIT_MS;
-    maxBacklog = Math.max(pool.threads, BACKLOG_SECONDS * rate);
+    maxBacklog = Math.max(MIN_BACKLOG_PER_THREAD * pool.threads, BACKLOG_SECONDS * rate);
   }
 
   /** Starts the arrivals that the time up to `nowMs` allows, and drops those that have waited too long. */
