@@ -286,11 +286,15 @@ describe("a tool", () => {
 
   it("that is one folder and one row, as JMeter is, is named nowhere else", () => {
     const naming = FILES.filter((file) => /^node\/(?!tools\/jmeter\/)/.test(file)).flatMap((file) =>
-      Array.from(read(file).matchAll(/^.*(jmeter|\bjmx\b)/gim), () => file),
+      Array.from(read(file).matchAll(/^.*(jmeter|\bjmx\b).*/gim), ([line]) => `${file}: ${line}`),
     );
-    // The two files of the table each import it and list it.
-    const [flags, table] = ["node/tools/flags.ts", "node/tools/table.ts"];
-    assert.deepEqual(naming, [flags, flags, table, table]);
+    // The table has two files, because the commands derive their types from the flags and lie below the rows.
+    assert.deepEqual(naming, [
+      'node/tools/flags.ts: import * as jmeter from "./jmeter/flags.ts";',
+      "node/tools/flags.ts: const WITH_PROGRAM = [locust, jmeter] as const;",
+      'node/tools/table.ts: import { jmeter } from "./jmeter/row.ts";',
+      "node/tools/table.ts: export const TOOLS: readonly Tool[] = [flow, k6, locust, artillery, jmeter];",
+    ]);
   });
 
   it("has a row whose parts are type-checked", () => {
