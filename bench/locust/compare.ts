@@ -6,9 +6,10 @@ import { homedir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { parseArgs } from "node:util";
+import { freePort } from "../../test/support/nginx.ts";
 import { installedCommand } from "../installed.ts";
 import { measure } from "../peers/measure.ts";
-import { freePort, Target } from "../peers/target.ts";
+import { Target } from "../peers/target.ts";
 
 const PYTHON = process.env["LOADSWARM_PYTHON"] ?? join(homedir(), ".cache/loadswarm-locust/bin/python");
 const TOOLS = { Locust: [PYTHON, "-m", "locust"], loadswarm: [...installedCommand(), "locust"] };

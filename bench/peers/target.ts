@@ -2,9 +2,9 @@
 
 import { type ChildProcess, execFileSync, spawn, spawnSync } from "node:child_process";
 import { existsSync, mkdtempSync, readFileSync, rmSync, truncateSync, writeFileSync } from "node:fs";
-import { createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { freePort } from "../../test/support/nginx.ts";
 import { CATALOG_PATH, catalogDirectives, FAILING_PATH, FAILURE, LARGE_CATALOG_PATH, MOVIE, MOVIES } from "./bodies.ts";
 import { type Pin, pinned } from "./pin.ts";
 
@@ -172,13 +172,4 @@ function makeCertificates(folder: string): void {
     "names",
   ];
   openssl("x509", "-req", "-in", "server.csr", ...signed, "-out", "server.pem");
-}
-
-/** Returns a port that was free a moment ago. */
-export async function freePort(): Promise<number> {
-  const server = createServer();
-  await new Promise<void>((resolve) => server.listen(0, "127.0.0.1", resolve));
-  const { port } = server.address() as { port: number };
-  await new Promise((resolve) => server.close(resolve));
-  return port;
 }

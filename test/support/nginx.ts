@@ -137,11 +137,15 @@ function secureServers(folder: string, [, h2c, h2, https]: readonly number[], se
       server { listen 127.0.0.1:${https} ssl backlog=4096; ${common} }`;
 }
 
-/** Returns a port that was free a moment ago. */
+const givenPorts = new Set<number>();
+
+/** Returns a port that was free a moment ago. It never returns one twice, although the kernel may offer it again. */
 export async function freePort(): Promise<number> {
   const server = createServer();
   await new Promise<void>((resolve) => server.listen(0, "127.0.0.1", resolve));
   const { port } = server.address() as { port: number };
   await new Promise((resolve) => server.close(resolve));
+  if (givenPorts.has(port)) return freePort();
+  givenPorts.add(port);
   return port;
 }
