@@ -28,6 +28,8 @@ export function missingVariable(name: string): string {
 const REFERENCE = /\{\{\s*env\.([A-Za-z_]\w*)\s*\}\}/g;
 /** Matches the spellings that a number has in YAML. */
 const NUMBER = /^(?:[-+]?(?:\d{1,15}(?:\.\d*)?|\.\d+)(?:[eE][-+]?\d)?|0x[\da-fA-F]{1,12}|0o[0-7]{1,16})$/;
+/** The options that a user's file defines may take text, such as the commit 1234e5. Only these spellings change type. */
+const PLAIN_SPELLING = /^(?:-?\d{1,15}(?:\.\d+)?|true|false)$/;
 const OF_PLAN = [
   "target",
   "start",
@@ -85,7 +87,8 @@ export function fillSettings(document: Values, environment: Environment, format:
       problems.push({ path, message });
       return reference;
     });
-    return text === value || isUsedAsText(path) ? text : typed(text);
+    const isOption = path[0] === format.own?.key && path[1] === "options";
+    return text === value || isUsedAsText(path) || (isOption && !PLAIN_SPELLING.test(text)) ? text : typed(text);
   };
   for (const [map, path, keys] of settingsOf(document, format)) {
     if (isMap(map)) for (const key of keys) if (Object.hasOwn(map, key)) map[key] = filled(map[key], [...path, key]);

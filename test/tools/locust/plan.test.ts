@@ -76,3 +76,9 @@ it("gives a file no secret of the agent that its operator has not shared, whatev
   assert.deepEqual(withOwn(planned, own, []), { variables, withheld: names.slice(2) });
   assert.deepEqual(withOwn(planned, own, names), { variables: own, withheld: [] });
 });
+
+it("a variable in an option stays text unless it is a plain number or boolean", () => {
+  const env = { A: "1234e5", B: "0x1f", C: "True", D: "12", E: "true" };
+  const options = Object.fromEntries(Object.keys(env).map((name) => [name, `{{ env.${name} }}`]));
+  assert.deepEqual(parse({ options }, { env }).plan.locust.options, { ...env, D: 12, E: true });
+});
