@@ -9,7 +9,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { createHttpPost } from "../node/outputs/remote-write/http-post.ts";
 import { RemoteWriteSender } from "../node/outputs/remote-write/sender.ts";
 import { SeriesTable } from "../node/outputs/remote-write/series-table.ts";
-import { freePort } from "../test/support/nginx.ts";
+import { freePort } from "../test/support/free-port.ts";
 import { busySketch, COUNTERS, HISTOGRAMS, read } from "./remote-write.ts";
 
 const AGENTS = 200;

@@ -6,7 +6,7 @@ import { homedir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { parseArgs } from "node:util";
-import { freePort } from "../../test/support/nginx.ts";
+import { freePort } from "../../test/support/free-port.ts";
 import { installedCommand } from "../installed.ts";
 import { measure } from "../peers/measure.ts";
 import { Target } from "../peers/target.ts";

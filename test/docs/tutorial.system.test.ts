@@ -1,13 +1,12 @@
 // Follows docs/tutorial.md in one shell with the installed package, and compares what it prints with what the page shows.
 
 import assert from "node:assert/strict";
-import { randomInt } from "node:crypto";
 import { readFileSync, symlinkSync, writeFileSync } from "node:fs";
-import { createServer } from "node:net";
 import { dirname, join } from "node:path";
 import { it } from "node:test";
 import { read } from "../conventions/repository.ts";
 import { shell, temporaryFolder } from "../support/cli.ts";
+import { freePort } from "../support/free-port.ts";
 import { installedPackage } from "../support/installed-package.ts";
 import { LOCUST_2 } from "../support/python.ts";
 import { StallDetector } from "../support/stall-detector.ts";
@@ -15,19 +14,6 @@ import { StallDetector } from "../support/stall-detector.ts";
 const SEPARATOR = "=== next block ===";
 /** A stall of this length can let leases lapse, and so lose more load than the killed agent does. */
 const STALL_MS = 500;
-
-/**
- * Returns a free port among the thousand from `first` on. The agents listen long after it is chosen, so it must lie below
- * the ephemeral range, where any outgoing connection could take it meanwhile.
- */
-async function freePortFrom(first) {
-  const port = first + randomInt(1000);
-  const isFree = await new Promise((resolve) => {
-    const server = createServer().on("error", () => resolve(false));
-    server.listen(port, "127.0.0.1", () => server.close(() => resolve(true)));
-  });
-  return isFree ? port : freePortFrom(first);
-}
 
 /** Returns the page's code blocks, with free ports in place of the default ones. */
 function blocksWith(ports) {
@@ -66,9 +52,9 @@ function isAmong(shapes, line) {
 
 it("the tutorial works as it is written, and prints what it shows", LOCUST_2, async (t) => {
   const ports = {
-    8080: await freePortFrom(24_000),
-    7400: await freePortFrom(25_000),
-    7480: await freePortFrom(26_000),
+    8080: await freePort(),
+    7400: await freePort(),
+    7480: await freePort(),
   };
   const blocks = blocksWith(ports);
   const folder = temporaryFolder();

@@ -8,7 +8,7 @@ import { after, before, describe, it } from "node:test";
 import { type AgentProcess } from "../../node/cli/local/spawn-agents.ts";
 import { AgentProcesses } from "../support/agents.ts";
 import { loadswarm, temporaryFolder } from "../support/cli.ts";
-import { freePort } from "../support/nginx.ts";
+import { freePort } from "../support/free-port.ts";
 import { MAIN } from "../support/program.ts";
 
 const folder = temporaryFolder();

@@ -5,7 +5,7 @@ import assert from "node:assert/strict";
 import { getServers, setServers } from "node:dns/promises";
 import { once } from "node:events";
 import { createServer as createHttpServer } from "node:http";
-import { type AddressInfo, createServer } from "node:net";
+import { type AddressInfo } from "node:net";
 import { describe, it } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 import { type ServedAgent, startAgent } from "../../node/api/start.ts";
@@ -13,6 +13,7 @@ import type { Summary } from "../../node/core/summary-type.ts";
 import "../../node/tools/table.ts";
 import { configOf } from "../agent/support.ts";
 import { NameServer } from "../support/dns.ts";
+import { freePort } from "../support/free-port.ts";
 import { POD } from "./container.ts";
 import type { Fields } from "./manifest.ts";
 
@@ -26,15 +27,6 @@ const REQUESTS = 20;
 function place(variable: string, ip: string, port: number): string {
   const { value } = POD["containers"][0].env.find(({ name }: Fields) => name === variable);
   return value.replace("$(POD_IP)", ip).replace(/\d+$/, String(port));
-}
-
-async function freePort(ip: string): Promise<number> {
-  const server = createServer().listen(0, ip);
-  await once(server, "listening");
-  const { port } = server.address() as AddressInfo;
-  server.close();
-  await once(server, "close");
-  return port;
 }
 
 async function until<T>(look: () => Promise<T | null>): Promise<T> {

@@ -11,7 +11,7 @@ import { createHost } from "../../node/mesh/host.ts";
 import { Links } from "../../node/mesh/links.ts";
 import { MAX_FRAME_BYTES } from "../../node/wire/codec.ts";
 import { member } from "../core/support.ts";
-import { freePort } from "../support/nginx.ts";
+import { freePort } from "../support/free-port.ts";
 import { until } from "../support/until.ts";
 import { RUN } from "../wire/frames.ts";
 import { type Node, startNode, startProxy } from "./support.ts";

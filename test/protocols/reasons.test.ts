@@ -9,8 +9,8 @@ import { brotliCompressSync, deflateSync, gzipSync, zstdCompressSync } from "nod
 import { withoutValues } from "../../node/engine/base/error-details.ts";
 import { SAMPLE_BYTES } from "../../node/protocols/http/limits.ts";
 import { CERTIFICATE, EXPIRED_CERTIFICATE, KEY } from "../engine/certificate.ts";
+import { freePort } from "../support/free-port.ts";
 import { timeOutWhen } from "../support/held-clock.ts";
-import { freePort } from "../support/nginx.ts";
 import { CLIENTS } from "./http/clients.ts";
 import { clientOf, listen, onRequest, requestTo, responding } from "./http/h1/servers.ts";
 import * as h2 from "./http/h2/servers.ts";

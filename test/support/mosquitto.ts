@@ -6,7 +6,7 @@ import { connect } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { generate, type Packet, parser as newParser } from "mqtt-packet";
-import { freePort } from "./nginx.ts";
+import { freePort } from "./free-port.ts";
 
 const BINARY = ["/usr/sbin/mosquitto", "/usr/local/sbin/mosquitto"].find((path) => existsSync(path));
 

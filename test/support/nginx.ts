@@ -2,9 +2,9 @@
 
 import { type ChildProcess, execFileSync, spawn } from "node:child_process";
 import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { freePort } from "./free-port.ts";
 
 const BINARY = ["/usr/sbin/nginx", "/usr/local/sbin/nginx", "/usr/bin/nginx"].find((path) => existsSync(path));
 
@@ -135,17 +135,4 @@ function secureServers(folder: string, [, h2c, h2, https]: readonly number[], se
       server { listen 127.0.0.1:${h2c} http2 backlog=4096; ${common} }
       server { listen 127.0.0.1:${h2} ssl http2 backlog=4096; ${common} }
       server { listen 127.0.0.1:${https} ssl backlog=4096; ${common} }`;
-}
-
-const givenPorts = new Set<number>();
-
-/** Returns a port that was free a moment ago. It never returns one twice, although the kernel may offer it again. */
-export async function freePort(): Promise<number> {
-  const server = createServer();
-  await new Promise<void>((resolve) => server.listen(0, "127.0.0.1", resolve));
-  const { port } = server.address() as { port: number };
-  await new Promise((resolve) => server.close(resolve));
-  if (givenPorts.has(port)) return freePort();
-  givenPorts.add(port);
-  return port;
 }

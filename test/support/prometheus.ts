@@ -4,7 +4,7 @@ import { type ChildProcess, spawn } from "node:child_process";
 import { existsSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { freePort } from "./nginx.ts";
+import { freePort } from "./free-port.ts";
 
 /**
  * Debian's Prometheus 2.42 speaks only remote write 1.0. Set `PROMETHEUS` to the path of another binary to test that

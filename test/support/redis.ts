@@ -6,7 +6,7 @@ import { existsSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { CERTIFICATE, KEY } from "../engine/certificate.ts";
 import { temporaryFolder } from "./cli.ts";
-import { freePort } from "./nginx.ts";
+import { freePort } from "./free-port.ts";
 
 const BINARY = ["/usr/bin/redis-server", "/usr/local/bin/redis-server"].find((path) => existsSync(path));
 

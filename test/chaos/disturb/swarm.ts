@@ -1,14 +1,13 @@
 // Keeps real agents on loopback for one seed after another, and replaces those that have gone.
 
 import { type ChildProcess, spawn } from "node:child_process";
-import { randomInt } from "node:crypto";
 import { once } from "node:events";
 import { rmSync } from "node:fs";
-import { createServer } from "node:net";
 import { createInterface } from "node:readline";
 import { setTimeout as sleep } from "node:timers/promises";
 import { withoutSettings } from "../../../node/cli/local/spawn-agents.ts";
 import { PRIVATE_FOLDERS, temporaryFolder } from "../../support/cli.ts";
+import { freePort } from "../../support/free-port.ts";
 import { until } from "../../support/until.ts";
 import { signalFamily } from "./processes.ts";
 import { AGENTS } from "./schedule.ts";
@@ -66,7 +65,7 @@ export class Swarm {
 
   async join(listen?: string): Promise<Agent> {
     const join = this.agents.length === 0 ? [] : ["--join", this.agents[0]!.listen];
-    const addresses = ["--listen", listen ?? (await freeAddress()), "--api", "127.0.0.1:0"];
+    const addresses = ["--listen", listen ?? `127.0.0.1:${await freePort()}`, "--api", "127.0.0.1:0"];
     const child = this.spawn(
       "agent",
       ...addresses,
@@ -100,21 +99,6 @@ export class Swarm {
   kill(): void {
     for (const child of this.#children) this.signal({ process: child }, "SIGKILL");
     this.agents = [];
-  }
-}
-
-/** The system gives no connection a port of this range, so the address stays free while its agent is down. */
-async function freeAddress(): Promise<string> {
-  for (;;) {
-    const port = randomInt(10_000, 30_000);
-    const server = createServer().listen(port, "127.0.0.1");
-    const isFree = await once(server, "listening").then(
-      () => true,
-      () => false,
-    );
-    if (!isFree) continue;
-    await once(server.close(), "close");
-    return `127.0.0.1:${port}`;
   }
 }
 

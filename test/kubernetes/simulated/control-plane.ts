@@ -4,10 +4,10 @@ import { execFileSync, spawn } from "node:child_process";
 import { randomUUID } from "node:crypto";
 import { once } from "node:events";
 import { mkdtempSync, openSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { delimiter, join } from "node:path";
 import { Agent, request } from "undici";
+import { freePort } from "../../support/free-port.ts";
 import { until } from "../../support/until.ts";
 import { PROGRAM_FOLDERS, tool } from "../manifest.ts";
 
@@ -25,14 +25,6 @@ const CONTROLLERS = "daemonset,deployment,replicaset,garbagecollector,namespace,
 /** This is the reason why no control plane can be started, or null if one can. */
 export const controlPlaneMissing = PROGRAMS.every(tool) ? null : `this needs ${PROGRAMS.join(", ")}, as in .ci/run`;
 
-async function freePorts(count) {
-  const servers = Array.from({ length: count }, () => createServer().listen(0, "127.0.0.1"));
-  await Promise.all(servers.map((server) => once(server, "listening")));
-  const ports = servers.map((server) => server.address().port);
-  await Promise.all(servers.map((server) => once(server.close(), "close")));
-  return ports;
-}
-
 export class ControlPlane {
   #folder = mkdtempSync(join(tmpdir(), "loadswarm-control-plane-"));
   /** Commands that get these variables have the cluster as their context `test`. */
@@ -47,7 +39,7 @@ export class ControlPlane {
   #dispatcher;
 
   async start() {
-    const [etcd, peers, port] = await freePorts(3);
+    const [etcd, peers, port] = [await freePort(), await freePort(), await freePort()];
     const subject = "-subj /CN=kubernetes -addext subjectAltName=IP:127.0.0.1";
     const certificate = `req -x509 -newkey rsa:2048 -nodes ${subject} -keyout key.pem -out certificate.pem`;
     execFileSync(tool("openssl"), certificate.split(" "), { cwd: this.#folder, stdio: "ignore" });

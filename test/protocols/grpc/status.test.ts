@@ -6,7 +6,7 @@ import { constants, createServer } from "node:http2";
 import { join } from "node:path";
 import { after, before, describe, it } from "node:test";
 import { loadswarm, temporaryFolder } from "../../support/cli.ts";
-import { freePort } from "../../support/nginx.ts";
+import { freePort } from "../../support/free-port.ts";
 
 /** The metadata `do` tells the server how to end the call. */
 const CASES = [

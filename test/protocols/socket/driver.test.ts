@@ -11,8 +11,8 @@ import { TargetGuard } from "../../../node/engine/base/guard.ts";
 import { OpenCount } from "../../../node/engine/base/open-count.ts";
 import { MessageDriver } from "../../../node/protocols/socket/driver.ts";
 import { CERTIFICATE, KEY } from "../../engine/certificate.ts";
+import { freePort } from "../../support/free-port.ts";
 import { timeOutWhen } from "../../support/held-clock.ts";
-import { freePort } from "../../support/nginx.ts";
 import { listen, READY } from "../http/h1/servers.ts";
 
 const AWAITS_REPLY = { awaitsReply: true };

@@ -7,7 +7,7 @@ import { join } from "node:path";
 import { promisify } from "node:util";
 import { Admin } from "@platformatic/kafka";
 import { CERTIFICATE, KEY } from "../../engine/certificate.ts";
-import { freePort } from "../nginx.ts";
+import { freePort } from "../free-port.ts";
 import { until } from "../until.ts";
 import { BrokerProcess, LOGIN } from "./broker-process.ts";
 

@@ -2,7 +2,7 @@
 
 import { execFileSync } from "node:child_process";
 import { readFileSync } from "node:fs";
-import { freePort } from "../nginx.ts";
+import { freePort } from "../free-port.ts";
 import { BrokerProcess, LOGIN } from "./broker-process.ts";
 
 export class MosquittoServer extends BrokerProcess {

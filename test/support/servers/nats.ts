@@ -2,7 +2,7 @@
 
 import { existsSync } from "node:fs";
 import { connect } from "@nats-io/transport-node";
-import { freePort } from "../nginx.ts";
+import { freePort } from "../free-port.ts";
 import { BrokerProcess, LOGIN } from "./broker-process.ts";
 
 const BINARY = ["/usr/sbin/nats-server", "/usr/bin/nats-server", "/usr/local/bin/nats-server"].find(existsSync);

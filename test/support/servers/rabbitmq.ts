@@ -4,7 +4,7 @@ import { type ChildProcess, spawn } from "node:child_process";
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { type Channel, connect } from "amqplib";
-import { freePort } from "../nginx.ts";
+import { freePort } from "../free-port.ts";
 import { BrokerProcess, LOGIN } from "./broker-process.ts";
 
 /** The command of the same name on the PATH is a wrapper, which changes to the system's user and folders. */

@@ -1,7 +1,7 @@
 // Runs a real Redis server that a test can kill and freeze, with a user, a plain port and a TLS port.
 
 import { execFileSync } from "node:child_process";
-import { freePort } from "../nginx.ts";
+import { freePort } from "../free-port.ts";
 import { redisMissing } from "../redis.ts";
 import { BrokerProcess, LOGIN } from "./broker-process.ts";
 

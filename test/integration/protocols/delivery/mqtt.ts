@@ -8,7 +8,7 @@ import { userInfo } from "node:os";
 import { it } from "node:test";
 import { generate, parser } from "mqtt-packet";
 import { writeStamp } from "../../../../node/protocols/socket/stamp.ts";
-import { freePort } from "../../../support/nginx.ts";
+import { freePort } from "../../../support/free-port.ts";
 import { BrokerProcess } from "../../../support/servers/broker-process.ts";
 import { assertErrors, skipIf } from "../brokers.ts";
 import { complete, LINGER, meet, oneFlow, repeat, runWith, startPlainRelay, startRelay } from "./support.ts";

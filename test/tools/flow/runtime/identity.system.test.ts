@@ -13,8 +13,8 @@ import { after, test } from "node:test";
 import tls from "node:tls";
 import { CERTIFICATE, KEY } from "../../../engine/certificate.ts";
 import { loadswarm, temporaryFolder } from "../../../support/cli.ts";
+import { freePort } from "../../../support/free-port.ts";
 import { mosquittoMissing } from "../../../support/mosquitto.ts";
-import { freePort } from "../../../support/nginx.ts";
 import { until } from "../../../support/until.ts";
 
 const folder = temporaryFolder();
