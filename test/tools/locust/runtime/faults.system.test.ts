@@ -76,7 +76,8 @@ describe("a locustfile that causes trouble", { concurrency: 2 }, () => {
       };
       const { summary, log } = await runOnAgent(trouble(target, name), { during });
       const [last, next] = target.to("/here").slice(4);
-      const gapSeconds = (next.atMs - last.atMs) / 1000;
+      // These are the sender's times, because the target shares its thread with the agents and may read a request late.
+      const gapSeconds = next.query.at - last.query.at;
       assert.ok(summary.vuTime.lostSeconds > gapSeconds / 2, `${summary.vuTime.lostSeconds} s of ${gapSeconds} s`);
       assert.ok(summary.vuTime.lostSeconds < summary.vuTime.plannedSeconds);
       assert.match(log, reason);

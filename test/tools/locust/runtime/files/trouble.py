@@ -26,7 +26,7 @@ class Base(HttpUser):
 
     @task
     def report(self):
-        self.client.get(f"/here?pid={os.getpid()}", name="here")
+        self.client.get(f"/here?pid={os.getpid()}&at={time.monotonic()}", name="here")
         self.misbehave()
 
     def misbehave(self):
