@@ -1,6 +1,7 @@
 // Evaluates Artillery's `capture` and `match` on a response or a message.
 
 import { createRequire } from "node:module";
+import { memoized } from "../../../engine/javascript/memoized.ts";
 import { compileJsonPath, parseJsonPath } from "../../../plan/syntax/json-path.ts";
 import { listOf } from "../plan/values.ts";
 import type { Loose } from "./bundle.ts";
@@ -12,7 +13,7 @@ const require = createRequire(import.meta.url);
 /** The cache of JSON paths is cleared at this size, because variables can produce any number of paths. */
 const MAX_CACHED_PATHS = 1000;
 
-const queries = new Map<string, (document: unknown) => unknown[]>();
+const queryOf = memoized(MAX_CACHED_PATHS, compileQuery);
 
 /**
  * Applies a step's `capture` and `match` to `body`, which may be text or parsed JSON. On success, sets all captured
@@ -75,22 +76,19 @@ function extracted(spec: Loose, document: unknown, body: unknown, headers: Loose
 }
 
 /** Compiles a JSON path. Beyond RFC 9535, Artillery accepts JavaScript's operators, `.[0]`, `.0` and `.length`. */
-function queryOf(written: string): (document: unknown) => unknown[] {
-  if (queries.size >= MAX_CACHED_PATHS) queries.clear();
-  return queries.getOrInsertComputed(written, () => {
-    const path = (written.startsWith("$") ? written : `$.${written}`)
-      .replace(/^\$(?=\w)/, "$.")
-      .replace(/(?<!\.)\.(?=\[|$)/g, "")
-      .replace(/([=!])==/g, "$1=")
-      .replace(/\[\(@\.length\s*-\s*(\d+)\)\]/g, "[-$1]");
-    const keys = parseJsonPath(path.replace(/\.(\d+)(?=[.[]|$)/g, "[$1]"));
-    if (keys !== null) {
-      return (document) => {
-        const value = keys.reduce<Loose | undefined>((parent, key) => parent?.[key], document as Loose);
-        return value === undefined ? [] : [value];
-      };
-    }
-    const query = compileJsonPath(path);
-    return (document) => (query.ok ? query.value.query(document as never).values() : []);
-  });
+function compileQuery(written: string): (document: unknown) => unknown[] {
+  const path = (written.startsWith("$") ? written : `$.${written}`)
+    .replace(/^\$(?=\w)/, "$.")
+    .replace(/(?<!\.)\.(?=\[|$)/g, "")
+    .replace(/([=!])==/g, "$1=")
+    .replace(/\[\(@\.length\s*-\s*(\d+)\)\]/g, "[-$1]");
+  const keys = parseJsonPath(path.replace(/\.(\d+)(?=[.[]|$)/g, "[$1]"));
+  if (keys !== null) {
+    return (document) => {
+      const value = keys.reduce<Loose | undefined>((parent, key) => parent?.[key], document as Loose);
+      return value === undefined ? [] : [value];
+    };
+  }
+  const query = compileJsonPath(path);
+  return (document) => (query.ok ? query.value.query(document as never).values() : []);
 }

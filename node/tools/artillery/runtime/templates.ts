@@ -1,6 +1,7 @@
 // Fills in Artillery's templates, without escaping. A template that is just one variable keeps that variable's type. A
 // missing variable inside other text becomes "undefined".
 
+import { memoized } from "../../../engine/javascript/memoized.ts";
 import type { Loose } from "./bundle.ts";
 
 export interface TemplateContext {
@@ -16,8 +17,10 @@ const MAX_DEPTH = 10;
 const MAX_CACHED = 5000;
 const ALPHABET = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789";
 
-/** Caches parsed templates as alternating text and variable paths, or as null if the template calls a function. */
-const parsed = new Map<string, string[] | null>();
+/** Parses a template into alternating text and variable paths. Returns null if the template calls a function. */
+const partsOf = memoized(MAX_CACHED, (text: string): string[] | null =>
+  CALL.test(text) ? null : text.split(VARIABLE).map((part, i) => (i % 2 === 0 ? part : part.trim())),
+);
 
 export const FUNCTIONS = {
   $randomNumber(min?: number, max?: number): number {
@@ -76,15 +79,6 @@ function fillCall(text: string, context: TemplateContext, depth: number): unknow
 
 function argumentOf(written: string): unknown {
   return /^\s*(?:\d+|true|false|null)\s*$/.test(written) ? JSON.parse(written.replace(/^\s*0+(?=\d)/, "")) : undefined;
-}
-
-function partsOf(text: string): string[] | null {
-  let parts = parsed.get(text);
-  if (parts !== undefined) return parts;
-  parts = CALL.test(text) ? null : text.split(VARIABLE).map((part, i) => (i % 2 === 0 ? part : part.trim()));
-  if (parsed.size >= MAX_CACHED) parsed.clear();
-  parsed.set(text, parts);
-  return parts;
 }
 
 export function isPlain(value: unknown): value is Loose {
