@@ -32,10 +32,10 @@ describe("a locustfile that causes trouble", { concurrency: 2 }, () => {
     using target = await startTarget();
     for (const [rest, config, reason] of [
       [{ env: { IMPORT: "no_such_package" } }, {}, /has no module no_such_package \(trouble\.py:\d+\)/],
-      [{ host: undefined }, {}, /the user class Busy has no host/],
+      [{ host: undefined }, {}, /the user class Crashing has no host/],
       [{}, { allowTargets: ["127.0.0.9"] }, /--allow-target 127\.0\.0\.1/],
     ]) {
-      const { summary } = await runOnAgent(trouble(target, "Busy", rest), { config });
+      const { summary } = await runOnAgent(trouble(target, "Crashing", rest), { config });
       assert.equal(summary.abort.cause, "unready");
       assert.match(summary.unready[0].reason, reason);
     }
@@ -118,7 +118,8 @@ describe("a locustfile that causes trouble", { concurrency: 2 }, () => {
 
   it("calls the generator the bottleneck if Python is saturated", LOCUST_2, async () => {
     using target = await startTarget();
-    const { summary } = await runOnAgent(trouble(target, "Busy", { users: 5, spawnRate: 5, duration: "3s" }));
+    // The first and the last second are not judged, and on a busy machine the users may start a second late.
+    const { summary } = await runOnAgent(trouble(target, "Busy", { users: 5, spawnRate: 5, duration: "6s" }));
     assert.equal(summary.generator.verdict, "bottleneck");
   });
 

@@ -74,10 +74,13 @@ class Exiting(Base):
         sys.exit(7)
 
 
-class Busy(Base):
+class Busy(HttpUser):
+    """It sends nothing, because Python would be idle whenever all users wait for a slow target."""
+
     wait_time = constant(0)
 
-    def misbehave(self):
+    @task
+    def compute(self):
         until = time.perf_counter() + 0.1
         while time.perf_counter() < until:
             pass
