@@ -54,9 +54,9 @@ export class EngineSandbox {
     this.process.send({ kind: "clock", words: BigInt64Array.from(new BigInt64Array(this.#clock.memory)) });
   }
 
-  /** Resolves when the sandbox has handled all earlier messages, has ended, or has no lease without reading them. */
-  catchUp(): Promise<void> {
-    const waitMs = this.leasedUntilMs - this.#clock.nowMs();
+  /** Resolves when the sandbox has handled all earlier messages or has ended, and at the latest at `untilMs`. */
+  catchUp(untilMs: number): Promise<void> {
+    const waitMs = untilMs - this.#clock.nowMs();
     this.#leasedUntilMs = this.#clock.lease().untilMs;
     // The sandbox handles messages in order, so any answer will do.
     const answered = this.prepare().catch(() => {});

@@ -87,8 +87,9 @@ export class ScriptRun {
     // assignment to the sandbox, and from there to each load thread.
     const sandbox = this.#running();
     const isScaled = !isDeepStrictEqual(before.factors, assignment.factors);
-    if (isScaled || losesPositions(before.segments, segments, this.#host.clock.nowMs(), sandbox.leasedUntilMs))
-      this.#host.listener.onReleasing?.(sandbox.catchUp());
+    const untilMs = assignment.ignoresLease === true ? Number.POSITIVE_INFINITY : sandbox.leasedUntilMs;
+    if (isScaled || losesPositions(before.segments, segments, this.#host.clock.nowMs(), untilMs))
+      this.#host.listener.onReleasing?.(sandbox.catchUp(untilMs));
   }
 
   async runPhase(job: PhaseJob, signal: AbortSignal): Promise<PhaseResult> {

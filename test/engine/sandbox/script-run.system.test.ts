@@ -131,6 +131,24 @@ describe("a script in the engine", { concurrency: 4 }, () => {
     });
   }
 
+  it("keeps a smaller share from its peers while its stalled sandbox ignores the lease", async () => {
+    await using target = await startTarget();
+    const holds = [];
+    await using run = await prepared(await endless(target.url), { onReleasing: (released) => holds.push(released) });
+    const assignment = run.start({ ignoresLease: true });
+    const losesAllIn = (ms) => [...assignment.segments, { fromMs: swarmNow() + ms, stripe: { low: 0, width: 0 } }];
+    run.engine.setLease(swarmNow());
+    run.engine.assign({ ...assignment, segments: losesAllIn(600_000) });
+    await holds.pop();
+    await until(() => target.seen.length > 0, "the load begins");
+    run.child.kill("SIGSTOP");
+    run.engine.assign({ ...assignment, segments: losesAllIn(2000) });
+    const early = await Promise.race([Promise.all(holds), sleep(1500, "held")]);
+    run.child.kill("SIGCONT");
+    assert.equal(early, "held");
+    await holds.pop();
+  });
+
   it("stops at once when it aborts, and shows a limited and masked console", async () => {
     await using target = await startTarget();
     const abort = `for (let i = 0; i < 2000; i++) console.log(i, "hunter2"); exec.test.abort("no hunter2")`;
