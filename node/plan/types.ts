@@ -18,6 +18,8 @@ export interface Traits {
   readonly hasLiveVus?: boolean;
   /** The test's processes exchange messages with the CLI process that watches the run. */
   readonly hasMessages?: boolean;
+  /** The test's processes become ready only after that CLI process has responded to them. */
+  readonly waitsForCommand?: boolean;
   /** The VUs may all stop before their time is over, which ends the run. */
   readonly mayEndEarly?: boolean;
   /** The load cannot be scaled during the run. */

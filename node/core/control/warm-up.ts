@@ -70,6 +70,8 @@ export class WarmUp {
 
   /** Do not wait for a run that is still being prepared and has no start time, because that run waits for the members. */
   #isWarmFor({ spec, control }: RunRecord): boolean {
+    // The CLI command can reach only members, so a newcomer could never become ready for such a run.
+    if (spec.plan.waitsForCommand === true) return true;
     if (needsPreparation(spec)) return control.startAtMs === null || this.#deps.isPrepared(spec.id);
     return this.#load(spec.id, spec.plan);
   }

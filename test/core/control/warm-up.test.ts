@@ -109,6 +109,16 @@ describe("a newcomer", () => {
       assert.ok(swarm.of("n").offered(swarm.nowMs) > 0.24);
     });
 
+  it("joins at once if only a member can become ready, and the others send all load until it is", () => {
+    const { swarm, isMember } = joining("abc", { ...longScript, waitsForCommand: true });
+    const isWhole = () => assert.ok(Math.abs(swarm.offered() - 1) < 1e-6, `${swarm.offered()}`);
+    swarm.pass(4000, isWhole);
+    assert.equal(isMember(), true);
+    warm(swarm, "n");
+    swarm.pass(8000, isWhole);
+    assert.ok(swarm.of("n").offered(swarm.nowMs) > 0.24);
+  });
+
   it("joins at once if it refuses the run", () => {
     const { swarm, isMember } = joining("abc", longScript);
     swarm.pass(2000, () => warm(swarm, "n", "scripts are not allowed"));

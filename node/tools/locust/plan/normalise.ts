@@ -26,7 +26,7 @@ type Written = Partial<
 export function readLocust(
   document: Readonly<Record<string, unknown>>,
   problems: Problem[],
-): Pick<LocustPlan, "locust" | "scenarios" | "hasLiveVus" | "hasMessages"> {
+): Pick<LocustPlan, "locust" | "scenarios" | "hasLiveVus" | "hasMessages" | "waitsForCommand"> {
   const written = document["locust"] as Written;
   const { users = 1, spawnRate = 1, shape, duration = FOREVER } = written;
   const recorded = typeof shape === "object" ? shape : null;
@@ -65,6 +65,7 @@ export function readLocust(
     locust,
     hasLiveVus: shape === "live",
     hasMessages: written.master !== undefined,
+    waitsForCommand: written.master !== undefined,
     scenarios: [{ name: LOCUST_SCENARIO, executor, startTimeMs: 0, gracefulStopMs, flow: [] }],
   };
 }
