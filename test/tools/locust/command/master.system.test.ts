@@ -97,6 +97,13 @@ ${userWith(`self.client.get("/".join(["", TENANT, os.environ["AREA"], os.environ
         self.client.get("/".join(["", os.environ["AWS_SECRET_ACCESS_KEY"], os.environ["SHOP_TOKEN"]]))
         self.environment.process_exit_code = Settings.worker_count`)}`,
   "quits.py": HEAD + userWith('self.client.get(f"/{runner.worker_index}"); runner.quit()'),
+  "one-quits.py":
+    HEAD +
+    userWith(
+      `if runner.worker_index == 1: runner.quit()
+        self.client.get(f"/{runner.worker_index}/{runner.user_count}")`,
+      0.5,
+    ),
   "lasting.py": HEAD + userWith('self.client.get(f"/w/{runner.worker_index}/{os.getpid()}")', 0.2),
   "listens.py": `${HEAD}events.test_start.add_listener(lambda **_: None)\n${userWith('self.client.get("/")')}`,
 };
@@ -145,8 +152,8 @@ describe("with --processes 2", { skip: LOCUST_2.skip }, () => {
 describe("on three agents", { skip: LOCUST_2.skip }, () => {
   const agents = [];
   let to = "";
+  const config = { listen: "127.0.0.1:0", api: "127.0.0.1:0", sharedVariables: ["SHOP_TOKEN"] };
   before(async () => {
-    const config = { listen: "127.0.0.1:0", api: "127.0.0.1:0", sharedVariables: ["SHOP_TOKEN"] };
     agents.push(await startOwnAgent(config));
     for (let i = 0; i < 2; i++) agents.push(await startOwnAgent({ ...config, join: [agents[0].listen] }));
     to = `--to ${agents[0].apiUrl}`;
@@ -211,5 +218,20 @@ describe("on three agents", { skip: LOCUST_2.skip }, () => {
       [0, 1, 2],
     );
     await agents[0].stop("all");
+  });
+
+  it("runs all users if a worker has quit and an agent then joins", async () => {
+    using target = await startTarget();
+    using command = ours(locust(`one-quits.py -u 30 ${to}`).replace("HOST", target.url), place);
+    // Each request names its worker and that worker's number of users. The count must hold for several rounds.
+    const allUsersOn = (workers: number) => () => {
+      const counts = [...new Set(target.received.slice(-90))].map((line) => Number(line.split("/")[2]));
+      return counts.length === workers && counts.reduce((a, b) => a + b) === 30;
+    };
+    await until("all users on two workers", allUsersOn(2), 60_000);
+    agents.push(await startOwnAgent({ ...config, join: [agents[0].listen] }));
+    await until("all users on three workers", allUsersOn(3), 60_000);
+    await agents[0].stop("all");
+    await command;
   });
 });

@@ -18,6 +18,11 @@ def holds(stripe: dict[str, int], position: int) -> bool:
     return stripe["low"] <= position < stripe["low"] + stripe["width"]
 
 
+def are_disjoint(stripes: list[dict[str, int]]) -> bool:
+    bounds = sorted([(stripe["low"], stripe["low"] + stripe["width"]) for stripe in stripes if stripe["width"] > 0])
+    return all(bounds[i - 1][1] <= bounds[i][0] for i in range(1, len(bounds)))
+
+
 def position_of(user: int, deals: list[Any]) -> int:
     """Returns a user's position in [0, 2**32). The worker whose stripe (interval) contains that position runs the user.
 

@@ -19,7 +19,7 @@ from locust.rpc import Message
 
 from . import pipe, protocol
 from .clients import STATE_SPAWNING, Clients
-from .deals import CIRCLE, WHOLE, decoded, encoded
+from .deals import CIRCLE, WHOLE, are_disjoint, decoded, encoded
 from .shape import change_of
 from .swarm_runner import Swarm
 from .users import logger, note_start_error
@@ -43,11 +43,10 @@ class _MasterOptions(argparse.Namespace):
     master = property(lambda _options: True)
 
 
-def _wait_until(condition: Callable[[], bool], seconds: float) -> bool:
+def _wait_until(condition: Callable[[], bool], seconds: float, poll_seconds: float = 0.01) -> None:
     until = time.monotonic() + seconds
     while not condition() and time.monotonic() < until:
-        gevent.sleep(0.01)
-    return condition()
+        gevent.sleep(poll_seconds)
 
 
 class _Worker:
@@ -93,7 +92,7 @@ class Master(Swarm):
         self._unnumbered: dict[tuple[str, int], str] = {}
         self._deals: list[Any] = []
         self._dealt_to: list[dict[str, int]] = []
-        self._handed_over: list[dict[str, int]] = []
+        self._handed_over: dict[_Worker, dict[str, int]] = {}
         self._target: dict[str, Any] | None = None
         self._starting = self._stopping = self._spawned = self._finishing = None
         self._has_started = self._is_ending = False
@@ -176,6 +175,8 @@ class Master(Swarm):
             self._spawn(self._start_worker, message.node_id)
         elif kind == protocol.STRIPE:
             worker.stripe = data
+            if worker.has_quit:
+                self._hand_over(worker, data)
         elif kind == protocol.SPAWNED:
             self._complete_spawning(message.node_id, data)
         elif kind == protocol.HAND_OVER:
@@ -215,17 +216,21 @@ class Master(Swarm):
             self._dealt_to = stripes
 
     def _hand_over(self, worker: _Worker, stripe: dict[str, int] | None) -> None:
-        if stripe is None or worker.has_quit:
+        if stripe is None:
             return
         worker.has_quit = True
         if not self._handed_over:
             self._spawn(self._deal_handed_over)
-        self._handed_over.append(stripe)
+        self._handed_over[worker] = stripe
 
     def _deal_handed_over(self) -> None:
         gevent.sleep(max(DEAL_SECONDS, self._next_deal_at - time.monotonic()))
-        self._deal(self._handed_over)
-        self._handed_over = []
+        # If stripes overlap, some are out of date, and users could be dealt back to a worker that has quit. The next
+        # heartbeats correct that, or a dead worker is marked as missing.
+        sources = self._handed_over.values()
+        _wait_until(lambda: are_disjoint([*sources, *self._stripes()]), MISSING_SECONDS + 1, DEAL_SECONDS)
+        self._deal(list(sources))
+        self._handed_over = {}
         self._next_deal_at = time.monotonic() + len(self.runner.clients) / MAX_DEAL_MESSAGES_PER_SECOND
         for client_id in self.runner.clients:
             if self._workers[client_id].stripe is not None and not self._workers[client_id].has_quit:

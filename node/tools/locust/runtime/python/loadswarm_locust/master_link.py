@@ -46,6 +46,7 @@ class MasterLink:
         self._changed = Event()
         self._has_runner = Event()
         self._is_acknowledged = False
+        self._has_handed_over = False
         pipe.cooperate()
         self._reader = gevent.spawn(self._read)
 
@@ -100,10 +101,11 @@ class MasterLink:
     def set_stripe(self, stripe: dict[str, int]) -> None:
         """Tells the master of a new stripe. All stripes change with each agent that joins or leaves."""
         self._stripe = stripe
-        if not self._replies.get(protocol.START, {}).get("readsHeartbeats"):
+        if self._has_handed_over or not self._replies.get(protocol.START, {}).get("readsHeartbeats"):
             self.tell(protocol.STRIPE, stripe)
 
     def hand_over(self) -> None:
+        self._has_handed_over = True
         self.tell(protocol.HAND_OVER, self._stripe)
 
     def _connect(self, _host: str, _port: int, client_id: str) -> MasterLink:

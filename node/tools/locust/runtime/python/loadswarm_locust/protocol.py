@@ -18,7 +18,8 @@ LOADED, INITIALISED = "loadswarm:loaded", "loadswarm:initialised"
 BEGIN, START = "loadswarm:begin", "loadswarm:start"
 ENDING, STOPPED, FINISH = "loadswarm:ending", "loadswarm:stopped", "loadswarm:finish"
 #: A worker sends SPAWNED when a ramp is over, and HAND_OVER when other workers must run its users. It sends STRIPE when
-#: the interval that selects its users has changed, unless START has said that the next heartbeat is soon enough.
+#: the interval that selects its users has changed, unless START has said that the next heartbeat is soon enough. After
+#: HAND_OVER it always sends STRIPE, because the users of its new interval must move to other workers too.
 SPAWNED, STRIPE, HAND_OVER = "loadswarm:spawned", "loadswarm:stripe", "loadswarm:hand_over"
 #: The master sends TARGET when the file calls `runner.start`, and MORE_DEALS when it reassigns users (see deals.py).
 #: A worker of release 0.4, whose HELLO has no data, gets DEALS instead, which lists all deals in expanded form.
