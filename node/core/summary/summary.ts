@@ -116,7 +116,8 @@ export function summarise(
   const iterations = Object.values(scenarios).reduce((all, one) => addCounts(all, one.iterations), noCounts());
   // In a run without a duration, `LAST_INTERVAL` is open-ended, so it is complete only once the run has ended.
   const complete = Math.min(completeIntervals(clock, askedAtMs), LAST_INTERVAL + Number(clock.isFinal));
-  const vuLedger = vuLedgerOf(run, merged, clock.elapsedMs, complete);
+  const gaps = unreportedOf(agents.lost > 0 ? silentOf(members, clock, done, rest) : [], snapshots, clock);
+  const vuLedger = vuLedgerOf(run, merged, clock.elapsedMs, complete, gaps.unreported);
   const { state, ...phases } = phasesOf(run, members, merged, clock.state, nowMs);
   const marked = markedFailedOf(merged);
   const series = seriesOf(run, members, merged, clock, complete, vuLedger);
@@ -134,7 +135,7 @@ export function summarise(
     ...unsetVariablesOf(merged),
     ...((!clock.isFinal || state !== clock.state) && endsWithinOf(run, nowMs)),
     agents: { ...agents, ...shortOfCpuOf(members, merged) },
-    ...unreportedOf(agents.lost > 0 ? silentOf(members, clock, done, rest) : [], snapshots, clock, clock.isFinal),
+    ...gaps,
     ...(!clock.isFinal && loadsOf(members, merged)),
     iterations,
     ...(vuLedger === null ? {} : { vuTime: vuTimeOf(vuLedger) }),

@@ -16,17 +16,15 @@ const MAX_LISTED = 200;
 export function unreportedOf(
   silent: readonly MemberRecord[],
   snapshots: readonly Snapshot[],
-  { startAtMs, endAtMs }: { readonly startAtMs: number; readonly endAtMs: number },
-  hasEnded: boolean,
+  { startAtMs, endAtMs, isFinal }: { readonly startAtMs: number; readonly endAtMs: number; readonly isFinal: boolean },
 ): Pick<Summary, "unreported"> {
   const reportedMs = new Map(snapshots.map(({ member, atMs }) => [member, atMs]));
   // Skip members whose version is too old for the run: they are "lost" with no `untilMs`, and sent no load.
-  const isLost = ({ state, untilMs }: MemberRecord): boolean =>
-    state === "lost" ? Number.isFinite(untilMs) : hasEnded;
+  const isLost = ({ state, untilMs }: MemberRecord): boolean => (state === "lost" ? Number.isFinite(untilMs) : isFinal);
   // After this agent leaves a swarm, it has no records of that swarm's members, so find them through their reports.
   const known = new Set(silent.map(({ id }) => id));
   const forgotten = snapshots
-    .filter(({ member, done }) => hasEnded && !done && !known.has(member))
+    .filter(({ member, done }) => isFinal && !done && !known.has(member))
     .map(({ member }) => ({ id: member, name: "", fromMs: startAtMs, untilMs: endAtMs }));
   const unreported = [...silent.filter(isLost), ...forgotten]
     .map(({ id, name, fromMs, untilMs }) => {

@@ -6,7 +6,13 @@ import { hasVuTime, vuPeriods } from "../../plan/schedule/vu-time.ts";
 import { FOREVER_MS, isForever } from "../../plan/syntax/forever.ts";
 import type { Scenario } from "../../plan/types.ts";
 import type { RunRecord } from "../records.ts";
+import type { Summary } from "../summary-type.ts";
 import type { Merged } from "./merge-reports.ts";
+
+/** A report may lack this much of the latest VU time, because child processes send their results in batches. */
+const VU_TIME_LAG_MS = 500;
+/** After an agent's removal, its VUs may belong for up to this long to a restarted agent that does not report yet. */
+const MAX_TAKEOVER_MS = 10_000;
 
 /** The planned and the lost VU time in VU-milliseconds, both indexed by the interval of the time series. */
 export interface VuLedger {
@@ -18,7 +24,13 @@ export interface VuLedger {
  * Returns the planned and lost VU time in the first `elapsedMs` of a run, or null if no scenario tracks VU time. Only
  * the first `complete` intervals can show a loss, because reports on later intervals may still arrive.
  */
-export function vuLedgerOf(run: RunRecord, merged: Merged, elapsedMs: number, complete: number): VuLedger | null {
+export function vuLedgerOf(
+  run: RunRecord,
+  merged: Merged,
+  elapsedMs: number,
+  complete: number,
+  unreported: Summary["unreported"] = [],
+): VuLedger | null {
   const metered = merged.scenarios.filter(({ scenario }) => hasVuTime(scenario.executor));
   if (metered.length === 0) return null;
   const widthMs = intervalMs(durationMs(run.spec.plan));
@@ -35,11 +47,40 @@ export function vuLedgerOf(run: RunRecord, merged: Merged, elapsedMs: number, co
   const byIndex = new Map(merged.intervals.map((interval) => [interval.index, interval]));
   for (const { index, vuMs = 0, missedVuMs = 0 } of run.spec.plan.hasLiveVus ? merged.intervals : [])
     if (index < plannedMs.length) plannedMs[index] = vuMs + missedVuMs;
+  if (run.spec.plan.hasLiveVus) estimateUnreported(plannedMs, unreported, widthMs, elapsedMs);
   const lostMs = plannedMs.map((planned, index) => {
     if (index >= complete) return 0;
     return Math.max(0, Math.floor(planned) - (byIndex.get(index)?.vuMs ?? 0));
   });
   return { plannedMs, lostMs };
+}
+
+/**
+ * If only the agents know the planned VUs, those of a lost agent are in no report until others have taken them over. This
+ * raises the planned time in each such period to the lower of its values just before and just after the period.
+ */
+function estimateUnreported(
+  plannedMs: number[],
+  unreported: NonNullable<Summary["unreported"]>,
+  widthMs: number,
+  elapsedMs: number,
+): void {
+  const isUnreported = plannedMs.map(() => false);
+  for (const { afterSeconds, maxSeconds } of unreported) {
+    const fromMs = Math.max(0, 1000 * afterSeconds - VU_TIME_LAG_MS);
+    const removed = Math.ceil((1000 * (afterSeconds + maxSeconds)) / widthMs);
+    // The period ends when the most VUs are reported again.
+    const later = plannedMs.slice(removed, Math.min(LAST_INTERVAL, removed + 1 + Math.ceil(MAX_TAKEOVER_MS / widthMs)));
+    isUnreported.fill(true, Math.floor(fromMs / widthMs), removed + Math.max(0, later.indexOf(Math.max(...later))));
+  }
+  const lengthMs = (index: number): number => (index < plannedMs.length - 1 ? widthMs : elapsedMs - index * widthMs);
+  for (const [index, plannedHereMs] of plannedMs.entries()) {
+    if (!isUnreported[index]) continue;
+    const around = [isUnreported.lastIndexOf(false, index), isUnreported.indexOf(false, index)].filter((at) => at >= 0);
+    if (around.length === 0) return;
+    const vus = Math.min(...around.map((at) => plannedMs[at]! / lengthMs(at)));
+    plannedMs[index] = Math.max(plannedHereMs, vus * lengthMs(index));
+  }
 }
 
 function steadyFromMs({ executor, startTimeMs }: Scenario): number {

@@ -41,6 +41,23 @@ it("a running run shows a loss only for the seconds whose reports must have arri
   assert.deepEqual(lostVus(reports, 4500), [0, 5, 0, 0]);
 });
 
+it("counts the VUs of a lost agent as lost although only the agents know how many were planned", () => {
+  const live = { ...BASE, hasLiveVus: true, scenarios: [{ ...BASE.scenarios[0], executor }] };
+  const members = membersOf(member("a"), member("b", { state: "lost", untilMs: NOW + 3000 }));
+  const lostWith = (running) => {
+    const survivor = report("a", running);
+    const reports = [
+      { ...survivor, points: survivor.points.map((each) => ({ ...each, missedVuMs: 0 })) },
+      { ...report("b", [5, 5], { done: false }), atMs: NOW + 2100 },
+    ];
+    return summarise(runOf(live, NOW), members, reports, NOW + 60_000).series.map(({ lostVUs = 0 }) => lostVUs);
+  };
+  assert.deepEqual(lostWith([5, 5, 5, 10, 10]), [0, 0, 5, 0, 0]);
+  assert.deepEqual(lostWith([5, 5, 5, 5, 10]), [0, 0, 5, 5, 0], "the takeover is late");
+  assert.deepEqual(lostWith([5, 5, 3, 6, 2]), [0, 0, 3, 0, 0], "the planned VUs fall");
+  assert.deepEqual(lostWith([5, 5, 5, 12, 20]), [0, 0, 5, 0, 0], "the planned VUs rise");
+});
+
 it("a surplus in one second does not hide a loss in another", () => {
   assert.deepEqual(lostVus([report("a", [5, 10, 5, 5, 5]), report("b", [5, 5, 0, 5, 5])]), [0, 0, 5, 0, 0]);
 });
