@@ -1,7 +1,8 @@
-// Supplies a script's iteration numbers to an agent that runs VUs but owns no range of numbers. That agent requests a
-// *block*: a short range that another member cuts from the front of one of its own ranges.
+// Supplies a script's iteration numbers, or the numbers of a sequence, to an agent that runs VUs but owns no range of
+// them. That agent requests a *block*: a short range that another member cuts from the front of one of its own ranges.
 //
 // This happens after scaling far up, because only the planned VUs have ranges and an agent may run none of those VUs.
+// It also happens if the ranges of its VUs were lost, because an agent crashed together with its backup.
 
 import { keyOf, type Pool, type Range, type RangeReport } from "../../plan/schedule/pools.ts";
 import type { Handover } from "../frame.ts";
@@ -15,6 +16,8 @@ import type { Owners } from "./owners.ts";
  */
 const MIN_BLOCK = 32;
 const MAX_BLOCK = 2 ** 20;
+/** A sequence may number the rows of a file. With larger blocks, the lender could give away all rows that are left. */
+const MAX_SEQUENCE_BLOCK = 1024;
 
 export class Blocks {
   readonly #pools: readonly Pool[];
@@ -36,7 +39,12 @@ export class Blocks {
 
   /** Returns true for a block, a short range of iteration numbers that an agent requested. A VU's own range is far longer. */
   isBlock({ pool, from, to }: Range): boolean {
-    return this.#pools[pool]!.kind === "numbers" && to - from <= MAX_BLOCK;
+    return this.#hasBlocks(pool) && to - from <= MAX_BLOCK;
+  }
+
+  #hasBlocks(pool: number): boolean {
+    const { kind } = this.#pools[pool]!;
+    return kind === "numbers" || kind === "sequence";
   }
 
   /** Returns the member that requested this block of numbers, or null if this agent did. */
@@ -45,7 +53,7 @@ export class Blocks {
   }
 
   report({ isLimited, released }: RangeReport): void {
-    this.#wanted = [...isLimited.keys()].filter((pool) => isLimited[pool] && this.#pools[pool]!.kind === "numbers");
+    this.#wanted = [...isLimited.keys()].filter((pool) => isLimited[pool] && this.#hasBlocks(pool));
     for (const range of released.filter((one) => this.isBlock(one))) {
       const requester = this.#asking.get(keyOf(range))?.shift();
       if (requester !== undefined) this.#requesters.set(`${keyOf(range)} ${range.to}`, requester);
@@ -74,14 +82,19 @@ export class Blocks {
     }
   }
 
-  /** Returns the iteration numbers that the engine should give to `requester`, from the VU that is furthest behind. */
+  /**
+   * Returns the numbers that the engine should give to `requester`. A script's come from the VU that is furthest behind.
+   * Those of a sequence come from many VUs, because the numbers of one VU are far apart and would soon pass a file's end.
+   */
   cutFor(requester: MemberId, wanted: readonly Range[], held: readonly Range[]): Range[] {
     return wanted.slice(0, 1).flatMap((block) => {
       const own = held.filter((range) => range.pool === block.pool && !this.isBlock(range));
       if (!this.isBlock(block) || own.length === 0) return [];
-      const { vu } = own.reduce((a, b) => (b.from < a.from ? b : a));
-      this.#asking.getOrInsert(keyOf({ ...block, vu }), []).push(requester);
-      return [{ ...block, vu }];
+      const isSequence = this.#pools[block.pool]!.kind === "sequence";
+      const size = Math.min(block.to - block.from, isSequence ? MAX_SEQUENCE_BLOCK : MAX_BLOCK);
+      const lenders = own.sort((a, b) => a.from - b.from).slice(0, isSequence ? size : 1);
+      for (const lender of lenders) this.#asking.getOrInsert(keyOf(lender), []).push(requester);
+      return lenders.map(({ pool, vu }) => ({ pool, vu, from: 0, to: Math.ceil(size / lenders.length) }));
     });
   }
 }

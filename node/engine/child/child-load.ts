@@ -235,10 +235,13 @@ export class ChildLoad {
 
   #metersOf(part: Part): VuMeter[] {
     const { arena, meters, share } = part;
-    const blocked = (): number => (part.worker === null ? Number.POSITIVE_INFINITY : 0);
     const times = { startAtMs: this.startAtMs, widthMs: this.#widthMs, fromMs: this.#meteredFromMs };
-    for (const scenario of this.#test.metered.slice(meters.length))
+    for (const scenario of this.#test.metered.slice(meters.length)) {
+      const inPlan = this.#assignment.plan.scenarios.findIndex(({ name }) => name === scenario.name);
+      const blocked = (): number =>
+        part.worker === null ? Number.POSITIVE_INFINITY : (part.worker.last?.blockedUsers?.[inPlan] ?? 0);
       meters.push(new VuMeter({ scenario, index: meters.length, arena, blocked, ...times }, share));
+    }
     return meters;
   }
 

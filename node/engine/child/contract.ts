@@ -39,6 +39,8 @@ export interface ChildBatch {
   /** True once the users can start. From then on, the process must send a message every few seconds. */
   readonly hasStarted: boolean;
   readonly isLast: boolean;
+  /** For each scenario of the plan, the number of users that should run but cannot. Their time counts as lost. */
+  readonly blockedUsers?: readonly number[];
   readonly ranges?: RangeReport;
   /** True if the core is waiting for `ranges`, or if the process has just run out of iterations or received more. */
   readonly isUrgent?: boolean;

@@ -11,6 +11,7 @@ import { after, before, describe, it } from "node:test";
 import { untilMembers } from "../../../node/cli/local/spawn-agents.ts";
 import { AgentProcesses } from "../../support/agents.ts";
 import { loadswarmWith, PRIVATE_FOLDERS, temporaryFolder } from "../../support/cli.ts";
+import { freePort } from "../../support/free-port.ts";
 import { JMETER } from "../../support/jmeter.ts";
 import { element, http, jmx, script, timer } from "../../support/jmx.ts";
 import { until } from "../../support/until.ts";
@@ -89,9 +90,10 @@ function untilWhile(run, condition) {
   return until("the load", () => hasEnded || condition(), 120_000);
 }
 
-async function addAgent() {
+async function addAgent(listen = undefined) {
   const flags = ["--workers", "1", "--allow-scripts", "--jmeter", JMETER.home, "--allow-target", "127.0.0.1"];
-  const first = agents.slice(0, 1).map(({ listen }) => listen);
+  flags.push("--listen", listen ?? `127.0.0.1:${await freePort()}`, "--state-dir", join(folder, "state"));
+  const first = agents.slice(0, 1).map((agent) => agent.listen);
   const name = `agent-${started++}`;
   const own = { ...env, JVM_ARGS: `${env.JVM_ARGS} ${markOf(name)}` };
   agents.push(await processes.start({ env: own, name, join: first, flags }));
@@ -336,5 +338,28 @@ describe("a JMeter plan on three agents", { skip: JMETER.skip }, () => {
       assert.equal(new Set(target.column(name, 0)).size, target.of(name).length, name);
     const later = target.of("loop").filter(({ atMs }) => atMs > killedMs + 1000);
     assert.equal(new Set(later.map(({ values }) => values[0].split("-")[0])).size, 9, "every thread goes on");
+  });
+
+  it("gives all threads rows again after most agents have restarted", async () => {
+    await addAgent();
+    using target = await startTarget();
+    const loop = [rows("row", "shareMode.all", true), target.get("/row/${row}/${__threadNum}/${__P(agent)}")];
+    const run = publish("restart", jmx(threads("users", { count: 24, seconds: 600 }, ...loop, timer(500))), 100_000);
+    const isWhole = () => {
+      const [senders, jvms] = [1, 2].map((i) => new Set(target.column("row", i).slice(-100)));
+      return senders.size === 24 && agents.every(({ name }) => jvms.has(`${process.pid}-${name}`));
+    };
+    await untilWhile(run, isWhole);
+    // In three cases of four, one victim is the backup of the other, and the rows of that other one are lost.
+    const victims = agents.splice(1);
+    for (const victim of victims) victim.kill();
+    await until("the end of the JVMs", () => !victims.some(hasJvm));
+    await Promise.all(victims.map(({ listen }) => addAgent(listen)));
+    await untilWhile(run, isWhole);
+    assert.ok(isWhole());
+    await fetch(`${agents[0].apiUrl}/api/v1/runs/all/stop`, { method: "POST" });
+    await run;
+
+    assert.equal(new Set(target.column("row", 0)).size, target.requests.length);
   });
 });

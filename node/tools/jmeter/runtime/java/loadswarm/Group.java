@@ -69,6 +69,10 @@ final class Group {
     return isOpen() ? users.values().stream().anyMatch(user -> user.number == thread) : users.containsKey(thread);
   }
 
+  long countBlocked() {
+    return users.values().stream().filter(User::isBlocked).count();
+  }
+
   Pool addPool(long total) {
     pools.add(new Pool(schedule.threads, total));
     return pools.get(pools.size() - 1);

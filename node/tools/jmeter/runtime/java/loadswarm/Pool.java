@@ -21,6 +21,8 @@ final class Pool {
   private final TreeSet<Integer> open;
   private long limit = Long.MAX_VALUE;
   private boolean isLimited;
+  /** True once threads have waited in vain for numbers. The agent then borrows numbers whenever the pool is empty. */
+  private boolean borrows;
 
   Pool(int threads, long total) {
     this.threads = threads;
@@ -53,10 +55,21 @@ final class Pool {
 
   /** Takes away a thread's unused range of numbers, and returns the start and the end of that range. */
   synchronized long[] release(int thread) {
-    long[] rounds = roundsOf(thread);
+    borrows = false;
+    return cut(thread, Long.MAX_VALUE);
+  }
+
+  /** Takes away up to `count` of a thread's next numbers, and returns the start and the end of their range. */
+  synchronized long[] cut(int thread, long count) {
+    long from = next.get(thread);
     open.remove(thread);
-    to.put(thread, next.get(thread));
-    return rounds;
+    next.put(thread, from + Math.max(0, Math.min(count, to.get(thread) - from)));
+    if (has(thread)) open.add(thread);
+    return new long[] {from, next.get(thread)};
+  }
+
+  synchronized void borrowIfEmpty() {
+    borrows |= open.isEmpty();
   }
 
   synchronized long[] roundsOf(int thread) {
@@ -90,7 +103,7 @@ final class Pool {
   }
 
   synchronized boolean isLimited() {
-    return isLimited;
+    return open.isEmpty() ? borrows : isLimited;
   }
 
   /** Takes a thread's next number. Returns NONE_LEFT if it has none, or LIMITED if it has reached `limit`. */
@@ -105,6 +118,7 @@ final class Pool {
     long round = next.get(thread);
     next.put(thread, round + 1);
     if (has(thread)) open.add(thread);
+    else if (borrows && open.isEmpty()) Worker.reportSoon();
     return thread + threads * round;
   }
 

@@ -56,7 +56,13 @@ final class Ranges {
       if (order.get("sequence").asLong() <= head.get(APPLIED)) continue;
       for (JsonNode range : order.get("release"))
         if (!isNeededForLoop(range)) release(range.get("pool").asInt(), range.get("vu").asInt());
-      boolean isAwaited = order.get("release").size() + order.get("add").size() > 0;
+      for (JsonNode range : order.path("lend")) {
+        int pool = range.get("pool").asInt();
+        int thread = range.get("vu").asInt();
+        long count = range.get("to").asLong() - range.get("from").asLong();
+        list(released, pool, thread, pools.get(pool).cut(thread, count));
+      }
+      boolean isAwaited = order.get("release").size() + order.path("lend").size() + order.get("add").size() > 0;
       // A limit of Infinity arrives as null in JSON.
       for (int i = 0; i < pools.size(); i++) {
         head.put(LIMITS + i, order.get("limits").get(i).asLong(Long.MAX_VALUE));

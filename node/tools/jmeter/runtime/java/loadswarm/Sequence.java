@@ -99,7 +99,10 @@ final class Sequence {
     // Take the lowest number left to any thread group, so that a slow group leaves no rows unused.
     for (Part other : parts.values()) if (other.lowest() < part.lowest()) part = other;
     long taken = part.pool.takeLowest();
-    if (taken < 0) return taken;
+    if (taken < 0) {
+      if (user.isBlocked()) part.pool.borrowIfEmpty();
+      return taken;
+    }
     long number = first + part.numberOf(taken);
     next = Math.max(next, number + 1);
     return number;

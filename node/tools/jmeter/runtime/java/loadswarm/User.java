@@ -20,6 +20,8 @@ final class User {
   static final ThreadLocal<User> CURRENT = new InheritableThreadLocal<>();
   /** A thread that is waiting for a loop, a row or permission to send checks at this interval whether it must stop. */
   private static final int WAIT_MS = 20;
+  /** A thread counts as blocked after waiting this long for a row. The rows of a thread that has moved come sooner. */
+  private static final int BLOCKED_MS = 3000;
 
   final Group group;
   /** The thread's index within its group across the whole swarm, starting at 0. */
@@ -41,6 +43,7 @@ final class User {
   private boolean isSampling;
   private final double createdAtMs;
   private volatile boolean hasStarted;
+  private volatile double waitsSinceMs = Double.POSITIVE_INFINITY;
   private Throwable death;
   private double loopStartMs = Double.NaN;
 
@@ -114,11 +117,16 @@ final class User {
     synchronized (monitor) {
       for (;;) {
         long taken = take.getAsLong();
+        waitsSinceMs = taken >= 0 ? Double.POSITIVE_INFINITY : Math.min(waitsSinceMs, Link.nowMs());
         if (taken >= 0) return taken;
         if (group.loops != null && !hasTakenLastLoop && !group.loops.has(number)) throw leave();
         pause(monitor);
       }
     }
+  }
+
+  boolean isBlocked() {
+    return Link.nowMs() >= waitsSinceMs + BLOCKED_MS;
   }
 
   private void run() {

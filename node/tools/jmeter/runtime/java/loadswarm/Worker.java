@@ -284,6 +284,7 @@ final class Worker {
     var batch = Link.object("kind", "batch", "atMs", nowMs, "elapsedMs", elapsedMs, "busyMs", busyMs, "cpuSeconds",
         usedMs / 1000, "residentBytes", residentBytes(), "lines", List.of(), "leftOut", 0, "refused", refused,
         "hasStarted", users != null, "isLast", isLast, "isUrgent", isUrgent, "tallies", results.drain());
+    batch.put("blockedUsers", script.load.stream().map(Group::countBlocked).toList());
     if (ranges.isDealt && (isLast || !isLoadOver)) batch.put("ranges", ranges.report(isIdle, isLast));
     Link.send(batch);
   }

@@ -1,0 +1,26 @@
+// Tests which numbers a member lends to an agent that has none.
+
+import assert from "node:assert/strict";
+import { it } from "node:test";
+import { Blocks } from "../../../node/core/handover/blocks.ts";
+
+const HELD = [9, 7, 8, 7].map((from, vu) => ({ pool: 0, vu, from, to: 2 ** 30 }));
+
+/** Returns each VU that lends numbers, with their count. */
+function lent(kind, size) {
+  const blocks = new Blocks([{ kind, scenario: 0, vus: 4, total: 2 ** 40, isMovable: true }], assert.fail);
+  return blocks.cutFor("b", [{ pool: 0, vu: 0, from: 0, to: size }], HELD).map(({ vu, to }) => `${vu}: ${to}`);
+}
+
+it("takes a script's numbers from the VU that is furthest behind", () => {
+  assert.deepEqual(lent("numbers", 4096), ["1: 4096"]);
+});
+
+it("takes the numbers of a sequence from many VUs, and only a bounded count", () => {
+  assert.deepEqual(lent("sequence", 2), ["1: 1", "3: 1"]);
+  assert.deepEqual(lent("sequence", 4096), ["1: 256", "3: 256", "2: 256", "0: 256"]);
+});
+
+it("lends no fixed iterations", () => {
+  assert.deepEqual(lent("iterations", 32), []);
+});
