@@ -46,10 +46,10 @@ describe("a run whose agents are killed", () => {
       const restarted = await Promise.all(others.map((agent) => swarm.restart(agent, 500)));
       await swarm.restore(1);
       const before = numbers.length;
+      // This need not be the newest second, which has gaps while an agent sends late arrivals in the place of newer ones.
       await until("a whole second of the schedule arrives", () => {
-        const later = new Set(numbers.slice(before));
-        const last = Math.max(...later) - RATE / 2;
-        return Array.from({ length: RATE }, (_, i) => last - i).every((number) => later.has(number));
+        const later = Uint32Array.from(new Set(numbers.slice(before))).sort();
+        return later.some((number, i) => later[i + RATE - 1] === number + RATE - 1);
       });
       const { stdout: status } = await loadswarm("status", "--to", restarted[0].api);
       assert.doesNotMatch(status, /no quorum|two swarms/);
@@ -69,7 +69,12 @@ describe("a run whose agents are killed", () => {
     const { survivor, others, command } = await begin(t, "replaced", "plan arrivals");
     for (const agent of others) swarm.signal(agent, "SIGKILL");
     const newcomer = await swarm.join();
-    await until("the newcomer has a swarm of its own", async () => (await get(newcomer, "/")).includes("two swarms"));
+    // A newcomer also shows two swarms for a moment at its start, when it knows of the run but has not yet tried to join.
+    let apartSinceMs = performance.now();
+    await until("the newcomer has had a swarm of its own for 5 s", async () => {
+      if (!(await get(newcomer, "/")).includes("two swarms")) apartSinceMs = performance.now();
+      return performance.now() > apartSinceMs + 5000;
+    });
     const [first, second] = await Promise.all([survivor, newcomer].map(({ api }) => loadswarm("status", "--to", api)));
     assert.match(first.stdout, /^no quorum: 3 of 4 members[^]*stop the run[^]* running, no quorum /m);
     assert.match(second.stdout, /^two swarms: [^]*stop it on any agent[^]* running in the other swarm /m);
