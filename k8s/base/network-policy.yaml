@@ -38,6 +38,20 @@ spec:
           protocol: UDP
         - port: 53
           protocol: TCP
+    # This rule covers targets and metrics receivers. It allows everything except link-local addresses and cloud
+    # metadata services, so narrow it to your targets. network-policy-ipv6.yaml does the same for IPv6.
+    # It must stay the third rule. The chart and users' patches find it by its index, and kube-router briefly refuses
+    # its traffic if an upgrade moves it.
+    - to:
+        - ipBlock:
+            cidr: 0.0.0.0/0
+            except:
+              - 100.100.100.200/32
+              - 168.63.129.16/32
+              - 169.254.0.0/16
+        # Pods need a selector, because Cilium (used on AKS and GKE) does not match them by address block. It does not
+        # match nodes that way either, so a target with hostNetwork needs a rule without `to`.
+        - namespaceSelector: {}
     # EKS's policy agent closes all ports of an `except` block unless a narrower block opens one, so this rule names
     # NodeLocal DNSCache and Amazon's resolver.
     - to:
@@ -50,15 +64,3 @@ spec:
           protocol: UDP
         - port: 53
           protocol: TCP
-    # This rule covers targets and metrics receivers. It allows everything except link-local addresses and cloud
-    # metadata services, so narrow it to your targets. network-policy-ipv6.yaml does the same for IPv6.
-    - to:
-        - ipBlock:
-            cidr: 0.0.0.0/0
-            except:
-              - 100.100.100.200/32
-              - 168.63.129.16/32
-              - 169.254.0.0/16
-        # Pods need a selector, because Cilium (used on AKS and GKE) does not match them by address block. It does not
-        # match nodes that way either, so a target with hostNetwork needs a rule without `to`.
-        - namespaceSelector: {}

@@ -298,7 +298,8 @@ describe("the Helm chart", { skip }, () => {
       eksPodIdentity: true,
     });
     const { egress, ingress } = find(all, "NetworkPolicy/loadswarm")["spec"];
-    assert.deepEqual(egress, [...usual.egress.slice(0, -1), { to: peers }]);
+    assert.equal(usual.egress[2].to[0].ipBlock.cidr, "0.0.0.0/0");
+    assert.deepEqual(egress, usual.egress.with(2, { to: peers }));
     assert.deepEqual(ingress, [...usual.ingress, { from: peers }]);
     assert.deepEqual(find(all, "NetworkPolicy/loadswarm-api")["spec"].ingress[0].from, peers);
     const name = "NetworkPolicy/loadswarm-eks-pod-identity";

@@ -1,7 +1,7 @@
 {{- if include "loadswarm.hasPolicy" . }}
 {{- $values := .Values.networkPolicy | default dict }}
 {{- $policy := include "loadswarm.read" (dict "root" . "file" "base/network-policy.yaml") | fromYaml }}
-{{- with $values.egress }}{{ $_ := set $policy.spec "egress" (concat (initial $policy.spec.egress) .) }}{{ end }}
+{{- with $values.egress }}{{ $_ := set $policy.spec "egress" (concat (slice $policy.spec.egress 0 2) . (slice $policy.spec.egress 3)) }}{{ end }}
 {{- with $values.extraIngress }}{{ $_ := set $policy.spec "ingress" (concat $policy.spec.ingress .) }}{{ end }}
 {{ toYaml $policy }}
 {{- if not $values.egress }}
