@@ -5,17 +5,17 @@ import { MAX_REFUSALS } from "../metrics/results.ts";
 import { counted } from "./format.ts";
 
 /**
- * Returns the most agents that the run had at the start of any interval of its series, or at its end. `agents.planned`
- * is larger after scaling or a restart, because it counts every agent that ever took part.
+ * Returns the number of agents at the start of each interval of the series, and then at its end. `agents.planned` is
+ * larger after scaling or a restart, because it counts every agent that ever took part.
  */
-export function peakAgents({ agents, series }: Pick<Summary, "agents" | "series">): number {
-  let count = series.reduce((rest, { joined = 0 }) => rest - joined, agents.planned);
-  let peak = count;
-  for (const { joined = 0, left = 0, lost = 0 } of series) {
-    count += joined - left - lost;
-    peak = Math.max(peak, count);
-  }
-  return peak;
+export function swarmSizes({ agents, series }: Pick<Summary, "agents" | "series">): number[] {
+  const sizes = [series.reduce((rest, { joined = 0 }) => rest - joined, agents.planned)];
+  for (const { joined = 0, left = 0, lost = 0 } of series) sizes.push(sizes.at(-1)! + joined - left - lost);
+  return sizes;
+}
+
+export function peakAgents(summary: Pick<Summary, "agents" | "series">): number {
+  return swarmSizes(summary).reduce((peak, size) => Math.max(peak, size));
 }
 
 /** Returns `3 agents`, or `up to 8 agents at once, 14 in all` if agents were replaced. */

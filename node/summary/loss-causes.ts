@@ -1,6 +1,7 @@
 // Estimates which cause lost the most load. The iteration counts record no reason for arrivals that nobody reported.
 
 import type { SeriesPoint, Summary } from "../core/summary-type.ts";
+import { swarmSizes } from "./agents.ts";
 import { intervalS } from "./chart.ts";
 import { counted } from "./format.ts";
 
@@ -59,20 +60,23 @@ function explainedBySeries(
   const countIn = (points: readonly SeriesPoint[]): number => points.reduce((sum, point) => sum + point.lost!, 0);
   // If the swarm never removed a lost agent, nobody took over its load. So count it as missing for the whole run.
   const undeclared = Math.max(0, agents.lost - countIn(losses));
+  const sizes = swarmSizes({ agents, series });
   let [ofAgents, whileHalted] = [0, 0];
-  for (const point of series) {
+  for (const [i, point] of series.entries()) {
+    const size = sizes[i]!;
     const [planned, missed] = loadIn(point);
     const gone = undeclared + countIn(losses.filter(({ t }) => t >= point.t && t < point.t + widthS + TAKEOVER_S));
-    const isSparse = planned < MIN_LOAD_PER_AGENT * agents.planned;
-    const isHalted = !isSparse && missed >= planned && agents.planned > 1;
-    const members = Math.max(1, isHalted ? agents.planned : Math.min(agents.planned, point.agents + gone));
+    const isSparse = planned < MIN_LOAD_PER_AGENT * size;
+    const isHalted = !isSparse && missed >= planned && size > 1;
+    const members = Math.max(1, isHalted ? size : Math.min(size, point.agents + gone));
     const explained = isSparse && gone > 0 ? missed : Math.min(missed, (planned * gone) / members);
     ofAgents += explained * widthS;
     if (isHalted) whileHalted += (missed - explained) * widthS;
   }
-  return {
-    ofAgents,
-    whileHalted,
-    hasLostMajority: whileHalted > 0 && 2 * undeclared >= agents.planned - countIn(losses),
-  };
+  // A lost majority is either never removed, or is removed at once when its agents restart and restore the quorum.
+  const isMajority = sizes.some((size, i) => {
+    const count = i === series.length ? undeclared : (series[i]!.lost ?? 0);
+    return count > 0 && 2 * count >= size;
+  });
+  return { ofAgents, whileHalted, hasLostMajority: whileHalted > 0 && isMajority };
 }

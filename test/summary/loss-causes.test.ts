@@ -8,15 +8,19 @@ import { verdictOf } from "../../node/summary/verdict.ts";
 const [AGENTS, RATE] = [30, 3000];
 const names = (count) => Array.from({ length: count }, (_, i) => `a${i}`);
 
-/** Describes 40 s. `sentAt` gives the fraction of the rate in a second, and `declaredAt` when the lost agents were replaced. */
-function run(sentAt, { lost = 0, declaredAt, shortOfCpu, late = 0, isVuTime = false }) {
+/**
+ * Describes 40 s. `sentAt` gives the fraction of the rate in a second. At `declaredAt` the lost agents are removed and
+ * `joined` agents join. The swarm starts with `left` more agents, which leave after a second.
+ */
+function run(sentAt, { lost = 0, joined = 0, left = 0, declaredAt, shortOfCpu, late = 0, isVuTime = false }) {
   const series = Array.from({ length: 40 }, (_, t) => ({
     t,
     agents: t < 20 ? AGENTS : AGENTS - lost,
     ...(isVuTime
       ? { target: 0, started: 1, plannedVUs: RATE, lostVUs: RATE * (1 - sentAt(t)) }
       : { target: RATE, started: RATE * sentAt(t) }),
-    ...(t === declaredAt && { lost }),
+    ...(t === 1 && { left }),
+    ...(t === declaredAt && { lost, joined }),
   }));
   const missed = series.reduce((sum, { t }) => sum + Math.round(RATE * (1 - sentAt(t))), 0);
   const scheduled = 40 * RATE;
@@ -25,7 +29,7 @@ function run(sentAt, { lost = 0, declaredAt, shortOfCpu, late = 0, isVuTime = fa
     state: "finished",
     startedAt: "2026-01-01T00:00:00Z",
     series,
-    agents: { planned: AGENTS, reported: AGENTS, lost, coverage: 1, shortOfCpu },
+    agents: { planned: AGENTS + joined + left, reported: AGENTS + joined + left, lost, coverage: 1, shortOfCpu },
     ...(isVuTime
       ? { vuTime: { plannedSeconds: scheduled, lostSeconds: missed } }
       : { iterations: { scheduled, started: scheduled - missed, dropped: { late }, lost: missed - late } }),
@@ -55,6 +59,16 @@ const ROWS = {
     (t) => Number(t < 20),
     { lost: 16, shortOfCpu: names(1) },
     "16 agents lost and no quorum, so 50.00% of the load was not sent",
+  ],
+  "the loss of a majority of a swarm that had shrunk": [
+    (t) => Number(t < 20),
+    { lost: 16, left: 50, shortOfCpu: names(1) },
+    "16 agents lost and no quorum, so 50.00% of the load was not sent",
+  ],
+  "the restart of a majority, although the starting agents were short of CPU": [
+    (t) => Number(t < 20 || t >= 36),
+    { lost: 20, joined: 20, declaredAt: 36, shortOfCpu: names(2) },
+    "20 agents lost and no quorum, so 40.00% of the load was not sent",
   ],
   "the generator, if the killed agents explain little": [
     () => 0.5,
