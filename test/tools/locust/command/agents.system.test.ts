@@ -1,0 +1,96 @@
+// Runs files that were written for a distributed Locust with `--to`. The command is the master, and agents run the workers.
+
+import assert from "node:assert/strict";
+import { after, before, describe, it } from "node:test";
+import { LOCUST_2 } from "../../../support/python.ts";
+import { until } from "../../../support/until.ts";
+import { startOwnAgent } from "../runtime/support.ts";
+import { EXPECTED, locust, outcome, place } from "./distributed-files.ts";
+import { ours, startTarget } from "./support.ts";
+
+describe("on three agents", { skip: LOCUST_2.skip }, () => {
+  const agents = [];
+  let to = "";
+  const config = { listen: "127.0.0.1:0", api: "127.0.0.1:0", sharedVariables: ["SHOP_TOKEN"] };
+  before(async () => {
+    agents.push(await startOwnAgent(config));
+    for (let i = 0; i < 2; i++) agents.push(await startOwnAgent({ ...config, join: [agents[0].listen] }));
+    to = `--to ${agents[0].apiUrl}`;
+    const members = async () => (await (await fetch(`${agents[0].apiUrl}/api/v1/members`)).json()).members;
+    await until("three members", async () => (await members()).length === 3);
+  });
+  after(() => Promise.all(agents.map((agent) => agent.leave())));
+
+  for (const [line, expected] of Object.entries(EXPECTED))
+    it(`${line} does the same`, async () => {
+      const { result, stderr } = await outcome(ours, locust(`${line} --expect-workers 3 ${to}`));
+      assert.deepEqual(result, expected, stderr);
+    });
+
+  it("publish is a master too, and says that --detach is none", async () => {
+    const line = `publish reports.py --vus 2 --duration 4s --target HOST ${to}`;
+    const { result, stderr } = await outcome(ours, line);
+    assert.deepEqual(result, EXPECTED["reports.py -u 2 -t 4"], stderr);
+    const detached = await outcome(ours, `${line} --detach`);
+    await agents[0].stop("all");
+    assert.match(detached.stderr, /uses WorkerRunner, report_to_master, worker_report, but this run has no master/);
+  });
+
+  it("sends the variables that a file reads, and takes none of its own names for Locust's", async (t) => {
+    using target = await startTarget();
+    // The agents run in this process.
+    const own = { AREA: "agent", GIVEN: "agent", AWS_SECRET_ACCESS_KEY: "agent", SHOP_TOKEN: "shared" };
+    Object.assign(process.env, own);
+    t.after(() => Object.keys(own).forEach((name) => delete process.env[name]));
+    const line = locust(`variables.py -u 3 -t 4 --env GIVEN=flag ${to}`).replace("HOST", target.url);
+    const env = { TENANT: "blue", AREA: "user", LATE: "user", AWS_SECRET_ACCESS_KEY: "user", SHOP_TOKEN: "user" };
+    const { code, stderr } = await ours(line, { ...place, env });
+    const expected = ["GET /blue/agent/flag/unset", "GET /user/shared"].flatMap((each) => Array(3).fill(each));
+    assert.deepEqual([code, target.received.sort()], [3, expected], stderr);
+    assert.match(stderr, /own AWS_SECRET_ACCESS_KEY may be a secret/);
+    assert.match(stderr, /\bLATE\b/);
+  });
+
+  it("gives up after --expect-workers-max-wait with Locust's exit code", async () => {
+    const line = locust(`listens.py --expect-workers 4 --expect-workers-max-wait 1 ${to}`);
+    const { result, stderr } = await outcome(ours, line);
+    assert.deepEqual(result, { code: 1, received: [] }, stderr);
+    assert.match(stderr, /Gave up waiting for workers to connect: 3 of 4/);
+  });
+
+  it("keeps the load when the command dies, and the index when a process does", async () => {
+    using target = await startTarget();
+    using command = ours(locust(`lasting.py -u 3 ${to}`).replace("HOST", target.url), place);
+    const workers = () => [...new Set(target.received)].map((line) => line.split("/").slice(2).map(Number));
+    await until("three workers", () => workers().length === 3, 60_000);
+    command.child.kill("SIGKILL");
+    const [index, pid] = workers()[0];
+    process.kill(pid, "SIGKILL");
+    target.received.length = 0;
+    await until("its replacement", () => workers().some((one) => one[0] === index && one[1] !== pid), 60_000);
+    target.received.length = 0;
+    await until("all workers", () => workers().length === 3);
+    assert.deepEqual(
+      workers()
+        .map(([each]) => each)
+        .sort(),
+      [0, 1, 2],
+    );
+    await agents[0].stop("all");
+  });
+
+  it("runs all users if a worker has quit and an agent then joins", async () => {
+    using target = await startTarget();
+    using command = ours(locust(`one-quits.py -u 30 ${to}`).replace("HOST", target.url), place);
+    // Each request names its worker and that worker's number of users. The count must hold for several rounds.
+    const allUsersOn = (workers: number) => () => {
+      const counts = [...new Set(target.received.slice(-90))].map((line) => Number(line.split("/")[2]));
+      return counts.length === workers && counts.reduce((a, b) => a + b) === 30;
+    };
+    await until("all users on two workers", allUsersOn(2), 60_000);
+    agents.push(await startOwnAgent({ ...config, join: [agents[0].listen] }));
+    await until("all users on three workers", allUsersOn(3), 60_000);
+    await agents[0].stop("all");
+    await command;
+  });
+});
