@@ -44,7 +44,7 @@ describe("two agents", () => {
       weight: 1,
       share: 0.5,
       api: agents[1]!.apiUrl,
-      protocolLevel: 4,
+      protocolLevel: 5,
       outdated: false,
     });
   });
