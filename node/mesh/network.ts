@@ -48,7 +48,7 @@ export interface CallNetwork {
   call(to: Reachable, request: Uint8Array): Promise<Buffer>;
 }
 
-/** A `CallNetwork` that also has long-lived streams, which begin with a request. Agents of release 0.4 refuse them. */
+/** A `CallNetwork` that also has long-lived streams, which begin with a request. */
 export interface StreamNetwork extends CallNetwork {
   accept(take: (request: Buffer, stream: Duplex) => void): Promise<void>;
   open(to: Reachable, request: Uint8Array): Promise<Duplex>;

@@ -23,8 +23,3 @@ export function keepsSamples({ script }: Settings): boolean {
 export function bundleOf({ script }: Settings): string | null {
   return script?.bundle ?? null;
 }
-
-/** Returns the features that a script uses and that agents of the previous release lack. */
-export function newFeaturesOf({ script }: Pick<Plan, "script">): readonly string[] {
-  return script?.uses ?? [];
-}

@@ -24,8 +24,6 @@ export interface Traits {
   readonly mayEndEarly?: boolean;
   /** The load cannot be scaled during the run. */
   readonly hasFixedLoad?: true;
-  /** Agents of the previous release do not know this kind of test. */
-  readonly isNewKind?: true;
 }
 
 /** A validated, immutable plan. Every agent parses its own copy from the canonical document. */
@@ -103,8 +101,6 @@ export interface ScriptSettings {
   readonly teardownTimeoutMs?: number;
   /** If true, agents keep every raw k6 sample, so that the CLI can fetch them for `--out`. */
   readonly samples?: boolean;
-  /** The features that the script uses and that agents of the previous release lack. */
-  readonly uses?: readonly string[];
   /** The metrics that the init code declares. A script can record no others, as in k6. */
   readonly metrics: Readonly<Record<string, CustomMetricType>>;
   /** The script's `options` after flags and variables were applied, under k6's names. */

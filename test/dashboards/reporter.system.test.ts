@@ -1,50 +1,43 @@
-// Compares the run overview with the summary of real runs, in which the reporter is killed or an agent is of 0.4.
+// Compares the run overview with the summary of a real run, in which the reporter is killed.
 
 import assert from "node:assert/strict";
 import { once } from "node:events";
-import { rmSync } from "node:fs";
 import { createServer } from "node:http";
-import { join } from "node:path";
 import { after, before, describe, it } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 import { runOverview } from "../../dashboards/run-overview.ts";
-import { AgentProcesses as AnyAgentProcesses, untilMembers } from "../../node/cli/local/spawn-agents.ts";
+import { untilMembers } from "../../node/cli/local/spawn-agents.ts";
 import { AgentProcesses } from "../support/agents.ts";
-import { temporaryFolder } from "../support/cli.ts";
 import { DashboardView } from "../support/grafana.ts";
 import { Prometheus, prometheusMissing } from "../support/prometheus.ts";
-import { checkOutRelease, hasReleasedCommit } from "../support/released-version.ts";
 
-const missing = prometheusMissing ?? (hasReleasedCommit() ? null : "this clone lacks the last release");
-const skip = process.env["CI"] === undefined && missing !== null ? missing : false;
+const skip = process.env["CI"] === undefined && prometheusMissing !== null ? prometheusMissing : false;
 
 describe("the run overview of real agents", { skip }, () => {
-  const processes = [new AgentProcesses()];
+  const processes = new AgentProcesses();
   const target = createServer(({ url }, response) => response.writeHead(url === "/pay" ? 503 : 200).end());
-  const folder = temporaryFolder();
   let agents = [];
   let prometheus;
 
-  function start(of, name, ...flags) {
+  function start(name, ...flags) {
     const env = { ...process.env, LOADSWARM_REMOTE_WRITE_URL: `${prometheus.url}/api/v1/write` };
     const join = agents.slice(0, 1).map(({ listen }) => listen);
-    return of.start({ env, name, join, flags: ["--workers", "1", "--remote-write-interval", "1s", ...flags] });
+    return processes.start({ env, name, join, flags: ["--workers", "1", "--remote-write-interval", "1s", ...flags] });
   }
 
   before(async () => {
-    assert.equal(missing, null);
+    assert.equal(prometheusMissing, null);
     prometheus = await Prometheus.start();
     await once(target.listen(0, "127.0.0.1"), "listening");
     // In lean detail, three agents push the merged series of a large swarm.
-    for (const name of ["a", "b", "c"]) agents.push(await start(processes[0], name, "--metrics-detail", "lean"));
+    for (const name of ["a", "b", "c"]) agents.push(await start(name, "--metrics-detail", "lean"));
     await untilMembers(agents[0].apiUrl, 3, 60_000);
   });
 
   after(async () => {
-    await Promise.all(processes.map((one) => one.killAll()));
+    await processes.killAll();
     target.close().closeAllConnections();
     await prometheus?.stop();
-    rmSync(folder, { recursive: true });
   });
 
   /** Returns the first result of `read` that `isDone` accepts, or the last one after a minute. */
@@ -105,16 +98,5 @@ describe("the run overview of real agents", { skip }, () => {
     assert.equal(await prometheus.number("count(count by(instance) (loadswarm_swarm_requests_total))"), 2);
     const merged = await prometheus.number("histogram_count(sum(loadswarm_merged_request_duration_seconds))");
     assert.ok(merged > 0 && merged <= summary.requests.total, `${merged} durations`);
-  });
-
-  it("counts the requests of an agent of the last release", async () => {
-    processes.push(new AnyAgentProcesses(checkOutRelease(join(folder, "released"))));
-    await start(processes[1], "released");
-    const hasShare = () => prometheus.number('loadswarm_swarm_share_ratio{instance="released"}');
-    await until(hasShare, (share) => share > 0);
-    const summary = await runPlan("mixed", "4s");
-    const { view } = await assertShown(summary);
-    assert.deepEqual([view.values.totals, view.values.latency], ["loadswarm", "loadswarm"]);
-    assert.ok((await prometheus.number('sum(loadswarm_requests_total{instance="released"})')) > 0);
   });
 });

@@ -100,7 +100,7 @@ The collector decides when the gauges of a departed agent expire. Prometheus 3 (
   \`loadswarm_swarm_final_requests\` has the summary's count even then.
 - **Totals and merged series** keep queries cheap. \`loadswarm_agent_*\` add up an agent's requests and scenarios. One agent of each run, its
   reporter, also gathers and pushes the whole swarm's results with each push, or every 15 s for the largest plans without
-  thresholds. Agents of 0.4 push no totals.
+  thresholds.
 - **Histograms** come from the same sketches as the summary, and can be summed over agents.
 - **Exemplars**, which only pushes carry, have the \`trace_id\` of an agent's ten slowest [sampled requests](results.md#traces),
   and of its slowest in every five seconds. The latency panel shows them. Prometheus

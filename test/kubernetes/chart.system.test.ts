@@ -309,7 +309,7 @@ describe("the Helm chart", { skip }, () => {
     assert.deepEqual(policiesOf({ enabled: false, eksPodIdentity: true }), []);
   });
 
-  it("renders the same without the values that the last release lacks, as in an upgrade with --reuse-values", () => {
+  it("renders the same without the values that earlier releases lack, as in an upgrade with --reuse-values", () => {
     const added =
       `image.digest locust.digest jmeter imagePullSecrets commonLabels commonAnnotations affinity env envFrom
       extraVolumes extraVolumeMounts networkPolicy priorityClassName podSecurityContext`.split(/\s+/);

@@ -11,7 +11,6 @@ import { overrideSettings } from "../../node/loader/overrides.ts";
 import { TRACES } from "../../node/metrics/series/series.ts";
 import { windowOf, WINDOWS } from "../../node/metrics/series/traces.ts";
 import { parsePlan } from "../../node/plan/parse.ts";
-import { requiredLevel } from "../../node/plan/required-level.ts";
 import "../../node/tools/table.ts";
 import { RequestEncoder } from "../../node/protocols/http/h1/request.ts";
 import { seriesFromWire, seriesToWire } from "../../node/wire/series.ts";
@@ -113,11 +112,6 @@ describe("the settings of trace", () => {
   ];
   const scenarios = { s: { executor: "constant-vus", vus: 1, duration: "1s", flow: [{ get: "/" }] } };
   const parsed = (trace) => parsePlan(JSON.stringify({ name: "p", target: "http://127.0.0.1:1", scenarios, trace }));
-
-  it("need a newer agent only if they are present", () => {
-    assert.equal(requiredLevel(parsed(undefined).plan).level, 3);
-    assert.deepEqual(requiredLevel(parsed({ sample: 0.5 }).plan), { level: 4, features: ["trace"] });
-  });
 
   it("are refused in a plan and as flags unless they are a fraction and a web link", () => {
     for (const sample of [-1, 2, "1%", undefined]) assert.equal(parsed({ sample }).faults[0].path, "trace.sample");

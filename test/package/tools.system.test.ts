@@ -42,9 +42,7 @@ const KINDS = {
     return [write("plan.json", { name: "plan", target, scenarios: { load } })];
   },
   k6(url) {
-    // The last release lacks this extension, but can run a script whose scenarios do not use it.
-    const script = `import http from "k6/http"; import faker from "k6/x/faker";
-      export const unused = () => faker.person.email();
+    const script = `import http from "k6/http";
       export const options = { vus: 6, iterations: 30 };
       export default () => { http.get("${url}/k6"); };`;
     return [write("script.js", script)];
@@ -125,13 +123,7 @@ describe("two agents of the installed package and one of the last release", { sk
   });
   after(() => Promise.all([ours.killAll(), released?.killAll()]));
 
-  it("refuse a JMeter plan, which the last release does not know", needsOf("jmeter"), async () => {
-    await using target = await startTarget();
-    await assert.rejects(loadswarm("publish", ...KINDS.jmeter(target.url), "--to", first.apiUrl), /upgrade elder/);
-    assert.deepEqual(target.seen, []);
-  });
-
-  for (const kind of Object.keys(KINDS).filter((each) => each !== "jmeter"))
+  for (const kind of Object.keys(KINDS))
     it(`share a test of the kind ${kind}`, needsOf(kind), async () => {
       const { agents, run } = await summaryOf(kind, "publish", "--to", first.apiUrl);
       const metrics = await (await fetch(`${elder.apiUrl}/metrics`)).text();
@@ -141,7 +133,7 @@ describe("two agents of the installed package and one of the last release", { sk
       assert.ok(sentByElder > 0 && sentByElder < REQUESTS, `the released agent sent ${sentByElder}`);
     });
 
-  it("refuse k6's extensions, which three agents of this release run", async () => {
+  it("share a script that uses k6's extensions", async () => {
     await using target = await startTarget((_request, response) => response.end("data: hi\n\n"));
     const script = `import http from "k6/http"; import sse from "k6/x/sse"; import faker from "k6/x/faker";
       const load = { executor: "per-vu-iterations", vus: 6 };
@@ -149,8 +141,7 @@ describe("two agents of the installed package and one of the last release", { sk
       export default () => sse.open("${target.url}/open", (client) =>
         client.on("event", ({ data }) => http.query("${target.url}/" + data + faker.numbers.intRange(7, 7))));`;
     const command = ["k6", "run", write("extensions.js", script), "--scenario", "load"];
-    await assert.rejects(loadswarm(...command, "--to", first.apiUrl), /k6\/x\/sse; upgrade elder/);
-    await loadswarm(...command, "--agents", "3");
+    await loadswarm(...command, "--to", first.apiUrl);
     assert.deepEqual(target.seen.toSorted(), [...Array(6).fill("/hi7"), ...Array(6).fill("/open")]);
   });
 });

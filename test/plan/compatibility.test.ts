@@ -3,11 +3,16 @@
 import assert from "node:assert/strict";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { dirname, join } from "node:path";
+import { join } from "node:path";
 import { after, before, describe, it } from "node:test";
 import { parseCanonical } from "../../node/plan/parse.ts";
 import { forSeeds } from "../support/random.ts";
-import { checkOutRelease, hasReleasedCommit, OLDER_COMMITS, RELEASED_COMMIT } from "../support/released-version.ts";
+import {
+  hasReleasedCommit,
+  importReleasedParser,
+  OLDER_COMMITS,
+  RELEASED_COMMIT,
+} from "../support/released-version.ts";
 import { plan } from "./plan-text.ts";
 
 for (const commit of [...OLDER_COMMITS, RELEASED_COMMIT])
@@ -15,7 +20,7 @@ for (const commit of [...OLDER_COMMITS, RELEASED_COMMIT])
     const folder = mkdtempSync(join(tmpdir(), "loadswarm-compatibility-"));
     let released;
     before(async () => {
-      released = await import(join(dirname(checkOutRelease(join(folder, "release"), commit)), "plan/parse.ts"));
+      released = await importReleasedParser(join(folder, "release"), commit);
     });
     after(() => rmSync(folder, { recursive: true }));
 

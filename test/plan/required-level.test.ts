@@ -19,9 +19,3 @@ it("a plan needs the highest level among the features that it uses, and only tho
   const known = [feature("a", 1, true), feature("b", 2, true), feature("c", 2, true), feature("d", 3, false)];
   assert.deepEqual(requiredLevel(plan, known), { level: MIN_PROTOCOL_LEVEL + 2, features: ["b", "c"] });
 });
-
-it("a script needs this release only if it says that it uses something new", () => {
-  const script = (uses) => requiredLevel({ ...plan, script: { options: {}, uses } });
-  assert.equal(script(undefined).level, MIN_PROTOCOL_LEVEL);
-  assert.deepEqual(script(["k6/x/sse"]), { level: 4, features: ["k6/x/sse"] });
-});

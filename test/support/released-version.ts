@@ -1,18 +1,19 @@
 // This checks out the last release, so that its agents can be started beside today's.
 
 import { execFileSync } from "node:child_process";
-import { mkdirSync, symlinkSync } from "node:fs";
-import { join } from "node:path";
+import { existsSync, mkdirSync, symlinkSync } from "node:fs";
+import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 
 const ROOT = fileURLToPath(new URL("../..", import.meta.url));
 /** This is the last release, whose agents share a swarm with today's. */
-export const RELEASED_COMMIT = "64de3280392774d38663b4f4091cf1d79f1a735c";
-/** These are the releases 0.1.0 to 0.3.0. Their agents are refused, but what they stored must still open. */
+export const RELEASED_COMMIT = "dfca4f5c29c8997d4fe468f2f98e4845cd41a971";
+/** These are the releases 0.1.0 to 0.4.0. Their agents are refused, but what they stored must still open. */
 export const OLDER_COMMITS = [
   "1b2c4404302ca5f04a3ab25549fdf7264a5b025a",
   "9f7def6d1ff81e56ab454c894aa23c8fe16fd3d0",
   "a9b49108d735f667cdc7ae73dd88978433f7f60a",
+  "64de3280392774d38663b4f4091cf1d79f1a735c",
 ];
 const PARTS = ["node", "proto", "sim", "examples/target", "package.json"];
 
@@ -33,4 +34,11 @@ export function checkOutRelease(folder: string, commit = RELEASED_COMMIT): strin
   execFileSync("tar", ["-C", folder, "-xf", "-"], { input: tar });
   symlinkSync(join(ROOT, "node_modules"), join(folder, "node_modules"));
   return join(folder, "node/main.ts");
+}
+
+/** Extracts the release into a new folder and returns its parser of plans. */
+export async function importReleasedParser(folder: string, commit = RELEASED_COMMIT) {
+  const node = dirname(checkOutRelease(folder, commit));
+  if (existsSync(join(node, "tools/table.ts"))) await import(join(node, "tools/table.ts"));
+  return import(join(node, "plan/parse.ts"));
 }

@@ -2,7 +2,6 @@
 // target. Other runs never load this file.
 
 import type { MemberRecord } from "../../core/records.ts";
-import { levelOf } from "../../core/view/levels.ts";
 import { TargetGuard } from "../../engine/base/guard.ts";
 import { networkOf } from "../../engine/base/network.ts";
 import type { LoadEngine } from "../../engine/engine.ts";
@@ -56,7 +55,6 @@ export class RunSupport {
       engine,
       log,
       dataOf: (run) => machine.runs.get(run)?.control.setup?.result?.data ?? null,
-      lowestLevel: () => Math.min(...machine.memberShares().map(({ member }) => levelOf(member))),
     });
     this.preparations = new Preparations({
       setupResults: this.setupResults,

@@ -25,11 +25,6 @@ export function canRun(agent: Pick<ViewMember, "incarnation">, { level = 0 }: Pi
   return levelOf(agent) >= level;
 }
 
-/** Returns true if the agent's release is new enough to vote for a view delayed by `SLOW_ACTIVATION_WINDOWS`. */
-export function knowsSlowActivation(agent: Pick<ViewMember, "incarnation">): boolean {
-  return levelOf(agent) >= 4;
-}
-
 /** Returns the members of a view that cannot run a plan. */
 export function tooOldIn(view: AgreedView, spec: Pick<RunSpec, "level">): MemberId[] {
   return view.members.filter((member) => !canRun(member, spec)).map(({ id }) => id);

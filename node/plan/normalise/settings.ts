@@ -72,7 +72,6 @@ function readScript(written: Values, { files }: Settings, problems: Problem[]): 
     env,
     metrics,
     options,
-    ...(written["uses"] !== undefined && { uses: written["uses"] as string[] }),
     ...(written["samples"] === true && { samples: true }),
     ...(setupTimeout === undefined ? {} : { setupTimeoutMs: ms(setupTimeout, 0) }),
     ...(teardownTimeout === undefined ? {} : { teardownTimeoutMs: ms(teardownTimeout, 0) }),

@@ -40,7 +40,7 @@ export const SCRIPT = struct("The k6 script whose functions the scenarios run.",
       { max: LIMITS.customMetrics },
     ),
   ),
-  uses: optional(list("What the code uses that agents of the previous release lack.", FEATURE, 1, LIMITS.variables)),
+  uses: optional(list("Has no effect. Earlier releases wrote it.", FEATURE, 1, LIMITS.variables)),
   levelTwo: optional(leaf(readText(LIMITS.textBytes), { type: "string" }, "Has no effect. Earlier releases wrote it.")),
   options: optional(
     leaf(

@@ -8,7 +8,7 @@ const require = createRequire(import.meta.url);
 export const jmeter: Tool = {
   kind: "jmeter",
   noun: "JMeter plan",
-  traits: { hasCode: true, program: "jmeter", hasFixedLoad: true, isNewKind: true },
+  traits: { hasCode: true, program: "jmeter", hasFixedLoad: true },
   cost: {
     requestsPerCore: 4000,
     benchmark: "a JMeter plan with one HTTP sampler",

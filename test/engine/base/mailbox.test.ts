@@ -10,7 +10,7 @@ import { Mailbox } from "../../../node/engine/base/mailbox.ts";
 import { until } from "../../support/until.ts";
 
 const members = async () => [{ id: "a", name: "agent" }];
-/** An agent of the previous release opens no stream. */
+/** Behind a proxy that forbids upgrades, no stream opens. */
 const open = () => Promise.reject(new LoadswarmError("UNREACHABLE", "", ""));
 
 it("delivers each message once and in order, although responses are lost", async () => {

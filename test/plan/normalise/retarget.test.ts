@@ -3,11 +3,11 @@
 import assert from "node:assert/strict";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { dirname, join } from "node:path";
+import { join } from "node:path";
 import { test } from "node:test";
 import { type ParseOptions, parsePlan } from "../../../node/plan/parse.ts";
 import type { Plan } from "../../../node/plan/types.ts";
-import { checkOutRelease, hasReleasedCommit } from "../../support/released-version.ts";
+import { hasReleasedCommit, importReleasedParser } from "../../support/released-version.ts";
 import { errorsOf, meaningOf, plan } from "../plan-text.ts";
 
 const [OLD, NEW] = ["http://127.0.0.1:1", "http://127.0.0.1:2"];
@@ -51,7 +51,7 @@ test("a base path and a replaced target become part of the steps", () => {
 test("the last release reads the same plan from such a document", { skip: !hasReleasedCommit() }, async (t) => {
   const folder = mkdtempSync(join(tmpdir(), "loadswarm-retarget-"));
   t.after(() => rmSync(folder, { recursive: true }));
-  const released = await import(join(dirname(checkOutRelease(join(folder, "release"))), "plan/parse.ts"));
+  const released = await importReleasedParser(join(folder, "release"));
   for (const [text, options] of CASES) {
     const parsed = parsePlan(text, options);
     assert.ok(parsed.ok);

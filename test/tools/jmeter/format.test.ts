@@ -4,7 +4,6 @@ import assert from "node:assert/strict";
 import { it } from "node:test";
 import "../../../node/tools/table.ts";
 import { parsePlan } from "../../../node/plan/parse.ts";
-import { requiredLevel } from "../../../node/plan/required-level.ts";
 import { durationMs, minDurationMs } from "../../../node/plan/schedule/duration.ts";
 import { poolsOf } from "../../../node/plan/schedule/pools.ts";
 import { whyNotScaled } from "../../../node/plan/schedule/scaling.ts";
@@ -37,9 +36,8 @@ it("loops and sequences are pools, and a group that follows counted loops has no
   assert.equal(minDurationMs(plan), 0);
 });
 
-it("agents of the previous release get no such plan, and it cannot be scaled", () => {
+it("such a plan cannot be scaled", () => {
   const { plan } = parsed([group({ endMs: 5000 })]);
-  assert.equal(requiredLevel(plan).level, 4);
   assert.notEqual(whyNotScaled(plan, 2), null);
 });
 

@@ -9,7 +9,6 @@ import {
   windowOf,
 } from "../../limits.ts";
 import { isEmpty } from "../../view/bitset.ts";
-import { knowsSlowActivation } from "../../view/levels.ts";
 import { hash32 } from "../../view/rings.ts";
 import type { AgreedView } from "../../view/view.ts";
 import { NO_SLOWDOWN } from "../failure-detector/slowdown.ts";
@@ -63,9 +62,8 @@ export class Proposer {
     // A non-member has no vote.
     if (self < 0) this.#candidate = null;
     else if (this.#isStale) {
-      // Let the view take effect later only if no member is excluded (its load would wait) and all members support the
-      // delay.
-      const isSlow = hasRun && slowdown.isActive && isEmpty(excluded) && view.members.every(knowsSlowActivation);
+      // Let the view take effect later only if no member is excluded, because its load would wait.
+      const isSlow = hasRun && slowdown.isActive && isEmpty(excluded);
       const leadWindows = isSlow ? SLOW_ACTIVATION_WINDOWS : ACTIVATION_WINDOWS;
       this.#candidate = candidateOf(view, excluded, window, this.#requests, leadWindows);
     }

@@ -21,7 +21,6 @@ import type { FetchUrl } from "./compile/imports.ts";
 import { type Distribution, distributionIn } from "./distribution.ts";
 import type { InitOutput } from "./init-job.ts";
 import { initialise } from "./initialise.ts";
-import { withNewFeatures } from "./new-features.ts";
 import { OpenedFiles } from "./opened-files.ts";
 import { combineOptions, type OptionSources, type Warn } from "./options/combine.ts";
 import { documentOf, inTermsOfOptions, type ScriptParts } from "./options/document.ts";
@@ -89,7 +88,7 @@ export async function loadScript(
     const name = nameOf(archive?.entry ?? file);
     const withRows = withSharedArrays({ bundle: JSON.stringify(bundle), opened: opened.contents }, init, warnOf);
     const parts = { name, env, options, functions, metrics, ...withRows };
-    const loaded = planOf(file, parts, script, warnOf);
+    const loaded = planOf(file, parts, warnOf);
     checkExtensions([
       ...loaded.plan.scenarios.map(({ exec }) => exec ?? "default"),
       "setup",
@@ -186,9 +185,9 @@ function checkShared(file: string, fromSystem: readonly string[], warnOf: Warn):
   );
 }
 
-function planOf(file: string, parts: ScriptParts, script: InitialisedScript, warnOf: Warn): Omit<LoadedPlan, "files"> {
+function planOf(file: string, parts: ScriptParts, warnOf: Warn): Omit<LoadedPlan, "files"> {
   const { document, blobs } = documentOf(parts, warnOf);
-  const parsed = parsePlan(JSON.stringify(withNewFeatures(document, script)));
+  const parsed = parsePlan(JSON.stringify(document));
   if (!parsed.ok)
     throw refused(
       file,

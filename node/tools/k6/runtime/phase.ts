@@ -77,7 +77,7 @@ function jsonOf(result: unknown, script: Script): string | null {
   }
 }
 
-/** Compresses large setup data to fit `MAX_SETUP_DATA_BYTES` if it can, because older agents cannot receive more. */
+/** Compresses large setup data to fit `MAX_SETUP_DATA_BYTES` if it can, so that it needs no file of its own. */
 function fitted(json: string | null): string | null {
   const sizeBytes = Buffer.byteLength(json ?? "");
   if (json === null || sizeBytes <= MAX_SETUP_DATA_BYTES) return json;

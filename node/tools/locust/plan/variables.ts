@@ -5,10 +5,7 @@ import { MASK, maskValue } from "../../../plan/syntax/secrets.ts";
 
 type Variables = Readonly<Record<string, string | undefined>>;
 
-/**
- * This entry of `locust.env` lists the variables that an agent may override with its own values. It is not a separate
- * plan key, because agents of release 0.4 would reject an unknown key. Those agents just keep the user's values.
- */
+/** This entry of `locust.env` lists the variables that an agent may override with its own values. */
 export const REPLACEABLE = "LOADSWARM_REPLACEABLE";
 
 /**

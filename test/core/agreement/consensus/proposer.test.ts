@@ -6,23 +6,20 @@ import { NO_REQUESTS } from "../../../../node/core/agreement/consensus/candidate
 import { Proposer } from "../../../../node/core/agreement/consensus/proposer.ts";
 import { Slowdown } from "../../../../node/core/agreement/failure-detector/slowdown.ts";
 import { startOf } from "../../../../node/core/limits.ts";
-import { firstIncarnation } from "../../../../node/core/view/levels.ts";
-import { set, viewMember, viewOf } from "../support.ts";
+import { set, viewOf } from "../support.ts";
 
 const WINDOW = 100;
-const BUSY = { factor: 2, hasRun: true, level: 4, excluded: "" };
+const BUSY = { factor: 2, hasRun: true, excluded: "" };
 
 for (const [what, change, windows] of [
   ["during a run while members are short of CPU", {}, 8],
   ["while no member is short of CPU", { factor: 1 }, 4],
   ["without a run", { hasRun: false }, 4],
-  ["beside a member of release 0.4", { level: 3 }, 4],
   ["that also removes a lost member", { excluded: "d" }, 4],
 ] as const)
   test(`a leave ${what} takes effect after ${windows} windows`, () => {
-    const { factor, hasRun, level, excluded } = { ...BUSY, ...change };
-    const members = [..."abcd"].map((id) => viewMember(id, { incarnation: firstIncarnation(id === "c" ? level : 4) }));
-    const view = viewOf("", { members });
+    const { factor, hasRun, excluded } = { ...BUSY, ...change };
+    const view = viewOf("abcd");
     const slowdown = new Slowdown();
     slowdown.hear(factor, WINDOW);
     const proposer = new Proposer({ ...NO_REQUESTS, areNone: () => false, isLeaving: (id) => id === "b" });

@@ -22,8 +22,6 @@ export interface Compiled {
   /** Maps each forbidden Node module that a package imports to the name of that package. */
   readonly refused: ReadonlyMap<string, string>;
   readonly usesFs: boolean;
-  /** True if the code definitely needs Node's streams, which agents of release 0.4 do not provide to a processor. */
-  readonly usesStreams: boolean;
 }
 
 type Texts = Map<string, string>;
@@ -31,15 +29,13 @@ type Texts = Map<string, string>;
 const EXTENSIONS = [".js", ".cjs", ".mjs", ".ts", ".cts", ".mts"];
 const OWN_PLACE = /\b__(?:dir|file)name\b|\bimport\.meta\b/;
 
-const FORM_DATA = /node_modules[\\/]form-data[\\/]lib[\\/]form_data\.js$/;
 /**
  * Replaces the entry point of the `form-data` package, so that a browser build also gets the Node version, which
- * accepts streams and buffers. Forms are made iterable so that `fetch` can send them. Agents of release 0.4 use the
- * standard FormData.
+ * accepts streams and buffers. Forms are made iterable so that `fetch` can send them.
  */
 const FORM_DATA_ENTRY = `
-  module.exports = ${HOST}.chunksOf ? require("./form_data.js") : FormData;
-  if (${HOST}.chunksOf) module.exports.prototype[Symbol.asyncIterator] = function () { return ${HOST}.chunksOf(this); };`;
+  module.exports = require("./form_data.js");
+  module.exports.prototype[Symbol.asyncIterator] = function () { return ${HOST}.chunksOf(this); };`;
 
 /** Returns the file that Node would load for `path`, which may lack its extension. Returns null if there is none. */
 export function findProcessor(path: string): string | null {
@@ -54,7 +50,7 @@ export function findProcessor(path: string): string | null {
 export async function compileProcessor(entry: string | null, folder: string, isConfined: boolean): Promise<Compiled> {
   if (entry === null) {
     const map = '{"version":3,"sources":[],"names":[],"mappings":""}';
-    const unused = { refused: new Map(), usesFs: false, usesStreams: false };
+    const unused = { refused: new Map(), usesFs: false };
     return { code: `${HOST}.done({});`, map, sources: new Map(), paths: [], ...unused };
   }
   const forNode = await bundle(entry, folder, isConfined, "node");
@@ -98,14 +94,7 @@ async function bundle(entry: string, folder: string, isConfined: boolean, host: 
     .map((input) => resolve(folder, input));
   const usesFs = inputs.some((input) => input.startsWith("node:fs"));
   const code = textOf(".js");
-  const usesStreams = Object.entries(metafile.inputs).some(
-    ([input, { imports: all }]) =>
-      all.some(({ path }) => path.startsWith("node:stream")) &&
-      // If the code never uses `fetch`, a form-data object can only be the body of a step, and sending that needs
-      // streams.
-      (sources.has(resolve(folder, input)) || (FORM_DATA.test(input) && !/\bfetch\b/.test(code))),
-  );
-  return { code, map: textOf(".map"), sources, paths, refused, usesFs, usesStreams };
+  return { code, map: textOf(".map"), sources, paths, refused, usesFs };
 }
 
 /** The plugin adds to `sources` and `refused`, which become the fields of `Compiled`. */

@@ -19,7 +19,6 @@ import {
 import type { Context } from "../../../../loader/source.ts";
 import { tlsFiles } from "../../../../plan/files.ts";
 import { parsePlan } from "../../../../plan/parse.ts";
-import type { ScriptFeature } from "../../../../plan/required-level.ts";
 import { isMap } from "../../../../plan/syntax/is-map.ts";
 import { didYouMean } from "../../../../plan/syntax/suggest.ts";
 import { ITERATION_FAILED } from "../../../../plan/syntax/thresholds.ts";
@@ -105,7 +104,6 @@ export async function loadWithProcessor(
     script: {
       bundle: ARTILLERY_BUNDLE,
       env: sent,
-      ...(compiled.usesStreams && { uses: ["streams in a processor" satisfies ScriptFeature] }),
       ...(flows.before && { setupTimeout: timeout }),
       ...(flows.after && { teardownTimeout: timeout }),
       metrics: { ...custom.types, ...(ITERATION_FAILED in thresholds && { [ITERATION_FAILED]: "rate" }) },

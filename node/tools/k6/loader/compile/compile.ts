@@ -5,20 +5,15 @@ import { resolve } from "node:path";
 import { LoadswarmError } from "../../../../common/errors.ts";
 import { fileReason } from "../../../../common/file-errors.ts";
 import type { Bundle } from "../../runtime/contract.ts";
-import { EXTENSIONS } from "../../runtime/modules.ts";
 import { bundle } from "./bundler.ts";
 import { download } from "./download.ts";
 import type { FetchUrl, Sources } from "./imports.ts";
-import { extensionFinder } from "./requirements.ts";
-import type { Syntax } from "./syntax.ts";
 import { analyse, transform, type Transformed } from "./transform.ts";
 
 export interface CompiledScript extends Pick<Transformed, "checkExtensions"> {
   readonly bundle: Bundle;
   /** The absolute paths of the local files that went into the bundle. */
   readonly files: string[];
-  /** Returns the built-in extensions that the named exports or the init code may use. */
-  extensionsOf(exports: readonly string[]): (typeof EXTENSIONS)[number][];
 }
 
 /** Rejects with a `LoadswarmError` whose message begins with the file and line of what is wrong or not supported. */
@@ -38,16 +33,5 @@ export async function compileScript(file: string, options: Partial<Sources> = {}
   }
   const { code, map, checkExtensions } = transform(bundled, analysed);
   const { modules, files } = bundled;
-  const { syntax } = analysed;
-  const extensionsOf: CompiledScript["extensionsOf"] = (exports) =>
-    EXTENSIONS.filter((name) => modules.includes(name)).filter(
-      (name) => isRequired(syntax, name) || extensionFinder(syntax, (specifier) => specifier === name)(exports),
-    );
-  return { bundle: { format: 1, code, map, modules }, files, checkExtensions, extensionsOf };
-}
-
-function isRequired({ nodes }: Syntax, specifier: string): boolean {
-  return nodes.some(
-    (node) => node.type === "Literal" && node.value === specifier && node.parent.type === "CallExpression",
-  );
+  return { bundle: { format: 1, code, map, modules }, files, checkExtensions };
 }

@@ -1,5 +1,5 @@
 // Helper code that lets a generator make blocking calls. The generator yields a marker, which makes its `next` block
-// too. The helpers are put into the bundle, because agents of the previous release do not have them.
+// too. The helpers are put into the bundle.
 
 /** Returns the helpers' declarations on one line. `$` is the name of the VU's `Support` object. */
 export function generatorHelpers($: string): string {

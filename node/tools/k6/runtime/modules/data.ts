@@ -32,7 +32,7 @@ export function dataModule(vu: Vu): object {
 export function builtByThreadsText(name: string, why: string): string {
   return (
     `each thread builds the SharedArray "${name}" itself, because ${why}; its rows will differ if they depend on the ` +
-    "time, on the VU, on random bytes, or on a Math.random that is called outside its function or by an outdated agent"
+    "time, on the VU, on random bytes, or on a Math.random that is called outside its function"
   );
 }
 

@@ -35,7 +35,7 @@ export class Support {
     return this.#host.require(specifier);
   }
 
-  /** Imports a k6 extension. Agents of release 0.4 lack this method, but can run scenarios that use no extension. */
+  /** Imports a k6 extension. Bundles of the previous release call this method too. */
   extension(specifier: string): Record<string, unknown> {
     return this.import(specifier);
   }

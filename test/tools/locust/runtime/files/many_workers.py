@@ -1,6 +1,6 @@
 """Plays a run's messages for a number of workers to the real master, and prints what that has cost it.
 
-With "equal", all workers have equal stripes, the first is of release 0.4, and three quit. With "unequal", the agents
+With "equal", all workers have equal stripes and three quit. With "unequal", the agents
 have three sizes, and all but three workers quit, one by one. The master's clock is simulated, so counts are exact.
 """
 
@@ -78,11 +78,10 @@ def received(kind):
 
 def owners():
     """Returns the worker of each user, as the first two workers see it."""
-    pairs = [message.data for message in received(protocol.DEALS)]
     more = received(protocol.MORE_DEALS)
     known = [deals.decoded([deal for one in more if one.node_id == i for deal in one.data[1]]) for i in "01"]
     users = range(3 * WORKERS if IS_EQUAL else 100)
-    found = [[deals.position_of(user, each) for user in users] for each in [pairs[-1] if pairs else known[0], known[1]]]
+    found = [[deals.position_of(user, each) for user in users] for each in known]
     return [[next(i for i in everyone if deals.holds(stripes[i], at)) for at in positions] for positions in found]
 
 
@@ -92,7 +91,7 @@ def check_lists():
 
 
 everyone = range(WORKERS)
-say(protocol.HELLO, lambda i: None if IS_EQUAL and i == 0 else places[i][0], everyone, 0.1)
+say(protocol.HELLO, lambda i: places[i][0], everyone, 0.1)
 say("client_ready", lambda _: locust.__version__, everyone, 0)
 say(protocol.BEGIN, lambda i: {"stripe": stripes[i], "target": 1}, everyone, 0.1)
 say(protocol.SPAWNED, lambda _: {"at": 0, "total": 1, "classes": {}}, everyone[::2], 0)
@@ -106,8 +105,7 @@ for group in [quitting] if IS_EQUAL else [[i] for i in chance.sample(quitting, l
 say(protocol.HAND_OVER, None, [], 10)
 check_lists()
 handed_over = owners()
-sent = [(protocol.unpacked(text).type, len(text)) for text in posts]
-cost.update(messages=len(sent), bytes=sum(length for kind, length in sent if kind != protocol.DEALS))
+cost.update(messages=len(posts), bytes=sum(map(len, posts)))
 # The first two workers swap their stripes, which only their heartbeats tell. Then the third worker quits.
 stripes[:2] = stripes[1::-1]
 say("heartbeat", lambda i: {"state": "running", "current_cpu_usage": 0, "stripe": stripes[i]}, everyone[:2], 0)

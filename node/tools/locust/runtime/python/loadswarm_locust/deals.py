@@ -53,18 +53,16 @@ def encoded(sources: list[dict[str, int]], stripes: list[dict[str, int]], before
 
 
 def decoded(deals: list[Any]) -> list[Any]:
-    """Expands results of `encoded` into the pairs that `position_of` takes. A master of release 0.4 sends pairs."""
+    """Expands results of `encoded` into the pairs that `position_of` takes."""
     pairs = []
     for deal in deals:
         if isinstance(deal, str):
             sources, runs = json.loads(zlib.decompress(base64.b64decode(deal)))
             stripes = _stripes_of(runs)
-        elif isinstance(deal, dict):
+        else:
             gone = set(deal["gone"])
             sources = [_widened(stripes[index]) for index in deal["gone"]]
             stripes = [stripe for index, stripe in enumerate(stripes) if index not in gone]
-        else:
-            sources, stripes = [deal[0]], deal[1]
         pairs += [[source, stripes] for source in sources]
     return pairs
 

@@ -19,7 +19,7 @@ from locust.rpc import Message
 
 from . import pipe, protocol
 from .clients import STATE_SPAWNING, Clients
-from .deals import CIRCLE, WHOLE, are_disjoint, decoded, encoded
+from .deals import CIRCLE, WHOLE, are_disjoint, encoded
 from .shape import change_of
 from .swarm_runner import Swarm
 from .users import logger, note_start_error
@@ -50,10 +50,9 @@ def _wait_until(condition: Callable[[], bool], seconds: float, poll_seconds: flo
 
 
 class _Worker:
-    def __init__(self, place: tuple[str, int], zone: str | None) -> None:
+    def __init__(self, place: tuple[str, int], zone: str) -> None:
         #: The agent, and the index of the process on that agent. A replacement process keeps the same place.
         self.place = place
-        #: This is None for a worker of release 0.4.
         self.zone = zone
         self.known_deals = 0
         self.heard_at = time.monotonic()
@@ -147,7 +146,7 @@ class Master(Swarm):
             return self._welcome(worker.place)
         if not self._unnumbered:
             self._spawn(self._number_workers)
-        self._unnumbered[worker.place] = worker.zone or ""
+        self._unnumbered[worker.place] = worker.zone
 
     def _number_workers(self) -> None:
         """Numbers workers by zone, agent and process. That sorts their intervals, so a deal can merge them."""
@@ -239,10 +238,7 @@ class Master(Swarm):
     def _send_deals(self, client_id: str) -> None:
         if (worker := self._workers.get(client_id)) is None:
             return
-        if worker.zone is None:
-            self._tell(client_id, protocol.DEALS, decoded(self._deals))
-        else:
-            self._tell(client_id, protocol.MORE_DEALS, [worker.known_deals, self._deals[worker.known_deals :]])
+        self._tell(client_id, protocol.MORE_DEALS, [worker.known_deals, self._deals[worker.known_deals :]])
         worker.known_deals = len(self._deals)
 
     def _release_worker(self, client_id: str) -> None:

@@ -146,9 +146,7 @@ class MasterLink:
         self._has_runner.wait()
         while True:
             message = self._inbox.get()
-            if message.type == protocol.DEALS:
-                self._set_deals(message.data)
-            elif message.type == protocol.MORE_DEALS:
+            if message.type == protocol.MORE_DEALS:
                 known, more = message.data
                 self._set_deals((self._encoded_deals if known else []) + more)
             elif message.type == protocol.TARGET:

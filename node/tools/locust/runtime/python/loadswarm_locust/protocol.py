@@ -22,8 +22,7 @@ ENDING, STOPPED, FINISH = "loadswarm:ending", "loadswarm:stopped", "loadswarm:fi
 #: HAND_OVER it always sends STRIPE, because the users of its new interval must move to other workers too.
 SPAWNED, STRIPE, HAND_OVER = "loadswarm:spawned", "loadswarm:stripe", "loadswarm:hand_over"
 #: The master sends TARGET when the file calls `runner.start`, and MORE_DEALS when it reassigns users (see deals.py).
-#: A worker of release 0.4, whose HELLO has no data, gets DEALS instead, which lists all deals in expanded form.
-TARGET, MORE_DEALS, DEALS = "loadswarm:target", "loadswarm:more_deals", "loadswarm:deals"
+TARGET, MORE_DEALS = "loadswarm:target", "loadswarm:more_deals"
 
 #: In base64, this fits into MAX_MESSAGE_LENGTH of node/engine/base/mail-schema.ts.
 MAX_MESSAGE_BYTES = 8 * 2**20
