@@ -22,6 +22,10 @@ export interface ConnectionOptions {
 export class ConnectionRules {
   /** How long a DNS answer is cached. If null, the agent's default DNS behaviour applies. */
   readonly ttlMs: number | null;
+  /** If true, a connection takes a random address, and otherwise the next one. */
+  readonly isRandom: boolean;
+  /** If true, IPv4 and IPv6 addresses take turns alike. */
+  readonly mixesFamilies: boolean;
   readonly tls: SecureContextOptions | null;
   readonly #options: ConnectionOptions;
   readonly #blacklist: readonly (readonly [block: string, list: BlockList])[];
@@ -34,6 +38,8 @@ export class ConnectionRules {
     const ttl = readDuration(dns?.ttl);
     this.#options = options;
     this.ttlMs = dns?.ttl === "inf" ? Number.POSITIVE_INFINITY : ttl.ok ? ttl.value : null;
+    this.isRandom = dns?.select === "random";
+    this.mixesFamilies = dns?.policy === "any";
     this.tls = tlsOf(options);
     this.#ranges = localIPs === undefined ? [] : (parseAddressRanges(localIPs) ?? []);
     this.#blacklist = blacklistIPs.map((block) => [block, blockListOf([block])]);
@@ -53,8 +59,8 @@ export class ConnectionRules {
       : new RequestError("other", `hostname (${host}) is in a blocked pattern (${pattern})`, "BLOCKED_HOSTNAME");
   }
 
-  /** Returns the addresses to try for a new connection, in order. `inTurn` rotates a list for round-robin. */
-  choose(found: readonly LookupAddress[], inTurn: (all: LookupAddress[]) => LookupAddress[]): LookupAddress[] | Error {
+  /** Returns the addresses that connections may go to. */
+  usableOf(found: readonly LookupAddress[]): LookupAddress[] | Error {
     const { select, policy = "preferIPv4" } = this.#options.dns ?? {};
     const ofFamily = found.filter(({ family }) => policy === "any" || policy.endsWith(String(family)));
     const usable = ofFamily.length > 0 || policy.startsWith("only") ? ofFamily : [...found];
@@ -62,8 +68,7 @@ export class ConnectionRules {
       return new RequestError("dns", `ENODATA: the host name has no ${policy.slice(4)} address`, "ENODATA");
     const refusal = usable.map(({ address }) => this.refusalOf(address)).find((each) => each !== null);
     if (refusal !== undefined) return refusal;
-    if (select === "first") return usable.slice(0, 1);
-    return select === "random" ? [usable[Math.floor(Math.random() * usable.length)]!] : inTurn(usable);
+    return select === "first" ? usable.slice(0, 1) : usable;
   }
 
   /** Returns the address that the next connection is made from, or undefined if the system chooses it. */

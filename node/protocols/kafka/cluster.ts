@@ -5,6 +5,7 @@ import type { LookupAddress } from "node:dns";
 import { type Socket, isIP } from "node:net";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { ConnectionOptions, SASLOptions, metadataV7 as Metadata } from "@platformatic/kafka";
+import { AddressBook } from "../../engine/base/address-book.ts";
 import { monotonicMs } from "../../engine/base/clock.ts";
 import type { PreparedRequest } from "../../engine/base/driver.ts";
 import { type Address, authorityOf, mapped } from "../../engine/base/hosts.ts";
@@ -147,9 +148,9 @@ export class Cluster {
     try {
       const name = network?.serverName ?? leader.host;
       const key = readTopic === undefined ? leader.key : `${leader.key} ${readTopic}`;
-      return (
-        this.#connections.get(key) ?? (await this.#connect(key, mapped(network?.hosts, leader), name, guard.lookup))
-      );
+      const address = mapped(network?.hosts, leader);
+      const { lookup } = new AddressBook(address.host, guard, () => []);
+      return this.#connections.get(key) ?? (await this.#connect(key, address, name, lookup));
     } catch (error) {
       // Change the error kind "blocked" to "refused". A "blocked" error would be reported against the plan's target,
       // and would hide the address that the broker advertised.

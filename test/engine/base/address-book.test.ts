@@ -7,7 +7,9 @@ import { createServer } from "node:net";
 import { after, before, test } from "node:test";
 import { createServer as createTlsServer, getCACertificates, setDefaultCACertificates } from "node:tls";
 import { generate, parser } from "mqtt-packet";
-import { DNS_REFRESH_MS, RENEWAL_STEP_MS } from "../../../node/engine/base/address-book.ts";
+import { AddressBook, RENEWAL_STEP_MS } from "../../../node/engine/base/address-book.ts";
+import { DNS_REFRESH_MS } from "../../../node/engine/base/dns-cache.ts";
+import { TargetGuard } from "../../../node/engine/base/guard.ts";
 import { CLIENTS } from "../../protocols/http/clients.ts";
 import { clientOf, READY, requestTo } from "../../protocols/http/h1/servers.ts";
 import { CERTIFICATE, KEY } from "../certificate.ts";
@@ -63,7 +65,7 @@ const PROTOCOLS = [
 ];
 
 /** Starts a server on one port of each address, and a client whose resolver answers with `dns.answer`. */
-async function setUp(t, [, scheme, settings, serverOf], answer) {
+async function setUp(t, [, scheme, settings, serverOf], answer, listening = [A, B, C]) {
   let counts = {};
   let port = 0;
   const dns = { answer };
@@ -77,7 +79,7 @@ async function setUp(t, [, scheme, settings, serverOf], answer) {
     );
   });
   t.after(() => client.close());
-  for (const address of [A, B, C]) {
+  for (const address of listening) {
     const server = serverOf(() => (counts[address] = (counts[address] ?? 0) + 1));
     await once(server.listen(port, address), "listening");
     port = server.address().port;
@@ -131,8 +133,90 @@ for (const protocol of PROTOCOLS) {
 
   if (protocol[1] === "udp") continue;
   test(`${protocol[0]}: a name works if only its second family has a server`, async (t) => {
-    const { dns, send, during } = await setUp(t, protocol, [A, "::1"]);
-    assert.deepEqual(await during(() => send(0)), { [A]: 1 });
-    assert.equal(dns.answer[0], "::1");
+    const { send, during } = await setUp(t, protocol, ["127.0.0.9", "::1"], ["::1"]);
+    assert.deepEqual(await during(() => send(0)), { "::1": 1 });
   });
 }
+
+/** Returns a pool that keeps `size` connections to a name, and reopens those that are renewed. */
+function poolOf(t, size, answer) {
+  t.mock.timers.enable({ apis: ["setTimeout"] });
+  const state = { answer, queries: 0, opened: 0, open: new Set() };
+  const guard = new TargetGuard({ loopbackOnly: true }, (_, done) => {
+    state.queries++;
+    if (state.answer instanceof Error) done(state.answer, []);
+    else if (state.answer !== "silent")
+      done(
+        null,
+        state.answer.map((address) => ({ address, family: address.includes(":") ? 6 : 4 })),
+      );
+  });
+  const book = new AddressBook("shop.test", guard, () => state.open);
+  state.lookUp = () => new Promise((done) => book.lookup("shop.test", { all: true }, (e, all) => done(e ?? all)));
+  state.pass = async (ms) => {
+    for (let left = ms; left >= 0; left -= RENEWAL_STEP_MS) {
+      if (left < ms) t.mock.timers.tick(RENEWAL_STEP_MS);
+      for (; state.open.size < size; state.opened++) {
+        const connection = { address: (await state.lookUp())[0].address, renew: () => state.open.delete(connection) };
+        state.open.add(connection);
+      }
+    }
+  };
+  state.at = (address) => [...state.open].filter((each) => each.address === address).length;
+  return state;
+}
+
+const failure = (code) => Object.assign(new Error(code), { code });
+
+test("one lookup serves many connections, and IPv4 comes first", async (t) => {
+  const pool = poolOf(t, 100, ["::1", A]);
+  await pool.pass(0);
+  assert.deepEqual([pool.queries, pool.at(A)], [1, 100]);
+});
+
+test("a new address gets its share, and no other connection moves", async (t) => {
+  const pool = poolOf(t, 60, [A, B]);
+  await pool.pass(0);
+  pool.answer = [A, B, C];
+  await pool.pass(2 * DNS_REFRESH_MS);
+  assert.deepEqual([pool.at(A), pool.at(B), pool.at(C), pool.opened], [20, 20, 20, 80]);
+});
+
+test("answers that are changing subsets soon move no connection", async (t) => {
+  const all = Array.from({ length: 20 }, (_, i) => `127.0.1.${i + 1}`);
+  const subset = (turn) => Array.from({ length: 8 }, (_, i) => all[(turn * 7 + i * 3) % 20]);
+  const pool = poolOf(t, 50, subset(0));
+  for (let turn = 0; turn < 40; turn++) {
+    pool.answer = subset(turn);
+    await pool.pass(DNS_REFRESH_MS);
+  }
+  assert.ok(pool.opened <= 100, `${pool.opened} connections`);
+});
+
+test("an answer outlives an outage of the resolver, but not by long the name", async (t) => {
+  const pool = poolOf(t, 1, [A]);
+  await pool.pass(0);
+  for (const [answer, ms] of [
+    [failure("EAI_AGAIN"), 600_000],
+    [failure("ENOTFOUND"), 290_000],
+  ]) {
+    pool.answer = answer;
+    await pool.pass(ms);
+    assert.deepEqual(await pool.lookUp(), [{ address: A, family: 4 }]);
+  }
+  await pool.pass(20_000);
+  assert.equal((await pool.lookUp()).code, "ENOTFOUND");
+});
+
+test("a name that was out of use is asked for first, and its old answer serves if the resolver is silent", async (t) => {
+  const pool = poolOf(t, 0, [A]);
+  await pool.lookUp();
+  await pool.pass(60_000);
+  assert.equal(pool.queries, 2);
+  pool.answer = [B];
+  assert.equal((await pool.lookUp())[0].address, B);
+  await pool.pass(60_000);
+  pool.answer = "silent";
+  const [[{ address }]] = await Promise.all([pool.lookUp(), pool.pass(1000)]);
+  assert.equal(address, B);
+});

@@ -29,7 +29,7 @@ describe("the option dns", () => {
     [{ select: "roundRobin", ttl: "0s" }, ["127.0.0.2", "127.0.0.3"], 4],
     [{ select: "first", ttl: "inf" }, ["127.0.0.3"], 1],
     [{ select: "first", policy: "any", ttl: "1h" }, ["::1"], 1],
-    [{ select: "random", policy: "preferIPv6" }, ["::1"], 4],
+    [{ select: "random", policy: "preferIPv6" }, ["::1"], 1],
   ])
     it(JSON.stringify(dns), async () => assert.deepEqual(await dialled({ dns }), expected));
 

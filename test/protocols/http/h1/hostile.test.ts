@@ -6,6 +6,7 @@ import { createServer as createHttp2 } from "node:http2";
 import { createServer, type Server, type Socket } from "node:net";
 import { test } from "node:test";
 import { createServer as createTls } from "node:tls";
+import { DNS_REFRESH_MS } from "../../../../node/engine/base/dns-cache.ts";
 import type { PreparedRequest } from "../../../../node/engine/base/driver.ts";
 import type { Resolve } from "../../../../node/engine/base/guard.ts";
 import { CERTIFICATE, KEY } from "../../../engine/certificate.ts";
@@ -216,13 +217,15 @@ for (const [what, resolve, kind] of NAMES) {
   });
 }
 
-test("a name is resolved and checked again for every new connection", async () => {
+test("every new answer for a name is checked", async (t) => {
+  t.mock.timers.enable({ apis: ["setTimeout"] });
   await using target = await listen(onRequest((socket, _, nth) => socket.end(nth === 1 ? OK : "")));
   let address = "127.0.0.1";
   using client = clientOf({ loopbackOnly: true }, (host, done) => at(address)(host, done));
   const request = requestTo(`http://shop.test:${target.port}`, { headers: ["connection", "close"] });
   assert.equal((await client.settle(request)).error, null);
   address = "192.0.2.1";
+  t.mock.timers.tick(DNS_REFRESH_MS);
   assert.equal((await client.settle(request)).error, "blocked");
   address = "127.0.0.1";
   assert.equal((await client.settle(request)).error, null);

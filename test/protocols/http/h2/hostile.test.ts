@@ -5,6 +5,7 @@ import assert from "node:assert/strict";
 import { createServer, type Server, type Socket } from "node:net";
 import { test } from "node:test";
 import { createServer as createTls } from "node:tls";
+import { DNS_REFRESH_MS } from "../../../../node/engine/base/dns-cache.ts";
 import type { PreparedRequest } from "../../../../node/engine/base/driver.ts";
 import type { Resolve } from "../../../../node/engine/base/guard.ts";
 import { STREAM_WINDOW_BYTES } from "../../../../node/protocols/http/h2/limits.ts";
@@ -405,12 +406,16 @@ for (const [what, resolve, kind] of NAMES) {
   });
 }
 
-test("a name is resolved and checked again for every new connection", async () => {
+test("every new answer for a name is checked", async (t) => {
+  t.mock.timers.enable({ apis: ["setTimeout"] });
   await using target = await listen(responding((stream) => ok(stream)));
   let address = "127.0.0.1";
   using client = clientOf({ loopbackOnly: true }, (host, done) => at(address)(host, done));
   const request = request2(`http://shop.test:${target.port}`, { http: { version: 2, close: "close" } });
   const kinds: (string | null)[] = [];
-  for (address of ["127.0.0.1", "192.0.2.1", "127.0.0.1"]) kinds.push((await client.settle(request)).error);
+  for (address of ["127.0.0.1", "192.0.2.1", "127.0.0.1"]) {
+    t.mock.timers.tick(DNS_REFRESH_MS);
+    kinds.push((await client.settle(request)).error);
+  }
   assert.deepEqual([kinds, target.connections()], [[null, "blocked", null], 2]);
 });
