@@ -8,7 +8,7 @@ import { type ErrorCode, LoadswarmError } from "../common/errors.ts";
 import { printable } from "../common/printable.ts";
 import type { Summary } from "../core/summary-type.ts";
 import { type Endpoint, endpointAt, fetchFrom } from "./endpoint.ts";
-import { type Timeout, whileAlive, whileAwake } from "./liveness-timeout.ts";
+import { LateError, type Timeout, whileAlive, whileAwake } from "./liveness-timeout.ts";
 
 /** An agent counts as down if it takes longer than this to respond. Calls with `isGathered` may wait longer. */
 const TIMEOUT_MS = 3000;
@@ -76,9 +76,13 @@ export class UnavailableError extends LoadswarmError {
 
 /** No HTTP response arrived, so the agent or the network path to it may be down. */
 export class SilenceError extends LoadswarmError {
+  /** True if the client stopped waiting. Otherwise the connection failed. */
+  readonly isTimeout: boolean;
+
   constructor(endpoint: Pick<Endpoint, "name" | "hint">, reason: string, cause?: unknown) {
     const { message, hint } = unreachable(endpoint, reason);
     super("UNREACHABLE", message, hint, cause);
+    this.isTimeout = cause instanceof Error && cause.name === "TimeoutError";
   }
 }
 
@@ -229,6 +233,7 @@ const REASONS: Readonly<Record<string, string>> = {
 
 function reasonOf(error: unknown, timeoutMs: number): string {
   if (!(error instanceof Error)) return String(error);
+  if (error instanceof LateError) return error.message;
   if (error.name === "TimeoutError") return `no response within ${Math.round(timeoutMs / 1000)} s`;
   const cause = error.cause instanceof Error ? error.cause : error;
   const code = "code" in cause ? String(cause.code) : "";

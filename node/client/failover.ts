@@ -6,7 +6,7 @@ import { LoadswarmError, usageError } from "../common/errors.ts";
 import { type Call, call, RefusedError, SilenceError, UnavailableError } from "./client.ts";
 import { commandText, type SwarmAddress } from "./command-text.ts";
 import { type Directory, type Endpoint, endpointAt } from "./endpoint.ts";
-import { whileAwake } from "./liveness-timeout.ts";
+import { acceptsConnections, whileAwake } from "./liveness-timeout.ts";
 
 /** The client refreshes its list of agents at this interval. */
 const REFRESH_MS = 5000;
@@ -33,6 +33,9 @@ export interface FailoverOptions {
   readonly onRetrying?: (why: LoadswarmError, giveUpMs: number) => void;
 }
 
+/** No agent has responded in time, but one still accepts connections. The caller may go on asking. */
+export class SlowError extends LoadswarmError {}
+
 export class FailoverClient {
   /** The number of failed attempts. A failed request may still have taken effect on the agent. */
   failures = 0;
@@ -48,6 +51,8 @@ export class FailoverClient {
   /** The error of the current agent's last request, if that request got no response. */
   #silence: SilenceError | null = null;
   #hasResponded = false;
+  /** True from a `SlowError` until an agent serves a request again. */
+  #isSlow = false;
   #refreshedAtMs = Number.NEGATIVE_INFINITY;
 
   /** `agents` is either a list of origins or a function that opens a `Directory`, which is called at the first request. */
@@ -70,7 +75,7 @@ export class FailoverClient {
   /**
    * Sends a request to the current agent, then to the other known agents in turn, until one responds. The request must
    * be idempotent. If no agent has ever responded, the address is probably wrong, so each is tried only once.
-   * @throws LoadswarmError UNREACHABLE after `giveUpMs`; RefusedError if an agent rejects the request
+   * @throws LoadswarmError UNREACHABLE after `giveUpMs`, which may be a SlowError; RefusedError if an agent rejects the request
    */
   async call(request: Call, giveUpMs = this.#giveUpMs): Promise<Record<string, unknown>> {
     const timeout = whileAwake(giveUpMs);
@@ -79,7 +84,8 @@ export class FailoverClient {
       // On a retry, split the remaining time equally among the agents as their timeout, because all of them may be slow
       // from overload.
       const leftMs = round === 0 ? 0 : timeout.leftMs();
-      const attempt = { ...request, responseTimeoutMs: Math.ceil(leftMs / Math.max(1, this.#known.length)) };
+      const responseTimeoutMs = this.#isSlow ? giveUpMs : Math.ceil(leftMs / Math.max(1, this.#known.length));
+      const attempt = { ...request, responseTimeoutMs };
       const outcome = await this.#round((endpoint) => call(endpoint, attempt), isWorthAnotherAgent);
       if ("response" in outcome) {
         await this.#refreshAgents();
@@ -88,18 +94,19 @@ export class FailoverClient {
       const { error } = outcome;
       if (!this.#hasResponded) throw error;
       if (timeout.signal.aborted) {
-        if (isResponse(error)) throw error;
+        this.#isSlow = await this.#isAnyListening(outcome.timedOut);
+        if (isResponse(error) && !this.#isSlow) throw error;
         const seconds = Math.round(giveUpMs / 1000);
         const none = `none of ${this.#known.length} known agents has responded for ${seconds} s`;
         const message = `${none}; last error: ${error.message}`;
-        throw new LoadswarmError(
+        throw new (this.#isSlow ? SlowError : LoadswarmError)(
           "UNREACHABLE",
           message,
           `The run may still be active. To reconnect: ${commandText("watch", this.address)}`,
           error,
         );
       }
-      if (round === 0) this.#options.onRetrying?.(error, giveUpMs);
+      if (round === 0 && !this.#isSlow) this.#options.onRetrying?.(error, giveUpMs);
       await sleep(RETRY_MS);
     }
   }
@@ -120,25 +127,33 @@ export class FailoverClient {
     return (await (await this.#directory)?.operatorKey?.()) ?? null;
   }
 
+  /** An agent of a `Directory` has shown this already, as its port could be forwarded and the connection stayed open. */
+  async #isAnyListening(timedOut: readonly string[]): Promise<boolean> {
+    if (this.#openDirectory !== null) return timedOut.length > 0;
+    return (await Promise.all(timedOut.map(acceptsConnections))).includes(true);
+  }
+
   /** Tries each known agent once and returns the first response, or else the most informative error. */
   async #round<T>(
     send: (endpoint: Endpoint) => Promise<T>,
     goesOn: typeof isWorthAnotherAgent,
-  ): Promise<{ response: T } | { error: LoadswarmError }> {
+  ): Promise<{ response: T } | { error: LoadswarmError; timedOut: string[] }> {
     const errors: LoadswarmError[] = [];
+    const timedOut: string[] = [];
     for await (const agent of this.#candidates(errors)) {
       let endpoint: Endpoint | undefined;
       try {
         const response = await send((endpoint = await this.#open(agent)));
         if (agent !== this.current) this.#moveTo(agent, errors[0]);
         this.#hasResponded = true;
-        this.isOutOfReach = false;
+        this.isOutOfReach = this.#isSlow = false;
         this.#silence = null;
         return { response };
       } catch (error) {
         if (!(error instanceof LoadswarmError)) throw error;
         if (!goesOn(error, errors.length === 0 && !this.#hasResponded)) throw error;
         if (error instanceof SilenceError) {
+          if (error.isTimeout) timedOut.push(agent);
           endpoint?.close?.();
           if (agent === this.current) this.#silence ??= error;
         }
@@ -148,7 +163,7 @@ export class FailoverClient {
         if (errors.filter((each) => each instanceof UnavailableError).length >= MAX_UNAVAILABLE) break;
       }
     }
-    return { error: errors.find(isResponse) ?? errors[0]! };
+    return { error: errors.find(isResponse) ?? errors[0]!, timedOut };
   }
 
   /**

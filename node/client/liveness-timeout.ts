@@ -1,5 +1,7 @@
 // Timeouts for requests to agents. They exclude any time during which this process itself was stalled.
 
+import { once } from "node:events";
+import { connect } from "node:net";
 import { type Endpoint, fetchFrom } from "./endpoint.ts";
 
 /** The timer's interval. Keep it short, because a stall of this process still counts as up to two intervals. */
@@ -7,10 +9,17 @@ const TICK_MS = 100;
 const PROBE_EVERY_MS = 1000;
 /** The overall limit: twice the time needed to collect results from the whole swarm at the worst supported latency. */
 const MAX_MS = 60_000;
+/** This allows for one lost SYN, which the kernel repeats after a second. */
+const CONNECT_TIMEOUT_MS = 2000;
 
 export interface Timeout {
   readonly signal: AbortSignal;
   end(): void;
+}
+
+/** A timeout whose message says what was late. */
+export class LateError extends Error {
+  override readonly name = "TimeoutError";
 }
 
 /** Like `AbortSignal.timeout`, but time during which this process is suspended or starved of CPU does not count. */
@@ -37,7 +46,7 @@ export function whileAlive(route: () => Promise<Endpoint>, timeoutMs: number, ma
   const probe = async (): Promise<void> => {
     if (overall.signal.aborted) {
       const seconds = Math.round(maxMs / 1000);
-      return controller.abort(new Error(`the agent is alive, but has not sent its response within ${seconds} s`));
+      return controller.abort(new LateError(`the agent is alive, but has not sent its response within ${seconds} s`));
     }
     // Send one probe at a time. Each extra probe would need a new connection, and slow down a busy agent further.
     if (isProbing) return;
@@ -50,7 +59,7 @@ export function whileAlive(route: () => Promise<Endpoint>, timeoutMs: number, ma
       await response.body?.cancel();
     } catch (error) {
       const isLate = error instanceof Error && error.name === "TimeoutError";
-      controller.abort(isLate ? new Error(`no response within ${Math.round(timeoutMs / 1000)} s`) : error);
+      controller.abort(isLate ? new LateError(`no response within ${Math.round(timeoutMs / 1000)} s`) : error);
     }
     timeout?.end();
     isProbing = false;
@@ -61,4 +70,18 @@ export function whileAlive(route: () => Promise<Endpoint>, timeoutMs: number, ma
     overall.end();
   };
   return { signal: controller.signal, end };
+}
+
+/** Returns true if a TCP connection to the origin opens, which the kernel does even for a process that is starved. */
+export async function acceptsConnections(origin: string): Promise<boolean> {
+  const { hostname, port, protocol } = new URL(origin);
+  const socket = connect(Number(port || (protocol === "https:" ? 443 : 80)), hostname.replace(/^\[|\]$/g, ""));
+  const { signal, end } = whileAwake(CONNECT_TIMEOUT_MS);
+  const isOpen = await once(socket, "connect", { signal }).then(
+    () => true,
+    () => false,
+  );
+  end();
+  socket.destroy();
+  return isOpen;
 }

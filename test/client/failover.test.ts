@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { once } from "node:events";
 import { createServer } from "node:http";
 import { describe, it } from "node:test";
-import { FailoverClient } from "../../node/client/failover.ts";
+import { FailoverClient, SlowError } from "../../node/client/failover.ts";
 
 it("a stall of the command itself is not the agent's silence, also in its first request", async (t) => {
   const server = createServer((_, response) => setTimeout(() => response.end('{"ok":true}'), 100));
@@ -32,4 +32,16 @@ describe("an agent that needs more than the usual timeout for everything", { con
       assert.deepEqual(await client.call(request), { ok: true });
     });
   }
+});
+
+it("an agent that accepts connections is slow, and one that refuses them is gone", async (t) => {
+  const server = createServer((request, response) => request.url === "/quick" && response.end("{}"));
+  await once(server.listen(0, "127.0.0.1"), "listening");
+  t.after(() => server.close().closeAllConnections());
+  const client = new FailoverClient([`http://127.0.0.1:${server.address().port}`], { token: "t", giveUpMs: 50 });
+  await client.call({ method: "GET", path: "/quick" });
+  const request = { method: "GET", path: "/never", timeoutMs: 200 };
+  await assert.rejects(client.call(request), SlowError);
+  server.close().closeAllConnections();
+  await assert.rejects(client.call(request), (error) => error.exitCode === 112 && !(error instanceof SlowError));
 });

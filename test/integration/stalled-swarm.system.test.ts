@@ -55,6 +55,7 @@ describe("publish ends", { concurrency: true, timeout: 240_000 }, () => {
     assert.ok(summary.requests.total <= received);
     assert.match(stderr, /waiting for an agent to send/);
     assert.match(stderr, /trying all known agents for up to 30 s/);
+    assert.match(stderr, /slow and not gone/);
   });
 
   it("with 111 and the lost load if the quorum stalls", async (t) => {

@@ -1,6 +1,7 @@
 // Wraps a `RunSource` so that no request waits forever. A wait ends at a deadline, or when the user stops the run.
 
 import { setTimeout as sleep } from "node:timers/promises";
+import { SlowError } from "../../client/failover.ts";
 import { whileAwake } from "../../client/liveness-timeout.ts";
 import type { Io } from "../../common/io.ts";
 import type { Summary } from "../../core/summary-type.ts";
@@ -46,7 +47,12 @@ export function bounded(source: RunSource, io: Io, note: (text: string) => void,
     ...source,
     async summary(tablesAtSeconds) {
       for (;;) {
-        const summary = await deadline.within(unlessSignalled(source.summary(tablesAtSeconds), latest));
+        const summary = await deadline.within(
+          unlessSignalled(
+            patiently(deadline, note, () => source.summary(tablesAtSeconds)),
+            latest,
+          ),
+        );
         isStopDue = summary === latest && hasSignal;
         if (isStopDue) return summary;
         deadline.heard(summary);
@@ -62,7 +68,7 @@ export function bounded(source: RunSource, io: Io, note: (text: string) => void,
       hasSignal = true;
       isStopDue = false;
       deadline.expectEnd();
-      return deadline.within(source.stop());
+      return deadline.within(patiently(deadline, note, () => source.stop()));
     },
     ...(logs && {
       async logs(after) {
@@ -82,4 +88,16 @@ export function bounded(source: RunSource, io: Io, note: (text: string) => void,
       },
     }),
   };
+}
+
+/** Asks again for as long as the agents are only slow, because their load goes on meanwhile. */
+async function patiently<T>(deadline: Deadline, note: (text: string) => void, ask: () => Promise<T>): Promise<T> {
+  for (let isFirst = true; ; isFirst = false) {
+    try {
+      return await ask();
+    } catch (error) {
+      if (!(error instanceof SlowError && deadline.allowForSlowAgents())) throw error;
+      if (isFirst) note("the agents accept connections, so they are slow and not gone; still following the run");
+    }
+  }
 }

@@ -14,6 +14,8 @@ const TICKS = 60;
 /** The first "waiting" message is printed after `NOTE_AFTER_TICKS`, and repeated every `NOTE_EVERY_TICKS`. */
 const NOTE_AFTER_TICKS = 10;
 const NOTE_EVERY_TICKS = 30;
+/** In a run whose end is unknown, slow agents get this many times `OVERDUE_MS` to send a summary. */
+const SLOW_FACTOR = 15;
 
 export class OverdueError extends LoadswarmError {
   constructor(awaited: string) {
@@ -37,6 +39,9 @@ export class Deadline {
   /** `#silentTicks` counts ticks since the last summary. `#idleTicks` counts ticks since the run last made progress. */
   #silentTicks = 0;
   #idleTicks = 0;
+  /** The time of the last summary, if the run's end is unknown. */
+  #openSinceMs: number | null = performance.now();
+  #isClosed = false;
 
   constructor(note: (text: string) => void, overdueMs: number, isOutOfReach: () => boolean) {
     this.#isOutOfReach = isOutOfReach;
@@ -68,14 +73,26 @@ export class Deadline {
     if (hasEnded(summary) || endsWithinSeconds === 0) return this.expectEnd();
     this.#dueAtMs = performance.now() + (endsWithinSeconds === undefined ? this.#overdueMs : endsWithinSeconds * 1000);
     this.#overdueTicks = 0;
+    this.#openSinceMs = endsWithinSeconds === undefined ? performance.now() : null;
+  }
+
+  /** Gives slow agents more time if the run has no known end to wait for. Returns false if the wait is over. */
+  allowForSlowAgents(): boolean {
+    if (this.#openSinceMs !== null) {
+      this.#dueAtMs = this.#openSinceMs + SLOW_FACTOR * this.#overdueMs;
+      if (performance.now() < this.#dueAtMs) this.#overdueTicks = 0;
+    }
+    return !this.#isClosed;
   }
 
   /** Treats the run as due to end now. A later summary may move the deadline again. */
   expectEnd(): void {
+    this.#openSinceMs = null;
     this.#dueAtMs = Math.min(this.#dueAtMs, performance.now());
   }
 
   close(): void {
+    this.#isClosed = true;
     clearInterval(this.#timer);
   }
 

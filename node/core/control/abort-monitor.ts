@@ -1,7 +1,8 @@
-// Ends a run before its planned end, either because an `abortOnFail` threshold fails or because all of its fixed
-// iterations have completed. The first members in hash order are the run's monitors. Each checks every two seconds, and
-// any one of them can end the run.
+// Ends a run before its planned end: if an `abortOnFail` threshold fails, if all of its fixed iterations have completed,
+// or if the allow-list refuses all its requests. The first members in hash order are the run's monitors. Each checks
+// every two seconds, and any one of them can end the run.
 
+import { MAX_REFUSALS } from "../../metrics/results.ts";
 import { hasFixedIterations } from "../../plan/schedule/iteration-shares.ts";
 import type { Plan } from "../../plan/types.ts";
 import { ABORT_CHECK_EVERY_MS, ABORT_MONITORS } from "../limits.ts";
@@ -33,7 +34,9 @@ export class AbortMonitor {
       const startAtMs = startMsOf(run);
       const next = this.#nextCheckMs.get(run.spec.id) ?? startAtMs + ABORT_CHECK_EVERY_MS;
       if (nowMs < next) continue;
-      this.#nextCheckMs.set(run.spec.id, nowMs + ABORT_CHECK_EVERY_MS);
+      // Refusals usually show at once, so a run that is checked only for them is checked ever more rarely.
+      const pauseMs = mayEndEarly(run.spec.plan) ? 0 : (nowMs - startAtMs) / 2;
+      this.#nextCheckMs.set(run.spec.id, nowMs + Math.max(ABORT_CHECK_EVERY_MS, pauseMs));
       if (this.isMonitor(run.spec.id)) due.push(run);
     }
     return due;
@@ -61,7 +64,10 @@ export class AbortMonitor {
         elapsedMs >= threshold.delayAbortEvalMs &&
         summary.thresholds[index]?.ok === false,
     );
-    const isFinished = summary.state === "finished" || summary.phase === "teardown";
+    const { plan } = run.spec;
+    if (summary.requests.total > 0 && !mayEndEarly(plan)) this.#nextCheckMs.set(run.spec.id, Number.POSITIVE_INFINITY);
+    const isFinished =
+      summary.state === "finished" || summary.phase === "teardown" || isAllRefused(plan, summary, elapsedMs);
     if (!failed && !isFinished) return null;
     // A finished run has nothing left to abort, even if a threshold fails.
     const stopReason = isFinished ? "finished" : "aborted";
@@ -73,7 +79,9 @@ export class AbortMonitor {
   }
 
   #monitored(nowMs: number): RunRecord[] {
-    return this.#runs.active(nowMs).filter(({ control, spec }) => control.startAtMs !== null && mayEndEarly(spec.plan));
+    return this.#runs
+      .active(nowMs)
+      .filter(({ control, spec }) => control.startAtMs !== null && (spec.plan.hasCode || mayEndEarly(spec.plan)));
   }
 
   /** Returns whether this agent is one of the members that monitor the run. Agents too old for the run are never chosen. */
@@ -89,4 +97,14 @@ function mayEndEarly(plan: Plan): boolean {
   return (
     thresholds.some(({ abortOnFail }) => abortOnFail) || scenarios.some(({ executor }) => hasFixedIterations(executor))
   );
+}
+
+/** Only code can have hosts that were not checked when it was published. A later scenario may have other hosts. */
+function isAllRefused({ hasCode, scenarios }: Plan, summary: Summary, elapsedMs: number): boolean {
+  const { refusals = [], requests, iterations, agents } = summary;
+  if (!hasCode || refusals.length === 0 || requests.total > 0) return false;
+  if (scenarios.some(({ startTimeMs }) => elapsedMs < startTimeMs + ABORT_CHECK_EVERY_MS)) return false;
+  // An agent that has refused nothing may be waiting for its first response.
+  const refusing = new Set(refusals.map(({ agent }) => agent));
+  return iterations.started === 0 || refusing.size >= Math.min(agents.reported, MAX_REFUSALS);
 }

@@ -2,8 +2,10 @@
 
 import assert from "node:assert/strict";
 import { it } from "node:test";
+import { setTimeout as sleep } from "node:timers/promises";
 import { bounded } from "../../../node/cli/follow/bounded-source.ts";
 import { follower } from "../../../node/cli/follow/follow.ts";
+import { SlowError } from "../../../node/client/failover.ts";
 import { fullSummary } from "../../summary/summaries.ts";
 import { FakeIo } from "../fake-io.ts";
 
@@ -51,6 +53,21 @@ it("names its own limit only while an agent is in reach, because the client give
   assert.match(far.err, /waiting for an agent/);
   assert.doesNotMatch(far.err, /up to \d+ s/);
 });
+
+for (const endsWithinSeconds of [60, undefined]) {
+  it(`stays with slow agents for longer than it waits for a summary, with ${endsWithinSeconds} s to go`, async () => {
+    let calls = 0;
+    const summary = async () => {
+      if (calls++ === 0) return running({ endsWithinSeconds });
+      await sleep(600);
+      if (calls <= 5) throw new SlowError("UNREACHABLE", "none has responded", "");
+      return FULL;
+    };
+    const { err, json } = await follow([], () => ({ summary }));
+    assert.deepEqual([json.state, json.partial], ["finished", undefined]);
+    assert.equal(err.match(/slow and not gone/g).length, 1);
+  });
+}
 
 it("logs that stall do not cost the final summary", async () => {
   const { json } = await follow([FULL], () => ({ logs: () => NEVER }));

@@ -125,6 +125,23 @@ describe("an abort monitor", () => {
 });
 
 describe("the monitors of a run", () => {
+  it("ends a script whose every request is refused, and no other", () => {
+    const script = { ...plan(10, 60), hasCode: true as const };
+    const reasonOf = (change, of = script) => {
+      const { run, abortMonitor: one } = abortMonitor(of);
+      const refusals = [{ agent: "a", target: "shop.test" }];
+      const summary = { refusals, requests: { total: 0 }, iterations: { started: 0 }, agents: { reported: 2 } };
+      assert.equal(one.due(NOW + ABORT_CHECK_EVERY_MS).length, 1);
+      return one.verdict(run, { ...summary, ...change }, NOW + ABORT_CHECK_EVERY_MS)?.control.stopReason;
+    };
+    assert.equal(reasonOf({}), "finished");
+    assert.equal(reasonOf({ iterations: { started: 3 }, agents: { reported: 1 } }), "finished");
+    for (const change of [{ refusals: undefined }, { requests: { total: 1 } }, { iterations: { started: 3 } }])
+      assert.equal(reasonOf(change), undefined);
+    const later = { ...script.scenarios[0], startTimeMs: 30_000 };
+    assert.equal(reasonOf({}, { ...script, scenarios: [...script.scenarios, later] }), undefined);
+  });
+
   it("are chosen from the members of the view that are not excluded", () => {
     const membership = new Membership(member("a", { incarnation: 0, fromMs: Infinity }), new Outbox(), NOW);
     const { agreement } = membership;
