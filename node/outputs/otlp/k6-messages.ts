@@ -2,7 +2,7 @@
 
 import type { Pairs } from "../../metrics/samples/sample.ts";
 import type { Total } from "../../metrics/samples/totals.ts";
-import { attributesOf, CUMULATIVE, encodeMetrics, nanosecondsOf } from "./messages.ts";
+import { attributesOf, CUMULATIVE, DELTA, encodeMetrics, nanosecondsOf } from "./messages.ts";
 
 /** These are the default bounds of OpenTelemetry's histograms. */
 const BOUNDS = [0, 5, 10, 25, 50, 75, 100, 250, 500, 750, 1000, 2500, 5000, 7500, 10_000];
@@ -24,29 +24,36 @@ export function boundOf(value: number): number {
   return bucket;
 }
 
-export function encodeTotals(totals: readonly Total[], naming: Naming, atMs: number): Uint8Array[] {
+/** If `sinceMs` is given, the totals are deltas that cover the time since then. */
+export function encodeTotals(totals: readonly Total[], naming: Naming, atMs: number, sinceMs?: number): Uint8Array[] {
   return Array.from({ length: Math.ceil(totals.length / MAX_SERIES_PER_REQUEST) }, (_, i) => {
     const some = totals.slice(i * MAX_SERIES_PER_REQUEST, (i + 1) * MAX_SERIES_PER_REQUEST);
     const byName = Map.groupBy(some, ({ series }) => series.metric);
     return encodeMetrics(
       naming.resource,
       "k6",
-      [...byName.values()].flatMap((same) => metricsOf(same, naming, atMs)),
+      [...byName.values()].flatMap((same) => metricsOf(same, naming, atMs, sinceMs)),
     );
   });
 }
 
-function metricsOf(totals: readonly Total[], { prefix, hasOneRateCounter }: Naming, atMs: number): object[] {
+function metricsOf(
+  totals: readonly Total[],
+  { prefix, hasOneRateCounter }: Naming,
+  atMs: number,
+  sinceMs?: number,
+): object[] {
+  const aggregationTemporality = sinceMs === undefined ? CUMULATIVE : DELTA;
   const { metric, type, contains } = totals[0]!.series;
   const [name, unit] = [prefix + metric, UNITS[contains]];
   const pointOf = ({ series, startMs }: Total, value: object, more: Pairs = []): object => ({
     attributes: attributesOf([...new Map([...series.tags, ...more])]),
-    startTimeUnixNano: nanosecondsOf(Math.min(startMs, atMs)),
+    startTimeUnixNano: nanosecondsOf(Math.min(sinceMs ?? startMs, atMs)),
     timeUnixNano: nanosecondsOf(atMs),
     ...value,
   });
   const counter = (suffix: string, dataPoints: object[]): object => {
-    return { name: name + suffix, unit, sum: { dataPoints, aggregationTemporality: CUMULATIVE, isMonotonic: true } };
+    return { name: name + suffix, unit, sum: { dataPoints, aggregationTemporality, isMonotonic: true } };
   };
   const each = (valueOf: (total: Total) => object): object[] => totals.map((total) => pointOf(total, valueOf(total)));
   const counterOf = (suffix: string, valueOf: (total: Total) => object): object => counter(suffix, each(valueOf));
@@ -57,7 +64,7 @@ function metricsOf(totals: readonly Total[], { prefix, hasOneRateCounter }: Nami
       const bucketCounts = Array.from({ length: BOUNDS.length + 1 }, (_, i) => buckets.get(i) ?? 0);
       return { count, sum, min, max, bucketCounts, explicitBounds: BOUNDS };
     });
-    return [{ name, unit, histogram: { dataPoints, aggregationTemporality: CUMULATIVE } }];
+    return [{ name, unit, histogram: { dataPoints, aggregationTemporality } }];
   }
   if (!hasOneRateCounter)
     return [

@@ -14,6 +14,7 @@ const root = protobuf
   .root.resolveAll();
 const REQUEST = root.lookupType("Request");
 const RESPONSE = root.lookupType("Response");
+export const DELTA = 1;
 export const CUMULATIVE = 2;
 
 /**
@@ -29,9 +30,14 @@ export interface PartialSuccess {
 }
 
 /** `atMs` is the time of reading in milliseconds since the Unix epoch. */
-export function encodeRequest(resource: Pairs, readings: readonly Reading[], atMs: number): Uint8Array {
+export function encodeRequest(
+  resource: Pairs,
+  readings: readonly Reading[],
+  atMs: number,
+  temporality = CUMULATIVE,
+): Uint8Array {
   const byName = Map.groupBy(readings, ({ meter }) => meter.name);
-  const metrics = [...byName.values()].map((same) => metricOf(same[0]!.meter, same, atMs));
+  const metrics = [...byName.values()].map((same) => metricOf(same[0]!.meter, same, atMs, temporality));
   return encodeMetrics(resource, "loadswarm", metrics);
 }
 
@@ -53,11 +59,17 @@ export function partialSuccessOf(body: Uint8Array): PartialSuccess | null {
   }
 }
 
-function metricOf({ name, help, unit, type, isCustom }: Meter, readings: readonly Reading[], atMs: number): object {
+function metricOf(
+  { name, help, unit, type, isCustom }: Meter,
+  readings: readonly Reading[],
+  atMs: number,
+  aggregationTemporality: number,
+): object {
   const valueOf = ({ value }: Reading): object => {
     if (typeof value === "number") return { asDouble: value };
-    const { offset, counts, ...rest } = exponentialHistogram(value as SketchData, isCustom);
-    return { ...rest, positive: { offset, counts } };
+    const { offset, counts, min, max, ...rest } = exponentialHistogram(value as SketchData, isCustom);
+    // The extremes are known only for the whole run, and not for the time that a delta covers.
+    return { ...rest, ...(aggregationTemporality === CUMULATIVE && { min, max }), positive: { offset, counts } };
   };
   const dataPoints = readings.map((reading) => ({
     attributes: attributesOf(labelsOf(reading)),
@@ -73,9 +85,8 @@ function metricOf({ name, help, unit, type, isCustom }: Meter, readings: readonl
   }));
   const base = { name, description: help, unit: UNITS[unit] };
   if (type === "gauge") return { ...base, gauge: { dataPoints } };
-  if (type === "counter")
-    return { ...base, sum: { dataPoints, aggregationTemporality: CUMULATIVE, isMonotonic: true } };
-  return { ...base, exponentialHistogram: { dataPoints, aggregationTemporality: CUMULATIVE } };
+  if (type === "counter") return { ...base, sum: { dataPoints, aggregationTemporality, isMonotonic: true } };
+  return { ...base, exponentialHistogram: { dataPoints, aggregationTemporality } };
 }
 
 export function attributesOf(pairs: Pairs): object[] {

@@ -1,12 +1,13 @@
 // Exports metrics by OTLP over HTTP: it reads the agent's metrics every few seconds and posts them to the collector.
-// There is no queue, because counts are cumulative and a failed export loses only time resolution.
+// There is no queue, because the next export covers a failed one, which loses only time resolution.
 
 import { Cardinality } from "../../metrics/catalogue/cardinality.ts";
 import { HEALTH_METERS as M } from "../../metrics/catalogue/meters.ts";
 import type { Reading } from "../../metrics/catalogue/reading.ts";
 import { untilPush } from "../../metrics/push-schedule.ts";
 import { Collector } from "./collector.ts";
-import { type PartialSuccess, encodeRequest, partialSuccessOf } from "./messages.ts";
+import { Deltas, wantsDeltas } from "./deltas.ts";
+import { type PartialSuccess, CUMULATIVE, DELTA, encodeRequest, partialSuccessOf } from "./messages.ts";
 
 export interface OtlpOptions {
   /**
@@ -51,6 +52,9 @@ export class OtlpExport {
   readonly #cardinality = new Cardinality();
   readonly #startMs: number;
   readonly #counts = { taken: 0, failed: 0 };
+  readonly #deltas: Deltas | null;
+  /** The latest export of deltas. The next one can only be computed once its outcome is known. */
+  #latest: Promise<boolean> | null = null;
   #pending = 0;
   #isFailing = false;
   #lastPartial = { atMs: Number.NEGATIVE_INFINITY, hasRejected: false };
@@ -66,7 +70,9 @@ export class OtlpExport {
       true,
       options.givenPath,
     );
-    for (const reason of this.#collector.warnings) options.onEvent({ kind: "ignored", reason });
+    const warn = (reason: string): void => options.onEvent({ kind: "ignored", reason });
+    for (const reason of this.#collector.warnings) warn(reason);
+    this.#deltas = wantsDeltas(process.env, "base2_exponential_bucket_histogram", warn) ? new Deltas() : null;
     this.#resource = Object.entries(options.resource).filter(([, value]) => value !== "");
     this.#schedule();
   }
@@ -82,7 +88,7 @@ export class OtlpExport {
   async leave(): Promise<boolean> {
     if (this.#timer !== null) clearTimeout(this.#timer);
     const late = new Promise<null>((resolve) => setTimeout(resolve, DRAIN_MS, null).unref());
-    const isAccepted = await Promise.race([this.#export(), late]);
+    const isAccepted = await Promise.race([this.#latest?.then(() => this.#export()) ?? this.#export(), late]);
     if (isAccepted !== null) return isAccepted;
     this.#ended(`the collector did not respond within ${DRAIN_MS} ms`);
     void this.#collector.close();
@@ -91,13 +97,13 @@ export class OtlpExport {
 
   async #export(): Promise<boolean> {
     const { collect, now, onError } = this.#options;
+    const atMs = now();
+    let readings: Reading[];
     let message: Uint8Array;
     try {
-      message = encodeRequest(
-        this.#resource,
-        this.#cardinality.admit(collect(), () => 1),
-        now(),
-      );
+      readings = this.#cardinality.admit(collect(), () => 1);
+      const deltas = this.#deltas?.of(readings);
+      message = encodeRequest(this.#resource, deltas ?? readings, atMs, deltas === undefined ? CUMULATIVE : DELTA);
     } catch (error) {
       onError(error);
       return false;
@@ -106,6 +112,7 @@ export class OtlpExport {
       if (++this.#pending > MAX_CONCURRENT_EXPORTS)
         throw new Error("the collector has not responded to earlier exports yet");
       const response = await this.#collector.post(message);
+      this.#deltas?.onAccepted(readings, atMs);
       this.#ended(null);
       this.#reportPartial(partialSuccessOf(response));
       return true;
@@ -143,7 +150,8 @@ export class OtlpExport {
     const { intervalMs, resource } = this.#options;
     const waitMs = untilPush(Date.now(), intervalMs, resource["service.instance.id"] ?? "");
     this.#timer = setTimeout(() => {
-      void this.#export();
+      if (this.#deltas === null) void this.#export();
+      else if (this.#pending === 0) this.#latest = this.#export();
       this.#schedule();
     }, waitMs).unref();
   }

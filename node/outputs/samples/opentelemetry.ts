@@ -5,8 +5,9 @@ import { ownVersion } from "../../agent/version.ts";
 import { invalidConfig } from "../../common/errors.ts";
 import { Totals } from "../../metrics/samples/totals.ts";
 import { Collector } from "../otlp/collector.ts";
+import { wantsDeltas } from "../otlp/deltas.ts";
 import { GrpcCollector } from "../otlp/grpc-collector.ts";
-import { boundOf, encodeTotals } from "../otlp/k6-messages.ts";
+import { boundOf, encodeTotals, type Naming } from "../otlp/k6-messages.ts";
 import { partialSuccessOf } from "../otlp/messages.ts";
 import type { OutputContext, PlannedOutput, SampleOutput } from "./output.ts";
 import { MAX_SERIES, overflowText } from "./prometheus.ts";
@@ -47,9 +48,8 @@ export function planOutput(argument: string, context: OutputContext): PlannedOut
   const naming = { resource, prefix: given["METRIC_PREFIX"] ?? "", hasOneRateCounter };
   const collector = collectorOf(given, io.env);
   if (collector.warnings.length > 0) throw invalidConfig(`--out opentelemetry: ${collector.warnings[0]}`, "");
-  return {
-    open: () => exporting(collector, (totals) => encodeTotals(totals.all(), naming, Date.now()), intervalMs, warn),
-  };
+  const isDelta = wantsDeltas(io.env, "explicit_bucket_histogram", warn);
+  return { open: () => exporting(collector, { naming, intervalMs, isDelta }, warn) };
 }
 
 function collectorOf(given: Given, env: Given): Collector | GrpcCollector {
@@ -78,19 +78,28 @@ function collectorOf(given: Given, env: Given): Collector | GrpcCollector {
   return new (kind === "GRPC" ? GrpcCollector : Collector)(url.href, `loadswarm/${ownVersion()}`, variables, verifies);
 }
 
-/** Exports periodically. Totals are cumulative, so a later export makes up for a failed or skipped export. */
+/** Exports periodically. A later export makes up for a failed one, except that deltas are then lost, as in k6. */
 function exporting(
   collector: Collector | GrpcCollector,
-  encode: (totals: Totals) => Uint8Array[],
-  intervalMs: number,
+  { naming, intervalMs, isDelta }: { naming: Naming; intervalMs: number; isDelta: boolean },
   warn: OutputContext["warn"],
 ): SampleOutput {
   const totals = new Totals({ maxSeries: MAX_SERIES, inSeconds: false, bucketOf: boundOf });
+  let sinceMs = Date.now();
+  let hasOverflowed = false;
+  const encode = (): Uint8Array[] => {
+    const atMs = Date.now();
+    const messages = encodeTotals(totals.all(), naming, atMs, isDelta ? sinceMs : undefined);
+    hasOverflowed ||= totals.hasOverflowed;
+    sinceMs = atMs;
+    if (isDelta) totals.forget(totals.run);
+    return messages;
+  };
   let pending: Promise<void> | null = null;
   let hasWarned = false;
   const send = async (isLast: boolean): Promise<void> => {
     try {
-      for (const message of encode(totals)) {
+      for (const message of encode()) {
         const partial = partialSuccessOf(await collector.post(message));
         if (partial?.rejectedPoints)
           throw new Error(`${partial.rejectedPoints} points were rejected: ${partial.reason}`);
@@ -111,7 +120,7 @@ function exporting(
       await (pending = send(true));
       clearInterval(timer);
       await collector.close();
-      if (totals.hasOverflowed) warn(overflowText("OpenTelemetry"));
+      if (hasOverflowed) warn(overflowText("OpenTelemetry"));
     },
   };
 }

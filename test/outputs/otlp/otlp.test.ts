@@ -39,6 +39,22 @@ function start(readings: () => Reading[], url = collector.url): OtlpExport {
 
 const leave = (readings: Reading[]) => start(() => readings).leave();
 
+it("deltas add up to the totals, and the next export covers one that was refused", async (t) => {
+  process.env["OTEL_EXPORTER_OTLP_METRICS_TEMPORALITY_PREFERENCE"] = "Delta";
+  t.after(() => delete process.env["OTEL_EXPORTER_OTLP_METRICS_TEMPORALITY_PREFERENCE"]);
+  let count = 0;
+  const exporter = start(() => [requests(count), gauge(count), durations(sketchOf(Array(count).fill(250)))]);
+  for (count of [3, 5, 9]) {
+    collector.respond = (response) => response.writeHead(count === 5 ? 400 : 200).end();
+    assert.equal(await exporter.leave(), count !== 5);
+  }
+  const [, , last] = collector.exported.map(({ metrics }) => metrics);
+  const [level, sum, histogram] = last.map(({ temporality, points: [point] }) => ({ temporality, ...point }));
+  assert.deepEqual([level.asDouble, sum.temporality, sum.asDouble], [9, 1, 6]);
+  assert.deepEqual([histogram.temporality, histogram.count, histogram.sum], [1, 6, 1.5]);
+  assert.equal(sum.startTimeUnixNano, collector.exported[0].metrics[1].points[0].timeUnixNano);
+});
+
 describe("an export", () => {
   it("carries the catalogue's names, units, kinds and labels as protobuf over HTTP", async () => {
     await leave([requests(7), requests(5, "other"), gauge(1234), share(0.25), durations(LATENCIES)]);

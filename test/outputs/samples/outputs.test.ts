@@ -19,7 +19,7 @@ import { startTarget } from "../../engine/support.ts";
 import { temporaryFolder } from "../../support/cli.ts";
 import { forSeeds } from "../../support/random.ts";
 import { until } from "../../support/until.ts";
-import { read } from "../otlp/collector.ts";
+import { Collector, read } from "../otlp/collector.ts";
 
 process.env["TZ"] = "Asia/Kolkata";
 const folder = temporaryFolder();
@@ -222,6 +222,26 @@ it("refuses bad settings before anything is opened, and never repeats a password
       String(text),
     );
   assert.throws(() => outputsOf(["cloud"], {}), /the output cloud is not available/);
+});
+
+it("opentelemetry exports each sample once if deltas are asked for", async () => {
+  await using collector = await Collector.start();
+  const context = contextOf({
+    K6_OTEL_EXPORTER_PROTOCOL: "http/protobuf",
+    K6_OTEL_HTTP_EXPORTER_ENDPOINT: new URL(collector.url).host,
+    K6_OTEL_HTTP_EXPORTER_INSECURE: "true",
+    K6_OTEL_EXPORT_INTERVAL: "20ms",
+    OTEL_EXPORTER_OTLP_METRICS_TEMPORALITY_PREFERENCE: "delta",
+    OTEL_EXPORTER_OTLP_METRICS_DEFAULT_HISTOGRAM_AGGREGATION: "base2_exponential_bucket_histogram",
+  });
+  const output = opentelemetry.planOutput("", context).open();
+  output.add(DURATION, AT_MS, 5);
+  await until("the first export", () => collector.exported.length > 0);
+  output.add(DURATION, AT_MS, 7);
+  await output.close();
+  const sums = collector.exported.map(({ metrics: [{ temporality, points }] }) => `${temporality} ${points[0].sum}`);
+  assert.deepEqual(sums, ["1 5", "1 7"]);
+  assert.match(context.warnings.join(), /AGGREGATION is ignored/);
 });
 
 it("influxdb no longer waits for a server once it has failed", async () => {
