@@ -43,7 +43,7 @@ it("deltas add up to the totals, and the next export covers one that was refused
   process.env["OTEL_EXPORTER_OTLP_METRICS_TEMPORALITY_PREFERENCE"] = "Delta";
   t.after(() => delete process.env["OTEL_EXPORTER_OTLP_METRICS_TEMPORALITY_PREFERENCE"]);
   let count = 0;
-  const exporter = start(() => [requests(count), gauge(count), durations(sketchOf(Array(count).fill(250)))]);
+  const exporter = start(() => [gauge(count), requests(count), durations(sketchOf(Array(count).fill(250)))]);
   for (count of [3, 5, 9]) {
     collector.respond = (response) => response.writeHead(count === 5 ? 400 : 200).end();
     assert.equal(await exporter.leave(), count !== 5);

@@ -239,8 +239,10 @@ it("opentelemetry exports each sample once if deltas are asked for", async () =>
   await until("the first export", () => collector.exported.length > 0);
   output.add(DURATION, AT_MS, 7);
   await output.close();
-  const sums = collector.exported.map(({ metrics: [{ temporality, points }] }) => `${temporality} ${points[0].sum}`);
-  assert.deepEqual(sums, ["1 5", "1 7"]);
+  const buckets = collector.exported.map(
+    ({ metrics: [{ temporality, points }] }) => `${temporality} ${points[0].bucketCounts.slice(0, 3)}`,
+  );
+  assert.deepEqual(buckets, ["1 0,1,0", "1 0,0,1"]);
   assert.match(context.warnings.join(), /AGGREGATION is ignored/);
 });
 
