@@ -13,6 +13,8 @@ export const DROP_REASONS = [
   "max_duration",
   // The agent's allow-list refused a target of the plan. Drop reasons are sent by index, so new ones must be appended.
   "refused_target",
+  // All of this agent's VUs were busy, while other agents probably had free ones.
+  "vus_elsewhere",
 ] as const;
 export type DropReason = (typeof DROP_REASONS)[number];
 

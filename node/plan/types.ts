@@ -209,6 +209,8 @@ export interface ArrivalRateExecutor {
   readonly curve: RateCurveSpec;
   /** The maximum number of iterations in flight across the swarm. If null, only each agent's own limit applies. */
   readonly maxVUs: number | null;
+  /** The VUs that take turns before any further one is started. Only a script's scenario has this. */
+  readonly preAllocatedVUs?: number;
   /** The number of VUs across the swarm, which take turns and have one connection each. If set, `maxVUs` equals it. */
   readonly connections?: number;
   /** An arrival later than this is queued, and queued arrivals are started gradually. Absent unless the plan sets it. */

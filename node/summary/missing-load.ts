@@ -131,6 +131,8 @@ function missedIterations(summary: Summary): Reason[] {
   if (!isBottleneck && !isTooMuch(missed, scheduled, MAX_MISSED_FRACTION)) return [];
   const reason = `${missed} of ${scheduled} iterations (${percent(missed / scheduled)}) were dropped or lost by the generator`;
   if (refusals?.length) return unsent(missed / scheduled, reason);
+  if (2 * (iterations.dropped["vus_elsewhere"] ?? 0) > missed)
+    return unsent(missed / scheduled, `${reason}: the free VUs were on other agents; raise maxVUs or use fewer agents`);
   const cause = mainCause(summary, {
     dropped,
     lost,

@@ -15,6 +15,7 @@ const MIN_SECONDS_BEHIND = 2;
 
 const DROP_TEXTS: ReadonlyMap<string, string> = new Map([
   ["max_vus", "all VUs are busy, so iterations are dropped; raise maxVUs"],
+  ["vus_elsewhere", "the free VUs are on other agents, so iterations are dropped; raise maxVUs or use fewer agents"],
   ["no_connection", "no connection is free, so iterations are dropped"],
   ["late", "the generator is overloaded; add agents or CPU"],
 ]);

@@ -195,6 +195,7 @@ export class Assignments {
       assignment: {
         run: run.spec.id,
         plan: run.spec.plan,
+        ...(run.spec.level === undefined ? {} : { level: run.spec.level }),
         startAtMs,
         endAtMs: endMs,
         ...(interruptAtMs === Number.POSITIVE_INFINITY ? {} : { graceMs: interruptAtMs - endMs }),

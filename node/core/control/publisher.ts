@@ -2,6 +2,7 @@
 
 import { durationMs } from "../../plan/schedule/duration.ts";
 import { MAX_FACTORS, type Ramp } from "../../plan/schedule/scaling.ts";
+import { takesTurns, VU_LEVEL } from "../../plan/schedule/vu-turns.ts";
 import type { Plan } from "../../plan/types.ts";
 import { missingZones } from "../../plan/zones.ts";
 import type { Reply, In } from "../events.ts";
@@ -42,7 +43,7 @@ export class Publisher {
 
   /** Returns what `publish` would return, but stores no run. */
   draft(input: Extract<In, { kind: "publish" }>, nowMs: number, stays: boolean, waitedMs = 0): Published {
-    const { plan, document, planHash, keyHash, permit, level } = input;
+    const { plan, document, planHash, keyHash, permit } = input;
     // Count a short wait as part of the start delay. A long wait indicates a busy swarm, which still needs the full
     // delay.
     const askedAtMs = waitedMs <= this.#startLeadMs / 2 ? nowMs - waitedMs : nowMs;
@@ -57,6 +58,7 @@ export class Publisher {
     // A plan that waits for more agents also waits for their zones.
     const zones = this.#membership.agreement.view.size < plan.start.minAgents ? [] : this.#missingZones(plan);
     if (zones.length > 0) return { kind: "missingZones", zones };
+    const level = this.#levelOf(input);
     const record: RunRecord = {
       spec: {
         id,
@@ -81,6 +83,16 @@ export class Publisher {
           : firstControl(this.#membership.self, null, null),
     };
     return { kind: "published", run: record, created: true };
+  }
+
+  /**
+   * Raises a run's protocol level if its arrivals can then follow their VUs. That excludes agents of the previous
+   * release, so it happens only if the swarm has none and the run waits for no further agents.
+   */
+  #levelOf({ plan, level }: Pick<RunSpec, "plan" | "level">): number | undefined {
+    const { view } = this.#membership.agreement;
+    const isAllNew = view.size >= plan.start.minAgents && tooOldIn(view, { level: VU_LEVEL }).length === 0;
+    return isAllNew && takesTurns(plan) ? Math.max(level ?? 0, VU_LEVEL) : level;
   }
 
   /** Stops one run or all active runs. Returns the runs that changed, or null if the run is unknown. */

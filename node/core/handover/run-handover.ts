@@ -59,7 +59,7 @@ export class RunHandover {
   constructor(run: RunRecord, membership: Membership, out: Outbox) {
     const { spec } = run;
     this.#membership = membership;
-    this.#pools = [...poolsOf(spec.plan), ...latePoolsOf(spec.plan)];
+    this.#pools = [...poolsOf(spec.plan), ...latePoolsOf(spec.plan, spec.level)];
     this.#send = (to, message) => out.send(to, { handover: { run: spec.id, ...message } });
     this.#reservation = new Reservation(run, membership, this.#send);
     this.#blocks = new Blocks(this.#pools, this.#send);

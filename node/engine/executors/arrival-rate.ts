@@ -1,26 +1,37 @@
 // The arrival-rate executors (open model): iterations start on schedule, however the target responds.
 
 import { DROP_REASONS, type DropReason } from "../../metrics/results.ts";
-import { curveOf } from "../../plan/schedule/curve.ts";
+import { curveOf, type RateCurve } from "../../plan/schedule/curve.ts";
 import { LATE_LIMIT_MS, LateBacklog } from "../../plan/schedule/late-backlog.ts";
 import { awaitsRenewal, type Lease, skippedUntilMs } from "../../plan/schedule/lease.ts";
 import type { LateOrders } from "../../plan/schedule/pools.ts";
-import { RoundRobinWalk } from "../../plan/schedule/round-robin.ts";
+import { usersOf } from "../../plan/schedule/round-robin.ts";
 import { type Factor, scaled } from "../../plan/schedule/scaling.ts";
 import { type Arrival, OwnArrivals, type Segment, stripeAt } from "../../plan/schedule/schedule.ts";
-import { ownedBelow, type Stripe } from "../../plan/schedule/stripe.ts";
+import { ownedBelow } from "../../plan/schedule/stripe.ts";
+import { VuNumbers } from "../../plan/schedule/vu-numbers.ts";
+import { type Turns, walkOfTurns } from "../../plan/schedule/vu-turns.ts";
 import type { ArrivalRateExecutor } from "../../plan/types.ts";
 import { monotonicMs, type SharedClock } from "../base/clock.ts";
 import { BACKLOG_TICK_MS, MAX_IN_FLIGHT_PER_WORKER, OVERDUE_MS } from "../limits.ts";
 import type { Iteration } from "../session/runner.ts";
+import { DropCause } from "./drop-cause.ts";
+import type { FreeVus } from "./free-vus.ts";
 import { type ArrivalSink, Pacer } from "./pacer.ts";
 import { nextChangeMs, type Retarget, type ScenarioLoad, type ScenarioOptions } from "./scenario.ts";
 import { VuBacklog } from "./vu-backlog.ts";
-import { VuNumbers } from "./vu-numbers.ts";
 import { VuRoundRobin } from "./vu-round-robin.ts";
+
+/** No arrival goes to another thread this close to the end, because that thread may have finished when it gets there. */
+const LAST_PASS_MS = 100;
+/** With fewer VUs than this, one slow iteration cannot be told from a target that has stopped responding. */
+const MIN_VUS_FOR_STALL = 4;
 
 export interface ArrivalRateLoadOptions extends ScenarioOptions {
   readonly executor: ArrivalRateExecutor;
+  readonly turns?: Turns | null;
+  /** This is set if the threads of this process may use each other's VUs. */
+  readonly free?: FreeVus | undefined;
   readonly factors: readonly Factor[];
   readonly segments: readonly Segment[];
   /** This thread ignores arrivals (scheduled iterations) that are due before this swarm time. */
@@ -30,6 +41,8 @@ export interface ArrivalRateLoadOptions extends ScenarioOptions {
   readonly late?: LateOrders | undefined;
   /** Receives the numbers of overdue iterations that another thread or agent should start instead. */
   onReleased(ks: readonly number[]): void;
+  /** Receives due iterations for which `thread` has free VUs, and this thread has none. */
+  onPassed(thread: number, arrivals: readonly Arrival[]): void;
 }
 
 export class ArrivalRateLoad implements ScenarioLoad, ArrivalSink {
@@ -37,16 +50,26 @@ export class ArrivalRateLoad implements ScenarioLoad, ArrivalSink {
   readonly #pacer: Pacer;
   #segments: readonly Segment[];
   #endMs: number;
-  /** This worker's part of the scenario's maxVUs. */
+  #curve: RateCurve;
+  /** This worker's part of the scenario's maxVUs, unless `#vus` itself limits the VUs. */
   #slots = Number.POSITIVE_INFINITY;
   readonly #vus: VuNumbers | VuRoundRobin;
   readonly #backlog: VuBacklog;
   readonly #late: LateBacklog;
   /** The numbers of the overdue iterations given away in this call of `turn`, to be passed to `onReleased`. */
   readonly #released: number[] = [];
+  /** The arrivals for `onPassed`, by thread, and those that other threads have passed to this one. */
+  readonly #passed = new Map<number, Arrival[]>();
+  readonly #received: Arrival[] = [];
+  #isReceiving = false;
+  /** Null unless the arrivals follow the VUs. `#beganMs` has each VU's latest start, counted from the scenario's start. */
+  readonly #cause: DropCause | null;
+  readonly #beganMs = new Map<number, number>();
+  /** The number of VUs that all threads of this agent own together, if the arrivals follow the VUs. */
+  #agentVus = 0;
   /** The next swarm time at which `#slots` and `#vus` must be updated, as the stage or this thread's share changes. */
   #stripeUntilMs = Number.NEGATIVE_INFINITY;
-  /** True if `#late` may hold overdue iterations whose connection now belongs to another thread. */
+  /** True if `#late` may hold overdue iterations whose VUs now belong to another thread. */
   #mayHaveMoved = false;
   #nowMs = 0;
   /**
@@ -60,30 +83,41 @@ export class ArrivalRateLoad implements ScenarioLoad, ArrivalSink {
   #leasedUntilMs = Number.NEGATIVE_INFINITY;
   readonly #ended = (iteration: Iteration, endMs: number): void => {
     this.#vus.release(iteration.vu);
-    const { arena, scenario, clock, gate } = this.#options;
+    const { arena, scenario, clock, gate, span, free } = this.#options;
+    this.#showFree();
+    if (this.#cause !== null) {
+      const beganMs = this.#beganMs.get(iteration.vu)!;
+      this.#cause.onEnd(beganMs, clock.swarmOf(endMs) - span.startMs);
+      free?.noteEnd(beganMs);
+    }
     if (!this.#backlog.isEmpty || clock.swarmOf(endMs) - arena.resumeAtMs(scenario) > OVERDUE_MS) gate.wake();
   };
 
   constructor(options: ArrivalRateLoadOptions) {
-    const { executor, factors, span, segments, fromMs, gracefulStopMs, late } = options;
+    const { executor, factors, span, segments, fromMs, gracefulStopMs, late, turns } = options;
     this.#options = options;
     this.#epochMs = options.clock.monotonicOf(0);
-    const { connections } = executor;
+    const { connections, preAllocatedVUs } = executor;
     // Without `connections`, a VU keeps no state between iterations, so its move to another worker is not reported.
     const onGone = (vus: readonly number[]) => options.inFlight.release(vus, connections !== undefined);
-    this.#vus = connections === undefined ? new VuNumbers(onGone) : new VuRoundRobin(connections, onGone);
+    this.#vus =
+      connections === undefined
+        ? new VuNumbers(onGone, { turns, preAllocatedVUs })
+        : new VuRoundRobin(connections, onGone);
     this.#backlog = new VuBacklog(executor, {
-      slots: () => this.#slots,
-      hasVuFor: (k) =>
-        this.#vus instanceof VuRoundRobin ? this.#vus.isFreeFor(k) : options.inFlight.size < this.#slots,
+      slots: () => this.#ownVus(),
+      hasVuFor: (k) => options.inFlight.size < this.#slots && this.#vus.isFreeFor(k),
+      giveUp: (arrival) => this.#passOrDrop(arrival),
       start: (k, atMs) => this.start(k, atMs),
       drop: (reason, atMs) => this.drop(reason, atMs),
     });
-    this.#late = new LateBacklog({ executor, factors, segments, ...span, gracefulStopMs, late });
+    this.#late = new LateBacklog({ executor, turns, factors, segments, ...span, gracefulStopMs, late });
     this.#segments = segments;
     this.#endMs = span.endMs;
-    const walkOf = connections === undefined ? undefined : (stripe: Stripe) => new RoundRobinWalk(stripe, connections);
-    const arrivals = new OwnArrivals(curveOf(scaled(executor, factors)), span.startMs, segments, fromMs, walkOf);
+    this.#cause = turns ? new DropCause(turns.vus) : null;
+    this.#curve = curveOf(scaled(executor, factors));
+    const walkOf = walkOfTurns(connections === undefined ? turns : { vus: connections, groups: connections });
+    const arrivals = new OwnArrivals(this.#curve, span.startMs, segments, fromMs, walkOf);
     this.#pacer = new Pacer(arrivals, span.endMs);
     this.advanced(this.#pacer.nextAtMs());
   }
@@ -92,10 +126,17 @@ export class ArrivalRateLoad implements ScenarioLoad, ArrivalSink {
     if (this.#late.size > 0) this.#late.onDelay(nowMs, nowMs - this.#nowMs - BACKLOG_TICK_MS);
     this.#nowMs = nowMs;
     this.#followLease(lease);
-    // Start the iterations that wait for a VU first, so that iterations start in the scheduled order.
-    if (this.#backlog.turn(nowMs, limit)) return true;
+    if (this.#received.length > 0) this.#startReceived();
     const isLeased = nowMs <= lease.untilMs;
-    const more = (isLeased && this.#pacer.turn(nowMs, limit, this)) || this.#makeUp(isLeased ? limit : 0);
+    // Start the iterations that wait for a VU first, so that iterations start in the scheduled order.
+    const more =
+      this.#backlog.turn(nowMs, limit) ||
+      (isLeased && this.#pacer.turn(nowMs, limit, this)) ||
+      this.#makeUp(isLeased ? limit : 0);
+    if (this.#passed.size > 0) {
+      for (const [thread, arrivals] of this.#passed) this.#options.onPassed(thread, arrivals);
+      this.#passed.clear();
+    }
     if (this.#released.length > 0) this.#options.onReleased(this.#released.splice(0));
     // Close connections that moved to another thread only when nothing is due, because earlier iterations still need
     // them.
@@ -122,7 +163,8 @@ export class ArrivalRateLoad implements ScenarioLoad, ArrivalSink {
 
   retarget({ factors, segments, endAtMs, hardEndMs, late }: Retarget, nowMs: number, lease: Lease): void {
     this.#nowMs = nowMs;
-    this.#pacer.retarget(segments, this, curveOf(scaled(this.#options.executor, factors)));
+    this.#curve = curveOf(scaled(this.#options.executor, factors));
+    this.#pacer.retarget(segments, this, this.#curve);
     // If the end has moved into the past, drop the overdue iterations, unless this agent is leaving and hands them
     // over.
     const isStop = endAtMs < this.#endMs && endAtMs <= nowMs && late?.handsOver !== true;
@@ -132,9 +174,9 @@ export class ArrivalRateLoad implements ScenarioLoad, ArrivalSink {
     }
     this.#endMs = endAtMs;
     this.#pacer.end(endAtMs, isStop, this);
-    const { executor, gracefulStopMs } = this.#options;
+    const { executor, turns, gracefulStopMs } = this.#options;
     const span = { startMs: this.#options.span.startMs, endMs: endAtMs, hardEndMs };
-    this.#late.retarget({ executor, factors, segments, ...span, gracefulStopMs, late });
+    this.#late.retarget({ executor, turns, factors, segments, ...span, gracefulStopMs, late });
     this.#segments = segments;
     this.#stripeUntilMs = Number.NEGATIVE_INFINITY;
   }
@@ -146,6 +188,11 @@ export class ArrivalRateLoad implements ScenarioLoad, ArrivalSink {
     const { atMs, isKept } = this.#late.adopt(k, nowMs);
     if (isKept) this.#kept(k);
     else this.drop("late", atMs);
+  }
+
+  /** Takes due iterations from another thread of this process. They start in the next call of `turn`. */
+  takePassed(arrivals: readonly Arrival[]): void {
+    for (const arrival of arrivals) this.#received.push(arrival);
   }
 
   taken(nextAtMs: number): void {
@@ -171,6 +218,8 @@ export class ArrivalRateLoad implements ScenarioLoad, ArrivalSink {
     const nowMs = clock.swarmOf(startMs);
     if (this.#late.isLate(atMs, nowMs) || !gate.isOpen(startMs)) return this.#keep(k, atMs, nowMs);
     if (this.#vus instanceof VuNumbers && this.#nowMs >= this.#stripeUntilMs) this.#followStripe();
+    // The arrival was due just before this thread lost its last VU.
+    if (this.#ownVus() === 0) return this.#keep(k, atMs, nowMs);
     if (inFlight.size >= this.#slots) return this.#backlog.add({ k, atMs }, nowMs);
     if (worker.inFlight >= MAX_IN_FLIGHT_PER_WORKER) return this.drop("no_connection", atMs);
     const vu = this.#vus.take(k);
@@ -178,15 +227,67 @@ export class ArrivalRateLoad implements ScenarioLoad, ArrivalSink {
     this.#backlog.onStart(k, nowMs - atMs);
     this.#late.onDelay(nowMs, nowMs - atMs);
     const older = this.#late.exchange(k, atMs);
-    if (older === null) inFlight.start(k, vu, clock.monotonicOf(atMs), this.#ended, startMs);
+    if (older === null) this.#begin(k, vu, clock.monotonicOf(atMs), startMs);
     else this.#startLate(older, vu, startMs);
+  }
+
+  #begin(k: number, vu: number, intendedMs: number | null, startMs: number): void {
+    const { inFlight, clock, span } = this.#options;
+    if (this.#cause !== null) {
+      const beganMs = Math.round(clock.swarmOf(startMs) - span.startMs);
+      this.#beganMs.set(vu, beganMs);
+      this.#cause.onStart(beganMs);
+    }
+    inFlight.start(k, vu, intendedMs, this.#ended, startMs);
+    this.#showFree();
+  }
+
+  #ownVus(): number {
+    return this.#vus instanceof VuNumbers ? Math.min(this.#slots, this.#vus.size) : this.#slots;
+  }
+
+  #showFree(): void {
+    this.#options.free?.set(this.#ownVus() - this.#options.inFlight.size);
+  }
+
+  #startReceived(): void {
+    this.#isReceiving = true;
+    for (const { k, atMs } of this.#received.splice(0)) {
+      if (this.#nowMs < this.#endMs + LATE_LIMIT_MS) this.start(k, atMs);
+      else this.drop("late", atMs);
+    }
+    this.#isReceiving = false;
+    this.#showFree();
+  }
+
+  /** Handles an arrival that finds all of this thread's VUs busy. It moves at most once, so that it cannot circle. */
+  #passOrDrop(arrival: Arrival): void {
+    const { free, arena, scenario } = this.#options;
+    const mayPass = !this.#isReceiving && this.#nowMs < this.#endMs - LAST_PASS_MS;
+    const thread = mayPass ? (free?.claim() ?? -1) : -1;
+    if (thread < 0) return this.drop(this.#wasFreeElsewhere(arrival) ? "vus_elsewhere" : "max_vus", arrival.atMs);
+    // The other thread counts the arrival from now on.
+    arena.deferred(scenario);
+    arena.releaseDeferred(scenario);
+    this.#passed.getOrInsert(thread, []).push(arrival);
+  }
+
+  #wasFreeElsewhere({ atMs }: Arrival): boolean {
+    const { turns, span, free } = this.#options;
+    if (!turns || this.#agentVus === turns.vus) return false;
+    const elapsedMs = this.#nowMs - span.startMs;
+    const perSecond = this.#curve.rateAt(atMs - span.startMs);
+    // If none of the latest arrivals has ended here, the target has stalled, and the other agents' VUs are busy too.
+    const roundMs = (1000 * turns.vus) / perSecond;
+    if (this.#agentVus >= MIN_VUS_FOR_STALL && elapsedMs - (free?.latestEndedMs() ?? 0) > roundMs) return false;
+    return this.#cause!.wasFreeElsewhere(elapsedMs, perSecond);
   }
 
   /** Starts an overdue iteration. The load generator caused the delay, so it counts as pacing error, not as latency. */
   #startLate({ k, atMs }: Arrival, vu: number, startMs: number): void {
-    const { arena, scenario, inFlight, clock } = this.#options;
+    const { arena, scenario, clock } = this.#options;
     arena.waited(scenario, startMs - clock.monotonicOf(atMs));
-    inFlight.start(k, vu, null, this.#ended, startMs);
+    this.#begin(k, vu, null, startMs);
   }
 
   /** Detects a forward jump of swarm time, as after a pause of the host. Other agents may have sent the skipped load. */
@@ -211,7 +312,7 @@ export class ArrivalRateLoad implements ScenarioLoad, ArrivalSink {
 
   #kept(k: number): void {
     this.#options.arena.deferred(this.#options.scenario);
-    this.#mayHaveMoved ||= this.#vus instanceof VuRoundRobin && !this.#vus.ownsVuOf(k);
+    this.#mayHaveMoved ||= this.#hasMoved(k);
   }
 
   /** Starts at most `limit` overdue iterations, at the rate that `#late` allows. Returns true if more may be due. */
@@ -240,12 +341,15 @@ export class ArrivalRateLoad implements ScenarioLoad, ArrivalSink {
     return false;
   }
 
-  /** Hands over overdue iterations whose connection has moved to another thread, so that no user logs in twice. */
+  /** Hands over overdue iterations whose VUs have moved to another thread, so that no user logs in twice. */
   #passOnMoved(): void {
-    const vus = this.#vus;
-    if (!this.#mayHaveMoved || !(vus instanceof VuRoundRobin)) return;
+    if (!this.#mayHaveMoved) return;
     this.#mayHaveMoved = false;
-    for (const arrival of this.#late.remove((k) => !vus.ownsVuOf(k))) this.#passOn(arrival);
+    for (const arrival of this.#late.remove((k) => this.#hasMoved(k))) this.#passOn(arrival);
+  }
+
+  #hasMoved(k: number): boolean {
+    return this.#vus instanceof VuRoundRobin ? !this.#vus.ownsVuOf(k) : this.#vus.size === 0;
   }
 
   #passOn(arrival: Arrival): void {
@@ -281,16 +385,18 @@ export class ArrivalRateLoad implements ScenarioLoad, ArrivalSink {
   /**
    * Updates the VU limit for the stage and for this thread's `stripe`, its part of the load. The thread gets the VUs
    * below `maxVUs` that lie in `stripe`, and at least one, because no other thread can run its iterations. With
-   * `connections` no limit is needed: each connection runs its own iterations one at a time.
+   * `connections` or `turns` no limit is needed, because the thread gets only the arrivals of its own VUs.
    */
   #followStripe(): void {
-    const { executor, inFlight, span } = this.#options;
+    const { executor, turns, inFlight, span } = this.#options;
     const stripe = stripeAt(this.#segments, this.#nowMs);
     const stage = executor.stageVUs?.find(({ untilMs }) => this.#nowMs < span.startMs + untilMs);
     const maxVUs = Math.min(executor.maxVUs ?? Infinity, (stage ?? executor.stageVUs?.at(-1))?.maxVUs ?? Infinity);
-    const isUnbounded = maxVUs === Infinity || this.#vus instanceof VuRoundRobin;
+    const isUnbounded = maxVUs === Infinity || Boolean(turns) || this.#vus instanceof VuRoundRobin;
     this.#slots = isUnbounded ? Number.POSITIVE_INFINITY : Math.max(1, ownedBelow(stripe, maxVUs));
     this.#vus.follow(stripe, () => inFlight.vus());
+    if (turns) this.#agentVus = usersOf(stripe.within ?? stripe, turns.vus, turns.groups).length;
+    this.#showFree();
     this.#mayHaveMoved = true;
     this.#stripeUntilMs = Math.min(
       nextChangeMs(this.#segments, this.#nowMs),

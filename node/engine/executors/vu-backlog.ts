@@ -14,7 +14,9 @@ export interface BacklogHost {
   slots(): number;
   hasVuFor(k: number): boolean;
   start(k: number, atMs: number): void;
-  drop(reason: "max_vus" | "stopped", atMs: number): void;
+  /** Receives an arrival that may wait no longer. */
+  giveUp(arrival: Arrival): void;
+  drop(reason: "stopped", atMs: number): void;
 }
 
 /** All times are swarm times. */
@@ -48,7 +50,7 @@ export class VuBacklog {
     const queue = this.#queues.get(key);
     if (queue !== undefined) queue.push(arrival);
     else if (this.#mayWait(arrival, nowMs)) this.#queues.set(key, [arrival]);
-    else this.#host.drop("max_vus", arrival.atMs);
+    else this.#host.giveUp(arrival);
   }
 
   /** Starts at most `limit` arrivals whose VUs are free again. Returns true if more could start. */
@@ -56,7 +58,7 @@ export class VuBacklog {
     let starts = 0;
     for (const [key, queue] of this.#queues) {
       if (!this.#mayWait(queue[0]!, nowMs)) {
-        this.#drop(queue, "max_vus");
+        for (const arrival of queue.splice(0)) this.#host.giveUp(arrival);
         if (this.#connections === undefined) this.#lateMs.fill(0);
         else this.#lateMs[key] = 0;
       }
@@ -71,7 +73,7 @@ export class VuBacklog {
   }
 
   stop(): void {
-    for (const queue of this.#queues.values()) this.#drop(queue, "stopped");
+    for (const queue of this.#queues.values()) for (const { atMs } of queue) this.#host.drop("stopped", atMs);
     this.#queues.clear();
   }
 
@@ -79,9 +81,5 @@ export class VuBacklog {
   #mayWait({ k, atMs }: Arrival, nowMs: number): boolean {
     const holder = this.#connections === undefined ? this.#starts - this.#host.slots() : k;
     return holder >= 0 && nowMs - atMs < this.#lateMs[holder % this.#lateMs.length]!;
-  }
-
-  #drop(queue: Arrival[], reason: "max_vus" | "stopped"): void {
-    for (const { atMs } of queue.splice(0)) this.#host.drop(reason, atMs);
   }
 }

@@ -4,7 +4,7 @@ import type { SampleBatch } from "../../metrics/samples/batch.ts";
 import type { LateArrival } from "../../plan/schedule/late-pools.ts";
 import type { LateOrders } from "../../plan/schedule/pools.ts";
 import type { Factor } from "../../plan/schedule/scaling.ts";
-import type { Segment } from "../../plan/schedule/schedule.ts";
+import type { Arrival, Segment } from "../../plan/schedule/schedule.ts";
 import type { Stripe } from "../../plan/schedule/stripe.ts";
 import type { Plan } from "../../plan/types.ts";
 import type { GuardPolicy } from "../base/guard.ts";
@@ -50,6 +50,7 @@ export interface RunUpdate {
 export interface StartMessage extends RunUpdate {
   readonly kind: "start";
   readonly plan: Plan;
+  readonly level?: number | undefined;
   readonly startAtMs: number;
   /** For each scenario, the time before which scheduled iterations are already handled or belong to another thread. */
   readonly fromMs: readonly number[];
@@ -61,6 +62,8 @@ export interface StartMessage extends RunUpdate {
    */
   readonly thread: number;
   readonly ranges: readonly SharedArrayBuffer[];
+  /** For each scenario, the memory of `FreeVus`. */
+  readonly freeVus?: readonly SharedArrayBuffer[];
   readonly ignoresLease: boolean;
   readonly inputs?: RunInputs | undefined;
   readonly shape: ArenaShape;
@@ -78,6 +81,15 @@ export interface LateMessage {
   readonly arrivals: readonly LateArrival[];
 }
 
+/** Carries due iterations from a worker whose VUs are all busy to the worker `thread`, which has free ones. */
+export interface PassMessage {
+  readonly kind: "pass";
+  readonly run: string;
+  readonly scenario: number;
+  readonly thread: number;
+  readonly arrivals: readonly Arrival[];
+}
+
 /** Wakes a worker after swarm time has shifted, because its next iteration may now be due earlier. */
 export interface WakeMessage {
   readonly kind: "wake";
@@ -91,7 +103,7 @@ export interface PreloadMessage {
   readonly inputs: RunInputs;
 }
 
-export type ToWorker = PreloadMessage | StartMessage | RetargetMessage | LateMessage | WakeMessage;
+export type ToWorker = PreloadMessage | StartMessage | RetargetMessage | LateMessage | PassMessage | WakeMessage;
 
 /** Reports that the worker has finished a run: nothing is in flight, nothing more will start, and its counts are final. */
 export interface FinishedMessage {
@@ -122,6 +134,7 @@ export interface LimitedMessage {
 export type FromWorker =
   | LimitedMessage
   | LateMessage
+  | PassMessage
   | { readonly kind: "preloaded" }
   | FinishedMessage
   | ReadyMessage

@@ -7,8 +7,9 @@ import { type Lease, UNBOUNDED } from "../../plan/schedule/lease.ts";
 import { poolsOf } from "../../plan/schedule/pools.ts";
 import { RangeTable } from "../../plan/schedule/range-table.ts";
 import { factorsOf } from "../../plan/schedule/scaling.ts";
-import { type Segment, stripeAt } from "../../plan/schedule/schedule.ts";
+import { type Arrival, type Segment, stripeAt } from "../../plan/schedule/schedule.ts";
 import { EMPTY_STRIPE, type Stripe } from "../../plan/schedule/stripe.ts";
+import { turnsOf } from "../../plan/schedule/vu-turns.ts";
 import type { Executor } from "../../plan/types.ts";
 import type { Protocols } from "../../protocols/protocols.ts";
 import type { SharedClock } from "../base/clock.ts";
@@ -17,6 +18,7 @@ import { NO_INPUTS } from "../base/resources.ts";
 import { ArrivalRateLoad, type ArrivalRateLoadOptions } from "../executors/arrival-rate.ts";
 import { type DataOptions, dataOptionsOf } from "../executors/data-options.ts";
 import { FixedIterationsLoad } from "../executors/fixed-iterations.ts";
+import { FreeVus } from "../executors/free-vus.ts";
 import { InFlight, type ScenarioLoad, type Span, spanOf, type WorkerLoad } from "../executors/scenario.ts";
 import { VuMeter } from "../executors/vu-meter.ts";
 import { VusLoad } from "../executors/vus.ts";
@@ -25,7 +27,7 @@ import { Arena } from "../recording/arena.ts";
 import { SamplingArena } from "../recording/sampling-arena.ts";
 import { Targets } from "../session/targets.ts";
 import { Tracer } from "../session/tracer.ts";
-import type { FromWorker, RetargetMessage, StartMessage } from "./messages.ts";
+import type { FromWorker, PassMessage, RetargetMessage, StartMessage } from "./messages.ts";
 import type { RunnerFactory, Runners } from "./runners.ts";
 import { type ThreadResources, threadResources } from "./thread-resources.ts";
 
@@ -171,6 +173,11 @@ export class RunLoad {
     }
   }
 
+  takePassed({ scenario, arrivals }: PassMessage): void {
+    const { load } = this.#parts[scenario]!;
+    if (load instanceof ArrivalRateLoad) load.takePassed(arrivals);
+  }
+
   /** Interrupts all iterations in flight. */
   interrupt(): void {
     for (const { inFlight } of this.#parts) inFlight.interrupt(() => true);
@@ -200,6 +207,7 @@ export class RunLoad {
     const context = {
       timing: {
         startAtMs,
+        level: this.#start.level,
         clock,
         stripe: () => stripeAt(this.#segments, clock.nowMs()),
         stripesBetween: ownership === null ? undefined : this.#historyOf(ownership),
@@ -225,8 +233,10 @@ export class RunLoad {
     const { pacingMs, gracefulStopMs } = scenario;
     const onReleased = (ks: readonly number[]): void =>
       this.#deps.notify({ kind: "late", run, arrivals: ks.map((k) => ({ scenario: index, k })) });
+    const onPassed = (thread: number, arrivals: readonly Arrival[]): void =>
+      this.#deps.notify({ kind: "pass", run, scenario: index, thread, arrivals });
     const { keepsIdleVus, placement } = runner;
-    const options = { ...common, ...data, pacingMs, gracefulStopMs, onReleased, keepsIdleVus, placement };
+    const options = { ...common, ...data, pacingMs, gracefulStopMs, onReleased, onPassed, keepsIdleVus, placement };
     const load = loadOf(scenario.executor, options, this.#start);
     const meter = load instanceof VusLoad ? this.#meterOf(index, load) : null;
     return { load, inFlight, meter, ownership, deal, span };
@@ -269,8 +279,13 @@ function loadOf(executor: Executor, common: CommonOptions, start: StartMessage):
   const { scenario } = common;
   switch (executor.kind) {
     case "constant-arrival-rate":
-    case "ramping-arrival-rate":
-      return new ArrivalRateLoad({ ...common, executor, fromMs: start.fromMs[scenario]!, late: start.late });
+    case "ramping-arrival-rate": {
+      const { plan, level, freeVus, thread, fromMs, late } = start;
+      const isShared = freeVus !== undefined && executor.maxVUs !== null && executor.connections === undefined;
+      const free = isShared ? new FreeVus(freeVus[scenario]!, thread) : undefined;
+      const turns = turnsOf(plan, scenario, level);
+      return new ArrivalRateLoad({ ...common, executor, turns, free, fromMs: fromMs[scenario]!, late });
+    }
     case "constant-vus":
     case "ramping-vus":
       return new VusLoad({ ...common, executor });

@@ -12,6 +12,7 @@ import type { SharedClock } from "../base/clock.ts";
 import type { GuardPolicy } from "../base/guard.ts";
 import type { OpenCounts } from "../base/open-count.ts";
 import type { RunInputs } from "../base/resources.ts";
+import { allocateFreeVus, FreeVus } from "../executors/free-vus.ts";
 import type { Arena, ArenaMemory } from "../recording/arena.ts";
 import { type Measured, RunReport } from "../recording/report.ts";
 import { countCrash } from "./crash-report.ts";
@@ -81,6 +82,7 @@ interface Run {
   threadShares: ThreadShares;
   readonly report: RunReport;
   readonly ranges: RunRanges;
+  readonly freeVus: readonly SharedArrayBuffer[];
   readonly beginning: Beginning;
   /** When a restarted process resumed the run, in swarm time. Fixed iterations of earlier scenarios are not run again. */
   readonly resumedAtMs: number;
@@ -120,6 +122,7 @@ export class ThreadEngine {
         if (message.kind === "finished") this.#partFinished(index, message);
         else if (message.kind === "limited") this.#reportNow(this.#runs.get(message.run));
         else if (message.kind === "late") this.#released(message);
+        else if (message.kind === "pass") this.#threads.post(message.thread, message);
         else if (message.kind === "preloaded") this.#preloading[index]!.shift()?.resolve();
         else if (message.kind !== "ready") this.#noticed(message);
       },
@@ -244,6 +247,7 @@ export class ThreadEngine {
         this.#threads.count,
         beginning.isResumed ? assignment.ranges?.orders.at(-1)?.sequence : 0,
       ),
+      freeVus: allocateFreeVus(plan.scenarios.length, this.#threads.count),
       parts: [],
       timer: null,
       diagnosedAtMs: startAtMs,
@@ -292,18 +296,20 @@ export class ThreadEngine {
   }
 
   #startIn(index: number, run: Run, isFirst: boolean): void {
-    const { plan, startAtMs, ignoresLease = false } = run.assignment;
+    const { plan, level, startAtMs, ignoresLease = false } = run.assignment;
     const { memory, fromMs, late } = run.parts[index]!;
     late.length = 0;
     this.#threads.post(index, {
       kind: "start",
       ...this.#updateOf(index, run),
       plan,
+      level,
       startAtMs,
       ignoresLease,
       fromMs,
       thread: index,
       ranges: run.ranges.memories,
+      freeVus: run.freeVus,
       shape: run.report.shape,
       memory,
       isFirst,
@@ -325,7 +331,7 @@ export class ThreadEngine {
   #passLate(run: Run): void {
     const late = run.ranges.takeLate();
     if (late.length === 0) return;
-    const { run: id, plan } = run.assignment;
+    const { run: id, plan, level } = run.assignment;
     const stripes = run.threadShares.map((segments) => stripeAt(segments, this.#now()));
     const open = [...run.parts.keys()].filter((index) => !run.parts[index]!.finished);
     if (open.length === 0) return late.forEach((range) => run.ranges.releaseLate(range));
@@ -335,7 +341,11 @@ export class ThreadEngine {
     );
     for (const [index, ranges] of byThread) {
       run.parts[index]!.late = run.parts[index]!.late.concat(ranges);
-      this.#threads.post(index, { kind: "late", run: id, arrivals: ranges.map((one) => arrivalOfRange(plan, one)) });
+      this.#threads.post(index, {
+        kind: "late",
+        run: id,
+        arrivals: ranges.map((one) => arrivalOfRange(plan, one, level)),
+      });
     }
   }
 
@@ -347,7 +357,8 @@ export class ThreadEngine {
   #released({ run: id, arrivals }: LateMessage): void {
     const run = this.#runs.get(id);
     if (run === undefined) return;
-    for (const arrival of arrivals) run.ranges.releaseLate(rangeOfArrival(run.assignment.plan, arrival));
+    const { plan, level } = run.assignment;
+    for (const arrival of arrivals) run.ranges.releaseLate(rangeOfArrival(plan, arrival, level));
     if (run.assignment.ranges?.late?.handsOver === true) this.#reportNow(run);
   }
 
@@ -411,6 +422,7 @@ export class ThreadEngine {
       const part = run.parts[index]!;
       const { arena, memory, finished } = part;
       if (finished) continue;
+      for (const counts of run.freeVus) new FreeVus(counts, index).set(0);
       const { plan } = run.assignment;
       const line = countCrash(plan, arena, memory, why);
       if (plan.hasCode) run.log.say(line);

@@ -20,6 +20,7 @@ export interface ScenarioOptions {
   readonly startTime?: unknown;
   readonly gracefulStop?: unknown;
   readonly flow: readonly unknown[];
+  readonly exec?: string;
   readonly rate?: unknown;
   readonly timeUnit?: unknown;
   readonly duration?: unknown;
@@ -51,6 +52,7 @@ function executorOf(options: ScenarioOptions, report: Report): Executor {
     case "constant-arrival-rate":
     case "ramping-arrival-rate": {
       checkVUs(options, report);
+      const { exec, preAllocatedVUs } = options;
       const spec = curve(options, report);
       return {
         kind,
@@ -58,6 +60,7 @@ function executorOf(options: ScenarioOptions, report: Report): Executor {
         ...stageVUsOf(options, report),
         ...poissonOf(options, spec),
         ...vusOf(options, report),
+        ...(exec !== undefined && preAllocatedVUs !== undefined && { preAllocatedVUs }),
         ...(options.lateLimit !== undefined && { lateLimitMs: ms(options.lateLimit, 0) }),
       };
     }

@@ -7,6 +7,7 @@ import type { LateOrders } from "./pools.ts";
 import { type Factor, factorAt, scaled } from "./scaling.ts";
 import { type Arrival, OwnArrivals, type Segment, stripeAt } from "./schedule.ts";
 import { CIRCLE } from "./stripe.ts";
+import { type Turns, walkOfTurns } from "./vu-turns.ts";
 
 /**
  * The default of `lateLimit`. An arrival that is at most this late starts at once, so no second exceeds 1 + 50/1000 =
@@ -46,6 +47,7 @@ const LOW_RATE = 1000 / LATE_LIMIT_MS;
 export interface BacklogSchedule {
   /** The executor as it was planned, before the scaling `factors` are applied. */
   readonly executor: ArrivalRateExecutor;
+  readonly turns?: Turns | null | undefined;
   readonly factors: readonly Factor[];
   readonly segments: readonly Segment[];
   readonly startMs: number;
@@ -144,8 +146,10 @@ export class LateBacklog {
 
   /** Queues a late arrival. Returns false if the backlog is full or the deadline has passed. */
   add(arrival: Arrival, nowMs: number): boolean {
-    const { segments, startMs } = this.#schedule;
-    const perSecond = (this.#curve.rateAt(arrival.atMs - startMs) * stripeAt(segments, arrival.atMs).width) / CIRCLE;
+    const { segments, startMs, turns } = this.#schedule;
+    // A narrow stripe may hold up to two groups of VUs more than its width suggests.
+    const share = stripeAt(segments, arrival.atMs).width / CIRCLE + (turns ? 2 / turns.groups : 0);
+    const perSecond = this.#curve.rateAt(arrival.atMs - startMs) * Math.min(1, share);
     const capacity = Math.min(MAX_BACKLOG, Math.max(MIN_BACKLOG, BACKLOG_SECONDS * perSecond));
     return this.#push(arrival, capacity, nowMs);
   }
@@ -250,7 +254,7 @@ export class LateBacklog {
    */
   #slotsFrom(nowMs: number): OwnArrivals {
     if (this.#slots !== null) return this.#slots;
-    const { executor, factors, segments, startMs, endMs } = this.#schedule;
+    const { executor, factors, segments, startMs, endMs, turns } = this.#schedule;
     const { startPerSecond, stages } = scaled(executor, factors).curve;
     const { total, durationMs } = curveOf(executor);
     const mean = ((1000 * total) / durationMs) * factorAt(factors, durationMs);
@@ -262,6 +266,6 @@ export class LateBacklog {
         { durationMs: this.deadlineMs - endMs, targetPerSecond: mean },
       ],
     });
-    return (this.#slots = new OwnArrivals(curve, startMs, segments, nowMs));
+    return (this.#slots = new OwnArrivals(curve, startMs, segments, nowMs, walkOfTurns(turns)));
   }
 }

@@ -17,6 +17,8 @@ export interface Segment {
 export interface Assignment {
   readonly run: string;
   readonly plan: Plan;
+  /** The protocol level of the run, which decides how arrivals are divided (vu-turns.ts). */
+  readonly level?: number | undefined;
   /** The swarm time at which the run starts. */
   readonly startAtMs: number;
   /** No iteration starts at or after this instant: the plan's end, the time of a stop, or the run's `notAfter` deadline. */

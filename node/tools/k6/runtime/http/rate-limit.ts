@@ -3,9 +3,11 @@
 
 import { monotonicMs } from "../../../../engine/base/clock.ts";
 import { executorDurationMs } from "../../../../plan/schedule/duration.ts";
+import { usersOf } from "../../../../plan/schedule/round-robin.ts";
 import { CIRCLE, ownedBelow, type Stripe } from "../../../../plan/schedule/stripe.ts";
 import { plannedVus } from "../../../../plan/schedule/vu-ids.ts";
 import { hasVuTime, vusAt } from "../../../../plan/schedule/vu-time.ts";
+import { turnsOf } from "../../../../plan/schedule/vu-turns.ts";
 import type { Plan } from "../../../../plan/types.ts";
 import { Delay } from "../vu/event-loop.ts";
 import type { Scope } from "../vu/scope.ts";
@@ -58,20 +60,23 @@ class RateLimit {
     const stripe = nowMs < this.#refreshAtMs ? undefined : context.timing?.stripe?.();
     if (stripe === undefined) return this.#share;
     this.#refreshAtMs = nowMs + SHARE_REFRESH_MS;
-    return (this.#share = shareOf(plan, stripe, this.#scope.swarmNowMs() - startAtMs) || this.#share);
+    const elapsedMs = this.#scope.swarmNowMs() - startAtMs;
+    return (this.#share = shareOf(plan, stripe, elapsedMs, context.timing?.level) || this.#share);
   }
 }
 
 /** Returns the fraction of the run's planned VUs that belong to `stripe`, one thread's part of the load. */
-export function shareOf({ scenarios }: Pick<Plan, "scenarios">, stripe: Stripe, elapsedMs: number): number {
+export function shareOf(plan: Plan, stripe: Stripe, elapsedMs: number, level?: number): number {
   let [own, all] = [0, 0];
-  for (const { executor, startTimeMs } of scenarios) {
+  for (const [scenario, { executor, startTimeMs }] of plan.scenarios.entries()) {
     const sinceMs = Math.max(0, elapsedMs) - startTimeMs;
     if (sinceMs < 0 || sinceMs >= executorDurationMs(executor)) continue;
     const vus = hasVuTime(executor) ? vusAt(executor, sinceMs) : plannedVus(executor);
     all += vus;
-    // With an arrival rate, every thread runs iterations even if there are few VUs, so use its fraction of the load.
-    own += "curve" in executor ? (vus * stripe.width) / CIRCLE : ownedBelow(stripe, vus);
+    const turns = turnsOf(plan, scenario, level);
+    if (turns !== null) own += usersOf(stripe, vus, turns.groups).length;
+    // Otherwise every thread has arrivals even if there are few VUs, so use its fraction of the load.
+    else own += "curve" in executor ? (vus * stripe.width) / CIRCLE : ownedBelow(stripe, vus);
   }
   return all === 0 ? 0 : own / all;
 }

@@ -2,10 +2,10 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { VuNumbers } from "../../../node/engine/executors/vu-numbers.ts";
 import { cut, ownedBelow, owns, type Stripe } from "../../../node/plan/schedule/stripe.ts";
+import { VuNumbers } from "../../../node/plan/schedule/vu-numbers.ts";
+import { ALL } from "../../engine/support.ts";
 import { forSeeds } from "../../support/random.ts";
-import { ALL } from "../support.ts";
 
 test("active VUs have distinct numbers, and a new number is in the stripe and below the limit if one is free", () => {
   const maxVus = 200;

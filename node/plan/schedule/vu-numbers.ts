@@ -1,0 +1,151 @@
+// Chooses the VU for each arrival of an arrival-rate scenario in one load thread. The simulator uses this code too.
+
+import { usersOf } from "./round-robin.ts";
+import { owns, type Stripe, StripeWalk, WHOLE_CIRCLE } from "./stripe.ts";
+import type { Turns } from "./vu-turns.ts";
+
+export interface VuNumbersOptions {
+  /** Without `turns`, the numbers have no end, and the caller limits how many are in use. */
+  readonly turns?: Turns | null | undefined;
+  /**
+   * If this is set, the VUs take turns as in k6: first all below this number, and then the one that has been idle
+   * longest. Otherwise the VU that ended last goes next, which keeps the fewest VUs and connections.
+   */
+  readonly preAllocatedVUs?: number | undefined;
+  /** Returns false while a VU may still be running in another thread or agent. */
+  mayStart?(vu: number): boolean;
+}
+
+/**
+ * As in the closed model, this thread owns the VU numbers that lie in its `stripe`, its part of the load. No two active
+ * VUs in this thread share a number. A VU that is active when the stripe changes keeps its number, even if another
+ * thread then owns that number.
+ */
+export class VuNumbers {
+  readonly #options: VuNumbersOptions;
+  #stripe: Stripe | null = null;
+  /** Yields the thread's numbers in ascending order, and then Infinity. */
+  #following: () => number = () => Number.POSITIVE_INFINITY;
+  /** The lowest number that has not been allocated since `#stripe` changed. */
+  #next = Number.POSITIVE_INFINITY;
+  /** The idle VUs, in the order in which they became idle. Those before `#first` have been taken again. */
+  #idle: number[] = [];
+  #first = 0;
+  /** The VUs still active from before `#stripe` changed. A Set of all active VUs would be expensive (see bag.ts). */
+  #carriedOver = new Set<number>();
+  /** The numbers that have been allocated and not yet passed to `onGone`. */
+  readonly #known = new Set<number>();
+  /** The VUs that were passed over, because `mayStart` refused them. */
+  #awaited: number[] = [];
+  readonly #onGone: (vus: readonly number[]) => void;
+  /** The number of VUs that this thread owns, which is Infinity without `turns`. */
+  size = Number.POSITIVE_INFINITY;
+
+  /** `onGone` receives the VUs that have moved to another worker, once they are idle in this one. */
+  constructor(onGone: (vus: readonly number[]) => void = () => {}, options: VuNumbersOptions = {}) {
+    this.#onGone = onGone;
+    this.#options = options;
+    if (!options.turns) this.follow(WHOLE_CIRCLE, () => []);
+  }
+
+  /** The number of this thread's VUs that it has found to be running elsewhere. */
+  get awaited(): number {
+    return this.#awaited.length;
+  }
+
+  /**
+   * Switches to a new `stripe`, this thread's part of the VU numbers. `inUse` returns the active VUs. Without `turns`, an
+   * empty stripe is ignored, so that a thread that has lost all its load can still number the VUs of its last iterations.
+   */
+  follow(stripe: Stripe, inUse: () => readonly number[]): void {
+    const { turns } = this.#options;
+    const isSame = stripe.low === this.#stripe?.low && stripe.width === this.#stripe.width;
+    if (isSame || (stripe.width === 0 && !turns)) return;
+    this.#stripe = stripe;
+    if (turns) {
+      const own = usersOf(stripe, turns.vus, turns.groups);
+      const numbers = own.values();
+      this.size = own.length;
+      this.#following = () => numbers.next().value ?? Number.POSITIVE_INFINITY;
+      this.#next = this.#following();
+    } else {
+      const walk = new StripeWalk(stripe);
+      this.#following = () => walk.next();
+      this.#next = walk.seek(0);
+    }
+    this.#idle = [];
+    this.#first = 0;
+    this.#awaited = [];
+    this.#carriedOver = new Set(inUse());
+    this.#leave([...this.#known].filter((vu) => !this.#owns(vu) && !this.#carriedOver.has(vu)));
+  }
+
+  /** Makes the VUs available that have ended elsewhere. Call it when the answers of `mayStart` have changed. */
+  recheck(): void {
+    for (const vu of this.#awaited.splice(0)) this.#offer(vu);
+  }
+
+  /** Returns true if `take` would return a VU. */
+  isFreeFor(): boolean {
+    if (this.#idle.length === this.#first) this.#skipTaken();
+    return this.#idle.length > this.#first || this.#next < Number.POSITIVE_INFINITY;
+  }
+
+  /** Returns null if all of this thread's VUs are busy. */
+  take(): number | null {
+    const { preAllocatedVUs } = this.#options;
+    const hasIdle = this.#idle.length > this.#first;
+    if (!hasIdle || this.#next < (preAllocatedVUs ?? 0)) this.#skipTaken();
+    if (hasIdle && this.#next >= (preAllocatedVUs ?? 0))
+      return preAllocatedVUs === undefined ? this.#idle.pop()! : this.#takeOldest();
+    const vu = this.#next;
+    if (vu === Number.POSITIVE_INFINITY) return null;
+    this.#next = this.#following();
+    this.#known.add(vu);
+    return vu;
+  }
+
+  /** Releases the number of a VU whose iteration has ended. */
+  release(vu: number): void {
+    const wasCarriedOver = this.#carriedOver.delete(vu);
+    if (!this.#owns(vu)) this.#leave([vu]);
+    // A number at or above `#next` is not idle yet, because `#following` will reach it later.
+    else if (vu >= this.#next) return;
+    else if (wasCarriedOver) this.#offer(vu);
+    else this.#idle.push(vu);
+  }
+
+  #offer(vu: number): void {
+    if (this.#options.mayStart?.(vu) === false) return void this.#awaited.push(vu);
+    this.#known.add(vu);
+    this.#idle.push(vu);
+  }
+
+  /** Moves `#next` past the VUs that are running, here or elsewhere. */
+  #skipTaken(): void {
+    for (; this.#next < Number.POSITIVE_INFINITY; this.#next = this.#following()) {
+      if (this.#carriedOver.has(this.#next)) continue;
+      if (this.#options.mayStart?.(this.#next) !== false) return;
+      this.#awaited.push(this.#next);
+    }
+  }
+
+  #takeOldest(): number {
+    const vu = this.#idle[this.#first++]!;
+    if (2 * this.#first >= this.#idle.length) {
+      this.#idle = this.#idle.slice(this.#first);
+      this.#first = 0;
+    }
+    return vu;
+  }
+
+  #owns(vu: number): boolean {
+    const { turns } = this.#options;
+    return owns(this.#stripe!, turns ? vu % turns.groups : vu);
+  }
+
+  #leave(vus: readonly number[]): void {
+    for (const vu of vus) this.#known.delete(vu);
+    if (vus.length > 0) this.#onGone(vus);
+  }
+}
