@@ -138,6 +138,7 @@ const BY_KIND: Readonly<Record<string, string>> = {
   unknown: "Agents of an earlier release ran these requests or forwarded their results. Upgrade all agents.",
   exception: "An exception ends its iteration only. Run one iteration with `loadswarm debug` to see what led to it.",
   data_exhausted: "A table with `order: unique` gives each row once. Add rows, shorten the run or use another order.",
+  repeated: "As k6 does, the script sent the request again. Check the target's keep-alive timeout, and for restarts.",
   missing_capture: "The response gave no value to capture. Look at the whole response with `loadswarm debug`.",
 };
 

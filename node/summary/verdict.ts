@@ -57,6 +57,8 @@ const CLAUSES: Partial<Record<Warning["topic"], (summary: Summary) => string>> =
   "not ready": ({ unready }) => `${listedAgentsText(unready!)} sent no load for a time`,
   "iterations failed": () => "iterations ended early",
   "limited by the plan": () => "the plan's limits dropped iterations",
+  "sent again": () => "requests were sent again",
+  "not counted": () => "there were failures outside http_req_failed",
   "not sent": (summary) => `some ${nounOf(summary)}s were not sent`,
   "no success": (summary) => `no ${nounOf(summary)} succeeded`,
   "rate not met": () => "some of the load was not sent",

@@ -6,7 +6,7 @@ import { OTHER } from "../metrics/series/series.ts";
 import { BY_SCENARIO_ONLY } from "../plan/syntax/thresholds.ts";
 import { changeText as worseText } from "./comparison.ts";
 import { hasEnded, isFailing } from "./exit-code.ts";
-import { failedIterationCounts, onOneLine, withoutPrefix } from "./failures.ts";
+import { failedIterationCounts, onOneLine, timesText, withoutPrefix } from "./failures.ts";
 import { counted, duration, percent } from "./format.ts";
 import { followsK6 } from "./k6-conventions.ts";
 import { baseName, measuredText, nounOf } from "./metrics.ts";
@@ -19,6 +19,8 @@ export interface Warning {
 
 /** With these errors a request or its redirect never reached the target. */
 const UNSENT_KINDS: ReadonlySet<string> = new Set(["blocked", "capture", "idle_close"]);
+/** These errors are not the target's failures. */
+const UNFAILED_KINDS: ReadonlySet<string> = new Set(["idle_close", "generator"]);
 
 /** Maps each topic to a function that returns its warnings, if any. The most serious topics come last. */
 const EXPLAINERS = {
@@ -36,6 +38,8 @@ const EXPLAINERS = {
   "not ready": unreadyAgents,
   "iterations failed": failedIterations,
   "limited by the plan": planLimits,
+  "sent again": repeatedRequests,
+  "not counted": uncountedFailures,
   "not sent": unsentRequests,
   "no success": noSuccess,
   "rate not met": missingLoad,
@@ -200,6 +204,27 @@ function unsentRequests({ errors, requests, steps }: Summary): string[] {
   if (!isTooMuch(count, total, MAX_MISSED_FRACTION)) return [];
   const kinds = unsent.map(({ kind }) => kind).join(" or ");
   return [`${count} of ${total} ${nounOf({ steps })}s (${percent(count / total)}) ended with the error ${kinds}`];
+}
+
+function countOfKinds({ failures = [] }: Summary, isWanted: (kind: string) => boolean): number {
+  return failures.reduce((sum, { kind, count }) => sum + (isWanted(kind) ? count : 0), 0);
+}
+
+function repeatedRequests(summary: Summary): string[] {
+  const count = countOfKinds(summary, (kind) => kind === "repeated");
+  if (count === 0) return [];
+  return [
+    `${counted(count, "request")} met a kept connection that the target closed, and may have arrived twice, as in k6`,
+  ];
+}
+
+/** As in k6, `http_req_failed` leaves out a script's event streams, WebSockets and requests without a callback. */
+function uncountedFailures(summary: Summary): string[] {
+  if (!followsK6(summary) || summary.requests.failed > 0) return [];
+  const isError = (kind: string): boolean => summary.errors.some((error) => error.kind === kind);
+  const count = countOfKinds(summary, (kind) => kind === "status" || (isError(kind) && !UNFAILED_KINDS.has(kind)));
+  if (count === 0) return [];
+  return [`streams, WebSockets or requests failed ${timesText(count)}, which http_req_failed leaves out, as in k6`];
 }
 
 function noSuccess({ steps, requests: { total, failed, unanswered } }: Summary): string[] {

@@ -71,6 +71,14 @@ describe("a tracer", () => {
     }
   });
 
+  it("lists a request that ended in a reset among the slowest", () => {
+    const listed = [];
+    const series = { intern: () => 1, trace: (_, { durationMs, isFailed }) => listed.push([durationMs, isFailed]) };
+    const tracer = Tracer.of({ trace: { sample: 1 } }, series, (ms) => ms);
+    tracer.record({ durationOf: () => 9000 }, { error: "reset", endMs: 1, traceId: ID }, true);
+    assert.deepEqual(listed, [[9000, true]]);
+  });
+
   it("uses the id of the test's own header only if that is valid and sampled, and was sent", () => {
     const idOf = (value, exchange = SENT) => tracerOf(1).sampledIdOf({ headers: ["TRACEPARENT", value] }, exchange);
     assert.equal(idOf(`00-${ID}-00f067aa0ba902b7-03`), ID);

@@ -137,3 +137,14 @@ test("every output tells of messages from another run, also after the summary wa
     assert.doesNotMatch(output, /clean got/);
   }
 });
+
+test("every output shows repeated requests, and a script's failures outside http_req_failed", () => {
+  const withFailure = (kind) => ({ failures: [{ name: "a", status: 0, kind, reason: "", count: 3 }] });
+  for (const [summary, shown] of [
+    [passing(withFailure("repeated")), /3 requests met a kept connection/],
+    [{ ...passing(withFailure("status")), script: true, requests: { ...FULL.requests, failed: 0 } }, /failed 3 times/],
+  ]) {
+    for (const output of outputsOf(summary)) assert.match(output, shown);
+    assert.deepEqual([exitCode(summary), isGreen(summary)], [0, false]);
+  }
+});

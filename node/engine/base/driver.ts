@@ -40,6 +40,8 @@ export interface HttpOptions {
    * sent at once, and a 101 response still fails the request.
    */
   readonly passesHeaders?: boolean;
+  /** If true, an HTTP/2 response may have the connection-specific headers of HTTP/1.1, as it may in Go. */
+  readonly toleratesHeaders?: boolean;
   /** Says who shares connections: all VUs of the thread, which is the default, one VU, or one iteration. */
   readonly pool?: "shared" | "per-vu" | "per-iteration";
 }
@@ -223,6 +225,8 @@ export interface Sink {
 }
 
 export interface Call {
+  /** True for a gRPC call that streams, which may stay open for as long as it likes. */
+  readonly isStream?: boolean;
   /** Ends the request without calling the sink, and returns the exchange so far. */
   abort(): Exchange;
 }

@@ -2,7 +2,7 @@
 // hanging.
 
 import { REASON } from "../../common/reasons.ts";
-import type { Exchange, PreparedRequest } from "../base/driver.ts";
+import type { Call, Exchange, PreparedRequest } from "../base/driver.ts";
 import type { SessionContext } from "./context.ts";
 
 /**
@@ -42,10 +42,14 @@ export function answersOf(context: SessionContext): Answers {
   return byContext.getOrInsertComputed(context, () => new Answers());
 }
 
+/** Returns true for an event stream or a gRPC stream. */
+export function isStream(protocol: string, { onBody }: PreparedRequest, call: Call | null): boolean {
+  return protocol === "sse" || onBody !== undefined || call?.isStream === true;
+}
+
 /** Returns false for streams and subscriptions. They stay open on purpose, so they are never overdue. */
-export function awaitsAnswer(protocol: string, { rpc, message, onBody }: PreparedRequest): boolean {
-  if (protocol === "grpc") return rpc === undefined ? message === undefined : !rpc.requestStream && !rpc.responseStream;
-  return protocol !== "ws" && protocol !== "sse" && onBody === undefined && message?.subscription === undefined;
+export function awaitsAnswer(protocol: string, request: PreparedRequest, call: Call | null): boolean {
+  return protocol !== "ws" && request.message?.subscription === undefined && !isStream(protocol, request, call);
 }
 
 /** Returns the result of a request that waited too long. `aborted` is the driver's partial result, if there is one. */

@@ -4,7 +4,7 @@ import { siteUrlOf } from "../../protocols/http/virtual-host.ts";
 import { monotonicMs } from "../base/clock.ts";
 import type { Call, DriverSeries, Exchange, PreparedRequest, Sink } from "../base/driver.ts";
 import type { Waiter } from "../base/gate.ts";
-import { type Answers, answersOf, awaitsAnswer, timedOut } from "./answers.ts";
+import { type Answers, answersOf, awaitsAnswer, isStream, timedOut } from "./answers.ts";
 import { type SessionContext, scenarioKeyOf } from "./context.ts";
 import type { EvaluationSink } from "./evaluation.ts";
 import { withCredentials } from "./observer.ts";
@@ -108,17 +108,20 @@ export class SessionCall implements Sink, Waiter, EvaluationSink {
     if (this.#isSent) {
       const call = this.#call;
       this.#takeBack();
-      this.#recordAborted(call?.abort());
+      this.#recordAborted(call);
     }
     this.#clear();
   }
 
   /** An overdue request counts as a timeout, because a target that hangs would otherwise pass every threshold. */
-  #recordAborted(exchange: Exchange | null | undefined): void {
+  #recordAborted(call: Call | null): void {
+    const exchange = call?.abort();
     const [operation, request, nowMs] = [this.#operation!, this.#request!, monotonicMs()];
     const waitedMs = nowMs - this.#sentMs - (this.#context.readDelays?.delayMs(this.#sentMs, nowMs) ?? 0);
-    if (this.#answers.isOverdue(waitedMs) && awaitsAnswer(operation.protocol, request))
+    if (this.#answers.isOverdue(waitedMs) && awaitsAnswer(operation.protocol, request, call))
       this.#record(timedOut(exchange, this.#sentMs, nowMs));
+    else if (exchange?.status === 200 && isStream(operation.protocol, request, call))
+      operation.recordOpenStream(exchange);
     else operation.recordUnanswered(exchange?.bytesSent ?? 0, exchange?.bytesReceived ?? 0);
   }
 
@@ -171,6 +174,7 @@ export class SessionCall implements Sink, Waiter, EvaluationSink {
       if (operation.ifUnread === "interrupt") return this.#cutShort(exchange);
       if (operation.ifUnread === "resend" && !this.#isResent) return this.#resend(exchange);
     }
+    if (error === "reset" && operation.repeats(this.#request!, exchange)) return this.#resend(exchange);
     if (error === null) {
       this.#answers.add(exchange.endMs - exchange.startMs);
       this.#context.readDelays?.onRead(exchange);
@@ -207,8 +211,15 @@ export class SessionCall implements Sink, Waiter, EvaluationSink {
   }
 
   #resend(exchange: Exchange): void {
-    this.#operation!.recordUnread(this.#request!, exchange);
+    const request = this.#request!;
+    if (exchange.error === "idle_close") this.#operation!.recordUnread(request, exchange);
+    else this.#operation!.recordRepeated(exchange);
     this.#isResent = true;
+    // The attempts share one timeout.
+    this.#request = {
+      ...request,
+      timeoutMs: Math.max(1, Math.ceil(request.timeoutMs - exchange.endMs + this.#sentMs)),
+    };
     if (this.mayBegin()) this.send(monotonicMs());
     else this.#context.gate.wait(this);
   }

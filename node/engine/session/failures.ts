@@ -10,7 +10,8 @@ import { type Evaluation, NO_VALUE } from "./evaluation.ts";
 import { reservedTags, seriesKey } from "./keys.ts";
 import { bodyTextOf, shown } from "./sample.ts";
 
-type Kind = ErrorKind | IterationFailure | "test_fail" | "status" | "check" | "missing_capture";
+type KindWithoutResponse = ErrorKind | IterationFailure | "test_fail" | "repeated";
+type Kind = KindWithoutResponse | "status" | "check" | "missing_capture";
 
 /** At most this many unmasked reasons are cached. A higher value would spend memory on reasons that rarely recur. */
 const MAX_REMEMBERED_REASONS = 100;
@@ -53,7 +54,7 @@ export class StepFailures {
   }
 
   /** Counts a failure that has no response. */
-  unsent(kind: ErrorKind | IterationFailure | "test_fail", reason: string, sample = ""): void {
+  unsent(kind: KindWithoutResponse, reason: string, sample = ""): void {
     const slot = this.#slotOf(0, kind, reason, null);
     if (this.#series.failure(slot)) this.#sample(slot, sample, null);
   }

@@ -103,10 +103,27 @@ export class Operation implements ObservedStep {
     this.context.arena.series.unanswered(this.#slotOf(0, false), bytesSent, bytesReceived);
   }
 
+  /** Records a stream that was healthy when its iteration was interrupted. It has no duration, as it has not ended. */
+  recordOpenStream({ status, bytesSent, bytesReceived, endMs }: Exchange): void {
+    const { arena, intervalOf } = this.context;
+    arena.series.request(this.#slotOf(status, false), bytesSent, bytesReceived);
+    arena.requestEnded(intervalOf(endMs), false);
+  }
+
   /** Records a request that the target never read. It has not failed, but the user should learn why it has no response. */
   recordUnread(request: PreparedRequest, exchange: Exchange): void {
     this.recordUnanswered(exchange.bytesSent, exchange.bytesReceived);
     this.failures.request(request, exchange);
+  }
+
+  /** Returns true if a request that ended with the error "reset" is to be sent again. */
+  repeats(_request: PreparedRequest, _exchange: Exchange): boolean {
+    return false;
+  }
+
+  recordRepeated({ bytesSent, bytesReceived }: Exchange): void {
+    this.recordUnanswered(bytesSent, bytesReceived);
+    this.failures.unsent("repeated", "the target closed a kept connection without a response");
   }
 
   /** Records a check. A failed check is also listed as a failure, unless the request's own failure already covers it. */

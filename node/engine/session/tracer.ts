@@ -55,12 +55,9 @@ export class Tracer {
     return Number.parseInt(flags, 16) % 2 === 1 ? traceId! : null;
   }
 
-  /**
-   * Adds a sampled request to the list of slowest requests if it qualifies. As in the metrics, connection errors are
-   * skipped.
-   */
+  /** Adds a sampled request to the list of slowest requests if it qualifies, however it has ended. */
   record(step: TracedStep, exchange: Exchange, isFailed: boolean): void {
-    if (this.#swarmOf === null || (exchange.error !== null && exchange.error !== "timeout")) return;
+    if (this.#swarmOf === null) return;
     this.#slot ||= this.#series.intern({ metric: TRACES, tags: [] }, "traces");
     const { scenario, name } = step;
     const durationMs = Math.max(0, step.durationOf(exchange));

@@ -126,6 +126,10 @@ class WaitingCall implements Call {
     this.#leave = leave;
   }
 
+  get isStream(): boolean {
+    return this.sent?.isStream === true;
+  }
+
   abort(): Exchange {
     this.isAborted = true;
     this.#leave();

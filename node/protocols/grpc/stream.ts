@@ -25,6 +25,7 @@ export interface StreamUser {
 export class GrpcStream implements Call, Duplex, Sink {
   readonly vu: number | undefined;
   readonly scenarioKey: string | undefined;
+  readonly isStream = true;
   sent = 0;
   received = 0;
   readonly #user: StreamUser;

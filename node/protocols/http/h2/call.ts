@@ -8,7 +8,7 @@ import { trimmed } from "../grammar.ts";
 import { MAX_HEADER_BYTES } from "../limits.ts";
 import { type Duplex, type Http2Request, OpenBody } from "./duplex.ts";
 import type { FieldList } from "./headers-reader.ts";
-import type { ResponseHeaders } from "./headers.ts";
+import { flawIn, forbiddenIn, type ResponseHeaders } from "./headers.ts";
 import { REFUSAL_WAITS_MS, STREAM_WINDOW_BYTES } from "./limits.ts";
 import { malformed } from "./outcome.ts";
 import type { Message } from "./request.ts";
@@ -111,16 +111,23 @@ export class Http2Call extends HttpCall {
     return waitMs;
   }
 
+  get #isStrict(): boolean {
+    return this.request.http?.toleratesHeaders !== true;
+  }
+
   /** Handles response headers or trailers. Returns an error if they are not valid at this point in the stream. */
   onFields(list: FieldList, isEnd: boolean): ErrorDetail | null {
     if (list.isTooLong) return malformed(`headers larger than ${MAX_HEADER_BYTES / 1024} KiB`);
     if (this.#headers !== null) {
       if (this.#trailers !== null || !list.areTrailers) return malformed("invalid trailers");
+      if (this.#isStrict && forbiddenIn(list.fields) !== undefined) return malformed("invalid trailers");
       this.#trailers = list.fields;
       return null;
     }
     const { headers } = list;
-    if (headers === null) return malformed("invalid status or header");
+    if (headers === null) return malformed(flawIn(list.fields));
+    if (headers.forbidden !== undefined && this.#isStrict)
+      return malformed(`HTTP/2 forbids the header ${headers.forbidden}`);
     if (headers.status < 200) return isEnd ? malformed("no final status") : null;
     this.#headers = headers;
     this.status = headers.status;

@@ -1,5 +1,6 @@
 // Validates and interprets HTTP/2 response headers and trailers (RFC 9113, 8.1 to 8.3).
 
+import { withoutValues } from "../../../engine/base/error-details.ts";
 import { HEADER_VALUE_PATTERN } from "../../../plan/syntax/headers.ts";
 import { listOf } from "../grammar.ts";
 
@@ -9,6 +10,8 @@ export interface ResponseHeaders {
   readonly contentLength: number;
   /** The header names and values, alternating, without the pseudo-headers. */
   readonly fields: readonly string[];
+  /** The name of a header that HTTP/2 forbids, if there is one. It cannot change how the response is read. */
+  readonly forbidden: string | undefined;
 }
 
 /** Matches a header name, which must be lower case in HTTP/2. */
@@ -31,7 +34,7 @@ export function parseResponseHeaders(fields: readonly string[]): ResponseHeaders
   const status = Number(fields[1]);
   if (!areRegular(rest) || status === SWITCHING_PROTOCOLS) return null;
   const contentLength = contentLengthOf(rest);
-  return contentLength === null ? null : { status, contentLength, fields: rest };
+  return contentLength === null ? null : { status, contentLength, fields: rest, forbidden: forbiddenIn(rest) };
 }
 
 /**
@@ -42,9 +45,22 @@ export function areRegular(fields: readonly string[]): boolean {
   for (let i = 0; i < fields.length; i += 2) {
     const name = fields[i]!;
     const value = fields[i + 1]!;
-    if (!IS_NAME.test(name) || !HEADER_VALUE_PATTERN.test(value) || CONNECTION_HEADERS.has(name)) return false;
+    if (!IS_NAME.test(name) || !HEADER_VALUE_PATTERN.test(value)) return false;
   }
   return true;
+}
+
+export function forbiddenIn(fields: readonly string[]): string | undefined {
+  for (let i = 0; i < fields.length; i += 2) if (CONNECTION_HEADERS.has(fields[i]!)) return fields[i];
+  return undefined;
+}
+
+/** Says why `parseResponseHeaders` has refused these fields. */
+export function flawIn(fields: readonly string[]): string {
+  if (parseResponseHeaders(fields.slice(0, 2)) === null) return "invalid status";
+  for (let i = 2; i < fields.length; i += 2)
+    if (!areRegular(fields.slice(i, i + 2))) return `invalid header ${withoutValues(fields[i]!)}`;
+  return "invalid header content-length";
 }
 
 /**

@@ -406,6 +406,14 @@ for (const [what, resolve, kind] of NAMES) {
   });
 }
 
+test("a forbidden header is named, or accepted for a script", async () => {
+  await using target = await listen(responding((stream) => head(stream, WHOLE, "upgrade", "h2")));
+  using client = clientOf();
+  assert.match((await client.settle(request2(target.origin))).reason(), /forbids the header upgrade/);
+  const tolerant = request2(target.origin, { http: { version: 2, toleratesHeaders: true } });
+  assert.equal((await client.settle(tolerant)).header("upgrade"), "h2");
+});
+
 test("every new answer for a name is checked", async (t) => {
   t.mock.timers.enable({ apis: ["setTimeout"] });
   await using target = await listen(responding((stream) => ok(stream)));

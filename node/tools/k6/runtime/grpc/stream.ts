@@ -8,6 +8,7 @@ import type { Rpc } from "../../../../plan/schema/protos.ts";
 import { PREFIX_BYTES, WRONG_TYPE } from "../../../../protocols/grpc/framing.ts";
 import { GrpcStream, type StreamUser } from "../../../../protocols/grpc/stream.ts";
 import { resume, type Steps } from "../contract.ts";
+import { Backlog, NOT_READ } from "../vu/backlog.ts";
 import { inContext } from "../vu/metric-context.ts";
 import type { TagSet } from "../vu/tags.ts";
 import { type Channel, ChannelCall } from "./channel.ts";
@@ -27,6 +28,9 @@ export class ScriptStream extends ChannelCall implements StreamUser {
   readonly #listeners = new Map<unknown, Listener[]>(["data", "error", "end", "status"].map((name) => [name, []]));
   #queue: Buffer[] = [];
   #taken = 0;
+  #queuedBytes = 0;
+  readonly #backlog = new Backlog();
+  #isStuck = false;
   #isEnded = false;
   #stream: GrpcStream | null = null;
   /** The error with which the client ended the stream early, or null if it has not done so. */
@@ -67,6 +71,11 @@ export class ScriptStream extends ChannelCall implements StreamUser {
     }
     if (bytes.length - PREFIX_BYTES > this.channel.params.maxSendBytes)
       return this.#fail({ code: numberOfCode("RESOURCE_EXHAUSTED"), message: OVER_SEND_LIMIT.reason, details: [] });
+    if (this.#backlog.isStuck(this.#queuedBytes)) {
+      this.#isEnded = this.#isStuck = true;
+      return this.#stream?.cancel("OK");
+    }
+    this.#queuedBytes += bytes.length;
     this.#queue.push(bytes);
     this.#isEnded = !this.#rpc.requestStream;
     this.#stream?.resume();
@@ -82,7 +91,13 @@ export class ScriptStream extends ChannelCall implements StreamUser {
   }
 
   next(): Uint8Array | "end" | "wait" {
-    if (this.#taken < this.#queue.length) return this.#queue[this.#taken++]!;
+    if (this.#taken < this.#queue.length) {
+      const bytes = this.#queue[this.#taken]!;
+      // Release the message, because the queue is only replaced once it has run empty.
+      this.#queue[this.#taken++] = NO_BODY;
+      this.#queuedBytes -= bytes.length;
+      return bytes;
+    }
     this.#queue = [];
     this.#taken = 0;
     return this.#isEnded ? "end" : "wait";
@@ -99,8 +114,8 @@ export class ScriptStream extends ChannelCall implements StreamUser {
     return null;
   }
 
-  result(): Buffer {
-    return NO_BODY;
+  result(): Buffer | ErrorDetail {
+    return this.#isStuck ? NOT_READ : NO_BODY;
   }
 
   protected override open(request: PreparedRequest, nowMs?: number): Call {

@@ -87,6 +87,7 @@ export class HttpClient {
       addsKeepAlive: false,
       refusalWaitsMs: REFUSAL_WAITS_MS,
       passesHeaders: true,
+      toleratesHeaders: true,
       // As in k6, the requests of a batch share one HTTP/2 connection.
       streams: 100,
       pool: options.noVUConnectionReuse ? "per-iteration" : "per-vu",

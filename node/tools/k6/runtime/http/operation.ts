@@ -10,6 +10,7 @@ import type { Scope } from "../vu/scope.ts";
 import type { TagSet, TagTable } from "../vu/tags.ts";
 import { DECOMPRESSION, errorCodeOf, type Failure, failureOf, SWITCHED } from "./errors.ts";
 import { ExpectedStatuses } from "./expected.ts";
+import { headerOf } from "./headers.ts";
 import { ocspOf } from "./ocsp.ts";
 
 /** k6's tags for a request's outcome. A tag is recorded only if a threshold uses it, as it adds many metric series. */
@@ -23,7 +24,8 @@ export const OUTCOME_TAGS: Readonly<Record<string, (exchange: Exchange | null, f
 };
 const SYSTEM_TAGS = new Set(["method", "status", "expected_response", "url"]);
 const STANDARD_METHODS = new Set(["GET", "HEAD", "POST", "PUT", "PATCH", "DELETE", "OPTIONS"]);
-/** k6 retries requests with these methods if the target closed an idle connection without reading the request. */
+/** Go, and so k6, repeats a request with one of these methods or headers if the target closes a kept connection. */
+const IDEMPOTENCY_KEYS = ["Idempotency-Key", "X-Idempotency-Key"];
 const RESENT_METHODS = new Set(["GET", "HEAD", "OPTIONS", "TRACE"]);
 
 export function protoOf(exchange: Exchange): string {
@@ -104,6 +106,17 @@ export class ScriptOperation extends Operation {
     return durationOf(exchange);
   }
 
+  override repeats({ headers }: PreparedRequest, { peer, setup, firstByteMs }: Exchange): boolean {
+    const wasKept = peer?.protocol === "HTTP/1.1" && (setup?.connectingMs ?? 0) === 0;
+    if (!wasKept || firstByteMs > 0) return false;
+    return this.ifUnread === "resend" || IDEMPOTENCY_KEYS.some((name) => headerOf(headers, name));
+  }
+
+  /** Returns true if a request that `http_req_failed` does not judge belongs in the list of failures all the same. */
+  protected isListed(exchange: Exchange): boolean {
+    return exchange.error !== null;
+  }
+
   /** Records a request. As in k6, one that ends with an error gets status 0, and even a duration of 0 is recorded. */
   override record(request: PreparedRequest, exchange: Exchange, intendedMs: number): boolean {
     const { arena, intervalOf } = this.context;
@@ -119,7 +132,7 @@ export class ScriptOperation extends Operation {
     arena.series.request(slot, exchange.bytesSent, exchange.bytesReceived);
     arena.requestEnded(intervalOf(endMs), isFailed);
     if (isFailed && failure?.code === DECOMPRESSION) this.failures.unsent("protocol", failure.message);
-    else if (isFailed) this.failures.request(request, exchange);
+    else if (isFailed || (this.expected === null && this.isListed(exchange))) this.failures.request(request, exchange);
     const durationMs = durationOf(exchange);
     const waitingMs = writtenMs === 0 ? 0 : (firstByteMs > 0 ? firstByteMs : endMs) - writtenMs;
     const sendingMs = writtenMs === 0 ? 0 : durationMs - (endMs - writtenMs);

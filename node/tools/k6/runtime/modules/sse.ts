@@ -27,6 +27,12 @@ interface StreamRequest extends PreparedRequest {
   onSent(end: () => void): void;
 }
 
+class StreamOperation extends ScriptOperation {
+  protected override isListed({ error, status }: Exchange): boolean {
+    return error !== null || status >= 400;
+  }
+}
+
 /** Caches the objects that record requests, by tag set and HTTP method. */
 const operations = new WeakMap<TagSet, Map<string, ScriptOperation>>();
 
@@ -143,7 +149,7 @@ class EventStream implements Caller {
       .getOrInsertComputed(named, () => new Map())
       .getOrInsertComputed(
         request.method,
-        () => new ScriptOperation(vu.scope!, closable(driver), named, request.method, null),
+        () => new StreamOperation(vu.scope!, closable(driver), named, request.method, null),
       );
     this.#sent = { request, operation, tags: named.table.isSelectedBy("url") ? named.with("url", name) : named };
     const headers = [...request.headers];

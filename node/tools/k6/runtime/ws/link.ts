@@ -12,6 +12,7 @@ import { CODES } from "../../../../protocols/ws/frames.ts";
 import { MAX_UNREAD_MESSAGES } from "../../../../protocols/ws/limits.ts";
 import { failureOf, InvalidRequest } from "../http/errors.ts";
 import { type ParsedUrl, parseUrl } from "../http/url.ts";
+import { Backlog, NOT_READ } from "../vu/backlog.ts";
 import type { TagSet } from "../vu/tags.ts";
 import type { Vu } from "../vu/vu.ts";
 import { HandshakeOperation } from "./operation.ts";
@@ -35,6 +36,7 @@ export class Link implements Caller, Adopter, Waiter {
   exchange: Exchange | null = null;
   /** Once this is true, the link sends and reports nothing. */
   isEnded = false;
+  readonly #backlog = new Backlog();
   readonly #vu: Vu;
   readonly #onEvent: () => void;
   readonly #startMs = monotonicMs();
@@ -207,6 +209,10 @@ export class Link implements Caller, Adopter, Waiter {
   #send(payload: string | Uint8Array): void {
     this.count("ws_msgs_sent");
     if (this.#connection!.state !== "open") return;
+    if (this.#backlog.isStuck(this.backlogBytes)) {
+      this.#connection!.leave(CODES.GOING_AWAY);
+      return this.onClosed({ code: CODES.ABNORMAL, reason: "", error: NOT_READ });
+    }
     this.#connection!.send(payload, typeof payload === "string");
     this.#recordTraffic();
   }

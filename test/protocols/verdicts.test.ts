@@ -1,0 +1,149 @@
+// Puts the same questions to every protocol that plans and scripts send to a web server: is a refusal or a reset a
+// failure, is a request that hangs a timeout, and is a stream that is healthy at the end left in peace? The brokers
+// have no responses of this kind, and answer these questions in test/integration/protocols/cases.
+
+import assert from "node:assert/strict";
+import { createServer } from "node:http";
+import { createServer as createHttp2Server } from "node:http2";
+import { createServer as createTcpServer } from "node:net";
+import { dirname } from "node:path";
+import { describe, it } from "node:test";
+import { WebSocketServer } from "ws";
+import { monotonicMs } from "../../node/engine/base/clock.ts";
+import { allocateArena } from "../../node/engine/recording/arena.ts";
+import { shapeOf } from "../../node/engine/recording/shape.ts";
+import { standaloneContext } from "../../node/engine/threads/standalone-context.ts";
+import { runtimeOf } from "../../node/engine/threads/tools.ts";
+import { REQUESTS } from "../../node/metrics/series/series.ts";
+import { rowsOf } from "../engine/session/support.ts";
+import { delivered, holdClock } from "../support/held-clock.ts";
+import { protosFor, TEST_PROTO } from "../support/servers/grpc.ts";
+import { until } from "../support/until.ts";
+import { guard, inputsOf, parsed, SCENARIO } from "../tools/flow/runtime/support.ts";
+import { load } from "../tools/k6/runtime/support.ts";
+import { started } from "./support.ts";
+
+/** Starts a target that treats every request in one way. `isReached` is true once it has done so. */
+async function targetOf(t, transport, conduct) {
+  const target = { isReached: false };
+  const handle = (request, response) => {
+    target.isReached = true;
+    const type = transport === "h2c" ? "application/grpc" : "text/event-stream";
+    if (conduct === "refuses") response.writeHead(429).end();
+    else if (conduct === "resets") target.sockets.forEach((socket) => socket.destroy());
+    else if (conduct === "streams") response.writeHead(200, { "content-type": type }).write(MESSAGES[transport]);
+  };
+  const server =
+    transport === "tcp"
+      ? createTcpServer((socket) => socket.once("data", () => handle()))
+      : (transport === "h2c" ? createHttp2Server : createServer)(handle);
+  if (transport === "ws" && conduct === "streams")
+    new WebSocketServer({ server }).on("connection", (socket) => {
+      target.isReached = true;
+      socket.pause();
+    });
+  return Object.assign(target, await started(t, server));
+}
+
+const MESSAGES = { http: "data: 1\n\n", h2c: Buffer.alloc(5) };
+
+const plan =
+  (scheme, flow, { http, ...top } = {}) =>
+  ({ port }) => {
+    const scenarios = { a: { ...SCENARIO, flow, ...(http && { http }) } };
+    const whole = parsed({ target: `${scheme}://127.0.0.1:${port}`, scenarios, ...top });
+    const memory = allocateArena(shapeOf(whole));
+    const context = standaloneContext(whole, { run: "run", guard, memory, resources: inputsOf() });
+    const runner = runtimeOf(whole).runnersOf(whole, false)(context);
+    const start = () => {
+      const { promise: ended, resolve } = Promise.withResolvers();
+      const iteration = runner.iterationOf(0, 0, 0, resolve);
+      iteration.begin(null, monotonicMs());
+      return { iteration, ended };
+    };
+    return { start, rows: (metric) => rowsOf(memory, metric), [Symbol.dispose]: () => context.protocols.close() };
+  };
+
+const script =
+  (body, settings) =>
+  ({ port }) =>
+    load(
+      `import sse from "k6/x/sse"; import ws from "k6/ws"; import grpc from "k6/net/grpc";
+      const at = "127.0.0.1:${port}", client = new grpc.Client();
+      client.load([${JSON.stringify(dirname(TEST_PROTO))}], "test.proto");
+      const connected = () => (client.connect(at, { plaintext: true }), client);
+      export default function () { ${body} }`,
+      settings,
+    );
+
+const protos = protosFor("Echo", "Count");
+const CALL = { refuses: "status", resets: "reset", hangs: "timeout" };
+const STREAM = { refuses: "status", resets: "reset", hangs: "unanswered", streams: "succeeded" };
+const TABLE = [
+  ["HTTP/1.1 in a plan", "http", plan("http", [{ get: "/" }]), { ...CALL, streams: "timeout" }],
+  ["HTTP/2 in a plan", "h2c", plan("http", [{ get: "/" }], { http: { version: 2 } }), { ...CALL, streams: "timeout" }],
+  ["a gRPC call in a plan", "h2c", plan("http", [{ grpc: "test.Test/Echo" }], { protos }), CALL],
+  ["a gRPC stream in a plan", "h2c", plan("http", [{ grpc: "test.Test/Count" }], { protos }), STREAM],
+  ["events in a plan", "http", plan("http", [{ sse: "/" }]), STREAM],
+  ["a WebSocket in a plan", "ws", plan("ws", [{ ws: "/" }]), { ...CALL, hangs: "unanswered", streams: "succeeded" }],
+  [
+    "TCP in a plan",
+    "tcp",
+    plan("tcp", [{ send: "x\n", expect: { body: "y" } }]),
+    { resets: "reset", hangs: "timeout" },
+  ],
+  ["HTTP in a script", "http", script("http.get(`http://${at}`)"), { ...CALL, streams: "timeout" }],
+  ["a gRPC call in a script", "h2c", script('connected().invoke("test.Test/Echo", {})'), CALL],
+  ["a gRPC stream in a script", "h2c", script('new grpc.Stream(connected(), "test.Test/Count").write({})'), STREAM],
+  ["events in a script", "http", script("sse.open(`http://${at}`, () => {})"), STREAM],
+  ["a WebSocket in a script", "ws", script("ws.connect(`ws://${at}`, () => {})"), { ...CALL, hangs: "", streams: "" }],
+];
+
+/** Returns the kinds of the listed failures, or else how the requests were counted. */
+function verdictOf({ rows }) {
+  const kinds = rows("failures").map(({ kind }) => kind);
+  const counts = rows(REQUESTS).flatMap(({ count, unanswered }) => [
+    ...Array(count).fill("succeeded"),
+    ...Array(unanswered).fill("unanswered"),
+  ]);
+  return (kinds.length > 0 ? kinds : counts).join();
+}
+
+for (const [name, transport, testOf, verdicts] of TABLE) {
+  describe(name, () => {
+    for (const [conduct, verdict] of Object.entries(verdicts)) {
+      it(`counts as "${verdict}" if the target ${conduct}`, async (t) => {
+        const target = await targetOf(t, transport, conduct);
+        using test = await testOf(target);
+        const { iteration, ended } = test.start();
+        if (conduct === "hangs" || conduct === "streams") {
+          await until("the request has arrived", () => target.isReached);
+          await delivered();
+          using clock = holdClock();
+          clock.advance(20_000);
+          iteration.interrupt();
+        }
+        await ended;
+        assert.equal(verdictOf(test), verdict);
+      });
+    }
+  });
+}
+
+const WRITERS = [
+  ["ws", "ws.connect(`ws://${at}`, (socket) => socket.setInterval(() => socket.send(text), 1))"],
+  [
+    "h2c",
+    `const stream = new grpc.Stream(connected(), "test.Test/Chat"), timer = setInterval(() => stream.write({ text }), 1);
+    stream.on("end", () => clearInterval(timer));`,
+  ],
+];
+for (const [transport, body] of WRITERS) {
+  it(`a script's stream (${transport}) fails if the target stops reading`, async (t) => {
+    using test = await script(`const text = "x".repeat(2 ** 20); ${body}`)(await targetOf(t, transport, "streams"));
+    using clock = holdClock();
+    const passing = setInterval(() => clock.advance(2000), 1);
+    await test.iterate().finally(() => clearInterval(passing));
+    assert.match(test.rows("failures")[0].reason, /left more than 16 MiB of messages unread/);
+  });
+}

@@ -1,0 +1,46 @@
+// Tests that a script tolerates what k6 tolerates from a server, and that a plan does not repeat a request.
+
+import assert from "node:assert/strict";
+import { createServer } from "node:http";
+import { it } from "node:test";
+import { REQUESTS } from "../../../../node/metrics/series/series.ts";
+import { started } from "../../../protocols/support.ts";
+import { runFlow } from "../../../protocols/ws/support.ts";
+import { load } from "./support.ts";
+
+/** Starts a server that responds to the first `count` requests of a connection, and closes it at the next. */
+async function closingAfter(t, count) {
+  const seen = [];
+  const server = createServer(({ method, socket }, response) => {
+    seen.push(method);
+    if ((socket.served = (socket.served ?? 0) + 1) > count) socket.destroy();
+    else response.end();
+  });
+  return { seen, url: `http://127.0.0.1:${(await started(t, server)).port}` };
+}
+
+for (const [what, method, headers, count, status, arrived] of [
+  ["a GET on a kept connection is repeated", "GET", {}, 1, 200, 3],
+  ["a POST with an idempotency key is repeated", "POST", { "idempotency-key": "1" }, 1, 200, 3],
+  ["any other POST is not repeated", "POST", {}, 1, 0, 2],
+  ["a GET on a new connection is not repeated", "GET", {}, 0, 0, 2],
+]) {
+  it(`${what} if the target closes the connection`, async (t) => {
+    const { seen, url } = await closingAfter(t, count);
+    using script = await load(`export default function () {
+      http.get("${url}");
+      console.log(http.request("${method}", "${url}", null, { headers: ${JSON.stringify(headers)} }).status);
+    }`);
+    await script.iterate();
+    const sum = (rows, field) => rows.reduce((all, row) => all + row[field], 0);
+    const repeats = script.rows("failures").filter(({ kind }) => kind === "repeated");
+    assert.deepEqual([script.logs.at(-1), seen.length, sum(repeats, "count")], [String(status), arrived, arrived - 2]);
+    assert.equal(sum(script.rows(REQUESTS), "count") + sum(script.rows(REQUESTS), "unanswered"), arrived);
+  });
+}
+
+it("a plan repeats nothing", async (t) => {
+  const { seen, url } = await closingAfter(t, 1);
+  const { failures } = await runFlow(url, [{ get: "/" }, { get: "/" }]);
+  assert.deepEqual([seen.length, failures], [2, ["1 reset: connection closed without a response"]]);
+});
