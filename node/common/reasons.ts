@@ -2,6 +2,7 @@
 // so code that writes a reason must use the same constants. Stored summaries and older agents use these phrases too.
 
 export const REASON = {
+  bodiesInFlight: "the bodies in flight",
   closedNew: "new connection closed",
   connecting: "timed out connecting",
   forbiddenCharacter: "has a character that HTTP forbids",

@@ -63,8 +63,8 @@ export const MAX_IN_FLIGHT_PER_WORKER = 10_000;
 export const MAX_KEPT_BODY_BYTES = 16 * 1024 * 1024;
 
 /**
- * The total size of the bodies that one load thread keeps for requests in flight. A response that does not fit fails as
- * "too_large", so that many slow responses cannot exhaust the machine's memory. A higher value would need agents with
+ * The total size of the bodies that one load thread keeps for requests in flight. A response that does not fit ends as
+ * "generator", so that many slow responses cannot exhaust the machine's memory. A higher value would need agents with
  * more memory (k8s/ gives two threads 1 GiB). A lower value would reject concurrent large responses; this value fits 16
  * of the maximum size.
  */

@@ -225,20 +225,35 @@ export function overrideSettings(document: Document, values: SourceValues): void
     document["start"] = { ...(document["start"] as Written | undefined), minAgents: values["min-agents"] };
   if (typeof values.zones === "string") document["zones"] = parseZones(values.zones);
   if (typeof values["late-limit"] === "number") overrideLateLimit(document, values["late-limit"]);
-  overrideTrace(document, values.trace ?? null, values["trace-link"] ?? null);
+  if (typeof values["max-connection-age"] === "number") {
+    needOwnClient(document, "--max-connection-age");
+    document["maxConnectionAge"] = formatDuration(values["max-connection-age"]);
+  }
+  overrideTrace(document, values);
 }
 
-function overrideTrace(document: Document, sample: number | null, link: string | null): void {
-  if (sample === null && link === null) return;
-  const hint = "Write --trace 0.01 --trace-link 'https://traces.example.com/trace/{traceId}'.";
+function needOwnClient(document: Document, flag: string): void {
   if (toolOfDocument(document).format().own !== undefined)
-    throw usageError("--trace is only for URLs, plans, k6 scripts and Artillery files", "Leave it out.");
-  if (sample === null && document["trace"] === undefined) throw usageError("--trace-link needs --trace", hint);
+    throw usageError(`${flag} is only for URLs, plans, k6 scripts and Artillery files`, "Leave it out.");
+}
+
+function overrideTrace(document: Document, values: SourceValues): void {
+  const { trace: sample = null, "trace-link": link = null, "trace-sampled-only": sampledOnly = false } = values;
+  if (sample === null && link === null && !sampledOnly) return;
+  const hint = "Write --trace 0.01 --trace-link 'https://traces.example.com/trace/{traceId}'.";
+  needOwnClient(document, "--trace");
+  if (sample === null && document["trace"] === undefined)
+    throw usageError(`--trace-${link === null ? "sampled-only" : "link"} needs --trace`, hint);
   if (sample !== null && (sample < 0 || sample > 1))
     throw usageError(`--trace must be a fraction from 0 to 1, but is ${sample}`, hint);
   if (link !== null && !isTraceLink(link)) throw usageError(`--trace-link must be ${TRACE_LINK_RULE}`, hint);
   const written = document["trace"] as Written | undefined;
-  document["trace"] = { ...written, ...(sample !== null && { sample }), ...(link !== null && { link }) };
+  document["trace"] = {
+    ...written,
+    ...(sample !== null && { sample }),
+    ...(link !== null && { link }),
+    ...(sampledOnly && { sampledOnly }),
+  };
 }
 
 function overrideLocalAddresses(document: Document, list: string): void {

@@ -14,7 +14,10 @@ export interface Feature {
 }
 
 /** The features whose level is above `MIN_PROTOCOL_LEVEL`. Remove a feature once the minimum reaches its level. */
-const FEATURES: readonly Feature[] = [];
+const FEATURES: readonly Feature[] = [
+  { name: "trace.sampledOnly", level: 5, isUsedBy: (plan) => plan.trace?.sampledOnly !== undefined },
+  { name: "maxConnectionAge", level: 5, isUsedBy: (plan) => plan.maxConnectionAgeMs !== undefined },
+];
 
 export interface RequiredLevel {
   readonly level: number;

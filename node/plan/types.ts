@@ -68,8 +68,10 @@ export interface Plan extends Traits {
   readonly proxies?: Proxies | undefined;
   /** Maps `host` or `host:port`, which may begin with `*.`, to the `address` or `address:port` to connect to instead. */
   readonly hosts?: Readonly<Record<string, string>>;
-  /** If set, requests carry a `traceparent` header. The fraction `sample` of them is marked as sampled. */
-  readonly trace?: { readonly sample: number; readonly link?: string };
+  /** HTTP and gRPC connections are renewed before they reach this age. */
+  readonly maxConnectionAgeMs?: number;
+  /** If set, the fraction `sample` of the requests is marked as sampled in a `traceparent` header. */
+  readonly trace?: { readonly sample: number; readonly link?: string; readonly sampledOnly?: boolean };
   /** One agent at a time scrapes this Prometheus endpoint of the target. The URL is absolute. */
   readonly observe?: { readonly url: string; readonly intervalMs: number };
 }

@@ -4,7 +4,7 @@
 import { EXIT } from "../common/errors.ts";
 import type { Summary, ThresholdResult } from "../core/summary-type.ts";
 import { followsK6 } from "./k6-conventions.ts";
-import { missingLoad } from "./missing-load.ts";
+import { hasRunOutOfResources, missingLoad } from "./missing-load.ts";
 
 /** Returns why the rate counts as not met. Returns null if the rate was met or the run did not finish normally. */
 export function whyRateNotMet(summary: Summary): string | null {
@@ -38,8 +38,8 @@ export function exitCode(summary: Summary): number {
   if (summary.teardown?.outcome === "failed")
     return hasTimedOut(summary, "teardown") ? EXIT.teardownTimeout : EXIT.scriptFailed;
   if (summary.markedFailed !== undefined) return EXIT.markedFailed;
-  // Check for refused targets first. A refusal by an agent can make a threshold fail, which is not the target's fault.
-  if (summary.refusals?.length) return EXIT.rateNotMet;
+  // An agent that refuses a target or runs out of resources can make a threshold fail, which is not the target's fault.
+  if (summary.refusals?.length || hasRunOutOfResources(summary)) return EXIT.rateNotMet;
   if (summary.thresholds.some(isFailing)) return EXIT.thresholdsFailed;
   return whyRateNotMet(summary) === null ? baselineCode(summary) : EXIT.rateNotMet;
 }

@@ -59,6 +59,11 @@ const BY_REASON: readonly (readonly [kinds: RegExp, reason: RegExp | string, hin
   ],
   [
     /^generator$/,
+    REASON.bodiesInFlight,
+    "Discard the bodies that nothing reads (in a script: discardResponseBodies), or add load threads or agents.",
+  ],
+  [
+    /^generator$/,
     /\bEADDR(NOTAVAIL|INUSE)\b/,
     "The agent has run out of local ports. Reuse connections, widen net.ipv4.ip_local_port_range, or add agents.",
   ],

@@ -171,16 +171,22 @@ function lostVuTime(summary: Summary): Reason[] {
   return unsent(fraction, `${reason}; ${explained(cause, `lost VU time belonged to ${causes}`)}`, cause);
 }
 
+export function hasRunOutOfResources({ errors, requests }: Summary): boolean {
+  const count = errors.find(({ kind }) => kind === "generator")?.count ?? 0;
+  return isTooMuch(count, requests.total + requests.unanswered, MAX_MISSED_FRACTION);
+}
+
 /** Reports iterations that count as started although their requests never left the agent. */
-function unsentRequests({ errors, requests }: Summary): Reason[] {
+function unsentRequests(summary: Summary): Reason[] {
+  const { errors, requests } = summary;
   const countOf = (kind: string): number => errors.find((error) => error.kind === kind)?.count ?? 0;
   const { total, bytesSent } = requests;
-  const exhausted = countOf("generator");
-  if (isTooMuch(exhausted, total, MAX_MISSED_FRACTION)) {
-    const share = `${exhausted} of ${total} requests (${percent(exhausted / total)})`;
+  if (hasRunOutOfResources(summary)) {
+    const [exhausted, all] = [countOf("generator"), total + requests.unanswered];
+    const share = `${exhausted} of ${all} requests (${percent(exhausted / all)})`;
     return unsent(
-      exhausted / total,
-      `${share} were not sent, because an agent ran out of ports, file descriptors or memory`,
+      exhausted / all,
+      `${share} were given up, because an agent ran out of ports, file descriptors or memory`,
     );
   }
   // Check `bytesSent`, because a request that the target redirected elsewhere also counts as blocked.

@@ -71,6 +71,12 @@ describe("a tracer", () => {
     }
   });
 
+  it("gives only the sampled requests a header if it is told so", () => {
+    const tracer = Tracer.of({ trace: { sample: 0.1, sampledOnly: true } }, null);
+    const values = Array.from({ length: 10_000 }, () => tracer.traced({ headers: [] }).traceparent ?? []).flat();
+    assert.ok(values.length > 700 && values.length < 1300 && values.every((value) => value.endsWith("-01")));
+  });
+
   it("lists a request that ended in a reset among the slowest", () => {
     const listed = [];
     const series = { intern: () => 1, trace: (_, { durationMs, isFailed }) => listed.push([durationMs, isFailed]) };
@@ -129,6 +135,7 @@ describe("the settings of trace", () => {
     }
     assert.throws(() => overrideSettings({ scenarios }, { trace: 5 }), /from 0 to 1/);
     assert.throws(() => overrideSettings({ scenarios }, { "trace-link": "http://x/{traceId}" }), /needs --trace/);
+    assert.throws(() => overrideSettings({ scenarios }, { "trace-sampled-only": true }), /sampled-only needs --trace/);
     assert.throws(() => overrideSettings({ locust: {} }, { trace: 1 }), /only for URLs, plans/);
   });
 

@@ -10,11 +10,13 @@ import { dirname } from "node:path";
 import { describe, it } from "node:test";
 import { WebSocketServer } from "ws";
 import { monotonicMs } from "../../node/engine/base/clock.ts";
+import { MAX_KEPT_BODIES_BYTES, MAX_KEPT_BODY_BYTES } from "../../node/engine/limits.ts";
 import { allocateArena } from "../../node/engine/recording/arena.ts";
 import { shapeOf } from "../../node/engine/recording/shape.ts";
 import { standaloneContext } from "../../node/engine/threads/standalone-context.ts";
 import { runtimeOf } from "../../node/engine/threads/tools.ts";
 import { REQUESTS } from "../../node/metrics/series/series.ts";
+import { KeptBody } from "../../node/protocols/http/body.ts";
 import { rowsOf } from "../engine/session/support.ts";
 import { delivered, holdClock } from "../support/held-clock.ts";
 import { protosFor, TEST_PROTO } from "../support/servers/grpc.ts";
@@ -145,5 +147,18 @@ for (const [transport, body] of WRITERS) {
     const passing = setInterval(() => clock.advance(2000), 1);
     await test.iterate().finally(() => clearInterval(passing));
     assert.match(test.rows("failures")[0].reason, /left more than 16 MiB of messages unread/);
+  });
+}
+
+for (const [name, transport, testOf] of TABLE.filter(([name]) => /^(?:HTTP|a gRPC call) in a script/.test(name))) {
+  it(`${name} is no failed request if the thread has no memory left for its body`, async (t) => {
+    const others = Array.from({ length: MAX_KEPT_BODIES_BYTES / MAX_KEPT_BODY_BYTES }, () => new KeptBody());
+    const longest = Buffer.alloc(MAX_KEPT_BODY_BYTES);
+    for (const other of others) other.append(longest, 0, longest.length);
+    t.after(() => others.forEach((other) => other.release()));
+    using test = await testOf(await targetOf(t, transport, "streams"));
+    await test.start().ended;
+    const [{ count, unanswered }] = test.rows(REQUESTS);
+    assert.deepEqual([verdictOf(test), count, unanswered], ["generator", 0, 1]);
   });
 }

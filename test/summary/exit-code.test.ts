@@ -95,6 +95,11 @@ const CASES: [name: string, change: Partial<Summary>, code: number][] = [
   ["a partial summary has a failed threshold", { state: "running", partial: true, thresholds: BROKEN }, 112],
   ["an agent had no ports for 1 % of the requests", failing("generator", 10, 1), 0],
   ["an agent had no ports for more than 1 % of the requests", failing("generator", 11, 1), 111],
+  [
+    "running out of memory takes precedence over a failed threshold",
+    { ...failing("generator", 50, 1), thresholds: BROKEN },
+    111,
+  ],
   ["every request was blocked before it was sent", failing("blocked", 1000, 0), 111],
   ["every request was sent, and its redirect was blocked", failing("blocked", 1000, 50_000), 0],
   ["the target refused every connection, which no threshold forbids", failing("refused", 1000, 0), 0],

@@ -50,7 +50,7 @@ const CASES: [name: string, change: Partial<Summary>, code: number, shown: RegEx
   ],
   ["blocked requests", errors("blocked", 30_000), 0, /30000 of 89778 requests .* blocked/],
   ["many idle closes", errors("idle_close", 9000), 0, /9000 of 89778 requests .* idle_close/],
-  ["exhausted ports", errors("generator", 30_000), 111, /30000 of 89776 requests .* ran out of ports/],
+  ["exhausted ports", errors("generator", 30_000), 111, /30000 of 89778 requests .* ran out of ports/],
   ["load lost before a stop", { ...LOST_VUS, state: "stopped" }, 105, /15 of 40 VU-seconds/],
 ];
 

@@ -32,6 +32,8 @@ export interface Network {
   /** Returns the proxy from the plan's `proxies` that applies to a URL. */
   readonly proxyFor?: ((url: URL) => ProxyServer | null) | undefined;
   readonly hosts: Plan["hosts"];
+  /** HTTP and gRPC connections are renewed before they reach this age. */
+  readonly maxAgeMs?: number | undefined;
   /** Connection rules from a script's options or from a scenario's source addresses. */
   readonly rules?: ConnectionRules | undefined;
   /** True if the client certificate comes from a variable, and so can differ between the requests of a scenario. */
@@ -40,22 +42,22 @@ export interface Network {
   readonly contextFor?: (host: string) => SecureContext | undefined;
 }
 
-type Settings = Pick<Plan, "tls" | "proxy" | "proxies" | "hosts" | "script">;
+type Settings = Pick<Plan, "tls" | "proxy" | "proxies" | "hosts" | "script" | "maxConnectionAgeMs">;
 type HostCertificate = { readonly domains: readonly string[]; readonly cert: string; readonly key: string };
 type Inputs = Pick<RunInputs, "files" | "secrets">;
 
 /** Returns undefined for a plan without such settings. Settings that cannot be used give a network with a `flaw`. */
 export function networkOf(settings: Settings, inputs: Inputs, localAddresses?: readonly string[]): Network | undefined {
-  const { tls, proxy, proxies, hosts } = settings;
+  const { tls, proxy, proxies, hosts, maxConnectionAgeMs: maxAgeMs } = settings;
   const options = Object.entries(k6OptionsOf(settings)).filter(([name]) => CONNECTION_OPTIONS.includes(name));
   if (localAddresses !== undefined) {
     // A host name must resolve to an address of the same family as the source address.
     const policy = localAddresses.every((range) => range.includes(":")) ? "preferIPv6" : "preferIPv4";
     options.push(["localIPs", localAddresses.join(",")], ["dns", { policy }]);
   }
-  if ((tls ?? proxy ?? proxies ?? hosts) === undefined && options.length === 0) return undefined;
+  if ((tls ?? proxy ?? proxies ?? hosts ?? maxAgeMs) === undefined && options.length === 0) return undefined;
   const { insecure = false, resume = true, serverName = null } = tls ?? {};
-  const plain = { isInsecure: insecure, resumesSessions: resume, serverName, hosts };
+  const plain = { isInsecure: insecure, resumesSessions: resume, serverName, hosts, maxAgeMs };
   try {
     // A client certificate that comes from variables is left out here, because each iteration adds its own later.
     const fixed = identityTemplates(tls).length === 0 ? tls : { ca: tls!.ca, cert: undefined, key: undefined };

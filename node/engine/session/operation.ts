@@ -71,6 +71,10 @@ export class Operation implements ObservedStep {
   record(request: PreparedRequest, exchange: Exchange, intendedMs: number): boolean {
     const { arena, scenario, intervalOf } = this.context;
     const { status, error, startMs, writtenMs, firstByteMs, endMs, setup } = exchange;
+    if (error === "generator") {
+      this.recordUnread(request, exchange);
+      return true;
+    }
     const isFailed = error !== null || !this.evaluation.isExpected(exchange);
     const slot = this.#slotOf(status, isFailed);
     arena.series.request(slot, exchange.bytesSent, exchange.bytesReceived);
@@ -110,7 +114,10 @@ export class Operation implements ObservedStep {
     arena.requestEnded(intervalOf(endMs), false);
   }
 
-  /** Records a request that the target never read. It has not failed, but the user should learn why it has no response. */
+  /**
+   * Records a request that the target never read, or that met a limit of the generator. The target has not failed, but
+   * the user should learn why there is no response.
+   */
   recordUnread(request: PreparedRequest, exchange: Exchange): void {
     this.recordUnanswered(exchange.bytesSent, exchange.bytesReceived);
     this.failures.request(request, exchange);

@@ -19,6 +19,7 @@ const [DASH, ZERO, ONE] = Buffer.from("-01");
 
 export class Tracer {
   readonly #sample: number;
+  readonly #isSampledOnly: boolean;
   readonly #series: Recorder;
   readonly #swarmOf: ((monotonicMs: number) => number) | null;
   #values = "";
@@ -27,11 +28,16 @@ export class Tracer {
 
   /** Without `swarmOf`, as in setup and teardown, no request is listed among the slowest. */
   static of({ trace }: Plan, series: Recorder, swarmOf?: (monotonicMs: number) => number): Tracer | undefined {
-    return trace && new Tracer(trace.sample, series, swarmOf ?? null);
+    return trace && new Tracer(trace, series, swarmOf ?? null);
   }
 
-  private constructor(sample: number, series: Recorder, swarmOf: ((monotonicMs: number) => number) | null) {
+  private constructor(
+    { sample, sampledOnly = false }: NonNullable<Plan["trace"]>,
+    series: Recorder,
+    swarmOf: ((monotonicMs: number) => number) | null,
+  ) {
     this.#sample = sample;
+    this.#isSampledOnly = sampledOnly;
     this.#series = series;
     this.#swarmOf = swarmOf;
   }
@@ -42,6 +48,7 @@ export class Tracer {
     if (this.#next === this.#values.length) this.#refill();
     const traceparent = this.#values.slice(this.#next, this.#next + VALUE_LENGTH);
     this.#next += 2 * RANDOM_BYTES;
+    if (this.#isSampledOnly && traceparent.charCodeAt(VALUE_LENGTH - 1) !== ONE) return request;
     return { ...request, traceparent };
   }
 

@@ -1,5 +1,6 @@
 // Defines the options that shape what a command runs: the load, the request of a URL, and the inputs of a plan or script.
 
+import { CONNECTION_AGE_MS } from "../../plan/schema/connection.ts";
 import { ARTILLERY_OPTIONS, K6_OPTIONS, PROGRAM_INPUTS, SCRIPT_OPTIONS } from "../../tools/flags.ts";
 import { flag, option, toggle, type Values } from "./spec.ts";
 
@@ -87,6 +88,14 @@ export const ZONES = flag(
 export const TRACE = [
   flag("trace", "number", "FRACTION", "send a W3C traceparent with every request, and mark this fraction as sampled"),
   flag("trace-link", "string", "URL", "link to traces at this URL, with {traceId} in place of the id"),
+  toggle("trace-sampled-only", "send no traceparent with the other requests, so that the target samples them itself"),
+  flag(
+    "max-connection-age",
+    "duration",
+    "TIME",
+    "renew HTTP and gRPC connections within this time, so that new backends of a balancer get load",
+    CONNECTION_AGE_MS,
+  ),
 ] as const;
 
 export const INPUTS = [

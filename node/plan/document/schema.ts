@@ -5,7 +5,7 @@
 import { isTraceLink, TRACE_LINK_RULE } from "../../common/trace-link.ts";
 import { LIMITS } from "../defaults.ts";
 import { SCHEMES, readTarget } from "../protocols/protocols.ts";
-import { HOSTS, PROXIES, PROXY, TLS } from "../schema/connection.ts";
+import { HOSTS, MAX_CONNECTION_AGE, PROXIES, PROXY, TLS } from "../schema/connection.ts";
 import { duration, positiveDuration } from "../schema/expect.ts";
 import { FILES } from "../schema/files.ts";
 import { scalarJson } from "../schema/matcher.ts";
@@ -88,6 +88,11 @@ const TRACE = struct("Gives every HTTP and gRPC request a W3C `traceparent`, and
     { type: "number", minimum: 0, maximum: 1 },
     "The fraction of the requests that are marked as sampled.",
   ),
+  sampledOnly: optional(
+    flag(
+      "If true, the other requests get no header, so that the target samples them by its own rules. Default: `false`.",
+    ),
+  ),
   link: optional(
     leaf(
       (input) =>
@@ -167,6 +172,7 @@ export const KEYS = {
   proxy: optional(PROXY),
   proxies: optional(PROXIES),
   hosts: optional(HOSTS),
+  maxConnectionAge: optional(MAX_CONNECTION_AGE),
   observe: optional(OBSERVE),
   trace: optional(TRACE),
   files: optional(FILES),
@@ -186,7 +192,8 @@ export const KEYS = {
 
 export const PLAN: Schema = struct("A loadswarm test plan.", KEYS);
 
-const { name, start, onMinority, zones, precision, tls, proxy, proxies, hosts, trace, thresholds } = KEYS;
+const { name, start, onMinority, zones, precision, tls, proxy, proxies, hosts, maxConnectionAge, trace, thresholds } =
+  KEYS;
 
 /** The schema of a plan generated from a script. It has no target, because the script computes its URLs. */
 export const SCRIPT_PLAN: Schema = struct("The plan of a k6 script.", {
@@ -199,6 +206,7 @@ export const SCRIPT_PLAN: Schema = struct("The plan of a k6 script.", {
   proxy,
   proxies,
   hosts,
+  maxConnectionAge,
   trace,
   thresholds,
   script: SCRIPT,

@@ -40,6 +40,7 @@ const OF_PLAN = [
   "proxy",
   "proxies",
   "hosts",
+  "maxConnectionAge",
   "observe",
   "trace",
   "thresholds",

@@ -104,6 +104,7 @@ export function normalise(
     start: startOf(isValid(["start"]) && isMap(document["start"]) ? document["start"] : {}),
     ...(zones && { zones }),
     ...(isValid(["trace"]) && isMap(document["trace"]) && { trace: document["trace"] as NonNullable<Plan["trace"]> }),
+    ...(isValid(["maxConnectionAge"]) && ageOf(document["maxConnectionAge"])),
     onMinority: (document["onMinority"] as OnMinority | undefined) ?? DEFAULTS.onMinority,
     ...(document["precision"] === "high" ? { precision: "high" } : {}),
     scenarios: k6OptionsOf(settings)["rampsAsK6"] === true ? scenarios.map(truncating) : scenarios,
@@ -116,13 +117,24 @@ export function normalise(
     ...(!hasSteps || !isComplete || !isValid([]) ? {} : usageOf(context)),
   };
   checkUniqueRows(plan, problems);
-  if (hasSteps && isComplete) checkTrace(plan, problems);
+  if (hasSteps && isComplete) checkHttpKeys(plan, problems);
   return { plan, names: context.names, selectors, problems, warnings: context.warnings };
 }
 
-function checkTrace(plan: Plan, problems: Problem[]): void {
-  if (plan.trace !== undefined && !allRequestsOf(plan).some(({ step }) => ["http", "grpc"].includes(step.protocol)))
-    problems.push({ path: ["trace"], message: "applies to HTTP and gRPC requests, but the test has none" });
+function ageOf(age: unknown): Pick<Plan, "maxConnectionAgeMs"> {
+  return age === undefined ? {} : { maxConnectionAgeMs: ms(age, 0) };
+}
+
+function checkHttpKeys(plan: Plan, problems: Problem[]): void {
+  for (const [key, value] of Object.entries({ trace: plan.trace, maxConnectionAge: plan.maxConnectionAgeMs })) {
+    if (value === undefined) continue;
+    if (
+      !allRequestsOf(plan).some(({ step }) =>
+        ["http", "grpc", ...(key === "trace" ? [] : ["sse"])].includes(step.protocol),
+      )
+    )
+      problems.push({ path: [key], message: "applies to HTTP and gRPC requests, but the test has none" });
+  }
 }
 
 function startOf({ minAgents, delay }: Values): Plan["start"] {

@@ -1,11 +1,12 @@
-// Defines the schema of the keys that decide how a plan connects to its targets: `tls`, `proxy`, `proxies` and
-// `hosts`.
+// Defines the schema of the keys that decide how a plan connects to its targets: `tls`, `proxy`, `proxies`,
+// `hosts` and `maxConnectionAge`.
 
 import { isIP } from "node:net";
 import { LIMITS } from "../defaults.ts";
 import { identityTemplates } from "../syntax/identity.ts";
 import { type Read, bad, good, shown } from "../syntax/read-result.ts";
 import { type Schema, dictionary, flag, leaf, optional, readMatch, readText, struct } from "../syntax/schema-kit.ts";
+import { readDuration } from "../syntax/units.ts";
 
 const HOST = /^(?:[\w-]+\.)*[\w-]+\.?$/;
 const SECRET = /\{\{\s*secret\.[\w.-]+\s*\}\}/g;
@@ -114,4 +115,20 @@ export const HOSTS = dictionary(
   readHostPattern,
   leaf(readAddress, { type: "string" }, "An IP address, optionally with a port."),
   { max: LIMITS.hosts },
+);
+
+/** Below the minimum, a test would measure little but handshakes. The maximum stays within what a timer can wait. */
+export const CONNECTION_AGE_MS = { min: 1000, max: 24 * 3_600_000 } as const;
+
+function readAge(input: unknown): Read<unknown> {
+  const read = readDuration(input);
+  const isInRange = !read.ok || (read.value >= CONNECTION_AGE_MS.min && read.value <= CONNECTION_AGE_MS.max);
+  return isInRange ? read : bad(`must be from 1s to 24h, but is ${shown(input)}`);
+}
+
+export const MAX_CONNECTION_AGE = leaf(
+  readAge,
+  { type: "string" },
+  "Each HTTP and gRPC connection is renewed between two requests, after a random time from half of this age to all of " +
+    "it. Default: connections are kept.",
 );

@@ -8,7 +8,7 @@ import type { Body } from "../../engine/base/request-body.ts";
 import { MAX_KEPT_BODY_BYTES } from "../../engine/limits.ts";
 import type { CallSettings } from "../../plan/protocols/grpc-stream.ts";
 import type { MessageType } from "../../plan/schema/proto-json.ts";
-import { KeptBody } from "../http/body.ts";
+import { KeptBody, sizeErrorOf } from "../http/body.ts";
 
 export const PREFIX_BYTES = 5;
 /**
@@ -121,7 +121,7 @@ export class MessageReader {
       const end = Math.min(piece.length, at + sizeBytes - (kept?.length ?? 0));
       let frame = piece.subarray(at, end);
       if (frame.length < sizeBytes) {
-        if (!(this.#partial ??= new KeptBody()).append(piece, at, end)) return TOO_LARGE;
+        if (!(this.#partial ??= new KeptBody()).append(piece, at, end)) return sizeErrorOf(this.#partial, TOO_LARGE);
         frame = this.#partial.bytes();
       }
       at = end;

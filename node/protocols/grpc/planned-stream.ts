@@ -5,7 +5,7 @@ import type { PreparedRequest, Sink } from "../../engine/base/driver.ts";
 import { type ErrorDetail, errorDetail } from "../../engine/base/error-details.ts";
 import type { CallSettings } from "../../plan/protocols/grpc-stream.ts";
 import type { Rpc } from "../../plan/schema/protos.ts";
-import { KeptBody } from "../http/body.ts";
+import { KeptBody, sizeErrorOf } from "../http/body.ts";
 import { jsonOf, NOT_ONE_MESSAGE } from "./framing.ts";
 import { GrpcStream, type StreamUser } from "./stream.ts";
 
@@ -62,7 +62,7 @@ export class PlannedStream implements StreamUser {
       const json = jsonOf(message, response);
       if (typeof json !== "string") return json;
       const bytes = Buffer.from(responseStream && received > 1 ? `,${json}` : json);
-      if (!this.#json.append(bytes, 0, bytes.length)) return TOO_MANY;
+      if (!this.#json.append(bytes, 0, bytes.length)) return sizeErrorOf(this.#json, TOO_MANY);
     }
     if (received === this.#settings.maxMessages) this.stream.cancel("OK");
     else if (this.#settings.awaitReply === true) this.stream.resume();

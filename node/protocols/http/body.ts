@@ -1,6 +1,7 @@
 // Buffers response bodies for checks and captures. A buffer grows with the bytes received, whatever length was
 // announced, and all buffers of a thread share one memory budget.
 
+import { REASON } from "../../common/reasons.ts";
 import { type ErrorDetail, errorDetail } from "../../engine/base/error-details.ts";
 import { MAX_KEPT_BODIES_BYTES, MAX_KEPT_BODY_BYTES } from "../../engine/limits.ts";
 import { FIRST_BODY_BYTES } from "./limits.ts";
@@ -14,13 +15,14 @@ const TOO_LARGE_TO_KEEP = errorDetail(
   `the body is larger than the ${MAX_KEPT_BODY_BYTES / MIB} MiB that checks and captures can read`,
 );
 const OVER_BUDGET = errorDetail(
-  "too_large",
-  `the bodies in flight exceed the ${MAX_KEPT_BODIES_BYTES / MIB} MiB that a load thread can keep`,
+  "generator",
+  `${REASON.bodiesInFlight} exceed the ${MAX_KEPT_BODIES_BYTES / MIB} MiB that a load thread can keep`,
+  "OVER_BUDGET",
 );
 
 /** Returns the error for a response that exceeded a size limit. `body` is the part buffered so far, if any. */
-export function sizeErrorOf(body: KeptBody | null): ErrorDetail {
-  return body?.isOverBudget === true ? OVER_BUDGET : TOO_LARGE_TO_KEEP;
+export function sizeErrorOf(body: KeptBody | null, tooLarge = TOO_LARGE_TO_KEEP): ErrorDetail {
+  return body?.isOverBudget === true ? OVER_BUDGET : tooLarge;
 }
 
 /** The bytes allocated for the bodies of this thread's in-flight requests. */

@@ -10,6 +10,7 @@ import type { RequestError } from "../../engine/base/outcome.ts";
 import { type Endpoint, endpointOf, type Route } from "../../engine/base/socket.ts";
 import type { HttpCall } from "./call.ts";
 import { ConnectQueue } from "./connect-queue.ts";
+import { forgetAge, limitAge } from "./connection-age.ts";
 import type { IdleReaper, Pool, ReapableConnection } from "./idle-reaper.ts";
 import { IdleTimeout } from "./idle-timeout.ts";
 
@@ -54,6 +55,7 @@ export abstract class OriginPool<Connection extends Pooled, Call extends HttpCal
   }
 
   forget(connection: Connection): void {
+    forgetAge(connection);
     this.#own?.delete(connection);
     if (this.#open.delete(connection)) this.#options.count.end();
   }
@@ -80,6 +82,7 @@ export abstract class OriginPool<Connection extends Pooled, Call extends HttpCal
     const connection = this.newConnection();
     this.#open.add(connection);
     this.#own?.add(connection);
+    limitAge(connection, this.endpoint.network);
     this.#options.count.begin();
     this.#options.idleReaper.watch();
     return connection;

@@ -26,6 +26,7 @@ import { UserPools } from "../../engine/base/user-pools.ts";
 import type { ErrorKind } from "../../metrics/results.ts";
 import { HttpCall } from "./call.ts";
 import { ConnectTimings } from "./connect-timings.ts";
+import { forgetAge, limitAge } from "./connection-age.ts";
 import type { IdleReaper, Pool, ReapableConnection } from "./idle-reaper.ts";
 import { IdleTimeout, IdleTracker, keepAliveSecondsOf } from "./idle-timeout.ts";
 import { Pools } from "./pools.ts";
@@ -120,6 +121,7 @@ class Origin implements Pool {
     const connection = new Connection(this);
     this.open.add(connection);
     this.own?.add(connection);
+    limitAge(connection, this.endpoint.network);
     this.#idleReaper.watch();
     return connection;
   }
@@ -192,6 +194,7 @@ class Connection implements ReapableConnection, Renewable {
   close(): void {
     if (!this.origin.open.delete(this)) return;
     this.origin.own?.delete(this);
+    forgetAge(this);
     this.idle.onClosed();
     this.client.destroy().catch(() => {
       // Ignore the error, which only means that the client is already destroyed.

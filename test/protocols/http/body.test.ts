@@ -93,13 +93,13 @@ for (const [name, http, begin, ends, respond] of CLIENTS) {
       });
     }
 
-    it("is refused as too_large while other bodies use the whole budget, and is available again afterwards", async () => {
+    it("is a limit of the generator while other bodies use the whole budget, and is available again afterwards", async () => {
       await using target = await listen(respond());
       using client = clientOf();
       const longest = Buffer.alloc(MAX_KEPT_BODY_BYTES);
       const others = Array.from({ length: MAX_KEPT_BODIES_BYTES / MAX_KEPT_BODY_BYTES }, () => new KeptBody());
       for (const other of others) assert.ok(other.append(longest, 0, longest.length));
-      assert.equal((await client.settle(requestTo(target.origin, { http }))).error, "too_large");
+      assert.equal((await client.settle(requestTo(target.origin, { http }))).error, "generator");
       for (const other of others) other.release();
       const { error, body } = await client.settle(requestTo(target.origin, { http }));
       assert.deepEqual([error, body.toString(), keptBytes()], [null, "ok", 0]);

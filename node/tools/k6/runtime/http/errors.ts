@@ -58,6 +58,7 @@ export function failureOf(exchange: Exchange): Failure {
   if (error === "timeout") return TIMED_OUT;
   if (resetCode !== undefined)
     return { code: HTTP2_STREAM + (resetCode > LAST_HTTP2_CODE ? 0 : resetCode + 1), message };
+  if (errorCode === "OVER_BUDGET") return { code: GENERIC, message };
   return { code: BY_KIND[error!] ?? GENERIC, message };
 }
 

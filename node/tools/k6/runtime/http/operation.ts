@@ -126,6 +126,7 @@ export class ScriptOperation extends Operation {
       this.recordUnanswered(exchange.bytesSent, exchange.bytesReceived);
       return false;
     }
+    if (exchange.error === "generator") return super.record(request, exchange, intendedMs);
     const status = failure === null ? exchange.status : 0;
     const isFailed = this.#isUnexpected(status);
     const slot = this.#slotOf(status, isFailed, exchange, failure);

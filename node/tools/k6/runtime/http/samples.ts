@@ -32,7 +32,7 @@ const known = new WeakMap<ScriptOperation, Outcome[]>();
 
 export function sampleRequest(sampler: Sampler, ended: Ended): void {
   const { request, exchange, failure } = ended;
-  if (failure === SWITCHED) return;
+  if (failure === SWITCHED || exchange?.error === "generator") return;
   const operation = ended.operation!;
   const status = failure === null ? exchange!.status : 0;
   const failed = operation.expected === null ? Number.NaN : Number(!ExpectedStatuses.has(operation.expected, status));
