@@ -32,6 +32,8 @@ const USAGE = `npm run bench [-- BENCHMARK] [OPTIONS]
               --only memory,out
   journeys    Compare a flow that has a choice, a loop and a condition with the same requests written flat.
               --rounds 5  --seconds 10
+  latency     Compare what loadswarm, k6, Locust, Artillery and JMeter add to a target's own percentiles.
+              --only plain,computing,paused  --tools loadswarm,k6,…  --seconds 30  --chart FILE
   traces      Compare the CPU time of a bare GET with and without a traceparent.
               --rounds 5  --requests 500000  --from DIR also compares the plain GET with the checkout in DIR.
   steady      Check counts and pacing at a constant rate against nginx's log.
@@ -85,6 +87,7 @@ const ON_DEMAND: Readonly<Record<string, () => Promise<{ run(args: string[]): Pr
   brokers: () => import("./protocols/brokers.ts"),
   libraries: () => import("./libraries/compare.ts"),
   dashboards: () => import("./dashboards/dashboards.ts"),
+  latency: () => import("./latency/compare.ts"),
   traces: () => import("./traces.ts"),
   agents: () => import("./k6-on-agents.ts"),
   swarm: () => import("./swarm/swarm.ts"),
@@ -97,7 +100,7 @@ const { values, positionals } = parseArgs({
     .slice(2)
     .filter(
       (arg, i) =>
-        !["swarm", "agents", "dashboards", "traces", "jmeter"].includes(process.argv[2]!) ||
+        !["swarm", "agents", "dashboards", "traces", "jmeter", "latency"].includes(process.argv[2]!) ||
         i === 0 ||
         arg === "--help",
     ),

@@ -354,12 +354,23 @@ export interface Summary {
     verdict: GeneratorVerdict;
     /** Iterations per second, averaged over the run so far, that agents could not start because of their own limits. */
     unmet?: number;
+    /** Whether responses were timed by the kernel's timestamps, when they were read, or some in each way. */
+    timing?: "kernel" | "read" | "mixed";
     /**
-     * Present if a script kept the agents from reading responses so often and for so long that the timings are
-     * inflated. `requests` counts the affected requests. `med` and `max` are the median and maximum of their longest
-     * possible delays.
+     * The most that the generator may have added to the durations, in milliseconds. `requests` counts those to which it
+     * may have added any, and the percentiles are over all requests.
+     */
+    addedDelay?: { requests: number; "p(95)": number; "p(99)": number; max: number };
+    /**
+     * Present if `addedDelay` is so large that the timings are inflated. `requests` counts the affected requests. `med`
+     * and `max` are the median and maximum of their longest possible delays.
      */
     readDelay?: { requests: number; med: number; max: number };
+    /**
+     * Present if the generator was often kept from running. `fraction` is that part of the time. `avgWaitMs` and `maxMs`
+     * say how long a request that was due at a random moment had to wait.
+     */
+    pauses?: { fraction: number; avgWaitMs: number; maxMs: number };
   };
   series: SeriesPoint[];
   /** While the run is running, its last complete second. `agents` counts the agents that are sending load now. */

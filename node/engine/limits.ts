@@ -16,10 +16,10 @@ export const LAPSED_TICK_MS = 10;
 export const MAX_STARTS_PER_TURN = 64;
 
 /**
- * At most this many paused VUs resume in one turn of the event loop. Each resumed VU delays reading the first response
- * by about 10 µs. A lower value would make pauses on a busy thread last longer than planned.
+ * At most this many VUs resume in one turn of the event loop, and fewer if they take long. A lower value would make the
+ * batches of a thread at full speed less efficient.
  */
-export const MAX_WAKE_UPS_PER_TURN = 16;
+export const MAX_WAKE_UPS_PER_TURN = 64;
 
 /**
  * If an iteration ends while another is overdue by more than this, the overdue iteration starts at once. Waiting for a

@@ -15,29 +15,29 @@ export interface ThreadLoad {
   /** `scheduled` counts the iterations that were due. `missed` counts those that did not start due to the thread's limits. */
   readonly scheduled: number;
   readonly missed: number;
-  /** The number of times that the process exhausted its CPU quota. */
-  readonly throttled: number;
+  /** `paced` counts the started iterations that had a scheduled time. The others belong to VUs, which have none. */
+  readonly paced: number;
 }
 
-/**
- * Above this utilisation a thread has no headroom for bursts. Locust warns at 0.9, and k6 recommends 20 % idle time.
- */
+/** Above this utilisation VUs wait for each other. Locust warns at 0.9, and k6 recommends 20 % idle time. */
 const STRAINED_UTILIZATION = 0.8;
-/** Above this utilisation events queue up in the thread, so measured durations include the generator's own delay. */
+/** Above this utilisation the thread decides how much its VUs send. */
 export const BOTTLENECK_UTILIZATION = 0.95;
-/** A thread is "strained" if its p99 start delay exceeds this, which is two ticks of its 1 ms timer. */
-const STRAINED_PACING_MS = 2;
+/** The load is late if its p99 start delay exceeds this. It is the default time after which an arrival is made up. */
+export const MAX_PACING_ERROR_MS = 50;
 /** With fewer starts than this the p99 start delay is ignored, because a single stall would determine it. */
-const MIN_STARTS = 20;
+export const MIN_STARTS = 20;
 /** A thread that misses more than this fraction of its iterations is the bottleneck. This tolerates a brief GC pause. */
 const BOTTLENECK_MISSED = 0.001;
 
 export function verdictOf(load: ThreadLoad): GeneratorVerdict {
-  const { utilization, started, pacingP99Ms, scheduled, missed, throttled } = load;
-  if (utilization > BOTTLENECK_UTILIZATION || throttled > 0 || missed > BOTTLENECK_MISSED * scheduled)
-    return "bottleneck";
-  const isLate = started >= MIN_STARTS && pacingP99Ms > STRAINED_PACING_MS;
-  return isLate || utilization > STRAINED_UTILIZATION ? "strained" : "ok";
+  const { utilization, started, paced, pacingP99Ms, scheduled, missed } = load;
+  const isLate = pacingP99Ms > MAX_PACING_ERROR_MS;
+  if (missed > BOTTLENECK_MISSED * scheduled) return "bottleneck";
+  // However busy a thread is, it has sent the right load if all its iterations were scheduled and started on time.
+  if (paced > 0 && paced >= started && !isLate) return "ok";
+  if (utilization > BOTTLENECK_UTILIZATION) return "bottleneck";
+  return (isLate && paced >= MIN_STARTS) || utilization > STRAINED_UTILIZATION ? "strained" : "ok";
 }
 
 /** Up to this many missed iterations in a run are tolerated, because one brief stall of the machine can cause them. */

@@ -1,5 +1,7 @@
 // Decides which release an agent needs in order to run a plan. node/core/view/levels.ts explains the levels.
 
+import { customMetricsOf } from "./script-settings.ts";
+import { READ_DELAY_METRIC } from "./syntax/thresholds.ts";
 import type { Plan } from "./types.ts";
 
 /** The oldest agent protocol version that is supported, that of the previous release. Older agents may not join. */
@@ -17,6 +19,13 @@ export interface Feature {
 const FEATURES: readonly Feature[] = [
   { name: "trace.sampledOnly", level: 5, isUsedBy: (plan) => plan.trace?.sampledOnly !== undefined },
   { name: "maxConnectionAge", level: 5, isUsedBy: (plan) => plan.maxConnectionAgeMs !== undefined },
+  {
+    name: `a threshold on ${READ_DELAY_METRIC}`,
+    level: 5,
+    isUsedBy: (plan) =>
+      plan.thresholds.some(({ metric }) => metric === READ_DELAY_METRIC) &&
+      !(READ_DELAY_METRIC in customMetricsOf(plan)),
+  },
 ];
 
 export interface RequiredLevel {

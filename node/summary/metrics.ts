@@ -2,7 +2,13 @@
 
 import type { Metric, PhaseSummary, Summary, ThresholdResult, Trend } from "../core/summary-type.ts";
 import { E2E_ERROR, LEDGER_METRICS } from "../plan/syntax/ledger.ts";
-import { METRICS, OBSERVED_METRICS, SCRIPT_METRICS, SSE_METRICS } from "../plan/syntax/thresholds.ts";
+import {
+  METRICS,
+  OBSERVED_METRICS,
+  READ_DELAY_METRIC,
+  SCRIPT_METRICS,
+  SSE_METRICS,
+} from "../plan/syntax/thresholds.ts";
 import { bytes, duration, percent, trim } from "./format.ts";
 
 export function isTrend(metric: Metric): metric is Trend & { type?: "trend" } {
@@ -25,7 +31,7 @@ export function baseName(selector: string): string {
 
 export function isCustom(selector: string): boolean {
   const name = baseName(selector);
-  const isBuiltIn = Object.hasOwn(METRICS, name) || Object.hasOwn(SSE_METRICS, name);
+  const isBuiltIn = Object.hasOwn(METRICS, name) || Object.hasOwn(SSE_METRICS, name) || name === READ_DELAY_METRIC;
   return !isBuiltIn && !SCRIPT_METRICS.has(name) && !OBSERVED_METRICS.has(name);
 }
 

@@ -11,6 +11,7 @@ import { onOneLine, timesText } from "./failures.ts";
 import { duration, percent, trim } from "./format.ts";
 import { followsK6 } from "./k6-conventions.ts";
 import { type LossCause, mainCause } from "./loss-causes.ts";
+import { starvedFraction } from "./own-delay.ts";
 
 /** The generator may miss this fraction of the iterations, VU time or requests before the rate counts as not met. */
 export const MAX_MISSED_FRACTION = 0.01;
@@ -67,7 +68,7 @@ export function shortfallsOf(summary: Summary): Reason[] {
     ...emptyZones(summary),
     ...crashedThreads(summary),
     ...exhaustedData(summary),
-    ...[...missedIterations(summary), ...lostVuTime(summary), ...unsentRequests(summary)].sort(
+    ...[...missedIterations(summary), ...lostVuTime(summary), ...starvedVus(summary), ...unsentRequests(summary)].sort(
       (a, b) => (b.fraction ?? 1) - (a.fraction ?? 1),
     ),
   ];
@@ -174,6 +175,15 @@ function lostVuTime(summary: Summary): Reason[] {
 export function hasRunOutOfResources({ errors, requests }: Summary): boolean {
   const count = errors.find(({ kind }) => kind === "generator")?.count ?? 0;
   return isTooMuch(count, requests.total + requests.unanswered, MAX_MISSED_FRACTION);
+}
+
+function starvedVus(summary: Summary): Reason[] {
+  const fraction = starvedFraction(summary);
+  if (fraction === null) return [];
+  return unsent(
+    fraction,
+    `the VUs lost about ${percent(fraction)} of their time, because the generator was kept from running`,
+  );
 }
 
 /** Reports iterations that count as started although their requests never left the agent. */

@@ -245,7 +245,10 @@ const SUMMARY: v.GenericSchema<unknown, Summary> = v.object({
   generator: v.object({
     verdict,
     unmet: v.exactOptional(v.number()),
+    timing: v.exactOptional(v.picklist(["kernel", "read", "mixed"])),
+    addedDelay: v.exactOptional(v.object({ requests: amount, "p(95)": amount, "p(99)": amount, max: amount })),
     readDelay: v.exactOptional(v.object({ requests: amount, med: amount, max: amount })),
+    pauses: v.exactOptional(v.object({ fraction: amount, avgWaitMs: amount, maxMs: amount })),
   }),
   series: v.array(point),
   current: v.exactOptional(point),

@@ -6,6 +6,7 @@ import { failedIterationCounts } from "./failures.ts";
 import { bytes, counted, perSecond } from "./format.ts";
 import { baseName, figuresOf, isCustom, isTrend, nounOf, phasesOf, phaseText, trendOf, trendValue } from "./metrics.ts";
 import { lostVuSpans } from "./missing-load.ts";
+import { generatorText } from "./own-delay.ts";
 import { select } from "./selection.ts";
 import { checkLines, markedThresholds } from "./text-lists.ts";
 import { leftOutLines, shareOf, type Style } from "./text-parts.ts";
@@ -16,11 +17,6 @@ const STATISTICS = ["avg", "med", "p(95)", "max"] as const;
 /** Latency is shown only if its p(95) exceeds the p(95) of the request duration by both of these margins. */
 const MIN_LATENCY_FACTOR = 1.2;
 const MIN_LATENCY_EXCESS_MS = 10;
-
-const GENERATOR = {
-  strained: "strained; timings may include a little of its own delay",
-  bottleneck: "bottleneck; it limited the test at times",
-};
 
 export function compactThresholds(summary: Summary, style: Style): string[] {
   const selection = markedThresholds(summary, style);
@@ -78,7 +74,7 @@ export function compactResults(summary: Summary, style: Style): string[] {
       .filter(([, { outcome, attempts }]) => outcome !== "passed" || attempts > 1)
       .flatMap(([name, phase]) => lineIf(name, [phaseText(phase)])),
     ...lineIf("vus_lost", lostVuSpans(summary)),
-    ...(generator.verdict === "ok" ? [] : line("generator", [style.warn(GENERATOR[generator.verdict])])),
+    ...(generator.verdict === "ok" ? [] : line("generator", [style.warn(generatorText(summary))])),
     ...checks(summary, style, (share) => line("checks_succeeded", [share])),
   ];
 }

@@ -3,6 +3,7 @@
 
 import { printable } from "../common/printable.ts";
 import type { Metric, Summary } from "../core/summary-type.ts";
+import { READ_DELAY_METRIC } from "../plan/syntax/thresholds.ts";
 import { agentCountText, peakNote } from "./agents.ts";
 import { packed, wrapped } from "./columns.ts";
 import { failedIterationCounts } from "./failures.ts";
@@ -12,6 +13,7 @@ import { followsK6 } from "./k6-conventions.ts";
 import { baseName, isCustom, isOfDelivery, phasesOf, phaseText, protocolsOf } from "./metrics.ts";
 import { lostVuSpans } from "./missing-load.ts";
 import { stateText } from "./outcome.ts";
+import { generatorText, timingText } from "./own-delay.ts";
 import { select } from "./selection.ts";
 import { subjectOf } from "./subject.ts";
 import { compactResults, compactThresholds } from "./text-compact.ts";
@@ -245,7 +247,9 @@ function execution(summary: Summary, style: Style): string[] {
   const droppedText = style.bad(`${droppedTotal}   ${perSecond(droppedTotal, summary.durationSeconds)}`);
   const { verdict } = summary.generator;
   const lostVUs = lostVuSpans(summary);
-  const trends = metricsOf(summary, (name) => ["group_duration", "iteration_duration", "pacing_error"].includes(name));
+  const trends = metricsOf(summary, (name) =>
+    ["group_duration", "iteration_duration", "pacing_error", READ_DELAY_METRIC].includes(name),
+  );
   const failed = failedIterationCounts(summary.failedIterations).map(([why, count]) => style.bad(`${count} by ${why}`));
   return [
     `    ${style.strong("EXECUTION")}`,
@@ -260,7 +264,8 @@ function execution(summary: Summary, style: Style): string[] {
     ),
     ...phasesOf(summary).flatMap(([name, phase]) => line(name, phaseText(phase))),
     ...(lostVUs.length === 0 ? [] : line("vus_lost", style.bad(lostVUs.join(", ")))),
-    ...line("generator", verdict === "ok" ? style.good(verdict) : style.bad(verdict)),
+    ...line("generator", (verdict === "ok" ? style.good : style.bad)(generatorText(summary))),
+    ...timingText(summary).flatMap((text) => line("timing", text)),
   ];
 }
 

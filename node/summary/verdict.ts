@@ -12,6 +12,7 @@ import { counted, duration } from "./format.ts";
 import { baseName, measuredText, nounOf } from "./metrics.ts";
 import { type Reason, shortfallsOf } from "./missing-load.ts";
 import { stateText } from "./outcome.ts";
+import { addedText } from "./own-delay.ts";
 import { type Warning, warningsOf, warningText } from "./warnings.ts";
 
 export interface Verdict {
@@ -47,6 +48,7 @@ const CLAUSES: Partial<Record<Warning["topic"], (summary: Summary) => string>> =
   baseline: ({ baseline }) => baselineClause(baseline!),
   "load changed": () => "the load was changed",
   "too many series": () => "a tag had too many values",
+  "sent in bursts": () => "the generator was paused and sent in bursts",
   "timings inflated": () => "the generator inflated the timings",
   "not measured": () => "a threshold matched no sample",
   "not observed": () => "scrapes of the target's metrics failed",
@@ -301,7 +303,7 @@ function wereVusSlowed({ vuTime, generator, series }: Summary): boolean {
 function ownDelay({ generator, thresholds }: Summary): Reason[] {
   const isOfTime = thresholds.some((one) => isFailing(one) && /^\s*(?:p\(|avg|med|max)/.test(one.expression));
   if (isOfTime && generator.readDelay !== undefined) {
-    const text = `the generator inflated the timings by up to about ${duration(Math.round(generator.readDelay.med))}`;
+    const text = `the generator inflated the timings: it added ${addedText(generator)}`;
     return [{ text, brief: "the generator inflated the timings" }];
   }
   if (!isOfTime || generator.verdict !== "bottleneck") return [];

@@ -11,6 +11,7 @@ import { counted, duration, percent } from "./format.ts";
 import { followsK6 } from "./k6-conventions.ts";
 import { baseName, measuredText, nounOf } from "./metrics.ts";
 import { MAX_MISSED_FRACTION, missingLoad, PLAN_LIMIT_REASONS } from "./missing-load.ts";
+import { bursts, inflatedTimings } from "./own-delay.ts";
 
 export interface Warning {
   readonly topic: keyof typeof EXPLAINERS;
@@ -28,6 +29,7 @@ const EXPLAINERS = {
   "load changed": loadChanges,
   "too many series": overflow,
   "warn threshold": warnThresholds,
+  "sent in bursts": bursts,
   "timings inflated": inflatedTimings,
   "not measured": unmeasuredSelectors,
   "not observed": failedScrapes,
@@ -81,15 +83,6 @@ function baselineNotes({ baseline }: Summary): string[] {
   return [
     ...baseline.notes,
     ...(baseline.result === "failed" ? [] : baseline.worse.slice(0, MAX_NAMED).map(worseText)),
-  ];
-}
-
-function inflatedTimings({ generator: { readDelay }, requests }: Summary): string[] {
-  if (readDelay === undefined) return [];
-  return [
-    `the generator read ${readDelay.requests} of ${requests.total} responses late, because the script was computing, which ` +
-      `added up to about ${duration(Math.round(readDelay.med))} to their durations; this is not the target's time, so compute ` +
-      "less in an iteration, or give the VUs more threads with --workers or more agents",
   ];
 }
 

@@ -1,16 +1,17 @@
-// Tests that real runs blame the right side: a target that hangs, and a script that keeps the generator from reading.
+// Tests that real runs blame the right side: a target that hangs, and a script that computes.
 
 import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { it } from "node:test";
+import { mayHaveTimestamps } from "../../node/engine/base/kernel-timestamps.ts";
 import { startTarget } from "../engine/support.ts";
-import { loadswarm, temporaryFolder } from "../support/cli.ts";
+import { loadswarmWith, temporaryFolder } from "../support/cli.ts";
 
-async function run(script) {
+async function run(script, env = {}) {
   const file = join(temporaryFolder(), "test.js");
   writeFileSync(file, `import http from "k6/http"; import { sleep } from "k6";\n${script}`);
-  const { code, stdout, stderr } = await loadswarm("run", file, "--workers", "1", "--json", "-");
+  const { code, stdout, stderr } = await loadswarmWith(env, "run", file, "--workers", "1", "--json", "-");
   return { code, summary: JSON.parse(stdout), text: stderr };
 }
 
@@ -26,15 +27,24 @@ it("a target that stops answering fails the run, and the summary names it", asyn
   assert.deepEqual(summary.targets, [target.url]);
 });
 
-it("the summary says that a script's computing has inflated the timings, and by how much", async () => {
-  await using target = await startTarget((_, response) => setTimeout(() => response.end(), 20));
-  const { summary, text } = await run(`export const options = { thresholds: { http_req_duration: ["p(99)<300"] },
+const computing = (target) => `export const options = { thresholds: { http_req_duration: ["p(99)<300"] },
     scenarios: {
       ask: { executor: "constant-vus", vus: 3, duration: "4s" },
       compute: { executor: "constant-vus", vus: 1, duration: "4s", exec: "compute" } } };
     export default () => { http.get("${target.url}/"); };
-    export function compute() { for (const end = Date.now() + 500; Date.now() < end;); sleep(0.3); }`);
+    export function compute() { for (const end = Date.now() + 500; Date.now() < end;); sleep(0.3); }`;
+
+it("without the kernel's timestamps, the summary says by how much a script's computing has inflated the timings", async () => {
+  await using target = await startTarget((_, response) => setTimeout(() => response.end(), 20));
+  const { summary, text } = await run(computing(target), { NODE_OPTIONS: "--no-experimental-ffi" });
   assert.ok(summary.generator.verdict !== "ok" && summary.generator.readDelay.max >= 450, text);
-  assert.match(summary.outcome.reasons.join(), /the generator inflated the timings by up to about \d/);
+  assert.match(summary.outcome.reasons.join(), /the generator inflated the timings: it added up to .*\d+ms to p\(99\)/);
   assert.match(text, /timings inflated: /);
+});
+
+it("with them, a script's computing is no part of the durations", { skip: !mayHaveTimestamps() }, async () => {
+  await using target = await startTarget((_, response) => setTimeout(() => response.end(), 20));
+  const { summary, text } = await run(computing(target));
+  assert.ok(summary.thresholds[0].ok && summary.metrics.read_delay.max >= 450, text);
+  assert.doesNotMatch(text, /timings inflated: /);
 });

@@ -1,15 +1,7 @@
 // Builds the sections of the summary that are computed from series: requests, metrics, steps, checks and overflow.
 
 import { PHASES } from "../../metrics/results.ts";
-import {
-  CHECKS,
-  type Counter,
-  GROUP_DURATION,
-  OTHER,
-  type Rate,
-  READ_DELAY,
-  SCRAPES,
-} from "../../metrics/series/series.ts";
+import { CHECKS, type Counter, GROUP_DURATION, OTHER, type Rate, SCRAPES } from "../../metrics/series/series.ts";
 import { EMPTY_SKETCH, quantile, sketchCount, type SketchData } from "../../metrics/sketch.ts";
 import { customMetricsOf, k6OptionsOf } from "../../plan/script-settings.ts";
 import { GRPC_METRICS, WS_METRICS } from "../../plan/syntax/thresholds.ts";
@@ -197,22 +189,6 @@ export function checksByGroupOf({ readings }: Merged): Pick<Summary, "checksByGr
 export function groupsOf({ readings }: Merged): Pick<Summary, "groups"> {
   const groups = [...readings.tableOf(GROUP_DURATION).by("group").keys()].filter((group) => group !== "").sort();
   return groups.length === 0 ? {} : { groups };
-}
-
-/**
- * Delays in reading responses are reported only if they affect `MIN_DELAYED_FRACTION` of the requests and their median
- * is at least `MIN_DELAY_FRACTION` of the p(99) duration. Only then can they determine the p(99).
- */
-const MIN_DELAYED_FRACTION = 0.01;
-const MIN_DELAY_FRACTION = 0.25;
-
-export function readDelayOf({ readings }: Merged): Pick<Summary["generator"], "readDelay"> {
-  const reading = readings.read(READ_DELAY);
-  if (reading?.type !== "trend") return {};
-  const { count, med, max } = trendOf(reading.sketch, quantileFor(READ_DELAY));
-  const durations = trendOf(sketchOf(readings.requests.all, "duration"));
-  const matters = count >= MIN_DELAYED_FRACTION * durations.count && med >= MIN_DELAY_FRACTION * durations["p(99)"];
-  return count > 0 && matters ? { readDelay: { requests: count, med, max } } : {};
 }
 
 export function observedOf({ readings }: Merged, { observe }: Plan): Pick<Summary, "observed"> {

@@ -14,13 +14,13 @@ import type {
   Trend,
   Traces,
 } from "../../metrics/series/series.ts";
-import { INTERNAL_PREFIX } from "../../metrics/series/series.ts";
+import { INTERNAL_PREFIX, READ_DELAY } from "../../metrics/series/series.ts";
 import { trendQuantile } from "../../metrics/series/trend.ts";
 import { EMPTY_SKETCH, quantile, type SketchData } from "../../metrics/sketch.ts";
 import { protocolsFor } from "../../plan/protocols/protocols.ts";
 import { scenarioTags, type Tags } from "../../plan/requests.ts";
 import { k6OptionsOf } from "../../plan/script-settings.ts";
-import { BY_SCENARIO_ONLY, type DeclaredMetrics, METRICS } from "../../plan/syntax/thresholds.ts";
+import { BY_SCENARIO_ONLY, type DeclaredMetrics, METRICS, READ_DELAY_METRIC } from "../../plan/syntax/thresholds.ts";
 import type { Plan, Scenario } from "../../plan/types.ts";
 import { reservedTags, type SeriesOf, SeriesTable, tagOf } from "./series-table.ts";
 import { mergeAll, sum } from "./sums.ts";
@@ -124,6 +124,10 @@ export class Readings {
           this.#tables.set(metric, new SeriesTable(all as SeriesOf<Reading>[]));
       }
     }
+    // Tests could name a metric of their own `read_delay` before there was a built-in one, and they keep that name.
+    const delays = this.#tables.get(READ_DELAY);
+    if (delays !== undefined && !this.#tables.has(READ_DELAY_METRIC) && !declared.has(READ_DELAY_METRIC))
+      this.#tables.set(READ_DELAY_METRIC, delays);
   }
 
   /** Returns the type of a metric, which is unknown for a custom metric that was neither declared nor recorded. */

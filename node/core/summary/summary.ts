@@ -11,10 +11,9 @@ import {
   type ScenarioTotals,
   type Snapshot,
 } from "../../metrics/results.ts";
-import { GENERATOR_VERDICTS, type GeneratorVerdict, isTooMuch, worstVerdict } from "../../metrics/self-diagnosis.ts";
+import { GENERATOR_VERDICTS, type GeneratorVerdict } from "../../metrics/self-diagnosis.ts";
 import { MAX_ORIGINS, MAX_UNSET_VARIABLES, ORIGINS, UNSET_VARIABLES } from "../../metrics/series/series.ts";
 import { quantile } from "../../metrics/sketch.ts";
-import { unmetOf } from "../../metrics/unmet-rate.ts";
 import { curveOf } from "../../plan/schedule/curve.ts";
 import { durationMs, executorDurationMs, minDurationMs } from "../../plan/schedule/duration.ts";
 import { hasFixedIterations, iterationsDue } from "../../plan/schedule/iteration-shares.ts";
@@ -31,6 +30,7 @@ import type { MemberId, MemberRecord, RunRecord } from "../records.ts";
 import { closedAtMs, endAtMs, hasEnded } from "../runs/run-record.ts";
 import type { IterationCounts, SeriesPoint, Summary } from "../summary-type.ts";
 import { failedCapturesOf, failedIterationsOf, failuresOf, markedFailedOf } from "./failures.ts";
+import { generatorOf } from "./generator.ts";
 import { withEffectiveStop } from "./late-stop.ts";
 import { liveOf } from "./live.ts";
 import { type AddedUp, type Merged, merge, NOTHING_ADDED_UP } from "./merge-reports.ts";
@@ -41,7 +41,6 @@ import {
   metricsOf,
   observedOf,
   overflowOf,
-  readDelayOf,
   requestsOf,
   round,
   stepsOf,
@@ -49,24 +48,13 @@ import {
 } from "./metrics.ts";
 import { mayBeMoving } from "./moving-work.ts";
 import { endsWithinOf, neverReady, phasesOf } from "./phases.ts";
-import { countOf } from "./readings.ts";
 import { slowestOf } from "./slowest.ts";
-import { mergeAll, sum } from "./sums.ts";
+import { sum } from "./sums.ts";
 import { evaluateThreshold } from "./thresholds.ts";
 import { SUMMARY_TOOLS } from "./tools.ts";
 import { unreportedOf } from "./unreported.ts";
 import { type VuLedger, vuLedgerOf } from "./vu-time.ts";
 import { zonesOf } from "./zones.ts";
-
-/** The fraction of due iterations (0.1 %) that the generator itself may drop before its verdict is `bottleneck`. */
-const BOTTLENECK_DROPPED = 0.001;
-/** The generator is strained if the p99 delay of iteration starts exceeds this, which is two ticks of its 1 ms timer. */
-const STRAINED_PACING_MS = 2;
-
-/**
- * If agents were strained or a bottleneck for more than this fraction of their time, the whole run gets that verdict.
- */
-const MAX_DEGRADED_FRACTION = 0.05;
 
 /** The assumed maximum age of a report. Agents report once a second, and a busy agent reports later. */
 const REPORT_AGE_MS = 2000;
@@ -156,7 +144,7 @@ export function summarise(
     ...overflowOf(merged),
     ...toolFieldsOf(merged, plan),
     thresholds,
-    generator: generatorOf(merged, iterations, clock),
+    generator: generatorOf(merged, iterations, during(merged, clock), clock.elapsedMs),
     series,
     ...(clock.state === "running" && liveFiguresOf(run, members, merged, clock, series, askedAtMs)),
   };
@@ -459,41 +447,6 @@ function progressOf(scenario: Scenario, totals: ScenarioTotals, clock: Clock): n
 function targetOf(scenario: Scenario, elapsedMs: number): number {
   if (!("curve" in scenario.executor)) return 0;
   return round(curveOf(scenario.executor).rateAt(elapsedMs - scenario.startTimeMs));
-}
-
-/**
- * Rates the load generators by the worst of three verdicts: from the run's totals, from the agents' per-second
- * self-diagnosis, and from delays in reading responses.
- */
-function generatorOf(merged: Merged, iterations: IterationCounts, clock: Clock): Summary["generator"] {
-  const delay = readDelayOf(merged);
-  const verdict = worstVerdict([
-    verdictInAll(merged, iterations),
-    verdictOfTime(during(merged, clock)),
-    delay.readDelay === undefined ? "ok" : "strained",
-  ]);
-  const seconds = clock.elapsedMs / 1000;
-  const unmet = seconds === 0 ? 0 : round(unmetOf(merged.scenarios.map(({ totals }) => totals)) / seconds);
-  return { verdict, unmet, ...delay };
-}
-
-function verdictOfTime(intervals: Merged["intervals"]): GeneratorVerdict {
-  const bottleneck = sum(intervals.map((interval) => interval.bottleneck));
-  const strained = sum(intervals.map((interval) => interval.strained));
-  const bad = MAX_DEGRADED_FRACTION * sum(intervals.map((interval) => interval.judged));
-  if (bottleneck > bad) return "bottleneck";
-  return strained + bottleneck > bad ? "strained" : "ok";
-}
-
-function verdictInAll(merged: Merged, iterations: IterationCounts): GeneratorVerdict {
-  const own = (iterations.dropped["late"] ?? 0) + (iterations.dropped["no_connection"] ?? 0);
-  if (isTooMuch(own, iterations.scheduled, BOTTLENECK_DROPPED)) return "bottleneck";
-  // Running out of ports or file descriptors is a limit of the generator's machine, not of the target.
-  const exhausted = merged.errors.get("generator") ?? 0;
-  const requests = countOf(merged.readings.requests.all, "count");
-  if (exhausted > BOTTLENECK_DROPPED * requests) return "bottleneck";
-  const pacing = mergeAll(merged.scenarios, ({ totals }) => totals.pacing);
-  return sum(pacing.count) > 0 && quantile(pacing, 0.99) > STRAINED_PACING_MS ? "strained" : "ok";
 }
 
 /** Returns the time series. It has at least `complete` points, and more if later intervals have been reported. */

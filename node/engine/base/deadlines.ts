@@ -70,13 +70,17 @@ export class Deadlines {
   #arm(dueMs: number): void {
     if (this.#timer !== null) clearTimeout(this.#timer);
     this.#timerMs = dueMs;
-    this.#timer = setTimeout(() => this.#expireDue(), Math.max(1, Math.ceil(dueMs - monotonicMs()))).unref();
+    this.#timer = setTimeout(() => this.#onTimer(), Math.max(1, Math.ceil(dueMs - monotonicMs()))).unref();
   }
 
-  #expireDue(): void {
+  /** Node runs timers before it reads sockets, so after a stall a response that arrived in time may still be unread. */
+  #onTimer(): void {
     this.#timer = null;
+    setImmediate((nowMs) => this.#expireDue(nowMs), monotonicMs());
+  }
+
+  #expireDue(nowMs: number): void {
     this.#timerMs = Number.POSITIVE_INFINITY;
-    const nowMs = monotonicMs();
     for (const queue of this.#queues.values()) {
       while (queue.dueMs <= nowMs) {
         const item = queue.first!;

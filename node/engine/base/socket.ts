@@ -19,6 +19,7 @@ import { type Address, addressOf, isOverTls, mapped } from "./hosts.ts";
 import type { Network } from "./network.ts";
 import { RequestError } from "./outcome.ts";
 import type { ProxyServer } from "./proxy-choice.ts";
+import { SocketReads } from "./receive-times.ts";
 import { trustSystem } from "./system-trust.ts";
 
 const require = createRequire(import.meta.url);
@@ -120,14 +121,17 @@ export function endpointOf(
 }
 
 /**
- * Opens a socket. If `onread` is null, the socket emits "data" events. `protocols` lists the ALPN protocols to offer,
+ * Opens a socket whose reads are timed by `reads`. If `reader` is null, the socket emits "data" events.
+ * `protocols` lists the ALPN protocols to offer,
  * in order of preference, and an HTTP/1.1 client leaves it out.
  */
 export function openSocket(
   endpoint: Endpoint,
-  onread: OnReadOpts | null,
+  reader: OnReadOpts | null,
   protocols: readonly string[] = HTTP_1_1,
+  reads = new SocketReads(),
 ): Socket {
+  const onread = reader === null || endpoint.proxy !== null ? null : reads.around(reader);
   const { isTls, host, port, guard, target, proxy, network } = endpoint;
   const localAddress = network?.rules?.nextLocalAddress();
   const options: TcpNetConnectOpts = {
@@ -137,25 +141,31 @@ export function openSocket(
     noDelay: true,
     ...(isTls && network?.chains?.delay(endpoint)),
     ...(localAddress === undefined ? {} : { localAddress, family: isIP(localAddress) }),
-    ...(onread === null || proxy !== null ? {} : { onread }),
+    ...(onread !== null && { onread }),
   };
-  if (proxy === null) return watchLookup(isTls ? secure(endpoint, protocols, options) : connectPlain(options), host);
+  if (proxy === null) {
+    const socket = isTls ? secure(endpoint, protocols, options) : connectPlain(options);
+    return watchLookup(reads.attach(socket, onread !== null), host);
+  }
   const { ProxySocket } = (proxies ??= require("./proxy-socket.ts") as typeof import("./proxy-socket.ts"));
   return new ProxySocket({
     guard,
     target,
-    onread,
+    onread: reader,
     proxy,
     tunnels: endpoint.forwardingProxy === null || protocols !== HTTP_1_1,
     connect: () =>
-      proxy.scheme === "https"
-        ? connectTls({
-            ...options,
-            ...verifying(host, network),
-            secureContext: network?.context ?? defaultContext(network),
-          })
-        : connectPlain(options),
-    secure: isTls ? (socket) => secure(endpoint, protocols, { socket }) : null,
+      reads.attach(
+        proxy.scheme === "https"
+          ? connectTls({
+              ...options,
+              ...verifying(host, network),
+              secureContext: network?.context ?? defaultContext(network),
+            })
+          : connectPlain(options),
+        false,
+      ),
+    secure: isTls ? (socket) => reads.attach(secure(endpoint, protocols, { socket }), false) : null,
   }) as unknown as Socket;
 }
 

@@ -1,52 +1,67 @@
-// Decides when a waiting VU resumes. A response is timed when the thread reads it, so any work that the thread does
-// before reading would be counted as response time.
+// Decides when a waiting VU resumes. The thread first reads all responses that have arrived, then resumes VUs for about
+// a millisecond, and then reads again. So a response waits for the work of one VU at most, however many VUs are ready.
+// Reading and resuming in batches also makes better use of the CPU's caches.
 
 import { MAX_WAKE_UPS_PER_TURN } from "../limits.ts";
+import { monotonicMs } from "./clock.ts";
+import { afterWork } from "./receive-times.ts";
+import { noteWork, PROMPT_MS } from "./stalls.ts";
 
 export interface Sleeper {
   /** Resumes the VU. The implementation must check whether the VU was interrupted while it was queued. */
   wake(): void;
 }
 
+/** The sleepers before `next` have woken. */
 const waiting: Sleeper[] = [];
-/** How many more VUs may resume before the event loop must poll the sockets again. */
-let left = MAX_WAKE_UPS_PER_TURN;
+let next = 0;
+/** `steps` counts the calls of `step` that are still to come, and `isInTurn` is true once the first has begun. */
+let steps = 0;
+let isInTurn = false;
+let turnStartMs = 0;
+let atEnd: (() => void) | null = null;
 
-/**
- * Wakes the sleeper at once, or in a later turn of the event loop if many have just woken. The order is kept. Node runs
- * all due timers before it reads any socket. Without this limit, thousands of VUs whose pauses end together would all
- * send before the first response is read.
- */
+/** Wakes the sleeper once the thread has read its sockets and the sleepers before it have woken. */
 export function wakeInTurn(sleeper: Sleeper): void {
-  if (left === 0) return void waiting.push(sleeper);
-  if (left-- === MAX_WAKE_UPS_PER_TURN) setImmediate(nextTurn);
-  sleeper.wake();
+  waiting.push(sleeper);
+  if (!isInTurn) scheduleSteps();
 }
 
-function nextTurn(): void {
-  left = waiting.length === 0 ? MAX_WAKE_UPS_PER_TURN : 0;
-  if (left > 0) return;
-  // Use one callback per sleeper, so that each sleeper's promise callbacks run before the next sleeper wakes.
-  for (const sleeper of waiting.splice(0, MAX_WAKE_UPS_PER_TURN)) setImmediate(wake, sleeper);
-  setImmediate(nextTurn);
+export function isNobodyWaiting(): boolean {
+  return steps === 0;
 }
 
-function wake(sleeper: Sleeper): void {
-  sleeper.wake();
+/** Calls `callback` when the VUs of this turn have run. A sleeper calls this, and a later call replaces the callback. */
+export function atEndOfTurn(callback: () => void): void {
+  atEnd = callback;
 }
-
-let afterReads: Sleeper[] = [];
 
 /**
- * Wakes the sleeper once the thread has read all responses that have arrived. Alternating between reading a response
- * and writing a request would delay the other reads, and would make poor use of the CPU caches.
+ * Each sleeper gets a callback of its own, because a script continues in promise callbacks, and Node runs those between
+ * two such callbacks. One more callback ends the turn.
  */
-export function wakeAfterReads(sleeper: Sleeper): void {
-  if (afterReads.push(sleeper) === 1) setImmediate(wakeAll);
+function scheduleSteps(): void {
+  const wanted = Math.min(waiting.length - next, MAX_WAKE_UPS_PER_TURN) + 1;
+  for (; steps < wanted; steps++) setImmediate(step);
 }
 
-function wakeAll(): void {
-  const all = afterReads;
-  afterReads = [];
-  for (const sleeper of all) sleeper.wake();
+function step(): void {
+  if (--steps === 0) return endTurn();
+  const nowMs = monotonicMs();
+  if (!isInTurn) noteWork((turnStartMs = nowMs));
+  isInTurn = true;
+  if (nowMs - turnStartMs <= PROMPT_MS) waiting[next++]!.wake();
+}
+
+function endTurn(): void {
+  const callback = atEnd;
+  atEnd = null;
+  isInTurn = false;
+  if (2 * next >= waiting.length) {
+    waiting.splice(0, next);
+    next = 0;
+  }
+  if (next < waiting.length) scheduleSteps();
+  callback?.();
+  afterWork(turnStartMs);
 }

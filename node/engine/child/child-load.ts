@@ -11,6 +11,7 @@ import { cut } from "../../plan/schedule/stripe.ts";
 import { monotonicMs, type SharedClock } from "../base/clock.ts";
 import { type MeteredShare, VuMeter } from "../executors/vu-meter.ts";
 import type { Arena } from "../recording/arena.ts";
+import { OwnDelays } from "../recording/own-delays.ts";
 import { type Measured, RunReport } from "../recording/report.ts";
 import { reservedTags, seriesKey } from "../session/keys.ts";
 import type { EngineListener } from "../threads/listener.ts";
@@ -128,6 +129,7 @@ export class ChildLoad {
     const atMs = this.#host.clock.swarmOf(worker.monotonicOf(batch.atMs));
     const sinceStartMs = Math.min(atMs - Math.min(batch.elapsedMs / 2, TICK_MS), this.#endAtMs() - 1) - this.startAtMs;
     part.recorder.record(batch, Math.max(0, Math.floor(sinceStartMs / this.#widthMs)), atMs);
+    recordDelays(OwnDelays.of(part.arena.series), batch, atMs - this.startAtMs);
     this.#count(part, batch.isLast ? this.#host.clock.nowMs() : atMs);
     if (this.#ranges === null || batch.ranges === undefined) return;
     this.#ranges.take(batch.ranges);
@@ -268,6 +270,12 @@ export class ChildLoad {
     const { graceMs, plan } = this.#assignment;
     return this.#endAtMs() + (graceMs ?? plan.scenarios[0]!.gracefulStopMs) - this.#host.clock.nowMs();
   }
+}
+
+function recordDelays(delays: OwnDelays, { addedMs = [], pausesMs = [], elapsedMs }: ChildBatch, runMs: number): void {
+  for (const ms of addedMs) delays.add(ms);
+  for (const ms of pausesMs) delays.onPeriod(ms, ms, runMs);
+  delays.onPeriod(elapsedMs - pausesMs.reduce((sum, ms) => sum + ms, 0), 0, runMs);
 }
 
 function shareOf({ segments, factors, endAtMs }: Assignment, index: number, processes: number): MeteredShare {

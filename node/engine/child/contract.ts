@@ -41,6 +41,10 @@ export interface ChildBatch {
   readonly isLast: boolean;
   /** For each scenario of the plan, the number of users that should run but cannot. Their time counts as lost. */
   readonly blockedUsers?: readonly number[];
+  /** For each request that has waited for the process itself, the most that this can have added to its duration. */
+  readonly addedMs?: readonly number[];
+  /** The length of each period in which the process was kept from running. */
+  readonly pausesMs?: readonly number[];
   readonly ranges?: RangeReport;
   /** True if the core is waiting for `ranges`, or if the process has just run out of iterations or received more. */
   readonly isUrgent?: boolean;

@@ -1,7 +1,6 @@
 // Diagnoses once a second whether each load thread is keeping up with a run.
 
 import type { EventLoopUtilization } from "node:perf_hooks";
-import { type CpuQuota, cpuQuota, throttling } from "../../metrics/catalogue/cgroup.ts";
 import { type GeneratorVerdict, type ThreadLoad, verdictOf } from "../../metrics/self-diagnosis.ts";
 import { differenceOf, EMPTY_SKETCH, quantile, sketchCount, type SketchData } from "../../metrics/sketch.ts";
 import type { Arena, Ledger } from "./arena.ts";
@@ -32,34 +31,22 @@ const EMPTY_LEDGER: Ledger = { scheduled: 0, started: 0, missed: 0 };
 const ABSENT_UTILIZATION = 1;
 
 export class RunDiagnosis {
-  readonly #quota: CpuQuota;
-  readonly #readThrottled: () => number;
-  #throttled: number;
-  #samples: (Sample | undefined)[] = [];
-
-  /** `readThrottled` returns how often the process has exhausted its CPU quota so far. */
-  constructor(readThrottled?: () => number) {
-    this.#quota = cpuQuota();
-    this.#readThrottled = readThrottled ?? (() => throttling(this.#quota)?.periods ?? 0);
-    this.#throttled = this.#readThrottled();
-  }
+  readonly #samples: (Sample | undefined)[] = [];
 
   /** Diagnoses each thread for the period since the last call, or since the start on the first call. */
   sample(threads: readonly { readonly arena: Arena; readonly thread: MonitoredThread | null }[]): ThreadDiagnosis[] {
-    const throttledBefore = this.#throttled;
-    this.#throttled = this.#readThrottled();
     return threads.map(({ arena, thread }, index) => {
       const previous = this.#samples[index];
       const utilization = thread?.performance.eventLoopUtilization() ?? null;
       const now: Sample = { thread, utilization, ledger: arena.ledger(), pacing: arena.pacing() };
       this.#samples[index] = now;
-      const signs = signsOf(now, previous, this.#throttled - throttledBefore);
+      const signs = signsOf(now, previous);
       return { ...signs, verdict: verdictOf(signs) };
     });
   }
 }
 
-function signsOf(now: Sample, before: Sample | undefined, throttled: number): ThreadLoad {
+function signsOf(now: Sample, before: Sample | undefined): ThreadLoad {
   const { scheduled, started, missed } = before?.ledger ?? EMPTY_LEDGER;
   const pacing = differenceOf(now.pacing, before?.pacing ?? EMPTY_SKETCH);
   return {
@@ -68,7 +55,7 @@ function signsOf(now: Sample, before: Sample | undefined, throttled: number): Th
     pacingP99Ms: sketchCount(pacing) === 0 ? 0 : quantile(pacing, 0.99),
     scheduled: now.ledger.scheduled - scheduled,
     missed: now.ledger.missed - missed,
-    throttled,
+    paced: sketchCount(pacing),
   };
 }
 

@@ -1,10 +1,10 @@
 // Defines how a sandbox process is started: what Node's permission model allows, and which variables it inherits.
 
-import { existsSync, mkdirSync, readFileSync, realpathSync } from "node:fs";
+import { existsSync, mkdirSync, realpathSync } from "node:fs";
 import { getCompileCacheDir } from "node:module";
 import { basename, dirname, join, resolve } from "node:path";
 import { fileURLToPath } from "node:url";
-import { cpuQuota } from "../../metrics/catalogue/cgroup.ts";
+import { mayHaveTimestamps } from "../base/kernel-timestamps.ts";
 import { trustVariables } from "../base/system-trust.ts";
 
 export interface Restrictions {
@@ -25,7 +25,7 @@ const ENTRY_POINTS = dirname(fileURLToPath(new URL("./main.ts", import.meta.url)
 export function restrictionsOf(hasNetwork: boolean): Restrictions {
   const cache = compileCache();
   const program = [SOURCES, ENTRY_POINTS, join(dirname(SOURCES), "package.json")];
-  const readable = [...program, ...packageFolders(), ...quotaFiles(), ...cache];
+  const readable = [...program, ...packageFolders(), ...cache];
   const inherited = INHERITED.flatMap((name) => (name in process.env ? [[name, inheritedValue(name)]] : []));
   return {
     execArgv: [
@@ -35,6 +35,7 @@ export function restrictionsOf(hasNetwork: boolean): Restrictions {
       // Give the young generation the same limit as a load thread's (threads/spawn.ts). V8 would let it grow to 64 MB.
       "--max-semi-space-size=4",
       ...(hasNetwork && process.allowedNodeEnvironmentFlags.has("--allow-net") ? ["--allow-net"] : []),
+      ...(hasNetwork && canDropRights() && mayHaveTimestamps() ? ["--allow-ffi"] : []),
       ...[...new Set(readable)].map((path) => `--allow-fs-read=${path}`),
       ...cache.map((path) => `--allow-fs-write=${path}`),
     ],
@@ -61,9 +62,7 @@ function inheritedValue(name: string): string {
  */
 function compileCache(): string[] {
   const own = getCompileCacheDir();
-  const [major = 0, minor = 0] = process.versions.node.split(".").map(Number);
-  const canDropRights = major > 26 || (major === 26 && minor >= 10);
-  if (own === undefined || !canDropRights) return [];
+  if (own === undefined || !canDropRights()) return [];
   const folder = join(dirname(own), "sandbox");
   try {
     // The permission model grants the content of a folder only if the folder exists when the process starts.
@@ -72,6 +71,12 @@ function compileCache(): string[] {
   } catch {
     return [];
   }
+}
+
+/** Returns true if a thread can give up the rights that it needs only to start (threads/rights.ts). */
+function canDropRights(): boolean {
+  const [major = 0, minor = 0] = process.versions.node.split(".").map(Number);
+  return major > 26 || (major === 26 && minor >= 10);
 }
 
 /** Returns the folders in which Node looks for packages, and those that the packages are linked from. */
@@ -84,15 +89,4 @@ function packageFolders(): string[] {
 function ancestorsOf(path: string): string[] {
   const parent = dirname(path);
   return parent === path ? [] : [parent, ...ancestorsOf(parent)];
-}
-
-/** Returns the files from which the engine learns whether its container is throttled. */
-function quotaFiles(): string[] {
-  const files: string[] = [];
-  const { stat } = cpuQuota((path) => {
-    if (!existsSync(path)) return "";
-    files.push(path);
-    return readFileSync(path, "utf8");
-  });
-  return stat === null ? [] : [...files, stat];
 }

@@ -4,6 +4,9 @@ import { siteUrlOf } from "../../protocols/http/virtual-host.ts";
 import { monotonicMs } from "../base/clock.ts";
 import type { Call, DriverSeries, Exchange, PreparedRequest, Sink } from "../base/driver.ts";
 import type { Waiter } from "../base/gate.ts";
+import { lastRead } from "../base/receive-times.ts";
+import { mayHaveWaitedMs } from "../base/stalls.ts";
+import { OwnDelays } from "../recording/own-delays.ts";
 import { type Answers, answersOf, awaitsAnswer, isStream, timedOut } from "./answers.ts";
 import { type SessionContext, scenarioKeyOf } from "./context.ts";
 import type { EvaluationSink } from "./evaluation.ts";
@@ -34,6 +37,7 @@ export class SessionCall implements Sink, Waiter, EvaluationSink {
   readonly #owner: CallOwner;
   readonly #context: SessionContext;
   readonly #answers: Answers;
+  readonly #delays: OwnDelays;
   #operation: Operation | null = null;
   #request: PreparedRequest | null = null;
   #caller: Caller | null = null;
@@ -52,6 +56,7 @@ export class SessionCall implements Sink, Waiter, EvaluationSink {
     this.#owner = owner;
     this.#context = owner.context;
     this.#answers = answersOf(owner.context);
+    this.#delays = OwnDelays.of(owner.context.arena.series);
   }
 
   get isIdle(): boolean {
@@ -84,22 +89,23 @@ export class SessionCall implements Sink, Waiter, EvaluationSink {
     this.#isResent = false;
   }
 
-  send(nowMs: number): void {
+  send(): void {
     const { protocols, observer } = this.#context;
     const operation = this.#operation!;
     const request = this.#request!;
     observer?.onRequest(operation, withCredentials(request));
     protocols.counts.send();
     this.#isSent = true;
-    this.#sentMs = nowMs;
-    const call = operation.driver.send(request, this, nowMs);
+    // The clock is read here, so that the time for preparing the request is no part of its duration.
+    this.#sentMs = monotonicMs();
+    const call = operation.driver.send(request, this, this.#sentMs);
     // Do not store `call` if the request settled synchronously: this object is then idle or has the next request.
     if (this.#isSent && this.#call === null) this.#call = call;
   }
 
   /** Sends the request that was held back, now that the agent may send load again. */
   resume(): void {
-    if (!this.isIdle) this.send(monotonicMs());
+    if (!this.isIdle) this.send();
   }
 
   abort(): void {
@@ -117,7 +123,7 @@ export class SessionCall implements Sink, Waiter, EvaluationSink {
   #recordAborted(call: Call | null): void {
     const exchange = call?.abort();
     const [operation, request, nowMs] = [this.#operation!, this.#request!, monotonicMs()];
-    const waitedMs = nowMs - this.#sentMs - (this.#context.readDelays?.delayMs(this.#sentMs, nowMs) ?? 0);
+    const waitedMs = nowMs - this.#sentMs - mayHaveWaitedMs(this.#sentMs, nowMs);
     if (this.#answers.isOverdue(waitedMs) && awaitsAnswer(operation.protocol, request, call))
       this.#record(timedOut(exchange, this.#sentMs, nowMs));
     else if (exchange?.status === 200 && isStream(operation.protocol, request, call))
@@ -130,6 +136,7 @@ export class SessionCall implements Sink, Waiter, EvaluationSink {
     const operation = this.#operation!;
     const request = this.#request!;
     const { tracer } = this.#context;
+    this.#delays.onExchange(exchange, operation.durationOf(exchange));
     if (tracer === undefined || !operation.isTraced) return operation.record(request, exchange, this.#intendedMs);
     // Set `traceId` even to undefined, so that all exchanges have the same shape, which V8 handles faster.
     exchange.traceId = tracer.sampledIdOf(request, exchange) ?? undefined;
@@ -175,10 +182,7 @@ export class SessionCall implements Sink, Waiter, EvaluationSink {
       if (operation.ifUnread === "resend" && !this.#isResent) return this.#resend(exchange);
     }
     if (error === "reset" && operation.repeats(this.#request!, exchange)) return this.#resend(exchange);
-    if (error === null) {
-      this.#answers.add(exchange.endMs - exchange.startMs);
-      this.#context.readDelays?.onRead(exchange);
-    }
+    if (error === null) this.#answers.add(exchange.endMs - exchange.startMs);
     const isFailed = this.#record(exchange);
     this.#context.observer?.onResponse(operation, exchange, isFailed);
     if (operation.isEvaluated) {
@@ -186,7 +190,8 @@ export class SessionCall implements Sink, Waiter, EvaluationSink {
       operation.evaluation.evaluate(exchange, this);
       this.#exchange = null;
     }
-    this.#clear().onDone(exchange.endMs, exchange);
+    // The VU goes on from the read, which can be later than the response's arrival.
+    this.#clear().onDone(Math.max(exchange.endMs, lastRead.readMs), exchange);
   }
 
   onCheck(index: number, passed: boolean): void {
@@ -220,7 +225,7 @@ export class SessionCall implements Sink, Waiter, EvaluationSink {
       ...request,
       timeoutMs: Math.max(1, Math.ceil(request.timeoutMs - exchange.endMs + this.#sentMs)),
     };
-    if (this.mayBegin()) this.send(monotonicMs());
+    if (this.mayBegin()) this.send();
     else this.#context.gate.wait(this);
   }
 

@@ -7,7 +7,6 @@ import type { RunResources } from "../base/resources.ts";
 import type { UniqueRows } from "../data/unique-rows.ts";
 import type { Arena } from "../recording/arena.ts";
 import type { Observer } from "./observer.ts";
-import type { ReadDelays } from "./read-delays.ts";
 import type { TargetList } from "./targets.ts";
 import type { Tracer } from "./tracer.ts";
 
@@ -22,8 +21,6 @@ export interface SessionContext {
   readonly observer: Observer | null;
   /** Set only if the plan has `trace`. */
   readonly tracer?: Tracer | undefined;
-  /** Set only for scripts, because only a script's code can keep the thread from reading responses. */
-  readonly readDelays?: ReadDelays;
   /** A context without resources has no files and no secrets, and discards log lines. */
   readonly resources?: RunResources;
   /** This is set in a run whose scenario reads a table with `order: unique`. */

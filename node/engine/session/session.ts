@@ -100,7 +100,7 @@ export class Session implements CallOwner {
     // sends.
     if (call === this.#calls[0]) pulse();
     call.assign(operation, request, caller, isFirst ? this.#intendedMs : Number.NaN);
-    if ((isFirst && nowMs === this.#startMs) || this.context.gate.isOpen(nowMs)) call.send(nowMs);
+    if ((isFirst && nowMs === this.#startMs) || this.context.gate.isOpen(nowMs)) call.send();
     else this.context.gate.wait(call);
   }
 

@@ -6,6 +6,8 @@ export function dropRights(): void {
   if (permission === undefined) return;
   // Drop the right to start threads, because a script could otherwise start a thread that has no restrictions.
   permission.drop?.("worker");
+  // The functions that read the kernel's timestamps are bound by now, and they keep working.
+  permission.drop?.("ffi");
   // The compile cache keeps working, because Node checked this right when it opened the cache.
   permission.drop?.("fs.write");
   // The permission model does not cover signals, with which a script could end the agent or open its debugger.

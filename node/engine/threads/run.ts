@@ -12,9 +12,11 @@ import { EMPTY_STRIPE, type Stripe } from "../../plan/schedule/stripe.ts";
 import { turnsOf } from "../../plan/schedule/vu-turns.ts";
 import type { Executor } from "../../plan/types.ts";
 import type { Protocols } from "../../protocols/protocols.ts";
-import type { SharedClock } from "../base/clock.ts";
+import { monotonicMs, type SharedClock } from "../base/clock.ts";
 import { Gate } from "../base/gate.ts";
+import { afterWork } from "../base/receive-times.ts";
 import { NO_INPUTS } from "../base/resources.ts";
+import { noteWork, PROMPT_MS, watchPauses } from "../base/stalls.ts";
 import { ArrivalRateLoad, type ArrivalRateLoadOptions } from "../executors/arrival-rate.ts";
 import { type DataOptions, dataOptionsOf } from "../executors/data-options.ts";
 import { FixedIterationsLoad } from "../executors/fixed-iterations.ts";
@@ -24,6 +26,7 @@ import { VuMeter } from "../executors/vu-meter.ts";
 import { VusLoad } from "../executors/vus.ts";
 import { LAPSED_TICK_MS, MAX_STARTS_PER_TURN, VU_START_GRACE_MS } from "../limits.ts";
 import { Arena } from "../recording/arena.ts";
+import { OwnDelays } from "../recording/own-delays.ts";
 import { SamplingArena } from "../recording/sampling-arena.ts";
 import { Targets } from "../session/targets.ts";
 import { Tracer } from "../session/tracer.ts";
@@ -69,6 +72,9 @@ export class RunLoad {
   #lapsed = false;
   /** The swarm time of the latest call of `turn`. The thread's part of the load is certain only up to then. */
   #turnMs = Number.NEGATIVE_INFINITY;
+  /** An iteration's first piece of work may be long, so the starts of one turn are limited by what earlier ones took. */
+  #maxStarts = 1;
+  #stopWatchingPauses: (() => void) | null = null;
   /** The number of overdue iterations that this thread has taken over from other threads or agents. */
   adopted = 0;
 
@@ -113,7 +119,9 @@ export class RunLoad {
   /** Starts due iterations and interrupts those past their graceful stop. Returns true if more are already due. */
   turn(nowMs: number, agentLease: Lease): boolean {
     // Divide the limit on starts among the scenarios, so that a scenario that is behind does not starve the rest.
-    const limit = Math.max(1, Math.floor(MAX_STARTS_PER_TURN / this.#parts.length));
+    const limit = Math.max(1, Math.floor(this.#maxStarts / this.#parts.length));
+    const beganMs = monotonicMs();
+    noteWork(beganMs);
     const lease = this.#start.ignoresLease ? UNBOUNDED : agentLease;
     this.#lapsed = nowMs > lease.untilMs;
     this.#turnMs = nowMs;
@@ -127,7 +135,10 @@ export class RunLoad {
       if (load.turn(nowMs, limit, lease)) more = true;
     }
     if (this.#resources.isAborted) return false;
-    if (!this.#lapsed && this.#gate.waiting > 0 && this.#gate.release(MAX_STARTS_PER_TURN)) more = true;
+    if (!this.#lapsed && this.#gate.waiting > 0 && this.#gate.release(this.#maxStarts)) more = true;
+    const tookMs = afterWork(beganMs);
+    if (tookMs > PROMPT_MS) this.#maxStarts = Math.ceil((this.#maxStarts * PROMPT_MS) / tookMs / 2);
+    else if (more) this.#maxStarts = Math.min(2 * this.#maxStarts, MAX_STARTS_PER_TURN);
     return more;
   }
 
@@ -178,6 +189,14 @@ export class RunLoad {
     if (load instanceof ArrivalRateLoad) load.takePassed(arrivals);
   }
 
+  /** Records the thread's pauses from the start of the run until `close`. */
+  recordPauses(): void {
+    const delays = OwnDelays.of(this.#arena.series);
+    this.#stopWatchingPauses = watchPauses((elapsedMs, pausedMs) =>
+      delays.onPeriod(elapsedMs, pausedMs, this.#deps.clock.nowMs() - this.startAtMs),
+    );
+  }
+
   /** Interrupts all iterations in flight. */
   interrupt(): void {
     for (const { inFlight } of this.#parts) inFlight.interrupt(() => true);
@@ -185,6 +204,7 @@ export class RunLoad {
 
   /** Flushes the log and the samples. The thread calls this before it reports that the run has finished. */
   close(): void {
+    this.#stopWatchingPauses?.();
     this.#resources.flush();
     if (this.#arena instanceof SamplingArena) this.#arena.close();
   }

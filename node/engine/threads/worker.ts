@@ -186,6 +186,7 @@ function start(sent: StartMessage): void {
     // Find the credentials in setup's result now. Searching a large result in an iteration would trip the watchdog.
     if (preloaded !== undefined) concealedOf(preloaded);
   });
+  runs.get(message.run)!.recordPauses();
   warmup?.prepare(message);
 }
 

@@ -162,8 +162,17 @@ export const MAX_ORIGINS = 20;
 export const UNSET_VARIABLES = "loadswarm.unset_variables";
 export const MAX_UNSET_VARIABLES = 100;
 
-/** This trend gives an upper bound on how long each response waited to be read while a script blocked the thread. */
-export const READ_DELAY = "loadswarm.read_delay";
+/** This trend has a value for each request that the kernel's timestamps timed: how long its response waited to be read. */
+export const READ_DELAY = "loadswarm.unread";
+/**
+ * This trend has the most that the generator may have added to a duration, for each request to which it may have added
+ * any. Agents of the previous release record the same under this name.
+ */
+export const ADDED_DELAY = "loadswarm.read_delay";
+/** This trend has a sample for every `PAUSE_SAMPLE_MS`: how much longer the generator stayed paused at that moment. */
+export const PAUSE = "loadswarm.pause";
+/** This is a prime, so that the samples do not keep step with the 100 ms periods of a CPU limit. */
+export const PAUSE_SAMPLE_MS = 47;
 
 /** This trend has the tags `scenario` and `group`, and the user's own. */
 export const GROUP_DURATION = "group_duration";

@@ -10,6 +10,7 @@ import {
   ITERATION_FAILED,
   METRICS,
   OBSERVED_METRICS,
+  READ_DELAY_METRIC,
   SCRIPT_METRICS,
 } from "../syntax/thresholds.ts";
 import { ms } from "../syntax/units.ts";
@@ -43,13 +44,14 @@ export function declaredMetrics(document: Values): DeclaredMetrics {
     const hasGroups = writtenSteps(document).some(([, step]) => step["group"] !== undefined);
     return new Map([
       [ITERATION_FAILED, "rate"],
+      [READ_DELAY_METRIC, "trend"],
       ...writtenSteps(document).flatMap(([, step]) => Object.entries(definitionOf(step)?.records?.(step) ?? {})),
       ...(observe === undefined ? [] : OBSERVED_METRICS),
       ...(hasGroups ? [["group_duration", "trend"] as const] : []),
     ]);
   }
   const own = mapOrEmpty(script["metrics"]) as ScriptSettings["metrics"];
-  return new Map([...Object.entries(own), ...SCRIPT_METRICS]);
+  return new Map([[READ_DELAY_METRIC, "trend"], ...Object.entries(own), ...SCRIPT_METRICS]);
 }
 
 function readScript(written: Values, { files }: Settings, problems: Problem[]): ScriptSettings {

@@ -8,6 +8,7 @@ import { type Read, bad, good } from "../syntax/read-result.ts";
 import {
   type DeclaredMetrics,
   OBSERVED_METRICS,
+  READ_DELAY_METRIC,
   type Selector,
   readExpression,
   readSelector,
@@ -48,7 +49,8 @@ export function readThresholds(
 /** A test without steps, such as a script, sets its tags at run time, so any selector is accepted. */
 function selectedTags(selector: Selector, selectable: Selectable, hasSteps: boolean): Read<Tags> {
   if (!hasSteps) return good(selector.tags);
-  if (!OBSERVED_METRICS.has(selector.metric)) return selectable.resolve(selector);
+  if (!OBSERVED_METRICS.has(selector.metric) && selector.metric !== READ_DELAY_METRIC)
+    return selectable.resolve(selector);
   return Object.keys(selector.tags).length === 0 ? good({}) : bad(`${selector.metric} has no tags to select by`);
 }
 

@@ -91,6 +91,9 @@ export const OBSERVED_METRICS: DeclaredMetrics = new Map([
 /** The metric for the fraction of iterations that ended early. It is recorded only if a threshold uses it. */
 export const ITERATION_FAILED = "iteration_failed";
 
+/** The trend of how long responses waited to be read. It is not in `METRICS`, so that a script may have its own of this name. */
+export const READ_DELAY_METRIC = "read_delay";
+
 /** A custom metric's name follows k6's rule. */
 export const METRIC_NAME = /^[A-Za-z_]\w{0,127}$/;
 

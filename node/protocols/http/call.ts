@@ -4,7 +4,8 @@
 import { monotonicMs } from "../../engine/base/clock.ts";
 import type { Deadlines, Expiring, Queue } from "../../engine/base/deadlines.ts";
 import type { Call, Exchange, Peer, PreparedRequest, Setup, Sink } from "../../engine/base/driver.ts";
-import { CLOSED, closedDuring, type ErrorDetail, HELD_BACK } from "../../engine/base/error-details.ts";
+import { CLOSED, closedDuring, type ErrorDetail, HELD_BACK, TIMED_OUT } from "../../engine/base/error-details.ts";
+import { lastRead, receivedMs } from "../../engine/base/receive-times.ts";
 import { MAX_KEPT_BODY_BYTES } from "../../engine/limits.ts";
 import type { ErrorKind } from "../../metrics/results.ts";
 import { KeptBody, sizeErrorOf } from "./body.ts";
@@ -94,6 +95,9 @@ export abstract class HttpCall implements Call, Exchange, Expiring {
 
   /** Ends the call successfully once the complete response has arrived. */
   succeed(endMs: number): void {
+    // A stalled thread reads before it looks for timeouts, so it can find a response that came too late.
+    if (endMs - this.startMs > this.request.timeoutMs && endMs === lastRead.receivedMs && lastRead.isExact)
+      return this.fail(TIMED_OUT.waiting);
     if (!this.settle(null, endMs)) return;
     this.#sink.onSettled(this);
     // Do not recycle a redirect's body, because the failure report quotes it if following the redirect fails.
@@ -131,11 +135,16 @@ export abstract class HttpCall implements Call, Exchange, Expiring {
   }
 
   /** Ends the call without calling `Sink.onSettled`. Returns false if the call had already ended. */
-  protected settle(kind: ErrorKind | null, endMs = monotonicMs()): boolean {
+  protected settle(kind: ErrorKind | null, endMs = receivedMs()): boolean {
     if (this.#isSettled) return false;
     this.#isSettled = true;
     this.error = kind;
-    this.endMs = endMs;
+    // A stalled thread notices a timeout late, and a message can have arrived before the call that takes it began.
+    const latestMs = kind === "timeout" ? this.startMs + this.request.timeoutMs : endMs;
+    this.endMs = Math.max(this.startMs, Math.min(endMs, latestMs));
+    // The target can respond before the thread gets to note that it has written the request.
+    if (this.firstByteMs > 0) this.firstByteMs = Math.max(this.startMs, Math.min(this.firstByteMs, this.endMs));
+    this.writtenMs = Math.min(this.writtenMs, this.firstByteMs || this.endMs);
     this.#deadline.remove(this);
     this.#body?.release();
     return true;

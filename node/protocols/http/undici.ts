@@ -12,6 +12,7 @@ import type { Call, Driver, Exchange, Peer, PreparedRequest, Sink } from "../../
 import { CLOSED, closedDuring, TIMED_OUT } from "../../engine/base/error-details.ts";
 import type { TargetGuard } from "../../engine/base/guard.ts";
 import { classify, errorOf, RequestError } from "../../engine/base/outcome.ts";
+import { SocketReads } from "../../engine/base/receive-times.ts";
 import { piecesOf, sizeOf, SLICE_BYTES, slicesOf } from "../../engine/base/request-body.ts";
 import {
   type Endpoint,
@@ -148,6 +149,7 @@ class Connection implements ReapableConnection, Renewable {
   wasIdle = false;
   bagIndex = -1;
   socket: Socket | null = null;
+  readonly reads = new SocketReads();
   peer: Peer | null = null;
   /** Tracks the idle time of the current socket. It is replaced whenever undici reconnects. */
   idle: IdleTracker;
@@ -205,7 +207,7 @@ class Connection implements ReapableConnection, Renewable {
 
   #connect(callback: buildConnector.Callback): void {
     const { endpoint, idleTimeout } = this.origin;
-    const socket = (this.socket = openSocket(endpoint, null));
+    const socket = (this.socket = openSocket(endpoint, null, undefined, this.reads));
     this.idle.onClosed();
     const idle = (this.idle = new IdleTracker(idleTimeout));
     let isOpen = false;
@@ -287,8 +289,8 @@ class UndiciCall extends HttpCall implements Dispatcher.DispatchHandler {
   }
 
   onResponseStarted(): void {
-    this.firstByteMs = monotonicMs();
-    this.#connection.idle.onResponse(this.firstByteMs - this.writtenMs);
+    this.firstByteMs = this.#connection.reads.receivedMs;
+    this.#connection.idle.onResponse(Math.max(0, this.firstByteMs - this.writtenMs));
   }
 
   onResponseStart(_controller: unknown, status: number, headers: Headers): void {
@@ -304,7 +306,8 @@ class UndiciCall extends HttpCall implements Dispatcher.DispatchHandler {
 
   onResponseEnd(): void {
     this.#isComplete = true;
-    this.succeed(monotonicMs());
+    // The end of a response without a length is the end of the connection, which has no timestamp.
+    this.succeed(this.#connection.socket?.readableEnded === false ? this.#connection.reads.receivedMs : monotonicMs());
   }
 
   onResponseError(_controller: unknown, error: Error): void {

@@ -6,6 +6,7 @@ import { monotonicMs } from "../../engine/base/clock.ts";
 import type { PreparedRequest } from "../../engine/base/driver.ts";
 import type { ErrorDetail } from "../../engine/base/error-details.ts";
 import { errorOf } from "../../engine/base/outcome.ts";
+import { receivedMs } from "../../engine/base/receive-times.ts";
 import type { Endpoint } from "../../engine/base/socket.ts";
 import type { Carrier, MessageCall } from "./call.ts";
 import type { Device } from "./device.ts";
@@ -145,7 +146,7 @@ export class Channel implements Carrier, TransportEvents, Renewable {
     else {
       this.#call.bytesReceived += sizeBytes;
       // Bytes that arrive before the message is written do not count as the start of its reply.
-      if (this.#call.writtenMs > 0 && this.#call.firstByteMs === 0) this.#call.firstByteMs = monotonicMs();
+      if (this.#call.writtenMs > 0 && this.#call.firstByteMs === 0) this.#call.firstByteMs = receivedMs();
     }
   }
 
@@ -159,7 +160,7 @@ export class Channel implements Carrier, TransportEvents, Renewable {
     }
     if (call?.request.message?.awaitsReply === true) this.#device.backoff.succeed();
     if (this.#isRetired) this.end();
-    call?.succeed(monotonicMs());
+    call?.succeed(receivedMs());
   }
 
   onRejected(errorDetail: ErrorDetail): void {

@@ -3,6 +3,7 @@
 
 import { monotonicMs } from "../../engine/base/clock.ts";
 import type { DriverSeries, PreparedRequest, Sink } from "../../engine/base/driver.ts";
+import { receivedMs } from "../../engine/base/receive-times.ts";
 import { LEDGER_SERIES, STAMP_BYTES, STAMP_MARKER } from "../../plan/syntax/ledger.ts";
 import { Backoff } from "./backoff.ts";
 import { fillerOf } from "./filler.ts";
@@ -156,7 +157,7 @@ export class Subscriber {
     if (!this.#isNew(stamp, nowMs)) return series.add("messages_duplicated", 1);
     series.add(LEDGER_SERIES.distinct, 1);
     // The clocks of two agents differ a little, so a quick message may seem to arrive before it was sent.
-    series.observe("message_e2e_latency", Math.max(0, nowMs - stamp.atMs));
+    series.observe("message_e2e_latency", Math.max(0, nowMs - (monotonicMs() - receivedMs()) - stamp.atMs));
   }
 
   #isNew({ stream, sequence, atMs }: Stamp, nowMs: number): boolean {

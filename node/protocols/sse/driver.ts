@@ -1,9 +1,9 @@
 // Reads server-sent events or lines from a streaming HTTP response, until the step's event count or duration is
 // reached.
 
-import { monotonicMs } from "../../engine/base/clock.ts";
 import type { Call, Driver, DriverSeries, Exchange, PreparedRequest, Sink } from "../../engine/base/driver.ts";
 import { type ErrorDetail, errorDetail, timedOut } from "../../engine/base/error-details.ts";
+import { receivedMs } from "../../engine/base/receive-times.ts";
 import type { SseSettings } from "../../plan/protocols/sse.ts";
 import { LastExchange } from "../http/last-exchange.ts";
 import { EventParser, MAX_EVENT_CHARS, type ServerEvent } from "./event-parser.ts";
@@ -43,6 +43,7 @@ class Stream extends LastExchange implements Call, Sink {
   #timer: NodeJS.Timeout | null = null;
   #event: ServerEvent | null = null;
   #eventMs = 0;
+  #completedMs: number | null = null;
   #matched = 0;
   /** With `read: all`, this is the data of all events so far. */
   #all: string | null = null;
@@ -62,6 +63,10 @@ class Stream extends LastExchange implements Call, Sink {
 
   override get setup(): Exchange["setup"] {
     return this.last?.setup;
+  }
+
+  override get endMs(): number {
+    return this.#completedMs ?? super.endMs;
   }
 
   override get body(): Buffer {
@@ -109,7 +114,7 @@ class Stream extends LastExchange implements Call, Sink {
   /** Handles a final line without a line feed. Returns true if the step then has all the events that it waits for. */
   #takeLastLine({ error }: Exchange): boolean {
     if (error !== null || !(this.#parser instanceof LineParser)) return false;
-    return this.#parser.end().some((event) => this.#take(event, monotonicMs()));
+    return this.#parser.end().some((event) => this.#take(event, receivedMs()));
   }
 
   #errorAtEnd(exchange: Exchange): ErrorDetail | null {
@@ -137,7 +142,7 @@ class Stream extends LastExchange implements Call, Sink {
       if (flaw !== null) return this.#complete(flaw);
       this.#isAccepted = true;
     }
-    const nowMs = monotonicMs();
+    const nowMs = receivedMs();
     for (const event of this.#parser.read(bytes.subarray(from, to)))
       if (this.#take(event, nowMs)) return this.#complete(null);
     if (this.#parser.isTooLarge || (this.#all?.length ?? 0) > MAX_EVENT_CHARS) this.#complete(TOO_LARGE);
@@ -162,6 +167,7 @@ class Stream extends LastExchange implements Call, Sink {
   /** Ends the step in a microtask. The delay lets the current read finish the response, so the connection is reusable. */
   #complete(error: ErrorDetail | null): void {
     this.#state = "complete";
+    this.#completedMs = receivedMs();
     this.errorDetail = error;
     queueMicrotask(() => {
       if (this.#state === "over") return;

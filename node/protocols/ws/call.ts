@@ -5,6 +5,7 @@ import type { Deadlines } from "../../engine/base/deadlines.ts";
 import type { Exchange, PreparedRequest, Sink } from "../../engine/base/driver.ts";
 import { type ErrorDetail, errorDetail } from "../../engine/base/error-details.ts";
 import type { OpenCount } from "../../engine/base/open-count.ts";
+import { receivedMs } from "../../engine/base/receive-times.ts";
 import type { Endpoint } from "../../engine/base/socket.ts";
 import { HttpCall } from "../http/call.ts";
 import type { ConnectTimings } from "../http/connect-timings.ts";
@@ -121,7 +122,7 @@ export class Opening implements Opener, Carrier {
 
   onOpen(): void {
     this.#call.status = this.#call.handshake!.status;
-    this.#call.firstByteMs = monotonicMs();
+    this.#call.firstByteMs = receivedMs();
     this.#call.takeTraffic(this.#connection);
     this.#owner.onOpened(this.#connection);
   }
@@ -136,11 +137,11 @@ export class Opening implements Opener, Carrier {
     if (error === null) {
       call.status = status;
       call.received = body;
-      call.firstByteMs = monotonicMs();
+      call.firstByteMs = receivedMs();
     }
     this.#owner.onNotOpened(cause);
     // As with HTTP, an error status is a response, which the step may even expect.
-    if (isErrorStatus) call.succeed(monotonicMs());
+    if (isErrorStatus) call.succeed(receivedMs());
     else call.fail(cause);
   }
 

@@ -5,6 +5,7 @@ import { monotonicMs } from "../../engine/base/clock.ts";
 import type { DriverSeries, PreparedRequest } from "../../engine/base/driver.ts";
 import { type ErrorDetail, errorDetail, TIMED_OUT, timedOut, withoutValues } from "../../engine/base/error-details.ts";
 import { errorOf } from "../../engine/base/outcome.ts";
+import { receivedMs } from "../../engine/base/receive-times.ts";
 import { startOf } from "../../engine/base/request-body.ts";
 import type { WsSettings } from "../../plan/protocols/ws.ts";
 import { Backoff } from "../socket/backoff.ts";
@@ -108,7 +109,7 @@ export class Channel implements Carrier, ConnectionListener, OpeningOwner {
     connection.listener = this;
     this.#connection = connection;
     this.#series.add("ws_sessions", 1);
-    this.#series.observe("ws_connecting", monotonicMs() - this.#openingMs);
+    this.#series.observe("ws_connecting", receivedMs() - this.#openingMs);
     call.carrier = this;
     if (!settingsOf(call.request).sends || call.sink.mayBegin()) this.#act(call);
     else this.#release().defer();
@@ -223,7 +224,7 @@ export class Channel implements Carrier, ConnectionListener, OpeningOwner {
 
   #succeed(): void {
     const call = this.#release();
-    const nowMs = monotonicMs();
+    const nowMs = receivedMs();
     call.status = SWITCHING_PROTOCOLS;
     if (call.firstByteMs === 0 && call.request.message!.awaitsReply) call.firstByteMs = nowMs;
     call.succeed(nowMs);

@@ -5,6 +5,7 @@ import { Deadlines } from "../../engine/base/deadlines.ts";
 import type { Call, Driver, PreparedRequest, Sink } from "../../engine/base/driver.ts";
 import type { TargetGuard } from "../../engine/base/guard.ts";
 import type { OpenCount } from "../../engine/base/open-count.ts";
+import { receivedMs } from "../../engine/base/receive-times.ts";
 import { endpointOf } from "../../engine/base/socket.ts";
 import { MAX_POOLS } from "../http/limits.ts";
 import { serverNameOf } from "../http/virtual-host.ts";
@@ -103,7 +104,7 @@ export class WsDriver implements Driver {
       onOpened(connection) {
         connection.listener = adopter;
         adopter.adopt(connection, releaseOf(held, adopter));
-        call.succeed(monotonicMs());
+        call.succeed(receivedMs());
       },
       onNotOpened: releaseOf(held, adopter),
     });

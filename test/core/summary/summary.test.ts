@@ -118,13 +118,13 @@ describe("the generator's per-second verdict", () => {
 
   const cases = [
     [[seconds("a", "strained"), seconds("b")], "ok"],
-    [[seconds("a", "strained", "strained"), seconds("b")], "strained"],
+    [[seconds("a", "strained", "strained"), seconds("b")], "ok"],
     [[seconds("a", "bottleneck"), seconds("b")], "ok"],
-    [[seconds("a", "bottleneck", "strained"), seconds("b")], "strained"],
+    [[seconds("a", "bottleneck", "strained"), seconds("b")], "ok"],
     [[seconds("a", "bottleneck"), seconds("b", "bottleneck")], "bottleneck"],
   ] as const;
   cases.forEach(([snapshots, verdict], i) => {
-    it(`the run's verdict is ${verdict}: the worst level reached in more than 5 % of agent seconds (${i + 1})`, () => {
+    it(`the run's verdict is ${verdict}: only being a bottleneck in more than 5 % of agent seconds counts (${i + 1})`, () => {
       assert.equal(summary([...snapshots], END + 5000).generator.verdict, verdict);
     });
   });
@@ -311,12 +311,15 @@ describe("verdicts and series", () => {
 
   const pacing = (ms: number) => [
     snapshot("a", 1, {
-      totals: totals({ scenarios: [scenarioTotals({ scheduled: 100, started: 100, pacing: sketch(ms) })] }),
+      totals: totals({
+        scenarios: [scenarioTotals({ scheduled: 100, started: 100, pacing: sketch(...Array(100).fill(ms)) })],
+      }),
     }),
   ];
   const generators: readonly [string, Snapshot[], string][] = [
     ["nothing is dropped and pacing is on time", pacing(0.5), "ok"],
-    ["nothing is dropped but pacing is late", pacing(5), "strained"],
+    ["nothing is dropped and pacing is a little late", pacing(5), "ok"],
+    ["nothing is dropped but pacing is late", pacing(60), "strained"],
     ["iterations are dropped as late", [counted("a", 100, [5])], "bottleneck"],
     ["only a handful are dropped as late", [counted("a", 100, [4])], "ok"],
     ["a handful out of very few are dropped as late", [counted("a", 6, [4])], "bottleneck"],

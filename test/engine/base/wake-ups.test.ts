@@ -26,6 +26,25 @@ describe("VUs whose pauses end together", () => {
     assert.ok(wokenAtRead <= 2 * MAX_WAKE_UPS_PER_TURN, `${wokenAtRead} had woken`);
   });
 
+  it("let the thread read after each one that computes, even in a promise callback", async (t) => {
+    const server = createServer().listen(0, "127.0.0.1");
+    await once(server, "listening");
+    const client = connect((server.address() as AddressInfo).port, "127.0.0.1");
+    const [[target]] = await Promise.all([once(server, "connection"), once(client, "connect")]);
+    t.after(() => [client.destroy(), target.destroy(), server.close()]);
+    const events: string[] = [];
+    client.on("data", () => events.push("read"));
+    const compute = () => {
+      events.push("compute");
+      target.setNoDelay().write("response");
+      Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 5);
+    };
+    await nextTurn();
+    for (let i = 0; i < 3; i++) wakeInTurn({ wake: () => void Promise.resolve().then(compute) });
+    while (events.at(-1) !== "read" || events.filter((event) => event === "compute").length < 3) await nextTurn();
+    assert.equal(events.join(), "compute,read,compute,read,compute,read");
+  });
+
   it("do not wake if they were interrupted while they waited for their turn", async () => {
     let woken = 0;
     const first = Promise.withResolvers();

@@ -42,12 +42,12 @@ function starts(arena: Arena, count: number, pacingMs: number): void {
 const drop = (arena: Arena, reason: DropReason, times = 1) => arena.dropped(1, 0, DROP_REASONS.indexOf(reason), times);
 
 test("each thread is diagnosed separately, from what happened since the last sample", () => {
-  const diagnosis = new RunDiagnosis(() => 0);
+  const diagnosis = new RunDiagnosis();
   const threads = [busy(0.5), busy(0.9), busy(0.99)].map((thread) => ({ thread, arena: newArena() }));
   const verdicts = () => diagnosis.sample(threads).map(({ verdict }) => verdict);
   assert.deepEqual(verdicts(), ["ok", "ok", "ok"], "utilization from before the run is ignored");
   assert.deepEqual(verdicts(), ["ok", "strained", "bottleneck"]);
-  starts(threads[0]!.arena, 100, 5);
+  starts(threads[0]!.arena, 100, 60);
   assert.deepEqual(verdicts(), ["strained", "strained", "bottleneck"]);
   starts(threads[0]!.arena, 100, 0.5);
   threads[1]!.thread.part = 0.1;
@@ -62,7 +62,7 @@ test("only drops caused by the generator's own limits make a thread the bottlene
     ["max_duration", "ok"],
     ["stopped", "ok"],
   ] as const) {
-    const diagnosis = new RunDiagnosis(() => 0);
+    const diagnosis = new RunDiagnosis();
     const arena = newArena();
     const sample = () => diagnosis.sample([{ thread: busy(0), arena }])[0]!;
     starts(arena, 100, 0.5);
@@ -74,21 +74,10 @@ test("only drops caused by the generator's own limits make a thread the bottlene
   }
 });
 
-test("an exhausted CPU quota makes all threads the bottleneck for that second", () => {
-  let periods = 7;
-  const diagnosis = new RunDiagnosis(() => periods);
-  const threads = [busy(0.1), busy(0.1)].map((thread) => ({ thread, arena: newArena() }));
-  const verdicts = () => diagnosis.sample(threads).map(({ verdict }) => verdict);
-  assert.deepEqual(verdicts(), ["ok", "ok"]);
-  periods = 8;
-  assert.deepEqual(verdicts(), ["bottleneck", "bottleneck"]);
-  assert.deepEqual(verdicts(), ["ok", "ok"]);
-});
-
 test("a thread that is being replaced is the bottleneck, and its successor is diagnosed afresh", () => {
-  const diagnosis = new RunDiagnosis(() => 0);
+  const diagnosis = new RunDiagnosis();
   const arena = newArena();
-  starts(arena, 500, 9);
+  starts(arena, 500, 90);
   const sample = (thread: MonitoredThread | null) => diagnosis.sample([{ thread, arena }])[0]!.verdict;
   assert.equal(sample(busy(0.2)), "strained");
   assert.equal(sample(null), "bottleneck");
@@ -104,7 +93,7 @@ test("a report counts the diagnosed seconds of each interval by the verdict of t
   const marks = () =>
     report.snapshot(1_003_999, true).points.map(({ judged, strained, bottleneck }) => [judged, strained, bottleneck]);
   report.diagnose(threads, 1_000_999);
-  starts(threads[1]!.arena, 50, 4);
+  starts(threads[1]!.arena, 50, 60);
   report.diagnose(threads, 1_001_999);
   drop(threads[0]!.arena, "late");
   report.diagnose(threads, 1_002_999);

@@ -34,6 +34,8 @@ const probeOf = (facts) => `
     const refused = {
       ...rest,
       tls: () => new Promise((ok, fail) => tls.connect(other.port, other.host, ok).on("error", fail)),
+      library: () => root.process.getBuiltinModule("node:ffi").dlopen(null),
+      memory: () => root.process.getBuiltinModule("node:ffi").getRawPointer(new ArrayBuffer(8)),
       unix: () => get({ socketPath: path }),
       dns: () => new dns.promises.Resolver().setServers([other.host + ":" + other.udpPort]),
     };

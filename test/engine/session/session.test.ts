@@ -14,6 +14,7 @@ import { runAlone } from "../../../node/engine/threads/warmup/run-alone.ts";
 import { Protocols } from "../../../node/protocols/protocols.ts";
 import { compileFlows } from "../../../node/tools/flow/runtime/flow.ts";
 import { FlowRunner } from "../../../node/tools/flow/runtime/runner.ts";
+import { holdClock } from "../../support/held-clock.ts";
 import { gateOf, planOf, rate, scenario, startTarget, step } from "../support.ts";
 import { contextOf, exchangeOf, failuresOf, FakeProtocols, rowsOf } from "./support.ts";
 
@@ -195,10 +196,9 @@ test("an interrupted request counts as a timeout only if it has waited far longe
     const [operation, session] = [operationOf(context, protocols), new Session(context, 0)];
     session.begin(null, monotonicMs());
     if (answeredMs !== null) session.send(operation, { ...GET, path: "/answers" }, { onDone() {} }, monotonicMs());
-    // A first request is sent at the time that its iteration began.
-    const sentMs = monotonicMs() - waitedMs;
-    session.begin(null, sentMs);
-    session.send(operation, { ...GET, ...changes }, { onDone() {} }, sentMs);
+    using clock = holdClock();
+    session.send(operation, { ...GET, ...changes }, { onDone() {} }, monotonicMs());
+    clock.advance(waitedMs);
     session.interrupt();
     const row = rowsOf(context.memory, "http_reqs").find(({ status }) => status === "0");
     if (row.unanswered === 1) return "in flight";

@@ -7,6 +7,7 @@ import { monotonicMs } from "../../../engine/base/clock.ts";
 import type { Peer } from "../../../engine/base/driver.ts";
 import { CLOSED, type ErrorDetail, isTlsAlert, PLAIN_TO_TLS, TIMED_OUT } from "../../../engine/base/error-details.ts";
 import { errorOf } from "../../../engine/base/outcome.ts";
+import { receivedMs } from "../../../engine/base/receive-times.ts";
 import { writePieces } from "../../../engine/base/request-body.ts";
 import { openingTimeoutOf, peerOf } from "../../../engine/base/socket.ts";
 import { ConnectTimings } from "../connect-timings.ts";
@@ -194,7 +195,7 @@ export class Connection implements Carrier, ReapableConnection, Renewable {
   }
 
   #read(count: number, bytes: Buffer): void {
-    const nowMs = monotonicMs();
+    const nowMs = receivedMs();
     let at = 0;
     while (at < count) {
       if (this.isClosed) return;
@@ -215,7 +216,7 @@ export class Connection implements Carrier, ReapableConnection, Renewable {
   #begin(call: Http1Call, nowMs: number): void {
     this.#isReadingResponse = true;
     call.firstByteMs = nowMs;
-    this.idle.onResponse(nowMs - call.writtenMs);
+    this.idle.onResponse(Math.max(0, nowMs - call.writtenMs));
     this.#parser.begin(call, call.request.method, call.keepsHead);
   }
 

@@ -7,6 +7,7 @@ import type { Renewable } from "../../../engine/base/address-book.ts";
 import { monotonicMs } from "../../../engine/base/clock.ts";
 import type { Peer } from "../../../engine/base/driver.ts";
 import { CLOSED, type ErrorDetail } from "../../../engine/base/error-details.ts";
+import { receivedMs } from "../../../engine/base/receive-times.ts";
 import { openingTimeoutOf, peerOf } from "../../../engine/base/socket.ts";
 import { ConnectTimings } from "../connect-timings.ts";
 import type { ReapableConnection } from "../idle-reaper.ts";
@@ -88,7 +89,7 @@ export class Connection implements Carrier, ReceiverEvents, ReapableConnection, 
   #resets = false;
   #peer: Peer | null = null;
   #maxStreams: number;
-  /** The time of the most recent read from the socket. */
+  /** The time at which the bytes of the most recent read arrived. */
   #readMs = 0;
   /** The request that the current DATA frame belongs to, or null if that request has already ended. */
   #current: Http2Call | null = null;
@@ -212,7 +213,7 @@ export class Connection implements Carrier, ReceiverEvents, ReapableConnection, 
     }
     call.bytesReceived += sizeBytes;
     if (call.firstByteMs === 0) call.firstByteMs = this.#readMs;
-    this.idle.onResponse(this.#readMs - call.writtenMs);
+    this.idle.onResponse(Math.max(0, this.#readMs - call.writtenMs));
     const errorDetail = call.onFields(list, isEnd);
     if (errorDetail !== null) this.#failStream(call, errorDetail);
     else if (isEnd) this.#complete(call);
@@ -397,7 +398,7 @@ export class Connection implements Carrier, ReceiverEvents, ReapableConnection, 
 
   #read(count: number, bytes: Buffer): void {
     if (this.isClosed) return;
-    this.#readMs = monotonicMs();
+    this.#readMs = receivedMs();
     const foreign = this.isReady ? null : errorOfGreeting(bytes.subarray(0, count));
     if (foreign !== null) return this.#onLost(foreign);
     this.#sender.isReading = true;

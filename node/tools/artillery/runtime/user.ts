@@ -3,6 +3,7 @@
 
 import { monotonicMs } from "../../../engine/base/clock.ts";
 import type { Exchange, PreparedRequest } from "../../../engine/base/driver.ts";
+import { wakeInTurn } from "../../../engine/base/wake-ups.ts";
 import type { Operation } from "../../../engine/session/operation.ts";
 import type { Iteration, OnEnded } from "../../../engine/session/runner.ts";
 import type { Session } from "../../../engine/session/session.ts";
@@ -120,8 +121,12 @@ export class User implements Iteration, Owner {
     if (this.isOver) return promise;
     this.#requests.add(promise);
     const onDone = (_: number, exchange?: Exchange): void => {
-      this.#requests.delete(promise);
-      resolve(exchange!);
+      wakeInTurn({
+        wake: () => {
+          this.#requests.delete(promise);
+          if (!this.isOver) resolve(exchange!);
+        },
+      });
     };
     const onCutShort = (_: number, isRefused: boolean, refusal?: Exchange): void => {
       this.isRefused = isRefused;
@@ -152,13 +157,8 @@ export class User implements Iteration, Owner {
   /** Returns a function that cancels the timer. */
   after(delayMs: number, callback: () => void): () => void {
     const cancel = (): void => void (this.#waits.delete(timer) && clearTimeout(timer));
-    const timer = setTimeout(
-      () => {
-        cancel();
-        if (!this.isOver) callback();
-      },
-      Math.min(delayMs, MAX_TIMER_MS),
-    );
+    const wake = (): void => void (this.#waits.delete(timer) && !this.isOver && callback());
+    const timer = setTimeout(wakeInTurn, Math.min(delayMs, MAX_TIMER_MS), { wake });
     this.#waits.add(timer);
     return cancel;
   }

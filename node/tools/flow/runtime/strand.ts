@@ -3,7 +3,7 @@
 import { monotonicMs } from "../../../engine/base/clock.ts";
 import type { Cookies } from "../../../engine/base/driver.ts";
 import type { Waiter } from "../../../engine/base/gate.ts";
-import { type Sleeper, wakeAfterReads, wakeInTurn } from "../../../engine/base/wake-ups.ts";
+import { type Sleeper, wakeInTurn } from "../../../engine/base/wake-ups.ts";
 import type { Caller } from "../../../engine/session/call.ts";
 import type { Session } from "../../../engine/session/session.ts";
 import type { BoundRequest } from "./bound-request.ts";
@@ -139,7 +139,7 @@ export class Strand implements Caller, Receiver, Waiter, Sleeper, Parent {
   #continue(endMs: number): void {
     if (this.#isStarting) return;
     if (this.#next === this.#end) this.#parent.onJoined(endMs);
-    else wakeAfterReads(this);
+    else wakeInTurn(this);
   }
 
   #send(step: BoundRequest, nowMs: number): void {

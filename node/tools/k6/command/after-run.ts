@@ -11,6 +11,7 @@ import type { LogLine } from "../../../engine/base/resources.ts";
 import { Job } from "../../../engine/sandbox/job.ts";
 import type { LoadedPlan } from "../../../loader/files/plan-file.ts";
 import { filesOf } from "../../../loader/files/plan-files.ts";
+import { customMetricsOf } from "../../../plan/script-settings.ts";
 import { readDuration } from "../../../plan/syntax/units.ts";
 import type { ScriptFlags } from "../flags.ts";
 import type { LoadedScript } from "../loader/load-script.ts";
@@ -46,6 +47,7 @@ export async function afterScriptRun(
     options: loaded.plan.script!.options,
     setupData,
     timeMetrics: loaded.timeMetrics ?? [],
+    declared: customMetricsOf(loaded.plan),
     isStdOutTTY: io.stdout.isTTY === true,
     isStdErrTTY: io.stderr.isTTY === true,
     noColor: !wantsColour(io.stdout, io.env),

@@ -3,6 +3,7 @@
 import { hash } from "node:crypto";
 import type { Metric, Summary } from "../../../core/summary-type.ts";
 import { sum } from "../../../core/summary/sums.ts";
+import { READ_DELAY_METRIC } from "../../../plan/syntax/thresholds.ts";
 import { baseName, isTrend } from "../../../summary/metrics.ts";
 import { DEFAULT_TREND_STATS } from "../plan/options.ts";
 
@@ -45,6 +46,8 @@ export interface SummaryContext {
   readonly setupData: string | null;
   /** The custom metrics that the script declared as times. */
   readonly timeMetrics: readonly string[];
+  /** The types of the script's custom metrics, by name. */
+  readonly declared?: Readonly<Record<string, string>>;
   readonly isStdOutTTY: boolean;
   readonly isStdErrTTY: boolean;
   readonly noColor: boolean;
@@ -118,7 +121,10 @@ function metricsOf(summary: Summary, stats: readonly string[], context: SummaryC
     const results = summary.thresholds.filter((threshold) => threshold.metric === name);
     if (results.length === 0 && !hasSamples(name, metric)) return [];
     const base = baseName(name);
-    const isTime = TIME_METRIC.test(base) || timeMetrics.includes(base);
+    // k6 has no such metric, so a script that does not name it never sees it.
+    const isOurs = base === READ_DELAY_METRIC && context.declared?.[base] === undefined;
+    if (isOurs && results.length === 0) return [];
+    const isTime = isOurs || TIME_METRIC.test(base) || timeMetrics.includes(base);
     const { type = "trend" } = metric;
     const values = Object.fromEntries(Object.entries(metric).filter(([, value]) => typeof value === "number"));
     const converted: K6Metric = {

@@ -160,16 +160,19 @@ test("an interrupted iteration counts its in-flight request once as unanswered, 
   assert.equal(totals.steps[1]!.duration.sum, 0);
 });
 
-test("a think step delays the next step, and an interruption cancels it", (t) => {
+test("a think step delays the next step, and an interruption cancels it", async (t) => {
   t.mock.timers.enable({ apis: ["setTimeout"] });
   const think = { kind: "think" as const, minMs: 1_000, maxMs: 1_000 };
   const outcome = iterate([step("/a"), think, step("/b"), think], { "/a": {}, "/b": {} });
   t.mock.timers.tick(999);
+  await nextTurn();
   assert.deepEqual(outcome().paths, ["/a"]);
   t.mock.timers.tick(1);
+  await nextTurn();
   assert.deepEqual(outcome().paths, ["/a", "/b"]);
   outcome().iteration.interrupt();
   t.mock.timers.tick(5_000);
+  await nextTurn();
   assert.equal(outcome().totals.scenarios[0]!.completed, 0);
   assert.equal(outcome().totals.scenarios[0]!.interrupted, 1);
 });
@@ -185,6 +188,7 @@ for (const [where, before] of [
     const gate = gateOf(() => open);
     const begun = iterate([...before, step("/b"), step("/c")], { "/a": {}, "/b": {}, "/c": {} }, true, gate);
     t.mock.timers.tick(1_000);
+    await nextTurn();
     const first = before[0]!.kind === "request" ? ["/a"] : [];
     assert.deepEqual(begun().paths, first);
     assert.deepEqual([gate.waiting, gate.wakes], [1, 1]);
@@ -277,10 +281,11 @@ test("a request that the target never read, because it closed an idle connection
   assert.deepEqual(totals.checks, [{ passed: 0, failed: 0 }]);
 });
 
-test("a request after an opening think step is not measured from the iteration's intended start", (t) => {
+test("a request after an opening think step is not measured from the iteration's intended start", async (t) => {
   t.mock.timers.enable({ apis: ["setTimeout"] });
   const outcome = iterate([{ kind: "think", minMs: 1, maxMs: 1 }, step("/a")], { "/a": { tookMs: 10 } });
   t.mock.timers.tick(1);
+  await nextTurn();
   assert.ok(Math.abs(outcome().totals.steps[0].latency.sum - 10) < 1e-6);
 });
 

@@ -81,10 +81,8 @@ export class Invocation extends ChannelCall implements Staged {
 
   /** Resumes the script asynchronously, or a retry loop around a call that fails at once would block the thread. */
   protected override onEnd(exchange: Exchange): void {
-    const { loop } = this.channel.vu;
     this.#exchange = exchange;
-    if (loop.hasPromises) loop.later(() => this.resume());
-    else resumeInStage(this);
+    resumeInStage(this);
   }
 
   #read(http: Exchange): Buffer | ErrorDetail {

@@ -170,11 +170,8 @@ export class Transfer implements Caller, Staged {
 
   /** Resumes the script. During `#send` this is deferred, or a loop retrying instant failures would block the thread. */
   #end(): void {
-    const { loop, scope } = this.request.sender.vu;
-    const isAlone = !this.#isSending && scope?.context.protocols.counts.requests === 0;
-    if (!loop.hasPromises) resumeInStage(this, isAlone);
-    else if (this.#isSending) loop.later(() => this.resume());
-    else this.resume();
+    const { scope } = this.request.sender.vu;
+    resumeInStage(this, !this.#isSending && scope?.context.protocols.counts.requests === 0);
   }
 }
 

@@ -211,8 +211,10 @@ class EventStream implements Caller {
 
   /** Suspends the script until `#wake` is called. If the iteration is interrupted, the script never resumes. */
   #wait(): unknown {
-    const isCurrent = (): boolean => this.#epoch === this.#sender.vu.loop.epoch;
-    return suspend(new Promise<void>((resolve) => (this.#wake = () => void (isCurrent() && resolve()))));
+    const { loop } = this.#sender.vu;
+    const { promise, resolve } = Promise.withResolvers<void>();
+    this.#wake = () => void (this.#epoch === loop.epoch && loop.later(resolve));
+    return suspend(promise);
   }
 
   #client(): object {

@@ -4,7 +4,6 @@
 import { monotonicMs } from "../../../../engine/base/clock.ts";
 import { beginLoading, endLoading } from "../../../../engine/base/pulse.ts";
 import { type Sleeper, wakeInTurn } from "../../../../engine/base/wake-ups.ts";
-import { noteWork } from "../../../../engine/session/read-delays.ts";
 import { andThen } from "../contract.ts";
 import type { Instance } from "../program/program.ts";
 import { MAX_DELAY_MS } from "./limits.ts";
@@ -76,11 +75,6 @@ export class EventLoop {
     return this.#epoch;
   }
 
-  /** True if this `run` has used promises. The VU is then resumed on its own, so a rejection can be traced to it. */
-  get hasPromises(): boolean {
-    return this.#hasPromises;
-  }
-
   /** Calls a function of the script. The owner is notified when it ends, possibly before this method returns. */
   run(fn: (argument: unknown) => unknown, argument: unknown): void {
     this.#begin();
@@ -127,7 +121,6 @@ export class EventLoop {
   markActive(): void {
     // oxlint-disable-next-line typescript/no-this-alias
     latest = this;
-    noteWork(monotonicMs());
   }
 
   /** Keeps the loop running until `release`. Use this for an operation that will settle a promise of the script. */
@@ -160,9 +153,7 @@ export class EventLoop {
   /** Calls `callback` after the thread has processed pending I/O, unless the loop stops first. */
   later(callback: () => void): void {
     const epoch = this.#epoch;
-    setImmediate(() => {
-      if (epoch === this.#epoch) callback();
-    });
+    wakeInTurn({ wake: () => epoch === this.#epoch && callback() });
   }
 
   /** Resolves after the delay, unless the loop stops first. Sleeping blocks the VU, so only one sleep can be pending. */

@@ -7,7 +7,6 @@ import { NO_EVALUATION } from "../../../../engine/session/evaluation.ts";
 import { StepFailures } from "../../../../engine/session/failures.ts";
 import { reservedTags } from "../../../../engine/session/keys.ts";
 import type { OperationBase } from "../../../../engine/session/operation.ts";
-import { ReadDelays } from "../../../../engine/session/read-delays.ts";
 import { AnyTarget } from "../../../../engine/session/targets.ts";
 import { REFUSED_HOSTS } from "../../../../metrics/series/series.ts";
 import type { Plan, Protocol, Scenario } from "../../../../plan/types.ts";
@@ -38,7 +37,7 @@ export class Scope {
     const own = scenario === null ? {} : { ...scenario.tags, scenario: scenario.name };
     this.script = script;
     this.plan = plan;
-    this.context = { ...context, targets: new AnyTarget(series), readDelays: new ReadDelays(series) };
+    this.context = { ...context, targets: new AnyTarget(series) };
     this.scenario = scenario;
     this.tags = table.setOf(reservedTags({ ...script.options.tags, ...own }));
     this.startAtMs = context.timing?.startAtMs ?? Date.now();

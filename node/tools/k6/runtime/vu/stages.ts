@@ -1,8 +1,9 @@
-// Batches the work of many VUs in stages: the thread reads all responses that have arrived, then resumes all scripts,
-// then writes all their next requests. This uses the CPU's caches better than handling one VU at a time. Each request
-// is still timed from its own write to its own read.
+// Batches the work of many VUs in stages: in one turn (wake-ups.ts) the thread resumes several scripts, and then writes
+// all their next requests. This uses the CPU's caches better than handling one VU at a time. Each request is still timed
+// from its own write.
 
 import { pulse } from "../../../../engine/base/pulse.ts";
+import { atEndOfTurn, isNobodyWaiting, type Sleeper, wakeInTurn } from "../../../../engine/base/wake-ups.ts";
 
 /** A VU's request that is started or resumed in a batch. It is skipped if its iteration has ended (`isStale`). */
 export interface Staged {
@@ -11,30 +12,34 @@ export interface Staged {
   start(): void;
 }
 
-let resuming: Staged[] = [];
-/** The requests to start once all scripts of the current batch have resumed. Null between batches. */
+/** The requests to start once the scripts of this turn have resumed. Null between turns. */
 let starting: Staged[] | null = null;
 
-/** Resumes `work` with the next batch of VUs, or at once if `isAlone` says that no other response can be waiting. */
+class Resuming implements Sleeper {
+  readonly #work: Staged;
+
+  constructor(work: Staged) {
+    this.#work = work;
+  }
+
+  wake(): void {
+    if (this.#work.isStale) return;
+    starting ??= [];
+    atEndOfTurn(startAll);
+    this.#work.resume();
+  }
+}
+
+/** Resumes `work` in its turn, or at once if `isAlone` says that no other response can be waiting. */
 export function resumeInStage(work: Staged, isAlone = false): void {
-  if (isAlone && resuming.length === 0 && !work.isStale) return work.resume();
-  if (resuming.push(work) > 1) return;
-  // Node runs the promise callbacks that `resumeAll` triggers before it calls `startAll`.
-  setImmediate(resumeAll);
-  setImmediate(startAll);
+  if (isAlone && isNobodyWaiting() && !work.isStale) work.resume();
+  else wakeInTurn(new Resuming(work));
 }
 
 export function startInStage(work: Staged): void {
   pulse();
   if (starting === null) work.start();
   else starting.push(work);
-}
-
-function resumeAll(): void {
-  const all = resuming;
-  resuming = [];
-  starting = [];
-  for (const work of all) if (!work.isStale) work.resume();
 }
 
 function startAll(): void {

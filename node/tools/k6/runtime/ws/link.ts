@@ -5,6 +5,7 @@ import { monotonicMs } from "../../../../engine/base/clock.ts";
 import type { Exchange } from "../../../../engine/base/driver.ts";
 import { errorDetail } from "../../../../engine/base/error-details.ts";
 import type { Waiter } from "../../../../engine/base/gate.ts";
+import { receivedMs } from "../../../../engine/base/receive-times.ts";
 import type { Caller } from "../../../../engine/session/call.ts";
 import type { Closure, Connection } from "../../../../protocols/ws/connection.ts";
 import type { Adopter } from "../../../../protocols/ws/driver.ts";
@@ -179,7 +180,7 @@ export class Link implements Caller, Adopter, Waiter {
 
   onControl(isPing: boolean, payload: string): void {
     const sentMs = isPing ? undefined : this.#pings?.get(payload);
-    if (sentMs !== undefined && this.#pings!.delete(payload)) this.#observe("ws_ping", monotonicMs() - sentMs);
+    if (sentMs !== undefined && this.#pings!.delete(payload)) this.#observe("ws_ping", receivedMs() - sentMs);
     this.push({ type: isPing ? "ping" : "pong" });
   }
 
@@ -191,7 +192,7 @@ export class Link implements Caller, Adopter, Waiter {
   /** Reports the handshake's result asynchronously, or a loop that retries instant failures would block the thread. */
   #settle(event: LinkEvent): void {
     this.#tags.table.recorder.add(this.#tags.slotOf("ws_sessions", "counter"), 1);
-    this.#observe("ws_connecting", monotonicMs() - this.#startMs);
+    this.#observe("ws_connecting", Math.max(0, receivedMs() - this.#startMs));
     this.#events.push(event);
     this.#vu.loop.later(this.#onEvent);
   }

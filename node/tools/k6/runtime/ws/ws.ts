@@ -41,7 +41,7 @@ class SocketLoop {
     this.#url = url;
     this.#link = new Link(vu, url, tags, () => {
       if (this.#link.isEnded) for (const delay of this.#delays) delay.cancel();
-      else this.#wake?.();
+      else if (this.#wake !== null) vu.loop.later(this.#wake);
       this.#wake = null;
     });
   }

@@ -26,6 +26,7 @@ final class Results {
     long received;
   }
 
+  final Stalls stalls = new Stalls();
   private final boolean writesFile;
   private final StringWriter lines = new StringWriter();
   private Map<List<Object>, Tally> tallies = new HashMap<>();
@@ -101,6 +102,7 @@ final class Results {
       for (SampleResult part : result.getSubResults()) record(scenario, part);
       return;
     }
+    stalls.onSample(result);
     String method = result instanceof HTTPSampleResult http ? http.getHTTPMethod() : null;
     String error = result.isSuccessful() ? null : clipped(result.getResponseMessage());
     Tally tally = add(result.getTime(), "sample", scenario, label, clipped(method), clipped(result.getResponseCode()),

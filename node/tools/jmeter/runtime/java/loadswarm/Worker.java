@@ -81,6 +81,7 @@ final class Worker {
 
   void run() throws InterruptedException, IOException {
     new Thread(this::listen, "loadswarm").start();
+    results.stalls.start();
     cpuMs = cpuMs();
     Link.send(Link.object("kind", "ready", "hosts", script.hosts, "atMs", Link.nowMs()));
     for (;;) {
@@ -284,12 +285,13 @@ final class Worker {
     var batch = Link.object("kind", "batch", "atMs", nowMs, "elapsedMs", elapsedMs, "busyMs", busyMs, "cpuSeconds",
         usedMs / 1000, "residentBytes", residentBytes(), "lines", List.of(), "leftOut", 0, "refused", refused,
         "hasStarted", users != null, "isLast", isLast, "isUrgent", isUrgent, "tallies", results.drain());
+    batch.putAll(results.stalls.drain());
     batch.put("blockedUsers", script.load.stream().map(Group::countBlocked).toList());
     if (ranges.isDealt && (isLast || !isLoadOver)) batch.put("ranges", ranges.report(isIdle, isLast));
     Link.send(batch);
   }
 
-  private static double cpuMs() {
+  static double cpuMs() {
     var system =
         (com.sun.management.OperatingSystemMXBean) java.lang.management.ManagementFactory.getOperatingSystemMXBean();
     return Duration.ofNanos(system.getProcessCpuTime()).toMillis();

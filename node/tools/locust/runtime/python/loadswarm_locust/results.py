@@ -11,6 +11,7 @@ from collections import Counter
 from typing import Any
 
 from .loading import describe, own_frames, shown_path
+from .stalls import Stalls
 from .unanswered import ERROR, Answers, request_of
 
 #: Each batch of results carries at most this many log lines, and only counts the rest. The agent shows even fewer.
@@ -29,6 +30,7 @@ def _packed(values: array[float]) -> str:
 class Results(logging.Handler):
     def __init__(self) -> None:
         super().__init__()
+        self.stalls = Stalls()
         self._answers = Answers()
         self._all_unset: set[str] = set()
         self._clear()
@@ -105,6 +107,7 @@ class Results(logging.Handler):
             "started": self.started,
             "interrupted": self.interrupted,
             "completedMs": _packed(self.completed_ms),
+            **self.stalls.take(),
         }
         self._clear()
         return batch

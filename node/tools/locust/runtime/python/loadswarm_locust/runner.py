@@ -101,6 +101,7 @@ class AgentRunner:
         for number in (signal.SIGINT, signal.SIGTERM) if self._settings.get("quitting") else ():
             gevent.signal_handler(number, self._quit)
         self._batch_at, self._busy = time.monotonic(), _busy_seconds()
+        self._results.stalls.start()
         pipe.send({"kind": "ready", "hosts": hosts, "atMs": 1000 * time.monotonic()})
         reporter, *_ = map(gevent.spawn, (self._report, self._obey, self._watch_lease))
         driver = gevent.spawn(self._drive)

@@ -66,6 +66,7 @@ class Users:
 
     def _listen(self) -> None:
         events, results, finishing, since = self._environment.events, self._results, self._finishing, self._since
+        stalls = results.stalls
 
         def on_request(
             request_type: Any,
@@ -86,7 +87,10 @@ class Users:
             else:
                 status, error = 0 if response is None else _status_of(response), None
             results.request(request_type, name, response_time, response_length, status, error)
-            if perf_counter() > self._alive_at:
+            now = perf_counter()
+            if now >= stalls.suspect_at:
+                stalls.on_request(now, response_time)
+            if now > self._alive_at:
                 self._say_alive()
 
         def on_failure(exception: Any, **rest: Any) -> None:

@@ -1,0 +1,111 @@
+// Judges whether a run's figures can be trusted: whether the generator sent its load on time, and how much of its own
+// delay the durations may include. How busy it was does not matter if both are right.
+
+import {
+  type GeneratorVerdict,
+  isTooMuch,
+  MAX_PACING_ERROR_MS,
+  MIN_STARTS,
+  worstVerdict,
+} from "../../metrics/self-diagnosis.ts";
+import { ADDED_DELAY, PAUSE, PAUSE_SAMPLE_MS, READ_DELAY } from "../../metrics/series/series.ts";
+import { trendQuantile } from "../../metrics/series/trend.ts";
+import { EMPTY_SKETCH, quantile, sketchCount, type SketchData } from "../../metrics/sketch.ts";
+import { unmetOf } from "../../metrics/unmet-rate.ts";
+import type { IterationCounts, Summary } from "../summary-type.ts";
+import type { Merged } from "./merge-reports.ts";
+import { round } from "./metrics.ts";
+import { countOf, type Readings, sketchOf } from "./readings.ts";
+import { mergeAll, sum } from "./sums.ts";
+
+type Generator = Summary["generator"];
+
+/** The fraction of due iterations (0.1 %) that the generator itself may drop before its verdict is `bottleneck`. */
+const BOTTLENECK_DROPPED = 0.001;
+/** If agents were a bottleneck for more than this fraction of their time, the whole run gets that verdict. */
+const MAX_BOTTLENECK_FRACTION = 0.05;
+
+/**
+ * Timings are inflated if what the generator may have added at one of these percentiles reaches both `minMs` and
+ * `minFraction` of the duration there. The estimate is an upper bound, so lower values would warn of harmless delays.
+ */
+const INFLATED = [
+  { q: 0.95, minMs: 5, minFraction: 0.1 },
+  { q: 0.99, minMs: 15, minFraction: 0.25 },
+] as const;
+/** One short stall of the machine delays the few requests that are in flight, which is not worth a warning. */
+const MIN_DELAYED_REQUESTS = 10;
+
+/** Pauses are reported if this fraction of the moments would have waited `MIN_PAUSE_MS`, and at least `MIN_PAUSED_MS` in all. */
+const MIN_PAUSED_FRACTION = 0.1;
+const MIN_PAUSE_MS = 10;
+const MIN_PAUSED_MS = 500;
+/** A fraction is read from the sketch at the middle of each percent. */
+const PERCENTS = Array.from({ length: 100 }, (_, i) => i + 0.5);
+
+/** Agents read their series one after another, so the counts of a running test differ a little. */
+const MIN_KERNEL_FRACTION = 0.99;
+
+/** `intervals` are those of the run's own duration. */
+export function generatorOf(
+  merged: Merged,
+  iterations: IterationCounts,
+  intervals: Merged["intervals"],
+  elapsedMs: number,
+): Generator {
+  const timings = timingsOf(merged.readings);
+  const pauses = pausesOf(merged.readings);
+  const bottlenecked = sum(intervals.map((interval) => interval.bottleneck));
+  const verdict = worstVerdict([
+    verdictOfLoad(merged, iterations),
+    bottlenecked > MAX_BOTTLENECK_FRACTION * sum(intervals.map((interval) => interval.judged)) ? "bottleneck" : "ok",
+    timings.readDelay === undefined && pauses.pauses === undefined ? "ok" : "strained",
+  ]);
+  const unmet = unmetOf(merged.scenarios.map(({ totals }) => totals));
+  return { verdict, unmet: elapsedMs === 0 ? 0 : round((1000 * unmet) / elapsedMs), ...timings, ...pauses };
+}
+
+function verdictOfLoad(merged: Merged, iterations: IterationCounts): GeneratorVerdict {
+  const own = (iterations.dropped["late"] ?? 0) + (iterations.dropped["no_connection"] ?? 0);
+  if (isTooMuch(own, iterations.scheduled, BOTTLENECK_DROPPED)) return "bottleneck";
+  // Running out of ports or file descriptors is a limit of the generator's machine, not of the target.
+  const exhausted = merged.errors.get("generator") ?? 0;
+  if (exhausted > BOTTLENECK_DROPPED * countOf(merged.readings.requests.all, "count")) return "bottleneck";
+  const pacing = mergeAll(merged.scenarios, ({ totals }) => totals.pacing);
+  return sketchCount(pacing) >= MIN_STARTS && quantile(pacing, 0.99) > MAX_PACING_ERROR_MS ? "strained" : "ok";
+}
+
+function timingsOf(readings: Readings): Pick<Generator, "timing" | "addedDelay" | "readDelay"> {
+  const durations = sketchOf(readings.requests.all, "duration");
+  const total = sketchCount(durations);
+  if (total === 0) return {};
+  const byKernel = sketchCount(trendOf(readings, READ_DELAY));
+  const timing = byKernel === 0 ? "read" : byKernel >= MIN_KERNEL_FRACTION * total ? "kernel" : "mixed";
+  const added = trendOf(readings, ADDED_DELAY);
+  const requests = sketchCount(added);
+  // The trend leaves out the requests to which nothing was added.
+  const addedAt = (q: number): number =>
+    requests <= (1 - q) * total ? 0 : round(trendQuantile(added, 1 - ((1 - q) * total) / requests));
+  const addedDelay = { requests, "p(95)": addedAt(0.95), "p(99)": addedAt(0.99), max: addedAt(1) };
+  const isInflated =
+    requests >= MIN_DELAYED_REQUESTS &&
+    INFLATED.some(({ q, minMs, minFraction }) => addedAt(q) >= Math.max(minMs, minFraction * quantile(durations, q)));
+  if (!isInflated) return { timing, addedDelay };
+  return { timing, addedDelay, readDelay: { requests, med: round(trendQuantile(added, 0.5)), max: addedDelay.max } };
+}
+
+function pausesOf(readings: Readings): Pick<Generator, "pauses"> {
+  const waits = trendOf(readings, PAUSE);
+  const count = sketchCount(waits);
+  if (count === 0) return {};
+  const fractionOver = (ms: number): number =>
+    PERCENTS.filter((percent) => trendQuantile(waits, percent / 100) >= ms).length / PERCENTS.length;
+  const long = fractionOver(MIN_PAUSE_MS);
+  if (long < MIN_PAUSED_FRACTION || long * count * PAUSE_SAMPLE_MS < MIN_PAUSED_MS) return {};
+  return { pauses: { fraction: fractionOver(1), avgWaitMs: round(waits.sum / count), maxMs: waits.max } };
+}
+
+function trendOf(readings: Readings, metric: string): SketchData {
+  const reading = readings.read(metric);
+  return reading?.type === "trend" ? reading.sketch : EMPTY_SKETCH;
+}

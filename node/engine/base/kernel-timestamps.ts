@@ -1,0 +1,218 @@
+// Asks Linux when the unread bytes of a thread's sockets arrived. It calls the C library through `node:ffi`, so nothing
+// has to be compiled.
+//
+// With SO_TIMESTAMPNS the kernel notes the arrival of every packet, and a recvmsg with MSG_PEEK returns that time without
+// consuming or copying the bytes. But the time is gone once Node has read them, and Node calls no JavaScript before it
+// reads. So the sockets are also put into an epoll instance of our own, which Node's event loop watches like a pipe. The
+// kernel wakes the newest watcher of a socket first, so our instance becomes ready before the socket does, and Node calls
+// `onReady` before it reads that socket.
+//
+// A script shares this thread's built-in objects, and `memory` holds pointers that the kernel writes through. It is
+// therefore only indexed, because a method call would hand it to a script that has replaced the method.
+
+import { isBuiltin } from "node:module";
+import { Socket } from "node:net";
+import { monotonicMs } from "./clock.ts";
+
+/** Receives the time at which the last of a socket's unread bytes arrived, or NaN if the kernel's time is in doubt. */
+export type OnUnread = (fd: number, sizeBytes: number, arrivedMs: number) => void;
+
+export interface KernelTimestamps {
+  /** False once the kernel has shown that it keeps no timestamps for TCP, as some sandboxed kernels do. */
+  readonly areKept: boolean;
+  /** Starts to watch a socket that Node has connected. Returns false if the kernel refuses. */
+  watch(fd: number): boolean;
+  /** Reports each watched socket that has received bytes since the last call and still holds some. */
+  peekAll(onUnread: OnUnread): void;
+}
+
+// These values are the same on x64 and arm64.
+const [AF_INET, SOCK_DGRAM, CLOEXEC, CLOCK_REALTIME] = [2, 2, 0x80000, 0];
+const [SOL_SOCKET, SO_TIMESTAMPNS, IPPROTO_TCP, TCP_INFO] = [1, 35, 6, 11];
+const [EPOLL_CTL_ADD, EPOLLIN_EDGE_TRIGGERED] = [1, 1 | (1 << 31)];
+const MSG_PEEK_TRUNC_DONTWAIT = 0x2 | 0x20 | 0x40;
+
+// These are the places of the C structures in `memory`, and of their fields, in units of four bytes.
+const [MSGHDR, IOVEC, CMSG, TIMESPEC, INTEGER, INFO, EVENTS] = [0, 16, 20, 32, 36, 40, 128];
+const [MSG_IOV, MSG_IOVLEN, MSG_CONTROL, MSG_CONTROLLEN] = [MSGHDR + 4, MSGHDR + 6, MSGHDR + 8, MSGHDR + 10];
+const [CMSG_BYTES, CMSG_TIMESPEC] = [32, CMSG + 4];
+const [INFO_BYTES, LAST_DATA_RECV, RCV_OOOPACK] = [228, INFO + 13, INFO + 56];
+/** An `epoll_event` is packed on x64 only. */
+const [EVENT_SIZE, EVENT_FD] = process.arch === "x64" ? [3, 1] : [4, 2];
+const MAX_EVENTS = 1024;
+/** This is more than any socket's buffer holds, so that a peek reaches the last packet. */
+const PEEK_BYTES = 1n << 30n;
+
+/** Timestamps are in wall-clock time. If that clock has moved this much against the monotonic one, it was set. */
+const MIN_CLOCK_STEP_MS = 0.05;
+/** An older timestamp is checked with a second system call. A younger one cannot shorten a duration by more than this. */
+const MAX_UNCHECKED_AGE_MS = 1;
+/** TCP_INFO counts in the kernel's ticks, which last at most this long. */
+const MAX_TICK_MS = 10;
+/** The first packets have no timestamp, because the kernel needs a moment to turn them on. */
+const MAX_MISSING_AT_START = 100;
+
+const [int, pointer] = ["int32", "pointer"] as const;
+const FUNCTIONS = {
+  clock_gettime: { arguments: [int, pointer], return: int },
+  epoll_create1: { arguments: [int], return: int },
+  epoll_ctl: { arguments: [int, int, int, pointer], return: int },
+  epoll_wait: { arguments: [int, pointer, int, int], return: int },
+  getsockopt: { arguments: [int, int, int, pointer, pointer], return: int },
+  recvmsg: { arguments: [int, pointer, int], return: int },
+  setsockopt: { arguments: [int, int, int, pointer, int], return: int },
+  socket: { arguments: [int, int, int], return: int },
+} as const;
+
+/** The native object below a socket of Node. */
+interface Pipe {
+  onread(): void;
+  open(fd: number): number;
+  useUserBuffer(buffer: Uint8Array): void;
+  readStart(): number;
+  unref(): void;
+}
+
+export function mayHaveTimestamps(): boolean {
+  return process.platform === "linux" && ["x64", "arm64"].includes(process.arch) && isBuiltin("node:ffi");
+}
+
+/** Returns null if this system or this thread's rights do not allow it. `onReady` must call `peekAll` within moments. */
+export function openKernelTimestamps(onReady: () => void): KernelTimestamps | null {
+  const { emitWarning } = process;
+  // Node warns that `node:ffi` is experimental, which a user can do nothing about.
+  process.emitWarning = () => {};
+  try {
+    return mayHaveTimestamps() ? new Timestamps(process.getBuiltinModule("node:ffi"), onReady) : null;
+  } catch {
+    return null;
+  } finally {
+    process.emitWarning = emitWarning;
+  }
+}
+
+type Ffi = typeof import("node:ffi");
+
+class Timestamps implements KernelTimestamps {
+  readonly #libc: ReturnType<typeof bind>;
+  readonly #memory = new Int32Array(new ArrayBuffer(4 * (EVENTS + MAX_EVENTS * EVENT_SIZE)));
+  readonly #at: Readonly<Record<"msghdr" | "timespec" | "integer" | "info" | "events", bigint>>;
+  readonly #epoll: number;
+  /** For each socket, the number of packets that it had received out of order when it was last asked. */
+  readonly #outOfOrder: number[] = [];
+  /** Wall-clock time minus monotonic time lies between these. The lower one is used, which errs towards later arrivals. */
+  #minOffsetMs = Number.NEGATIVE_INFINITY;
+  #maxOffsetMs = Number.POSITIVE_INFINITY;
+  #missing = 0;
+
+  constructor(ffi: Ffi, onReady: () => void) {
+    const libc = (this.#libc = bind(ffi));
+    const base = ffi.getRawPointer(this.#memory);
+    const at = (place: number): bigint => base + BigInt(4 * place);
+    this.#at = { msghdr: at(MSGHDR), timespec: at(TIMESPEC), integer: at(INTEGER), info: at(INFO), events: at(EVENTS) };
+    const longs = new BigUint64Array(this.#memory.buffer);
+    longs[MSG_IOV / 2] = at(IOVEC);
+    longs[MSG_IOVLEN / 2] = 1n;
+    longs[MSG_CONTROL / 2] = at(CMSG);
+    longs[IOVEC / 2 + 1] = PEEK_BYTES;
+    // The kernel rewrites its own code whenever the first socket asks for timestamps or the last one closes. This
+    // socket, which is never bound, keeps that from happening for each connection.
+    const keeper = libc.socket(AF_INET, SOCK_DGRAM | CLOEXEC, 0);
+    pipeOf(keeper);
+    if (!this.#askForTimestamps(keeper)) throw new Error("SO_TIMESTAMPNS was refused");
+    const pipe = pipeOf((this.#epoll = libc.epoll_create1(CLOEXEC)));
+    // With an empty buffer, libuv reports that the descriptor is ready and does not try to read it.
+    pipe.useUserBuffer(new Uint8Array(0));
+    pipe.onread = onReady;
+    if (pipe.readStart() !== 0) throw new Error("the epoll instance cannot be watched");
+    this.#compareClocks();
+  }
+
+  get areKept(): boolean {
+    return this.#missing < MAX_MISSING_AT_START;
+  }
+
+  watch(fd: number): boolean {
+    this.#outOfOrder[fd] = 0;
+    this.#memory[EVENTS] = EPOLLIN_EDGE_TRIGGERED;
+    this.#memory[EVENTS + EVENT_FD] = fd;
+    return this.#askForTimestamps(fd) && this.#libc.epoll_ctl(this.#epoll, EPOLL_CTL_ADD, fd, this.#at.events) === 0;
+  }
+
+  peekAll(onUnread: OnUnread): void {
+    const memory = this.#memory;
+    const wasClockSet = this.#compareClocks();
+    for (let count = MAX_EVENTS; count === MAX_EVENTS;) {
+      count = this.#libc.epoll_wait(this.#epoll, this.#at.events, MAX_EVENTS, 0);
+      for (let i = 0; i < count; i++) {
+        const fd = memory[EVENTS + i * EVENT_SIZE + EVENT_FD]!;
+        memory[MSG_CONTROLLEN] = CMSG_BYTES;
+        const sizeBytes = this.#libc.recvmsg(fd, this.#at.msghdr, MSG_PEEK_TRUNC_DONTWAIT);
+        if (sizeBytes > 0) onUnread(fd, sizeBytes, wasClockSet ? Number.NaN : this.#arrivedMs(fd));
+      }
+    }
+  }
+
+  /**
+   * Returns the time that the last peek gave. After a loss, the last bytes may have arrived long before the ones that were
+   * sent again, so their time would hide the wait. TCP_INFO shows that, and also a timestamp that is plainly wrong.
+   */
+  #arrivedMs(fd: number): number {
+    const memory = this.#memory;
+    if (memory[MSG_CONTROLLEN] === 0) {
+      this.#missing++;
+      return Number.NaN;
+    }
+    this.#missing = Number.NEGATIVE_INFINITY;
+    const arrivedMs = this.#msAt(CMSG_TIMESPEC) - this.#minOffsetMs;
+    const ageMs = monotonicMs() - arrivedMs;
+    if (ageMs <= MAX_UNCHECKED_AGE_MS) return ageMs < 0 ? Number.NaN : arrivedMs;
+    memory[INTEGER] = INFO_BYTES;
+    if (this.#libc.getsockopt(fd, IPPROTO_TCP, TCP_INFO, this.#at.info, this.#at.integer) !== 0) return Number.NaN;
+    const wasInOrder = this.#outOfOrder[fd] === memory[RCV_OOOPACK];
+    this.#outOfOrder[fd] = memory[RCV_OOOPACK]!;
+    return wasInOrder && ageMs <= memory[LAST_DATA_RECV]! + MAX_TICK_MS ? arrivedMs : Number.NaN;
+  }
+
+  /**
+   * Narrows the bounds of the offset, and returns true if the wall clock has left them. The thread can be paused between
+   * its readings of the two clocks, so one comparison gives only bounds.
+   */
+  #compareClocks(): boolean {
+    const beforeMs = monotonicMs();
+    this.#libc.clock_gettime(CLOCK_REALTIME, this.#at.timespec);
+    const minMs = this.#msAt(TIMESPEC) - monotonicMs();
+    const maxMs = this.#msAt(TIMESPEC) - beforeMs;
+    const wasSet = minMs > this.#maxOffsetMs + MIN_CLOCK_STEP_MS || maxMs < this.#minOffsetMs - MIN_CLOCK_STEP_MS;
+    if (wasSet || minMs > this.#minOffsetMs) this.#minOffsetMs = minMs;
+    if (wasSet || maxMs < this.#maxOffsetMs) this.#maxOffsetMs = maxMs;
+    return wasSet;
+  }
+
+  #msAt(timespec: number): number {
+    return (this.#memory[timespec]! >>> 0) * 1e3 + this.#memory[timespec + 2]! / 1e6;
+  }
+
+  #askForTimestamps(fd: number): boolean {
+    this.#memory[INTEGER] = 1;
+    return this.#libc.setsockopt(fd, SOL_SOCKET, SO_TIMESTAMPNS, this.#at.integer, 4) === 0;
+  }
+}
+
+function bind(ffi: Ffi): import("node:ffi").DynamicLibraryResult<typeof FUNCTIONS>["functions"] {
+  return ffi.dlopen(null, FUNCTIONS).functions;
+}
+
+/** Hands a descriptor to Node, which closes it when the thread ends. Node exports no class for that. */
+function pipeOf(fd: number): Pipe {
+  const socket = new Socket();
+  try {
+    // The path is refused, but only after the socket has got its native object.
+    socket.connect({ path: true as never });
+  } catch {}
+  const pipe = new (Reflect.get(socket, "_handle").constructor as new (type: number) => Pipe)(0);
+  socket.destroy();
+  if (fd < 0 || pipe.open(fd) !== 0) throw new Error("the descriptor was refused");
+  pipe.unref();
+  return pipe;
+}

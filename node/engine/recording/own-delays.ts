@@ -1,0 +1,75 @@
+// Records the generator's own delays: what was taken out of the durations, what may be left in them, and its pauses.
+// core/summary/generator.ts judges them.
+
+import { ADDED_DELAY, PAUSE, PAUSE_SAMPLE_MS, READ_DELAY } from "../../metrics/series/series.ts";
+import type { Exchange } from "../base/driver.ts";
+import { hasKernelTimestamps, lastRead } from "../base/receive-times.ts";
+import { mayHaveWaitedMs, MIN_STALL_MS, PROMPT_MS, stalledBetween, stalledUntilMs } from "../base/stalls.ts";
+import type { Recorder } from "./recorder.ts";
+
+/** A smaller request fits into a socket's buffer and an HTTP/2 window, so it is sent without the thread's help. */
+const MIN_UPLOAD_BYTES = 64 * 1024;
+
+const all = new WeakMap<Recorder, OwnDelays>();
+
+export class OwnDelays {
+  readonly #series: Recorder;
+  #readSlot: number | null = null;
+  #addedSlot: number | null = null;
+  #pauseSlot: number | null = null;
+  /** The time since the last sample of `PAUSE` was due. */
+  #unsampledMs = 0;
+
+  static of(series: Recorder): OwnDelays {
+    return all.getOrInsertComputed(series, () => new OwnDelays(series));
+  }
+
+  private constructor(series: Recorder) {
+    this.#series = series;
+  }
+
+  /** Call this as soon as an exchange has ended. `durationMs` is the part of it that counts as its duration. */
+  onExchange(exchange: Exchange, durationMs: number): void {
+    const { endMs, firstByteMs, error } = exchange;
+    const isOfRead = endMs === lastRead.receivedMs;
+    const unread = isOfRead ? lastRead.unread : null;
+    const awaitedNoRead = firstByteMs === 0 || error !== null;
+    if ((unread !== null || awaitedNoRead) && hasKernelTimestamps())
+      this.#series.observe((this.#readSlot ??= this.#intern(READ_DELAY)), isOfRead ? lastRead.readMs - endMs : 0);
+    // Responses that wait together on one connection all get the time of the last. The error belongs to the earlier
+    // ones, but only a later one shows that there is one.
+    const isExact = awaitedNoRead || (unread !== null && lastRead.isExact && !(lastRead.isStamped && unread.hasEnded));
+    let addedMs = unread?.endResponse() ?? 0;
+    if (stalledUntilMs > exchange.startMs) addedMs += stalledMsOf(exchange, endMs - durationMs, isExact);
+    this.add(Math.min(addedMs, durationMs));
+  }
+
+  /** Records the most that the generator can have added to the duration of one request. */
+  add(addedMs: number): void {
+    if (addedMs >= MIN_STALL_MS) this.#series.observe((this.#addedSlot ??= this.#intern(ADDED_DELAY)), addedMs);
+  }
+
+  /** Samples a period that ended with a pause of `pausedMs`, which may be 0, at `runMs` after the start of the run. */
+  onPeriod(elapsedMs: number, pausedMs: number, runMs: number): void {
+    this.#unsampledMs += elapsedMs;
+    while (this.#unsampledMs >= PAUSE_SAMPLE_MS) {
+      const beforeEndMs = (this.#unsampledMs -= PAUSE_SAMPLE_MS);
+      if (beforeEndMs > runMs) continue;
+      // A timer takes about a millisecond to fire, which is no pause.
+      const isInPause = beforeEndMs >= MIN_STALL_MS && beforeEndMs <= pausedMs + PROMPT_MS;
+      this.#series.observe((this.#pauseSlot ??= this.#intern(PAUSE)), isInPause ? Math.round(beforeEndMs) : 0);
+    }
+  }
+
+  #intern(metric: string): number {
+    return this.#series.intern({ metric, tags: [] }, "trend");
+  }
+}
+
+/** Returns how long the thread was stalled in those parts of an exchange since `fromMs` that needed the thread. */
+function stalledMsOf(exchange: Exchange, fromMs: number, isEndExact: boolean): number {
+  const { startMs, setup, writtenMs, endMs, bytesSent } = exchange;
+  const readyMs = setup ? startMs + setup.blockedMs + setup.connectingMs + setup.tlsMs : startMs;
+  const sentMs = bytesSent >= MIN_UPLOAD_BYTES ? writtenMs : readyMs;
+  return stalledBetween(fromMs, sentMs) + (isEndExact ? 0 : mayHaveWaitedMs(Math.max(startMs, writtenMs), endMs));
+}

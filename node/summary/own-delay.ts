@@ -1,0 +1,77 @@
+// Says how the generator's own delays have affected a run. core/summary/generator.ts decides which of them matter.
+
+import type { Summary } from "../core/summary-type.ts";
+import { MAX_PACING_ERROR_MS } from "../metrics/self-diagnosis.ts";
+import { duration } from "./format.ts";
+
+/** VUs count as starved if the generator's pauses took this part of their time. The estimate is too rough for less. */
+const MIN_STARVED_FRACTION = 0.5;
+/** A shorter run can lose half of its time to one stall of the machine. */
+const MIN_STARVED_SECONDS = 3;
+
+const TIMING = {
+  kernel: "responses were timed by their arrival",
+  read: "responses were timed when they were read",
+  mixed: "some responses were timed by their arrival, and some when they were read",
+};
+
+const share = (fraction: number): string => `${Math.round(100 * fraction)}%`;
+const wholeMs = (ms: number): string => duration(Math.round(ms));
+
+/** Returns how much the generator may have added to the durations, as in "up to 9ms to p(95) and 12ms to p(99)". */
+export function addedText({ addedDelay, readDelay }: Summary["generator"]): string {
+  if (addedDelay === undefined) return `up to about ${wholeMs(readDelay?.med ?? 0)}`;
+  const atP95 = addedDelay["p(95)"] === 0 ? "" : `${wholeMs(addedDelay["p(95)"])} to p(95) and `;
+  return `up to ${atP95}${wholeMs(addedDelay["p(99)"])} to p(99)`;
+}
+
+/** Returns the verdict on the generator, with the size of each error that has led to it. */
+export function generatorText({ generator, metrics }: Summary): string {
+  const { verdict, addedDelay, readDelay, pauses } = generator;
+  const pacing = metrics["pacing_error"];
+  const lateMs = pacing?.type === "trend" ? pacing["p(99)"] : 0;
+  return [
+    verdict,
+    ...(verdict === "bottleneck" ? ["it limited the test at times"] : []),
+    ...(readDelay !== undefined || addedDelay?.["p(99)"] ? [`it added ${addedText(generator)}`] : []),
+    ...(pauses === undefined ? [] : [`it was paused ${share(pauses.fraction)} of the time`]),
+    ...(verdict !== "ok" && lateMs > MAX_PACING_ERROR_MS
+      ? [`1% of the iterations started ${wholeMs(lateMs)} late or more`]
+      : []),
+  ].join("; ");
+}
+
+export function timingText({ generator: { timing } }: Summary): string[] {
+  return timing === undefined ? [] : [`${timing}; ${TIMING[timing]}`];
+}
+
+export function inflatedTimings({ generator, requests }: Summary): string[] {
+  const { readDelay, timing } = generator;
+  if (readDelay === undefined) return [];
+  const where = timing === "kernel" ? " in handshakes, uploads, large bodies or shared connections" : "";
+  return [
+    `the generator was busy or paused and held up ${readDelay.requests} of ${requests.total} requests${where}, which added ` +
+      `${addedText(generator)}; this is not the target's time, so give the test more cores or agents`,
+  ];
+}
+
+export function bursts({ generator: { pauses } }: Summary): string[] {
+  if (pauses === undefined) return [];
+  return [
+    `the generator was kept from running ${share(pauses.fraction)} of the time and for up to ${wholeMs(pauses.maxMs)} ` +
+      "at once, and sent what had fallen due together; a CPU limit or other work on its machine does that",
+  ];
+}
+
+/**
+ * Returns the part of the VUs' time that the generator's pauses took, if that is most of it, and otherwise null. VUs have
+ * no schedule, so no dropped iteration shows this. A pause that falls into a VU's think time costs nothing, so each request
+ * counts for one pause at most.
+ */
+export function starvedFraction({ generator: { pauses }, vuTime, requests, durationSeconds }: Summary): number | null {
+  if (pauses === undefined || !vuTime?.plannedSeconds || durationSeconds < MIN_STARVED_SECONDS) return null;
+  // A moment that falls into a pause waits for half of it on average.
+  const pauseSeconds = (2 * pauses.avgWaitMs) / pauses.fraction / 1000;
+  const fraction = Math.min(pauses.fraction, (requests.total * pauseSeconds) / vuTime.plannedSeconds);
+  return fraction >= MIN_STARVED_FRACTION ? fraction : null;
+}

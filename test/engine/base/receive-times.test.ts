@@ -1,0 +1,110 @@
+// The far end is a socket of this thread. On loopback its bytes arrive during its write, so each arrival is known exactly.
+
+import assert from "node:assert/strict";
+import { once } from "node:events";
+import { connect, createServer } from "node:net";
+import { describe, it } from "node:test";
+import { setTimeout as sleep } from "node:timers/promises";
+import { connect as connectTls, createServer as createTlsServer } from "node:tls";
+import { monotonicMs } from "../../../node/engine/base/clock.ts";
+import { mayHaveTimestamps } from "../../../node/engine/base/kernel-timestamps.ts";
+import { lastRead, receivedMs, SocketReads, useKernelTimestamps } from "../../../node/engine/base/receive-times.ts";
+import { until } from "../../support/until.ts";
+import { CERTIFICATE, KEY } from "../certificate.ts";
+
+const block = (ms) => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, ms);
+
+async function pair(t, { isTls = false, hasOwnBuffer = true, onRead = () => {} } = {}) {
+  const server = isTls ? createTlsServer({ key: KEY, cert: CERTIFICATE }) : createServer();
+  await once(server.listen(0, "127.0.0.1"), "listening");
+  const reads = [];
+  const take = (count) =>
+    reads.push({ count, atMs: receivedMs(), isStamped: lastRead.isStamped }) > 0 && onRead() !== false;
+  const timer = new SocketReads();
+  const options = {
+    host: "127.0.0.1",
+    port: server.address().port,
+    rejectUnauthorized: false,
+    ...(hasOwnBuffer && { onread: timer.around({ buffer: Buffer.alloc(1024), callback: take }) }),
+  };
+  const client = timer.attach((isTls ? connectTls : connect)(options), hasOwnBuffer);
+  if (!hasOwnBuffer) client.on("data", (bytes) => take(bytes.length));
+  const [far] = await once(server, isTls ? "secureConnection" : "connection");
+  t.after(() => [client.destroy(), far.destroy(), server.close()]);
+  const send = (text = "x") => {
+    const fromMs = monotonicMs();
+    far.setNoDelay().write(text);
+    return { fromMs, toMs: monotonicMs() };
+  };
+  // The kernel needs a moment to turn its timestamps on.
+  await until("a timestamp", async () => {
+    send();
+    block(3);
+    await sleep(5);
+    return reads.splice(0).at(-1)?.isStamped;
+  });
+  return { client, reads, send };
+}
+
+function assertArrived({ atMs }, { fromMs, toMs }) {
+  assert.ok(atMs >= fromMs - 0.1 && atMs <= toMs + 20, `${atMs - fromMs} ms after a write of ${toMs - fromMs} ms`);
+}
+
+describe("the kernel's timestamps", { skip: !mayHaveTimestamps() && "they need Linux and node:ffi" }, () => {
+  useKernelTimestamps();
+
+  for (const isTls of [false, true])
+    for (const hasOwnBuffer of [true, false])
+      it(`give each socket its own arrival after a stall (TLS: ${isTls}, own buffer: ${hasOwnBuffer})`, async (t) => {
+        const pairs = [await pair(t, { isTls, hasOwnBuffer }), await pair(t, { isTls, hasOwnBuffer })];
+        const writes = pairs.map(({ send }) => [send(), block(60)][0]);
+        await until("the read", () => pairs.every(({ reads }) => reads.length > 0));
+        pairs.forEach(({ reads }, i) => assertArrived(reads[0], writes[i]));
+      });
+
+  it("never give later bytes the time of earlier ones", async (t) => {
+    let second = null;
+    let isArmed = false;
+    const { reads, send } = await pair(t, { onRead: () => void (isArmed && (second ??= send("late"))) });
+    isArmed = true;
+    // This fills the buffer, so Node reads again at once.
+    const first = send("x".repeat(1024));
+    block(60);
+    await until("the read", () => reads.length === 2);
+    assertArrived(reads[0], first);
+    assert.ok(reads[1].atMs >= second.fromMs - 0.1);
+  });
+
+  it("do not keep the thread awake for a socket that is paused", async (t) => {
+    const { client, reads, send } = await pair(t);
+    client.pause();
+    const write = send();
+    const before = performance.nodeTiming.idleTime;
+    await until("the thread sleeps", () => performance.nodeTiming.idleTime - before > 50);
+    client.resume();
+    await until("the read", () => reads.length > 0);
+    assertArrived(reads[0], write);
+  });
+
+  for (const stepMs of [-40, 40])
+    it(`are not used across a step of ${stepMs} ms between the two clocks`, async (t) => {
+      const { reads, send } = await pair(t);
+      const { now } = performance;
+      send();
+      block(60);
+      // A test cannot set the wall clock, and moving the other one looks the same.
+      performance.now = () => now.call(performance) + stepMs;
+      t.after(() => delete performance.now);
+      await until("the read", () => reads.length > 0);
+      assert.equal(reads[0].isStamped, false);
+    });
+
+  it("apply only during the read", async (t) => {
+    const { reads, send } = await pair(t);
+    send();
+    block(20);
+    await until("the read", () => reads.length > 0);
+    const nowMs = monotonicMs();
+    assert.ok(receivedMs() >= nowMs);
+  });
+});
