@@ -371,6 +371,8 @@ export interface Summary {
      * say how long a request that was due at a random moment had to wait.
      */
     pauses?: { fraction: number; avgWaitMs: number; maxMs: number };
+    /** The part of the time in which the process of Locust or JMeter needed a core and got under a quarter of one. */
+    starved?: number;
   };
   series: SeriesPoint[];
   /** While the run is running, its last complete second. `agents` counts the agents that are sending load now. */

@@ -11,7 +11,7 @@ import { onOneLine, timesText } from "./failures.ts";
 import { duration, percent, trim } from "./format.ts";
 import { followsK6 } from "./k6-conventions.ts";
 import { type LossCause, mainCause } from "./loss-causes.ts";
-import { starvedFraction } from "./own-delay.ts";
+import { starvation } from "./own-delay.ts";
 
 /** The generator may miss this fraction of the iterations, VU time or requests before the rate counts as not met. */
 export const MAX_MISSED_FRACTION = 0.01;
@@ -178,12 +178,8 @@ export function hasRunOutOfResources({ errors, requests }: Summary): boolean {
 }
 
 function starvedVus(summary: Summary): Reason[] {
-  const fraction = starvedFraction(summary);
-  if (fraction === null) return [];
-  return unsent(
-    fraction,
-    `the VUs lost about ${percent(fraction)} of their time, because the generator was kept from running`,
-  );
+  const why = starvation(summary);
+  return why === null ? [] : because("the generator was kept from running, so its VUs sent too little", why);
 }
 
 /** Reports iterations that count as started although their requests never left the agent. */

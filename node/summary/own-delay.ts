@@ -4,7 +4,7 @@ import type { Summary } from "../core/summary-type.ts";
 import { MAX_PACING_ERROR_MS } from "../metrics/self-diagnosis.ts";
 import { duration } from "./format.ts";
 
-/** VUs count as starved if the generator's pauses took this part of their time. The estimate is too rough for less. */
+/** VUs count as starved if the generator did not get to run for this part of their time. The estimate is too rough for less. */
 const MIN_STARVED_FRACTION = 0.5;
 /** A shorter run can lose half of its time to one stall of the machine. */
 const MIN_STARVED_SECONDS = 3;
@@ -64,14 +64,19 @@ export function bursts({ generator: { pauses } }: Summary): string[] {
 }
 
 /**
- * Returns the part of the VUs' time that the generator's pauses took, if that is most of it, and otherwise null. VUs have
- * no schedule, so no dropped iteration shows this. A pause that falls into a VU's think time costs nothing, so each request
- * counts for one pause at most.
+ * Returns why the VUs sent far less than they should, or null. VUs have no schedule, so no dropped iteration shows that
+ * their generator did not get to run.
  */
-export function starvedFraction({ generator: { pauses }, vuTime, requests, durationSeconds }: Summary): number | null {
-  if (pauses === undefined || !vuTime?.plannedSeconds || durationSeconds < MIN_STARVED_SECONDS) return null;
-  // A moment that falls into a pause waits for half of it on average.
+export function starvation(summary: Summary): string | null {
+  const { generator, vuTime, requests, durationSeconds } = summary;
+  const { pauses, starved = 0 } = generator;
+  if (!vuTime?.plannedSeconds || durationSeconds < MIN_STARVED_SECONDS) return null;
+  if (starved >= MIN_STARVED_FRACTION)
+    return `its process needed a core and got under a quarter of one for ${share(starved)} of the time`;
+  if (pauses === undefined) return null;
+  // A moment that falls into a pause waits for half of it on average. A pause within a VU's think time costs nothing, so
+  // each request counts for one pause at most.
   const pauseSeconds = (2 * pauses.avgWaitMs) / pauses.fraction / 1000;
-  const fraction = Math.min(pauses.fraction, (requests.total * pauseSeconds) / vuTime.plannedSeconds);
-  return fraction >= MIN_STARVED_FRACTION ? fraction : null;
+  const lost = Math.min(pauses.fraction, (requests.total * pauseSeconds) / vuTime.plannedSeconds);
+  return lost >= MIN_STARVED_FRACTION ? `its pauses took about ${share(lost)} of their time` : null;
 }

@@ -248,6 +248,7 @@ const SUMMARY: v.GenericSchema<unknown, Summary> = v.object({
     timing: v.exactOptional(v.picklist(["kernel", "read", "mixed"])),
     addedDelay: v.exactOptional(v.object({ requests: amount, "p(95)": amount, "p(99)": amount, max: amount })),
     readDelay: v.exactOptional(v.object({ requests: amount, med: amount, max: amount })),
+    starved: v.exactOptional(amount),
     pauses: v.exactOptional(v.object({ fraction: amount, avgWaitMs: amount, maxMs: amount })),
   }),
   series: v.array(point),

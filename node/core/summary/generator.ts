@@ -8,7 +8,7 @@ import {
   MIN_STARTS,
   worstVerdict,
 } from "../../metrics/self-diagnosis.ts";
-import { ADDED_DELAY, PAUSE, PAUSE_SAMPLE_MS, READ_DELAY } from "../../metrics/series/series.ts";
+import { ADDED_DELAY, PAUSE, PAUSE_SAMPLE_MS, READ_DELAY, STARVED } from "../../metrics/series/series.ts";
 import { trendQuantile } from "../../metrics/series/trend.ts";
 import { EMPTY_SKETCH, quantile, sketchCount, type SketchData } from "../../metrics/sketch.ts";
 import { unmetOf } from "../../metrics/unmet-rate.ts";
@@ -62,7 +62,13 @@ export function generatorOf(
     timings.readDelay === undefined && pauses.pauses === undefined ? "ok" : "strained",
   ]);
   const unmet = unmetOf(merged.scenarios.map(({ totals }) => totals));
-  return { verdict, unmet: elapsedMs === 0 ? 0 : round((1000 * unmet) / elapsedMs), ...timings, ...pauses };
+  return {
+    verdict,
+    unmet: elapsedMs === 0 ? 0 : round((1000 * unmet) / elapsedMs),
+    ...timings,
+    ...pauses,
+    ...starvedOf(merged.readings),
+  };
 }
 
 function verdictOfLoad(merged: Merged, iterations: IterationCounts): GeneratorVerdict {
@@ -103,6 +109,12 @@ function pausesOf(readings: Readings): Pick<Generator, "pauses"> {
   const long = fractionOver(MIN_PAUSE_MS);
   if (long < MIN_PAUSED_FRACTION || long * count * PAUSE_SAMPLE_MS < MIN_PAUSED_MS) return {};
   return { pauses: { fraction: fractionOver(1), avgWaitMs: round(waits.sum / count), maxMs: waits.max } };
+}
+
+function starvedOf(readings: Readings): Pick<Generator, "starved"> {
+  const starved = readings.read(STARVED);
+  const watchedMs = sketchCount(trendOf(readings, PAUSE)) * PAUSE_SAMPLE_MS;
+  return starved?.type === "counter" && watchedMs > 0 ? { starved: round(Math.min(1, starved.sum / watchedMs)) } : {};
 }
 
 function trendOf(readings: Readings, metric: string): SketchData {

@@ -37,6 +37,8 @@ interface Part {
   /** This is null while no process is ready. */
   worker: Worker | null;
   sent: string;
+  /** The CPU time that the process had used at its latest batch. */
+  cpuSeconds: number;
   isReplaced: boolean;
 }
 
@@ -78,7 +80,16 @@ export class ChildLoad {
     this.#parts = Array.from({ length: test.processes }, (_, index) => {
       const { arena } = this.#report.addArena();
       const share = shareOf(assignment, index, test.processes);
-      return { arena, recorder: test.recorderOf(arena), meters: [], share, worker: null, sent: "", isReplaced: false };
+      return {
+        arena,
+        recorder: test.recorderOf(arena),
+        meters: [],
+        share,
+        worker: null,
+        sent: "",
+        cpuSeconds: 0,
+        isReplaced: false,
+      };
     });
   }
 
@@ -103,7 +114,7 @@ export class ChildLoad {
     const part = this.#parts[index]!;
     const nowMs = this.#host.clock.nowMs();
     if (this.#isLate || nowMs > this.startAtMs + FRESH_START_MS) this.#count(part, nowMs);
-    Object.assign(part, { worker, sent: "" });
+    Object.assign(part, { worker, sent: "", cpuSeconds: 0 });
     this.#sendLease(worker);
     if (this.#host.setupData !== null) worker.send({ kind: "setupData", data: this.#host.setupData });
     if (this.#isEnding) worker.send({ kind: "end", isGraceful: false, graceMs: 0 });
@@ -129,7 +140,9 @@ export class ChildLoad {
     const atMs = this.#host.clock.swarmOf(worker.monotonicOf(batch.atMs));
     const sinceStartMs = Math.min(atMs - Math.min(batch.elapsedMs / 2, TICK_MS), this.#endAtMs() - 1) - this.startAtMs;
     part.recorder.record(batch, Math.max(0, Math.floor(sinceStartMs / this.#widthMs)), atMs);
-    recordDelays(OwnDelays.of(part.arena.series), batch, atMs - this.startAtMs);
+    const cpuMs = 1000 * (batch.cpuSeconds - part.cpuSeconds);
+    part.cpuSeconds = batch.cpuSeconds;
+    OwnDelays.of(part.arena.series).onBatch({ ...batch, cpuMs }, atMs - this.startAtMs);
     this.#count(part, batch.isLast ? this.#host.clock.nowMs() : atMs);
     if (this.#ranges === null || batch.ranges === undefined) return;
     this.#ranges.take(batch.ranges);
@@ -270,12 +283,6 @@ export class ChildLoad {
     const { graceMs, plan } = this.#assignment;
     return this.#endAtMs() + (graceMs ?? plan.scenarios[0]!.gracefulStopMs) - this.#host.clock.nowMs();
   }
-}
-
-function recordDelays(delays: OwnDelays, { addedMs = [], pausesMs = [], elapsedMs }: ChildBatch, runMs: number): void {
-  for (const ms of addedMs) delays.add(ms);
-  for (const ms of pausesMs) delays.onPeriod(ms, ms, runMs);
-  delays.onPeriod(elapsedMs - pausesMs.reduce((sum, ms) => sum + ms, 0), 0, runMs);
 }
 
 function shareOf({ segments, factors, endAtMs }: Assignment, index: number, processes: number): MeteredShare {

@@ -1,7 +1,8 @@
 // Records the generator's own delays: what was taken out of the durations, what may be left in them, and its pauses.
 // core/summary/generator.ts judges them.
 
-import { ADDED_DELAY, PAUSE, PAUSE_SAMPLE_MS, READ_DELAY } from "../../metrics/series/series.ts";
+import { BOTTLENECK_UTILIZATION } from "../../metrics/self-diagnosis.ts";
+import { ADDED_DELAY, PAUSE, PAUSE_SAMPLE_MS, READ_DELAY, STARVED } from "../../metrics/series/series.ts";
 import type { Exchange } from "../base/driver.ts";
 import { hasKernelTimestamps, lastRead } from "../base/receive-times.ts";
 import { mayHaveWaitedMs, MIN_STALL_MS, PROMPT_MS, stalledBetween, stalledUntilMs } from "../base/stalls.ts";
@@ -9,6 +10,20 @@ import type { Recorder } from "./recorder.ts";
 
 /** A smaller request fits into a socket's buffer and an HTTP/2 window, so it is sent without the thread's help. */
 const MIN_UPLOAD_BYTES = 64 * 1024;
+
+/** A process that is always busy and gets less than this is starved. With more, it is merely too small for its load. */
+const STARVED_CORES = 0.25;
+/** A starved process also sees pauses for this part of the time, which ordinary scheduling stays below. */
+const MIN_STARVED_PAUSES = 0.1;
+
+/** A child process's measurements of itself for one batch of results (child/contract.ts). */
+interface ProcessPeriod {
+  readonly elapsedMs: number;
+  readonly busyMs: number;
+  readonly cpuMs: number;
+  readonly addedMs?: readonly number[];
+  readonly pausesMs?: readonly number[];
+}
 
 const all = new WeakMap<Recorder, OwnDelays>();
 
@@ -41,11 +56,26 @@ export class OwnDelays {
     const isExact = awaitedNoRead || (unread !== null && lastRead.isExact && !(lastRead.isStamped && unread.hasEnded));
     let addedMs = unread?.endResponse() ?? 0;
     if (stalledUntilMs > exchange.startMs) addedMs += stalledMsOf(exchange, endMs - durationMs, isExact);
-    this.add(Math.min(addedMs, durationMs));
+    this.#add(Math.min(addedMs, durationMs));
+  }
+
+  /** Records what a child process has measured of itself, up to `runMs` after the start of the run. */
+  onBatch({ addedMs = [], pausesMs = [], elapsedMs, busyMs, cpuMs }: ProcessPeriod, runMs: number): void {
+    for (const ms of addedMs) this.#add(ms);
+    for (const ms of pausesMs) this.onPeriod(ms, ms, runMs);
+    const pausedMs = pausesMs.reduce((sum, ms) => sum + ms, 0);
+    this.onPeriod(elapsedMs - pausedMs, 0, runMs);
+    // A process that waits in a blocking call is also busy without using the CPU, but it sees no pauses.
+    const isStarved =
+      busyMs > BOTTLENECK_UTILIZATION * elapsedMs &&
+      cpuMs < STARVED_CORES * elapsedMs &&
+      pausedMs > MIN_STARVED_PAUSES * elapsedMs;
+    if (isStarved && runMs > 0)
+      this.#series.add(this.#series.intern({ metric: STARVED, tags: [] }, "counter"), Math.min(elapsedMs, runMs));
   }
 
   /** Records the most that the generator can have added to the duration of one request. */
-  add(addedMs: number): void {
+  #add(addedMs: number): void {
     if (addedMs >= MIN_STALL_MS) this.#series.observe((this.#addedSlot ??= this.#intern(ADDED_DELAY)), addedMs);
   }
 

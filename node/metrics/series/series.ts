@@ -171,6 +171,8 @@ export const READ_DELAY = "loadswarm.unread";
 export const ADDED_DELAY = "loadswarm.read_delay";
 /** This trend has a sample for every `PAUSE_SAMPLE_MS`: how much longer the generator stayed paused at that moment. */
 export const PAUSE = "loadswarm.pause";
+/** This counter has the milliseconds in which a child process needed a core and got only a small part of one. */
+export const STARVED = "loadswarm.starved";
 /** This is a prime, so that the samples do not keep step with the 100 ms periods of a CPU limit. */
 export const PAUSE_SAMPLE_MS = 47;
 
