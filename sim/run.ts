@@ -98,12 +98,14 @@ class Run {
   constructor(options: RunOptions) {
     const { scenario, seed, agents, make } = options;
     this.#options = options;
-    this.#hasArrivals = agents <= MAX_WITH_ARRIVALS && scenario.ratePerAgent === undefined;
+    const isSmall = agents <= MAX_WITH_ARRIVALS && scenario.ratePerAgent === undefined;
+    this.#hasArrivals = isSmall || scenario.threading !== undefined;
     this.#rate = this.#hasArrivals ? RATE : (scenario.ratePerAgent ?? RATE_PER_AGENT) * agents;
     this.#random = new Random(seed ^ 0xa77ac);
     this.#world = new World(seed, {
       ...scenario.clocks,
       ...(scenario.zones && { zones: scenario.zones.map(({ name }) => name) }),
+      ...(scenario.threading && { threading: scenario.threading }),
       users: Math.ceil((scenario.users ?? 0) / agents),
       ...(make === undefined ? {} : { make }),
       fidelity: this.#hasArrivals ? "arrivals" : "shares",

@@ -26,6 +26,7 @@ export function keyOf({ scenario, agents, seed }: Job): string {
 export const COLUMNS: readonly GuaranteeName[] = [
   "never more",
   "never twice",
+  "one at a time",
   "zone shares",
   "once again",
   "takes over",

@@ -150,8 +150,7 @@ export class Agent {
     this.#network = network;
     this.#clock = new SwarmClock();
     this.#guard = new TargetGuard(config.guard);
-    const quorumWarning = new QuorumWarning(log, this.#clock);
-    const refusalWarning = new RefusalWarning(log);
+    const [quorumWarning, refusalWarning] = [new QuorumWarning(log, this.#clock), new RefusalWarning(log)];
     this.#engine = new LoadEngine({
       member,
       workers: config.workers,
@@ -163,6 +162,7 @@ export class Agent {
       wantsSamples: (plan) => this.samples.areWantedFor(plan),
       onSamples: (run, batch) => this.samples.take(run, batch),
       onAbort: (run, reason, isException) => this.#shell.input({ kind: "abort", run, reason, isException }),
+      onHolds: (run, holds) => this.#shell.input({ kind: "holds", run, holds }),
       gather: (run) => this.#gather(run),
       share: (run, request) => this.#values.share(run, request),
       mailboxOf: (run) => this.messages.mailboxOf(run),

@@ -5,6 +5,7 @@
 
 import type { Snapshot } from "../metrics/results.ts";
 import type { Series } from "../metrics/series/series.ts";
+import type { Holds } from "../plan/schedule/moving-vus.ts";
 import type { Ramp } from "../plan/schedule/scaling.ts";
 import type { Assignment } from "../plan/schedule/schedule.ts";
 import type { Plan } from "../plan/types.ts";
@@ -113,6 +114,8 @@ export type In =
   | { readonly kind: "summarise"; readonly token: number; readonly run: RunId; readonly tablesAtMs?: number }
   /** This agent's load engine sends a report about once a second during a run. */
   | { readonly kind: "report"; readonly snapshot: Snapshot }
+  /** The load engine reports the VUs that it still runs although they have left this agent's stripe. */
+  | { readonly kind: "holds"; readonly run: RunId; readonly holds: Holds }
   /** Answers a `prepare` effect. The refusal is null if this agent is ready, and otherwise says why it is not. */
   | { readonly kind: "prepared"; readonly run: RunId; readonly refusal: string | null }
   /** Answers a `preload` effect. */

@@ -2,7 +2,9 @@
 
 import type { Interval, Snapshot, Totals } from "../metrics/results.ts";
 import type { Series } from "../metrics/series/series.ts";
+import type { VuLists } from "../plan/schedule/moving-vus.ts";
 import type { Range } from "../plan/schedule/pools.ts";
+import type { Stripe } from "../plan/schedule/stripe.ts";
 import type { LineageId, LogLine, MemberId, MemberRecord, RunId, RunRecord } from "./records.ts";
 
 /**
@@ -272,6 +274,19 @@ export interface Handover {
   readonly ranges: readonly Range[];
 }
 
+/** A message about the VUs that are moving between two agents (handover/vu-claims.ts). */
+export interface Claim {
+  readonly run: RunId;
+  /** Of two messages from one sender, the one with the higher number is newer. */
+  readonly sequence: number;
+  /** Of the VUs that the receiver owns at `atMs`, the sender runs only `vus`. */
+  readonly atMs: number;
+  readonly vus: VuLists;
+  /** The sender gains `stripe` at `askedMs`, and asks for a claim as of that time. It asks nothing if the time is 0. */
+  readonly askedMs: number;
+  readonly stripe: Stripe;
+}
+
 /** Lists the members of a view that know of a decision, which is a change to a run (control/decisions.ts). */
 export interface Receipt {
   readonly run: RunId;
@@ -315,6 +330,7 @@ export interface Frame {
   readonly queryResponse?: QueryResponse;
   readonly seriesSlice?: SeriesSlice;
   readonly handover?: Handover;
+  readonly claim?: Claim;
   readonly receipts?: readonly Receipt[];
   readonly logs?: { readonly run: RunId; readonly lines: readonly LogLine[] };
 }

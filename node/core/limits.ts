@@ -784,3 +784,18 @@ export const HANDOVER = {
    */
   voidAfterMs: (LOCKED_WINDOWS + LEASE_WINDOWS + 2) * WINDOW_MS,
 } as const;
+
+/** The limits of the messages about VUs that move (handover/vu-claims.ts). */
+export const CLAIMS = {
+  /** An open question or claim is repeated at this interval. A lost message keeps a VU idle for up to twice as long. */
+  repeatMs: 500,
+  /**
+   * An agent stops waiting for a member that stays in the view but is silent for this long. With a lower value, a member
+   * that is short of CPU could run a VU twice. With a higher one, a broken path would keep VUs idle for longer.
+   */
+  maxSilenceMs: 10_000,
+  /** The owners in views of up to this age are asked. It exceeds the delay of a view, and the wait for a lease to end. */
+  pastMs: 10_000,
+  /** A message claims at most this many VUs of a scenario. That is more than the threads of an agent can run. */
+  maxVus: 500_000,
+} as const;

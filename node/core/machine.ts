@@ -221,6 +221,11 @@ export class SwarmMachine {
       case "report":
         this.#report(input.snapshot);
         return "needsWork";
+      case "holds": {
+        const run = this.runs.get(input.run);
+        if (run !== undefined) this.#assignments.handovers.hold(run, input.holds);
+        return "needsWork";
+      }
       case "prepared":
       case "phaseEnded":
       case "abort":

@@ -73,6 +73,8 @@ export const LIMITS: Readonly<Record<string, number>> = {
   "Frame.receipts": MAX_RECEIPTS,
   "Receipt.membersGaps": MAX_POSITIONS,
   "Logs.lines": LOGS.perFrame,
+  "Claim.counts": MAX_RAMPED_SCENARIOS,
+  "Claim.vus": MAX_NUMBERS,
   "Handover.ranges": NUMBERS_PER_RANGE * HANDOVER.maxRanges,
   // Agents send only one report per frame, so this limit is generous.
   "Frame.reports": 16,

@@ -5,7 +5,7 @@ import type { Frame } from "../core/frame.ts";
 import type { RunRecord } from "../core/records.ts";
 import { count, invalid, type Loose, message, messages } from "./check.ts";
 import { receiptFromWire, receiptToWire } from "./decisions.ts";
-import { handoverFromWire, handoverToWire } from "./handover.ts";
+import { claimFromWire, claimToWire, handoverFromWire, handoverToWire } from "./handover.ts";
 import { memberToWire, membersFromWire } from "./members.ts";
 import type { Operators } from "./permit.ts";
 import { logsFromWire, logsToWire } from "./phases.ts";
@@ -55,6 +55,7 @@ const DECODERS = Object.entries({
   queryResponse: queryResponseFromWire,
   logs: logsFromWire,
   handover: handoverFromWire,
+  claim: claimFromWire,
   receipts: receiptFromWire,
   seriesSlice: (wire) => ({ offset: count(wire, "offset"), series: seriesFromWire(message(wire, "series")) }),
 } satisfies { [Part in keyof Frame]: Decoder<NonNullable<Frame[Part]>> });
@@ -77,6 +78,7 @@ export function encodeFrame(frame: Frame, authority: Authority | null = null): U
     seriesSlice: frame.seriesSlice && { ...frame.seriesSlice, series: seriesToWire(frame.seriesSlice.series) },
     logs: frame.logs && logsToWire(frame.logs),
     handover: frame.handover && handoverToWire(frame.handover),
+    claim: frame.claim && claimToWire(frame.claim),
     receipts: frame.receipts?.map(receiptToWire),
     pull: frame.pull || undefined,
     goodbye: frame.goodbye || undefined,

@@ -1,6 +1,7 @@
-// Converts `Handover` messages to and from their wire form, in which the iteration ranges are one list of numbers.
+// Converts `Handover` and `Claim` messages to and from their wire form, in which ranges and VUs are one list of numbers.
 
-import { type Handover, HANDOVER_KINDS } from "../core/frame.ts";
+import { type Claim, type Handover, HANDOVER_KINDS } from "../core/frame.ts";
+import { CIRCLE } from "../plan/schedule/stripe.ts";
 import { choice, count, counts, identifier, invalid, type Loose, timeMs } from "./check.ts";
 
 export const NUMBERS_PER_RANGE = 4;
@@ -24,5 +25,24 @@ export function handoverFromWire(wire: Loose): Handover {
       const at = i * NUMBERS_PER_RANGE;
       return { pool: numbers[at]!, vu: numbers[at + 1]!, from: numbers[at + 2]!, to: numbers[at + 3]! };
     }),
+  };
+}
+
+export function claimToWire({ vus, stripe, ...claim }: Claim): Loose {
+  return { ...claim, counts: vus.map(({ length }) => length), vus: vus.flat(), low: stripe.low, width: stripe.width };
+}
+
+export function claimFromWire(wire: Loose): Claim {
+  const [lengths, numbers] = [counts(wire, "counts"), counts(wire, "vus")];
+  let end = 0;
+  const vus = lengths.map((length) => numbers.slice(end, (end += length)));
+  if (end !== numbers.length) throw invalid("the VUs of a claim do not match their counts");
+  return {
+    run: identifier(wire, "run"),
+    sequence: count(wire, "sequence"),
+    atMs: timeMs(wire, "atMs"),
+    vus,
+    askedMs: timeMs(wire, "askedMs"),
+    stripe: { low: count(wire, "low", CIRCLE), width: count(wire, "width", CIRCLE) },
   };
 }

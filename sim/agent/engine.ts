@@ -7,9 +7,10 @@ import { hasFixedIterations } from "../../node/plan/schedule/iteration-shares.ts
 import { type BacklogSchedule, LATE_LIMIT_MS, LateBacklog } from "../../node/plan/schedule/late-backlog.ts";
 import { arrivalOfRange, rangeOfArrival } from "../../node/plan/schedule/late-pools.ts";
 import { awaitsRenewal, type Lease, skippedUntilMs, UNBOUNDED } from "../../node/plan/schedule/lease.ts";
+import type { Holds } from "../../node/plan/schedule/moving-vus.ts";
 import { RunRanges } from "../../node/plan/schedule/run-ranges.ts";
 import { withRates } from "../../node/plan/schedule/scaling.ts";
-import { type Arrival, type Assignment, OwnArrivals } from "../../node/plan/schedule/schedule.ts";
+import { type Arrival, type Assignment, OwnArrivals, stripeAt } from "../../node/plan/schedule/schedule.ts";
 import { CIRCLE } from "../../node/plan/schedule/stripe.ts";
 import { hasVuTime } from "../../node/plan/schedule/vu-time.ts";
 import { EPOCH_MS, type LocalClock } from "./clock.ts";
@@ -17,6 +18,7 @@ import { FixedIterationsWork } from "./fixed-iterations.ts";
 import { type Recorded, recordedBy } from "./recorded.ts";
 import { type Counts, snapshotOf } from "./snapshot.ts";
 import type { Target } from "./target.ts";
+import { type Sink, THREAD_TICK_MS, type Threading, ThreadsWork } from "./threads.ts";
 import { VusWork } from "./vus.ts";
 
 interface Work {
@@ -50,7 +52,8 @@ export interface EngineOptions {
   readonly users: number;
   readonly clock: LocalClock;
   /** The target that receives the arrivals. With null, only shares are simulated. */
-  readonly target: Pick<Target, "hit"> | null;
+  readonly target: Pick<Target, "hit" | "run"> | null;
+  readonly threading?: Threading | undefined;
   /** If true, the engine offers no load before its first lease. If false, it starts with an unbounded lease. */
   readonly needsLease: boolean;
 }
@@ -61,6 +64,7 @@ export class SimulatedEngine {
   readonly #work = new Map<string, Work>();
   readonly #fixedWork = new Map<string, FixedIterationsWork>();
   readonly #vusWork = new Map<string, VusWork>();
+  readonly #threadsWork = new Map<string, ThreadsWork>();
   readonly #recorded = new Map<string, Recorded[]>();
   /** Swarm time minus local time, as last reported by the state machine. */
   #offsetMs = 0;
@@ -77,6 +81,33 @@ export class SimulatedEngine {
 
   get offsetMs(): number {
     return this.#offsetMs;
+  }
+
+  /** True if iterations take time. `turnThreads` must then be called regularly. */
+  get hasThreads(): boolean {
+    return this.#options.threading !== undefined;
+  }
+
+  /** Runs the threads of a run. Returns what they hold if that has changed, or "done" after the run's last report. */
+  turnThreads(run: string, localMs: number): Holds | null | "done" {
+    const work = this.#threadsWork.get(run);
+    if (work === undefined || work.isDoneReported) return "done";
+    return work.turn(localMs + this.#offsetMs, localMs <= this.#lease.untilMs);
+  }
+
+  /** Returns true if the run is new. */
+  assignThreads(assignment: Assignment, localMs: number): boolean {
+    const { threading, target, clock } = this.#options;
+    const known = this.#threadsWork.get(assignment.run);
+    known?.assign(assignment);
+    if (known !== undefined) return false;
+    const timeOf = (swarmMs: number): number => EPOCH_MS + clock.virtual(swarmMs - this.#offsetMs);
+    const sink: Sink = {
+      start: (k, atMs) => void (k !== null && target!.hit(assignment.run, k, timeOf(atMs))),
+      run: (vu, fromMs, toMs) => target!.run(vu, timeOf(fromMs), timeOf(toMs)),
+    };
+    this.#threadsWork.set(assignment.run, new ThreadsWork(assignment, threading!, sink, localMs + this.#offsetMs));
+    return true;
   }
 
   /** Returns true if the core waits for a report on its orders. */
@@ -187,10 +218,17 @@ export class SimulatedEngine {
     this.#work.clear();
     this.#fixedWork.clear();
     this.#vusWork.clear();
+    this.#threadsWork.clear();
   }
 
   /** Calls `each` for every running plan with the share that this agent holds and the share that it actually offers. */
   shares(localMs: number, each: (plan: string, held: number, offered: number) => void): void {
+    for (const { assignment } of this.#threadsWork.values()) {
+      const nowMs = localMs + this.#offsetMs;
+      const isRunning = nowMs >= assignment.startAtMs && nowMs < assignment.endAtMs;
+      const width = isRunning ? stripeAt(assignment.segments, nowMs).width / CIRCLE : 0;
+      if (width > 0) each(assignment.plan.name, width, this.#offered({ width, assignment }, localMs));
+    }
     if (this.#work.size + this.#vusWork.size + this.#fixedWork.size === 0) return;
     for (const { assignment, width } of this.#fixedWork.values()) {
       if (width > 0) each(assignment.plan.name, width, this.#offered({ width, assignment }, localMs));
@@ -247,6 +285,12 @@ export class SimulatedEngine {
       const counts = { started: work.started, late: 0, vuPoints: work.takePoints() };
       const snapshot = this.#report({ ...head, ...counts, done: work.isDoneReported });
       reports.push(withRanges(snapshot, work, snapshot.done ? "done" : "busy"));
+    }
+    for (const [run, work] of this.#threadsWork) {
+      if (nowMs < work.assignment.startAtMs || work.isDoneReported) continue;
+      work.isDoneReported = nowMs >= work.assignment.endAtMs + THREAD_TICK_MS && work.isIdle;
+      const head = { run, member: this.#options.member, sequence: ++work.sequence, atMs: nowMs };
+      reports.push(this.#report({ ...head, started: work.started, late: work.dropped, done: work.isDoneReported }));
     }
     return reports;
   }

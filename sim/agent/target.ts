@@ -9,10 +9,13 @@ export class Target {
   highest = -1;
   /** The numbers that came from each zone. */
   readonly byZone = new Map<string, number[]>();
+  /** The periods in which each VU could send requests, if iterations take time. */
+  readonly periods = new Map<number, { readonly fromMs: number; toMs: number }[]>();
 
-  seenFrom(zone: string): Pick<Target, "hit"> {
+  seenFrom(zone: string): Pick<Target, "hit" | "run"> {
     if (zone === "") return this;
     return {
+      run: (vu, fromMs, toMs) => this.run(vu, fromMs, toMs),
       hit: (run, k, atMs) => {
         this.byZone.getOrInsert(zone, []).push(k);
         this.hit(run, k, atMs);
@@ -27,6 +30,12 @@ export class Target {
     else hits.add(k);
     this.highest = Math.max(this.highest, k);
     this.timesMs.push(atMs);
+  }
+
+  run(vu: number, fromMs: number, toMs: number): void {
+    const periods = this.periods.getOrInsert(vu, []);
+    if (periods.at(-1)?.toMs === fromMs) periods.at(-1)!.toMs = toMs;
+    else periods.push({ fromMs, toMs });
   }
 
   /** Returns how many distinct arrivals of a run the target has received. */

@@ -1,17 +1,19 @@
 // Checks a simulated run against its guarantees. Each check finds the worst value and compares it with the bound.
 
+import { plannedVus } from "../../node/plan/schedule/vu-ids.ts";
 import type { Plan } from "../../node/plan/types.ts";
 import type { Target } from "../agent/target.ts";
 import { VU_ITERATION_MS } from "../agent/vus.ts";
 import type { PhaseShell } from "../scenarios/phase-shell.ts";
 import type { Mark, Guarantee, GuaranteeName } from "../scenarios/scenario.ts";
-import type { World } from "../world/world.ts";
+import { EPOCH_MS, type World } from "../world/world.ts";
 import { eachOnce, maxNumber } from "./once.ts";
 import { phaseViolations } from "./phases.ts";
 import { minAverage, type Meter, SAMPLE_MS, type Series, maxAverage } from "./rate-meter.ts";
 import { differenceFromRecorded } from "./recorded-results.ts";
 import type { SummaryReply } from "./summary-queries.ts";
 import type { ViewWatch } from "./view-watch.ts";
+import { vuFindings } from "./vus.ts";
 import { zoneShares } from "./zones.ts";
 
 const ALMOST_ALL = 0.99;
@@ -131,6 +133,11 @@ const CHECKS: { readonly [P in GuaranteeName]: Check<P> } = {
     const { worst, faults } = zoneShares(observed, lost);
     const bound = 1 + MAX_EXCESS;
     return { held: worst <= bound && faults.length === 0, worst, bound, unit: "x", detail: faults.join("; ") };
+  },
+  "one at a time": ({ idleMs: bound }, { target, plan, loads: [load] }) => {
+    const vus = plannedVus(plan.scenarios[0]!.executor);
+    const { twice, idleMs } = vuFindings(target!, vus, EPOCH_MS + load!.fromMs, EPOCH_MS + load!.untilMs);
+    return { held: twice === 0 && idleMs <= bound, worst: idleMs, bound, unit: "ms", detail: `${twice} VUs ran twice` };
   },
   "one run": (_, { runs }) => ({
     ...none(new Set(runs).size, `runs: ${runs.join(" ")}`),

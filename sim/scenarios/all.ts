@@ -9,6 +9,7 @@ import { LATE_DECISIONS } from "./late-decisions.ts";
 import { LOSSES } from "./losses.ts";
 import { MAJORITY_LOSSES } from "./majority-losses.ts";
 import { MIXTURES } from "./mixtures.ts";
+import { MOVING_VUS } from "./moving-vus.ts";
 import { NETWORK } from "./network.ts";
 import { PARTITIONS } from "./partitions.ts";
 import { PHASES } from "./phases.ts";
@@ -36,6 +37,7 @@ export const SCENARIOS: readonly Scenario[] = [
   ...RESTARTS,
   ...PHASES,
   ...HANDOVERS,
+  ...MOVING_VUS,
   ...LATE_DECISIONS,
   ...ZONE_SCENARIOS,
   ...MIXTURES,

@@ -2,6 +2,7 @@
 // hold.
 
 import type { Zone } from "../../node/plan/types.ts";
+import type { Threading } from "../agent/threads.ts";
 import type { Conditions } from "../base/latency.ts";
 import type { PartitionStyle } from "../network/partitions.ts";
 
@@ -148,6 +149,8 @@ export type Guarantee =
    */
   | { readonly name: "zone shares"; readonly lost: readonly string[] }
   | { readonly name: "one run" }
+  /** No VU runs in two places at once, and none is idle for longer than `idleMs`. */
+  | { readonly name: "one at a time"; readonly idleMs: number }
   /**
    * No fixed iteration is sent twice, at most the fraction `missing` is never sent, and every summary says that the run
    * has finished and counts those as lost.
@@ -221,7 +224,15 @@ export interface Scenario {
   /** The duration of the load. It must leave the agents time to agree on a view after the last fault. */
   readonly seconds: number;
   /** The load uses this executor instead of a constant arrival rate. "script-vus" are constant VUs that run a script. */
-  readonly executor?: "constant-vus" | "ramping-vus" | "script-vus" | "shared-iterations" | "per-vu-iterations";
+  readonly executor?:
+    | "constant-vus"
+    | "ramping-vus"
+    | "script-vus"
+    | "script-arrivals"
+    | "shared-iterations"
+    | "per-vu-iterations";
+  /** If set, iterations take time, and every arrival is simulated. "script-arrivals" needs this. */
+  readonly threading?: Threading;
   /** Late arrivals are made up for half of this time after the end. The default is 0. */
   readonly gracefulStopS?: number;
   /** If set, the load lasts only this long, and the agents are watched for the rest of `seconds`. */

@@ -5,6 +5,9 @@ import { FIXED_ITERATION_MS } from "../agent/fixed-iterations.ts";
 import { STEP } from "../agent/recorded.ts";
 import { VU_ITERATION_MS } from "../agent/vus.ts";
 
+/** The VUs of a script's arrival rate. */
+const SCRIPT_VUS = 100;
+
 export function constantRate(name: string, ratePerSecond: number, seconds: number, gracefulStopMs = 0): Plan {
   const curve = {
     startPerSecond: ratePerSecond,
@@ -35,13 +38,17 @@ export function constantRate(name: string, ratePerSecond: number, seconds: numbe
 
 /** Builds a plan whose VUs send `ratePerSecond` at their peak. A ramp starts at a quarter of that and ends at half. */
 export function withVus(
-  kind: "constant-vus" | "ramping-vus" | "script-vus" | IterationsExecutor["kind"],
+  kind: "constant-vus" | "ramping-vus" | "script-vus" | "script-arrivals" | IterationsExecutor["kind"],
   name: string,
   ratePerSecond: number,
   seconds: number,
 ): Plan {
   const plan = constantRate(name, ratePerSecond, seconds);
   const [scenario] = plan.scenarios;
+  if (kind === "script-arrivals") {
+    const executor = { ...scenario!.executor, preAllocatedVUs: SCRIPT_VUS, maxVUs: SCRIPT_VUS };
+    return { ...plan, scenarios: [{ ...scenario!, executor }] };
+  }
   if (kind === "shared-iterations" || kind === "per-vu-iterations") {
     const [users, rounds] = [(ratePerSecond * FIXED_ITERATION_MS) / 1000, (seconds * 1000) / FIXED_ITERATION_MS];
     const iterations = kind === "shared-iterations" ? users * rounds : rounds;

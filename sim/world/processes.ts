@@ -3,7 +3,10 @@
 
 import type { Reply, Effect, In, SwarmEvent } from "../../node/core/events.ts";
 import type { Frame } from "../../node/core/frame.ts";
+import { NOTHING_HELD } from "../../node/plan/schedule/moving-vus.ts";
+import type { Assignment } from "../../node/plan/schedule/schedule.ts";
 import type { Agent, LinkEnd } from "../agent/agent.ts";
+import { THREAD_TICK_MS } from "../agent/threads.ts";
 import { EventHash } from "../base/event-hash.ts";
 import { KIND } from "../base/event-kinds.ts";
 import type { Network } from "../base/latency.ts";
@@ -200,9 +203,7 @@ export class Processes {
         return agent.engine.lease(effect.untilMs, localMs, effect.shareKeptSinceMs);
       case "assign":
         this.#parts.phaseEffect(agent, effect);
-        if (agent.engine.assign(effect.assignment, localMs))
-          this.#queue.push(this.#queue.nowMs, KIND.turn, agent, () => this.#report(agent));
-        return;
+        return this.#assign(agent, effect.assignment, localMs);
       case "prepare":
       case "runPhase":
       case "cancelPhase":
@@ -223,6 +224,26 @@ export class Processes {
       case "left":
         return this.#gone(agent);
     }
+  }
+
+  #assign(agent: Agent, assignment: Assignment, localMs: number): void {
+    const { engine } = agent;
+    const { run } = assignment;
+    const soon = (call: () => void): void => this.#queue.push(this.#queue.nowMs, KIND.turn, agent, call);
+    if (engine.hasThreads)
+      return void (engine.assignThreads(assignment, localMs) && soon(() => this.#tick(agent, run)));
+    if (engine.assign(assignment, localMs)) soon(() => this.#report(agent));
+    // Without threads, iterations take no time, so the engine never holds a VU.
+    if (Number.isFinite(assignment.waits?.fromMs))
+      soon(() => this.input(agent, { kind: "holds", run, holds: NOTHING_HELD }));
+  }
+
+  #tick(agent: Agent, run: string): void {
+    const { nowMs } = this.#queue;
+    const holds = agent.isFrozen ? null : agent.engine.turnThreads(run, agent.clock.at(nowMs));
+    if (holds === "done" || !agent.isRunning) return;
+    if (holds !== null) this.input(agent, { kind: "holds", run, holds });
+    this.#queue.push(nowMs + THREAD_TICK_MS, KIND.call, null, () => this.#tick(agent, run));
   }
 
   /** Queues a timer event unless an earlier one is queued. An event that fires too early schedules the next one. */

@@ -11,6 +11,7 @@ import { SimulatedEngine } from "../agent/engine.ts";
 import { givesLeases, type Machine, type MakeMachine, productionCore } from "../agent/inspect.ts";
 import { compactTables } from "../agent/records.ts";
 import { Target } from "../agent/target.ts";
+import type { Threading } from "../agent/threads.ts";
 import { KIND } from "../base/event-kinds.ts";
 import { Network } from "../base/latency.ts";
 import { EventQueue } from "../base/queue.ts";
@@ -35,6 +36,7 @@ export interface WorldOptions {
   /** Each clock starts with an error of up to `skewMs` and drifts by up to `driftPpm`. */
   readonly skewMs: number;
   readonly driftPpm: number;
+  readonly threading?: Threading;
   /** Each agent records this many tag values that no other agent has. */
   readonly users: number;
   /** The agents take these zones in turn. */
@@ -331,7 +333,16 @@ export class World {
     const startedAtMs = this.#queue.nowMs;
     const machine = make(self, clock.at(startedAtMs), this.#tables);
     const target = fidelity === "arrivals" ? this.#target.seenFrom(zone) : null;
-    const engine = new SimulatedEngine({ member: id, index, users, clock, target, needsLease: givesLeases(machine) });
+    const { threading } = this.#options;
+    const engine = new SimulatedEngine({
+      member: id,
+      index,
+      users,
+      clock,
+      target,
+      threading,
+      needsLease: givesLeases(machine),
+    });
     const agent = new Agent({ index, id, realm, zone, clock, machine, engine, startedAtMs });
     agent.stableState = state;
     this.#directory.add(agent);

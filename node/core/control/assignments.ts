@@ -190,6 +190,7 @@ export class Assignments {
     );
     const setupData = setup?.result?.data ?? null;
     const ranges = this.handovers.ordersOf(run);
+    const waits = this.handovers.waitsOf(run, startAtMs + lagMs, segments);
     this.#out.push({
       kind: "assign",
       assignment: {
@@ -201,6 +202,7 @@ export class Assignments {
         ...(interruptAtMs === Number.POSITIVE_INFINITY ? {} : { graceMs: interruptAtMs - endMs }),
         segments,
         ...(ranges === null ? {} : { ranges }),
+        ...(waits && { waits }),
         ...(setupData === null ? {} : { setupData }),
         ...(scaling === undefined ? {} : { factors: scaling.factors }),
         ignoresLease: run.spec.plan.onMinority === "hold",

@@ -22,7 +22,9 @@
 // A fault can therefore lose rounds, but cannot repeat them. See also docs/internals/membership.md#handing-over-work.
 
 import type { Snapshot } from "../../metrics/results.ts";
+import { hasLastingVus, type Holds, NOTHING_HELD } from "../../plan/schedule/moving-vus.ts";
 import { type LateOrders, poolsOf, type RangeOrders, type WithRanges } from "../../plan/schedule/pools.ts";
+import type { Segment, Waits } from "../../plan/schedule/schedule.ts";
 import type { Frame } from "../frame.ts";
 import { HANDOVER, startOf, windowOf } from "../limits.ts";
 import type { Membership } from "../membership/membership.ts";
@@ -32,6 +34,7 @@ import { endAtMs, isActive, isEnding } from "../runs/run-record.ts";
 import type { Runs } from "../runs/runs.ts";
 import { isRecipient, Owners } from "./owners.ts";
 import { RunHandover } from "./run-handover.ts";
+import { VuClaims } from "./vu-claims.ts";
 
 export interface Deps {
   readonly out: Outbox;
@@ -47,6 +50,7 @@ export interface Deps {
 export class Handovers {
   readonly #deps: Deps;
   readonly #runs = new Map<RunId, RunHandover>();
+  readonly #claims = new Map<RunId, VuClaims>();
 
   constructor(deps: Deps) {
     this.#deps = deps;
@@ -60,6 +64,16 @@ export class Handovers {
     const handsOver = leavesAtMs() < endAtMs(run) && this.#hasRecipient(run);
     const orders = this.#runs.get(run.spec.id)?.orders ?? [];
     return { orders, handsOver, isInSwarm: view.size > 1, ...(hasArrivals(run) && { late: this.#lateOrdersOf(run) }) };
+  }
+
+  /** Tells the engine which VUs still run on other agents. Returns undefined if the run's VUs need no such care. */
+  waitsOf(run: RunRecord, startAtMs: number, segments: readonly Segment[]): Waits | undefined {
+    return this.#claimsOf(run)?.assign(startAtMs, segments);
+  }
+
+  /** Takes the engine's report of the VUs that it still runs outside this agent's stripe. */
+  hold(run: RunRecord, holds: Holds): void {
+    this.#claimsOf(run)?.report(holds);
   }
 
   /** Decides whether overdue iterations are handed over. An agent that leaves well after the run's end runs them itself. */
@@ -84,6 +98,7 @@ export class Handovers {
    * as done. Returns null if the engine was already idle, because a later report would move the run's reported end.
    */
   report(run: RunRecord, { ranges, ...snapshot }: Snapshot & WithRanges): Snapshot | null {
+    if (snapshot.done) this.hold(run, NOTHING_HELD);
     if (!this.#hasRanges(run)) return snapshot;
     const handover = this.#of(run);
     handover.report(run, ranges, snapshot.done, snapshot.atMs);
@@ -94,17 +109,25 @@ export class Handovers {
   }
 
   /** Processes the handover message in a frame. Former members are accepted too, since they hand over as they leave. */
-  hear({ handover }: Frame, from: MemberId, nowMs: number): Heard {
-    if (handover === undefined) return "routine";
+  hear({ handover, claim }: Frame, from: MemberId, nowMs: number): Heard {
+    const message = handover ?? claim;
+    if (message === undefined) return "routine";
     const { runs, membership } = this.#deps;
-    const run = runs.get(handover.run);
-    if (run !== undefined && this.#isUnderWay(run, nowMs) && membership.agreement.chain.remembers(from))
-      this.#of(run).hear(from, handover, nowMs);
+    const run = runs.get(message.run);
+    if (run === undefined || !membership.agreement.chain.remembers(from)) return "needsWork";
+    if (handover === undefined) this.#claimsOf(run)?.hear(from, claim!, nowMs);
+    else if (this.#isUnderWay(run, nowMs)) this.#of(run).hear(from, handover, nowMs);
     return "needsWork";
   }
 
   turn(nowMs: number): void {
     const { runs, membership, leavesAtMs, isReady, reassign } = this.#deps;
+    for (const [id, claims] of this.#claims) {
+      const run = runs.get(id);
+      claims.nextMs = Number.POSITIVE_INFINITY;
+      if (run === undefined) this.#claims.delete(id);
+      else if (runs.isOurs(run) && isOpen(run, nowMs) && claims.turn(run, nowMs)) reassign(run);
+    }
     for (const [id, handover] of this.#runs) {
       const run = runs.get(id);
       if (run === undefined) this.#runs.delete(id);
@@ -120,7 +143,8 @@ export class Handovers {
 
   /** The load is redivided only at the start of a time window, so `turn` needs to run once per window. */
   nextMs(nowMs: number): number {
-    return this.#underWay(nowMs).length > 0 ? startOf(windowOf(nowMs) + 1) : Number.POSITIVE_INFINITY;
+    const windowMs = this.#underWay(nowMs).length > 0 ? startOf(windowOf(nowMs) + 1) : Number.POSITIVE_INFINITY;
+    return Math.min(windowMs, ...this.#claims.values().map(({ nextMs }) => nextMs));
   }
 
   /** Returns true once this leaving agent has no iterations left that another member could take. */
@@ -136,8 +160,7 @@ export class Handovers {
   }
 
   #isUnderWay(run: RunRecord, nowMs: number): boolean {
-    const isOpen = isActive(run, nowMs) || (hasArrivals(run) && run.control.stopAtMs === null && isEnding(run, nowMs));
-    return this.#hasRanges(run) && this.#deps.runs.isOurs(run) && run.control.startAtMs !== null && isOpen;
+    return this.#hasRanges(run) && this.#deps.runs.isOurs(run) && run.control.startAtMs !== null && isOpen(run, nowMs);
   }
 
   #hasRanges(run: RunRecord): boolean {
@@ -149,10 +172,19 @@ export class Handovers {
     return membership.agreement.view.ids.some((id) => id !== membership.self && isRecipient(membership, id, spec));
   }
 
+  #claimsOf({ spec }: RunRecord): VuClaims | undefined {
+    if (!spec.plan.scenarios.some(hasLastingVus)) return undefined;
+    return this.#claims.getOrInsertComputed(spec.id, () => new VuClaims(this.#deps.membership, this.#deps.out));
+  }
+
   #of(run: RunRecord): RunHandover {
     const { membership, out } = this.#deps;
     return this.#runs.getOrInsertComputed(run.spec.id, () => new RunHandover(run, membership, out));
   }
+}
+
+function isOpen(run: RunRecord, nowMs: number): boolean {
+  return isActive(run, nowMs) || (hasArrivals(run) && run.control.stopAtMs === null && isEnding(run, nowMs));
 }
 
 function hasArrivals({ spec }: RunRecord): boolean {

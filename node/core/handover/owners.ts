@@ -1,6 +1,6 @@
 // Finds the member that should now hold a VU's ranges, which are the iterations or table rows that the VU has left.
 
-import { owns, position, type Stripe } from "../../plan/schedule/stripe.ts";
+import { EMPTY_STRIPE, overlaps, owns, position, type Stripe } from "../../plan/schedule/stripe.ts";
 import { assert } from "../assert.ts";
 import type { Membership } from "../membership/membership.ts";
 import { type Group, groupsIn, stripesIn, zoningOf } from "../membership/run-stripes.ts";
@@ -15,6 +15,8 @@ export function isRecipient({ agreement, members }: Membership, id: MemberId, sp
   return members.get(id)?.state === "alive";
 }
 
+type Zone = Group & { readonly recipients: readonly MemberId[]; readonly isOwn: boolean };
+
 export class Owners {
   /** The other members that may take over iterations of this run. */
   readonly recipients: readonly MemberId[];
@@ -23,7 +25,7 @@ export class Owners {
   readonly #isRecipient: readonly boolean[];
   readonly #stripes: readonly Stripe[];
   /** The members of each zone, and those of them that may take over iterations. A VU never leaves its zone. */
-  readonly #groups: readonly (Group & { readonly recipients: readonly MemberId[]; readonly isOwn: boolean })[];
+  readonly #groups: readonly Zone[];
   /** True if this agent can still run iterations itself. */
   readonly staysHere: boolean;
 
@@ -55,10 +57,33 @@ export class Owners {
    * member.
    */
   destinationOf(vu: number): MemberId | null {
-    const at = position(vu);
+    const { positions, recipients, isOwn } = this.#groupOf(vu);
+    const owner = this.#ownerAmong(positions, vu);
+    if (owner !== undefined && this.#isRecipient[owner]) return this.#ids[owner]!;
+    return this.staysHere && isOwn ? null : (recipients[vu % recipients.length] ?? null);
+  }
+
+  ownerOf(vu: number): MemberId | undefined {
+    return this.#ids[this.#ownerAmong(this.#groupOf(vu).positions, vu) ?? -1];
+  }
+
+  /** Returns the members that own a part of `stripe`. */
+  ownersOf(stripe: Stripe): MemberId[] {
+    return this.#ids.filter((_, at) => overlaps(this.#stripes[at]!, stripe));
+  }
+
+  stripeOf(id: MemberId): Stripe {
+    return this.#stripes[this.#ids.indexOf(id)] ?? EMPTY_STRIPE;
+  }
+
+  #groupOf(vu: number): Zone {
     const group = this.#groups.find(({ stripe }) => owns(stripe, vu));
     assert(group !== undefined, "the zones of a run cover the whole circle");
-    const { positions, recipients, isOwn } = group;
+    return group;
+  }
+
+  #ownerAmong(positions: readonly number[], vu: number): number | undefined {
+    const at = position(vu);
     let [low, high] = [0, positions.length - 1];
     while (low < high) {
       const middle = (low + high) >> 1;
@@ -66,9 +91,7 @@ export class Owners {
       if (stripe.low + stripe.width > at) high = middle;
       else low = middle + 1;
     }
-    const owner = positions[low];
-    if (owner !== undefined && this.#isRecipient[owner]) return this.#ids[owner]!;
-    return this.staysHere && isOwn ? null : (recipients[vu % recipients.length] ?? null);
+    return positions[low];
   }
 
   /** Returns false for a VU of another zone. This agent may back up that VU's iterations but must not run them. */

@@ -5,10 +5,12 @@ import { intervalMs, type Snapshot } from "../../metrics/results.ts";
 import { FAILURES, PROCESS_CRASH } from "../../metrics/series/series.ts";
 import { durationMs } from "../../plan/schedule/duration.ts";
 import { UNBOUNDED } from "../../plan/schedule/lease.ts";
+import { AgentMoves, type Holds, NOTHING_HELD } from "../../plan/schedule/moving-vus.ts";
 import { poolsOf, type WithRanges } from "../../plan/schedule/pools.ts";
 import { type Assignment, stripeAt } from "../../plan/schedule/schedule.ts";
-import { cut } from "../../plan/schedule/stripe.ts";
+import { cut, type Stripe } from "../../plan/schedule/stripe.ts";
 import { monotonicMs, type SharedClock } from "../base/clock.ts";
+import { nextChangeMs } from "../executors/scenario.ts";
 import { type MeteredShare, VuMeter } from "../executors/vu-meter.ts";
 import type { Arena } from "../recording/arena.ts";
 import { OwnDelays } from "../recording/own-delays.ts";
@@ -62,6 +64,7 @@ export class ChildLoad {
   readonly #meteredFromMs: number;
   /** Null unless the agents divide numbers among themselves for this plan, as for a fixed number of iterations. */
   readonly #ranges: ChildRanges | null;
+  readonly #moves: AgentMoves;
   #timer: NodeJS.Timeout | undefined;
   #reportedSecond = 0;
   #isEnding = false;
@@ -77,6 +80,7 @@ export class ChildLoad {
     this.#isLate = nowMs > startAtMs + FRESH_START_MS;
     this.#meteredFromMs = this.#isLate ? nowMs : startAtMs;
     this.#ranges = poolsOf(plan).length > 0 ? new ChildRanges() : null;
+    this.#moves = new AgentMoves(startAtMs, test.processes);
     this.#parts = Array.from({ length: test.processes }, (_, index) => {
       const { arena } = this.#report.addArena();
       const share = shareOf(assignment, index, test.processes);
@@ -105,6 +109,11 @@ export class ChildLoad {
       part.share = shareOf(this.#assignment, index, this.#parts.length);
       for (const meter of meters) meter.retarget(part.share, this.#host.clock.nowMs(), this.#lease());
     }
+    const { segments, waits } = assignment;
+    const shares = this.#parts.map(({ share }) =>
+      share.segments.map(({ fromMs, stripe }, i) => ({ fromMs, stripe: { ...stripe, within: segments[i]!.stripe } })),
+    );
+    this.#moves.follow(segments, shares, waits);
     if (this.#isEnding && assignment.graceMs !== undefined) this.#host.onEnding(this.#graceLeftMs());
     this.#tick();
   }
@@ -115,6 +124,7 @@ export class ChildLoad {
     const nowMs = this.#host.clock.nowMs();
     if (this.#isLate || nowMs > this.startAtMs + FRESH_START_MS) this.#count(part, nowMs);
     Object.assign(part, { worker, sent: "", cpuSeconds: 0 });
+    this.#moves.begin(index, nowMs);
     this.#sendLease(worker);
     if (this.#host.setupData !== null) worker.send({ kind: "setupData", data: this.#host.setupData });
     if (this.#isEnding) worker.send({ kind: "end", isGraceful: false, graceMs: 0 });
@@ -127,6 +137,7 @@ export class ChildLoad {
     part.worker = null;
     part.isReplaced = true;
     part.arena.abandon();
+    this.hold(index, NOTHING_HELD);
     this.#ranges?.resend();
     if (crash === null) return;
     const { series } = part.arena;
@@ -148,6 +159,20 @@ export class ChildLoad {
     this.#ranges.take(batch.ranges);
     if (this.#ranges.isDone(this.#assignment)) this.end(true);
     else if (batch.isUrgent && !batch.isLast) this.#host.listener.onSnapshot(this.#snapshot(false));
+  }
+
+  /** Takes a process's report of the users that it still runs outside its stripe. */
+  hold(index: number, holds: Holds): void {
+    this.#moves.take(index, holds);
+    const nowMs = this.#host.clock.nowMs();
+    if (nowMs >= this.startAtMs && nowMs < this.#endAtMs() && !this.#isEnding) this.#sendUsers(nowMs);
+    this.#reportHolds();
+  }
+
+  #reportHolds(): void {
+    const holds = this.#moves.report();
+    // Notify in a microtask, because the listener may call `assign`, which must not happen during a tick.
+    if (holds !== null) queueMicrotask(() => this.#host.listener.onHolds?.(this.#assignment.run, holds));
   }
 
   retarget(change: (elapsedMs: number, isLate: boolean) => void): void {
@@ -200,18 +225,28 @@ export class ChildLoad {
     this.#ranges?.send(this.#parts[0]!.worker, this.#assignment, this.#lease(), nowMs);
     if (nowMs >= this.#endAtMs()) this.end(this.#assignment.graceMs === undefined);
     else if (elapsedMs >= 0 && !this.#isEnding) this.#sendUsers(nowMs);
+    this.#reportHolds();
     const nextMs = elapsedMs < 0 ? 0 : (Math.floor(elapsedMs / TICK_MS) + 1) * TICK_MS;
     const untilEndMs = this.#isEnding ? TICK_MS : this.#endAtMs() - nowMs;
-    this.#timer = setTimeout(() => this.#tick(), Math.ceil(Math.min(nextMs - elapsedMs, untilEndMs, 1000)));
+    const untilChangeMs = nextChangeMs(this.#assignment.segments, nowMs) - nowMs;
+    this.#timer = setTimeout(
+      () => this.#tick(),
+      Math.ceil(Math.min(nextMs - elapsedMs, untilEndMs, untilChangeMs, 1000)),
+    );
     const second = Math.floor((elapsedMs - REPORT_DELAY_MS) / 1000);
     if (second > this.#reportedSecond) this.#reportSecond(second);
   }
 
   #sendUsers(nowMs: number): void {
     const users = this.#test.usersAt(nowMs - this.startAtMs, this.#assignment.factors ?? []);
-    for (const part of this.#parts) {
+    for (const [index, part] of this.#parts.entries()) {
       const { worker, share } = part;
-      const wanted = { ...users, stripe: stripeAt(share.segments, nowMs) };
+      const changes = this.#moves.changesOf(index);
+      const { fromMs, vus: held } = this.#moves.waitsOf(index);
+      const unconfirmed = changes.around(Math.min(fromMs, nowMs)).filter((segment) => segment.fromMs <= nowMs);
+      const open = unconfirmed.map(({ stripe }) => stripe).reduce(commonPart);
+      const moves = { sinceMs: Math.max(0, changes.lastMs(nowMs)), open: { low: open.low, width: open.width }, held };
+      const wanted = { ...users, ...moves, stripe: stripeAt(share.segments, nowMs) };
       const text = JSON.stringify(wanted);
       if (worker === null || text === part.sent) continue;
       if (part.sent === "") this.#sendLease(worker);
@@ -283,6 +318,11 @@ export class ChildLoad {
     const { graceMs, plan } = this.#assignment;
     return this.#endAtMs() + (graceMs ?? plan.scenarios[0]!.gracefulStopMs) - this.#host.clock.nowMs();
   }
+}
+
+function commonPart(a: Stripe, b: Stripe): Stripe {
+  const low = Math.max(a.low, b.low);
+  return { low, width: Math.max(0, Math.min(a.low + a.width, b.low + b.width) - low) };
 }
 
 function shareOf({ segments, factors, endAtMs }: Assignment, index: number, processes: number): MeteredShare {

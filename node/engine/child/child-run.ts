@@ -151,6 +151,8 @@ export class ChildRun implements RunControl {
     const { command, onOutput = (text: string) => this.#add({ level: "info", text }) } = this.#test;
     const worker: Worker = new Worker(command, onOutput, (message) => {
       if (message.kind === "batch") this.#take(index, worker, message);
+      else if (message.kind === "holds")
+        this.#load?.hold(index, { sinceMs: message.sinceMs ?? Number.POSITIVE_INFINITY, vus: message.vus });
       else if (message.kind === "quit") this.#quit();
       else if (message.kind === "abort") this.#abort(message.reason);
       else if (message.kind === "phaseEnded") this.#phase?.take(message);

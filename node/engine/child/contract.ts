@@ -4,6 +4,10 @@
 // `isLate`, its `stripe` and the fields of `usersAt`) and at last "end" (`isGraceful`, `graceMs`). Times are on the
 // process's monotonic clock, so a message keeps its meaning however long it waits in the pipe.
 //
+// "users" also says when the stripe last changed (`sinceMs`). The process starts only users that are in the stripe `open`
+// and not in `held`, because the others may still be running elsewhere. It answers each change with "holds": that
+// `sinceMs`, and the users that it still runs outside its stripe (plan/schedule/moving-vus.ts).
+//
 // If agents divide iteration numbers among themselves (plan/schedule/pools.ts), the test must have one process. That
 // process gets "ranges" (`RangeOrders`, and its initial VUs as `dealt`), applies the orders as
 // plan/schedule/run-ranges.ts does, and reports its ranges in each batch. It stores the ranges where a replacement
@@ -17,6 +21,7 @@
 //
 // A process may "share" values with processes on other agents. It must wait for the reply, "shared", to share again.
 
+import type { VuLists } from "../../plan/schedule/moving-vus.ts";
 import type { RangeReport } from "../../plan/schedule/pools.ts";
 import type { Factor } from "../../plan/schedule/scaling.ts";
 import type { Scenario } from "../../plan/types.ts";
@@ -58,6 +63,8 @@ export type FromChild =
   | { readonly kind: "alive" | "starting" | "quit" }
   | { readonly kind: "post"; readonly data: string; readonly isUrgent: boolean }
   | ({ readonly kind: "share" } & ValuesRequest)
+  /** `sinceMs` is null if the process will start no more users. `vus` then lists all that have not ended. */
+  | { readonly kind: "holds"; readonly sinceMs: number | null; readonly vus: VuLists }
   | { readonly kind: "abort"; readonly reason: string }
   | { readonly kind: "phaseEnded"; readonly data: string | null; readonly error: string | null }
   | ChildBatch;

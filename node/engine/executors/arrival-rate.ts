@@ -8,9 +8,9 @@ import type { LateOrders } from "../../plan/schedule/pools.ts";
 import { usersOf } from "../../plan/schedule/round-robin.ts";
 import { type Factor, scaled } from "../../plan/schedule/scaling.ts";
 import { type Arrival, OwnArrivals, type Segment, stripeAt } from "../../plan/schedule/schedule.ts";
-import { ownedBelow } from "../../plan/schedule/stripe.ts";
+import { ownedBelow, type Stripe } from "../../plan/schedule/stripe.ts";
 import { VuNumbers } from "../../plan/schedule/vu-numbers.ts";
-import { type Turns, walkOfTurns } from "../../plan/schedule/vu-turns.ts";
+import { ownsVu, type Turns, walkOfTurns } from "../../plan/schedule/vu-turns.ts";
 import type { ArrivalRateExecutor } from "../../plan/types.ts";
 import { monotonicMs, type SharedClock } from "../base/clock.ts";
 import { BACKLOG_TICK_MS, MAX_IN_FLIGHT_PER_WORKER, OVERDUE_MS } from "../limits.ts";
@@ -62,6 +62,11 @@ export class ArrivalRateLoad implements ScenarioLoad, ArrivalSink {
   readonly #passed = new Map<number, Arrival[]>();
   readonly #received: Arrival[] = [];
   #isReceiving = false;
+  /** The due arrivals whose VUs may still be running elsewhere. They become late arrivals if that lasts. */
+  readonly #awaiting: Arrival[] = [];
+  readonly #owns = (stripe: Stripe, vu: number): boolean => ownsVu(stripe, vu, this.#options.turns);
+  readonly #mayStart = (vu: number): boolean =>
+    this.#options.moves?.mayStart(this.#options.scenario, vu, this.#owns) !== false;
   /** Null unless the arrivals follow the VUs. `#beganMs` has each VU's latest start, counted from the scenario's start. */
   readonly #cause: DropCause | null;
   readonly #beganMs = new Map<number, number>();
@@ -97,13 +102,12 @@ export class ArrivalRateLoad implements ScenarioLoad, ArrivalSink {
     const { executor, factors, span, segments, fromMs, gracefulStopMs, late, turns } = options;
     this.#options = options;
     this.#epochMs = options.clock.monotonicOf(0);
-    const { connections, preAllocatedVUs } = executor;
+    const { connections, preAllocatedVUs, maxVUs } = executor;
     // Without `connections`, a VU keeps no state between iterations, so its move to another worker is not reported.
     const onGone = (vus: readonly number[]) => options.inFlight.release(vus, connections !== undefined);
-    this.#vus =
-      connections === undefined
-        ? new VuNumbers(onGone, { turns, preAllocatedVUs })
-        : new VuRoundRobin(connections, onGone);
+    const isHeld = (vu: number): boolean => options.moves?.isHeld(options.scenario, vu) === true;
+    const choice = { turns, preAllocatedVUs, maxVUs, mayStart: this.#mayStart, isHeld };
+    this.#vus = connections === undefined ? new VuNumbers(onGone, choice) : new VuRoundRobin(connections, onGone);
     this.#backlog = new VuBacklog(executor, {
       slots: () => this.#ownVus(),
       hasVuFor: (k) => options.inFlight.size < this.#slots && this.#vus.isFreeFor(k),
@@ -126,6 +130,7 @@ export class ArrivalRateLoad implements ScenarioLoad, ArrivalSink {
     if (this.#late.size > 0) this.#late.onDelay(nowMs, nowMs - this.#nowMs - BACKLOG_TICK_MS);
     this.#nowMs = nowMs;
     this.#followLease(lease);
+    if (this.#awaiting.length > 0) for (const { k, atMs } of this.#awaiting.splice(0)) this.start(k, atMs);
     if (this.#received.length > 0) this.#startReceived();
     const isLeased = nowMs <= lease.untilMs;
     // Start the iterations that wait for a VU first, so that iterations start in the scheduled order.
@@ -145,7 +150,7 @@ export class ArrivalRateLoad implements ScenarioLoad, ArrivalSink {
   }
 
   nextAtMs(): number {
-    if (!this.#backlog.isEmpty) return this.#nowMs;
+    if (!this.#backlog.isEmpty || this.#awaiting.length > 0) return this.#nowMs;
     const { openUntilMs } = this.#late;
     // `turn` must also run when this thread's part of the load changes, to close connections that move elsewhere.
     return Math.min(
@@ -157,7 +162,7 @@ export class ArrivalRateLoad implements ScenarioLoad, ArrivalSink {
   }
 
   isOver(nowMs: number): boolean {
-    if (!this.#backlog.isEmpty || this.#late.size > 0) return false;
+    if (!this.#backlog.isEmpty || this.#late.size + this.#awaiting.length > 0) return false;
     return nowMs >= this.#late.openUntilMs && this.#pacer.nextAtMs() === Number.POSITIVE_INFINITY;
   }
 
@@ -171,6 +176,7 @@ export class ArrivalRateLoad implements ScenarioLoad, ArrivalSink {
     if (isStop) {
       this.#followLease(lease, false);
       this.#backlog.stop();
+      for (const { atMs } of this.#awaiting.splice(0)) this.drop("stopped", atMs);
     }
     this.#endMs = endAtMs;
     this.#pacer.end(endAtMs, isStop, this);
@@ -193,6 +199,23 @@ export class ArrivalRateLoad implements ScenarioLoad, ArrivalSink {
   /** Takes due iterations from another thread of this process. They start in the next call of `turn`. */
   takePassed(arrivals: readonly Arrival[]): void {
     for (const arrival of arrivals) this.#received.push(arrival);
+  }
+
+  heldOutside(stripe: Stripe): number[] {
+    const busy = this.#options.inFlight.vus();
+    if (this.#vus instanceof VuRoundRobin) return this.#vus.heldOutside(stripe, busy);
+    return busy.filter((vu) => !this.#owns(stripe, vu));
+  }
+
+  recheck(): void {
+    if (this.#vus instanceof VuNumbers) this.#vus.recheck();
+  }
+
+  /** Returns a VU for arrival `k`, or else whether one that would do is "busy" here or may be running "elsewhere". */
+  #take(k: number): number | "busy" | "elsewhere" {
+    const vus = this.#vus;
+    if (vus instanceof VuNumbers) return vus.take() ?? (vus.awaitsAny ? "elsewhere" : "busy");
+    return this.#mayStart(k % this.#options.executor.connections!) ? (vus.take(k) ?? "busy") : "elsewhere";
   }
 
   taken(nextAtMs: number): void {
@@ -222,8 +245,9 @@ export class ArrivalRateLoad implements ScenarioLoad, ArrivalSink {
     if (this.#ownVus() === 0) return this.#keep(k, atMs, nowMs);
     if (inFlight.size >= this.#slots) return this.#backlog.add({ k, atMs }, nowMs);
     if (worker.inFlight >= MAX_IN_FLIGHT_PER_WORKER) return this.drop("no_connection", atMs);
-    const vu = this.#vus.take(k);
-    if (vu === null) return this.#backlog.add({ k, atMs }, nowMs);
+    const vu = this.#take(k);
+    if (vu === "elsewhere") return void this.#awaiting.push({ k, atMs });
+    if (vu === "busy") return this.#backlog.add({ k, atMs }, nowMs);
     this.#backlog.onStart(k, nowMs - atMs);
     this.#late.onDelay(nowMs, nowMs - atMs);
     const older = this.#late.exchange(k, atMs);
@@ -330,8 +354,8 @@ export class ArrivalRateLoad implements ScenarioLoad, ArrivalSink {
       const startMs = monotonicMs();
       if (!gate.isOpen(startMs) || !late.claimSlot(clock.swarmOf(startMs))) break;
       const { k } = late.oldest!;
-      const vu = inFlight.size < this.#slots && worker.inFlight < MAX_IN_FLIGHT_PER_WORKER ? this.#vus.take(k) : null;
-      if (vu === null) break;
+      const vu = inFlight.size < this.#slots && worker.inFlight < MAX_IN_FLIGHT_PER_WORKER ? this.#take(k) : "busy";
+      if (typeof vu !== "number") break;
       const arrival = late.shift();
       arena.takeDeferred(scenario, true);
       // Record this start as late, so that an on-time iteration may wait for this VU instead of being dropped.

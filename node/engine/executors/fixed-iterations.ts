@@ -3,7 +3,7 @@
 import { DROP_REASONS, type DropReason } from "../../metrics/results.ts";
 import { type Lease, leasedMs, ownedShareAt } from "../../plan/schedule/lease.ts";
 import { LIMITED, type RangeTable } from "../../plan/schedule/range-table.ts";
-import { EMPTY_STRIPE, type Stripe } from "../../plan/schedule/stripe.ts";
+import { EMPTY_STRIPE, owns, type Stripe } from "../../plan/schedule/stripe.ts";
 import type { IterationsExecutor } from "../../plan/types.ts";
 import { monotonicMs, type SharedClock } from "../base/clock.ts";
 import { FULL_TICK_MS, MAX_IN_FLIGHT_PER_WORKER } from "../limits.ts";
@@ -26,6 +26,9 @@ interface User extends Paced {
   isBusy: boolean;
 }
 
+/** The table decides which of an agent's threads runs a VU, so only the stripe of the whole agent matters. */
+const agentOwns = (stripe: Stripe, vu: number): boolean => owns(stripe.within ?? stripe, vu);
+
 export class FixedIterationsLoad implements ScenarioLoad {
   readonly #options: FixedIterationsLoadOptions;
   readonly #table: RangeTable;
@@ -45,6 +48,8 @@ export class FixedIterationsLoad implements ScenarioLoad {
   readonly #resume = (user: User): void => {
     if (this.#pausing.delete(user)) this.#ready.add(user);
   };
+  /** The VUs that may still be running in another thread or agent. */
+  readonly #awaited = new Set<User>();
   #starting = false;
   /** True if the thread's in-flight limit kept ready VUs from starting in the latest call of `turn`. */
   #isFull = false;
@@ -87,6 +92,11 @@ export class FixedIterationsLoad implements ScenarioLoad {
         this.#ready.delete(user);
         continue;
       }
+      if (!this.#mayStart(user)) {
+        this.#ready.delete(user);
+        this.#awaited.add(user);
+        continue;
+      }
       if (starts++ >= limit) return true;
       this.#isFull = this.#options.worker.inFlight >= MAX_IN_FLIGHT_PER_WORKER;
       // The VUs stay ready, and are retried once the agent may send and the thread is below its in-flight limit.
@@ -98,7 +108,7 @@ export class FixedIterationsLoad implements ScenarioLoad {
       if (this.#options.executor.kind === "shared-iterations") break;
     }
     const isIdle = this.#ready.size === 0 && this.#options.inFlight.size === 0;
-    if (isIdle && !this.#pausing.values().some((user) => this.#hasWork(user))) this.#isSettled = true;
+    if (isIdle && ![...this.#pausing, ...this.#awaited].some((user) => this.#hasWork(user))) this.#isSettled = true;
     return false;
   }
 
@@ -120,6 +130,23 @@ export class FixedIterationsLoad implements ScenarioLoad {
     const { startMs, endMs } = this.#span;
     // A scenario that was stopped before its start has no assigned iterations.
     return (this.#isSettled && this.#version === this.#table.version) || (endMs <= startMs && nowMs >= endMs);
+  }
+
+  heldOutside(stripe: Stripe): number[] {
+    const isHeld = (user: User): boolean =>
+      this.#table.threadOf(user.vu) === this.#options.thread
+        ? !agentOwns(stripe, user.vu) && (user.isBusy || this.#hasWork(user))
+        : user.isBusy;
+    return [...this.#users.values()].filter(isHeld).map(({ vu }) => vu);
+  }
+
+  recheck(): void {
+    for (const user of this.#awaited) if (!user.isBusy) this.#ready.add(user);
+    this.#awaited.clear();
+  }
+
+  #mayStart({ vu }: User): boolean {
+    return this.#options.moves?.mayStart(this.#options.scenario, vu, agentOwns) !== false;
   }
 
   /** Returns true until a lease that had expired at the start is renewed. The renewal shows if we still own our VUs. */
@@ -155,6 +182,7 @@ export class FixedIterationsLoad implements ScenarioLoad {
     this.#users.delete(user.vu);
     this.#ready.delete(user);
     this.#pausing.delete(user);
+    this.#awaited.delete(user);
   }
 
   #followLease(nowMs: number, lease: Lease): void {

@@ -2,6 +2,7 @@
 
 import { executorDurationMs } from "../../plan/schedule/duration.ts";
 import type { Lease } from "../../plan/schedule/lease.ts";
+import type { ThreadMoves } from "../../plan/schedule/moving-vus.ts";
 import type { LateOrders } from "../../plan/schedule/pools.ts";
 import type { Factor } from "../../plan/schedule/scaling.ts";
 import type { Segment } from "../../plan/schedule/schedule.ts";
@@ -36,6 +37,8 @@ export interface ScenarioOptions {
   /** `keepsIdleVus` and `placement` are copied from the scenario's `Runner`. */
   readonly keepsIdleVus?: boolean | undefined;
   readonly placement?: VuPlacement | undefined;
+  /** Tells which VUs may still be running elsewhere. Absent if the scenario's VUs need no such care. */
+  readonly moves?: Pick<ThreadMoves, "mayStart" | "isHeld"> | undefined;
   /** This is set if the scenario reads a table with `order: unique`. */
   readonly uniqueRows?: UniqueRows | null;
   /** Returns the index of the time series interval that contains an instant in swarm time. */
@@ -51,6 +54,10 @@ export interface ScenarioLoad {
   /** Returns true if no more iterations will start, even if the load is redistributed. */
   isOver(nowMs: number): boolean;
   retarget(retarget: Retarget, nowMs: number, lease: Lease): void;
+  /** Returns the VUs that this thread still runs although they are not in `stripe`, its present part of the load. */
+  heldOutside(stripe: Stripe): number[];
+  /** Tries the VUs again that `moves` has refused. */
+  recheck(): void;
 }
 
 /** An update to a scenario's rate, its end, or this thread's part of its load. */

@@ -1,7 +1,7 @@
 // Assigns arrivals to a fixed set of VUs in round-robin order. Each VU has its own connection.
 
 import { usersOf } from "../../plan/schedule/round-robin.ts";
-import type { Stripe } from "../../plan/schedule/stripe.ts";
+import { owns, type Stripe } from "../../plan/schedule/stripe.ts";
 
 /** The VUs are numbered from 0 to `users` - 1. This class tracks the VUs that belong to this thread. */
 export class VuRoundRobin {
@@ -23,6 +23,11 @@ export class VuRoundRobin {
     const gone = [...this.#own].filter((v) => !own.has(v) && this.#busy[v] === 0);
     this.#own = own;
     if (gone.length > 0) this.#onGone(gone);
+  }
+
+  /** Returns the VUs outside `stripe` whose connections are still open here. `busy` lists the VUs in flight. */
+  heldOutside(stripe: Stripe, busy: readonly number[]): number[] {
+    return [...new Set([...this.#own, ...busy])].filter((vu) => !owns(stripe, vu));
   }
 
   ownsVuOf(k: number): boolean {

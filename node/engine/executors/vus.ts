@@ -51,7 +51,7 @@ interface User extends Paced {
 
 /**
  * Each VU of the swarm runs in the thread whose stripe (its part of the load) contains the VU. A VU that moves finishes
- * its iteration in the old thread and starts the next iteration in the new thread.
+ * its iteration in the old thread, and only then starts the next iteration in the new thread.
  *
  * Iteration numbers have gaps (timed-numbers.ts), so they cannot select data rows. A VU's row is instead v + VUs *
  * (iterations that the VU has started in this thread), where v is the VU's number.
@@ -75,6 +75,9 @@ export class VusLoad implements ScenarioLoad {
   #leaving: User[] = [];
   /** The VUs that cannot run, because their target is refused or they lack a unique row. They retry at `#retryAtMs`. */
   readonly #refused = new Set<User>();
+  /** The VUs that may still be running in another thread or agent. */
+  readonly #awaited = new Set<User>();
+  readonly #owns = (stripe: Stripe, v: number): boolean => this.#placement.owns(stripe, v);
   #retryAtMs = Number.POSITIVE_INFINITY;
   #starting = false;
   readonly #paced: PacedUsers<User> | null;
@@ -162,6 +165,22 @@ export class VusLoad implements ScenarioLoad {
     this.#factors = factors;
     this.#segments = segments;
     this.#span = { ...this.#span, endMs: endAtMs };
+  }
+
+  heldOutside(stripe: Stripe): number[] {
+    return this.#options.inFlight.vus().filter((v) => !this.#owns(stripe, v));
+  }
+
+  recheck(): void {
+    for (const user of this.#awaited) {
+      if (this.#isOwned(user.v) && !this.#mayStart(user)) continue;
+      this.#awaited.delete(user);
+      this.#resume(user);
+    }
+  }
+
+  #mayStart({ v }: User): boolean {
+    return this.#options.moves?.mayStart(this.#options.scenario, v, this.#owns) !== false;
   }
 
   /**
@@ -288,6 +307,10 @@ export class VusLoad implements ScenarioLoad {
 
   #start(user: User, nowMs: number, startMs: number): void {
     const { inFlight, uniqueRows, scriptNumbers } = this.#options;
+    if (!this.#mayStart(user)) {
+      this.#refused.delete(user);
+      return void this.#awaited.add(user);
+    }
     if (uniqueRows?.mustWait(user.v, user.starts === 0) === true || scriptNumbers?.mustWait(nowMs) === true) {
       user.waitsForRow = true;
       return this.#retryLater(user, nowMs + ROW_RETRY_MS);

@@ -39,6 +39,7 @@ export class EngineTenant implements Tenant {
       onAbort: (run, reason, isException = false) => host.send({ kind: "abort", run, reason, isException }),
       onLog: (run, lines) => host.send({ kind: "log", run, lines }),
       onSamples: (_, batch) => host.send({ kind: "samples", batch }),
+      onHolds: (_, holds) => host.send({ kind: "holds", holds }),
       onError: ({ message }) => host.send({ kind: "error", message }),
     });
   }

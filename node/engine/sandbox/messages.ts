@@ -3,6 +3,7 @@
 import type { Interval, Snapshot } from "../../metrics/results.ts";
 import type { SampleBatch } from "../../metrics/samples/batch.ts";
 import type { Series } from "../../metrics/series/series.ts";
+import type { Holds } from "../../plan/schedule/moving-vus.ts";
 import type { Assignment } from "../../plan/schedule/schedule.ts";
 import type { Plan } from "../../plan/types.ts";
 import type { GuardPolicy } from "../base/guard.ts";
@@ -79,6 +80,7 @@ export interface ReportMessage {
 export type FromEngine =
   | ReportMessage
   | { readonly kind: "log"; readonly run: string; readonly lines: readonly LogLine[] }
+  | { readonly kind: "holds"; readonly holds: Holds }
   | { readonly kind: "samples"; readonly batch: SampleBatch }
   | { readonly kind: "abort"; readonly run: string; readonly reason: string; readonly isException: boolean }
   | { readonly kind: "error"; readonly message: string }

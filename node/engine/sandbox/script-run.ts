@@ -4,6 +4,7 @@ import { isDeepStrictEqual } from "node:util";
 import { LoadswarmError } from "../../common/errors.ts";
 import { phaseTimeoutMs } from "../../plan/phase-limits.ts";
 import { endMs } from "../../plan/schedule/duration.ts";
+import { NOTHING_HELD } from "../../plan/schedule/moving-vus.ts";
 import { type Assignment, losesPositions, mergeSegments } from "../../plan/schedule/schedule.ts";
 import type { Plan } from "../../plan/types.ts";
 import type { SharedClock } from "../base/clock.ts";
@@ -127,6 +128,7 @@ export class ScriptRun {
     const load = this.#load;
     if (message.kind === "log") listener.onLog?.(this.#run, message.lines);
     else if (message.kind === "samples") listener.onSamples?.(this.#run, message.batch);
+    else if (message.kind === "holds") listener.onHolds?.(this.#run, message.holds);
     else if (message.kind === "error") listener.onError(new Error(message.message));
     else if (message.kind === "abort" && load !== null) {
       load.isAborted = true;
@@ -145,6 +147,7 @@ export class ScriptRun {
     const load = this.#load;
     if (load === null) return;
     const { clock, listener } = this.#host;
+    listener.onHolds?.(this.#run, NOTHING_HELD);
     const cost = interruptedText(load.results.abandon());
     const text = `the process of the script has ended, which interrupted ${cost} and lost up to 1 s of results: ${why}`;
     listener.onLog?.(this.#run, [{ level: "error", text }]);

@@ -2,9 +2,10 @@
 
 import type { SampleBatch } from "../../metrics/samples/batch.ts";
 import type { LateArrival } from "../../plan/schedule/late-pools.ts";
+import type { Holds } from "../../plan/schedule/moving-vus.ts";
 import type { LateOrders } from "../../plan/schedule/pools.ts";
 import type { Factor } from "../../plan/schedule/scaling.ts";
-import type { Arrival, Segment } from "../../plan/schedule/schedule.ts";
+import type { Arrival, Segment, Waits } from "../../plan/schedule/schedule.ts";
 import type { Stripe } from "../../plan/schedule/stripe.ts";
 import type { Plan } from "../../plan/types.ts";
 import type { GuardPolicy } from "../base/guard.ts";
@@ -44,6 +45,7 @@ export interface RunUpdate {
   /** For each scenario, the part of the load that this thread owns when the scenario starts. */
   readonly assigned: readonly Stripe[];
   readonly late?: LateOrders | undefined;
+  readonly waits?: Waits;
 }
 
 /** Starts a run in a worker, possibly partway through the run. All times are in swarm time. */
@@ -90,6 +92,20 @@ export interface PassMessage {
   readonly arrivals: readonly Arrival[];
 }
 
+/** Tells a worker which of its VUs may still be running elsewhere. */
+export interface WaitsMessage {
+  readonly kind: "waits";
+  readonly run: string;
+  readonly waits: Waits;
+}
+
+/** Reports the VUs that a worker still runs although they have left its stripe. */
+export interface HoldsMessage {
+  readonly kind: "holds";
+  readonly run: string;
+  readonly holds: Holds;
+}
+
 /** Wakes a worker after swarm time has shifted, because its next iteration may now be due earlier. */
 export interface WakeMessage {
   readonly kind: "wake";
@@ -103,7 +119,14 @@ export interface PreloadMessage {
   readonly inputs: RunInputs;
 }
 
-export type ToWorker = PreloadMessage | StartMessage | RetargetMessage | LateMessage | PassMessage | WakeMessage;
+export type ToWorker =
+  | PreloadMessage
+  | StartMessage
+  | RetargetMessage
+  | LateMessage
+  | PassMessage
+  | WaitsMessage
+  | WakeMessage;
 
 /** Reports that the worker has finished a run: nothing is in flight, nothing more will start, and its counts are final. */
 export interface FinishedMessage {
@@ -135,6 +158,7 @@ export type FromWorker =
   | LimitedMessage
   | LateMessage
   | PassMessage
+  | HoldsMessage
   | { readonly kind: "preloaded" }
   | FinishedMessage
   | ReadyMessage

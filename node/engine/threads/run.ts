@@ -4,10 +4,11 @@ import { intervalMs } from "../../metrics/results.ts";
 import { durationMs } from "../../plan/schedule/duration.ts";
 import type { LateArrival } from "../../plan/schedule/late-pools.ts";
 import { type Lease, UNBOUNDED } from "../../plan/schedule/lease.ts";
+import { hasLastingVus, ThreadMoves } from "../../plan/schedule/moving-vus.ts";
 import { poolsOf } from "../../plan/schedule/pools.ts";
 import { RangeTable } from "../../plan/schedule/range-table.ts";
 import { factorsOf } from "../../plan/schedule/scaling.ts";
-import { type Arrival, type Segment, stripeAt } from "../../plan/schedule/schedule.ts";
+import { type Arrival, type Segment, stripeAt, type Waits } from "../../plan/schedule/schedule.ts";
 import { EMPTY_STRIPE, type Stripe } from "../../plan/schedule/stripe.ts";
 import { turnsOf } from "../../plan/schedule/vu-turns.ts";
 import type { Executor } from "../../plan/types.ts";
@@ -67,6 +68,7 @@ export class RunLoad {
   readonly #widthMs: number;
   readonly #gate: Gate;
   readonly #resources: ThreadResources;
+  readonly #moves: ThreadMoves;
   readonly #parts: readonly Part[];
   /** True if the lease, the agent's permission to send load, had expired at the latest call of `turn`. */
   #lapsed = false;
@@ -98,6 +100,8 @@ export class RunLoad {
     resources.setupData = inputs.setupData;
     // After an abort, the thread sends nothing more until the main thread has ended the run in all threads.
     this.#gate = new Gate((monotonic) => !resources.isAborted && (ignoresLease || clock.isLeased(monotonic)), wake);
+    this.#moves = new ThreadMoves(start.startAtMs);
+    this.#moves.follow(start.segments, start.waits);
     const runnerOf = deps.runners(start.plan);
     this.#parts = start.plan.scenarios.map((_, scenario) => this.#part(scenario, runnerOf));
   }
@@ -134,6 +138,7 @@ export class RunLoad {
       if (this.#resources.isAborted && nowMs < span.endMs) continue;
       if (load.turn(nowMs, limit, lease)) more = true;
     }
+    if (nowMs >= this.#moves.nextAtMs) this.#reportHolds(nowMs);
     if (this.#resources.isAborted) return false;
     if (!this.#lapsed && this.#gate.waiting > 0 && this.#gate.release(this.#maxStarts)) more = true;
     const tookMs = afterWork(beganMs);
@@ -144,7 +149,7 @@ export class RunLoad {
 
   /** Returns the swarm time at which `turn` must be called next, or Infinity if no turn is needed. */
   nextAtMs(nowMs: number): number {
-    let nextMs = Number.POSITIVE_INFINITY;
+    let nextMs = this.#moves.nextAtMs;
     for (const { load, inFlight, meter, span } of this.#parts) {
       const dueMs = load.nextAtMs(nowMs);
       nextMs = Math.min(nextMs, this.#lapsed ? Math.max(dueMs, nowMs + LAPSED_TICK_MS) : dueMs);
@@ -173,6 +178,26 @@ export class RunLoad {
       const { endMs: endAtMs, hardEndMs } = part.span;
       part.load.retarget({ factors, segments, assigned: assigned[index]!, endAtMs, hardEndMs, late }, nowMs, lease);
     });
+    this.wait(segments, message.waits);
+  }
+
+  /** Takes the news of which VUs may still be running elsewhere. `segments` is empty if they have not changed. */
+  wait(segments: readonly Segment[], waits?: Waits): void {
+    this.#moves.follow(segments, waits);
+    for (const { load } of this.#parts) load.recheck();
+  }
+
+  #reportHolds(nowMs: number): void {
+    const { run, plan } = this.#start;
+    const holds = this.#moves.report(nowMs, (stripe) =>
+      this.#parts.map(({ load, inFlight }, index) => {
+        const vus = hasLastingVus(plan.scenarios[index]!) ? load.heldOutside(stripe) : [];
+        const lost = new Set(this.#moves.isRemoved ? vus : []);
+        if (lost.size > 0) inFlight.interrupt(({ vu }) => lost.has(vu));
+        return vus;
+      }),
+    );
+    if (holds !== null) this.#deps.notify({ kind: "holds", run, holds });
   }
 
   /** Takes over overdue iterations from another thread or agent. */
@@ -256,7 +281,18 @@ export class RunLoad {
     const onPassed = (thread: number, arrivals: readonly Arrival[]): void =>
       this.#deps.notify({ kind: "pass", run, scenario: index, thread, arrivals });
     const { keepsIdleVus, placement } = runner;
-    const options = { ...common, ...data, pacingMs, gracefulStopMs, onReleased, onPassed, keepsIdleVus, placement };
+    const moves = hasLastingVus(scenario) ? this.#moves : undefined;
+    const options = {
+      ...common,
+      ...data,
+      pacingMs,
+      gracefulStopMs,
+      onReleased,
+      onPassed,
+      keepsIdleVus,
+      placement,
+      moves,
+    };
     const load = loadOf(scenario.executor, options, this.#start);
     const meter = load instanceof VusLoad ? this.#meterOf(index, load) : null;
     return { load, inFlight, meter, ownership, deal, span };

@@ -3,6 +3,7 @@
 import type { Snapshot } from "../../metrics/results.ts";
 import { arrivalOfRange, rangeOfArrival } from "../../plan/schedule/late-pools.ts";
 import { LEASE_RENEWAL_MS } from "../../plan/schedule/lease.ts";
+import { AgentMoves, type Holds, NOTHING_HELD } from "../../plan/schedule/moving-vus.ts";
 import type { Range, WithRanges } from "../../plan/schedule/pools.ts";
 import { RunRanges } from "../../plan/schedule/run-ranges.ts";
 import { type Assignment, mergeSegments, type Segment, stripeAt } from "../../plan/schedule/schedule.ts";
@@ -82,6 +83,7 @@ interface Run {
   threadShares: ThreadShares;
   readonly report: RunReport;
   readonly ranges: RunRanges;
+  readonly moves: AgentMoves;
   readonly freeVus: readonly SharedArrayBuffer[];
   readonly beginning: Beginning;
   /** When a restarted process resumed the run, in swarm time. Fixed iterations of earlier scenarios are not run again. */
@@ -122,6 +124,7 @@ export class ThreadEngine {
         if (message.kind === "finished") this.#partFinished(index, message);
         else if (message.kind === "limited") this.#reportNow(this.#runs.get(message.run));
         else if (message.kind === "late") this.#released(message);
+        else if (message.kind === "holds") this.#held(this.#runs.get(message.run), index, message.holds);
         else if (message.kind === "pass") this.#threads.post(message.thread, message);
         else if (message.kind === "preloaded") this.#preloading[index]!.shift()?.resolve();
         else if (message.kind !== "ready") this.#noticed(message);
@@ -180,11 +183,13 @@ export class ThreadEngine {
     const hasArrivals = run.assignment.plan.scenarios.some(({ executor }) => "curve" in executor);
     const keptUntilMs = hasArrivals ? this.#now() + LEASE_RENEWAL_MS : Number.NEGATIVE_INFINITY;
     run.threadShares = threadShares(segments, this.#threads.count, run.threadShares, keptUntilMs);
+    run.moves.follow(segments, run.threadShares, a.waits);
     run.parts.forEach(({ finished }, index) => {
       if (finished) return void this.#resume(index, run);
       this.#threads.post(index, { kind: "retarget", ...this.#updateOf(index, run) });
     });
     this.#passLate(run);
+    queueMicrotask(() => this.#reportHolds(run));
     // Report asynchronously, because the caller may be the core, which is not re-entrant.
     if (isAwaited || isIdle(run)) setImmediate(() => this.#reportNow(run, isAwaited));
   }
@@ -247,6 +252,7 @@ export class ThreadEngine {
         this.#threads.count,
         beginning.isResumed ? assignment.ranges?.orders.at(-1)?.sequence : 0,
       ),
+      moves: new AgentMoves(startAtMs, this.#threads.count),
       freeVus: allocateFreeVus(plan.scenarios.length, this.#threads.count),
       parts: [],
       timer: null,
@@ -260,6 +266,9 @@ export class ThreadEngine {
     if (assignment.ranges !== undefined && run.ranges.apply(assignment.ranges))
       setImmediate(() => this.#reportNow(run));
     this.#threads.start();
+    run.moves.follow(assignment.segments, run.threadShares, assignment.waits);
+    for (let index = 0; index < this.#threads.count; index++) run.moves.begin(index, this.#now());
+    queueMicrotask(() => this.#reportHolds(run));
     if (plan.precision === "high") this.#precision.want(id);
     const nowMs = this.#now();
     const isFresh = !beginning.isResumed && nowMs < startAtMs + FRESH_START_MS;
@@ -299,6 +308,7 @@ export class ThreadEngine {
     const { plan, level, startAtMs, ignoresLease = false } = run.assignment;
     const { memory, fromMs, late } = run.parts[index]!;
     late.length = 0;
+    run.moves.begin(index, this.#now());
     this.#threads.post(index, {
       kind: "start",
       ...this.#updateOf(index, run),
@@ -324,7 +334,25 @@ export class ThreadEngine {
     const assigned = plan.scenarios.map(({ startTimeMs }) =>
       startAtMs + startTimeMs < run.resumedAtMs ? EMPTY_STRIPE : part(stripeAt(run.shares, startAtMs + startTimeMs)),
     );
-    return { run: id, endAtMs, graceMs, factors, late: ranges?.late, segments: run.threadShares[index]!, assigned };
+    const [segments, waits] = [run.threadShares[index]!, run.moves.waitsOf(index)];
+    return { run: id, endAtMs, graceMs, factors, late: ranges?.late, segments, assigned, waits };
+  }
+
+  /** Passes on which VUs a thread still runs outside its stripe, to the other threads and to the core. */
+  #held(run: Run | undefined, index: number, holds: Holds): void {
+    if (run === undefined) return;
+    run.moves.take(index, holds);
+    run.parts.forEach(({ finished }, other) => {
+      const waits = finished ? null : run.moves.newWaitsOf(other);
+      if (waits !== null) this.#threads.post(other, { kind: "waits", run: run.assignment.run, waits });
+    });
+    this.#reportHolds(run);
+  }
+
+  #reportHolds(run: Run): void {
+    const { run: id, waits } = run.assignment;
+    const holds = waits !== undefined && this.#runs.get(id) === run ? run.moves.report() : null;
+    if (holds !== null) this.#options.onHolds?.(id, holds);
   }
 
   /** Distributes overdue iterations that were handed over. Each goes to its VU's thread, or else to any active thread. */
@@ -379,6 +407,7 @@ export class ThreadEngine {
     const run = this.#runs.get(id);
     if (run === undefined) return;
     run.parts[index]!.finished = true;
+    this.#held(run, index, NOTHING_HELD);
     for (const range of run.parts[index]!.late.splice(adopted)) run.ranges.releaseLate(range);
     if (this.#resume(index, run) || !isIdle(run)) return;
     const atMs = Math.min(this.#now(), run.assignment.endAtMs) - 1;
@@ -433,6 +462,7 @@ export class ThreadEngine {
       // The replacement thread writes its own resume time. If it crashes before that, `fromMs` stays unchanged.
       fromMs.forEach((_, i) => arena.setResumeAtMs(i, 0));
       run.parts[index] = { ...part, fromMs };
+      this.#held(run, index, NOTHING_HELD);
     }
   }
 

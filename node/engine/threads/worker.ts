@@ -196,6 +196,7 @@ function receive(message: ToWorker): void {
   else if (message.kind === "preload") void preload(message);
   else if (message.kind === "retarget") runs.get(message.run)?.retarget(message, now());
   else if (message.kind === "late") runs.get(message.run)?.adopt(message.arrivals, now());
+  else if (message.kind === "waits") runs.get(message.run)?.wait([], message.waits);
   else if (message.kind === "pass") runs.get(message.run)?.takePassed(message);
 }
 

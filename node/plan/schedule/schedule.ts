@@ -35,6 +35,17 @@ export interface Assignment {
   readonly setupData?: string;
   /** Orders that move unused iterations and data rows between agents. Absent if the run has none that can move. */
   readonly ranges?: RangeOrders | undefined;
+  /** The VUs that may still be running on other agents. Absent if the run has no lasting VUs. */
+  readonly waits?: Waits | undefined;
+}
+
+/** No VU that is gained at `fromMs` or later may start yet, and neither may `vus`, which others still run. */
+export interface Waits {
+  readonly fromMs: number;
+  /** The numbers of the VUs, for each scenario. */
+  readonly vus: readonly (readonly number[])[];
+  /** True if the swarm has removed this agent. The others then start its VUs without waiting, so it must interrupt them. */
+  readonly isRemoved?: boolean | undefined;
 }
 
 /** Returns the part of the arrivals that is owned at `nowMs`. The first segment also applies to all earlier instants. */

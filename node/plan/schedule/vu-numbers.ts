@@ -1,8 +1,8 @@
 // Chooses the VU for each arrival of an arrival-rate scenario in one load thread. The simulator uses this code too.
 
 import { usersOf } from "./round-robin.ts";
-import { owns, type Stripe, StripeWalk, WHOLE_CIRCLE } from "./stripe.ts";
-import type { Turns } from "./vu-turns.ts";
+import { type Stripe, StripeWalk, WHOLE_CIRCLE } from "./stripe.ts";
+import { ownsVu, type Turns } from "./vu-turns.ts";
 
 export interface VuNumbersOptions {
   /** Without `turns`, the numbers have no end, and the caller limits how many are in use. */
@@ -14,6 +14,9 @@ export interface VuNumbersOptions {
   readonly preAllocatedVUs?: number | undefined;
   /** Returns false while a VU may still be running in another thread or agent. */
   mayStart?(vu: number): boolean;
+  /** Returns true if a VU is known to be running elsewhere. Only then is a further one started, and only without `maxVUs`. */
+  isHeld?(vu: number): boolean;
+  readonly maxVUs?: number | null;
 }
 
 /**
@@ -37,6 +40,8 @@ export class VuNumbers {
   readonly #known = new Set<number>();
   /** The VUs that were passed over, because `mayStart` refused them. */
   #awaited: number[] = [];
+  /** True if `#next` may not be used yet, and no later number may take its place. */
+  #isBlocked = false;
   readonly #onGone: (vus: readonly number[]) => void;
   /** The number of VUs that this thread owns, which is Infinity without `turns`. */
   size = Number.POSITIVE_INFINITY;
@@ -48,9 +53,9 @@ export class VuNumbers {
     if (!options.turns) this.follow(WHOLE_CIRCLE, () => []);
   }
 
-  /** The number of this thread's VUs that it has found to be running elsewhere. */
-  get awaited(): number {
-    return this.#awaited.length;
+  /** True if `take` has found one of this thread's VUs that may be running elsewhere. */
+  get awaitsAny(): boolean {
+    return this.#awaited.length > 0 || this.#isBlocked;
   }
 
   /**
@@ -82,13 +87,14 @@ export class VuNumbers {
 
   /** Makes the VUs available that have ended elsewhere. Call it when the answers of `mayStart` have changed. */
   recheck(): void {
+    this.#isBlocked = false;
     for (const vu of this.#awaited.splice(0)) this.#offer(vu);
   }
 
   /** Returns true if `take` would return a VU. */
   isFreeFor(): boolean {
     if (this.#idle.length === this.#first) this.#skipTaken();
-    return this.#idle.length > this.#first || this.#next < Number.POSITIVE_INFINITY;
+    return this.#idle.length > this.#first || (this.#next < Number.POSITIVE_INFINITY && !this.#isBlocked);
   }
 
   /** Returns null if all of this thread's VUs are busy. */
@@ -96,10 +102,10 @@ export class VuNumbers {
     const { preAllocatedVUs } = this.#options;
     const hasIdle = this.#idle.length > this.#first;
     if (!hasIdle || this.#next < (preAllocatedVUs ?? 0)) this.#skipTaken();
-    if (hasIdle && this.#next >= (preAllocatedVUs ?? 0))
+    if (hasIdle && (this.#isBlocked || this.#next >= (preAllocatedVUs ?? 0)))
       return preAllocatedVUs === undefined ? this.#idle.pop()! : this.#takeOldest();
     const vu = this.#next;
-    if (vu === Number.POSITIVE_INFINITY) return null;
+    if (vu === Number.POSITIVE_INFINITY || this.#isBlocked) return null;
     this.#next = this.#following();
     this.#known.add(vu);
     return vu;
@@ -123,10 +129,15 @@ export class VuNumbers {
 
   /** Moves `#next` past the VUs that are running, here or elsewhere. */
   #skipTaken(): void {
-    for (; this.#next < Number.POSITIVE_INFINITY; this.#next = this.#following()) {
-      if (this.#carriedOver.has(this.#next)) continue;
-      if (this.#options.mayStart?.(this.#next) !== false) return;
-      this.#awaited.push(this.#next);
+    const { mayStart, isHeld, maxVUs = null } = this.#options;
+    for (this.#isBlocked = false; this.#next < Number.POSITIVE_INFINITY; this.#next = this.#following()) {
+      const vu = this.#next;
+      if (this.#carriedOver.has(vu)) continue;
+      const isFree = mayStart?.(vu) !== false;
+      if (maxVUs === null) this.#isBlocked = !isFree && isHeld?.(vu) !== true;
+      else this.#isBlocked = vu >= maxVUs && (!isFree || this.#awaited.length > 0);
+      if (isFree || this.#isBlocked) return;
+      this.#awaited.push(vu);
     }
   }
 
@@ -140,8 +151,7 @@ export class VuNumbers {
   }
 
   #owns(vu: number): boolean {
-    const { turns } = this.#options;
-    return owns(this.#stripe!, turns ? vu % turns.groups : vu);
+    return ownsVu(this.#stripe!, vu, this.#options.turns);
   }
 
   #leave(vus: readonly number[]): void {

@@ -7,7 +7,7 @@
 
 import type { Plan } from "../types.ts";
 import { RoundRobinWalk } from "./round-robin.ts";
-import type { Stripe, Walk } from "./stripe.ts";
+import { owns, type Stripe, type Walk } from "./stripe.ts";
 
 /** Agents below this protocol level divide the arrivals by their own numbers, and do not wait for moving VUs. */
 export const VU_LEVEL = 5;
@@ -46,6 +46,10 @@ export function turnsOf({ scenarios, zones }: Plan, scenario: number, level = 0)
 /** Returns true if a run of the plan should get `VU_LEVEL`, provided that all members have that level. */
 export function takesTurns(plan: Plan): boolean {
   return plan.scenarios.some((_, scenario) => turnsOf(plan, scenario, VU_LEVEL) !== null);
+}
+
+export function ownsVu(stripe: Stripe, vu: number, turns: Turns | null | undefined): boolean {
+  return owns(stripe, turns ? vu % turns.groups : vu);
 }
 
 /** Returns how a stripe's arrivals are found, for `OwnArrivals`. */

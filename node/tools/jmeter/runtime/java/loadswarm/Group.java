@@ -44,7 +44,10 @@ final class Group {
   boolean isOver;
   /** Null unless this is an Open Model group that has begun. */
   private Pacer pacer;
-  private JsonNode stripe;
+  private volatile JsonNode stripe;
+  /** A thread of `stripe` may still be running on another agent if it is outside `open` or is in `held`. */
+  private JsonNode open;
+  private final BitSet held = new BitSet();
   private final BitSet stopped = new BitSet();
   private double countedAtMs = Double.NEGATIVE_INFINITY;
 
@@ -119,13 +122,34 @@ final class Group {
         + " have changed since the plan was read, so they cannot be divided; pass their properties with -J");
   }
 
-  void own(JsonNode next) {
+  void own(JsonNode next, JsonNode nowOpen, JsonNode nowHeld) {
+    open = nowOpen;
+    held.clear();
+    for (JsonNode thread : nowHeld) held.set(thread.asInt());
     if (next.equals(stripe)) return;
     if (stripe != null && hasBegun()) ownedSinceMs = elapsedMs();
     stripe = next;
     owned = IntStream.range(0, schedule.threads).filter(thread -> Ranges.owns(next, thread)).toArray();
     countedAtMs = Double.NEGATIVE_INFINITY;
-    if (loops == null) for (User user : users.values()) if (!Ranges.owns(next, user.number)) user.dismiss();
+    // The rows and counters of a thread move with it at once, so a thread that uses any could not finish its loop.
+    if (loops != null || pools.isEmpty()) return;
+    for (User user : users.values()) if (hasMoved(user.number)) user.dismiss();
+  }
+
+  boolean hasMoved(int thread) {
+    return scenario >= 0 && !Ranges.owns(stripe, thread);
+  }
+
+  /** Returns the threads that run here or may yet, although they have moved. With `all`, every thread counts as moved. */
+  List<Integer> holds(boolean all) {
+    if (isOpen()) return List.of();
+    Set<Integer> threads = new TreeSet<>(loops == null || all ? List.of() : loops.held());
+    for (User user : users.values()) if (Double.isNaN(user.endedAtMs)) threads.add(user.number);
+    return threads.stream().filter(thread -> all || hasMoved(thread)).toList();
+  }
+
+  private boolean mayRunElsewhere(int thread) {
+    return scenario >= 0 && (held.get(thread) || (!hasMoved(thread) && !Ranges.owns(open, thread)));
   }
 
   /** Lets a thread that ran out of CSV rows start again, because another agent has handed over more rows. */
@@ -156,7 +180,7 @@ final class Group {
       if (schedule.startsMs[thread] >= schedule.endsMs[thread] && loops == null) continue;
       hasMore = true;
       if (!mayStart || nowMs < schedule.startsMs[thread] || elapsedMs() > nowMs + MAX_TURN_MS) continue;
-      start(thread, thread);
+      if (!mayRunElsewhere(thread)) start(thread, thread);
     }
     return hasMore || !users.isEmpty();
   }

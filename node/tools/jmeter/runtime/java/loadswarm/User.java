@@ -147,6 +147,7 @@ final class User {
     endLoop(true);
     awaitLease();
     Pool loops = group.loops;
+    if (loops == null && group.hasMoved(number)) throw leave();
     if (loops != null && !group.isOpen())
       synchronized (loops) {
         long taken;

@@ -49,6 +49,7 @@ final class Worker {
   private double phaseAtMs;
   private volatile String phaseError;
   private volatile JsonNode users;
+  private Object sentHolds;
   private boolean isIdle;
   private boolean isLoadOver;
   private double endByMs;
@@ -177,7 +178,7 @@ final class Worker {
       // Arrivals that were due before this process joined belonged to another process.
       if (isFirst && message.get("isLate").asBoolean() && !startMs.isNull())
         group.ownedSinceMs = sinceMs - startMs.asDouble();
-      group.own(message.get("stripe"));
+      group.own(message.get("stripe"), message.get("open"), message.get("held").path(group.scenario));
       group.isOver = message.get("isOver").get(group.scenario).asBoolean();
     }
   }
@@ -194,6 +195,7 @@ final class Worker {
       if (Link.nowMs() >= startMs && (isFirst || shared.isCurrentSince(startMs))) group.begin(startMs);
       isBusy |= group.turn(!isEnding);
     }
+    if (users != null) reportHolds();
     if (isIdle == isBusy) reportSoon();
     isIdle = !isBusy;
     if (!isEnding) return;
@@ -204,6 +206,15 @@ final class Worker {
     isLoadOver = true;
     if (script.teardown.isEmpty()) endTest();
     sendBatch(true);
+  }
+
+  /** Tells the agent which threads still run here although they have moved, so that nobody starts them yet. */
+  private void reportHolds() throws IOException {
+    if (!isEnding && users.get("sinceMs").asDouble() == 0) return;
+    var report = Link.object("kind", "holds", "sinceMs", isEnding ? null : users.get("sinceMs"), "vus",
+        script.load.stream().map(group -> group.holds(isEnding)).toList());
+    if (!report.equals(sentHolds)) Link.send(report);
+    sentHolds = report;
   }
 
   /** Stops the threads. If the agent is leaving, they first finish their current loops, which nobody else would run. */

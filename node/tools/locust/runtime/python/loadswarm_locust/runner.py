@@ -35,6 +35,8 @@ BATCH_SECONDS = 0.25
 LEASE_RECHECK_SECONDS = 0.01
 #: Other greenlets get a turn after this many users have started.
 USERS_PER_TURN = 100
+#: The users that have ended after they moved are reported at most this often.
+HOLDS_SECONDS = 0.02
 
 HAS_DISPATCHER = hasattr(runners, "UsersDispatcher")
 
@@ -69,7 +71,9 @@ class AgentRunner:
         #: The latest command of the kind "users", or None before the run has begun.
         self._wanted: Any = None
         #: The swarm's user count and this process's part of it (`stripe`) when the running users were chosen.
-        self._applied: Any = {"total": 0, "stripe": None, "deals": []}
+        self._applied: Any = {"total": 0, "stripe": None, "deals": [], "sinceMs": 0}
+        #: True while some users of this process cannot start, because they may still be running elsewhere.
+        self._is_waiting = False
         self._deals: list[Any] = []
         self._spawned = None
         self._changed = Event()
@@ -103,7 +107,7 @@ class AgentRunner:
         self._batch_at, self._busy = time.monotonic(), _busy_seconds()
         self._results.stalls.start()
         pipe.send({"kind": "ready", "hosts": hosts, "atMs": 1000 * time.monotonic()})
-        reporter, *_ = map(gevent.spawn, (self._report, self._obey, self._watch_lease))
+        reporter, *_ = map(gevent.spawn, (self._report, self._obey, self._watch_lease, self._report_holds))
         driver = gevent.spawn(self._drive)
         self._ending.wait()
         driver.kill()
@@ -191,17 +195,23 @@ class AgentRunner:
         self._applied = {**wanted, "total": total, "deals": deals}
         if total < before["total"] or not is_same_share:
             lost = [k for k in users.running if k >= total or not holds(stripe, position_of(k, deals))]
-            # Stop users that move to another process at once, without the stop timeout, so that none runs twice.
-            moved = {k for k in lost if k < wanted["total"]}
-            users.stop(list(moved), 0)
-            users.stop([k for k in lost if k not in moved], self._timeout_seconds())
+            users.move([k for k in lost if k < total])
+            gone = [k for k in [*lost, *users.moving] if k >= total]
+            # Without a lease, other agents start these users without waiting, so they get no stop timeout.
+            users.stop([k for k in gone if k < wanted["total"]], 0)
+            users.stop([k for k in gone if k >= wanted["total"]], self._timeout_seconds())
+        if wanted["sinceMs"] != before["sinceMs"] or not is_same_share:
+            users.has_ended.set()
         classes = self._mix.classes(total, wanted["layers"])
         # As in Locust 2, each ramp-up step also replaces the users that have raised StopUser.
         has_gaps = HAS_DISPATCHER and total > before["total"] and users.forget_ended()
-        numbers = range(before["total"] if is_same_share and not has_gaps else 0, total)
+        numbers = range(before["total"] if is_same_share and not has_gaps and not self._is_waiting else 0, total)
         new = [k for k in numbers if holds(stripe, position_of(k, deals)) and k not in users.running and classes[k]]
         self._runner.target_user_count = self._target_count(wanted["target"], len(users.running) + len(new))
-        for count, k in enumerate(new, 1):
+        held = {k for vus in wanted["held"] for k in vus} | set(users.moving)
+        free = [k for k in new if k not in held and holds(wanted["open"], position_of(k, deals))]
+        self._is_waiting = len(free) < len(new)
+        for count, k in enumerate(free, 1):
             if self._environment.host:
                 classes[k].host = self._environment.host
             users.start(k, classes[k])
@@ -212,6 +222,23 @@ class AgentRunner:
         elif self._is_leased and wanted["spawned"] != self._spawned:
             self._spawned = wanted["spawned"]
             self._complete_spawning(total)
+
+    def _report_holds(self) -> None:
+        """Tells the agent which users still run here although they belong elsewhere, so that nobody starts them yet."""
+        users, sent = self._users, {"sinceMs": 0, "vus": [[]]}
+        while True:
+            users.has_ended.wait()
+            users.has_ended.clear()
+            applied, is_ending = self._applied, self._ending.is_set()
+            stripe, deals = applied["stripe"], applied["deals"]
+            vus = [k for k in users.ending.values() if is_ending or not holds(stripe, position_of(k, deals))]
+            report = {"sinceMs": None if is_ending and not users.running else applied["sinceMs"], "vus": [vus]}
+            if report != sent:
+                pipe.send({"kind": "holds", **report})
+                sent = report
+            if self._is_waiting:
+                self._changed.set()
+            gevent.sleep(HOLDS_SECONDS)
 
     def _target_count(self, of_swarm: int, _own: int) -> int:
         return of_swarm
@@ -269,7 +296,8 @@ class AgentRunner:
             self._fire("test_stopping")
         self._runner.final_user_classes_count = getattr(self._runner, "user_classes_count", {})
         self._runner.state = runners.STATE_CLEANUP
-        self._users.stop(list(self._users.running), self._last_timeout_seconds)
+        self._users.stop([*self._users.running, *self._users.moving], self._last_timeout_seconds)
+        self._users.has_ended.set()
         self._users.join()
         self._runner.state = runners.STATE_STOPPED
         try:

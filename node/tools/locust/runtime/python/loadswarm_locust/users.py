@@ -9,6 +9,7 @@ from typing import Any
 import gevent
 import locust.log
 from gevent import GreenletExit, getcurrent
+from gevent.event import Event
 from gevent.pool import Group
 from locust import TaskSet
 from locust.stats import StatsError
@@ -54,6 +55,11 @@ class Users:
         self._results = results
         #: The users by their number in the swarm. A user that ends by itself stays here, so that it is not replaced.
         self.running: dict[int, Any] = {}
+        #: The users that have moved to another process, and finish their task or their `on_stop` here first.
+        self.moving: dict[int, Any] = {}
+        #: The numbers of all stopped users whose greenlets have not ended, and the event that is set when one does.
+        self.ending: dict[Any, int] = {}
+        self.has_ended = Event()
         #: When the current iteration of each user's greenlet began. An iteration is a task and the wait after it.
         self._since: dict[Any, float] = {}
         #: These greenlets end as soon as they have recorded a request.
@@ -155,6 +161,9 @@ class Users:
 
     def _ended(self, greenlet: Any) -> None:
         self._own.discard(greenlet)
+        if (number := self.ending.pop(greenlet, None)) is not None:
+            self.moving.pop(number, None)
+            self.has_ended.set()
         self._leaving.discard(greenlet)
         self._finishing.discard(greenlet)
         if (since := self._since.pop(greenlet, None)) is not None:
@@ -163,8 +172,12 @@ class Users:
     def stop(self, numbers: list[int], timeout_seconds: float) -> None:
         """Stops users without blocking. As in Locust, a user gets the timeout for its task, then runs `on_stop`."""
         busy = []
-        for user in [self.running.pop(number) for number in numbers]:
-            if user is None or user._greenlet.dead or user._greenlet in self._leaving:
+        for number in numbers:
+            user = self.running.pop(number, None) or self.moving.pop(number, None)
+            if user is None or user._greenlet.dead:
+                continue
+            self.ending[user._greenlet] = number
+            if user._greenlet in self._leaving:
                 continue
             if user._state in (None, LOCUST_STATE_WAITING):
                 user._greenlet.kill(block=False)
@@ -176,6 +189,17 @@ class Users:
             self._stopping.spawn(self._cut_short_after, busy, timeout_seconds)
         else:
             self._cut_short(busy)
+
+    def move(self, numbers: list[int]) -> None:
+        """Stops users after their current task, however long it takes."""
+        for number in numbers:
+            user = self.running[number]
+            if user is None or user._greenlet.dead or user._state in (None, LOCUST_STATE_WAITING):
+                self.stop([number], 0)
+                continue
+            user._state = LOCUST_STATE_STOPPING
+            self.moving[number] = self.running.pop(number)
+            self.ending[user._greenlet] = number
 
     def leave(self) -> None:
         """Ends the calling user, and marks it so that `stop` does not interrupt its `on_stop`."""

@@ -1,0 +1,203 @@
+// Keeps a VU that moves to another thread or agent from starting there before its old iteration has ended.
+//
+// A load thread *holds* the VUs that it still runs although they have left its stripe, and reports them after each change
+// of that stripe. The VU's new owner *waits* for those reports, first from the threads of its own agent, and through
+// core/handover/vu-claims.ts from other agents. The load engines and the simulator use this code.
+
+import type { Scenario } from "../types.ts";
+import { mergeSegments, type Segment, stripeAt, type Waits } from "./schedule.ts";
+import { EMPTY_STRIPE, type Stripe } from "./stripe.ts";
+
+/** The numbers of some VUs, for each scenario. */
+export type VuLists = readonly (readonly number[])[];
+
+/** Since its stripe changed at `sinceMs`, a thread or agent runs no VU outside of that stripe, except `vus`. */
+export interface Holds {
+  readonly sinceMs: number;
+  readonly vus: VuLists;
+}
+
+/** The report of a thread or agent that will start no more VUs. */
+export const NOTHING_HELD: Holds = { sinceMs: Number.POSITIVE_INFINITY, vus: [] };
+export const NO_WAITS: Waits = { fromMs: Number.POSITIVE_INFINITY, vus: [] };
+
+/**
+ * A thread looks for held VUs that have ended after this fraction of the time since its stripe changed, within these
+ * bounds. Higher values would leave a VU idle for longer, and lower ones would send more messages.
+ */
+const CHECK_FRACTION = 0.1;
+const MIN_CHECK_MS = 2;
+const MAX_CHECK_MS = 250;
+
+/** Returns false for an arrival rate without a limit whose VUs have no rows or setup. Their numbers mean nothing. */
+export function hasLastingVus({ executor, vuTables = [], vuSetup }: Scenario): boolean {
+  return !("curve" in executor) || executor.maxVUs !== null || vuTables.length > 0 || vuSetup !== undefined;
+}
+
+/** Remembers the instants after a run's start at which the stripe of a thread or agent has changed, or will. */
+export class StripeChanges {
+  readonly startAtMs: number;
+  #segments: Segment[] = [];
+
+  constructor(startAtMs: number) {
+    this.startAtMs = startAtMs;
+  }
+
+  follow(update: readonly Segment[]): void {
+    const merged = mergeSegments(this.#segments, update);
+    const first = { fromMs: Number.NEGATIVE_INFINITY, stripe: EMPTY_STRIPE };
+    this.#segments = [first];
+    for (const segment of merged) {
+      if (segment.fromMs <= this.startAtMs) first.stripe = segment.stripe;
+      else if (!isSame(segment.stripe, this.#segments.at(-1)!.stripe)) this.#segments.push(segment);
+    }
+  }
+
+  stripeAt(atMs: number): Stripe {
+    return stripeAt(this.#segments, atMs);
+  }
+
+  /** Returns the latest change up to `atMs`, or -Infinity. */
+  lastMs(atMs: number): number {
+    return this.#segments.findLast(({ fromMs }) => fromMs <= atMs)?.fromMs ?? Number.NEGATIVE_INFINITY;
+  }
+
+  /** Returns the first change after `atMs`, or Infinity. */
+  nextMs(atMs: number): number {
+    return this.#segments.find(({ fromMs }) => fromMs > atMs)?.fromMs ?? Number.POSITIVE_INFINITY;
+  }
+
+  /** Returns the segment that applies just before `atMs`, and all later ones. */
+  around(atMs: number): Segment[] {
+    return this.#segments.slice(this.#segments.findLastIndex(({ fromMs }) => fromMs < atMs));
+  }
+}
+
+function isSame(a: Stripe, b: Stripe): boolean {
+  return (
+    a.low === b.low && a.width === b.width && a.within?.low === b.within?.low && a.within?.width === b.within?.width
+  );
+}
+
+export function isSameLists(a: VuLists, b: VuLists): boolean {
+  const isSameList = (scenario: number): boolean => {
+    const [first, second] = [a[scenario] ?? [], b[scenario] ?? []];
+    return first.length === second.length && first.every((vu, i) => vu === second[i]);
+  };
+  return (a.length > b.length ? a : b).keys().every(isSameList);
+}
+
+export function joinLists(all: readonly VuLists[]): VuLists {
+  const length = all.reduce((most, lists) => Math.max(most, lists.length), 0);
+  return Array.from({ length }, (_, scenario) => all.flatMap((lists) => lists[scenario] ?? []));
+}
+
+export function hasAny(lists: VuLists): boolean {
+  return lists.some((vus) => vus.length > 0);
+}
+
+/** The side of one load thread. */
+export class ThreadMoves {
+  readonly #changes: StripeChanges;
+  #waits = NO_WAITS;
+  #held: readonly ReadonlySet<number>[] = [];
+  /** The thread's stripe just before `Waits.fromMs`, and the later ones. */
+  #unconfirmed: readonly Stripe[] = [];
+  #reported: Holds = { sinceMs: Number.NEGATIVE_INFINITY, vus: [] };
+  /** The swarm time at which `report` is due. */
+  nextAtMs = Number.POSITIVE_INFINITY;
+
+  constructor(startAtMs: number) {
+    this.#changes = new StripeChanges(startAtMs);
+  }
+
+  get isRemoved(): boolean {
+    return this.#waits.isRemoved === true;
+  }
+
+  follow(segments: readonly Segment[], waits = this.#waits): void {
+    this.#changes.follow(segments);
+    this.#waits = waits;
+    this.#held = waits.vus.map((vus) => new Set(vus));
+    this.#unconfirmed = this.#changes.around(waits.fromMs).map(({ stripe }) => stripe);
+    if (segments.length > 0) this.nextAtMs = Number.NEGATIVE_INFINITY;
+  }
+
+  isHeld(scenario: number, vu: number): boolean {
+    return this.#held[scenario]?.has(vu) === true;
+  }
+
+  /** Returns false if the VU may be running elsewhere. `owns` tells whether a stripe has the VU. */
+  mayStart(scenario: number, vu: number, owns: (stripe: Stripe, vu: number) => boolean): boolean {
+    const stripes = this.#unconfirmed;
+    for (let i = 1; i < stripes.length; i++) if (owns(stripes[i]!, vu) && !owns(stripes[i - 1]!, vu)) return false;
+    return !this.isHeld(scenario, vu);
+  }
+
+  /** Returns what the thread holds, or null if that has not changed. `heldOutside` lists its VUs outside a stripe. */
+  report(nowMs: number, heldOutside: (stripe: Stripe) => VuLists): Holds | null {
+    const sinceMs = this.#changes.lastMs(nowMs);
+    const vus = Number.isFinite(sinceMs) ? heldOutside(this.#changes.stripeAt(nowMs)) : [];
+    const checkMs = Math.min(MAX_CHECK_MS, Math.max(MIN_CHECK_MS, CHECK_FRACTION * (nowMs - sinceMs)));
+    this.nextAtMs = Math.min(this.#changes.nextMs(nowMs), hasAny(vus) ? nowMs + checkMs : Number.POSITIVE_INFINITY);
+    if (sinceMs === this.#reported.sinceMs && isSameLists(vus, this.#reported.vus)) return null;
+    return (this.#reported = { sinceMs, vus });
+  }
+}
+
+/** The side of an agent's engine, which combines the reports of its threads or processes with those of other agents. */
+export class AgentMoves {
+  readonly #changes: StripeChanges;
+  readonly #threads: { readonly changes: StripeChanges; holds: Holds; waits: Waits }[];
+  #waits = NO_WAITS;
+  #reported: Holds | null = null;
+
+  constructor(startAtMs: number, threads: number) {
+    this.#changes = new StripeChanges(startAtMs);
+    const thread = () => ({ changes: new StripeChanges(startAtMs), holds: NOTHING_HELD, waits: NO_WAITS });
+    this.#threads = Array.from({ length: threads }, thread);
+  }
+
+  /** Takes the agent's segments, those of each thread, and what the core says of other agents. */
+  follow(segments: readonly Segment[], shares: readonly (readonly Segment[])[], waits = NO_WAITS): void {
+    this.#changes.follow(segments);
+    this.#threads.forEach(({ changes }, index) => changes.follow(shares[index]!));
+    this.#waits = waits;
+  }
+
+  changesOf(thread: number): StripeChanges {
+    return this.#threads[thread]!.changes;
+  }
+
+  /** Notes that a thread begins the run now, without any VUs. */
+  begin(thread: number, nowMs: number): void {
+    this.take(thread, { sinceMs: this.changesOf(thread).lastMs(nowMs), vus: [] });
+  }
+
+  take(thread: number, holds: Holds): void {
+    this.#threads[thread]!.holds = holds;
+  }
+
+  waitsOf(thread: number): Waits {
+    const others = this.#threads.filter((_, index) => index !== thread);
+    const fromMs = Math.min(this.#waits.fromMs, ...others.map(({ changes, holds }) => changes.nextMs(holds.sinceMs)));
+    const vus = joinLists([this.#waits.vus, ...others.map(({ holds }) => holds.vus)]);
+    return (this.#threads[thread]!.waits = { ...this.#waits, fromMs, vus });
+  }
+
+  /** Like `waitsOf`, but returns null if the result is the same as last time. */
+  newWaitsOf(thread: number): Waits | null {
+    const before = this.#threads[thread]!.waits;
+    const waits = this.waitsOf(thread);
+    return waits.fromMs === before.fromMs && isSameLists(waits.vus, before.vus) ? null : waits;
+  }
+
+  /** Returns what the whole agent holds, or null if that has not changed. */
+  report(): Holds | null {
+    const untilMs = Math.min(...this.#threads.map(({ changes, holds }) => changes.nextMs(holds.sinceMs)));
+    const sinceMs = this.#changes.around(untilMs)[0]!.fromMs;
+    const vus = joinLists(this.#threads.map(({ holds }) => holds.vus));
+    if (sinceMs === this.#reported?.sinceMs && isSameLists(vus, this.#reported.vus)) return null;
+    return (this.#reported = { sinceMs, vus });
+  }
+}
