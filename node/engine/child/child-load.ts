@@ -95,6 +95,7 @@ export class ChildLoad {
         isReplaced: false,
       };
     });
+    this.#followMoves();
   }
 
   get startAtMs(): number {
@@ -109,11 +110,7 @@ export class ChildLoad {
       part.share = shareOf(this.#assignment, index, this.#parts.length);
       for (const meter of meters) meter.retarget(part.share, this.#host.clock.nowMs(), this.#lease());
     }
-    const { segments, waits } = assignment;
-    const shares = this.#parts.map(({ share }) =>
-      share.segments.map(({ fromMs, stripe }, i) => ({ fromMs, stripe: { ...stripe, within: segments[i]!.stripe } })),
-    );
-    this.#moves.follow(segments, shares, waits);
+    this.#followMoves();
     if (this.#isEnding && assignment.graceMs !== undefined) this.#host.onEnding(this.#graceLeftMs());
     this.#tick();
   }
@@ -167,6 +164,14 @@ export class ChildLoad {
     const nowMs = this.#host.clock.nowMs();
     if (nowMs >= this.startAtMs && nowMs < this.#endAtMs() && !this.#isEnding) this.#sendUsers(nowMs);
     this.#reportHolds();
+  }
+
+  #followMoves(): void {
+    const { segments, waits } = this.#assignment;
+    const shares = this.#parts.map(({ share }) =>
+      share.segments.map(({ fromMs, stripe }, i) => ({ fromMs, stripe: { ...stripe, within: segments[i]!.stripe } })),
+    );
+    this.#moves.follow(segments, shares, waits);
   }
 
   #reportHolds(): void {
