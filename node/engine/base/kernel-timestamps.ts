@@ -22,21 +22,27 @@ export interface KernelTimestamps {
   readonly areKept: boolean;
   /** Starts to watch a socket that Node has connected. Returns false if the kernel refuses. */
   watch(fd: number): boolean;
-  /** Reports each watched socket that has received bytes since the last call and still holds some. */
-  peekAll(onUnread: OnUnread): void;
+  /**
+   * Reports each watched socket that has received bytes since the last call and still holds some. If `staysReady` is
+   * true, `onReady` is still called before Node reads them, and so keeps its place ahead of those sockets.
+   */
+  peekAll(onUnread: OnUnread, staysReady: boolean): void;
+  /** Returns a time that is up to one tick of the kernel before the socket last sent, or NaN if that was a repeat. */
+  sentSinceMs(fd: number): number;
 }
 
 // These values are the same on x64 and arm64.
-const [AF_INET, SOCK_DGRAM, CLOEXEC, CLOCK_REALTIME] = [2, 2, 0x80000, 0];
+const [AF_INET, SOCK_DGRAM, CLOEXEC, CLOCK_REALTIME, CLOCK_MONOTONIC_COARSE] = [2, 2, 0x80000, 0, 6];
 const [SOL_SOCKET, SO_TIMESTAMPNS, IPPROTO_TCP, TCP_INFO] = [1, 35, 6, 11];
-const [EPOLL_CTL_ADD, EPOLLIN_EDGE_TRIGGERED] = [1, 1 | (1 << 31)];
+const [EPOLL_CTL_ADD, EPOLL_CTL_MOD, EPOLLIN_EDGE_TRIGGERED] = [1, 3, 1 | (1 << 31)];
 const MSG_PEEK_TRUNC_DONTWAIT = 0x2 | 0x20 | 0x40;
 
 // These are the places of the C structures in `memory`, and of their fields, in units of four bytes.
 const [MSGHDR, IOVEC, CMSG, TIMESPEC, INTEGER, INFO, EVENTS] = [0, 16, 20, 32, 36, 40, 128];
 const [MSG_IOV, MSG_IOVLEN, MSG_CONTROL, MSG_CONTROLLEN] = [MSGHDR + 4, MSGHDR + 6, MSGHDR + 8, MSGHDR + 10];
 const [CMSG_BYTES, CMSG_TIMESPEC] = [32, CMSG + 4];
-const [INFO_BYTES, LAST_DATA_RECV, RCV_OOOPACK] = [228, INFO + 13, INFO + 56];
+const INFO_BYTES = 228;
+const [LAST_DATA_SENT, LAST_DATA_RECV, TOTAL_RETRANS, RCV_OOOPACK] = [INFO + 11, INFO + 13, INFO + 25, INFO + 56];
 /** An `epoll_event` is packed on x64 only. */
 const [EVENT_SIZE, EVENT_FD] = process.arch === "x64" ? [3, 1] : [4, 2];
 const MAX_EVENTS = 1024;
@@ -134,23 +140,30 @@ class Timestamps implements KernelTimestamps {
 
   watch(fd: number): boolean {
     this.#outOfOrder[fd] = 0;
-    this.#memory[EVENTS] = EPOLLIN_EDGE_TRIGGERED;
-    this.#memory[EVENTS + EVENT_FD] = fd;
-    return this.#askForTimestamps(fd) && this.#libc.epoll_ctl(this.#epoll, EPOLL_CTL_ADD, fd, this.#at.events) === 0;
+    return this.#askForTimestamps(fd) && this.#control(EPOLL_CTL_ADD, fd);
   }
 
-  peekAll(onUnread: OnUnread): void {
+  sentSinceMs(fd: number): number {
+    // This clock gives the start of the current tick, which is what TCP_INFO counts from.
+    this.#libc.clock_gettime(CLOCK_MONOTONIC_COARSE, this.#at.timespec);
+    if (!this.#readInfo(fd) || this.#memory[TOTAL_RETRANS] !== 0) return Number.NaN;
+    return this.#msAt(TIMESPEC) - this.#memory[LAST_DATA_SENT]!;
+  }
+
+  peekAll(onUnread: OnUnread, staysReady: boolean): void {
     const memory = this.#memory;
     const wasClockSet = this.#compareClocks();
+    let lastFd = -1;
     for (let count = MAX_EVENTS; count === MAX_EVENTS;) {
       count = this.#libc.epoll_wait(this.#epoll, this.#at.events, MAX_EVENTS, 0);
       for (let i = 0; i < count; i++) {
         const fd = memory[EVENTS + i * EVENT_SIZE + EVENT_FD]!;
         memory[MSG_CONTROLLEN] = CMSG_BYTES;
         const sizeBytes = this.#libc.recvmsg(fd, this.#at.msghdr, MSG_PEEK_TRUNC_DONTWAIT);
-        if (sizeBytes > 0) onUnread(fd, sizeBytes, wasClockSet ? Number.NaN : this.#arrivedMs(fd));
+        if (sizeBytes > 0) onUnread((lastFd = fd), sizeBytes, wasClockSet ? Number.NaN : this.#arrivedMs(fd));
       }
     }
+    if (staysReady && lastFd >= 0) this.#control(EPOLL_CTL_MOD, lastFd);
   }
 
   /**
@@ -167,8 +180,7 @@ class Timestamps implements KernelTimestamps {
     const arrivedMs = this.#msAt(CMSG_TIMESPEC) - this.#minOffsetMs;
     const ageMs = monotonicMs() - arrivedMs;
     if (ageMs <= MAX_UNCHECKED_AGE_MS) return ageMs < 0 ? Number.NaN : arrivedMs;
-    memory[INTEGER] = INFO_BYTES;
-    if (this.#libc.getsockopt(fd, IPPROTO_TCP, TCP_INFO, this.#at.info, this.#at.integer) !== 0) return Number.NaN;
+    if (!this.#readInfo(fd)) return Number.NaN;
     const wasInOrder = this.#outOfOrder[fd] === memory[RCV_OOOPACK];
     this.#outOfOrder[fd] = memory[RCV_OOOPACK]!;
     return wasInOrder && ageMs <= memory[LAST_DATA_RECV]! + MAX_TICK_MS ? arrivedMs : Number.NaN;
@@ -191,6 +203,17 @@ class Timestamps implements KernelTimestamps {
 
   #msAt(timespec: number): number {
     return (this.#memory[timespec]! >>> 0) * 1e3 + this.#memory[timespec + 2]! / 1e6;
+  }
+
+  #readInfo(fd: number): boolean {
+    this.#memory[INTEGER] = INFO_BYTES;
+    return this.#libc.getsockopt(fd, IPPROTO_TCP, TCP_INFO, this.#at.info, this.#at.integer) === 0;
+  }
+
+  #control(operation: number, fd: number): boolean {
+    this.#memory[EVENTS] = EPOLLIN_EDGE_TRIGGERED;
+    this.#memory[EVENTS + EVENT_FD] = fd;
+    return this.#libc.epoll_ctl(this.#epoll, operation, fd, this.#at.events) === 0;
   }
 
   #askForTimestamps(fd: number): boolean {

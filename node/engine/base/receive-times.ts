@@ -8,7 +8,7 @@
 import type { OnReadOpts, Socket } from "node:net";
 import { monotonicMs } from "./clock.ts";
 import { type KernelTimestamps, openKernelTimestamps } from "./kernel-timestamps.ts";
-import { noteWork, PROMPT_MS } from "./stalls.ts";
+import { noteWork, PROMPT_MS, stalledBetween } from "./stalls.ts";
 
 /** A socket that holds this much may have made the target wait, because a TCP window starts at about twice as much. */
 const MIN_BLOCKING_BYTES = 32 * 1024;
@@ -102,14 +102,14 @@ function beforeReads(): void {
 export function afterWork(fromMs: number): number {
   const nowMs = monotonicMs();
   noteWork(nowMs);
-  if (nowMs - fromMs > PROMPT_MS) noteUnread(nowMs);
+  if (nowMs - fromMs > PROMPT_MS) noteUnread(nowMs, true);
   return nowMs - fromMs;
 }
 
-function noteUnread(nowMs: number): void {
+function noteUnread(nowMs: number, staysReady = false): void {
   checkedMs = nowMs;
   skipped = 0;
-  kernel?.peekAll(onUnread);
+  kernel?.peekAll(onUnread, staysReady);
 }
 
 function onUnread(fd: number, sizeBytes: number, arrivedMs: number): void {
@@ -118,6 +118,22 @@ function onUnread(fd: number, sizeBytes: number, arrivedMs: number): void {
   unread.advance(unread.handle.bytesRead + sizeBytes);
   unread.arrivedMs = arrivedMs;
   unread.isLarge = sizeBytes >= MIN_BLOCKING_BYTES;
+}
+
+function connectionOf(socket: Socket): Handle | null {
+  let handle = (Reflect.get(socket, "_handle") ?? null) as Handle | null;
+  while (handle?._parent !== undefined) handle = handle._parent;
+  return handle;
+}
+
+/**
+ * Returns how long the thread was stalled between `fromMs` and its write to a socket, which has just returned. Only the
+ * kernel can tell that from a stall after the write, during which the target was at work.
+ */
+export function stalledBeforeWriteMs(socket: Socket, fromMs: number, nowMs: number): number {
+  noteWork(nowMs);
+  const sentMs = kernel?.sentSinceMs(connectionOf(socket)?.fd ?? -1) ?? Number.NaN;
+  return sentMs > fromMs ? stalledBetween(fromMs, sentMs) : 0;
 }
 
 /** Times the reads of one socket. */
@@ -148,8 +164,7 @@ export class SocketReads {
   }
 
   #watch(socket: Socket): void {
-    let handle = Reflect.get(socket, "_handle") as Handle | null;
-    while (handle?._parent !== undefined) handle = handle._parent;
+    const handle = connectionOf(socket);
     if (handle === null) return;
     const { fd } = handle;
     if (byFd.get(fd)?.handle === handle) this.#unread = byFd.get(fd)!;

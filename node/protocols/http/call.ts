@@ -1,11 +1,13 @@
 // Defines the base class of an in-flight request in any protocol. It holds the timings, enforces the timeout and size
 // limits, and notifies the caller's `Sink` when the request ends.
 
+import type { Socket } from "node:net";
 import { monotonicMs } from "../../engine/base/clock.ts";
 import type { Deadlines, Expiring, Queue } from "../../engine/base/deadlines.ts";
 import type { Call, Exchange, Peer, PreparedRequest, Setup, Sink } from "../../engine/base/driver.ts";
 import { CLOSED, closedDuring, type ErrorDetail, HELD_BACK, TIMED_OUT } from "../../engine/base/error-details.ts";
-import { lastRead, receivedMs } from "../../engine/base/receive-times.ts";
+import { lastRead, receivedMs, stalledBeforeWriteMs } from "../../engine/base/receive-times.ts";
+import { MIN_STALL_MS } from "../../engine/base/stalls.ts";
 import { MAX_KEPT_BODY_BYTES } from "../../engine/limits.ts";
 import type { ErrorKind } from "../../metrics/results.ts";
 import { KeptBody, sizeErrorOf } from "./body.ts";
@@ -16,7 +18,7 @@ const NO_BODY = Buffer.alloc(0);
 export abstract class HttpCall implements Call, Exchange, Expiring {
   status = 0;
   error: ErrorKind | null = null;
-  readonly startMs: number;
+  startMs: number;
   setup: Setup | null | undefined = null;
   peer: Peer | null = null;
   writtenMs = 0;
@@ -91,6 +93,16 @@ export abstract class HttpCall implements Call, Exchange, Expiring {
   resumeAfterWait(): boolean {
     this.setup = { blockedMs: monotonicMs() - this.startMs, connectingMs: 0, tlsMs: 0 };
     return this.mayBegin();
+  }
+
+  /** Call this once the start of the request has been written. It starts later by any pause of the thread before the write. */
+  leaveOutStall(socket: Socket, nowMs: number): void {
+    const { setup } = this;
+    const readyMs = setup ? this.startMs + setup.blockedMs + setup.connectingMs + setup.tlsMs : this.startMs;
+    if (nowMs - readyMs < MIN_STALL_MS || this.isRetry || this.#isSettled) return;
+    const stalledMs = stalledBeforeWriteMs(socket, readyMs, nowMs);
+    this.startMs += stalledMs;
+    this.writtenMs = Math.max(this.writtenMs, readyMs + stalledMs);
   }
 
   /** Ends the call successfully once the complete response has arrived. */

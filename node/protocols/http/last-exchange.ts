@@ -8,7 +8,8 @@ import type { ErrorKind } from "../../metrics/results.ts";
 const NO_BODY = Buffer.alloc(0);
 
 export abstract class LastExchange implements Exchange {
-  readonly startMs = monotonicMs();
+  /** A request can start later than this object was made, by a pause of the thread before its write. */
+  startMs = monotonicMs();
   /** The most recent request that has ended, or null if none has. */
   protected last: Exchange | null = null;
   /** Why the whole has failed, if that is not the last request's error. */

@@ -106,7 +106,7 @@ export class RedirectChain extends LastExchange implements Call, Sink {
     if (this.last !== null) {
       this.#sentBefore += this.last.bytesSent;
       this.#receivedBefore += this.last.bytesReceived;
-    }
+    } else this.startMs = exchange.startMs;
     this.last = exchange;
     this.#call = null;
     const { cookies } = this.#request;

@@ -8,7 +8,14 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { connect as connectTls, createServer as createTlsServer } from "node:tls";
 import { monotonicMs } from "../../../node/engine/base/clock.ts";
 import { mayHaveTimestamps } from "../../../node/engine/base/kernel-timestamps.ts";
-import { lastRead, receivedMs, SocketReads, useKernelTimestamps } from "../../../node/engine/base/receive-times.ts";
+import {
+  lastRead,
+  receivedMs,
+  SocketReads,
+  stalledBeforeWriteMs,
+  useKernelTimestamps,
+} from "../../../node/engine/base/receive-times.ts";
+import { noteWork } from "../../../node/engine/base/stalls.ts";
 import { until } from "../../support/until.ts";
 import { CERTIFICATE, KEY } from "../certificate.ts";
 
@@ -98,6 +105,24 @@ describe("the kernel's timestamps", { skip: !mayHaveTimestamps() && "they need L
       await until("the read", () => reads.length > 0);
       assert.equal(reads[0].isStamped, false);
     });
+
+  it("tell a stall before a write from one after it", async (t) => {
+    const { client } = await pair(t);
+    const stalledMs = (beforeMs, afterMs) => {
+      const fromMs = monotonicMs();
+      noteWork(fromMs);
+      block(beforeMs);
+      client.write("request");
+      const writtenMs = monotonicMs() - fromMs;
+      block(afterMs);
+      const ms = stalledBeforeWriteMs(client, fromMs, monotonicMs());
+      assert.ok(ms <= writtenMs, `${ms} ms before a write that had ended after ${writtenMs} ms`);
+      return ms;
+    };
+    assert.ok(stalledMs(100, 0) > 60);
+    await sleep(50);
+    stalledMs(0, 100);
+  });
 
   it("apply only during the read", async (t) => {
     const { reads, send } = await pair(t);

@@ -175,6 +175,7 @@ export class Connection implements Carrier, ReapableConnection, Renewable {
     else socket.write(head, written);
     call.isWritten = !isBig;
     call.writtenMs = monotonicMs();
+    call.leaveOutStall(socket, call.writtenMs);
     this.idle.onWritten(call.writtenMs, call.request.http?.idleTimeoutMs);
   }
 

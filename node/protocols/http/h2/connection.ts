@@ -146,6 +146,7 @@ export class Connection implements Carrier, ReceiverEvents, ReapableConnection, 
     call.carrier = this;
     this.wasIdle = false;
     if (!this.isReady || this.isRetired || this.#streams.size >= this.#maxStreams) return void this.#waiting.push(call);
+    if (call.moves === 0) this.#sender.unwritten.push(call);
     this.#begin(call);
     this.#sender.flushSoon();
   }

@@ -32,6 +32,7 @@ export class NegotiatedCall extends LastExchange implements Call, Sink {
   onSettled(exchange: Exchange): void {
     this.#call = null;
     this.last = exchange;
+    if (!this.#isDeclined) this.startMs = exchange.startMs;
     if (this.#isDeclined || exchange.error !== "version") return this.sink.onSettled(this);
     this.#isDeclined = true;
     this.#onDeclined();

@@ -40,6 +40,8 @@ const NO_TABLE = Buffer.of(0x20);
 export class Sender {
   /** The sent bytes that belong to no stream and have not yet been attributed to a request. */
   overheadBytes = 0;
+  /** The requests that got their stream at once, and whose frames are still staged. */
+  readonly unwritten: Http2Call[] = [];
   /** True while the connection processes a read. Frames produced meanwhile are flushed when the read is done. */
   isReading = false;
   readonly #socket: Socket;
@@ -218,6 +220,9 @@ export class Sender {
     this.#staging.copy(bytes, 0, 0, this.#staged);
     this.#staged = 0;
     this.#socket.write(bytes);
+    const { unwritten } = this;
+    const nowMs = unwritten.length > 0 ? monotonicMs() : 0;
+    while (unwritten.length > 0) unwritten.pop()!.leaveOutStall(this.#socket, nowMs);
   }
 
   #openLong(call: Http2Call, block: Buffer, end: number): void {
