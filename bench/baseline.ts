@@ -4,6 +4,7 @@
 import { join, resolve } from "node:path";
 import { fileURLToPath } from "node:url";
 import { positive } from "./peers/command.ts";
+import { K6_SOURCES } from "./peers/k6-sources.ts";
 import { measure } from "./peers/measure.ts";
 import { cores, type Pin, pinned, pinSelfToTargetCore } from "./peers/pin.ts";
 import { median } from "./peers/results.ts";
@@ -14,9 +15,13 @@ import { CONNECTIONS } from "./peers/tools.ts";
 export const ROOT = fileURLToPath(new URL("..", import.meta.url));
 const GRACE_MS = 30_000;
 
-const FLOWS: Readonly<Record<string, readonly object[]>> = {
+/** The steps of a flow, or the source of a script without its options. */
+type Work = readonly object[] | string;
+
+const FLOWS: Readonly<Record<string, Work>> = {
   "bare GET": [{ get: "/" }],
   "three steps": THREE_STEPS,
+  script: K6_SOURCES["script-typical"]!,
 };
 
 export async function runBaseline(folder: string, flags: { rounds?: string; seconds?: string }): Promise<void> {
@@ -48,15 +53,19 @@ export async function runBaseline(folder: string, flags: { rounds?: string; seco
 
 export async function perCpuSecond(
   root: string,
-  flow: readonly object[],
+  flow: Work,
   seconds: number,
   target: Target,
   pin: Pin,
 ): Promise<number> {
-  const scenario = { executor: "constant-vus", vus: CONNECTIONS, duration: `${seconds}s`, flow };
-  const plan = JSON.stringify({ name: "baseline", target: target.urls.plain, scenarios: { one: scenario } });
-  const file = write(target.folder, "plan.json", plan);
-  const argv = pinned(pin, [process.execPath, join(root, "node/main.ts"), "run", file, "--workers", "1"]);
+  const scenario = { executor: "constant-vus", vus: CONNECTIONS, duration: `${seconds}s` };
+  const plan = { name: "baseline", target: target.urls.plain, scenarios: { one: { ...scenario, flow } } };
+  const options = `export const options = ${JSON.stringify({ scenarios: { one: scenario } })};`;
+  const source =
+    typeof flow === "string"
+      ? [write(target.folder, "script.js", flow + options), "-e", `BASE=${target.urls.plain}`]
+      : [write(target.folder, "plan.json", JSON.stringify(plan))];
+  const argv = pinned(pin, [process.execPath, join(root, "node/main.ts"), "run", ...source, "--workers", "1"]);
   const env = { NODE_COMPILE_CACHE: join(root, "node_modules/.cache/node") };
   const before = await target.counted();
   const cost = await measure({ argv, env, cwd: target.folder }, seconds * 1000 + GRACE_MS);

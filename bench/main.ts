@@ -25,7 +25,7 @@ const USAGE = `npm run bench [-- BENCHMARK] [OPTIONS]
   row WORKLOAD [TOOL]  Compare one workload with one tool, in a little over a minute. The workloads are
               ${WORKLOADS.join(", ")}.
   docs FILE   Write the results that "peers --json FILE" saved into docs/benchmarks.md and its chart.
-  baseline DIR  Compare requests per CPU-second with the checkout in DIR, for a bare GET and a three-step flow.
+  baseline DIR  Compare requests per CPU-second with the checkout in DIR, for a bare GET, a three-step flow and a script.
               --rounds 5  --seconds 10
   scripts     Compare a script with real k6 in the memory of 10,000 VUs and in requests per CPU-second with
               --out json.
