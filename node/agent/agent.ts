@@ -35,6 +35,7 @@ import { MAX_PLAN_BYTES, planHash } from "../wire/plan-hash.ts";
 import { rememberPlan, withLevel } from "../wire/runs.ts";
 import type { CheckedConfig } from "./config/config.ts";
 import type { History } from "./history/history.ts";
+import type { Judgement, StoredRun } from "./history/stored-run.ts";
 import { createLog, type Logger } from "./log.ts";
 import { AgentMetrics } from "./metrics/agent-metrics.ts";
 import { type Push, startPushes } from "./metrics/push.ts";
@@ -55,7 +56,7 @@ import {
   unexpected,
   unknownRun,
 } from "./refusals.ts";
-import type { RunView } from "./run-view.ts";
+import { latestFirst, type RunView } from "./run-view.ts";
 import type { RunLogs } from "./runs/logs.ts";
 import { AgentMessages } from "./runs/messages.ts";
 import { SharedValues } from "./runs/shared-values.ts";
@@ -404,12 +405,29 @@ export class Agent {
    * per-step tables may be omitted if the caller already has those of `tablesAtSeconds`. Throws RUN_UNKNOWN.
    */
   async summary(run: string, tablesAtSeconds?: number): Promise<Summary> {
-    return withOutcome(await this.#bestSummary(run, tablesAtSeconds));
+    const summary = await this.#bestSummary(run, tablesAtSeconds);
+    return summary.outcome === undefined ? withOutcome(summary) : summary;
+  }
+
+  /**
+   * Stores a command's verdict on an ended run, or that the run is accepted, and returns its summary. The first verdict
+   * stays. Throws RUN_UNKNOWN, or RUN_FIXED if the run has not ended or cannot be a baseline.
+   */
+  async judge(run: string, added: Judgement): Promise<Summary> {
+    const [history, { checkJudgement }] = await Promise.all([this.#loadHistory(), import("./history/judgements.ts")]);
+    const summary = await this.#bestSummary(run);
+    checkJudgement(summary, added);
+    if (added.outcome === undefined || summary.outcome === undefined) {
+      const record = this.#shell.machine.runs.get(run);
+      await history.judge(record === undefined ? await this.#stored(run) : { record, summary }, added);
+      if (added.baseline !== undefined) this.#metrics.compared(summary.run, added.baseline.result);
+    }
+    return this.summary(run);
   }
 
   async #bestSummary(run: string, tablesAtSeconds?: number): Promise<Summary> {
     const record = this.#shell.machine.runs.get(run);
-    if (record === undefined) return (await this.#stored(run)).summary;
+    if (record === undefined) return this.#stored(run).then(({ summary, judgement }) => ({ ...summary, ...judgement }));
     const summary = await this.#gather(run, tablesAtSeconds).catch(async (error: unknown) => {
       // Fall back to the history: an agent can know a run of an earlier swarm without having any of its results.
       const stored = await this.#history?.readOf(record);
@@ -426,7 +444,7 @@ export class Agent {
     return record === undefined ? (await this.#stored(run)).plan : (await this.#loadHistory()).planOf(record);
   }
 
-  async #stored(run: string): Promise<{ readonly summary: Summary; readonly plan: unknown }> {
+  async #stored(run: string): Promise<StoredRun> {
     const stored = await this.#history?.read(run);
     if (!stored) throw this.#unknownRun(run);
     return stored;
@@ -548,20 +566,21 @@ export class Agent {
   /** Returns the runs that this agent knows, newest first. */
   runs(): RunView[] {
     const now = this.#clock.nowMs();
-    return this.#shell.machine.runs
-      .all()
-      .map((run) => ({
+    const views = this.#shell.machine.runs.all().map((run): [RunView, number] => [
+      {
         run: run.spec.id,
         plan: run.spec.plan.name,
         state: runStateAt(run, now),
         startsAt: timeText(run.control.startAtMs),
         factor: factorNow(run, now),
         ...(!this.#shell.machine.runs.isOurs(run) && isActive(run, now) && { otherSwarm: true as const }),
-      }))
-      .reverse();
+      },
+      run.spec.publishedAtMs,
+    ]);
+    return latestFirst(views);
   }
 
-  /** Returns the result of `runs()` with verdicts added, followed by runs from the history, up to `limit` in total. */
+  /** Returns the result of `runs()` with verdicts added, and runs from the history, up to `limit` in total. */
   async runsWithHistory(limit: number): Promise<RunView[]> {
     return (await this.#loadHistory()).list(this.runs(), limit);
   }

@@ -1,4 +1,4 @@
-// Defines how a run appears in the list of GET /api/v1/runs.
+// Defines how a run appears in the list of GET /api/v1/runs, and the order of that list.
 
 import type { RunState } from "../core/events.ts";
 import type { Summary } from "../core/summary-type.ts";
@@ -25,4 +25,18 @@ export interface RunView {
   readonly stored?: true;
   /** Set if the run exists only in the history on disk. It then has a summary and a plan, but no logs. */
   readonly archived?: true;
+}
+
+/**
+ * Sorts runs by their start, so that all agents agree, in whatever order they have learnt of them. A run that is waiting
+ * comes first, and one that never started counts from its publication.
+ */
+export function latestFirst(runs: readonly (readonly [view: RunView, publishedAtMs: number])[]): RunView[] {
+  return runs
+    .map(([view, publishedAtMs]) => {
+      const unstartedMs = view.state === "scheduled" ? Number.MAX_SAFE_INTEGER : publishedAtMs;
+      return { view, publishedAtMs, startMs: Date.parse(view.startsAt ?? "") || unstartedMs };
+    })
+    .sort((a, b) => b.startMs - a.startMs || b.publishedAtMs - a.publishedAtMs || (a.view.run < b.view.run ? -1 : 1))
+    .map(({ view }) => view);
 }

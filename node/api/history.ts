@@ -1,8 +1,10 @@
-// Defines the API routes that list current and stored runs, and that return the plan of a run.
+// Defines the API routes that list current and stored runs, return the plan of a run, and store its verdict.
 
 import type { FastifyInstance } from "fastify";
 import type { Agent } from "../agent/agent.ts";
 import { MAX_HISTORY_RUNS } from "../agent/config/config.ts";
+import type { Judgement } from "../agent/history/stored-run.ts";
+import { usageError } from "../common/errors.ts";
 import { NOT_FOR_READ_ONLY } from "./access/authentication.ts";
 import { RUN_PARAMS } from "./runs.ts";
 
@@ -21,7 +23,7 @@ const LIST_QUERY = {
 } as const;
 
 export function historyRoutes(server: FastifyInstance, agent: () => Agent): void {
-  const list = "List the runs that the swarm remembers, newest first, and then its stored runs";
+  const list = "List the runs that the swarm remembers and its stored runs, the latest start first";
   server.get<{ Querystring: { limit: number; stored: boolean } }>(
     "/api/v1/runs",
     { schema: { summary: list, querystring: LIST_QUERY } },
@@ -33,4 +35,28 @@ export function historyRoutes(server: FastifyInstance, agent: () => Agent): void
     { schema: { summary: plan, params: RUN_PARAMS }, config: NOT_FOR_READ_ONLY },
     async ({ params }) => ({ plan: await agent().plan(params.run) }),
   );
+  const verdict = "Store a command's verdict with a run that has ended; a run keeps its first verdict";
+  server.put<{ Params: { run: string } }>(
+    "/api/v1/runs/:run/verdict",
+    { schema: { summary: verdict, params: RUN_PARAMS } },
+    async ({ params, body }) => {
+      const { run, outcome, baseline } = await agent().judge(params.run, await verdictIn(String(body ?? "")));
+      return { run, outcome, baseline };
+    },
+  );
+  server.post<{ Params: { run: string } }>(
+    "/api/v1/runs/:run/accept",
+    { schema: { summary: "Make a run the first baseline of a new level", params: RUN_PARAMS } },
+    async ({ params }) => ({ run: (await agent().judge(params.run, { accepted: true })).run, accepted: true }),
+  );
+}
+
+/** Throws USAGE unless the body has an `outcome`, and at most a `baseline` besides. */
+async function verdictIn(body: string): Promise<Judgement> {
+  const [v, { BASELINE, OUTCOME }] = await Promise.all([import("valibot"), import("../summary/read.ts")]);
+  const verdict = v.strictObject({ outcome: OUTCOME, baseline: v.exactOptional(BASELINE) });
+  const read = v.safeParse(v.pipe(v.string(), v.parseJson(), verdict), body);
+  if (read.success) return read.output;
+  const message = `the body is no verdict: ${v.getDotPath(read.issues[0]) ?? "its JSON"} is missing or invalid`;
+  throw usageError(message, 'send the fields "outcome" and "baseline" of a summary');
 }

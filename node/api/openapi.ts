@@ -56,6 +56,10 @@ const LISTED_RUN = {
   stored: { type: "boolean", description: "Present if the run is on an agent's disk" },
   archived: { type: "boolean", description: "Present if the run is only on disks, so that it has no logs" },
 };
+const VERDICT = {
+  outcome: shape("The summary's `outcome`", {}),
+  baseline: shape("The summary's `baseline`, if the run was compared", {}),
+};
 const CREATED = { type: "boolean", description: "False if the run already existed" };
 const MEMBER = {
   id: TEXT,
@@ -213,6 +217,11 @@ const ROUTE_DOCS: Readonly<Record<string, RouteDocs>> = {
       200: shape("The new factor and the time at which it takes effect", { run: TEXT, factor: NUMBER, from: TIME }),
     },
   },
+  "PUT /api/v1/runs/:run/verdict": {
+    body: shape("The verdict", VERDICT),
+    response: { 200: shape("The verdict that the run now has", { run: TEXT, ...VERDICT }) },
+  },
+  "POST /api/v1/runs/:run/accept": { response: { 200: shape("The accepted run", { run: TEXT, accepted: FLAG }) } },
   "POST /api/v1/runs/:run/again": { response: { 201: PUBLISHED } },
   "POST /api/v1/runs/:run/stop": { response: STOPPED },
   "POST /api/v1/stop": { response: STOPPED },

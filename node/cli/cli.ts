@@ -33,6 +33,7 @@ const LOADERS: { readonly [N in CommandName]: Loader<N> } = {
   compare: () => import("./commands/compare.ts"),
   status: () => import("./commands/status.ts"),
   console: () => import("./commands/console.ts"),
+  accept: () => import("./commands/accept.ts"),
   stop: () => import("./commands/stop.ts"),
   scale: () => import("./commands/scale.ts"),
   up: () => import("./commands/up.ts"),

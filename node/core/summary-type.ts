@@ -150,6 +150,12 @@ export interface Baseline {
   runs: string[];
   worse: Regression[];
   notes: string[];
+  /** The figures that have become worse than the limit in small steps. `before` is their value in `best`. */
+  drift?: Regression[];
+  /** With `--baseline last`, the best median of five runs that each figure has had since a run was accepted. */
+  best?: Record<string, number>;
+  /** Hashes of the path and the content of the test's file, which tell apart tests of the same name. */
+  source?: string[];
 }
 
 /** The results of a locustfile in the form of Locust's statistics. `method` is the type of a request. */
@@ -204,8 +210,10 @@ export interface Summary {
   /** `verdict` covers only the thresholds. `outcome` covers the whole run, and is present once the run has ended. */
   verdict: "pass" | "fail" | "none";
   outcome?: Outcome;
-  /** Only a command with `--baseline` sets this. */
+  /** The comparison that a command with `--baseline` has made. The agents store it with the run. */
   baseline?: Baseline;
+  /** Set if `loadswarm accept` has made the run a baseline. Its outcome stays what it was. */
+  accepted?: true;
   startedAt: string | null;
   endedAt: string | null;
   durationSeconds: number;
@@ -284,6 +292,8 @@ export interface Summary {
       executor: string;
       /** The planned load in words. Summaries of earlier releases lack this field. */
       load?: string;
+      /** Scenarios with the same planned load have the same id. Summaries before 0.6 lack this field. */
+      loadId?: string;
       progress: number;
       target: number;
       iterations: IterationCounts;
@@ -302,6 +312,8 @@ export interface Summary {
   checksByGroup?: { group: string; name: string; passes: number; fails: number }[];
   /** Lists the groups that a script has entered, whether or not they have checks. It is absent if there are none. */
   groups?: string[];
+  /** The durations of the first 200 `groups`, which include transactions. */
+  groupDurations?: Record<string, Trend>;
   /** This is present if a script called `exec.test.fail()`, which lets the run go on but makes its verdict "fail". */
   markedFailed?: { reason: string };
   /** Variables that the test read but that were not set, except those that a script names as `__ENV.NAME`. */
@@ -371,7 +383,7 @@ export interface Summary {
      * say how long a request that was due at a random moment had to wait.
      */
     pauses?: { fraction: number; avgWaitMs: number; maxMs: number };
-    /** The part of the time in which the process of Locust or JMeter needed a core and got under a quarter of one. */
+    /** The part of the time in which a tool's child process needed a core and got under a quarter of one. */
     starved?: number;
   };
   series: SeriesPoint[];

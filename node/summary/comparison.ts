@@ -1,7 +1,7 @@
 // Compares two runs of a plan and decides whether each difference exceeds the noise within the runs.
 
 import type { Regression, SeriesPoint, Summary } from "../core/summary-type.ts";
-import { trim } from "./format.ts";
+import { percent, trim } from "./format.ts";
 import { thresholdValue, trendOf } from "./metrics.ts";
 
 export interface Change {
@@ -62,15 +62,19 @@ export function compare(before: Summary, after: Summary): Change[] {
 
 /** Names a figure, as in `search p(95)`. */
 export function figureName({ metric, statistic }: Pick<Change, "metric" | "statistic">): string {
-  const [, base, step] = /^(\w+)\{name:(.*)\}$/s.exec(metric) ?? [];
-  return step === undefined
-    ? `${metric} ${statistic}`
-    : `${step} ${base === "http_req_failed" ? "failures" : statistic}`;
+  const [, base, tag, name] = /^(\w+)\{(name|check|group):(.*)\}$/s.exec(metric) ?? [];
+  if (base === "http_req_duration" && tag === "name") return `${name} ${statistic}`;
+  if (base === "http_req_failed" && tag === "name") return `${name} failures`;
+  if (base === "checks" && tag === "check") return `check "${name}" ${statistic}`;
+  if (base === "group_duration" && tag === "group") return `group ${name!.replace(/^::/, "")} ${statistic}`;
+  return `${metric} ${statistic}`;
 }
 
 /** Describes a change, as in `search p(95) went from 100ms to 125ms (+25%)`. */
 export function changeText(one: Omit<Regression, "noise">): string {
-  const [from, to] = [one.before, one.after].map((value) => thresholdValue(one.metric, one.statistic, value));
+  const [from, to] = [one.before, one.after].map((value) =>
+    one.statistic === "failures" ? percent(value) : thresholdValue(one.metric, one.statistic, value),
+  );
   return `${figureName(one)} went from ${from} to ${to}${one.change === null ? "" : ` (${signed(one.change)})`}`;
 }
 

@@ -19,6 +19,11 @@ export function stateText({ state, phase }: Summary): string {
 }
 
 export function outcomeOf(summary: Summary): Outcome {
+  const { text, tone } = ownOutcomeOf(summary);
+  return { text: summary.accepted ? `${text}, accepted` : text, tone };
+}
+
+function ownOutcomeOf(summary: Summary): Outcome {
   if (summary.partial) return { text: "partial", tone: "bad" };
   if (!hasEnded(summary)) {
     const text = stateText(summary);

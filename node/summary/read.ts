@@ -2,7 +2,7 @@
 
 import * as v from "valibot";
 import { LoadswarmError } from "../common/errors.ts";
-import type { Summary } from "../core/summary-type.ts";
+import type { Baseline, Summary } from "../core/summary-type.ts";
 
 const amount = v.pipe(v.number(), v.minValue(0));
 const flag = v.exactOptional(v.literal(true));
@@ -94,12 +94,28 @@ const regression = v.object({
   change: v.nullable(v.number()),
   noise: v.nullable(v.number()),
 });
-const baseline = v.object({
+export const BASELINE = v.object({
   result: v.picklist(["passed", "failed", "incomplete", "none"]),
   runs: v.array(v.string()),
   worse: v.array(regression),
   notes: v.array(v.string()),
+  drift: v.exactOptional(v.array(regression)),
+  best: v.exactOptional(v.record(v.string(), v.pipe(v.number(), v.gtValue(0)))),
+  source: v.exactOptional(v.array(v.string())),
 });
+export const OUTCOME = v.object({
+  result: v.picklist(["passed", "failed", "incomplete"]),
+  exitCode: v.number(),
+  reasons: v.array(v.string()),
+});
+
+/** Stands in for a comparison that cannot be read, so that its run can still be read, but does not pass unnoticed. */
+export const DAMAGED_BASELINE: Baseline = {
+  result: "incomplete",
+  runs: [],
+  worse: [],
+  notes: ["its stored comparison is damaged"],
+};
 
 const SUMMARY: v.GenericSchema<unknown, Summary> = v.object({
   schema: v.literal("loadswarm.summary/1"),
@@ -109,14 +125,9 @@ const SUMMARY: v.GenericSchema<unknown, Summary> = v.object({
   phase: v.exactOptional(v.picklist(["files", "setup", "teardown"])),
   script: flag,
   verdict: v.picklist(["pass", "fail", "none"]),
-  outcome: v.exactOptional(
-    v.object({
-      result: v.picklist(["passed", "failed", "incomplete"]),
-      exitCode: v.number(),
-      reasons: v.array(v.string()),
-    }),
-  ),
-  baseline: v.exactOptional(baseline),
+  outcome: v.exactOptional(OUTCOME),
+  baseline: v.exactOptional(BASELINE),
+  accepted: flag,
   startedAt: v.nullable(v.string()),
   endedAt: v.nullable(v.string()),
   durationSeconds: v.number(),
@@ -171,6 +182,7 @@ const SUMMARY: v.GenericSchema<unknown, Summary> = v.object({
     v.object({
       executor: v.string(),
       load: v.exactOptional(v.string()),
+      loadId: v.exactOptional(v.string()),
       progress: v.number(),
       target: v.number(),
       iterations,
@@ -194,6 +206,7 @@ const SUMMARY: v.GenericSchema<unknown, Summary> = v.object({
     v.array(v.object({ group: v.string(), name: v.string(), passes: amount, fails: amount })),
   ),
   groups: v.exactOptional(v.array(v.string())),
+  groupDurations: v.exactOptional(v.record(v.string(), trend)),
   observed: v.exactOptional(v.object({ scrapes: amount, failed: amount, error: v.exactOptional(v.string()) })),
   failedCaptures: v.exactOptional(counts),
   status: counts,
@@ -276,14 +289,14 @@ export function checkedSummary(value: unknown, file: string): Summary {
   // The input is returned instead of valibot's output, which drops any key named `constructor`.
   if (read.success) return value as Summary;
   const [issue] = read.issues;
+  const field = issue.path?.[0]?.key;
+  if (field === "baseline") return checkedSummary({ ...(value as Summary), baseline: DAMAGED_BASELINE }, file);
+  if (field === "schema") throw invalid(file, "it may be another tool's export, since schema is missing or invalid");
   throw invalid(file, `${v.getDotPath(issue) ?? "the top-level object"} is missing or invalid`);
 }
 
+export const HOW_TO_WRITE = "Write one with `loadswarm run --json FILE` or `loadswarm report RUN --json FILE`.";
+
 function invalid(file: string, why: string, cause?: unknown): LoadswarmError {
-  return new LoadswarmError(
-    "SUMMARY_INVALID",
-    `${file} is not a run summary: ${why}`,
-    "Use a file that was written by --json FILE.",
-    cause,
-  );
+  return new LoadswarmError("SUMMARY_INVALID", `${file} is not a run summary: ${why}`, HOW_TO_WRITE, cause);
 }

@@ -1,8 +1,11 @@
 // Provides what baselines and trends share: the figures of a run, the runs that can be compared, and Student's t.
 
+import { LoadswarmError } from "../common/errors.ts";
 import type { Summary, Trend } from "../core/summary-type.ts";
-import { trendOf } from "./metrics.ts";
+import { METRICS, READ_DELAY_METRIC } from "../plan/syntax/thresholds.ts";
+import { baseName, isTrend, trendOf } from "./metrics.ts";
 import { missingLoad } from "./missing-load.ts";
+import { isSameLoad } from "./same-test.ts";
 
 export interface Figure {
   readonly metric: string;
@@ -15,45 +18,92 @@ export interface Figure {
   readonly level: number;
   /** The standard error of `level` that comes from the limited number of requests. */
   readonly error: number;
+  readonly isShare?: true;
+  readonly isHigherBetter?: true;
 }
 
 /** The chance that noise alone makes a comparison report a change. It is divided among all figures (Bonferroni). */
 export const FALSE_ALARMS = 0.02;
 /** A percentile is compared only if this many samples exceed it. A lower value would let one outlier move the result. */
 const MIN_SAMPLES_ABOVE = 5;
-/** Two runs count as having the same load if their peaks differ by at most this factor, since peaks are sampled. */
-const MAX_LOAD_RATIO = 1.1;
+/** The first is judged group by group, and the second describes the generator. */
+const NOT_OWN: ReadonlySet<string> = new Set(["group_duration", READ_DELAY_METRIC]);
 
 const FRACTIONS = { med: 0.5, "p(90)": 0.9, "p(95)": 0.95, "p(99)": 0.99, "p(99.9)": 0.999 } as const;
 /** For each compared percentile, two percentiles whose distance estimates the density of samples around it. */
 const NEIGHBOURS = { med: ["med", "p(90)"], "p(95)": ["p(90)", "p(99)"], "p(99)": ["p(95)", "p(99.9)"] } as const;
 
-/** Returns the figures of the whole run and of each step, by a key such as `http_req_duration{name:search} med`. */
+/** Returns the figures of the whole run and of its parts, by a key such as `http_req_duration{name:search} med`. */
 export function figuresByKey(summary: Summary): Map<string, Figure> {
-  const { total, failed, rate } = summary.requests;
-  const whole = trendOf(summary, "http_req_duration");
+  const { requests, iterations, failedIterations, durationSeconds } = summary;
+  const { total, failed, rate } = requests;
+  const timesOf = (name: string): Figure[] => percentiles(name, trendOf(summary, name), ["med", "p(95)", "p(99)"]);
+  const checks = Object.entries(summary.checks).map(([name, { passes, fails }]) => ({ name, passes, fails }));
+  const sumOf = (field: "passes" | "fails"): number => checks.reduce((sum, check) => sum + check[field], 0);
+  const endedEarly = (failedIterations?.exception ?? 0) + (failedIterations?.failed ?? 0);
   const all: Figure[] = [
-    { metric: "http_reqs", statistic: "rate", value: rate, level: -Math.log(rate), error: total ** -0.5 },
-    failureShare("http_req_failed", failed, total),
-    ...(whole === null ? [] : percentiles("http_req_duration", whole, ["med", "p(95)", "p(99)"])),
+    // Iterations include pauses and grow with each new step, so their times count only in a test without requests.
+    ...(total > 0
+      ? [throughput("http_reqs", rate, total), ...timesOf("http_req_duration")]
+      : [
+          throughput("iterations", iterations.completed / durationSeconds, iterations.completed),
+          ...timesOf("iteration_duration"),
+        ]),
+    share("http_req_failed", "rate", failed, total),
+    share("iterations", "failures", Math.min(endedEarly, iterations.started), iterations.started),
+    share("checks", "failures", sumOf("fails"), sumOf("passes") + sumOf("fails")),
+    ...ownFigures(summary),
+    ...Object.entries(summary.groupDurations ?? {}).flatMap(([name, trend]) =>
+      percentiles(`group_duration{group:${name}}`, trend, ["med", "p(95)"]),
+    ),
     ...Object.entries(summary.steps).flatMap(([name, step]) => [
-      failureShare(`http_req_failed{name:${name}}`, step.failed, step.requests),
+      share(`http_req_failed{name:${name}}`, "rate", step.failed, step.requests),
       ...percentiles(`http_req_duration{name:${name}}`, step.duration, ["med", "p(95)"]),
     ]),
+    ...checks.map(({ name, passes, fails }) => share(`checks{check:${name}}`, "failures", fails, passes + fails)),
+    ...Object.entries(summary.delivery ?? {}).map(([name, { received, missing }]) =>
+      share(`messages_missing{name:${name}}`, "failures", missing, received + missing),
+    ),
   ];
   const measured = all.filter(({ level, error }) => Number.isFinite(level + error));
   return new Map(measured.map((figure) => [`${figure.metric} ${figure.statistic}`, figure]));
 }
 
-function failureShare(metric: string, failed: number, total: number): Figure {
-  const level = Math.asin(Math.sqrt((failed + 3 / 8) / (total + 3 / 4)));
-  return { metric, statistic: "rate", value: failed / total, level, error: 0.5 / Math.sqrt(total) };
+/**
+ * Returns the figures of the script's own metrics and of protocols without requests. Only a threshold says which way is
+ * better. Without one, a trend is taken for a time, and a rate is left out, since it may count errors or successes.
+ */
+function ownFigures({ metrics, thresholds }: Summary): Figure[] {
+  return Object.entries(metrics).flatMap(([selector, metric]): Figure[] => {
+    const name = baseName(selector);
+    if ((Object.hasOwn(METRICS, name) && name !== "grpc_req_duration") || NOT_OWN.has(name)) return [];
+    const signs = new Set(
+      thresholds.flatMap((one) => (baseName(one.metric) === name ? (/[<>]/.exec(one.expression) ?? []) : [])),
+    );
+    const isHigherBetter = signs.has(">") && !signs.has("<");
+    if (metric.type === "rate") {
+      const bad = isHigherBetter ? metric.fails : metric.passes;
+      return signs.size === 1 ? [share(selector, "failures", bad, metric.passes + metric.fails)] : [];
+    }
+    if (!isTrend(metric)) return [];
+    if (!isHigherBetter) return percentiles(selector, metric, ["med", "p(95)"]);
+    return percentiles(selector, metric, ["med"]).map((one) => ({ ...one, level: -one.level, isHigherBetter }));
+  });
 }
 
-function percentiles(metric: string, trend: Trend, statistics: readonly (keyof typeof NEIGHBOURS)[]): Figure[] {
+function throughput(metric: string, value: number, count: number): Figure {
+  return { metric, statistic: "rate", value, level: -Math.log(value), error: count ** -0.5, isHigherBetter: true };
+}
+
+function share(metric: string, statistic: string, failed: number, total: number): Figure {
+  const level = Math.asin(Math.sqrt((failed + 3 / 8) / (total + 3 / 4)));
+  return { metric, statistic, value: failed / total, level, error: 0.5 / Math.sqrt(total), isShare: true };
+}
+
+function percentiles(metric: string, trend: Trend | null, statistics: readonly (keyof typeof NEIGHBOURS)[]): Figure[] {
   return statistics.flatMap((statistic) => {
     const [fraction, [low, high]] = [FRACTIONS[statistic], NEIGHBOURS[statistic]];
-    if (trend.count * (1 - fraction) < MIN_SAMPLES_ABOVE) return [];
+    if (trend === null || trend.count * (1 - fraction) < MIN_SAMPLES_ABOVE) return [];
     const slope = Math.log(trend[high] / trend[low]) / (FRACTIONS[high] - FRACTIONS[low]);
     const error = Math.abs(slope) * Math.sqrt((fraction * (1 - fraction)) / trend.count);
     return [{ metric, statistic, value: trend[statistic], level: Math.log(trend[statistic]), error }];
@@ -62,38 +112,27 @@ function percentiles(metric: string, trend: Trend, statistics: readonly (keyof t
 
 /** Returns why a run's figures do not show the target's performance under the planned load, or null if they do. */
 export function whySpoiled(summary: Summary): string | null {
-  const { state, partial, requests, generator } = summary;
+  const { state, partial, generator } = summary;
   if (partial) return "has only a partial summary";
   if (state !== "finished") return `did not finish (it is ${state})`;
-  if (requests.total === 0) return "has no requests";
+  if (hasMeasuredNothing(summary)) return "has no requests";
   if (generator.verdict === "bottleneck") return "had an overloaded generator";
   if (generator.readDelay !== undefined) return "has timings that the generator inflated";
   return missingLoad(summary).length > 0 ? "did not send its planned load" : null;
 }
 
-type Scenarios = readonly { readonly executor: string; readonly load?: string }[];
-
-/** Compares the executors and the numbers in their descriptions. Summaries of the first releases have no description. */
-export function areSameScenarios(a: Scenarios, b: Scenarios): boolean {
-  const isDescribed = [...a, ...b].every(({ load }) => load !== undefined);
-  const keyOf = (all: Scenarios): string =>
-    all
-      .map(({ executor, load }) => `${executor} ${isDescribed ? load!.match(/\d[\d.]*[a-z]*/g) : ""}`)
-      .sort()
-      .join();
-  return keyOf(a) === keyOf(b);
+/** @throws LoadswarmError RUN_FIXED if the run cannot be a baseline */
+export function checkAcceptable(summary: Summary): void {
+  const why = whySpoiled(summary);
+  if (why === null) return;
+  const message = `run ${summary.run} cannot be a baseline, because it ${why}`;
+  throw new LoadswarmError("RUN_FIXED", message, "Run the test again, and accept that run.");
 }
 
-export function isSameLoad(a: Summary, b: Summary): boolean {
-  const changesOf = ({ changes = [] }: Summary): string => changes.map(({ factor, vus }) => vus ?? factor).join();
-  const [ofA, ofB] = [Object.values(a.scenarios), Object.values(b.scenarios)];
-  if (!areSameScenarios(ofA, ofB) || changesOf(a) !== changesOf(b)) return false;
-  if ([...ofA, ...ofB].every(({ load }) => load !== undefined)) return true;
-  // Treat a peak of 0 as unknown, because summaries from version 0.1.0 do not record the number of VUs.
-  return (["target", "plannedVUs"] as const).every((field) => {
-    const [x, y] = [a, b].map(({ series }) => series.reduce((max, point) => Math.max(max, point[field] ?? 0), 0));
-    return x === 0 || y === 0 || Math.max(x! / y!, y! / x!) <= MAX_LOAD_RATIO;
-  });
+export function hasMeasuredNothing(summary: Summary): boolean {
+  const { requests, checks, groupDurations } = summary;
+  const hasOthers = Object.keys({ ...checks, ...groupDurations }).length > 0 || requests.bytesReceived > 0;
+  return requests.total === 0 && !hasOthers && ownFigures(summary).length === 0;
 }
 
 /** Says why a run cannot be compared with `reference`, or returns null if it can. */

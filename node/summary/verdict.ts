@@ -2,7 +2,7 @@
 
 import { EXIT } from "../common/errors.ts";
 import { printable } from "../common/printable.ts";
-import type { Baseline, Outcome, Summary } from "../core/summary-type.ts";
+import type { Baseline, Outcome, Regression, Summary } from "../core/summary-type.ts";
 import { listedAgentsText } from "./agents.ts";
 import { clipped, MIN_WORD_COLUMNS, shortened, widthOf } from "./columns.ts";
 import { changeText, figureName } from "./comparison.ts";
@@ -205,9 +205,15 @@ function passed(summary: Summary): Verdict {
   };
 }
 
-function baselineClause({ runs, worse }: Baseline): string {
+function baselineClause({ runs, worse, drift }: Baseline): string {
   if (runs.length === 0) return "there was no baseline";
+  if (worse.length === 0 && drift?.[0] !== undefined)
+    return `${figureName(drift[0])} has become ${sizeText(drift[0])}worse in small steps`;
   return `${worse.length === 0 ? "no " : ""}worse than ${counted(runs.length, "baseline")}`;
+}
+
+function sizeText({ change }: Regression): string {
+  return change === null ? "" : `${Math.round(100 * Math.abs(change))}% `;
 }
 
 function baselineReasons({ baseline }: Summary): Reason[] {
@@ -218,11 +224,11 @@ function baselineReasons({ baseline }: Summary): Reason[] {
   if (baseline?.result !== "failed") return [];
   const { worse, runs } = baseline;
   return worse.map((one, i) => {
-    const by = one.change === null ? "" : `${Math.round(100 * Math.abs(one.change))}% `;
     const against = i === 0 ? ` (${runs.length === 1 ? "run" : "runs"} ${runs.join(", ")})` : "";
     return {
       text: `worse than the baseline${against}: ${changeText(one)}`,
-      brief: i === 0 ? `${figureName(one)} is ${by}worse than the baseline` : `${worse.length} figures are worse`,
+      brief:
+        i === 0 ? `${figureName(one)} is ${sizeText(one)}worse than the baseline` : `${worse.length} figures are worse`,
     };
   });
 }

@@ -65,6 +65,7 @@ it("the document lists every route", () => {
     "GET /stats",
     "PATCH /api/v1/runs/{run}",
     "POST /api/v1/runs",
+    "POST /api/v1/runs/{run}/accept",
     "POST /api/v1/runs/{run}/again",
     "POST /api/v1/runs/{run}/messages",
     "POST /api/v1/runs/{run}/stop",
@@ -73,6 +74,7 @@ it("the document lists every route", () => {
     "POST /api/v1/validate",
     "POST /tests",
     "PUT /api/v1/blobs/{sha256}",
+    "PUT /api/v1/runs/{run}/verdict",
   ]);
 });
 

@@ -85,6 +85,8 @@ export class FakeAgent {
       case "POST /api/v1/runs/r1/stop":
         this.stopped = true;
         return { status: 200, body: { stopped: ["r1"] } };
+      case "PUT /api/v1/runs/r1/verdict":
+        return { status: 200, body: { run: "r1" } };
       case "POST /api/v1/stop":
         return { status: 200, body: { stopped: ["r1", "r2"] } };
       case "GET /api/v1/members":

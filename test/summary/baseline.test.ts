@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { judge, judgeByLast } from "../../node/summary/baseline.ts";
+import { judge } from "../../node/summary/baseline.ts";
 import { exitCode } from "../../node/summary/exit-code.ts";
 import { junit } from "../../node/summary/junit.ts";
 import { readSummary } from "../../node/summary/read.ts";
@@ -25,7 +25,11 @@ test("the quantiles of Student's t are those of the tables", () => {
   for (const [tail, degrees, t] of rows) assert.equal(Number(studentQuantile(tail, degrees).toFixed(3)), t);
 });
 
-for (const noise of [0.02, 0.2])
+// With much noise, a run that is far above the limit is incomplete instead.
+for (const [noise, alarms] of [
+  [0.02, ["failed", "incomplete"]],
+  [0.2, ["failed"]],
+])
   test(`unchanged runs that differ by ${100 * noise} % seldom fail`, () => {
     const run = runMaker(noise);
     const results = many(
@@ -37,8 +41,61 @@ for (const noise of [0.02, 0.2])
           10,
         ).result,
     );
-    assert.ok(results.filter((result) => result !== "passed").length <= 10);
+    assert.ok(results.filter((result) => alarms.includes(result)).length <= 10);
   });
+
+test("a run that is far worse, and that only wide noise excuses, gives 111 and says so", () => {
+  const run = runMaker(0.002);
+  const [earlier, slow] = [[1, 1.3, 0.8, 1.15, 0.9].map((level) => run({ level })), run({ level: 1.6 })];
+  const { outcome } = withOutcome({ ...slow, baseline: judge(slow, earlier, 10) });
+  assert.equal(outcome.exitCode, 111);
+  assert.match(outcome.reasons[0], /went from .* \(\+5\d.*but the runs are so noisy that \d+.*% may be chance/);
+});
+
+test("checks, the script's own metrics, transactions and protocols without requests are judged", () => {
+  const run = runMaker(0.002);
+  const trend = (level) => run({ level }).metrics.http_req_duration;
+  const rate = (passes) => ({ type: "rate", rate: passes / 1000, passes, fails: 1000 - passes });
+  const limit = (metric, expression) => [{ metric, expression, ok: true, value: 1 }];
+  const silent = { requests: { ...run().requests, total: 0, rate: 0 }, steps: {} };
+  const cases = {
+    'check "has a cart" failures went from 0.00% to 100.00%': (x) => ({
+      checks: { "has a cart": x === 1 ? { passes: 50, fails: 0 } : { passes: 0, fails: 50 } },
+    }),
+    "checkout_ms (med|p.95.) went from": (x) => ({ metrics: { checkout_ms: trend(x) } }),
+    "group Log in (med|p.95.) went from": (x) => ({ groupDurations: { "::Log in": trend(x) } }),
+    "ws_connecting (med|p.95.) went from": (x) => ({ ...silent, metrics: { ws_connecting: trend(x) } }),
+    "tokens med went from": (x) => ({ metrics: { tokens: trend(1 / x) }, thresholds: limit("tokens", "med>1") }),
+    "paid failures went from": (x) => ({ metrics: { paid: rate(990 / x) }, thresholds: limit("paid", "rate>0.1") }),
+  };
+  for (const [reason, fieldsOf] of Object.entries(cases)) {
+    const earlier = many(5, () => ({ ...run(), ...fieldsOf(1) }));
+    const outcomeAt = (x) => {
+      const summary = { ...run(), ...fieldsOf(x) };
+      return withOutcome({ ...summary, baseline: judge(summary, earlier, 10) }).outcome;
+    };
+    assert.deepEqual([outcomeAt(1).exitCode, outcomeAt(2).exitCode], [0, 99], reason);
+    assert.match(outcomeAt(2).reasons[0], RegExp(reason));
+  }
+});
+
+test("the wording of a load decides nothing, also beside a summary without a load's id", () => {
+  const run = runMaker(0.002);
+  const changed = (fields) => {
+    const summary = run();
+    return { ...summary, scenarios: { main: { ...summary.scenarios.main, ...fields } } };
+  };
+  const { iterations } = run().scenarios.main;
+  const old = changed({ loadId: undefined, load: "in other words" });
+  const half = changed({ loadId: undefined, iterations: { ...iterations, scheduled: iterations.scheduled / 2 } });
+  const [reworded, other] = [changed({ load: "6000/m" }), changed({ loadId: "other" })];
+  assert.deepEqual(judge(run(), [old, half, reworded, other], 10).runs, [old.run, reworded.run]);
+});
+
+test("a summary with a damaged comparison can be read, and says so", () => {
+  const summary = readSummary(JSON.stringify({ ...runMaker(0)(), baseline: { result: "passed", runs: 5 } }), "file");
+  assert.match(verdictOf(summary).reasons[0], /its stored comparison is damaged/);
+});
 
 test("one step that is 25 % slower fails the run, and the verdict names it and the baselines", () => {
   const run = runMaker(0.02);
@@ -88,15 +145,6 @@ test("runs with another load or an overloaded generator are left out, and named"
     assert.deepEqual([judged.outcome.result, judged.outcome.exitCode], ["incomplete", 111]);
     assert.match(judged.outcome.reasons[0], /cannot be judged against its baseline/);
   }
-});
-
-test("the last runs are those that passed, also against their own baselines", () => {
-  const run = runMaker(0.005);
-  const crossed = { thresholds: [{ metric: "checks", expression: "rate==1", ok: false, value: 0 }] };
-  const history = [...many(6, () => run()), { ...run(), ...crossed }, ...many(4, () => run({ slower: 1.3 }))];
-  const { result, runs } = judgeByLast(run({ slower: 1.3 }), history, 10);
-  assert.deepEqual([result, runs], ["failed", ["r2", "r3", "r4", "r5", "r6"]]);
-  assert.equal(judgeByLast(run({ rate: 10 }), history, 10).result, "none");
 });
 
 test("a trend marks the run at which a lasting change began, and neither an outlier nor noise", () => {

@@ -8,11 +8,20 @@ import type { CallNetwork, Reachable } from "../../mesh/network.ts";
 import { hasEnded } from "../../summary/exit-code.ts";
 import type { HistoryConfig } from "../config/config.ts";
 import type { Logger } from "../log.ts";
-import type { RunView } from "../run-view.ts";
+import { latestFirst, type RunView } from "../run-view.ts";
 import { COPIES, Keepers, within } from "./keepers.ts";
 import { masked } from "./masking.ts";
 import { Store } from "./store.ts";
-import { bestOf, type Entry, entryOf, exactIdOf, revisionOf, SCHEMA, type StoredRun } from "./stored-run.ts";
+import {
+  bestOf,
+  type Entry,
+  entryOf,
+  exactIdOf,
+  type Judgement,
+  revisionOf,
+  SCHEMA,
+  type StoredRun,
+} from "./stored-run.ts";
 
 /** How often the agent checks for new runs to copy, and for changes among the keepers (members that store history). */
 const CHECK_MS = 500;
@@ -28,6 +37,8 @@ const LISTING_KEPT_MS = 2000;
 const MAX_WAIT_MS = 500;
 /** The time that a leaving agent gets to store the runs that have just ended and to copy its stored runs to others. */
 const HANDOVER_MS = 3000;
+/** A judgement waits this long for its copies on disks. After that they are made in the background. */
+const JUDGEMENT_MS = 2000;
 
 export interface HistoryOptions {
   readonly config: HistoryConfig | null;
@@ -85,18 +96,48 @@ export class History {
   }
 
   /**
-   * Stores a final summary that this agent has gathered, and returns the most complete summary known. An earlier stored
-   * summary is more complete if agents that held results have left since.
+   * Stores a final summary that this agent has gathered, and returns the most complete summary known, with its judgement.
+   * An earlier stored summary is more complete if agents that held results have left since.
    */
   async settle(record: RunRecord, summary: Summary): Promise<Summary> {
     const { coverage, reported } = summary.agents;
     const isWhole = coverage === 1 && reported > 0;
     const hasShrunk = revisionOf(summary) < (this.#seen.get(summary.run)?.entry.revision ?? 0);
-    const stored = isWhole && !hasShrunk ? null : await this.readOf(record);
+    const [stored] = await Promise.all([
+      isWhole && !hasShrunk ? null : this.readOf(record),
+      this.#keepers.exchange([idOf(record)]),
+    ]);
     const best = stored !== null && revisionOf(stored.summary) > revisionOf(summary) ? stored.summary : summary;
     // Wait for the write, because a client may shut down every agent as soon as it has the final summary.
     await within(MAX_WAIT_MS, this.#save(record, best));
-    return best;
+    return { ...best, ...this.#keepers.judgements.get(idOf(record))?.judgement };
+  }
+
+  /**
+   * Adds to the judgement of an ended run, and resolves when the keepers have it. `run` is a stored run, or the record
+   * and the settled summary of a run in memory.
+   */
+  async judge(
+    run: StoredRun | { readonly record: RunRecord; readonly summary: Summary },
+    added: Judgement,
+  ): Promise<void> {
+    const { baseline, outcome, accepted, ...summary } =
+      "record" in run ? run.summary : { ...run.summary, ...run.judgement };
+    const judgement = {
+      ...(baseline && { baseline }),
+      ...(outcome && { outcome }),
+      ...(accepted && { accepted }),
+      ...added,
+    };
+    const stored = "record" in run ? storedRunOf(run.record, summary, judgement) : { ...run, judgement };
+    const bytes = bytesOf(stored);
+    const entry = entryOf(stored, bytes.length);
+    const write = async (): Promise<unknown> => {
+      if (await this.#store?.put(bytes)) this.#stored();
+      return this.#keepers.spread([entry], async () => bytes);
+    };
+    await Promise.all([this.#keepers.exchange([], [{ entry, judgement }]), within(JUDGEMENT_MS, write())]);
+    this.#listing = null;
   }
 
   read(id: string): Promise<StoredRun | null> {
@@ -112,27 +153,30 @@ export class History {
     return masked(record).plan;
   }
 
-  /** Adds verdicts to the runs that the swarm remembers, and appends stored runs until there are `limit` in all. */
+  /** Adds verdicts to the runs that the swarm remembers, and adds stored runs until there are `limit` in all. */
   async list(known: readonly RunView[], limit: number): Promise<RunView[]> {
     const ended = known.filter(hasEnded).map(({ run }) => run);
-    const stored = new Map((await this.#entries(limit)).map((entry) => [exactIdOf(entry), entry]));
     const keyOf = (run: string): string => {
       const record = this.#options.record(run);
       return record === undefined ? run : idOf(record);
     };
+    const [entries] = await Promise.all([this.#entries(limit), this.#keepers.exchange(ended.map(keyOf))]);
+    const stored = new Map(entries.map((entry) => [exactIdOf(entry), entry]));
     await this.#fill(ended.filter((run) => !stored.has(keyOf(run)) && !this.#seen.has(run)));
-    const views = known.map((view): RunView => {
+    const views = known.map((view): [RunView, number] => {
       const [kept, seen] = [stored.get(keyOf(view.run)), this.#seen.get(view.run)?.entry];
       stored.delete(keyOf(view.run));
-      const [best] = bestOf([kept, seen].filter((entry) => entry !== undefined));
-      return { ...view, ...best?.view, ...(kept !== undefined && { stored: true }) };
+      const judged = this.#keepers.judgements.get(keyOf(view.run))?.entry;
+      const [best] = bestOf([kept, seen, judged].filter((entry) => entry !== undefined));
+      const publishedAtMs = this.#options.record(view.run)?.spec.publishedAtMs ?? 0;
+      return [{ ...view, ...best?.view, ...(kept !== undefined && { stored: true }) }, publishedAtMs];
     });
     const taken = new Set(known.map(({ run }) => run));
-    const past = [...stored.values()].map((entry): RunView => {
+    const past = [...stored.values()].map((entry): [RunView, number] => {
       const run = entry.isSuperseded || taken.has(entry.run) ? exactIdOf(entry) : entry.run;
-      return { run, ...entry.view, stored: true, archived: true };
+      return [{ run, ...entry.view, stored: true, archived: true }, entry.publishedAtMs];
     });
-    return [...views, ...past.slice(0, Math.max(0, limit - views.length))];
+    return latestFirst([...views, ...past.slice(0, Math.max(0, limit - views.length))]);
   }
 
   /** Copies this agent's stored runs to other agents before it leaves, because its disk may be deleted afterwards. */
@@ -182,9 +226,8 @@ export class History {
   async #write(record: RunRecord, summary: Summary): Promise<void> {
     // Do not store an empty summary. An agent gets one if it joined after the run and can reach no participant.
     if (this.#store === null || (summary.agents.reported === 0 && !this.#archiving.has(summary.run))) return;
-    const { plan, mask } = masked(record);
-    const run: StoredRun = { schema: SCHEMA, publishedAtMs: publishedAtOf(record), summary: mask(summary), plan };
-    const bytes = Buffer.from(`${JSON.stringify(run)}\n`);
+    const run = storedRunOf(record, summary, this.#keepers.judgements.get(idOf(record))?.judgement);
+    const bytes = bytesOf(run);
     if (await this.#store.put(bytes)) this.#stored();
     else await this.#keepers.spread([entryOf(run, bytes.length)], async () => bytes);
   }
@@ -249,6 +292,16 @@ export class History {
       },
     );
   }
+}
+
+function storedRunOf(record: RunRecord, summary: Summary, judgement: Judgement | undefined): StoredRun {
+  const { plan, mask } = masked(record);
+  const judged = judgement && { judgement: mask(judgement) };
+  return { schema: SCHEMA, publishedAtMs: publishedAtOf(record), summary: mask(summary), plan, ...judged };
+}
+
+function bytesOf(run: StoredRun): Buffer {
+  return Buffer.from(`${JSON.stringify(run)}\n`);
 }
 
 function idOf(record: RunRecord): string {

@@ -8,6 +8,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { hash32 } from "../../core/view/rings.ts";
 import type { CallNetwork, Reachable } from "../../mesh/network.ts";
 import { MAX_HISTORY_RUNS } from "../config/config.ts";
+import { type JudgedRun, Judgements } from "./judgements.ts";
 import { encode, readResponse, type Request, respond, type Response } from "./requests.ts";
 import type { Store } from "./store.ts";
 import { bestOf, type Copy, type Entry, exactIdOf, readStoredRun, type StoredRun } from "./stored-run.ts";
@@ -32,10 +33,12 @@ export interface KeepersOptions {
 }
 
 export class Keepers {
+  readonly judgements: Judgements;
   readonly #options: KeepersOptions;
 
   constructor(options: KeepersOptions) {
     this.#options = options;
+    this.judgements = new Judgements(options.store);
   }
 
   serve(): Promise<void> {
@@ -86,6 +89,14 @@ export class Keepers {
     return null;
   }
 
+  /** Tells the keepers of `judged`, and learns their judgements of the runs with these exact ids. */
+  async exchange(ids: readonly string[], judged: JudgedRun[] = []): Promise<void> {
+    if (ids.length + judged.length === 0) return;
+    const known = ids.map((id): [string, number] => [id, this.judgements.revisionOf(id)]);
+    for (const { response } of await this.#askAll({ kind: "judgements", judged, known }))
+      this.judgements.take(response?.judged ?? []);
+  }
+
   /**
    * Offers runs to the keepers (the members chosen to store history) until enough different directories hold the runs.
    * Resolves to false if there are too few copies because a keeper did not respond or had no room. The caller should
@@ -132,15 +143,18 @@ export class Keepers {
     return response.disk;
   }
 
-  /** Sends `request` to this agent and all keepers in parallel. This agent is listed first, so a local copy is preferred. */
   async #ask(request: Request): Promise<{ holder: Reachable; entry: Entry }[]> {
+    const responses = await this.#askAll(request);
+    return responses.flatMap(({ holder, response }) => (response?.entries ?? []).map((entry) => ({ holder, entry })));
+  }
+
+  /** Sends `request` to this agent and all keepers in parallel. This agent is listed first, so a local copy is preferred. */
+  #askAll(request: Request): Promise<{ holder: Reachable; response: Response | null }[]> {
     const { self } = this.#options;
     const holders = [{ id: self, addresses: [] }, ...this.all().filter(({ id }) => id !== self)];
-    const lists = holders.map(async (holder) => {
-      const response = await within(LIST_TIMEOUT_MS, this.#call(holder, request));
-      return (response?.entries ?? []).map((entry) => ({ holder, entry }));
-    });
-    return (await Promise.all(lists)).flat();
+    return Promise.all(
+      holders.map(async (holder) => ({ holder, response: await within(LIST_TIMEOUT_MS, this.#call(holder, request)) })),
+    );
   }
 
   async #call(to: Reachable, request: Request, file: Uint8Array | null = null): Promise<Response> {
@@ -152,7 +166,7 @@ export class Keepers {
   }
 
   #respond(message: Buffer): Promise<Buffer> {
-    return respond(message, this.#options.store, this.#options.stored);
+    return respond(message, this.#options.store, this.judgements, this.#options.stored);
   }
 }
 

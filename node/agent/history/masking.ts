@@ -16,14 +16,17 @@ const MAX_TEXT_CHARS = 16_384;
 /** Any value under these keys may be a credential, whatever its name. */
 const ALL_SECRET = new Set(["env", "cookies"]);
 /** Text from a plan, script or target can appear in the values of `FREE_TEXT` fields and the keys of `FREE_KEYS` fields. */
-const FREE_TEXT = new Set(["name", "reason", "sample", "error", "group", "groups", "metric"]);
-const FREE_KEYS = new Set(["steps", "checks", "failedCaptures", "metrics"]);
+const FREE_TEXT = new Set(["name", "reason", "sample", "error", "group", "groups", "metric", "notes", "reasons"]);
+const FREE_KEYS = new Set(["steps", "checks", "failedCaptures", "metrics", "groupDurations", "best"]);
 
 /**
  * Returns the masked plan of a run, and a function that masks the same credentials in the run's summary. The setup's
  * result is searched for credentials too, but is never stored. The run's files and script code are not stored either.
  */
-export function masked({ spec, control }: RunRecord): { plan: unknown; mask(summary: Summary): Summary } {
+export function masked({ spec, control }: RunRecord): {
+  plan: unknown;
+  mask<T extends Partial<Summary>>(summary: T): T;
+} {
   const found = new Set<string>();
   const plan = maskPlan(JSON.parse(spec.document), "", false, found);
   const data = control.setup?.result?.data ?? "null";
@@ -31,7 +34,7 @@ export function masked({ spec, control }: RunRecord): { plan: unknown; mask(summ
   if (file === null) maskPlan(JSON.parse(unpacked(data)), "", false, found);
   else for (const value of file.credentials) found.add(value);
   const values = [...found].filter(({ length }) => length >= MIN_SEARCHED_CHARS).slice(0, MAX_SEARCHED_VALUES);
-  return { plan, mask: (summary) => maskSummary(summary, "", maskOf(values)) as Summary };
+  return { plan, mask: (summary) => maskSummary(summary, "", maskOf(values)) as typeof summary };
 }
 
 /** Masks `value`, whose key is `name`. The values that are named like credentials are added to `found`. */
@@ -59,7 +62,7 @@ function maskSummary(value: unknown, name: string, mask: (text: string) => strin
   if (typeof value === "string") return FREE_TEXT.has(name) ? maskText(value, name === "metric", mask) : value;
   if (Array.isArray(value)) return value.map((item) => maskSummary(item, name, mask, depth + 1));
   if (typeof value !== "object" || value === null) return value;
-  const hasFreeKeys = depth === 1 && FREE_KEYS.has(name);
+  const hasFreeKeys = depth === (name === "best" ? 2 : 1) && FREE_KEYS.has(name);
   const entries = new Map<string, unknown>();
   for (const [key, item] of Object.entries(value)) {
     const shown = hasFreeKeys ? maskText(key, name === "metrics", mask) : key;

@@ -2,8 +2,11 @@
 
 import * as v from "valibot";
 import { MAX_HISTORY_RUNS } from "../config/config.ts";
+import type { Judgements } from "./judgements.ts";
 import type { Store } from "./store.ts";
-import { COPY, ENTRY, exactIdOf } from "./stored-run.ts";
+import { COPY, ENTRY, exactIdOf, JUDGEMENT } from "./stored-run.ts";
+
+const JUDGED = v.optional(v.array(v.object({ entry: ENTRY, judgement: JUDGEMENT })), []);
 
 const REQUEST = v.variant("kind", [
   /** Asks for the newest entries, or for those of one run id. */
@@ -11,6 +14,8 @@ const REQUEST = v.variant("kind", [
   v.object({ kind: v.literal("read"), run: v.string(), publishedAtMs: v.number() }),
   v.object({ kind: v.literal("offer"), copies: v.pipe(v.array(COPY), v.maxLength(MAX_HISTORY_RUNS)) }),
   v.object({ kind: v.literal("put"), isSuperseded: v.boolean() }),
+  /** Passes on `judged`, and asks for judgements that are newer than the `known` revisions. The previous release refuses it. */
+  v.object({ kind: v.literal("judgements"), judged: JUDGED, known: v.array(v.tuple([v.string(), v.number()])) }),
 ]);
 export type Request = v.InferOutput<typeof REQUEST>;
 
@@ -20,6 +25,7 @@ const RESPONSE = v.object({
   wanted: v.optional(v.array(v.string()), []),
   /** The id of the peer's history directory, sent after an offer or a write. Null if the peer cannot store runs. */
   disk: v.optional(v.nullable(v.string()), null),
+  judged: JUDGED,
 });
 export type Response = v.InferOutput<typeof RESPONSE> & { readonly file: Buffer };
 
@@ -38,9 +44,18 @@ export function readResponse(message: Buffer): Response {
 }
 
 /** Answers a request from this agent's own store, and calls `stored` after a write. Rejects if the request is invalid. */
-export async function respond(message: Buffer, store: Store | null, stored: () => void): Promise<Buffer> {
+export async function respond(
+  message: Buffer,
+  store: Store | null,
+  judgements: Judgements,
+  stored: () => void,
+): Promise<Buffer> {
   const [header, file] = split(message);
   const request = v.parse(REQUEST, header);
+  if (request.kind === "judgements") {
+    judgements.take(request.judged);
+    return encode({ judged: await judgements.newerThan(new Map(request.known)) });
+  }
   if (store === null) return encode({});
   switch (request.kind) {
     case "list": {

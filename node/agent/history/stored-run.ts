@@ -7,7 +7,7 @@ import type { Summary } from "../../core/summary-type.ts";
 import { hasEnded } from "../../summary/exit-code.ts";
 import { trendOf } from "../../summary/metrics.ts";
 import { outcomeOf } from "../../summary/outcome.ts";
-import { checkedSummary } from "../../summary/read.ts";
+import { BASELINE, checkedSummary, DAMAGED_BASELINE, OUTCOME } from "../../summary/read.ts";
 
 export const SCHEMA = "loadswarm.stored-run/1";
 
@@ -18,7 +18,19 @@ export interface StoredRun {
   readonly summary: Summary;
   /** This is the plan's document with its credentials masked. */
   readonly plan: unknown;
+  readonly judgement?: Judgement;
 }
+
+/** What only a command or a person can say of an ended run. These fields are laid over the agents' own summary. */
+export const JUDGEMENT = v.object({
+  baseline: v.exactOptional(BASELINE),
+  outcome: v.exactOptional(OUTCOME),
+  accepted: v.exactOptional(v.literal(true)),
+});
+export type Judgement = Pick<Summary, "baseline" | "outcome" | "accepted">;
+
+/** Each addition to a judgement raises the revision by at least this much, which no count of requests reaches. */
+const REVISIONS_PER_RANK = 2 ** 48;
 
 const MAX_ID_LENGTH = 200;
 const id = v.pipe(v.string(), v.maxLength(MAX_ID_LENGTH));
@@ -28,7 +40,7 @@ const whole = v.pipe(v.number(), v.safeInteger(), v.minValue(0));
 export const COPY = v.object({
   run: id,
   publishedAtMs: whole,
-  /** A copy with a higher revision covers more of the run, and replaces the others. */
+  /** A copy with a higher revision has a later judgement or covers more of the run, and replaces the others. */
   revision: whole,
   sizeBytes: whole,
   /** This is true if a later run has taken the same id. */
@@ -70,17 +82,34 @@ export function readStoredRun(bytes: Uint8Array): StoredRun {
     throw new NewerFormatError("a newer version of loadswarm wrote it");
   const { issues } = v.safeParse(FILE, value, { abortEarly: true });
   if (issues !== undefined) throw new Error(`${v.getDotPath(issues[0]) ?? "its content"} is missing or invalid`);
-  if (!hasEnded(checkedSummary(value!.summary, "its summary"))) throw new Error("its run has not ended");
-  return value as StoredRun;
+  const summary = checkedSummary(value!.summary, "its summary");
+  if (!hasEnded(summary)) throw new Error("its run has not ended");
+  const run = { ...(value as StoredRun), summary };
+  if (value!.judgement === undefined) return run;
+  const read = v.safeParse(JUDGEMENT, value!.judgement);
+  const isIntact = read.success && (read.output.outcome ?? read.output.accepted) !== undefined;
+  return { ...run, judgement: isIntact ? read.output : { baseline: DAMAGED_BASELINE } };
 }
 
 /** Scores how complete a summary is. Reports are cumulative, so a more complete summary of a run has higher counts. */
 export function revisionOf({ agents, iterations, requests }: Summary): number {
   const sum = agents.reported + iterations.started + iterations.completed + requests.total;
-  return Math.min(Number.MAX_SAFE_INTEGER, Math.max(0, Math.round(sum)));
+  return Math.min(REVISIONS_PER_RANK - 1, Math.max(0, Math.round(sum)));
 }
 
-export function entryOf({ publishedAtMs, summary }: Omit<StoredRun, "schema" | "plan">, sizeBytes: number): Entry {
+/** A damaged judgement, which has no outcome, ranks below an intact one, so that a copy from another disk replaces it. */
+function rankOf({ baseline, outcome, accepted }: Judgement): number {
+  return (outcome ? 2 : baseline ? 1 : 0) + (accepted ? 3 : 0);
+}
+
+export function isJudged({ revision }: Copy): boolean {
+  return revision >= REVISIONS_PER_RANK;
+}
+
+export function entryOf(stored: Omit<StoredRun, "schema" | "plan">, sizeBytes: number): Entry {
+  const { publishedAtMs, judgement = {} } = stored;
+  const summary = { ...stored.summary, ...judgement };
+  const revision = rankOf(judgement) * REVISIONS_PER_RANK + revisionOf(summary);
   const { run, plan, state, startedAt, changes, verdict, durationSeconds, requests } = summary;
   const view = {
     plan: plan.slice(0, MAX_ID_LENGTH),
@@ -94,7 +123,7 @@ export function entryOf({ publishedAtMs, summary }: Omit<StoredRun, "schema" | "
     failed: requests.failed,
     p95: trendOf(summary, "http_req_duration")?.["p(95)"] ?? 0,
   };
-  return { run, publishedAtMs, revision: revisionOf(summary), sizeBytes, isSuperseded: false, view };
+  return { run, publishedAtMs, revision, sizeBytes, isSuperseded: false, view };
 }
 
 /** Returns `ID~TIME`, which identifies exactly one run even after a later run has reused the id. */

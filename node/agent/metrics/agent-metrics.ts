@@ -2,6 +2,7 @@
 
 import type { MemberShare, Observation, SwarmEvent } from "../../core/events.ts";
 import type { SwarmMachine } from "../../core/machine.ts";
+import type { Baseline } from "../../core/summary-type.ts";
 import type { LoadEngine } from "../../engine/engine.ts";
 import type { Measured } from "../../engine/recording/report.ts";
 import type { Network } from "../../mesh/network.ts";
@@ -70,6 +71,7 @@ export class AgentMetrics {
   readonly #process = new ProcessReadings(() => this.#activeRuns.size > 0);
   readonly #startMs: number;
   readonly #finished = new Map<string, { readonly measured: Measured; readonly atMs: number }>();
+  readonly #comparisons = new Map<string, Reading>();
   readonly #phases = new Map<string, PhaseSeries>();
   readonly #observations = new Map<string, Observation>();
   /** A run keeps the detail level of its first export, because changing labels would start new series. */
@@ -138,6 +140,19 @@ export class AgentMetrics {
     this.#finished.set(measured.assignment.run, { measured, atMs });
   }
 
+  /** Stores the result of a run's comparison with its baselines, which a command has sent to this agent. */
+  compared(run: string, result: Baseline["result"]): void {
+    const startMs = this.#sources.now();
+    this.#forgetFinished(startMs);
+    if (result === "none") return;
+    this.#comparisons.set(run, {
+      meter: RUN_METERS.baselineOk,
+      labels: [run],
+      value: Number(result === "passed"),
+      startMs,
+    });
+  }
+
   /** Stores what a setup or teardown that began at `startMs` has recorded. It is exported as a part of its run. */
   phaseEnded(run: string, series: readonly Series[], startMs: number): void {
     const endMs = this.#sources.now();
@@ -149,6 +164,8 @@ export class AgentMetrics {
 
   #forgetFinished(nowMs: number): void {
     for (const [run, { atMs }] of this.#finished) if (nowMs - atMs > FINISHED_MS) this.#finished.delete(run);
+    for (const [run, { startMs }] of this.#comparisons)
+      if (nowMs - startMs > FINISHED_MS) this.#comparisons.delete(run);
     for (const [run, { endMs }] of this.#phases) {
       const isExported = this.#activeRuns.has(run) || this.#finished.has(run);
       if (!isExported && nowMs - endMs > FINISHED_MS) this.#phases.delete(run);
@@ -193,6 +210,7 @@ export class AgentMetrics {
       ...ofRuns,
       ...totalsOf(ofRuns),
       ...this.#swarmMetrics.read(exported, ids, nowMs),
+      ...this.#comparisons.values(),
       ...this.#swarmReadings(all, share),
       ...this.#processReadings(),
       ...this.exporterReadings.flatMap((read) => read()),

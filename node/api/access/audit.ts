@@ -20,6 +20,8 @@ const ACTIONS: Readonly<Record<string, string>> = {
   "PATCH /api/v1/runs/:run": "scale",
   "POST /api/v1/runs/:run/stop": "stop",
   "POST /api/v1/runs/:run/messages": "message",
+  "PUT /api/v1/runs/:run/verdict": "verdict",
+  "POST /api/v1/runs/:run/accept": "accept",
   "POST /api/v1/stop": "stop",
 };
 

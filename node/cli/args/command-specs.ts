@@ -144,6 +144,11 @@ export const COMMAND_SPECS = {
       JSON_FLAG,
     ],
   },
+  accept: {
+    summary: "accept a slower run as the new level of --baseline last",
+    positionals: [{ name: "RUN", required: true }],
+    options: CLIENT,
+  },
   status: { summary: "show the members of a swarm and its runs", positionals: [], options: [...CLIENT, JSON_FLAG] },
   console: {
     summary: "open the console of a swarm in the browser, through any agent that responds",

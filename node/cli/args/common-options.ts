@@ -89,7 +89,7 @@ export const BASELINE = [
     "baseline",
     "repeated",
     "RUN|FILE",
-    "compare with this run, which may be repeated; last means the last five that passed",
+    "compare with this run, which may be repeated; last means the last five of this test that passed",
   ),
   flag(
     "max-worse",

@@ -20,7 +20,7 @@ const commandGroups = (ofTools: readonly string[]): (readonly [title: string, na
   ["Run a swarm in Kubernetes", ["up", "job", "down"]],
   ["Run a swarm on your own machines", ["agent", "keygen", "plan-capacity"]],
   ["Use a swarm, which --to names", ["publish", "console", "status", "watch", "scale", "stop"]],
-  ["Look at results", ["report", "compare", "breakpoint"]],
+  ["Look at results", ["report", "compare", "accept", "breakpoint"]],
 ];
 
 /** Maps an option to the main `option` that it is a variant of. The help shows both on one line, joined by `words`. */

@@ -1,14 +1,24 @@
 // Finds the earlier runs that --baseline names, and compares a finished run with them.
 
+import { hash } from "node:crypto";
+import { readFileSync, statSync } from "node:fs";
+import { resolve } from "node:path";
 import { fetchRuns, fetchSummary } from "../../client/client.ts";
+import { commandText } from "../../client/command-text.ts";
 import type { FailoverClient } from "../../client/failover.ts";
 import { LoadswarmError, usageError } from "../../common/errors.ts";
 import type { Io } from "../../common/io.ts";
+import { printable } from "../../common/printable.ts";
 import type { Baseline, Summary } from "../../core/summary-type.ts";
-import { loadText } from "../../plan/schedule/load-text.ts";
+import { iterationsOf, loadIdOf } from "../../plan/schedule/load-text.ts";
 import type { Plan } from "../../plan/types.ts";
-import { judge, judgeByLast, SEARCHED_RUNS } from "../../summary/baseline.ts";
-import { areSameScenarios, whySpoiled } from "../../summary/run-figures.ts";
+import { judge } from "../../summary/baseline.ts";
+import { baselineCode } from "../../summary/exit-code.ts";
+import { judgeByLast, LastRuns } from "../../summary/last-runs.ts";
+import { HOW_TO_WRITE } from "../../summary/read.ts";
+import { hasMeasuredNothing, whySpoiled } from "../../summary/run-figures.ts";
+import { areSameScenarios, scenarioLoadsOf } from "../../summary/same-test.ts";
+import { warn } from "../warnings.ts";
 import { LocalRuns } from "./local-runs.ts";
 import { isFile, summaryOf } from "./summary-source.ts";
 
@@ -19,12 +29,20 @@ export interface BaselineOptions {
   readonly plan?: Plan;
   /** The client for the swarm, or undefined for a run on this machine. */
   readonly client?: FailoverClient;
+  /** The test's file or URL. */
+  readonly source?: string;
+  /** Set in a Kubernetes Job, where the files of all tests have the same folder. */
+  readonly "own-run"?: boolean;
+  /** The flag with which this command writes its summary as JSON, if that is not --json. */
+  readonly jsonFlag?: string;
 }
 
 export interface Baselines {
   judge(summary: Summary): Promise<Baseline>;
   /** Stores the finished run's summary, including its outcome, as a future baseline. */
   keep?(summary: Summary): void;
+  /** Says how to accept the run, if it did not pass its baselines. */
+  advise?(summary: Summary): void;
 }
 
 const LAST = "last";
@@ -35,25 +53,44 @@ const LISTED_RUNS = 1000;
 export async function baselinesOf(options: BaselineOptions, io: Io): Promise<Baselines> {
   const { baseline: names = [], "max-worse": maxWorse = null, client } = options;
   checkNames(names);
+  const source = sourceOf(options);
+  const judgeWith = (compare: (summary: Summary) => Baseline | Promise<Baseline>) => async (summary: Summary) => {
+    // This happens if the command has joined an earlier run with its --key, as the second pod of a Job does.
+    if (summary.baseline !== undefined) {
+      warn(`run ${summary.run} was already compared with its baselines, and keeps that verdict`, io);
+      return summary.baseline;
+    }
+    const own: Baseline = { result: "none", runs: [], worse: [], notes: [], ...source };
+    return { ...(await compare({ ...summary, baseline: own })), ...source };
+  };
   if (names[0] !== LAST) {
     const earlier = await namedRuns(names, options);
-    return { judge: async (summary) => judge(summary, earlier, maxWorse) };
+    return { judge: judgeWith((summary) => judge(summary, earlier, maxWorse)) };
   }
-  if (client === undefined) {
-    const runs = new LocalRuns(io);
-    return { judge: async (one) => judgeByLast(one, runs.read(one.plan), maxWorse), keep: (one) => runs.keep(one) };
-  }
-  return {
-    async judge(summary) {
-      try {
-        return judgeByLast(summary, await historyOf(summary, client), maxWorse);
-      } catch (error) {
-        if (!(error instanceof LoadswarmError)) throw error;
-        const notes = [`the earlier runs cannot be read: ${error.message}`];
-        return { result: maxWorse === null ? "none" : "incomplete", runs: [], worse: [], notes };
-      }
-    },
+  const advise = (summary: Summary): void => {
+    if (baselineCode(summary) === 0 || whySpoiled(summary) !== null || summary.accepted) return;
+    const accept = `accept ${summary.run}`;
+    const command = client === undefined ? `loadswarm ${accept}` : commandText(accept, client.address);
+    io.stderr.write(`To make this run the new baseline: ${printable(command)}\n`);
   };
+  if (client !== undefined) return { judge: judgeWith((summary) => judgeInSwarm(summary, client, maxWorse)), advise };
+  const runs = new LocalRuns(io);
+  return {
+    judge: judgeWith((summary) => judgeByLast(summary, runs.read(summary.plan), maxWorse)),
+    keep: (summary) => runs.keep(summary),
+    advise,
+  };
+}
+
+/** Identifies the test's file, before the run, during which the file may be edited. A URL or stdin has no file. */
+function sourceOf({ source = "", "own-run": isInJob }: BaselineOptions): Pick<Baseline, "source"> {
+  try {
+    if (!statSync(source).isFile()) return {};
+    const marks = [...(isInJob ? [] : [resolve(source)]), readFileSync(source)];
+    return { source: marks.map((mark) => hash("sha256", mark).slice(0, 16)) };
+  } catch {
+    return {};
+  }
 }
 
 /** Checks the --baseline options for a Kubernetes Job, and returns the baseline files that the Job needs. */
@@ -64,7 +101,7 @@ export async function baselineFiles({
   if (baseline.length > 0 || maxWorse !== null) checkNames(baseline);
   if (baseline.includes("-")) throw usageError("a Job cannot read a baseline from stdin", "Give a file.");
   const files = baseline.filter((name) => name !== LAST && isFile(name));
-  for (const file of files) await namedRun(file, undefined);
+  for (const file of files) await namedRun(file, undefined, HOW_TO_WRITE);
   return files;
 }
 
@@ -76,13 +113,18 @@ function checkNames(names: readonly string[]): void {
     throw usageError("--baseline last cannot be combined with other baselines", hint);
 }
 
-async function namedRuns(names: readonly string[], { plan, client }: BaselineOptions): Promise<Summary[]> {
+async function namedRuns(names: readonly string[], options: BaselineOptions): Promise<Summary[]> {
+  const { plan, client, jsonFlag = "--json" } = options;
   const all: Summary[] = [];
-  for (const name of names) all.push(await namedRun(name, client));
-  const planned = plan?.scenarios.map((one) => ({ executor: one.executor.kind, load: loadText(one) }));
+  for (const name of names)
+    all.push(await namedRun(name, client, `To make a baseline, run the test with ${jsonFlag} FILE.`));
+  const planned = plan?.scenarios.map((one) => {
+    const arrivals = "curve" in one.executor ? (iterationsOf(one.executor) ?? 0) : 0;
+    return { executor: one.executor.kind, loadId: loadIdOf(one), arrivals };
+  });
   const problems = all.map((one) => {
     const scenarios = Object.values(one.scenarios);
-    if (planned === undefined || areSameScenarios(scenarios, planned)) return whySpoiled(one);
+    if (planned === undefined || areSameScenarios(scenarioLoadsOf(one), planned)) return whySpoiled(one);
     return `had another load (${scenarios.map(({ load, executor }) => load ?? executor).join("; ")})`;
   });
   if (!problems.includes(null)) {
@@ -93,23 +135,34 @@ async function namedRuns(names: readonly string[], { plan, client }: BaselineOpt
   return [...new Map(all.map((one) => [JSON.stringify([one.run, one.metrics, one.steps]), one])).values()];
 }
 
-async function namedRun(name: string, client: FailoverClient | undefined): Promise<Summary> {
+/** `howToWrite` is the advice for a file that is missing or is no summary. */
+async function namedRun(name: string, client: FailoverClient | undefined, howToWrite: string): Promise<Summary> {
   const summary = await summaryOf(name, () => {
     if (client !== undefined) return client;
-    const hint = "Without --to, give last or a file that --json FILE wrote.";
-    throw new LoadswarmError("SUMMARY_INVALID", `cannot read the baseline ${name}: there is no such file`, hint);
+    const message = `cannot read the baseline ${name}: there is no such file, and the id of a run needs --to`;
+    throw new LoadswarmError("SUMMARY_INVALID", message, howToWrite);
+  }).catch((error: unknown) => {
+    if (!(error instanceof LoadswarmError) || error.code !== "SUMMARY_INVALID") throw error;
+    throw new LoadswarmError(error.code, error.message, howToWrite, error);
   });
-  if (summary.requests.total > 0) return summary;
+  if (!hasMeasuredNothing(summary)) return summary;
   throw usageError(`the baseline ${name} has no requests`, `See its results: loadswarm report ${name}`);
 }
 
-/** Returns the finished runs of the same test that started before the given run, oldest first. */
-async function historyOf({ run, plan, startedAt }: Summary, client: FailoverClient): Promise<Summary[]> {
-  const entries = (await fetchRuns(client, true, LISTED_RUNS))
-    .filter((one) => one.plan === plan && one.run !== run && one.state === "finished")
-    .filter(({ startsAt }) => startsAt !== null && startedAt !== null && startsAt < startedAt)
-    .slice(0, SEARCHED_RUNS);
-  const summaries: Summary[] = [];
-  for (const entry of entries.reverse()) summaries.push(await fetchSummary(client, entry.run));
-  return summaries;
+async function judgeInSwarm(summary: Summary, client: FailoverClient, maxWorse: number | null): Promise<Baseline> {
+  const { run, plan, startedAt } = summary;
+  const last = new LastRuns(summary);
+  try {
+    const entries = (await fetchRuns(client, true, LISTED_RUNS))
+      .filter((one) => one.plan === plan && one.run !== run && one.state === "finished")
+      .filter(({ startsAt }) => startsAt !== null && startedAt !== null && startsAt < startedAt)
+      // An agent of the previous release may list them in another order.
+      .sort((a, b) => Date.parse(b.startsAt!) - Date.parse(a.startsAt!));
+    for (const entry of entries) if (!last.isComplete) last.add(await fetchSummary(client, entry.run));
+  } catch (error) {
+    if (!(error instanceof LoadswarmError)) throw error;
+    const notes = [`the earlier runs cannot be read: ${error.message}`];
+    return { result: maxWorse === null ? "none" : "incomplete", runs: [], worse: [], notes };
+  }
+  return last.judge(maxWorse);
 }

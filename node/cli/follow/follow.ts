@@ -53,6 +53,8 @@ export interface RunSource {
   readonly samples?: SampleSource;
   /** Exchanges messages with the run's child processes. Undefined if another command started the run. */
   readonly messages?: MessageSource | undefined;
+  /** Stores the verdict with the run, for what the agents cannot know themselves. */
+  keepVerdict?(verdict: Pick<Summary, "outcome" | "baseline">): Promise<void>;
   stop(): Promise<void>;
   /** Resolves when the agent in this process has finished sending load. Undefined for a remote run. */
   readonly ending?: Promise<void>;
@@ -114,9 +116,8 @@ export async function follower(options: FollowOptions, io: Io): Promise<Follower
     options.progress === undefined
       ? await startProgress(text, io, options["progress-interval"])
       : withShortfallNotes(options.progress);
-  const write = (summary: Summary, code: number, hasText = true, error?: Error): Promise<void> => {
-    const judged = withOutcome(withUnsentVariables(summary, io.env), code, options.reasonsOf?.(summary));
-    const shown = error === undefined ? judged : failedBy(judged, [error.message], (error as LoadswarmError).exitCode);
+  const write = (summary: Summary, hasText = true, error?: LoadswarmError): Promise<void> => {
+    const shown = error === undefined ? summary : failedBy(summary, [error.message], error.exitCode);
     baselines?.keep?.(shown);
     if (!hasText || options["summary-mode"] === "disabled") warnOfBaseline(shown, io);
     return writeOutputs(shown, { ...options, hasText, followsProgress: true }, io);
@@ -145,7 +146,7 @@ export async function follower(options: FollowOptions, io: Io): Promise<Follower
       await companion?.end?.(null);
       if (known === null) throw error;
       const lost = asLost(source, error);
-      await write(asPartial(known), EXIT.unreachable).catch((failure: LoadswarmError) => {
+      await write(judged(asPartial(known), EXIT.unreachable, options, io)).catch((failure: LoadswarmError) => {
         throw new LoadswarmError(failure.code, `${(lost as Error).message}; ${failure.message}`, failure.hint, failure);
       });
       throw lost;
@@ -153,28 +154,54 @@ export async function follower(options: FollowOptions, io: Io): Promise<Follower
     if (end === null) {
       await companion?.end?.(null);
       // No agent is reachable, so the user cannot fetch the results later. Write what is known now.
-      if (known !== null && source.isOutOfReach?.()) await write(asPartial(known), EXIT.interrupted);
+      if (known !== null && source.isOutOfReach?.())
+        await write(judged(asPartial(known), EXIT.interrupted, options, io));
       return EXIT.interrupted;
     }
     const compared = baselines === null ? end : { ...end, baseline: await baselines.judge(end) };
     let isReplaced = false;
-    let code: number;
-    let failure: Error | undefined;
+    let summary: Summary;
+    let failure: LoadswarmError | undefined;
     try {
       await companion?.end?.(end);
       isReplaced =
         (await options.afterRun?.(end, { ...io, stdout: text }, async () => (await source.setupData?.()) ?? null)) ??
         false;
     } catch (error) {
-      throw (failure = error as Error);
+      throw (failure = error as LoadswarmError);
     } finally {
-      // Apply the baseline after `exitCodeOf`, so that a regression has the same exit code for every tool.
-      code = (options.exitCodeOf?.(end, exitCode(end)) ?? exitCode(end)) || baselineCode(compared);
-      await write(compared, code, !isReplaced, failure);
+      summary = await concluded(compared, end, source, options, io);
+      await write(summary, !isReplaced, failure);
+      baselines?.advise?.(summary);
     }
-    return code;
+    return summary.outcome!.exitCode;
   };
   return { note: (text) => progress.note(text), finish };
+}
+
+function judged(summary: Summary, code: number, { reasonsOf }: FollowOptions, io: Io): Summary {
+  return withOutcome(withUnsentVariables(summary, io.env), code, reasonsOf?.(summary));
+}
+
+/**
+ * Gives an ended run its one verdict. `end` is the agents' summary. They learn the verdict if it comes from baselines,
+ * or from a rule of the tool that the command imitates, because they would otherwise say that the run has passed.
+ */
+async function concluded(compared: Summary, end: Summary, source: RunSource, options: FollowOptions, io: Io) {
+  const usual = exitCode(end);
+  const isStored = end.baseline !== undefined || (end.outcome?.result === "failed" && usual === EXIT.pass);
+  if (isStored && end.outcome !== undefined) return end;
+  // Apply the baseline after `exitCodeOf`, so that a regression has the same exit code for every tool.
+  const summary = judged(compared, (options.exitCodeOf?.(end, usual) ?? usual) || baselineCode(compared), options, io);
+  const { outcome, baseline } = summary;
+  if (baseline === undefined && (outcome!.result !== "failed" || end.outcome?.result !== "passed")) return summary;
+  await source.keepVerdict?.({ outcome: outcome!, ...(baseline && { baseline }) }).catch((error: unknown) => {
+    if (!(error instanceof LoadswarmError)) throw error;
+    const why =
+      error.code === "RUN_UNKNOWN" ? "the agent is of an earlier release, or has lost the run" : error.message;
+    warn(`the verdict was not stored with the run, so its report may differ: ${why}`, io);
+  });
+  return summary;
 }
 
 /** Prints warnings about the baseline. Needed only when our text summary, which includes them, is not printed. */

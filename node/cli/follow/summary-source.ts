@@ -7,7 +7,7 @@ import { LoadswarmError } from "../../common/errors.ts";
 import { fileReason } from "../../common/file-errors.ts";
 import type { Summary } from "../../core/summary-type.ts";
 import { readBounded } from "../../loader/files/bounded-file.ts";
-import { readSummary } from "../../summary/read.ts";
+import { HOW_TO_WRITE, readSummary } from "../../summary/read.ts";
 
 /**
  * Loads a summary. `name` is `-` for stdin, a file, or the id of a run to fetch from the agents.
@@ -24,7 +24,7 @@ export function isFile(name: string): boolean {
 }
 
 function textOf(file: string): string {
-  const hint = "Give a file written by --json FILE, or the id of a run.";
+  const hint = `Give the id of a run, or a summary. ${HOW_TO_WRITE}`;
   let text: string | null;
   try {
     text = readBounded(file, MAX_RESPONSE_BYTES);

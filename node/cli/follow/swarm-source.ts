@@ -26,6 +26,8 @@ import { type ClientValues, tokenOf } from "./token.ts";
 
 /** The timeout is long, because a page of samples or messages can exceed a megabyte and may come via another agent. */
 const SAMPLES_TIMEOUT_MS = 15_000;
+/** Agents of the previous release never take a verdict, and the summary waits meanwhile, so the attempts end early. */
+const VERDICT_GIVE_UP_MS = 5000;
 
 /** Creates the client of a command that makes a few requests. */
 export function clientOf(values: ClientValues, io: Io, options: FailoverOptions = {}): FailoverClient {
@@ -104,6 +106,10 @@ export function swarmSource(client: FailoverClient, run: string, plan?: string):
     },
     isOutOfReach: () => client.isOutOfReach,
     summary: (tablesAtSeconds) => fetchSummary(client, run, tablesAtSeconds),
+    async keepVerdict(verdict) {
+      const request = { method: "PUT", path: `${runPath(run)}/verdict`, body: JSON.stringify(verdict) };
+      await client.call({ ...request, isGathered: true }, VERDICT_GIVE_UP_MS);
+    },
     stop: async () => void (await client.call({ method: "POST", path: `${runPath(run)}/stop` })),
   };
 }

@@ -82,6 +82,7 @@ function localSource(agent: Agent, run: string): RunSource {
       exchange: (...which) => agent.messages.exchange(run, ...which),
       open: (...which) => agent.messages.open(run, ...which),
     },
+    keepVerdict: async (verdict) => void (await agent.judge(run, verdict)),
     stop: async () => void (await agent.stop(run)),
     ending: agent.untilOver(run),
   };

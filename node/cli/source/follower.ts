@@ -20,7 +20,7 @@ export function followOptionsOf(
 ): FollowOptions {
   const inputs = [source, ...loaded.files, ...inputFiles(values)];
   const afterRun = toolOf(loaded.plan).hooks?.().afterRun?.(loaded, values);
-  const usual = { ...values, onInterrupt: "stop", inputs, afterRun } as const;
+  const usual = { ...values, onInterrupt: "stop", source, inputs, afterRun } as const;
   return { ...usual, ...adaptation.follow?.(loaded, usual) };
 }
 

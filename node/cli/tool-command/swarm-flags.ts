@@ -10,7 +10,12 @@ import { allowTargetHint, resolveOptions } from "../args/options.ts";
 import { PUSH } from "../args/push-options.ts";
 import type { Invocation } from "../invocation.ts";
 
-const REPORTS = COMMAND_SPECS.run.options.filter(({ name }) => ["junit", "markdown"].includes(name));
+const REPORTS = COMMAND_SPECS.run.options.filter(({ name }) =>
+  ["json", "junit", "markdown", "all-steps"].includes(name),
+);
+
+/** Stands for our --json in a tool that has a flag of that name itself. */
+export const SUMMARY_JSON: OptionSpec = { ...REPORTS.find(({ name }) => name === "json")!, name: "summary-json" };
 
 /** Flags added to commands such as `loadswarm k6`. If the tool has a flag of the same name, the tool's flag wins. */
 export const SWARM_FLAGS: readonly OptionSpec[] = [
@@ -52,9 +57,13 @@ export async function takeSwarmFlags(
   for (let i = 0; i < argv.length; i++) {
     const [, name, equals] = (i < end && /^--([\w-]+)(=|$)/.exec(argv[i]!)) || [];
     const spec = flags.find((each) => each.name === name && !theirs.has(name));
-    (spec === undefined ? rest : ours).push(argv[i]!);
-    if (spec === undefined) continue;
-    given.add(spec.name);
+    if (spec === undefined) {
+      rest.push(argv[i]!);
+      continue;
+    }
+    const ourName = spec === SUMMARY_JSON ? "json" : spec.name;
+    ours.push(argv[i]!.replace(spec.name, ourName));
+    given.add(ourName);
     if (spec.type !== "boolean" && equals === "" && i + 1 < end) ours.push(argv[++i]!);
   }
   const command = given.has("to") ? "publish" : "run";

@@ -1,9 +1,10 @@
-// Lets the user set the load of an active run, pause it and stop it, and start a finished run again.
+// Lets the user set the load of an active run, pause it and stop it, and start a finished run again or accept it.
 
 import type { VNode } from "preact";
 import { useState } from "preact/hooks";
 import type { Diagnostic } from "../../common/diagnostic.ts";
 import type { Summary } from "../../core/summary-type.ts";
+import { baselineCode } from "../../summary/exit-code.ts";
 import { trim } from "../../summary/format.ts";
 import { problemsOf, runPath, send } from "../base/api.ts";
 import { Problems } from "../base/parts.tsx";
@@ -105,6 +106,27 @@ export function RunAgain({ run }: { run: string }): VNode {
       <div class="whole-row" role="alert">
         <Problems problems={problems} />
       </div>
+    </>
+  );
+}
+
+/** Offers to make a run that did not pass its baselines the first of a new level. */
+export function Accept({ run, summary, changed }: { run: string; summary: Summary; changed(): void }): VNode | null {
+  const [problems, setProblems] = useState<readonly Diagnostic[]>([]);
+  if (baselineCode(summary) === 0 || summary.accepted) return null;
+  const accept = () => send("POST", `${runPath(run)}/accept`).then(changed, (error) => setProblems(problemsOf(error)));
+  return (
+    <>
+      <div class="controls">
+        <button type="button" onClick={accept}>
+          Accept as baseline
+        </button>
+      </div>
+      {problems.length > 0 && (
+        <div class="whole-row" role="alert">
+          <Problems problems={problems} />
+        </div>
+      )}
     </>
   );
 }

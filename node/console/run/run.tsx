@@ -20,7 +20,7 @@ import { linkTo, useTitle } from "../base/browser.ts";
 import { Badge, Empty, Notice, Problems, Tabs, Tile } from "../base/parts.tsx";
 import { usePoll } from "../base/poll.ts";
 import { Charts } from "./charts.tsx";
-import { Controls, isPaused, RunAgain } from "./controls.tsx";
+import { Accept, Controls, isPaused, RunAgain } from "./controls.tsx";
 import { Checks, Failures, Metrics, Slowest, Thresholds } from "./details.tsx";
 import { Downloads } from "./downloads.tsx";
 import { Logs } from "./logs.tsx";
@@ -72,6 +72,7 @@ export function Run({ run, tab = "charts", status }: { run: string; tab?: string
       <div class="heading">
         <Title summary={summary} />
         {!hasEnded(summary) && !status.readOnly && <Controls summary={summary} changed={refresh} />}
+        {!status.readOnly && <Accept run={run} summary={summary} changed={refresh} />}
         {hasEnded(summary) && !status.readOnly && !status.asksOperators && <RunAgain run={run} />}
       </div>
       {!hasEnded(summary) && <progress aria-label="Progress of the run" value={progressOf(summary)} />}

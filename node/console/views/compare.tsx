@@ -8,7 +8,7 @@ import { hasEnded } from "../../summary/exit-code.ts";
 import { duration, trim } from "../../summary/format.ts";
 import { thresholdValue } from "../../summary/metrics.ts";
 import { outcomeOf } from "../../summary/outcome.ts";
-import { isSameLoad } from "../../summary/run-figures.ts";
+import { isSameLoad } from "../../summary/same-test.ts";
 import { completePoints } from "../../summary/timeline.ts";
 import { clock, counted, dateText, number } from "../../summary/words.ts";
 import { runPath } from "../base/api.ts";

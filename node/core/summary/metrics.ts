@@ -51,6 +51,9 @@ const EMPTY: Readonly<Partial<Record<Reading["type"], Reading>>> = {
   trend: { type: "trend", sketch: EMPTY_SKETCH },
 };
 
+/** A script that puts an id into the names of its groups would otherwise double the size of the summary. */
+const MAX_TIMED_GROUPS = 200;
+
 const UNSET_GAUGE: Metric = { type: "gauge", value: 0, min: 0, max: 0, noData: true };
 
 /** Maps a summary's `requests` to its duration histogram. Exporters need that, but it must stay out of the JSON. */
@@ -186,9 +189,13 @@ export function checksByGroupOf({ readings }: Merged): Pick<Summary, "checksByGr
   return { checksByGroup: checksByGroup.sort((a, b) => compareText(a.group, b.group) || compareText(a.name, b.name)) };
 }
 
-export function groupsOf({ readings }: Merged): Pick<Summary, "groups"> {
+export function groupsOf({ readings }: Merged): Pick<Summary, "groups" | "groupDurations"> {
   const groups = [...readings.tableOf(GROUP_DURATION).by("group").keys()].filter((group) => group !== "").sort();
-  return groups.length === 0 ? {} : { groups };
+  const durations = groups.slice(0, MAX_TIMED_GROUPS).flatMap((group) => {
+    const reading = readings.read(GROUP_DURATION, { group });
+    return reading?.type === "trend" ? [[group, trendOf(reading.sketch, quantileFor(GROUP_DURATION))]] : [];
+  });
+  return groups.length === 0 ? {} : { groups, groupDurations: Object.fromEntries(durations) };
 }
 
 export function observedOf({ readings }: Merged, { observe }: Plan): Pick<Summary, "observed"> {

@@ -17,7 +17,7 @@ import { quantile } from "../../metrics/sketch.ts";
 import { curveOf } from "../../plan/schedule/curve.ts";
 import { durationMs, executorDurationMs, minDurationMs } from "../../plan/schedule/duration.ts";
 import { hasFixedIterations, iterationsDue } from "../../plan/schedule/iteration-shares.ts";
-import { loadText } from "../../plan/schedule/load-text.ts";
+import { loadIdOf, loadText } from "../../plan/schedule/load-text.ts";
 import { withRates } from "../../plan/schedule/scaling.ts";
 import { hasVuTime } from "../../plan/schedule/vu-time.ts";
 import { isForever } from "../../plan/syntax/forever.ts";
@@ -276,6 +276,7 @@ function scenariosOf(written: Plan, merged: Merged, clock: Clock): Summary["scen
       {
         executor: scenario.executor.kind,
         load: loadText(written.scenarios[i]!),
+        loadId: loadIdOf(written.scenarios[i]!),
         progress: progressOf(scenario, totals, clock),
         target: targetOf(scenario, clock.elapsedMs),
         iterations: countsOf(scenario, totals, clock),

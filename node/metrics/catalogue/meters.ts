@@ -111,6 +111,11 @@ export const RUN_METERS = {
     [...RUN, "threshold"],
     "1 while a threshold with the level warn is crossed, otherwise 0; such a threshold is not in threshold_ok",
   ),
+  baselineOk: gauge(
+    "baseline_ok",
+    RUN,
+    "1 if the run passed `--baseline` with `--max-worse`, otherwise 0; one agent reports it for a minute after the verdict",
+  ),
   checks: counter("checks", [...SCENARIO, "check", "result"], "Checks evaluated on responses; result is pass or fail"),
   observedCpu: gauge(
     "observed_cpu_ratio",

@@ -1,5 +1,6 @@
-// Describes the load of a scenario in words, for `validate` and the summary.
+// Describes the load of a scenario in words, for `validate` and the summary, and by an id, for baselines.
 
+import { hash } from "node:crypto";
 import { isForever } from "../syntax/forever.ts";
 import { formatDuration } from "../syntax/units.ts";
 import type { Executor, Scenario } from "../types.ts";
@@ -14,6 +15,21 @@ export function iterationsOf(executor: Executor): number | null {
 
 export function loadText({ executor, startTimeMs }: Scenario): string {
   return loadOf(executor) + (startTimeMs === 0 ? "" : `, starting at ${formatDuration(startTimeMs)}`);
+}
+
+/** Stored summaries are compared by this id, so the same load must keep it in every release. */
+export function loadIdOf({ executor, startTimeMs }: Scenario): string {
+  return hash("sha256", [executor.kind, startTimeMs, ...numbersOf(executor)].join()).slice(0, 16);
+}
+
+function numbersOf(executor: Executor): number[] {
+  if ("curve" in executor) {
+    const { startPerSecond, stages } = executor.curve;
+    return [startPerSecond, ...stages.flatMap(({ durationMs, targetPerSecond }) => [durationMs, targetPerSecond])];
+  }
+  if ("stages" in executor)
+    return [executor.startVUs, ...executor.stages.flatMap((one) => [one.durationMs, one.target])];
+  return [executor.vus, "iterations" in executor ? executor.iterations : executor.durationMs];
 }
 
 function loadOf(executor: Executor): string {

@@ -85,3 +85,16 @@ test("a stored run that is cut off anywhere is refused", () => {
   for (let length = 0; length < bytes.length - 1; length += 7)
     assert.throws(() => readStoredRun(bytes.subarray(0, length)), /not JSON/);
 });
+
+test("a run whose stored comparison is damaged can be read, says so, and is replaced by an intact copy", async () => {
+  const baseline = { result: "failed", runs: ["r"], worse: [], notes: [] };
+  const judgement = { baseline, outcome: { result: "failed", exitCode: 99, reasons: ["worse"] } };
+  const copyWith = (one) => Buffer.from(JSON.stringify({ ...JSON.parse(storedRun("a", 1)), judgement: one }));
+  for (const damaged of [null, "text", {}, { baseline }, { ...judgement, baseline: { ...baseline, worse: 1 } }]) {
+    const { summary, judgement: read } = readStoredRun(copyWith(damaged));
+    assert.deepEqual([summary.requests.total, read.baseline.notes], [100, ["its stored comparison is damaged"]]);
+  }
+  const store = new Store({ directory: temporaryFolder(), maxRuns: 10, maxBytes: 1e8 }, { warn() {} });
+  for (const copy of [copyWith({}), copyWith(judgement), storedRun("a", 1, 200)]) await store.put(copy);
+  assert.deepEqual(readStoredRun(await store.read({ run: "a", publishedAtMs: 1 })).judgement, judgement);
+});

@@ -7,6 +7,8 @@ import { createServer } from "node:http";
 import { join } from "node:path";
 import { test } from "node:test";
 import { LocalRuns } from "../../../node/cli/follow/local-runs.ts";
+import { loadIdOf } from "../../../node/plan/schedule/load-text.ts";
+import { judgeByLast } from "../../../node/summary/last-runs.ts";
 import { withOutcome } from "../../../node/summary/verdict.ts";
 import { runMaker } from "../../summary/noisy-runs.ts";
 import { temporaryFolder } from "../../support/cli.ts";
@@ -17,7 +19,13 @@ const FOLDER = temporaryFolder();
 const run = runMaker(0.005);
 // The agent is a fake, so nothing is sent to this address.
 const PUBLISH = ["publish", "http://127.0.0.1:9/", "--rate", "100", "-d", "100s"];
-const PLANNED = "100/s for 1m40s, 10000 iterations";
+const PLANNED = loadIdOf({
+  executor: {
+    kind: "constant-arrival-rate",
+    curve: { startPerSecond: 100, stages: [{ durationMs: 100_000, targetPerSecond: 100 }] },
+  },
+  startTimeMs: 0,
+});
 
 function file(content, name = `${content.run}.json`) {
   writeFileSync(join(FOLDER, name), typeof content === "string" ? content : JSON.stringify(content));
@@ -26,7 +34,7 @@ function file(content, name = `${content.run}.json`) {
 
 function planned(options = {}) {
   const summary = run(options);
-  summary.scenarios.main.load = PLANNED;
+  summary.scenarios.main.loadId = PLANNED;
   return summary;
 }
 
@@ -39,6 +47,8 @@ test("publish exits with 99 and names the step if it is worse than its baselines
   assert.equal(slow.code, 99, slow.err);
   assert.match(slow.err, /^FAILED: search \S+ is \d\d% worse than the baseline/m);
   assert.equal(JSON.parse(slow.out).baseline.runs.length, 3);
+  const { outcome, baseline } = JSON.parse(slow.out);
+  assert.deepEqual(JSON.parse(agent.received.find(({ method }) => method === "PUT").body), { outcome, baseline });
   agent.summaryOf = () => planned();
   assert.match((await publish()).err, /^PASSED: .*no worse than 3 baselines/m);
 });
@@ -50,9 +60,13 @@ test("a baseline that cannot be used is refused before the plan is published", a
     [["--baseline", join(FOLDER, "missing.json")], /cannot read .*missing\.json/],
     [["--baseline", good, "--baseline", file("", "empty.json")], /empty\.json is not a run summary/],
     [["--baseline", file(readFileSync(good, "utf8").slice(0, 500), "cut.json")], /it is not JSON/],
-    [["--baseline", file({ ...planned(), requests: { ...run().requests, total: 0 } })], /has no requests/],
+    [
+      ["--baseline", file({ ...planned(), checks: {}, requests: { ...run().requests, total: 0, bytesReceived: 0 } })],
+      /has no requests/,
+    ],
     [["--baseline", file(run({ rate: 7 }))], /had another load \(7\/s/],
     [["--baseline", file({ ...planned(), generator: { verdict: "bottleneck" } })], /had an overloaded generator/],
+    [["--baseline", file({ root_group: {}, metrics: {} }, "k6.json")], /another tool's export[^]*with --json FILE/],
     [["--baseline", "unknown-run"], /no run called "unknown-run"/],
     [["--baseline="], /--baseline is empty/],
     [["--baseline", "last", "--baseline", good], /cannot be combined/],
@@ -87,11 +101,24 @@ test("a first run with --baseline last passes and says that it had none", async 
   );
 });
 
-test("this machine keeps the last twenty runs that passed", () => {
-  const runs = new LocalRuns(new FakeIo({ XDG_STATE_HOME: temporaryFolder() }));
-  const passed = Array.from({ length: 22 }, () => withOutcome(run()));
-  for (const summary of [...passed, withOutcome(run(), 99)]) runs.keep(summary);
-  assert.deepEqual(runs.read(passed[0].plan), passed.slice(2));
+test("this machine keeps twenty baselines however many runs fail, and accepts a slower run in one step", async () => {
+  const env = { XDG_STATE_HOME: temporaryFolder() };
+  const runs = new LocalRuns(new FakeIo(env));
+  const night = (summary) => {
+    const judged = withOutcome({ ...summary, baseline: judgeByLast(summary, runs.read(summary.plan), 10) });
+    runs.keep(judged);
+    return judged;
+  };
+  const nights = Array.from({ length: 30 }, (_, i) => night(run({ level: i < 22 ? 1 : 2 })));
+  assert.deepEqual(runs.read(nights[0].plan), [...nights.slice(2, 22), ...nights.slice(25)]);
+  const overloaded = night({ ...run({ level: 2 }), generator: { verdict: "bottleneck" } });
+  const accept = (summary) => runCli(["accept", summary.run], new FakeIo(env));
+  assert.match((await accept(overloaded)).err, /cannot be a baseline, because it had an overloaded generator/);
+  assert.equal((await accept(nights[29])).code, 0);
+  assert.deepEqual(
+    [2, 2.6].map((level) => night(run({ level })).outcome.exitCode),
+    [0, 99],
+  );
 });
 
 test("compare shows the trend of many files, and judges the last with --max-worse", async () => {

@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { flagSection, parseFlags } from "../../../node/cli/tool-command/flag-table.ts";
-import { takeSwarmFlags } from "../../../node/cli/tool-command/swarm-flags.ts";
+import { SUMMARY_JSON, takeSwarmFlags } from "../../../node/cli/tool-command/swarm-flags.ts";
 import { LoadswarmError } from "../../../node/common/errors.ts";
 import { forSeeds } from "../../support/random.ts";
 import { FakeIo } from "../fake-io.ts";
@@ -85,6 +85,14 @@ describe("the flags that loadswarm adds", () => {
 
   it("leave a flag of the same name to the tool", async () => {
     assert.deepEqual((await take("--workers 4", {}, ["workers"])).rest, ["--workers", "4"]);
+  });
+
+  it("can write a baseline, under another name if the tool has a --json of its own", async () => {
+    assert.equal((await take("x.js --json a.json")).destination.values.json, "a.json");
+    const { destination, rest } = await takeSwarmFlags(["--json", "--summary-json=b"], new Set(), { env: {} }, [
+      SUMMARY_JSON,
+    ]);
+    assert.deepEqual([destination.values.json, rest], ["b", ["--json"]]);
   });
 
   it("are refused where they have no effect", async () => {

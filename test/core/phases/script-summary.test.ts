@@ -56,6 +56,10 @@ describe("the summary of a script", () => {
     ]);
     assert.deepEqual(summary.groups, ["::pay", "::rest"]);
     assert.deepEqual(
+      Object.values(summary.groupDurations).map(({ med }) => med),
+      [250, 900],
+    );
+    assert.deepEqual(
       summary.thresholds.map(({ value }) => value),
       [250, 1040, 2, 0.25, 3],
     );

@@ -4,7 +4,7 @@ import { relative } from "node:path";
 import { parseArgs } from "node:util";
 import { flagSection } from "../../../cli/tool-command/flag-table.ts";
 import { launch } from "../../../cli/tool-command/launch.ts";
-import { type Destination, SWARM_FLAGS, takeSwarmFlags } from "../../../cli/tool-command/swarm-flags.ts";
+import { type Destination, SUMMARY_JSON, SWARM_FLAGS, takeSwarmFlags } from "../../../cli/tool-command/swarm-flags.ts";
 import { EXIT, LoadswarmError } from "../../../common/errors.ts";
 import type { Io } from "../../../common/io.ts";
 import { findPython } from "../../../engine/base/find-python.ts";
@@ -21,7 +21,9 @@ import { isComplete, Reporter } from "./reporter.ts";
 import { checkOutputs, loadedOf } from "./test-plan.ts";
 
 /** The tracing flags do not apply, because Locust sends the requests itself. */
-const APPLICABLE = SWARM_FLAGS.filter((spec) => !TRACE.some((other) => other === spec));
+const APPLICABLE = SWARM_FLAGS.filter((spec) => !TRACE.some((other) => other === spec)).map((spec) =>
+  spec.name === "json" ? SUMMARY_JSON : spec,
+);
 const OUR_FLAGS: readonly OptionSpec[] = [...APPLICABLE, PROGRAM.option, INCLUDE, MASTER_KIND, ENV];
 
 export async function command(argv: readonly string[], io: Io): Promise<number> {
@@ -74,7 +76,7 @@ async function run(main: LocustMain, started: Started, destination: Destination,
   if (values["dry-run"]) return launch(destination, source, {}, given, { load });
   checkOutputs(options, inspection.files, given);
   // Send our own output to stderr, because Locust reserves stdout for --json and for what the locustfile prints.
-  const io = values.junit === "-" || values.markdown === "-" ? given : { ...given, stdout: given.stderr };
+  const io = [values.json, values.junit, values.markdown].includes("-") ? given : { ...given, stdout: given.stderr };
   const reporter = new Reporter(main, isOneProcess, io);
   const workers = isLocal && processes > 1 ? { workers: Math.max(processes, destination.values.workers ?? 1) } : {};
   if (!isHeadless(options) && isLocal) {
@@ -94,6 +96,7 @@ async function run(main: LocustMain, started: Started, destination: Destination,
       beside: (run) => maxWait.watch(run, reporter.followOptions.beside!(run)),
       locustReporter: reporter,
       endsWithVerdict: true,
+      jsonFlag: `--${SUMMARY_JSON.name}`,
       afterRun: async (summary) => {
         code = await reporter.end();
         return isComplete(summary);

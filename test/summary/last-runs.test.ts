@@ -1,0 +1,104 @@
+// Tests `--baseline last` over many nights, with seeded noise between the runs.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { judgeByLast } from "../../node/summary/last-runs.ts";
+import { readSummary } from "../../node/summary/read.ts";
+import { verdictOf, withOutcome } from "../../node/summary/verdict.ts";
+import { runMaker } from "./noisy-runs.ts";
+
+const many = (count, make) => Array.from({ length: count }, make);
+
+/** Returns a function that judges a run with --max-worse 10 and adds it to the history, as a nightly job does. */
+function gate(history = []) {
+  return (summary) => {
+    const baseline = {
+      ...judgeByLast(summary, history, 10),
+      ...(summary.baseline && { source: summary.baseline.source }),
+    };
+    history.push(readSummary(JSON.stringify(withOutcome({ ...summary, baseline })), "the history"));
+    return history.at(-1);
+  };
+}
+
+test("in 60 nights, unchanged runs pass, every regression fails at once, and a drift is reported", (t) => {
+  const OUTLIERS = { 7: 0.5, 11: 2, 15: 0.8, 26: 1.3, 35: 0.6 };
+  const [IMPROVED, SLOWED, DRIFTING] = [20, 30, 41];
+  let [unchanged, alarms] = [0, 0];
+  for (const seed of [1, 7919, 104_729, 1_299_709]) {
+    const [run, history] = [runMaker(0.02, seed), []];
+    const night = gate(history);
+    let level = 1;
+    for (let n = 1; n <= 60; n++) {
+      // The regression is only tried, so that every night can have one.
+      const tried = n === 1 ? "failed" : judgeByLast(run({ level: 1.25 * level }), history, 10).result;
+      assert.equal(tried, "failed", `seed ${seed}, night ${n}`);
+      level *= n === IMPROVED ? 0.6 : n === SLOWED ? 1.4 : n >= DRIFTING ? 1.008 : 1;
+      const summary = night(run({ level: level * (OUTLIERS[n] ?? 1) }));
+      if (n === SLOWED || OUTLIERS[n] > 1) assert.equal(summary.outcome.exitCode, 99);
+      else {
+        unchanged++;
+        alarms += Number(summary.outcome.exitCode !== 0);
+      }
+      if (n === SLOWED) summary.accepted = true;
+      if (n < DRIFTING) assert.equal(summary.baseline.drift, undefined);
+    }
+    const { tone, headline } = verdictOf(history.findLast(({ outcome }) => outcome.exitCode === 0));
+    assert.match(`${tone} ${headline}`, /^warn .* has become [12]\d% worse in small steps/);
+  }
+  t.diagnostic(`${alarms} of ${unchanged} nights without a regression did not pass`);
+  assert.ok(alarms <= 0.02 * unchanged);
+});
+
+test("a drift is reported although it is slower than the history is long", () => {
+  const [run, night] = [runMaker(0.002), gate()];
+  const nights = many(70, (_, i) => night(run({ level: 1.002 ** i })));
+  assert.deepEqual([nights[40].baseline.drift, nights[69].baseline.drift.length > 0], [undefined, true]);
+});
+
+test("a failed run does not become a baseline by ageing, even when the baselines are gone", () => {
+  const [run, history] = [runMaker(0.005), []];
+  const night = gate(history);
+  many(5, () => night(run()));
+  assert.ok(many(30, () => night(run({ level: 1.3 }))).every(({ outcome }) => outcome.exitCode === 99));
+  history.splice(0, 5);
+  const orphan = night(run({ level: 1.3 }));
+  assert.equal(orphan.outcome.exitCode, 111);
+  orphan.accepted = true;
+  assert.deepEqual(night(run({ level: 1.3 })).baseline.runs, [orphan.run]);
+});
+
+test("runs without a stored verdict are baselines only if they would have passed", () => {
+  const run = runMaker(0.005);
+  const crossed = { thresholds: [{ metric: "checks", expression: "rate==1", ok: false, value: 0 }] };
+  const history = [...many(6, () => run()), { ...run(), ...crossed }, ...many(4, () => run({ slower: 1.3 }))];
+  const { result, runs } = judgeByLast(run({ slower: 1.3 }), history, 10);
+  assert.deepEqual([result, runs], ["failed", ["r2", "r3", "r4", "r5", "r6"]]);
+  assert.equal(judgeByLast(run({ rate: 10 }), history, 10).result, "none");
+});
+
+test("a test keeps its history if it is edited, moved or aimed at a new host, and another test does not get it", () => {
+  const run = runMaker(0.002);
+  const script = ({ host = "shop.test", area = "shop", source = ["path", "content"], level = 1 }) => {
+    const summary = run({ level });
+    const steps = Object.entries(summary.steps).map(([name, step]) => [`https://${host}/${area}/${name}`, step]);
+    const baseline = source && { baseline: { result: "passed", runs: [], worse: [], notes: [], source } };
+    return { ...summary, targets: [`https://${host}`], steps: Object.fromEntries(steps), ...baseline };
+  };
+  const resultOf = (changes, before = {}) =>
+    judgeByLast(
+      script({ ...changes, level: 2 }),
+      many(5, () => script(before)),
+      10,
+    ).result;
+  const elsewhere = { source: ["other path", "other content"] };
+  assert.equal(resultOf({ area: "store", source: ["path", "edited"] }), "failed");
+  assert.equal(resultOf({ host: "pr-7.shop.test", source: ["path", "edited"] }), "failed");
+  assert.equal(resultOf({ host: "pr-7.shop.test", source: ["other path", "content"] }), "failed");
+  assert.equal(resultOf(elsewhere), "failed");
+  assert.equal(resultOf({ ...elsewhere, area: "billing" }), "none");
+  assert.equal(resultOf({ ...elsewhere, host: "billing.test" }), "none");
+  // The previous release did not store the source.
+  assert.equal(resultOf({ host: "pr-7.shop.test" }, { source: null }), "failed");
+  assert.equal(resultOf({ area: "billing" }, { source: null }), "none");
+});
