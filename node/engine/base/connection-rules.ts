@@ -2,12 +2,13 @@
 
 import type { LookupAddress } from "node:dns";
 import { type BlockList, isIP } from "node:net";
-import type { SecureContextOptions, SecureVersion } from "node:tls";
+import type { SecureVersion } from "node:tls";
 import { type AddressRange, addressText, parseAddressRanges } from "../../plan/syntax/address-ranges.ts";
 import { readDuration } from "../../plan/syntax/units.ts";
 import { blockListOf, isIn } from "./guard.ts";
 import { matchesHost } from "./hosts.ts";
 import { RequestError } from "./outcome.ts";
+import type { TlsLimits } from "./tls-offer.ts";
 
 /** These are k6's options, under k6's names. They were validated when the plan was published. */
 export interface ConnectionOptions {
@@ -26,7 +27,7 @@ export class ConnectionRules {
   readonly isRandom: boolean;
   /** If true, IPv4 and IPv6 addresses take turns alike. */
   readonly mixesFamilies: boolean;
-  readonly tls: SecureContextOptions | null;
+  readonly tls: TlsLimits | null;
   readonly #options: ConnectionOptions;
   readonly #blacklist: readonly (readonly [block: string, list: BlockList])[];
   readonly #ranges: readonly AddressRange[];
@@ -83,21 +84,15 @@ export class ConnectionRules {
   }
 }
 
-function tlsOf({ tlsVersion, tlsCipherSuites = [] }: ConnectionOptions): SecureContextOptions | null {
+function tlsOf({ tlsVersion, tlsCipherSuites = [] }: ConnectionOptions): TlsLimits | null {
   if (tlsVersion === undefined && tlsCipherSuites.length === 0) return null;
   const [minVersion, maxVersion] = [tlsVersion?.min, tlsVersion?.max].map((name) =>
     name ? (name.replace("tls", "TLSv").replace(".0", "") as SecureVersion) : undefined,
   );
   // As in Go, `tlsCipherSuites` does not restrict TLS 1.3, whose suites have no "_WITH_" in their names.
   const suites = tlsCipherSuites.filter((name) => name.includes("_WITH_")).map(opensslNameOf);
-  // OpenSSL allows the versions before 1.2 only at its lowest level of security.
-  const isOld = [minVersion, maxVersion].some((name) => name === "TLSv1" || name === "TLSv1.1");
-  const ciphers = [...(suites.length === 0 && isOld ? ["DEFAULT"] : suites), ...(isOld ? ["@SECLEVEL=0"] : [])];
-  return {
-    minVersion: minVersion ?? (isOld ? maxVersion : undefined),
-    maxVersion,
-    ciphers: ciphers.length === 0 ? undefined : ciphers.join(":"),
-  };
+  const isOld = maxVersion === "TLSv1" || maxVersion === "TLSv1.1";
+  return { minVersion: minVersion ?? (isOld ? maxVersion : undefined), maxVersion, suites };
 }
 
 /** Converts the IANA name of a cipher suite to its OpenSSL name. TLS 1.3 suites have the same name in both. */

@@ -10,6 +10,7 @@ import { addressOf, mapped, matchesHost } from "./hosts.ts";
 import { RequestError } from "./outcome.ts";
 import { addressOfProxy, type Login, type ProxyServer, proxiedSchemeOf, proxyAddressFor } from "./proxy-choice.ts";
 import type { RunInputs } from "./resources.ts";
+import { tlsOfferOf } from "./tls-offer.ts";
 
 const require = createRequire(import.meta.url);
 const SECRET = /\{\{\s*secret\.([\w.-]+)\s*\}\}/g;
@@ -81,8 +82,9 @@ export function networkOf(settings: Settings, inputs: Inputs, localAddresses?: r
         : (require("./pem.ts") as typeof import("./pem.ts"));
     // Load the module now. Loading it at the first connection would delay the first iterations.
     if ((httpProxy ?? byScheme) !== null) require("./proxy-socket.ts");
-    const context = pems?.contextOf({ ca, cert, key, pfx, passphrase }, rules?.tls) ?? null;
-    const byHost = certificates.map(({ domains, pair }) => ({ domains, context: pems!.contextOf(pair, rules?.tls) }));
+    const offer = tlsOfferOf(resume, rules?.tls ?? undefined);
+    const context = pems?.contextOf({ ca, cert, key, pfx, passphrase }, offer) ?? null;
+    const byHost = certificates.map(({ domains, pair }) => ({ domains, context: pems!.contextOf(pair, offer) }));
     const contextFor = (host: string): SecureContext | undefined =>
       byHost.find(({ domains }) => domains.some((pattern) => matchesHost(pattern, host)))?.context;
     const proxyFor = (url: URL): ProxyServer | null => {

@@ -4,6 +4,7 @@
 import { createPrivateKey, type KeyObject, X509Certificate } from "node:crypto";
 import { createSecureContext, type SecureContext, type SecureContextOptions } from "node:tls";
 import { trustSystem } from "./system-trust.ts";
+import { tlsOfferOf } from "./tls-offer.ts";
 
 const CERTIFICATE = /-----BEGIN ((?:TRUSTED |X509 )?CERTIFICATE)-----[^-]*-----END \1-----/g;
 
@@ -19,7 +20,7 @@ export interface Pems {
 /** Builds a TLS context. Throws an error that names the invalid setting, but never shows the setting's value. */
 export function contextOf(
   { ca, cert, key, pfx, passphrase }: Pems,
-  protocol?: SecureContextOptions | null,
+  offer: SecureContextOptions = tlsOfferOf(),
 ): SecureContext {
   if (ca === undefined) trustSystem();
   else certificatesIn(ca, "tls.ca");
@@ -28,7 +29,7 @@ export function contextOf(
   if (privateKey !== undefined && own?.checkPrivateKey(privateKey) === false)
     throw new Error("tls.key does not belong to the first certificate in tls.cert");
   try {
-    return createSecureContext({ ...protocol, ca, cert, key, pfx, passphrase });
+    return createSecureContext({ ...offer, ca, cert, key, pfx, passphrase });
   } catch (cause) {
     if (pfx !== undefined) throw new Error(`tls.pfx ${flawOfPfx(cause)}`, { cause });
     throw new Error(`tls.cert cannot be used: ${(cause as { reason?: string }).reason ?? "it is invalid"}`, { cause });

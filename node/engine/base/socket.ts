@@ -21,11 +21,17 @@ import { RequestError } from "./outcome.ts";
 import type { ProxyServer } from "./proxy-choice.ts";
 import { SocketReads } from "./receive-times.ts";
 import { trustSystem } from "./system-trust.ts";
+import { tlsOfferOf } from "./tls-offer.ts";
 
 const require = createRequire(import.meta.url);
 /** The proxy module, which is loaded only when a run uses a proxy. */
 let proxies: typeof import("./proxy-socket.ts") | null = null;
 
+/**
+ * Node gives up each address but the last after half a second, which is before the kernel repeats a SYN that an
+ * overloaded target has dropped. Only the request's timeout may end a slow connect.
+ */
+const NO_TIMEOUT_MS = 2 ** 31 - 1;
 const HTTP_1_1 = ["http/1.1"];
 const UDP_BEHIND_PROXY = new RequestError("other", "not sent: UDP cannot pass through an HTTP proxy");
 
@@ -49,7 +55,7 @@ export interface Endpoint {
   readonly isTls: boolean;
   /** True if the endpoint uses UDP. */
   readonly isDatagram: boolean;
-  /** The host to connect to: an IP address, or a name that the guard resolves for each connection. */
+  /** The host to connect to: an IP address, or a name that `addresses` resolves. */
   readonly host: string;
   readonly port: number;
   /** The target, after the replacements of `hosts`. It differs from `host` and `port` only if there is a proxy. */
@@ -138,6 +144,7 @@ export function openSocket(
     host,
     port,
     lookup: endpoint.addresses.lookup,
+    autoSelectFamilyAttemptTimeout: NO_TIMEOUT_MS,
     noDelay: true,
     ...(isTls && network?.chains?.delay(endpoint)),
     ...(localAddress === undefined ? {} : { localAddress, family: isIP(localAddress) }),
@@ -187,7 +194,7 @@ export function tlsOptionsOf(endpoint: Endpoint, name: string): ConnectionOption
 
 export function defaultContext(network: Network | undefined): SecureContext {
   if (network?.isInsecure !== true) trustSystem();
-  return createSecureContext();
+  return createSecureContext(tlsOfferOf(network?.resumesSessions));
 }
 
 function secure(endpoint: Endpoint, protocols: readonly string[], transport: ConnectionOptions): TLSSocket {

@@ -28,8 +28,8 @@ export abstract class OriginPool<Connection extends Pooled, Call extends HttpCal
   readonly readBuffer: Buffer;
   readonly idleTimeout: IdleTimeout;
   readonly refusal: RequestError | null;
+  readonly endpoint: Endpoint;
   protected readonly url: URL;
-  protected readonly endpoint: Endpoint;
   protected readonly connectQueue: ConnectQueue<Call>;
   /** The connections that can take a request. Those that have filled up or closed are removed lazily. */
   protected free: Connection[] = [];

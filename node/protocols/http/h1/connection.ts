@@ -9,11 +9,13 @@ import { CLOSED, type ErrorDetail, isTlsAlert, PLAIN_TO_TLS, TIMED_OUT } from ".
 import { errorOf } from "../../../engine/base/outcome.ts";
 import { receivedMs } from "../../../engine/base/receive-times.ts";
 import { writePieces } from "../../../engine/base/request-body.ts";
-import { openingTimeoutOf, peerOf } from "../../../engine/base/socket.ts";
+import { type Endpoint, openingTimeoutOf, peerOf } from "../../../engine/base/socket.ts";
 import { ConnectTimings } from "../connect-timings.ts";
+import { takeSocket } from "../declined-socket.ts";
 import type { ReapableConnection } from "../idle-reaper.ts";
 import { type IdleTimeout, IdleTracker } from "../idle-timeout.ts";
 import type { Carrier, Http1Call } from "./call.ts";
+import { readAfterFailedWrite } from "./early-response.ts";
 import { BEHIND_FAILED, malformed, UNSOLICITED } from "./error-details.ts";
 import type { HeadCache } from "./head-cache.ts";
 import { BIG_REQUEST_BYTES } from "./limits.ts";
@@ -21,6 +23,7 @@ import { ResponseParser } from "./parser.ts";
 
 /** The connection pool that an HTTP/1.1 connection belongs to. */
 export interface ConnectionOwner {
+  readonly endpoint: Endpoint;
   /** The buffer that the socket reads into. */
   readonly readBuffer: Buffer;
   /** All connections to the same origin share this cache. */
@@ -59,6 +62,9 @@ export class Connection implements Carrier, ReapableConnection, Renewable {
   readonly #timings: ConnectTimings;
   #isReadingResponse = false;
   #isCorked = false;
+  #hasUploaded = false;
+  /** The error of a failed upload. It is reported only if no response is left to read. */
+  #writeError: ErrorDetail | null = null;
   #peer: Peer | null = null;
 
   constructor(owner: ConnectionOwner, isTls: boolean) {
@@ -70,9 +76,14 @@ export class Connection implements Carrier, ReapableConnection, Renewable {
       this.#read(count, bytes as Buffer);
       return true;
     };
-    const socket = owner.open({ buffer: owner.readBuffer, callback });
+    const declined = takeSocket(owner.endpoint);
+    const socket = declined?.socket ?? owner.open({ buffer: owner.readBuffer, callback });
     this.#socket = socket;
-    this.#timings = new ConnectTimings(socket, isTls, () => this.#ready());
+    this.#timings = declined?.timings ?? new ConnectTimings(socket, isTls, () => this.#ready());
+    if (declined !== null) {
+      declined.readWith(callback);
+      process.nextTick(() => this.#ready());
+    }
     socket.once("end", () => this.#end());
     socket.on("error", (error) => this.#onLost(errorOf(error)));
     socket.once("close", () => this.#onLost(CLOSED));
@@ -164,6 +175,8 @@ export class Connection implements Carrier, ReapableConnection, Renewable {
     const socket = this.#socket;
     const isBig = sizeBytes > BIG_REQUEST_BYTES;
     const written = isBig ? () => this.#written(call) : undefined;
+    if (isBig && !this.#hasUploaded) readAfterFailedWrite(socket, (error) => (this.#writeError = errorOf(error)));
+    this.#hasUploaded ||= isBig;
     call.bytesSent += sizeBytes;
     if (call.keepsHead) call.peer = this.#peer ??= peerOf(socket, this.#isTls, "HTTP/1.1");
     if (body !== null) {
@@ -245,7 +258,7 @@ export class Connection implements Carrier, ReapableConnection, Renewable {
   #end(): void {
     const [call] = this.#calls;
     if (this.isClosed || call === undefined || !this.#isReadingResponse || !this.#parser.close())
-      return this.#onLost(CLOSED);
+      return this.#onLost(this.#writeError ?? CLOSED);
     this.#complete(call, monotonicMs(), false);
   }
 

@@ -8,8 +8,9 @@ import { monotonicMs } from "../../../engine/base/clock.ts";
 import type { Peer } from "../../../engine/base/driver.ts";
 import { CLOSED, type ErrorDetail } from "../../../engine/base/error-details.ts";
 import { receivedMs } from "../../../engine/base/receive-times.ts";
-import { openingTimeoutOf, peerOf } from "../../../engine/base/socket.ts";
+import { type Endpoint, openingTimeoutOf, peerOf } from "../../../engine/base/socket.ts";
 import { ConnectTimings } from "../connect-timings.ts";
+import { offerSocket } from "../declined-socket.ts";
 import type { ReapableConnection } from "../idle-reaper.ts";
 import { type IdleTimeout, IdleTracker } from "../idle-timeout.ts";
 import type { Carrier, Http2Call } from "./call.ts";
@@ -43,6 +44,7 @@ import { Streams } from "./streams.ts";
 
 /** The connection pool that an HTTP/2 connection belongs to. */
 export interface ConnectionOwner {
+  readonly endpoint: Endpoint;
   /** The buffer that the socket reads into. */
   readonly readBuffer: Buffer;
   /** The number of concurrent streams to assume for a connection whose SETTINGS have not arrived yet. */
@@ -86,6 +88,9 @@ export class Connection implements Carrier, ReceiverEvents, ReapableConnection, 
   readonly #timings: ConnectTimings;
   /** True once the client's connection preface has been sent. */
   #isPrefaceSent = false;
+  /** True if the target has declined HTTP/2. The socket's bytes then go to `#nextReader`. */
+  #isDeclined = false;
+  #nextReader: OnReadOpts["callback"] | null = null;
   #resets = false;
   #peer: Peer | null = null;
   #maxStreams: number;
@@ -178,6 +183,7 @@ export class Connection implements Carrier, ReceiverEvents, ReapableConnection, 
     this.isClosed = true;
     this.idle.onClosed();
     this.#owner.forget(this);
+    if (this.#isDeclined) return;
     if (this.#resets && !this.#isTls) return void this.#socket.resetAndDestroy();
     if (this.#isPrefaceSent) {
       this.#sender.sendGoaway(code);
@@ -311,11 +317,21 @@ export class Connection implements Carrier, ReceiverEvents, ReapableConnection, 
 
   /** Sends the connection preface once the socket is open. With TLS, ALPN must have selected HTTP/2. */
   #sendPreface(): void {
-    if (this.#isTls && (this.#socket as TLSSocket).alpnProtocol !== "h2") return this.#onLost(NO_ALPN);
+    if (this.#isTls && (this.#socket as TLSSocket).alpnProtocol !== "h2") return this.#onDeclined();
     this.#isPrefaceSent = true;
     this.idle.onConnected(this.#timings.handshakeMs);
     this.#sender.sendPreface();
     this.#sender.flush();
+  }
+
+  /** Fails the requests, so that they fall back to HTTP/1.1, and leaves the socket to that client. */
+  #onDeclined(): void {
+    const nowMs = monotonicMs();
+    for (const call of this.#waiting) call.setup = this.#timings.setupOf(call.startMs, nowMs);
+    this.#isDeclined = true;
+    const readWith = (callback: OnReadOpts["callback"]): void => void (this.#nextReader = callback);
+    const declined = { socket: this.#socket, timings: this.#timings, readWith };
+    offerSocket(this.#owner.endpoint, declined, () => this.#onLost(NO_ALPN));
   }
 
   /** Handles the first SETTINGS frame. Requests beyond the target's stream limit move to other connections. */
@@ -398,7 +414,7 @@ export class Connection implements Carrier, ReceiverEvents, ReapableConnection, 
   }
 
   #read(count: number, bytes: Buffer): void {
-    if (this.isClosed) return;
+    if (this.isClosed) return void this.#nextReader?.(count, bytes);
     this.#readMs = receivedMs();
     const foreign = this.isReady ? null : errorOfGreeting(bytes.subarray(0, count));
     if (foreign !== null) return this.#onLost(foreign);

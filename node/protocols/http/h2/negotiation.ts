@@ -6,13 +6,14 @@ import { LastExchange } from "../last-exchange.ts";
 
 const NO_SETUP: Setup = { blockedMs: 0, connectingMs: 0, tlsMs: 0 };
 
-/** Reports an HTTP/2 attempt and its HTTP/1.1 fallback as one request. The time lost on HTTP/2 is `blockedMs`. */
+/** Reports an HTTP/2 attempt and its HTTP/1.1 fallback as one request. */
 export class NegotiatedCall extends LastExchange implements Call, Sink {
   readonly #http1: Driver;
   readonly #onDeclined: () => void;
   readonly #request: PreparedRequest;
   #call: Call | null = null;
-  #isDeclined = false;
+  /** The phases of the connection on which HTTP/2 was declined, or null if it was not. */
+  #declined: Setup | null = null;
 
   constructor(http2: Driver, http1: Driver, onDeclined: () => void, request: PreparedRequest, sink: Sink) {
     super(sink);
@@ -24,17 +25,22 @@ export class NegotiatedCall extends LastExchange implements Call, Sink {
 
   override get setup(): Setup | null {
     // Even if the HTTP/1.1 connection was already open, the declined HTTP/2 attempt took time that must be reported.
-    const setup = this.last?.setup ?? (this.#isDeclined ? NO_SETUP : null);
+    const setup = this.last?.setup ?? (this.#declined && NO_SETUP);
     if (setup === null) return null;
-    return { ...setup, blockedMs: setup.blockedMs + this.last!.startMs - this.startMs };
+    const { connectingMs, tlsMs } = this.#declined ?? NO_SETUP;
+    return {
+      blockedMs: Math.max(0, setup.blockedMs + this.last!.startMs - this.startMs - connectingMs - tlsMs),
+      connectingMs: setup.connectingMs + connectingMs,
+      tlsMs: setup.tlsMs + tlsMs,
+    };
   }
 
   onSettled(exchange: Exchange): void {
     this.#call = null;
     this.last = exchange;
-    if (!this.#isDeclined) this.startMs = exchange.startMs;
-    if (this.#isDeclined || exchange.error !== "version") return this.sink.onSettled(this);
-    this.#isDeclined = true;
+    if (this.#declined === null) this.startMs = exchange.startMs;
+    if (this.#declined !== null || exchange.error !== "version") return this.sink.onSettled(this);
+    this.#declined = exchange.setup ?? NO_SETUP;
     this.#onDeclined();
     if (!this.sink.mayBegin()) return this.sink.onDeferred();
     const timeoutMs = Math.max(1, Math.ceil(this.startMs + this.#request.timeoutMs - monotonicMs()));

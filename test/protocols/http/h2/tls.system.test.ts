@@ -67,8 +67,7 @@ describe("over TLS", () => {
         all.map(({ error, body }) => [error, body.toString()]),
         new Array(3).fill([null, "ok"]),
       );
-      // The first connection declined HTTP/2, and the second one is reused.
-      assert.equal(target.connections(), 2);
+      assert.equal(target.connections(), 1);
       const { setup, startMs, writtenMs, firstByteMs, endMs } = all[0]!;
       assert.ok(setup!.blockedMs > 0 && setup!.tlsMs > 0 && setup!.connectingMs > 0);
       const times = [
