@@ -34,7 +34,8 @@ export interface Failure {
   /**
    * An error kind, "status", "check" or "missing_capture". It is "unknown" if the cause was not reported, because an
    * agent of 0.1.0 sent or forwarded the count. "exception", "iteration_failed" and "data_exhausted" count iterations
-   * instead of requests, and "test_fail" counts the calls of `exec.test.fail()`.
+   * instead of requests, "test_fail" counts the calls of `exec.test.fail()`, and "repeated" the requests that a
+   * script sent again.
    */
   kind: string;
   reason: string;

@@ -2,7 +2,7 @@
 
 import { usageError } from "../../common/errors.ts";
 import type { Io } from "../../common/io.ts";
-import { DRY_RUN, MAX_FILES_SIZE, MIN_AGENTS, TRACE, ZONES } from "../../loader/options/source-options.ts";
+import { DRY_RUN, MAX_FILES_SIZE, MIN_AGENTS, OWN_CLIENT, ZONES } from "../../loader/options/source-options.ts";
 import type { OptionSpec } from "../../loader/options/spec.ts";
 import { COMMAND_SPECS, OPTION_NAMES } from "../args/command-specs.ts";
 import { AGENTS, BASELINE, CLIENT, ENGINE, OPERATOR_KEY } from "../args/common-options.ts";
@@ -23,7 +23,7 @@ export const SWARM_FLAGS: readonly OptionSpec[] = [
   OPERATOR_KEY,
   MIN_AGENTS,
   ZONES,
-  ...TRACE,
+  ...OWN_CLIENT,
   AGENTS,
   ...ENGINE,
   MAX_FILES_SIZE,

@@ -85,7 +85,8 @@ export const ZONES = flag(
   "divide the load among the agents' zones, as in eu=70,us=30",
 );
 
-export const TRACE = [
+/** These options need loadswarm's own HTTP client, which Locust and JMeter do not use. */
+export const OWN_CLIENT = [
   flag("trace", "number", "FRACTION", "send a W3C traceparent with every request, and mark this fraction as sampled"),
   flag("trace-link", "string", "URL", "link to traces at this URL, with {traceId} in place of the id"),
   toggle("trace-sampled-only", "send no traceparent with the other requests, so that the target samples them itself"),
@@ -103,7 +104,7 @@ export const INPUTS = [
   TARGET_URL,
   ENV,
   ZONES,
-  ...TRACE,
+  ...OWN_CLIENT,
   flag("tag", "repeated", "NAME=VALUE", `${K6_OPTIONS.tags!.help}; may be repeated`),
   toggle("insecure", "do not verify the certificates of the targets", { short: "k" }),
   flag("proxy", "string", "URL", "send all requests through this HTTP proxy"),

@@ -13,7 +13,7 @@ import { EXIT, LoadswarmError, usageError } from "../../../common/errors.ts";
 import type { Io } from "../../../common/io.ts";
 import { printable } from "../../../common/printable.ts";
 import { load, type Loaded } from "../../../loader/load.ts";
-import { TRACE } from "../../../loader/options/source-options.ts";
+import { OWN_CLIENT } from "../../../loader/options/source-options.ts";
 import type { OptionSpec } from "../../../loader/options/spec.ts";
 import { INCLUDE } from "../../flags.ts";
 import { PER_PROCESS_LOCKS, PROGRAM, THRESHOLD } from "../flags.ts";
@@ -23,7 +23,7 @@ import { FLAGS, passedOn } from "./flags.ts";
 import { checkReport, makeReport } from "./report.ts";
 import { writeLog, writeResults } from "./results.ts";
 
-const APPLICABLE = SWARM_FLAGS.filter((spec) => !(TRACE as readonly OptionSpec[]).includes(spec));
+const APPLICABLE = SWARM_FLAGS.filter((spec) => !(OWN_CLIENT as readonly OptionSpec[]).includes(spec));
 const OUR_FLAGS: readonly OptionSpec[] = [...APPLICABLE, PROGRAM.option, INCLUDE, THRESHOLD, PER_PROCESS_LOCKS];
 
 const USAGE = "loadswarm jmeter -n -t PLAN.jmx [options]";

@@ -9,7 +9,7 @@ import { EXIT, LoadswarmError } from "../../../common/errors.ts";
 import type { Io } from "../../../common/io.ts";
 import { findPython } from "../../../engine/base/find-python.ts";
 import { variablesOf } from "../../../loader/options/checks.ts";
-import { ENV, TRACE } from "../../../loader/options/source-options.ts";
+import { ENV, OWN_CLIENT } from "../../../loader/options/source-options.ts";
 import type { OptionSpec } from "../../../loader/options/spec.ts";
 import { INCLUDE, MASTER_KIND, PROGRAM } from "../flags.ts";
 import type { Written } from "../loader/inspection.ts";
@@ -21,7 +21,7 @@ import { isComplete, Reporter } from "./reporter.ts";
 import { checkOutputs, loadedOf } from "./test-plan.ts";
 
 /** The tracing flags do not apply, because Locust sends the requests itself. */
-const APPLICABLE = SWARM_FLAGS.filter((spec) => !TRACE.some((other) => other === spec)).map((spec) =>
+const APPLICABLE = SWARM_FLAGS.filter((spec) => !OWN_CLIENT.some((other) => other === spec)).map((spec) =>
   spec.name === "json" ? SUMMARY_JSON : spec,
 );
 const OUR_FLAGS: readonly OptionSpec[] = [...APPLICABLE, PROGRAM.option, INCLUDE, MASTER_KIND, ENV];
