@@ -35,6 +35,7 @@ export interface KernelTimestamps {
 const [AF_INET, SOCK_DGRAM, CLOEXEC, CLOCK_REALTIME, CLOCK_MONOTONIC_COARSE] = [2, 2, 0x80000, 0, 6];
 const [SOL_SOCKET, SO_TIMESTAMPNS, IPPROTO_TCP, TCP_INFO] = [1, 35, 6, 11];
 const [EPOLL_CTL_ADD, EPOLL_CTL_MOD, EPOLLIN_EDGE_TRIGGERED] = [1, 3, 1 | (1 << 31)];
+const EPOLLERR = 0x8;
 const MSG_PEEK_TRUNC_DONTWAIT = 0x2 | 0x20 | 0x40;
 
 // These are the places of the C structures in `memory`, and of their fields, in units of four bytes.
@@ -157,6 +158,8 @@ class Timestamps implements KernelTimestamps {
     for (let count = MAX_EVENTS; count === MAX_EVENTS;) {
       count = this.#libc.epoll_wait(this.#epoll, this.#at.events, MAX_EVENTS, 0);
       for (let i = 0; i < count; i++) {
+        // A peek would take the socket's error, and Node would then see a reset as a clean close.
+        if ((memory[EVENTS + i * EVENT_SIZE]! & EPOLLERR) !== 0) continue;
         const fd = memory[EVENTS + i * EVENT_SIZE + EVENT_FD]!;
         memory[MSG_CONTROLLEN] = CMSG_BYTES;
         const sizeBytes = this.#libc.recvmsg(fd, this.#at.msghdr, MSG_PEEK_TRUNC_DONTWAIT);
