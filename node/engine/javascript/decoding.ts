@@ -1,12 +1,12 @@
 // Decompresses a response body for k6 and Artillery scripts. Unlike a plan's steps, these scripts fail on a corrupt
 // body.
 
-import { brotliDecompressSync, gunzipSync, inflateSync, zstdDecompressSync } from "node:zlib";
+import { brotliDecompressSync, constants, gunzipSync, inflateSync, zstdDecompressSync } from "node:zlib";
 import { MAX_KEPT_BODY_BYTES } from "../limits.ts";
 
 const LIMIT = { maxOutputLength: MAX_KEPT_BODY_BYTES };
 
-const DECODERS = new Map<string, (body: Buffer, limit: typeof LIMIT) => Buffer>([
+const DECODERS = new Map<string, (body: Buffer, options: typeof LIMIT & { finishFlush?: number }) => Buffer>([
   ["gzip", gunzipSync],
   ["deflate", inflateSync],
   ["br", brotliDecompressSync],
@@ -17,4 +17,18 @@ const DECODERS = new Map<string, (body: Buffer, limit: typeof LIMIT) => Buffer>(
 export function decoded(body: Buffer, codings: string): Buffer {
   if (body.length === 0) return body;
   return codings.split(",").reduceRight((bytes, coding) => DECODERS.get(coding.trim())?.(bytes, LIMIT) ?? bytes, body);
+}
+
+/** Decodes as much as possible of a body that was cut off. Returns an empty body if that is corrupt too. */
+export function decodedPart(body: Buffer, codings: string): Buffer {
+  const { BROTLI_OPERATION_FLUSH, Z_SYNC_FLUSH, ZSTD_e_flush } = constants;
+  const decode = (bytes: Buffer, coding: string): Buffer => {
+    const finishFlush = coding === "br" ? BROTLI_OPERATION_FLUSH : coding === "zstd" ? ZSTD_e_flush : Z_SYNC_FLUSH;
+    return DECODERS.get(coding)?.(bytes, { ...LIMIT, finishFlush }) ?? bytes;
+  };
+  try {
+    return codings.split(",").reduceRight((bytes, coding) => decode(bytes, coding.trim()), body);
+  } catch {
+    return Buffer.alloc(0);
+  }
 }

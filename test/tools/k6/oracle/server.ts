@@ -38,6 +38,12 @@ const ROUTES = {
     ),
   connection: ({ request }) => [200, {}, request.headers.connection],
   uses: ({ uses }) => [200, {}, String(uses)],
+  cut: ({ request, query }) =>
+    new Promise(() => {
+      const [coding, body] = query.has("gzip") ? ["gzip", gzipSync("the start").subarray(0, -6)] : ["", "the start"];
+      request.socket.write(`HTTP/1.1 200 OK\r\ncontent-encoding: ${coding}\r\ncontent-length: 100\r\n\r\n`);
+      request.socket.end(body);
+    }),
   reset: ({ request }) => new Promise(() => request.socket.resetAndDestroy()),
   cancel: ({ request }) => new Promise(() => request.stream.close(8)),
   digest: ({ request }) =>

@@ -8,7 +8,7 @@ import { PlacedError } from "../../../../common/diagnostic.ts";
 import { LoadswarmError } from "../../../../common/errors.ts";
 import { build } from "../../../../common/esbuild.ts";
 import { inOrderOfImports } from "./evaluation-order.ts";
-import { Imports, type Sources } from "./imports.ts";
+import { Imports, type Repairs, type Sources } from "./imports.ts";
 import { SHARED_GLOBALS } from "./jslib.ts";
 import type { BundledModule } from "./transform.ts";
 
@@ -46,13 +46,20 @@ const WITHOUT_FIELDS = Object.fromEntries(
 type Bundled = BundledModule & { files: string[] };
 
 export async function bundle(entry: string, sources: Sources, lowersFields = false): Promise<Bundled> {
-  const imports = new Imports(entry, sources);
-  try {
-    return await bundleWith(imports, entry, lowersFields);
-  } catch (error) {
-    // For `require("./" + name)`, esbuild bundles every matching file, even non-modules. Retry with such calls hidden.
-    if (!imports.hasPatterns) throw error;
-    return bundleWith(new Imports(entry, sources, true), entry, lowersFields);
+  const repairs: Repairs = new Map();
+  let hidesPatterns = false;
+  /** The error to report is that of the script as it was written. */
+  let written: unknown;
+  for (;;) {
+    const imports: Imports = new Imports(entry, sources, hidesPatterns, repairs);
+    try {
+      return await bundleWith(imports, entry, lowersFields);
+    } catch (failure) {
+      if (repairs.size === 0) written = failure;
+      // For `require("./" + name)`, esbuild bundles every matching file, even non-modules. Retry with such calls hidden.
+      if (imports.hasPatterns && !hidesPatterns) hidesPatterns = true;
+      else if (!imports.repair((failure as Partial<BuildFailure>).errors ?? [])) explain(written);
+    }
   }
 }
 
@@ -74,7 +81,7 @@ async function bundleWith(imports: Imports, entry: string, lowersFields: boolean
     sourcesContent: false,
     metafile: true,
     plugins: [{ name: imports.name, setup: imports.setup }],
-  }).catch(explain);
+  });
   const textOf = (extension: string): string => outputFiles.find(({ path }) => path.endsWith(extension))!.text;
   const map = JSON.parse(textOf(".map")) as { sources: string[] };
   map.sources = map.sources.map((source) => (source.startsWith("url:") ? source.slice(4) : unescapePath(source)));

@@ -4,7 +4,7 @@ import { readFile, stat } from "node:fs/promises";
 import { isBuiltin } from "node:module";
 import { basename, dirname, extname, isAbsolute, join, relative, resolve } from "node:path";
 import { fileURLToPath } from "node:url";
-import type { OnLoadResult, OnResolveArgs, OnResolveResult, Plugin, PluginBuild } from "esbuild";
+import type { Message, OnLoadResult, OnResolveArgs, OnResolveResult, Plugin, PluginBuild } from "esbuild";
 import { checkNesting, CodeSize, isOverLimit } from "../../../../common/code-limits.ts";
 import { LoadswarmError } from "../../../../common/errors.ts";
 import { fileReason } from "../../../../common/file-errors.ts";
@@ -13,6 +13,7 @@ import { REQUIRED_MODULES } from "../../runtime/contract.ts";
 import { absenceOf, BUILT_IN_MODULES } from "../../runtime/modules.ts";
 import type { Download } from "./download.ts";
 import { jslibAt, readJslib, sharedFile } from "./jslib.ts";
+import { throwingModule, withThrowingAssignments } from "./mistakes.ts";
 
 /** Limits the downloads, because remote modules could import further modules without end. */
 const MAX_DOWNLOADS = 500;
@@ -37,6 +38,9 @@ function problem(code: "PLAN_INVALID" | "SCRIPT_FAILED", text: string, hint: str
   return { errors: [{ text, detail: new LoadswarmError(code, text, hint) }] };
 }
 
+/** The texts that replace modules with mistakes, by path or URL. `throws` is true if nothing of the module is left. */
+export type Repairs = Map<string, { readonly text: string; readonly throws: boolean }>;
+
 export class Imports implements Plugin {
   readonly name = "k6";
   readonly modules = new Set<string>();
@@ -53,10 +57,17 @@ export class Imports implements Plugin {
   readonly #folder: string;
   readonly #size = new CodeSize();
   #downloads = 0;
+  readonly #entry: string;
+  readonly #repairs: Repairs;
+  /** The text of each module as it was written, and the modules that its import statements name. */
+  readonly #loaded = new Map<string, string>();
+  readonly #imported = new Map<string, Set<string>>();
 
-  constructor(entry: string, sources: Sources, hidesPatterns = false) {
+  constructor(entry: string, sources: Sources, hidesPatterns = false, repairs: Repairs = new Map()) {
     const { text, required = [] } = sources;
     this.#sources = sources;
+    this.#entry = entry;
+    this.#repairs = repairs;
     this.#folder = dirname(entry);
     this.#hidesPatterns = hidesPatterns;
     if (text !== undefined) this.texts.set(entry, text);
@@ -70,13 +81,45 @@ export class Imports implements Plugin {
   }
 
   readonly setup = (build: PluginBuild): void => {
-    build.onResolve({ filter: /^/ }, (args) => this.#resolve(args, build));
-    build.onLoad({ filter: /^/, namespace: "file" }, ({ path }) => this.#load(path));
-    build.onLoad({ filter: /^/, namespace: "url" }, ({ path }) => this.#download(path));
+    build.onResolve({ filter: /^/ }, async (args) => {
+      const found = await this.#resolve(args, build);
+      // Let a `require` fail when it is called, as in k6.
+      if (args.kind === "require-call" && found?.errors !== undefined) return { external: true };
+      if (args.kind === "import-statement" && found?.path !== undefined)
+        this.#imported.getOrInsert(args.importer, new Set()).add(found.path);
+      return found;
+    });
+    build.onLoad({ filter: /^/, namespace: "file" }, async ({ path }) => this.#repaired(path, await this.#load(path)));
+    build.onLoad({ filter: /^/, namespace: "url" }, async ({ path }) =>
+      this.#repaired(path, await this.#download(path)),
+    );
     build.onLoad({ filter: /^/, namespace: "jslib" }, async ({ path }) => ({
       contents: await readJslib(path),
     }));
   };
+
+  /** Adds repairs for the errors of a failed build. Returns false if one is in a module that is certain to be loaded. */
+  repair(errors: readonly Message[]): boolean {
+    const certain = new Set([this.#entry]);
+    for (const path of certain) for (const other of this.#imported.get(path) ?? []) certain.add(other);
+    for (const [file, own] of Map.groupBy(errors, ({ location }) => location?.file)) {
+      if (file === undefined || own.some(({ detail }) => isOverLimit(detail))) return false;
+      const path = file.startsWith("url:") ? file.slice(4) : resolve(this.#folder, file);
+      const [written, before] = [this.#loaded.get(path), this.#repairs.get(path)];
+      const isCode = written !== undefined && loaderOf(path) !== "json";
+      const text = !isCode || before !== undefined ? null : withThrowingAssignments(written, own);
+      if (text === null && (certain.has(path) || before?.throws === true)) return false;
+      this.#repairs.set(path, { text: text ?? throwingModule(own[0]!), throws: text === null });
+    }
+    return errors.length > 0;
+  }
+
+  #repaired(path: string, loaded: OnLoadResult): OnLoadResult {
+    if (typeof loaded.contents === "string") this.#loaded.set(path, loaded.contents);
+    const repair = this.#repairs.get(path);
+    if (repair === undefined) return loaded;
+    return repair.throws ? { contents: repair.text, loader: "js" } : { ...loaded, contents: repair.text };
+  }
 
   async #resolve(args: OnResolveArgs, build: PluginBuild): Promise<OnResolveResult | undefined> {
     const { path, kind, namespace, resolveDir } = args;
@@ -102,7 +145,7 @@ export class Imports implements Plugin {
       const found = await build.resolve(path, { kind, resolveDir, pluginData: this });
       // If a package's `browser` field replaces the module with an empty one, let esbuild resolve the import.
       if (found.errors.length === 0) return found.namespace === "file" ? { path: found.path } : undefined;
-      if (path.startsWith(".") || isAbsolute(path)) return undefined;
+      if (kind !== "require-call" && (path.startsWith(".") || isAbsolute(path))) return undefined;
     }
     // Let a `require` fail at run time instead: libraries require Node's modules in branches that never run in k6.
     if (kind === "require-call") return { external: true };

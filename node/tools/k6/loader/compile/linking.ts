@@ -13,6 +13,8 @@ import { dependsOnVu, isCopied, replacesStandard, sharedObjectAt } from "./share
 import { asksForGlobalObject, isCallee, isClass, isDirectEval, isGlobal, isTarget, listedBy } from "./syntax.ts";
 import { makesCode, nameOf, type Of, type Syntax } from "./syntax.ts";
 
+const FAILING_IMPORT = `(() => { throw new TypeError("import() is not supported, as in k6. Use an import statement."); })`;
+
 export interface LinkingOptions extends ModuleOptions {
   /** The file URL of the entry script's folder, with a slash at its end. */
   readonly root: string;
@@ -150,7 +152,7 @@ export class LinkingRewriter {
         return edits.replace(node.start, node.end, `(${$}.meta(${quote(url)}))`);
       }
       case "ImportExpression":
-        return this.#options.refuse(node, "import() is not supported, as in k6", "Use an import statement.");
+        return edits.replace(node.start, node.start + "import".length, FAILING_IMPORT);
       default:
     }
   }

@@ -2,12 +2,13 @@
 
 import { createRequire } from "node:module";
 import type { Exchange } from "../../../../engine/base/driver.ts";
+import { decodedPart } from "../../../../engine/javascript/decoding.ts";
 import { followPath, MAX_SCANS, reachedString, reachedText } from "../../../../engine/session/json-scanner.ts";
 import { LazyFields } from "../contract.ts";
 import { arrayBufferOf } from "../crypto/bytes.ts";
 import type { Selection } from "../html/selection.ts";
 import { pairsOf, responseCookiesOf } from "./cookies.ts";
-import { errorCodeOf, type Failure } from "./errors.ts";
+import { DECOMPRESSION, errorCodeOf, type Failure } from "./errors.ts";
 import { formRequestOf, linkRequestOf, type Navigation } from "./forms.ts";
 import { plainStepsOf, select } from "./gjson.ts";
 import { headerOf, receivedText, responseHeadersOf, setHeader } from "./headers.ts";
@@ -21,6 +22,8 @@ const require = createRequire(import.meta.url);
 export type Navigate = (sender: Sender, ...request: Navigation) => unknown;
 
 const UNREAD = Symbol("unread");
+
+const REQUEST_KEYS = ["method", "url", "headers", "body", "cookies"];
 
 /** The object that a script sees as `response.request`. */
 class RequestView extends LazyFields {
@@ -56,7 +59,7 @@ class RequestView extends LazyFields {
   }
 
   listFields(): void {
-    if (#transfer in this) makePlain(this, RequestView.prototype, ["headers", "body", "cookies"]);
+    if (#transfer in this) makePlain(this, REQUEST_KEYS);
   }
 
   toJSON(): object {
@@ -65,19 +68,16 @@ class RequestView extends LazyFields {
 }
 
 /**
- * Copies the named accessors and methods from `prototype` to `object` as bound, enumerable own properties. Then it
- * resets the object's prototype, because a clone with that prototype would lack the private fields.
+ * Makes the named fields and methods ordinary own properties, in that order, as they are in k6. It also resets the
+ * object's prototype, because a clone with that prototype would lack the private fields.
  */
-function makePlain(object: object, prototype: object, names: readonly string[]): void {
-  for (const name of names.filter((each) => !Object.hasOwn(object, each))) {
-    const inherited = Object.getOwnPropertyDescriptor(prototype, name)!;
-    const bound = Object.entries(inherited).map(([key, part]) => [
-      key,
-      typeof part === "function" ? part.bind(object) : part,
-    ]);
-    Object.defineProperty(object, name, { ...Object.fromEntries(bound), enumerable: true });
-  }
-  Object.setPrototypeOf(object, Object.prototype);
+function makePlain(object: object, names: readonly string[]): void {
+  if (Object.getPrototypeOf(object) === Object.prototype) return;
+  const values = names.map((name) => Reflect.get(object, name));
+  // A frozen object can only be left as it is.
+  if (!Reflect.setPrototypeOf(object, Object.prototype)) return;
+  for (const name of names) Reflect.deleteProperty(object, name);
+  names.forEach((name, i) => Reflect.set(object, name, values[i]));
 }
 
 type Reader = (answer: Exchange | null, transfer: Transfer | null) => unknown;
@@ -95,9 +95,10 @@ const FIELDS: Readonly<Record<string, Reader>> = {
   ocsp: (answer) => ({ ...ocspOf(answer?.peer) }),
 };
 
-const KEYS = [...Object.keys(FIELDS), "status", "headers", "body", "timings", "error", "error_code", "request"];
-
-const METHODS = ["json", "html", "submitForm", "clickLink"];
+/** The fields and the methods are in k6's order. */
+const KEYS = `remote_ip remote_port url status status_text proto headers cookies body timings tls_version
+  tls_cipher_suite ocsp error error_code request`.split(/\s+/);
+const METHODS = ["clickLink", "html", "json", "submitForm"] as const;
 
 export class Response extends LazyFields {
   status: number;
@@ -135,6 +136,18 @@ export class Response extends LazyFields {
     }
     for (const name of ["body", "headers", "timings", "request"])
       Object.defineProperty(this.prototype, name, { enumerable: true });
+    for (const name of REQUEST_KEYS.slice(2)) Object.defineProperty(RequestView.prototype, name, { enumerable: true });
+    // As in k6, a method stays bound to its response when a script takes it out, as in `const { json } = response`.
+    for (const name of METHODS) {
+      const method: (argument?: unknown) => unknown = this.prototype[name];
+      const get = function (this: Response): unknown {
+        return method.bind(this);
+      };
+      const set = function (this: Response, value: unknown): void {
+        Object.defineProperty(this, name, { value, writable: true, enumerable: true, configurable: true });
+      };
+      Object.defineProperty(this.prototype, name, { get, set, enumerable: true });
+    }
   }
 
   /** Adds a failed check to the run's list of failures, unless the response is already listed for its error status. */
@@ -149,7 +162,8 @@ export class Response extends LazyFields {
   get body(): unknown {
     if (this.#body !== UNREAD) return this.#body;
     const answer = this.#answer();
-    return (this.#body = answer === null ? null : bodyOf(answer, this.#transfer!.decodedBody, this.#transfer!.request));
+    return (this.#body =
+      answer === null ? partOf(this.#transfer) : bodyOf(answer, this.#transfer!.decodedBody, this.#transfer!.request));
   }
 
   set body(value: unknown) {
@@ -221,7 +235,10 @@ export class Response extends LazyFields {
   }
 
   listFields(): void {
-    if (#transfer in this) makePlain(this, Response.prototype, [...KEYS, ...METHODS]);
+    if (!(#transfer in this)) return;
+    // The script may now replace the body unnoticed, so selectors must not scan the bytes that were received.
+    this.#scans = MAX_SCANS;
+    makePlain(this, [...KEYS, ...METHODS]);
   }
 
   override hasOwnProperty(name: PropertyKey): boolean {
@@ -268,6 +285,16 @@ function bodyOf(answer: Exchange, decoded: Buffer | null, { responseType }: Scri
   if (responseType === "none" || answer.status === 204 || answer.status === 304) return null;
   const bytes = decoded ?? answer.body;
   return responseType === "text" ? bytes.toString() : arrayBufferOf(bytes);
+}
+
+/** Returns the part of a broken response's body that has arrived, or null if not even its headers have. */
+function partOf(transfer: Transfer | null): unknown {
+  const exchange = transfer?.exchange;
+  if (!exchange || exchange.status < 200 || exchange.error === "too_large" || exchange.error === "generator")
+    return null;
+  if (exchange.error === null && transfer.failure?.code !== DECOMPRESSION) return null;
+  const bytes = decodedPart(exchange.body, exchange.header("content-encoding") ?? "");
+  return exchange.error === null && bytes.length === 0 ? null : bodyOf(exchange, bytes, transfer.request);
 }
 
 /** Returns the status with its reason phrase. HTTP/2 sends no phrase, so the standard one is used, as in k6. */

@@ -4,7 +4,7 @@ import { compileFunction } from "node:vm";
 import { hardenRealm } from "../../../../engine/javascript/hardening.ts";
 import type { VuHost } from "../contract.ts";
 import { codeMakersOf, scopeOf } from "./generated-code.ts";
-import { listLazyFields } from "./listing.ts";
+import { listLazyFields, LISTING_PROXY } from "./listing.ts";
 import { dropLocales } from "./locale.ts";
 
 const SHARED_NAMES = `AggregateError Array ArrayBuffer BigInt BigInt64Array BigUint64Array Boolean DataView Date Error
@@ -13,7 +13,9 @@ const SHARED_NAMES = `AggregateError Array ArrayBuffer BigInt BigInt64Array BigU
   Uint32Array Uint8Array Uint8ClampedArray WeakMap WeakSet decodeURI decodeURIComponent encodeURI encodeURIComponent
   escape isFinite isNaN parseFloat parseInt undefined unescape`.split(/\s+/);
 
-const STANDARD_OBJECTS = Object.fromEntries(SHARED_NAMES.map((name) => [name, Reflect.get(globalThis, name)]));
+const STANDARD_OBJECTS = Object.fromEntries(
+  SHARED_NAMES.map((name) => [name, name === "Proxy" ? LISTING_PROXY : Reflect.get(globalThis, name)]),
+);
 
 /** The most recently started VU. While a script is loaded or runs `handleSummary`, there is only one VU. */
 export const latest: { host: Pick<VuHost, "globals"> } = { host: { globals: {} } };
@@ -48,9 +50,10 @@ const OUTERMOST_SCOPE = new Proxy(Object.create(null) as object, {
  * up in `globals` first, if there are any. Stack traces call the code `filename`.
  */
 export function evaluator(code: string, filename: string): (globals?: Record<string, unknown>) => unknown {
+  // This comes first, because hardening freezes `Reflect`.
+  listLazyFields();
   hardenRealm();
   dropLocales();
-  listLazyFields();
   const body = `"use strict";\n${code}\n`;
   // Check that the code parses by itself. Otherwise a stray `}` could close the wrapper and escape the `with` scope.
   compileFunction(body, [], { filename, lineOffset: -1 });

@@ -298,3 +298,26 @@ describe("a module at a URL", () => {
     });
   });
 });
+
+describe("a mistake that k6 meets only when the code runs", { concurrency: 4 }, () => {
+  const files = { "ok.js": "export let a = 1;", "broken.js": "\nlet = = 1;", "imports.js": `import "./absent.js";` };
+  for (const [mistake, error] of [
+    [`const é = 1; é++; [é] = [2];`, /^TypeError: Assignment to constant/],
+    [`a = 2;`, /^TypeError: Assignment to constant/],
+    [`all.a = 2;`, /^TypeError: Assignment to constant/],
+    [`import("./ok.js");`, /^TypeError: import\(\) is not supported/],
+    [`require("./absent.js");`, /absent\.js" is not available/],
+    [`require("k6/absent");`, /k6\/absent" is not available/],
+    [`require("./broken.js");`, /^SyntaxError: broken\.js:2:7: /],
+    [`require("./imports.js");`, /^SyntaxError: imports\.js:1:8: /],
+  ]) {
+    it(`throws only then: ${mistake}`, async () => {
+      const main = `import { a } from "./ok.js"; import * as all from "./ok.js";
+        function wrong() { ${mistake} }
+        export default function () { log(a); wrong(); }`;
+      const ran = await run(await compile({ ...files, "main.js": main }));
+      assert.equal(ran.effects[0], "log 1");
+      assert.match(ran.error, error);
+    });
+  }
+});

@@ -159,8 +159,6 @@ const REFUSED = [
   ["JSON.parse('[1]', (k, v) => f(v));", "JSON.parse"],
   ["JSON.stringify([1], (k, v) => f(v));", "JSON.stringify"],
   ["Array.prototype.visit = function () { f(1); };", "a standard object"],
-  ["import('./other.js');", "import\\(\\)"],
-  ["import(f(1));", "import\\(\\)"],
 ];
 
 const DETECTED = linesOf(`
