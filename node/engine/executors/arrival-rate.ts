@@ -359,7 +359,8 @@ export class ArrivalRateLoad implements ScenarioLoad, ArrivalSink {
       const arrival = late.shift();
       arena.takeDeferred(scenario, true);
       // Record this start as late, so that an on-time iteration may wait for this VU instead of being dropped.
-      this.#backlog.onStart(k, LATE_LIMIT_MS);
+      const lateMs = this.#options.turns ? clock.swarmOf(startMs) - arrival.atMs : 0;
+      this.#backlog.onStart(k, Math.max(LATE_LIMIT_MS, lateMs));
       this.#startLate(arrival, vu, startMs);
     }
     return false;
