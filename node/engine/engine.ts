@@ -2,12 +2,14 @@
 // steps run in threads of this process, each script runs in its own sandbox process, and a tool may supply an engine.
 
 import { createRequire } from "node:module";
+import { totalmem } from "node:os";
 import type { Assignment } from "../plan/schedule/schedule.ts";
 import type { Plan } from "../plan/types.ts";
 import { SharedClock } from "./base/clock.ts";
 import type { GuardPolicy } from "./base/guard.ts";
 import type { OpenCounts } from "./base/open-count.ts";
 import { NO_INPUTS, type Phase, type PhaseResult, type RunInputs } from "./base/resources.ts";
+import { memoryWarning } from "./executors/vu-limit.ts";
 import { ARRIVALS_LEAD_MS, PROTOS_LEAD_MS } from "./limits.ts";
 import type { Measured } from "./recording/report.ts";
 import type { ScriptEngine } from "./sandbox/script-engine.ts";
@@ -126,6 +128,7 @@ export class LoadEngine {
     const known = this.#inputs.get(run) ?? this.#options.inputsOf?.(run, plan) ?? NO_INPUTS;
     const hasSamples = this.#options.wantsSamples?.(plan) ?? false;
     const inputs = { ...known, setupData: setupData ?? known.setupData, hasSamples };
+    if (!this.#inputs.has(run)) this.#checkMemory(assignment);
     this.#inputs.set(run, inputs);
     const engine = this.#processEngineOf(plan);
     if (engine === null) this.#flows.assign(assignment, { inputs, isResumed: false });
@@ -196,6 +199,17 @@ export class LoadEngine {
     if (this.#closing.signal.aborted) return;
     this.#closing.abort();
     await Promise.all([this.#flows.close(), ...this.#processEngines().map((engine) => engine.close())]);
+  }
+
+  /** Warns if the VUs will not fit, going by what a simple VU of the tool needs. A sandbox measures its own VUs. */
+  #checkMemory(assignment: Assignment): void {
+    const { run, plan } = assignment;
+    const vuBytes = plan.runsInSandbox ? 0 : 1024 * ENGINE_TOOLS.of(plan).cost.vuKiB;
+    const allBytes = (): number => Math.min(totalmem(), process.constrainedMemory() || Number.POSITIVE_INFINITY);
+    const freeBytes = (): number => allBytes() - process.memoryUsage.rss() - this.sandboxUsage().residentBytes;
+    const text = memoryWarning(assignment, vuBytes, freeBytes);
+    // Log in a microtask, because the caller may be the core, which is not re-entrant.
+    if (text !== null) queueMicrotask(() => this.#options.onLog?.(run, [{ level: "warn", text }]));
   }
 
   #processEngines(): ProcessEngine[] {

@@ -1,8 +1,10 @@
 // Runs one script's load, setup and teardown inside its sandbox process, as the agent's messages direct.
 
 import type { Interval, Snapshot } from "../../metrics/results.ts";
+import type { Assignment } from "../../plan/schedule/schedule.ts";
 import { SharedClock } from "../base/clock.ts";
 import type { OpenCounts } from "../base/open-count.ts";
+import { memoryWarning } from "../executors/vu-limit.ts";
 import type { Measured } from "../recording/report.ts";
 import { shrinkHeapRegularly } from "../threads/garbage.ts";
 import { runPhaseInThread } from "../threads/phase.ts";
@@ -21,6 +23,8 @@ export class EngineTenant implements Tenant {
   readonly #all = new SeriesSender();
   /** The final snapshot. It is held here until `onFinished` provides the final measurements to send with it. */
   #last: Snapshot | null = null;
+  /** What one VU of the script needs, and what is left for all of them. Null once a warning has been given. */
+  #vuMemory: { readonly bytes: number; readonly freeBytes: number } | null = null;
 
   constructor(settings: EngineSettings, host: TenantHost) {
     this.#settings = settings;
@@ -57,7 +61,7 @@ export class EngineTenant implements Tenant {
       case "assign": {
         const { assignment, inputs, isResumed } = message;
         if (this.#last === null) this.#engine.assign(assignment, { inputs: { ...inputs, files }, isResumed });
-        return;
+        return this.#checkMemory(assignment);
       }
       case "phase":
         return void this.#runPhase(message);
@@ -88,9 +92,19 @@ export class EngineTenant implements Tenant {
     if (this.#clock.swarmOf(0) !== offsetBefore) this.#engine.wake();
   }
 
-  #prepare(test: ScriptOfRun | undefined): Promise<void> {
+  async #prepare(test: ScriptOfRun | undefined): Promise<void> {
     if (test === undefined) return this.#engine.prepare();
-    return this.#engine.preload(test.run, test.plan, { ...test.inputs, files: this.#host.files });
+    const bytes = await this.#engine.preload(test.run, test.plan, { ...test.inputs, files: this.#host.files });
+    this.#vuMemory = { bytes, freeBytes: this.#host.memoryBytes - process.memoryUsage.rss() };
+  }
+
+  #checkMemory(assignment: Assignment): void {
+    const memory = this.#vuMemory;
+    const warning = memory && memoryWarning(assignment, memory.bytes, () => memory.freeBytes);
+    if (warning === null) return;
+    this.#vuMemory = null;
+    const text = `${warning} (--script-memory), or keep data that all VUs read in a SharedArray`;
+    this.#host.send({ kind: "log", run: assignment.run, lines: [{ level: "warn", text }] });
   }
 
   async #runPhase({ id, phase, run, plan, inputs }: Extract<ToEngine, { kind: "phase" }>): Promise<void> {

@@ -14,7 +14,6 @@ const MAX_GROWTH_PER_CHECK_BYTES = 100 * 2 ** 20;
 const MAX_CHECKS_OVER_LIMIT = 40;
 
 const files: Record<string, SharedArrayBuffer> = Object.create(null);
-const host: TenantHost = { files, send };
 let tenant: Tenant | null = null;
 /** The messages that arrived while the engine or job module (`tenant`) was still loading. */
 const waiting: (ToEngine | ToJob)[] = [];
@@ -48,6 +47,7 @@ function store({ name, sizeBytes, offset, bytes }: Chunk): void {
 }
 
 async function begin(purpose: Purpose, memoryBytes: number): Promise<void> {
+  const host: TenantHost = { files, memoryBytes, send };
   const started =
     purpose.kind === "engine"
       ? new (await import("./engine-tenant.ts")).EngineTenant(purpose.settings, host)

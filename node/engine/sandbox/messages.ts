@@ -115,5 +115,7 @@ export interface Tenant {
 export interface TenantHost {
   /** The files that have arrived so far. */
   readonly files: Readonly<Record<string, SharedArrayBuffer>>;
+  /** The resident memory at which the sandbox ends its threads. */
+  readonly memoryBytes: number;
   send(message: FromSandbox): void;
 }

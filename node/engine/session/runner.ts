@@ -24,6 +24,8 @@ export interface Runner {
   readonly keepsIdleVus?: boolean;
   /** Decides which thread runs each VU. It is set by a runner whose VUs are reused across scenarios. */
   readonly placement?: VuPlacement;
+  /** Returns the memory that the state of one VU takes, if that depends on the user's code. It may take a while. */
+  measureVu?(): number;
   /** Returns iteration `k` of the scenario, which reads the data row `row`. The VU must not be running another. */
   iterationOf(k: number, vu: number, row: number, onEnd: OnEnded): Iteration;
   /**

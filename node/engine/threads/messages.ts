@@ -159,7 +159,7 @@ export type FromWorker =
   | LateMessage
   | PassMessage
   | HoldsMessage
-  | { readonly kind: "preloaded" }
+  | { readonly kind: "preloaded"; readonly vuBytes: number }
   | FinishedMessage
   | ReadyMessage
   | Notice;

@@ -106,7 +106,7 @@ export class ThreadEngine {
   readonly #runs = new Map<string, Run>();
   readonly #reportOffsetMs: number;
   /** Each thread has a queue of the `preload` calls that it has not answered yet. */
-  readonly #preloading: readonly PromiseWithResolvers<void>[][];
+  readonly #preloading: readonly PromiseWithResolvers<number>[][];
   #closed = false;
 
   /** No thread starts until a run is assigned, and no load is sent until the agent has a lease from the swarm. */
@@ -126,7 +126,7 @@ export class ThreadEngine {
         else if (message.kind === "late") this.#released(message);
         else if (message.kind === "holds") this.#held(this.#runs.get(message.run), index, message.holds);
         else if (message.kind === "pass") this.#threads.post(message.thread, message);
-        else if (message.kind === "preloaded") this.#preloading[index]!.shift()?.resolve();
+        else if (message.kind === "preloaded") this.#preloading[index]!.shift()?.resolve(message.vuBytes);
         else if (message.kind !== "ready") this.#noticed(message);
       },
       onCrash: (index, why) => this.#crashed(index, why),
@@ -145,19 +145,19 @@ export class ThreadEngine {
 
   /**
    * Resolves when all threads have loaded the code of a plan, which for a script includes running its init code once.
-   * Rejects if the plan does not compile or a thread crashes meanwhile.
+   * The result is the memory of one of its VUs, or 0. Rejects if the plan does not compile or a thread crashes meanwhile.
    */
-  async preload(run: string, plan: Plan, inputs: RunInputs): Promise<void> {
+  async preload(run: string, plan: Plan, inputs: RunInputs): Promise<number> {
     this.#options.compile?.(plan);
     await this.prepare();
     const loading = this.#preloading.map((queue, index) => {
-      if (this.#closed || this.#threads.at(index) === null) return null;
-      const loaded = Promise.withResolvers<void>();
+      if (this.#closed || this.#threads.at(index) === null) return 0;
+      const loaded = Promise.withResolvers<number>();
       queue.push(loaded);
       this.#threads.post(index, { kind: "preload", run, plan, inputs });
       return loaded.promise;
     });
-    await Promise.all(loading);
+    return Math.max(...(await Promise.all(loading)));
   }
 
   /** Starts a run, or updates a known run's rate, end and part of the load. A finished run must not be assigned. */

@@ -14,6 +14,7 @@ import { loadDataModules } from "../executors/data-options.ts";
 import { allocateArena } from "../recording/arena.ts";
 import { concealedOf } from "../recording/concealed.ts";
 import { shapeOf } from "../recording/shape.ts";
+import type { Runner } from "../session/runner.ts";
 import { Alarm } from "./alarm.ts";
 import { collectGarbage } from "./garbage.ts";
 import type { FromWorker, PreloadMessage, StartMessage, ToWorker, WorkerSettings } from "./messages.ts";
@@ -141,18 +142,23 @@ function whileLoading(load: () => void): void {
 }
 
 /** Loads the script by creating throwaway runners. The real run finds the loaded script through `preloaded`. */
-function loadScript({ run, plan, inputs }: Omit<PreloadMessage, "kind">): void {
+function loadScript({ run, plan, inputs }: Omit<PreloadMessage, "kind">): Runner {
   const resources = threadResources(run, inputs, notify, plan);
   const memory = allocateArena(shapeOf(plan));
-  runners(plan)(standaloneContext(plan, { run, guard: protocols.guard, memory, resources }));
+  const runner = runners(plan)(standaloneContext(plan, { run, guard: protocols.guard, memory, resources }));
   preloaded = resources;
+  return runner;
 }
 
 async function preload(message: PreloadMessage): Promise<void> {
   const { plan } = message;
   loadDataModules(plan);
+  let vuBytes = 0;
   if (runsScripts) {
-    whileLoading(() => loadScript(message));
+    whileLoading(() => {
+      const runner = loadScript(message);
+      if (index === 0) vuBytes = runner.measureVu?.() ?? 0;
+    });
     // Let init code that uses `await` continue now, rather than after the load has started.
     await new Promise(setImmediate);
     // Warm up only for arrival-rate executors, where a slow first request would make iterations start late.
@@ -162,7 +168,7 @@ async function preload(message: PreloadMessage): Promise<void> {
   }
   // Write the compile cache now, because threads are terminated rather than exiting, which would skip the write.
   flushCompileCache();
-  notify({ kind: "preloaded" });
+  notify({ kind: "preloaded", vuBytes });
 }
 
 async function warmUpClient(): Promise<void> {

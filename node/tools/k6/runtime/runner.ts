@@ -1,8 +1,11 @@
 // Runs the iterations of a scenario that calls a function of a k6 script. Each VU has its own instance of the script.
 
+import { getHeapStatistics } from "node:v8";
+import { MIN_CHECKED_BYTES, peakVus } from "../../../engine/executors/vu-limit.ts";
 import { type SessionContext, scenarioKeyOf } from "../../../engine/session/context.ts";
 import { reservedTags } from "../../../engine/session/keys.ts";
 import type { Iteration, OnEnded, Runner } from "../../../engine/session/runner.ts";
+import { collectGarbage } from "../../../engine/threads/garbage.ts";
 import { VUS_MOVED } from "../../../metrics/series/series.ts";
 import type { VuPlacement } from "../../../plan/schedule/vu-placement.ts";
 import type { Plan } from "../../../plan/types.ts";
@@ -13,6 +16,18 @@ import { scriptOf } from "./load-script.ts";
 import { VuPool } from "./vu-pool.ts";
 import { Scope } from "./vu/scope.ts";
 import { Vu } from "./vu/vu.ts";
+
+/** With fewer VUs, measuring one would be a noticeable part of all their init code. */
+const MIN_MEASURED_VUS = 10;
+/** The measurement ends at the first of these limits. With lower ones, the code that V8 compiles would distort it. */
+const MAX_MEASURED_VUS = 100;
+const MEASURE_MS = 100;
+const MEASURE_BYTES = 16 * 2 ** 20;
+
+function usedBytes(): number {
+  const { used_heap_size, external_memory } = getHeapStatistics();
+  return used_heap_size + external_memory;
+}
 
 export class ScriptRunner implements Runner {
   readonly keepsIdleVus = true;
@@ -55,6 +70,24 @@ export class ScriptRunner implements Runner {
     context.protocols.forget(scenarioKeyOf(context), vus);
   }
 
+  /** Runs the init code for a few more VUs, unless a first estimate shows that even all VUs need little memory. */
+  measureVu(): number {
+    const vus = peakVus(this.#scope.plan, true);
+    if (vus < MIN_MEASURED_VUS) return 0;
+    const kept: Vu[] = [];
+    const startBytes = usedBytes();
+    kept.push(this.#mutedVu());
+    // A collection in between makes the difference negative, and the estimate useless.
+    const firstBytes = usedBytes() - startBytes;
+    if (firstBytes >= 0 && firstBytes * vus <= MIN_CHECKED_BYTES) return firstBytes;
+    collectGarbage();
+    const [beforeBytes, untilMs] = [usedBytes(), performance.now() + MEASURE_MS];
+    do kept.push(this.#mutedVu());
+    while (kept.length <= MAX_MEASURED_VUS && performance.now() < untilMs && usedBytes() < beforeBytes + MEASURE_BYTES);
+    collectGarbage();
+    return Math.max(0, usedBytes() - beforeBytes) / (kept.length - 1);
+  }
+
   /**
    * Runs the init code once as VU 0 before the run starts, so that no iteration waits for a module or a SharedArray.
    * Logs and errors are ignored: the logs were shown when the script was loaded, and the real VUs report exceptions.
@@ -63,9 +96,14 @@ export class ScriptRunner implements Runner {
     const { script } = this.#scope;
     if (script.isPrepared) return;
     script.isPrepared = true;
-    const vu = new Vu(script, 0, BUILTINS);
+    this.#mutedVu();
+  }
+
+  #mutedVu(): Vu {
+    const vu = new Vu(this.#scope.script, 0, BUILTINS);
     vu.isMuted = true;
     vu.init({ onOutcome() {} });
+    return vu;
   }
 
   #seat(vu: number): Seat {
