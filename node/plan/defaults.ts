@@ -109,3 +109,6 @@ export const LIMITS = {
   /** A run, and any duration in its plan, may last at most 7 days. */
   durationMs: 604_800_000,
 } as const;
+
+/** Bounds `maxConnectionAge`. Below the minimum a test measures little but handshakes, and a timer cannot wait for weeks. */
+export const CONNECTION_AGE_MS = { min: 1000, max: 24 * 3_600_000 } as const;

@@ -1,6 +1,6 @@
 // Defines the options that shape what a command runs: the load, the request of a URL, and the inputs of a plan or script.
 
-import { CONNECTION_AGE_MS } from "../../plan/schema/connection.ts";
+import { CONNECTION_AGE_MS } from "../../plan/defaults.ts";
 import { ARTILLERY_OPTIONS, K6_OPTIONS, PROGRAM_INPUTS, SCRIPT_OPTIONS } from "../../tools/flags.ts";
 import { flag, option, toggle, type Values } from "./spec.ts";
 
@@ -85,7 +85,7 @@ export const ZONES = flag(
   "divide the load among the agents' zones, as in eu=70,us=30",
 );
 
-/** These options need loadswarm's own HTTP client, which Locust and JMeter do not use. */
+/** These options need loadswarm's own HTTP client, which a tool that runs in its own program does not use. */
 export const OWN_CLIENT = [
   flag("trace", "number", "FRACTION", "send a W3C traceparent with every request, and mark this fraction as sampled"),
   flag("trace-link", "string", "URL", "link to traces at this URL, with {traceId} in place of the id"),

@@ -2,7 +2,7 @@
 // `hosts` and `maxConnectionAge`.
 
 import { isIP } from "node:net";
-import { LIMITS } from "../defaults.ts";
+import { CONNECTION_AGE_MS, LIMITS } from "../defaults.ts";
 import { identityTemplates } from "../syntax/identity.ts";
 import { type Read, bad, good, shown } from "../syntax/read-result.ts";
 import { type Schema, dictionary, flag, leaf, optional, readMatch, readText, struct } from "../syntax/schema-kit.ts";
@@ -116,9 +116,6 @@ export const HOSTS = dictionary(
   leaf(readAddress, { type: "string" }, "An IP address, optionally with a port."),
   { max: LIMITS.hosts },
 );
-
-/** Below the minimum, a test would measure little but handshakes. The maximum stays within what a timer can wait. */
-export const CONNECTION_AGE_MS = { min: 1000, max: 24 * 3_600_000 } as const;
 
 function readAge(input: unknown): Read<unknown> {
   const read = readDuration(input);
