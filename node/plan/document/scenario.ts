@@ -90,7 +90,7 @@ const ARRIVAL_VUS = {
   ),
   preAllocatedVUs: optional(
     integer(
-      "Accepted for compatibility with k6 and has no effect, because VUs are created on demand. It must not " +
+      "Has no effect outside a k6 script, because VUs are created on demand. It must not " +
         "exceed `maxVUs`.",
       0,
       LIMITS.vus,

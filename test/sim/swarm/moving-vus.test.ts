@@ -1,0 +1,37 @@
+// Tests in the simulator that a swarm has one set of VUs.
+
+import assert from "node:assert/strict";
+import { it } from "node:test";
+import { SwarmMachine } from "../../../node/core/machine.ts";
+import { VU_LEVEL } from "../../../node/plan/schedule/vu-turns.ts";
+import { runScenario } from "../../../sim/run.ts";
+import { scenarioNamed } from "../../../sim/scenarios/all.ts";
+import { withVus } from "../../../sim/world/plan.ts";
+import { World } from "../../../sim/world/world.ts";
+
+for (const [name, agents] of [
+  ["few-vus", 10],
+  ["long-vus-crash", 5],
+])
+  it(`the scenario ${name} keeps its guarantees`, () => {
+    const { findings } = runScenario({ scenario: scenarioNamed(name), agents, seed: 1 });
+    assert.deepEqual(
+      findings.filter(({ held }) => !held),
+      [],
+    );
+  });
+
+it("arrivals follow their VUs only if no member is of the previous release", () => {
+  const levelOfRun = (levels: number[]) => {
+    const make = (self, ...rest) => new SwarmMachine({ ...self, level: levels.pop() }, ...rest);
+    const world = new World(1, { make });
+    const [id] = [world.join(), world.join()];
+    world.runFor(4000);
+    let level;
+    world.publish(id, withVus("script-arrivals", "a", 10, 5), ({ run }) => (level = run.spec.level ?? "unchanged"));
+    world.runFor(100);
+    return level;
+  };
+  assert.equal(levelOfRun([VU_LEVEL, VU_LEVEL]), VU_LEVEL);
+  assert.equal(levelOfRun([VU_LEVEL - 1, VU_LEVEL]), "unchanged");
+});
