@@ -623,6 +623,7 @@ export class Agent {
       id: this.member,
       name,
       zone,
+      node: this.#config.node,
       addresses,
       api,
       weight,

@@ -29,6 +29,8 @@ export interface SelfDescription {
   readonly id: MemberId;
   readonly name: string;
   readonly zone: string;
+  /** The Kubernetes node, if it is known. */
+  readonly node?: string;
   readonly addresses: readonly string[];
   readonly api: string;
   /** The weight is the agent's capacity relative to other agents, measured in worker threads. */

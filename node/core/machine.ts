@@ -69,7 +69,7 @@ export class SwarmMachine {
   #roundTripMs = 0;
 
   constructor(self: SelfDescription, localMs: number, tables?: Tables) {
-    const { startLeadMs, startsCold = false, level = 0, inherited, ...description } = self;
+    const { startLeadMs, startsCold = false, level = 0, inherited, node = "", ...description } = self;
     this.self = self.id;
     this.#nowMs = this.#time.swarmMs(localMs);
     const incarnation = firstIncarnation(level);
@@ -111,6 +111,7 @@ export class SwarmMachine {
     );
     this.#phases = new Phases({
       self: self.id,
+      node,
       startLeadMs,
       out: this.#out,
       runs: this.runs,

@@ -197,6 +197,21 @@ export interface ZoneSummary {
   withoutAgents?: true;
 }
 
+/** How an instance or an agent stands out. `own` and `others` are milliseconds, or the fractions that failed. */
+export type Contrast =
+  | { kind: "slow"; statistic: string; own: number; others: number }
+  | { kind: "failing"; own: number; others: number }
+  | { kind: "unreached" };
+
+/** The requests of one instance of the target, or of one agent. */
+export interface Part {
+  name: string;
+  requests: number;
+  failed: number;
+  duration: Trend;
+  problem?: Contrast;
+}
+
 export interface Summary {
   schema: "loadswarm.summary/1";
   run: string;
@@ -306,6 +321,15 @@ export interface Summary {
     string,
     { protocol?: string; requests: number; failed: number; duration: Trend; latency: Trend; waiting: Trend }
   >;
+  /**
+   * The same requests by endpoint, if that groups some of `steps`. It is absent if `steps` itself has endpoints, as it
+   * does beyond 1,000 URLs with ids.
+   */
+  endpoints?: Summary["steps"];
+  /** The instances of each origin that has several, by address or by `backendHeader`. At most 50 are listed. */
+  addresses?: (Part & { origin: string })[];
+  /** The agents that stand out, at most ten. `durationWithout` is the run's duration without that agent's requests. */
+  slowAgents?: (Part & { node?: string; zone?: string; durationWithout: Trend })[];
   /** Present if the agents are in more than one zone. Agents without a zone are listed under the key "". */
   zones?: Record<string, ZoneSummary>;
   checks: Record<string, { passes: number; fails: number }>;

@@ -18,6 +18,7 @@ export interface Feature {
 /** The features whose level is above `MIN_PROTOCOL_LEVEL`. Remove a feature once the minimum reaches its level. */
 const FEATURES: readonly Feature[] = [
   { name: "trace.sampledOnly", level: 5, isUsedBy: (plan) => plan.trace?.sampledOnly !== undefined },
+  { name: "backendHeader", level: 5, isUsedBy: (plan) => plan.backendHeader !== undefined },
   { name: "maxConnectionAge", level: 5, isUsedBy: (plan) => plan.maxConnectionAgeMs !== undefined },
   {
     name: `a threshold on ${READ_DELAY_METRIC}`,

@@ -15,6 +15,7 @@ import {
   whyUnlike,
 } from "./run-figures.ts";
 import { withoutOrigin } from "./same-test.ts";
+import { endpointsOf } from "./selection.ts";
 
 /** With fewer baselines, the t quantile for this many runs is used. Otherwise the interval would hide every change. */
 const ENOUGH_RUNS = 5;
@@ -181,9 +182,9 @@ function driftOf(before: readonly Figure[], now: Figure, passedOn: number | unde
   return { best, drift: hasDrifted ? regressionOf({ ...now, value: latest.value }, best, margin) : null };
 }
 
-function notesOnSteps({ steps }: Summary, changes: readonly Regression[]): string[] {
+function notesOnSteps(summary: Summary, changes: readonly Regression[]): string[] {
   const compared = new Set(changes.map(({ metric }) => metric));
-  const left = Object.keys(steps).filter((name) => !compared.has(`http_req_duration{name:${name}}`));
+  const left = Object.keys(endpointsOf(summary)).filter((name) => !compared.has(`http_req_duration{name:${name}}`));
   if (left.length === 0) return [];
   return [`the times of ${counted(left.length, "step")}, such as ${left[0]}, are new or too few to compare`];
 }

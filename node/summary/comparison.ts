@@ -3,6 +3,7 @@
 import type { Regression, SeriesPoint, Summary } from "../core/summary-type.ts";
 import { percent, trim } from "./format.ts";
 import { thresholdValue, trendOf } from "./metrics.ts";
+import { endpointsOf } from "./selection.ts";
 
 export interface Change {
   /** The metric and the statistic are named as in thresholds, such as `http_req_duration{name:search}` and `p(95)`. */
@@ -84,9 +85,9 @@ export function signed(change: number): string {
 
 /** Compares each step's p(95), to show where a change comes from. Steps have no time series, so their noise is unknown. */
 function steps(before: Summary, after: Summary): Change[] {
-  const names = Object.keys(before.steps).filter((name) => Object.hasOwn(after.steps, name));
+  const names = Object.keys(endpointsOf(before)).filter((name) => Object.hasOwn(endpointsOf(after), name));
   if (names.length < 2) return [];
-  const p95 = ({ steps }: Summary, name: string): number => steps[name]!.duration["p(95)"];
+  const p95 = (summary: Summary, name: string): number => endpointsOf(summary)[name]!.duration["p(95)"];
   return names.map((name) =>
     changeOf(`http_req_duration{name:${name}}`, "p(95)", p95(before, name), p95(after, name), "less", null),
   );

@@ -18,6 +18,7 @@ import {
   trendOf,
   trendValue,
 } from "./metrics.ts";
+import { PART_COLUMNS, partTables } from "./outliers.ts";
 import { byGravity, select, selectChecks, selectFailures, type Selection, selectSteps } from "./selection.ts";
 import { subjectOf } from "./subject.ts";
 import { verdictOf } from "./verdict.ts";
@@ -44,6 +45,7 @@ export function markdown(summary: Summary): string {
     ...warnings(summary),
     ...thresholds(summary),
     ...zones(summary),
+    ...parts(summary),
     ...failures(summary),
     ...requests(summary),
     ...checks(summary),
@@ -142,6 +144,15 @@ function zones(summary: Summary): string[] {
     const mark = problem === undefined ? "" : SIGNS[problem.tone] + (zone.withoutAgents ? problem.text : "");
     return [`${code(zone.label)} ${mark}`.trimEnd(), ...columns.map(({ text }) => text(zone))];
   });
+}
+
+function parts(summary: Summary): string[] {
+  return partTables(summary).flatMap(({ title, noun, rows }) =>
+    section(title, [noun, ...PART_COLUMNS.map(({ title }) => title)], 1, select(rows, MAX_ROWS), (row) => [
+      `${code(row.label)} ${row.finding === null ? "" : SIGNS.warn}`.trimEnd(),
+      ...PART_COLUMNS.map(({ text }) => text(row)),
+    ]),
+  );
 }
 
 function requests(summary: Summary): string[] {

@@ -22,6 +22,7 @@ import {
   trendValue,
 } from "./metrics.ts";
 import { outcomeOf } from "./outcome.ts";
+import { PART_COLUMNS, partTables } from "./outliers.ts";
 import { bad, badge, chartGrid, good, pageOf, table } from "./page-parts.ts";
 import {
   byGravity,
@@ -61,6 +62,7 @@ export function summaryPage(summary: Summary, refreshS: number | null = null, li
     thresholds(summary),
     timeline(summary),
     zones(summary, limit),
+    parts(summary),
     failures(summary, limit),
     slowest(summary),
     endpoints(summary, limit),
@@ -141,6 +143,15 @@ function zones(summary: Summary, limit: number): Markup[] {
       html`<span class="with-bar ${tone}">${figures.at(-1)!}${bar}</span>`,
     ];
   });
+}
+
+function parts(summary: Summary): Markup[] {
+  return partTables(summary).flatMap(({ title, noun, rows }) =>
+    tableOf(title, noun, [noun, ...PART_COLUMNS.map(({ title }) => title)], { shown: rows, leftOut: 0 }, (row) => [
+      html`${row.label}${row.finding === null ? [] : [html`<p class="warn">! ${row.finding}</p>`]}`,
+      ...PART_COLUMNS.map(({ title, text }) => (title === "count" ? number(row.requests) : text(row))),
+    ]),
+  );
 }
 
 function failures(summary: Summary, limit: number): Markup[] {

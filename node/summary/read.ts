@@ -34,6 +34,25 @@ const metric = v.variant("type", [
   v.object({ type: v.literal("gauge"), value: v.number(), min: v.number(), max: v.number(), noData: flag }),
   v.object({ type: v.literal("rate"), rate: amount, passes: amount, fails: amount }),
 ]);
+const steps = v.record(
+  v.string(),
+  v.object({
+    protocol: v.exactOptional(v.string()),
+    requests: v.number(),
+    failed: v.number(),
+    duration: trend,
+    latency: trend,
+    waiting: trend,
+  }),
+);
+
+const problem = v.variant("kind", [
+  v.object({ kind: v.literal("slow"), statistic: v.string(), own: amount, others: amount }),
+  v.object({ kind: v.literal("failing"), own: amount, others: amount }),
+  v.object({ kind: v.literal("unreached") }),
+]);
+const part = { name: v.string(), requests: amount, failed: amount, duration: trend, problem: v.exactOptional(problem) };
+
 const zone = v.object({
   agents: amount,
   peakAgents: v.exactOptional(amount),
@@ -189,16 +208,18 @@ const SUMMARY: v.GenericSchema<unknown, Summary> = v.object({
       iteration_duration: trend,
     }),
   ),
-  steps: v.record(
-    v.string(),
-    v.object({
-      protocol: v.exactOptional(v.string()),
-      requests: v.number(),
-      failed: v.number(),
-      duration: trend,
-      latency: trend,
-      waiting: trend,
-    }),
+  steps,
+  endpoints: v.exactOptional(steps),
+  addresses: v.exactOptional(v.array(v.object({ ...part, origin: v.string() }))),
+  slowAgents: v.exactOptional(
+    v.array(
+      v.object({
+        ...part,
+        node: v.exactOptional(v.string()),
+        zone: v.exactOptional(v.string()),
+        durationWithout: trend,
+      }),
+    ),
   ),
   zones: v.exactOptional(zones),
   checks: v.record(v.string(), v.object({ passes: v.number(), fails: v.number() })),

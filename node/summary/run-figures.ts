@@ -6,6 +6,7 @@ import { METRICS, READ_DELAY_METRIC } from "../plan/syntax/thresholds.ts";
 import { baseName, isTrend, trendOf } from "./metrics.ts";
 import { missingLoad } from "./missing-load.ts";
 import { isSameLoad } from "./same-test.ts";
+import { endpointsOf } from "./selection.ts";
 
 export interface Figure {
   readonly metric: string;
@@ -56,7 +57,7 @@ export function figuresByKey(summary: Summary): Map<string, Figure> {
     ...Object.entries(summary.groupDurations ?? {}).flatMap(([name, trend]) =>
       percentiles(`group_duration{group:${name}}`, trend, ["med", "p(95)"]),
     ),
-    ...Object.entries(summary.steps).flatMap(([name, step]) => [
+    ...Object.entries(endpointsOf(summary)).flatMap(([name, step]) => [
       share(`http_req_failed{name:${name}}`, "rate", step.failed, step.requests),
       ...percentiles(`http_req_duration{name:${name}}`, step.duration, ["med", "p(95)"]),
     ]),

@@ -28,10 +28,15 @@ export function byGravity(thresholds: readonly ThresholdResult[]): ThresholdResu
 
 export type NamedStep = [name: string, step: Summary["steps"][string]];
 
+/** Returns the rows that every output and the gate go by. */
+export function endpointsOf({ steps, endpoints = steps }: Pick<Summary, "steps" | "endpoints">): Summary["steps"] {
+  return endpoints;
+}
+
 /** Selects the steps that failed most, the slowest and the busiest. */
-export function selectSteps({ steps }: Summary, limit: number): Selection<NamedStep> {
+export function selectSteps(summary: Summary, limit: number): Selection<NamedStep> {
   return select(
-    Object.entries(steps),
+    Object.entries(endpointsOf(summary)),
     limit,
     ([, step]) => step.failed,
     ([, step]) => step.duration["p(95)"],

@@ -9,10 +9,12 @@ import { causeOf, sampleOf, timesText } from "./failures.ts";
 import { duration, percent } from "./format.ts";
 import { adviceFor, hintFor } from "./hints.ts";
 import { aggregatorOf, measuredText, protocolOf, protocolsOf } from "./metrics.ts";
+import { PART_COLUMNS, partTables } from "./outliers.ts";
 import {
   byGravity,
   select,
   selectCaptures,
+  endpointsOf,
   selectChecks,
   selectFailures,
   type Selection,
@@ -47,7 +49,7 @@ export function markedThresholds(
 
 /** Returns a table with a row for each step. A run with one step gets no table, because it would repeat the totals. */
 export function stepLines(summary: Summary, style: Style): string[] {
-  if (Object.keys(summary.steps).length < 2) return [];
+  if (Object.keys(endpointsOf(summary)).length < 2) return [];
   const selection = selectSteps(summary, style.limit);
   const isMixed = protocolsOf(summary).length > 1;
   const statistics = style.columns < MAX_COLUMNS ? COMPACT_STEP_STATISTICS : STEP_STATISTICS;
@@ -77,6 +79,22 @@ export function zoneLines(untrusted: Summary, style: Style): string[] {
   const rows = selection.shown.map((row) => columns.map(({ text }) => text(row)));
   const head = columns.map(({ title }) => title);
   return [...tableLines("ZONES", head, names, rows, style), ...leftOutLines(selection, "zone", style)];
+}
+
+/** Returns the tables of instances and agents, each as a section. */
+export function partLines(untrusted: Summary, style: Style): string[][] {
+  const head = PART_COLUMNS.map(({ title }) => title);
+  return partTables(untrusted).map(({ noun, rows }) => {
+    const selection = select(rows, style.limit);
+    const names = selection.shown.map(({ label, finding }) =>
+      finding === null ? style.name(printable(label)) : style.warn(`${style.name(printable(label))} !`),
+    );
+    const figures = selection.shown.map((row) => PART_COLUMNS.map(({ text }) => text(row)));
+    return [
+      ...tableLines(`${noun.toUpperCase()}S`, head, names, figures, style),
+      ...leftOutLines(selection, noun, style),
+    ];
+  });
 }
 
 /** Lays out a table. A name that is too long to fit beside its figures goes on a line of its own. */

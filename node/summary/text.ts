@@ -22,6 +22,7 @@ import {
   checkLines,
   failureLines,
   markedThresholds,
+  partLines,
   slowestLines,
   stepLines,
   zoneLines,
@@ -47,7 +48,7 @@ export function summaryText(untrusted: Summary, options: TextOptions = {}): stri
   const verdict = style[tone](style.strong(printable(`${word}: ${headline}`)));
   const warnings = warningsOf(untrusted)
     // In compact mode, omit "warn" thresholds here. They are already listed, and would distract from failed ones.
-    .filter(({ topic }) => mode === "full" || topic !== "warn threshold")
+    .filter(({ topic }) => (mode === "full" || topic !== "warn threshold") && !topic.startsWith("uneven"))
     .map((warning) => style[warning.topic === "warn threshold" ? "warn" : "bad"](printable(warningText(warning))));
   // List only the reasons that the verdict, the thresholds and the warnings do not already show.
   const said = [verdict, ...warnings].join("\n");
@@ -55,7 +56,12 @@ export function summaryText(untrusted: Summary, options: TextOptions = {}): stri
   const unsaid = reasons.map(printable).filter((text) => !crossed.has(text) && !said.includes(text));
   const listed = select(unsaid, style.limit);
   const sections = [
-    [verdict, ...listed.shown.map((text) => `  - ${text}`), ...leftOutLines(listed, "reason", style)],
+    [
+      verdict,
+      ...listed.shown.map((text) => `  - ${text}`),
+      ...leftOutLines(listed, "reason", style),
+      ...unevenLines(untrusted, style),
+    ],
     ...(mode === "full" ? fullSections : compactSections)(summary, style, untrusted),
     warnings,
     [verdict],
@@ -74,10 +80,16 @@ export function reasonsText(summary: Summary): string {
   return [...listed.shown.map(printable), ...leftOutLines(listed, "reason", style)].map((text) => `${text}\n`).join("");
 }
 
-/** Returns the zones and the slowest requests, to follow another tool's summary. It is empty if the run has neither. */
+/** Returns what stands out, the zones and the slowest requests, to follow another tool's summary. It may be empty. */
 export function supplementText(untrusted: Summary, { colour = false, listsAll = false }: TextOptions): string {
   const style = styleOf(colour, listsAll, false);
-  return textOf([zoneLines(untrusted, style), slowestLines(untrusted, style)], style);
+  return textOf([unevenLines(untrusted, style), zoneLines(untrusted, style), slowestLines(untrusted, style)], style);
+}
+
+/** The instances and agents that stand out say where it is slow, so they follow the verdict at once. */
+function unevenLines(untrusted: Summary, style: Style): string[] {
+  const uneven = warningsOf(untrusted).filter(({ topic }) => topic.startsWith("uneven"));
+  return uneven.map((warning) => style.warn(`  ! ${printable(warningText(warning))}`));
 }
 
 function textOf(sections: readonly string[][], style: Style): string {
@@ -96,6 +108,7 @@ function fullSections(summary: Summary, style: Style, untrusted: Summary): strin
     custom(summary, style),
     requests(summary, style),
     stepLines(summary, style),
+    ...partLines(untrusted, style),
     zoneLines(untrusted, style),
     execution(summary, style),
     network(summary, style),
@@ -128,6 +141,7 @@ function compactSections(summary: Summary, style: Style, untrusted: Summary): st
     compactThresholds(summary, style),
     compactResults(summary, style),
     stepLines(summary, style),
+    ...partLines(untrusted, style),
     zoneLines(untrusted, style),
     failures,
     slowestLines(untrusted, style),

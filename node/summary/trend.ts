@@ -8,6 +8,7 @@ import { duration, percent } from "./format.ts";
 import { trendOf } from "./metrics.ts";
 import { outcomeOf } from "./outcome.ts";
 import { FALSE_ALARMS, type Figure, figuresByKey, studentQuantile, whySpoiled, whyUnlike } from "./run-figures.ts";
+import { endpointsOf } from "./selection.ts";
 import { heading, number } from "./words.ts";
 
 export interface TrendRun {
@@ -151,7 +152,7 @@ export function trendCharts(summaries: readonly Summary[], { runs, changes }: Ru
         colour: change.isWorse ? "red" : "green",
       })),
   });
-  const names = new Set(summaries.flatMap(({ steps }) => Object.keys(steps)));
+  const names = new Set(summaries.flatMap((summary) => Object.keys(endpointsOf(summary))));
   const steps = [...(names.size > 1 ? names : [])]
     .map((name) => chart(`Duration of ${name}`, `http_req_duration{name:${name}}`, duration))
     .sort(changedFirst);

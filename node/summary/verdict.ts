@@ -48,6 +48,8 @@ const CLAUSES: Partial<Record<Warning["topic"], (summary: Summary) => string>> =
   baseline: ({ baseline }) => baselineClause(baseline!),
   "load changed": () => "the load was changed",
   "too many series": () => "a tag had too many values",
+  "uneven agent": () => "an agent stands out",
+  "uneven instance": () => "an instance of the target stands out",
   "sent in bursts": () => "the generator was paused and sent in bursts",
   "timings inflated": () => "the generator inflated the timings",
   "not measured": () => "a threshold matched no sample",

@@ -11,6 +11,7 @@ import { counted, duration, percent } from "./format.ts";
 import { followsK6 } from "./k6-conventions.ts";
 import { baseName, measuredText, nounOf } from "./metrics.ts";
 import { MAX_MISSED_FRACTION, missingLoad, PLAN_LIMIT_REASONS } from "./missing-load.ts";
+import { agentRows, findingsOf, instanceRows } from "./outliers.ts";
 import { bursts, inflatedTimings } from "./own-delay.ts";
 
 export interface Warning {
@@ -29,6 +30,8 @@ const EXPLAINERS = {
   "load changed": loadChanges,
   "too many series": overflow,
   "warn threshold": warnThresholds,
+  "uneven agent": (summary) => findingsOf(agentRows(summary)),
+  "uneven instance": (summary) => findingsOf(instanceRows(summary)),
   "sent in bursts": bursts,
   "timings inflated": inflatedTimings,
   "not measured": unmeasuredSelectors,

@@ -17,7 +17,7 @@ const MAX_TEXT_CHARS = 16_384;
 const ALL_SECRET = new Set(["env", "cookies"]);
 /** Text from a plan, script or target can appear in the values of `FREE_TEXT` fields and the keys of `FREE_KEYS` fields. */
 const FREE_TEXT = new Set(["name", "reason", "sample", "error", "group", "groups", "metric", "notes", "reasons"]);
-const FREE_KEYS = new Set(["steps", "checks", "failedCaptures", "metrics", "groupDurations", "best"]);
+const FREE_KEYS = new Set(["steps", "endpoints", "checks", "failedCaptures", "metrics", "groupDurations", "best"]);
 
 /**
  * Returns the masked plan of a run, and a function that masks the same credentials in the run's summary. The setup's

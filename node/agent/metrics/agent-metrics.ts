@@ -12,7 +12,7 @@ import { labelValue, type Reading } from "../../metrics/catalogue/reading.ts";
 import { type Detail, LEAN_ABOVE_MEMBERS, readingsOfRun } from "../../metrics/catalogue/run-readings.ts";
 import { threadReadings } from "../../metrics/catalogue/thread-readings.ts";
 import { totalsOf } from "../../metrics/catalogue/totals.ts";
-import { type Folding, foldingBeyond } from "../../metrics/series/folding.ts";
+import { type Folding, byEndpoint, foldingBeyond } from "../../metrics/series/folding.ts";
 import { mergeSeries } from "../../metrics/series/merge.ts";
 import type { Series } from "../../metrics/series/series.ts";
 import { Sketch } from "../../metrics/sketch.ts";
@@ -76,7 +76,7 @@ export class AgentMetrics {
   readonly #observations = new Map<string, Observation>();
   /** A run keeps the detail level of its first export, because changing labels would start new series. */
   readonly #details = new Map<string, Detail>();
-  readonly #foldings = new Map<string, Folding>();
+  readonly #foldings = new Map<string, readonly Folding[]>();
   /** The number of swarm events of each type. */
   readonly #events = new Map<string, number>();
   readonly #delivery = Sketch.create();
@@ -159,7 +159,12 @@ export class AgentMetrics {
     this.#forgetFinished(endMs);
     const before = this.#phases.get(run) ?? { series: [], startMs };
     const plan = this.#sources.machine.runs.get(run)?.spec.plan.name ?? "";
-    this.#phases.set(run, { plan, series: mergeSeries(before.series, series), startMs: before.startMs, endMs });
+    this.#phases.set(run, {
+      plan,
+      series: mergeSeries(before.series, byEndpoint().of(series)),
+      startMs: before.startMs,
+      endMs,
+    });
   }
 
   #forgetFinished(nowMs: number): void {
@@ -232,7 +237,8 @@ export class AgentMetrics {
     const { run, plan, startAtMs } = assignment;
     const names = { run, plan: plan.name, scenarios: plan.scenarios.map(({ name }) => name) };
     const phases = this.#phases.get(run);
-    const folded = this.#foldings.getOrInsertComputed(run, () => foldingBeyond(MAX_TAG_VALUES)).of(series);
+    const foldings = this.#foldings.getOrInsertComputed(run, () => [byEndpoint(), foldingBeyond(MAX_TAG_VALUES)]);
+    const folded = foldings.reduce((list, folding) => folding.of(list), series);
     const all = phases === undefined ? folded : mergeSeries(folded, phases.series);
     // If setup ran on this agent, the counters started then. A later start time would look like a counter reset.
     const startMs = Math.min(startAtMs, phases?.startMs ?? startAtMs);

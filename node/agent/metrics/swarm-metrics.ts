@@ -11,6 +11,7 @@ import { labelValue, type Reading } from "../../metrics/catalogue/reading.ts";
 import { differenceOf, EMPTY_SKETCH, mergeSketch, type SketchData } from "../../metrics/sketch.ts";
 import { requestsOf } from "../../plan/requests.ts";
 import { E2E_ERROR } from "../../plan/syntax/ledger.ts";
+import { endpointsOf } from "../../summary/selection.ts";
 
 /** The swarm is queried at most this often. The value is just below the default push interval, so each push can query. */
 const REFRESH_MS = 4500;
@@ -25,7 +26,7 @@ export const MERGED_ABOVE_MEMBERS = 10;
 
 export type SwarmResults = Pick<
   Summary,
-  "state" | "requests" | "thresholds" | "steps" | "delivery" | "metrics" | "tablesAtSeconds"
+  "state" | "requests" | "thresholds" | "steps" | "endpoints" | "delivery" | "metrics" | "tablesAtSeconds"
 >;
 
 type Summarise = (run: string, tablesAtSeconds?: number) => Promise<SwarmResults>;
@@ -123,7 +124,7 @@ export class SwarmMetrics {
     // Passing Infinity says that our per-step tables are up to date, so the agents send only sums over all steps.
     this.#summary(run, needsSteps ? undefined : Number.POSITIVE_INFINITY).then(
       (gathered) => {
-        const steps = gathered.tablesAtSeconds === undefined ? gathered.steps : (cached.gathered?.steps ?? {});
+        const steps = gathered.tablesAtSeconds === undefined ? endpointsOf(gathered) : (cached.gathered?.steps ?? {});
         cached.gathered = { ...gathered, steps };
         addDurations(cached, durationsOf(gathered.requests));
       },

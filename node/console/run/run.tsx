@@ -9,6 +9,7 @@ import { causeOf } from "../../summary/failures.ts";
 import { followsK6 } from "../../summary/k6-conventions.ts";
 import { tablesAtOf, withTablesOf } from "../../summary/live-tables.ts";
 import { outcomeOf } from "../../summary/outcome.ts";
+import { partTables } from "../../summary/outliers.ts";
 import { subjectOf } from "../../summary/subject.ts";
 import { tilesOf } from "../../summary/tiles.ts";
 import { bannerOf } from "../../summary/verdict.ts";
@@ -24,6 +25,7 @@ import { Accept, Controls, isPaused, RunAgain } from "./controls.tsx";
 import { Checks, Failures, Metrics, Slowest, Thresholds } from "./details.tsx";
 import { Downloads } from "./downloads.tsx";
 import { Logs } from "./logs.tsx";
+import { Outliers } from "./outliers.tsx";
 import { Statistics, useEarlier } from "./statistics.tsx";
 import { Zones } from "./zones.tsx";
 
@@ -46,11 +48,14 @@ export function Run({ run, tab = "charts", status }: { run: string; tab?: string
   const crossed = summary.thresholds.filter(isFailing).length;
   const unmet = Object.values(summary.checks).filter(({ fails }) => fails > 0).length;
   const troubled = selectZones(summary).shown.filter(({ problems }) => problems[0]?.tone === "bad").length;
+  const parts = partTables(summary).flatMap(({ rows }) => rows);
+  const uneven = parts.filter(({ finding }) => finding !== null).length;
   const views: [name: string, view: VNode | undefined, alerts?: number][] = [
     ["Charts", <Charts summary={summary} />],
     ["Statistics", <Statistics summary={whole.current!} earlier={earlier} isOlder={whole.current !== value} />],
     ["Thresholds", summary.thresholds.length > 0 ? <Thresholds summary={summary} /> : undefined, crossed],
     ["Zones", summary.zones && <Zones summary={summary} />, troubled],
+    ["Instances", parts.length > 0 ? <Outliers summary={summary} /> : undefined, uneven],
     ["Failures", <Failures summary={summary} />, failed],
     ["Traces", summary.slowest && <Slowest summary={summary} />],
     ["Checks", <Checks summary={summary} />, unmet],

@@ -6,6 +6,7 @@ import type { Summary, Trend } from "../../core/summary-type.ts";
 import { hasEnded } from "../../summary/exit-code.ts";
 import { duration, percent } from "../../summary/format.ts";
 import { protocolOf, protocolsOf, trendOf } from "../../summary/metrics.ts";
+import { endpointsOf } from "../../summary/selection.ts";
 import { currentOf } from "../../summary/timeline.ts";
 import { number } from "../../summary/words.ts";
 import { Bar, Empty, Notice } from "../base/parts.tsx";
@@ -33,18 +34,18 @@ export function useEarlier(summary: Summary | null): Summary | null {
   return seen.length > 1 ? seen[0]! : null;
 }
 
-function endpointsOf(summary: Summary, earlier: Summary | null): Endpoint[] {
+function rowsOf(summary: Summary, earlier: Summary | null): Endpoint[] {
   // Summaries arrive at uneven times, so take the total rate from the series, and only its split from their difference.
   const part = (field: "requests" | "failed") => {
     const total = field === "requests" ? "total" : "failed";
     const [rate, all] = [currentOf(summary, field), summary.requests[total] - (earlier?.requests[total] ?? 0)];
     return (name: string): number | null => {
-      const own = summary.steps[name]![field] - (earlier?.steps[name]?.[field] ?? 0);
+      const own = endpointsOf(summary)[name]![field] - ((earlier && endpointsOf(earlier)[name]?.[field]) ?? 0);
       return rate === null ? null : all > 0 ? (rate * Math.max(0, own)) / all : 0;
     };
   };
   const [rateOf, failedOf] = [part("requests"), part("failed")];
-  return Object.entries(summary.steps).map(([name, step]) => ({
+  return Object.entries(endpointsOf(summary)).map(([name, step]) => ({
     name,
     protocol: protocolOf(step),
     requests: step.requests,
@@ -57,7 +58,7 @@ function endpointsOf(summary: Summary, earlier: Summary | null): Endpoint[] {
 
 export function Statistics(props: { summary: Summary; earlier: Summary | null; isOlder: boolean }): VNode {
   const { summary, earlier, isOlder } = props;
-  const rows = endpointsOf(summary, earlier);
+  const rows = rowsOf(summary, earlier);
   if (rows.length === 0) return <Empty>No request has been sent.</Empty>;
   const isLive = !hasEnded(summary);
   const total = {

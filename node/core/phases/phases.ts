@@ -30,6 +30,7 @@ const RECORD_POLL_MS = 50;
 
 export interface Deps {
   readonly self: MemberId;
+  readonly node: string;
   readonly startLeadMs: number;
   readonly out: Outbox;
   readonly runs: Runs;
@@ -222,7 +223,7 @@ export class Phases {
     const { self, out, membership, startLeadMs } = this.#deps;
     return this.#tracked.getOrInsertComputed(run, () => ({
       report: new OwnReport(self),
-      zoneReport: new ZoneReport(membership),
+      zoneReport: new ZoneReport(membership, this.#deps.node),
       logs: new Logs(self, run, out),
       director: new Director(() => membership.agreement, startLeadMs),
       participant: null,

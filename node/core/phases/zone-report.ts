@@ -1,4 +1,4 @@
-// Adds what the summary needs about zones to this agent's reports on one run.
+// Adds what the summary needs about zones and single agents to this agent's reports on one run.
 
 import type { Snapshot } from "../../metrics/results.ts";
 import { Folding } from "../../metrics/series/folding.ts";
@@ -7,15 +7,23 @@ import type { Membership } from "../membership/membership.ts";
 import { groupsIn, knowsZones, zoningOf } from "../membership/run-stripes.ts";
 import type { RunRecord } from "../records.ts";
 import { isActive } from "../runs/run-record.ts";
+import { agentSeries } from "../summary/outliers.ts";
 import { emptyZoneSeries, zoneSeries } from "../summary/zones.ts";
+
+/** In a larger swarm, the agents' own histograms would make the final summary too slow to gather. */
+const MAX_COMPARED_AGENTS = 1000;
 
 export class ZoneReport {
   readonly #membership: Membership;
   /** Zones that had no agent at some time. They are stored because member records no longer show that after a rejoin. */
   readonly #emptyZones = new Set<string>();
   readonly #folding = new Folding();
+  readonly #node: string;
+  /** The first and the last interval in which this agent had requests. */
+  readonly #active = { first: Number.POSITIVE_INFINITY, last: 0 };
 
-  constructor(membership: Membership) {
+  constructor(membership: Membership, node: string) {
+    this.#node = node;
     this.#membership = membership;
   }
 
@@ -30,8 +38,28 @@ export class ZoneReport {
     });
   }
 
-  /** Adds the per-zone series to the snapshot. Returns it unchanged if no agent in the swarm has a zone. */
   addTo(snapshot: Snapshot, run: RunRecord): Snapshot {
+    return this.#withAgent(this.#withZone(snapshot, run));
+  }
+
+  /** Only a final report has the agent's own series, because they make a gather grow with the number of agents. */
+  #withAgent(snapshot: Snapshot): Snapshot {
+    const active = this.#active;
+    for (const { index } of snapshot.points.filter(({ requests }) => requests > 0)) {
+      active.first = Math.min(active.first, index);
+      active.last = Math.max(active.last, index);
+    }
+    if (!snapshot.done) return snapshot;
+    const agents = this.#membership.agreement.chain.current.size;
+    if (agents < 2 || agents > MAX_COMPARED_AGENTS) return snapshot;
+    const { series = [] } = snapshot.totals;
+    const own = agentSeries(series, this.#membership.own(), this.#node, active);
+    return own.length === 0
+      ? snapshot
+      : { ...snapshot, totals: { ...snapshot.totals, series: union(series, sortSeries(own)) } };
+  }
+
+  #withZone(snapshot: Snapshot, run: RunRecord): Snapshot {
     if (!this.#membership.members.hasZones) return snapshot;
     const { totals } = snapshot;
     const folded = { ...snapshot, totals: { ...totals, series: this.#folding.of(totals.series ?? []) } };

@@ -1,11 +1,12 @@
-// Builds the sections of the summary that are computed from series: requests, metrics, steps, checks and overflow.
+// Builds the sections of the summary that are computed from series: requests, metrics, checks and overflow.
 
 import { PHASES } from "../../metrics/results.ts";
+import { ENDPOINT } from "../../metrics/series/endpoints.ts";
 import { CHECKS, type Counter, GROUP_DURATION, OTHER, type Rate, SCRAPES } from "../../metrics/series/series.ts";
 import { EMPTY_SKETCH, quantile, sketchCount, type SketchData } from "../../metrics/sketch.ts";
 import { customMetricsOf, k6OptionsOf } from "../../plan/script-settings.ts";
 import { GRPC_METRICS, WS_METRICS } from "../../plan/syntax/thresholds.ts";
-import type { Plan, RequestStep } from "../../plan/types.ts";
+import type { Plan } from "../../plan/types.ts";
 import type { Metric, Summary, Trend } from "../summary-type.ts";
 import type { Merged } from "./merge-reports.ts";
 import { countOf, type Quantile, quantileFor, type Reading, sketchOf } from "./readings.ts";
@@ -134,34 +135,6 @@ function metricOf(metric: string, reading: Reading, seconds: number, stats: read
   }
 }
 
-/** Returns a row for each step of the plan, even if it never ran, and then for each other name in the series. */
-export function stepsOf({ planned, readings }: Merged): Summary["steps"] {
-  const protocols = new Map(planned.map(({ step }) => [step.name, protocolOf(step)]));
-  const byName = readings.requests.by("name");
-  // Skip names without requests. A script's WebSocket records only bytes, as k6 does not count it as a request.
-  const recorded = [...byName].filter(([, series]) => countOf(series, "count") + countOf(series, "unanswered") > 0);
-  return Object.fromEntries(
-    namesOf(protocols.keys(), new Map(recorded).keys()).map((name) => {
-      const series = byName.get(name) ?? [];
-      const duration = trendOf(sketchOf(series, "duration"));
-      const wasNeverLate = series.every((one) => one.latency === one.duration);
-      const row = {
-        protocol: protocols.get(name) ?? (tagOf(series[0]!, "protocol") || "http"),
-        requests: countOf(series, "count"),
-        failed: countOf(series, "failed"),
-        duration,
-        latency: wasNeverLate ? { ...duration } : trendOf(sketchOf(series, "latency")),
-        waiting: trendOf(sketchOf(series, "waiting")),
-      };
-      return [name, row];
-    }),
-  );
-}
-
-function protocolOf({ protocol, url }: RequestStep): string {
-  return protocol === "socket" ? url.slice(0, url.indexOf(":")) : protocol;
-}
-
 export function checksOf({ planned, readings }: Merged): Summary["checks"] {
   const byName = readings.tableOf(CHECKS).by("check");
   const written = planned.flatMap(({ step }) => step.checks.map(({ name }) => name));
@@ -208,7 +181,7 @@ export function observedOf({ readings }: Merged, { observe }: Plan): Pick<Summar
 }
 
 /** Returns the planned names in plan order, followed by the other recorded names in alphabetical order. */
-function namesOf(planned: Iterable<string>, recorded: Iterable<string>): string[] {
+export function namesOf(planned: Iterable<string>, recorded: Iterable<string>): string[] {
   const names = new Set(planned);
   return [...names, ...[...recorded].filter((name) => !names.has(name)).sort()];
 }
@@ -224,7 +197,7 @@ export function overflowOf({ readings }: Merged): Pick<Summary, "overflow"> {
   for (const { all } of tables)
     for (const { tags } of all)
       for (const { name, value, isReserved } of tags)
-        if (!isReserved) values.set(name, (values.get(name) ?? new Set<string>()).add(value));
+        if (!isReserved && name !== ENDPOINT) values.set(name, (values.get(name) ?? new Set<string>()).add(value));
   const [blamed] = [...values]
     .filter(([, seen]) => seen.has(OTHER))
     .sort(([a, left], [b, right]) => right.size - left.size || compareText(a, b));

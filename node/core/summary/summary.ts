@@ -43,12 +43,13 @@ import {
   overflowOf,
   requestsOf,
   round,
-  stepsOf,
   trendOf,
 } from "./metrics.ts";
 import { mayBeMoving } from "./moving-work.ts";
+import { addressesOf, slowAgentsOf } from "./outliers.ts";
 import { endsWithinOf, neverReady, phasesOf } from "./phases.ts";
 import { slowestOf } from "./slowest.ts";
+import { stepsOf } from "./steps.ts";
 import { sum } from "./sums.ts";
 import { evaluateThreshold } from "./thresholds.ts";
 import { SUMMARY_TOOLS } from "./tools.ts";
@@ -158,9 +159,16 @@ function outcomesOf(merged: Merged): Pick<Summary, "status" | "errors" | "failur
   };
 }
 
-function breakdownOf(merged: Merged): Pick<Summary, "steps" | "delivery" | "checks" | "checksByGroup" | "groups"> {
+function breakdownOf(
+  merged: Merged,
+): Pick<
+  Summary,
+  "steps" | "endpoints" | "addresses" | "slowAgents" | "delivery" | "checks" | "checksByGroup" | "groups"
+> {
   return {
-    steps: stepsOf(merged),
+    ...stepsOf(merged),
+    ...addressesOf(merged),
+    ...slowAgentsOf(merged),
     ...(merged.delivery && { delivery: merged.delivery }),
     checks: checksOf(merged),
     ...checksByGroupOf(merged),

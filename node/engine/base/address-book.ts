@@ -21,6 +21,8 @@ export interface Renewable {
 }
 
 export class AddressBook implements Watcher {
+  /** The addresses to which a connection has failed. They come from the name's answers, so they are few. */
+  readonly unreached = new Set<string>();
   readonly #host: string;
   readonly #guard: TargetGuard;
   readonly #connections: () => Iterable<Renewable>;

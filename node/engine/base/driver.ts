@@ -123,6 +123,8 @@ export interface Peer {
   readonly cipherSuite: string;
   /** The OCSP response that the server stapled to the handshake, if `Network.asksForOcsp` is set. */
   readonly ocspResponse?: Buffer | undefined;
+  /** Returns the host's other addresses of this family to which a connection has failed. */
+  unreached?(): readonly string[];
 }
 
 /**
@@ -152,7 +154,7 @@ export interface Exchange {
   headers?(): readonly string[];
   /** Returns the first line of the response if the request set `keepHeaders`. For HTTP/2 it is like `HTTP/2.0 200`. */
   statusLine?(): string;
-  /** The other end of the connection. It is set once an HTTP request with `keepHeaders` has been written. */
+  /** The other end of the connection. It is set once an HTTP request has been written. */
   readonly peer?: Peer | null | undefined;
   /** The time at which the driver was called, so any time spent connecting counts as part of the request. */
   readonly startMs: number;

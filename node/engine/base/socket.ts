@@ -37,6 +37,7 @@ const UDP_BEHIND_PROXY = new RequestError("other", "not sent: UDP cannot pass th
 
 /** The sockets that are waiting for a DNS lookup. `socket.connecting` does not distinguish that from connecting. */
 const resolving = new WeakSet<Socket>();
+const addressBooks = new WeakMap<Socket, AddressBook>();
 const ocspResponses = new WeakMap<Socket, Buffer>();
 
 /** Completes the certificate chains that servers send without their intermediate certificates. */
@@ -152,7 +153,7 @@ export function openSocket(
   };
   if (proxy === null) {
     const socket = isTls ? secure(endpoint, protocols, options) : connectPlain(options);
-    return watchLookup(reads.attach(socket, onread !== null), host);
+    return watchLookup(reads.attach(socket, onread !== null), endpoint);
   }
   const { ProxySocket } = (proxies ??= require("./proxy-socket.ts") as typeof import("./proxy-socket.ts"));
   return new ProxySocket({
@@ -214,8 +215,11 @@ function secure(endpoint: Endpoint, protocols: readonly string[], transport: Con
   return socket;
 }
 
-function watchLookup(socket: Socket, host: string): Socket {
+function watchLookup(socket: Socket, { host, addresses }: Endpoint): Socket {
   if (isIP(host) !== 0) return socket;
+  addressBooks.set(socket, addresses);
+  for (const event of ["connectionAttemptFailed", "connectionAttemptTimeout"])
+    socket.on(event, (address: string) => addresses.unreached.add(address));
   resolving.add(socket);
   return socket.once("lookup", () => resolving.delete(socket));
 }
@@ -232,8 +236,10 @@ export function openingTimeoutOf(socket: Socket): ErrorDetail | null {
 export function peerOf(socket: Socket, isTls: boolean, protocol: Peer["protocol"]): Peer {
   const tls = isTls ? (socket as TLSSocket) : null;
   const inner = proxies !== null && socket instanceof proxies.ProxySocket ? socket.inner : socket;
+  const [address, book] = [socket.remoteAddress ?? "", addressBooks.get(socket)];
   return {
-    address: socket.remoteAddress ?? "",
+    address,
+    unreached: () => [...(book?.unreached ?? [])].filter((other) => isIP(other) === isIP(address)),
     port: socket.remotePort ?? 0,
     protocol,
     tlsVersion: tls?.getProtocol() ?? "",

@@ -3,6 +3,7 @@
 
 import { DROP_REASONS } from "../../metrics/results.ts";
 import { type MetricType, runTagsOf } from "../../metrics/samples/sample.ts";
+import { ENDPOINT } from "../../metrics/series/endpoints.ts";
 import { CHECKS, GROUP_DURATION, type Tag } from "../../metrics/series/series.ts";
 import { k6OptionsOf } from "../../plan/script-settings.ts";
 import { monotonicMs } from "../base/clock.ts";
@@ -206,6 +207,7 @@ class SamplingRecorder extends Recorder {
     if (known !== undefined) return known;
     const { metric, type, tags: list } = parseKey(new SeriesView(this.#memory).text(2 * slot + KEY));
     const tags: Tags = { group: "", ...Object.fromEntries(list.map(({ name, value }) => [name, value])) };
+    delete tags[ENDPOINT];
     // Our results identify a WebSocket by the `name` tag, whereas k6's samples use the `url` tag.
     if (metric.startsWith("ws_") && tags["name"]?.includes("://")) {
       tags["url"] ??= tags["name"];

@@ -1,5 +1,7 @@
 // Sums the series of an agent's load threads. It caches the sums, and rereads only the series that have changed.
 
+import { areTooMany, endpointKeyOf, isOfEndpoint, isOfUrl } from "../../metrics/series/endpoints.ts";
+import { Folding } from "../../metrics/series/folding.ts";
 import {
   compareSeries,
   foldedKey,
@@ -24,6 +26,7 @@ interface Entry {
   readonly sources: Source[];
   /** This is null if a record has changed since the sum was read. */
   series: Series | null;
+  readonly isOfUrl: boolean;
   /** The overflow series that this series is added to once there are too many series to report. Until then it is null. */
   overflow: Entry | null;
 }
@@ -76,6 +79,10 @@ export class SeriesReader {
   readonly #all = new SortedEntries();
   /** The series that are reported individually. Those over the limit are summed in `#overflows`, by `foldedKey`. */
   readonly #kept = new SortedEntries();
+  /** The series of single URLs have a limit of their own, beyond which they are summed into their endpoints. */
+  readonly #urls = new SortedEntries();
+  readonly #byEndpoint = new Folding(0, endpointKeyOf);
+  #hasTooManyUrls = false;
   readonly #overflows = new Map<string, Entry>();
   /** These counts tell when the limits on series must be enforced, which is costly because it reads every series. */
   #evictable = 0;
@@ -114,6 +121,14 @@ export class SeriesReader {
    */
   bounded(isLast: boolean): Series[] {
     this.#scan(isLast);
+    const [urls, others] = [this.#urls.read(this.#seriesOf), this.#boundedWithoutUrls()];
+    if (urls.length === 0) return others;
+    this.#hasTooManyUrls ||= areTooMany(urls);
+    const series = union(others, this.#hasTooManyUrls ? this.#byEndpoint.of(urls) : urls);
+    return this.#hasTooManyUrls && series.length > MAX_SERIES ? mergeSeries(series, []) : series;
+  }
+
+  #boundedWithoutUrls(): Series[] {
     const kept = this.#kept.read(this.#seriesOf);
     const overflows = sortSeries(Array.from(this.#overflows.values(), this.#seriesOf));
     if (!this.#mayOverflow) {
@@ -137,7 +152,8 @@ export class SeriesReader {
         const entry = (record.entry ??= this.#attach(record));
         entry.series = null;
         this.#all.changed.add(entry);
-        if (entry.overflow === null) this.#kept.changed.add(entry);
+        if (entry.isOfUrl) this.#urls.changed.add(entry);
+        else if (entry.overflow === null) this.#kept.changed.add(entry);
         else entry.overflow.series = null;
       }
     }
@@ -150,7 +166,9 @@ export class SeriesReader {
       this.#byKey.set(text, (entry = this.#entryOf(text)));
       this.#byTags.set(entry.key.tags, entry);
       const isFailure = entry.key.type === "failures";
-      if (isEvictable(entry.key)) this.#mayOverflow = isFailure || ++this.#evictable > MAX_SERIES || this.#mayOverflow;
+      this.#hasTooManyUrls ||= isOfEndpoint(entry.key);
+      if (isEvictable(entry.key) && !entry.isOfUrl)
+        this.#mayOverflow = isFailure || ++this.#evictable > MAX_SERIES || this.#mayOverflow;
       else if (isFailure) this.#failures++;
     }
     entry.sources.push(source);
@@ -184,7 +202,13 @@ export class SeriesReader {
       this.#latestTags.set(tag.name, tag);
       return tag;
     });
-    return { key: { type, metric, tags: shared }, sources: [], series: null, overflow: null };
+    return {
+      key: { type, metric, tags: shared },
+      sources: [],
+      series: null,
+      isOfUrl: isOfUrl({ metric, tags }),
+      overflow: null,
+    };
   }
 
   readonly #seriesOf = (entry: Entry): Series => {

@@ -81,9 +81,11 @@ export class SessionCall implements Sink, Waiter, EvaluationSink {
 
   assign(operation: Operation, request: PreparedRequest, caller: Caller, intendedMs: number): void {
     this.#operation = operation;
-    const { observer, tracer } = this.#context;
+    const { observer, tracer, instances } = this.#context;
     const sent = tracer !== undefined && operation.isTraced ? tracer.traced(request) : request;
     this.#request = observer === null ? sent : { ...sent, keepBody: true, borrowsBody: false, keepHeaders: true };
+    if (instances?.needsHeaders === true && this.#request.keepHeaders === false)
+      this.#request = { ...this.#request, keepHeaders: true };
     this.#caller = caller;
     this.#intendedMs = intendedMs;
     this.#isResent = false;
@@ -135,13 +137,15 @@ export class SessionCall implements Sink, Waiter, EvaluationSink {
   #record(exchange: Exchange): boolean {
     const operation = this.#operation!;
     const request = this.#request!;
-    const { tracer } = this.#context;
-    this.#delays.onExchange(exchange, operation.durationOf(exchange));
-    if (tracer === undefined || !operation.isTraced) return operation.record(request, exchange, this.#intendedMs);
+    const { instances, intervalOf } = this.#context;
+    const tracer = operation.isTraced ? this.#context.tracer : undefined;
+    const durationMs = operation.durationOf(exchange);
+    this.#delays.onExchange(exchange, durationMs);
     // Set `traceId` even to undefined, so that all exchanges have the same shape, which V8 handles faster.
-    exchange.traceId = tracer.sampledIdOf(request, exchange) ?? undefined;
+    if (tracer !== undefined) exchange.traceId = tracer.sampledIdOf(request, exchange) ?? undefined;
     const isFailed = operation.record(request, exchange, this.#intendedMs);
-    if (exchange.traceId !== undefined) tracer.record(operation, exchange, isFailed);
+    if (exchange.traceId !== undefined) tracer?.record(operation, exchange, isFailed);
+    if (exchange.peer) instances?.record(request, exchange, isFailed, durationMs, intervalOf(exchange.endMs));
     return isFailed;
   }
 

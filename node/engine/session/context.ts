@@ -6,6 +6,7 @@ import type { Gate } from "../base/gate.ts";
 import type { RunResources } from "../base/resources.ts";
 import type { UniqueRows } from "../data/unique-rows.ts";
 import type { Arena } from "../recording/arena.ts";
+import type { Instances } from "./instances.ts";
 import type { Observer } from "./observer.ts";
 import type { TargetList } from "./targets.ts";
 import type { Tracer } from "./tracer.ts";
@@ -21,6 +22,8 @@ export interface SessionContext {
   readonly observer: Observer | null;
   /** Set only if the plan has `trace`. */
   readonly tracer?: Tracer | undefined;
+  /** Absent in setup, teardown and `debug`. */
+  readonly instances?: Instances;
   /** A context without resources has no files and no secrets, and discards log lines. */
   readonly resources?: RunResources;
   /** This is set in a run whose scenario reads a table with `order: unique`. */

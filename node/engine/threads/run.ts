@@ -29,6 +29,7 @@ import { LAPSED_TICK_MS, MAX_STARTS_PER_TURN, VU_START_GRACE_MS } from "../limit
 import { Arena } from "../recording/arena.ts";
 import { OwnDelays } from "../recording/own-delays.ts";
 import { SamplingArena } from "../recording/sampling-arena.ts";
+import { Instances } from "../session/instances.ts";
 import { Targets } from "../session/targets.ts";
 import { Tracer } from "../session/tracer.ts";
 import type { FromWorker, PassMessage, RetargetMessage, StartMessage } from "./messages.ts";
@@ -265,6 +266,7 @@ export class RunLoad {
       gate,
       observer: null,
       tracer: Tracer.of(plan, arena.series, (monotonicMs) => clock.swarmOf(monotonicMs)),
+      instances: new Instances(arena.series, plan.scenarios[index]!.name, plan.backendHeader),
       resources,
       uniqueRows,
       intervalOf,

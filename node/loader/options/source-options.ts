@@ -97,6 +97,12 @@ export const OWN_CLIENT = [
     "renew HTTP and gRPC connections within this time, so that new backends of a balancer get load",
     CONNECTION_AGE_MS,
   ),
+  flag(
+    "backend-header",
+    "string",
+    "NAME",
+    "list the results by this response header, which names the target's instance",
+  ),
 ] as const;
 
 export const INPUTS = [

@@ -1,6 +1,7 @@
 // Sums ("folds") series that differ only in tag values that are not in the plan, for readers that cannot show them all.
 // Totals and thresholds stay the same, because they select by reserved tags, and reserved tags keep their values.
 
+import { ENDPOINT, endpointKeyOf } from "./endpoints.ts";
 import { compareSeries, foldedKey, isEvictable, sortSeries } from "./merge.ts";
 import { OTHER, type Series, type SeriesKey, type Tag } from "./series.ts";
 
@@ -31,6 +32,14 @@ export function foldingBeyond(maxValues: number): Folding {
   return new Folding(0, (series) => {
     if (!isFoldable(series) || series.tags.every(isKept)) return null;
     return { metric: series.metric, tags: series.tags.map((tag) => (isKept(tag) ? tag : { ...tag, value: OTHER })) };
+  });
+}
+
+/** Returns a `Folding` that gives each series of a URL the endpoint as its name, and no tag that says so. */
+export function byEndpoint(): Folding {
+  return new Folding(0, (series) => {
+    const key = endpointKeyOf(series);
+    return key && { metric: key.metric, tags: key.tags.filter(({ name }) => name !== ENDPOINT) };
   });
 }
 

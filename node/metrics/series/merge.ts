@@ -5,6 +5,7 @@
 
 import { mergePacked } from "../packed-sketch.ts";
 import { mergeSketch } from "../sketch.ts";
+import { areTooMany, endpointKeyOf, isOfEndpoint, isOfUrl } from "./endpoints.ts";
 import { addExactly } from "./exact-sum.ts";
 import {
   type Gauge,
@@ -65,7 +66,18 @@ export function compareSeries(a: Series, b: Series): number {
 
 /** Returns the sum of two lists, sorted and within the budgets. It takes linear time if both lists are sorted. */
 export function mergeSeries(a: readonly Series[], b: readonly Series[]): Series[] {
-  return withinBudgets(union(sortSeries(a), sortSeries(b)));
+  return withinBudgets(withFewUrls(union(sortSeries(a), sortSeries(b))));
+}
+
+/** Sums the series of single URLs into their endpoints if there are too many, here or in any list that was merged. */
+function withFewUrls(sorted: Series[]): Series[] {
+  const ofUrls = sorted.filter(isOfUrl);
+  if (ofUrls.length === 0 || !(areTooMany(ofUrls) || sorted.some(isOfEndpoint))) return sorted;
+  const summed = sortSeries(ofUrls.map((series) => ({ ...endpointKeyOf(series)!, value: series.value })));
+  return union(
+    sorted.filter((series) => !isOfUrl(series)),
+    summed,
+  );
 }
 
 /** Sorts a list and sums the series that have the same key and type. It evicts nothing. */
@@ -131,7 +143,7 @@ function withinBudgets(sorted: readonly Series[]): Series[] {
     return true;
   };
   for (const series of sorted) {
-    if (!isEvictable(series) || fits(series)) kept.push(series);
+    if (!isEvictable(series) || isOfUrl(series) || fits(series)) kept.push(series);
     else folded.push({ ...foldedKey(series), value: series.value });
   }
   return withBoundedSamples(folded.length === 0 ? kept : union(kept, sortSeries(folded)));

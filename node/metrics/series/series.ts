@@ -176,6 +176,21 @@ export const STARVED = "loadswarm.starved";
 /** This is a prime, so that the samples do not keep step with the 100 ms periods of a CPU limit. */
 export const PAUSE_SAMPLE_MS = 47;
 
+/**
+ * These hold the requests of each instance of the target: their durations, the rate of failures, and the intervals of the
+ * time series in which there were any. The tags are `instance`, `origin` and `scenario`.
+ */
+export const BY_INSTANCE = metricsBy("instance");
+/** These hold the same for each agent. The durations have the buckets of requests, and not those of a trend. */
+export const BY_AGENT = metricsBy("agent");
+/** This counter has the tags of `BY_INSTANCE`. It exists for each address to which a connection has failed. */
+export const UNREACHED = "loadswarm.unreached";
+
+function metricsBy(what: string): Readonly<Record<"durations" | "failed" | "intervals", string>> {
+  const prefix = INTERNAL_PREFIX + what;
+  return { durations: `${prefix}.durations`, failed: `${prefix}.failed`, intervals: `${prefix}.intervals` };
+}
+
 /** This trend has the tags `scenario` and `group`, and the user's own. */
 export const GROUP_DURATION = "group_duration";
 

@@ -11,6 +11,7 @@ import { FILES } from "../schema/files.ts";
 import { scalarJson } from "../schema/matcher.ts";
 import { PROTOS } from "../schema/proto-settings.ts";
 import { SCRIPT } from "../schema/script.ts";
+import { readHeaderName } from "../schema/step.ts";
 import { ZONES } from "../schema/zones.ts";
 import { bad } from "../syntax/read-result.ts";
 import {
@@ -173,6 +174,13 @@ export const KEYS = {
   proxies: optional(PROXIES),
   hosts: optional(HOSTS),
   maxConnectionAge: optional(MAX_CONNECTION_AGE),
+  backendHeader: optional(
+    leaf(
+      readHeaderName,
+      { type: "string" },
+      "The response header that names the target's instance in the results, such as `x-pod`. Default: its address.",
+    ),
+  ),
   observe: optional(OBSERVE),
   trace: optional(TRACE),
   files: optional(FILES),
@@ -207,6 +215,7 @@ export const SCRIPT_PLAN: Schema = struct("The plan of a k6 script.", {
   proxies,
   hosts,
   maxConnectionAge,
+  backendHeader: KEYS.backendHeader,
   trace,
   thresholds,
   script: SCRIPT,

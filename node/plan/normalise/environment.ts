@@ -41,6 +41,7 @@ const OF_PLAN = [
   "proxies",
   "hosts",
   "maxConnectionAge",
+  "backendHeader",
   "observe",
   "trace",
   "thresholds",

@@ -104,7 +104,7 @@ export function normalise(
     start: startOf(isValid(["start"]) && isMap(document["start"]) ? document["start"] : {}),
     ...(zones && { zones }),
     ...(isValid(["trace"]) && isMap(document["trace"]) && { trace: document["trace"] as NonNullable<Plan["trace"]> }),
-    ...(isValid(["maxConnectionAge"]) && ageOf(document["maxConnectionAge"])),
+    ...(isValid(["maxConnectionAge"]) && httpKeysOf(document)),
     onMinority: (document["onMinority"] as OnMinority | undefined) ?? DEFAULTS.onMinority,
     ...(document["precision"] === "high" ? { precision: "high" } : {}),
     scenarios: k6OptionsOf(settings)["rampsAsK6"] === true ? scenarios.map(truncating) : scenarios,
@@ -121,12 +121,16 @@ export function normalise(
   return { plan, names: context.names, selectors, problems, warnings: context.warnings };
 }
 
-function ageOf(age: unknown): Pick<Plan, "maxConnectionAgeMs"> {
-  return age === undefined ? {} : { maxConnectionAgeMs: ms(age, 0) };
+function httpKeysOf({ maxConnectionAge, backendHeader }: Values): Pick<Plan, "maxConnectionAgeMs" | "backendHeader"> {
+  return {
+    ...(maxConnectionAge !== undefined && { maxConnectionAgeMs: ms(maxConnectionAge, 0) }),
+    ...(typeof backendHeader === "string" && { backendHeader: backendHeader.toLowerCase() }),
+  };
 }
 
 function checkHttpKeys(plan: Plan, problems: Problem[]): void {
-  for (const [key, value] of Object.entries({ trace: plan.trace, maxConnectionAge: plan.maxConnectionAgeMs })) {
+  const { trace, maxConnectionAgeMs: maxConnectionAge, backendHeader } = plan;
+  for (const [key, value] of Object.entries({ trace, maxConnectionAge, backendHeader })) {
     if (value === undefined) continue;
     if (
       !allRequestsOf(plan).some(({ step }) =>

@@ -75,6 +75,10 @@ export class GrpcExchange implements Exchange {
     return this.http.setup;
   }
 
+  get peer(): Exchange["peer"] {
+    return this.http.peer;
+  }
+
   get writtenMs(): number {
     return this.http.writtenMs;
   }

@@ -178,7 +178,7 @@ export class Connection implements Carrier, ReapableConnection, Renewable {
     if (isBig && !this.#hasUploaded) readAfterFailedWrite(socket, (error) => (this.#writeError = errorOf(error)));
     this.#hasUploaded ||= isBig;
     call.bytesSent += sizeBytes;
-    if (call.keepsHead) call.peer = this.#peer ??= peerOf(socket, this.#isTls, "HTTP/1.1");
+    call.peer = this.#peer ??= peerOf(socket, this.#isTls, "HTTP/1.1");
     if (body !== null) {
       socket.cork();
       socket.write(head as string, "latin1");

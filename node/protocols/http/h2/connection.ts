@@ -367,7 +367,7 @@ export class Connection implements Carrier, ReceiverEvents, ReapableConnection, 
       return flaw === null ? call.succeed(monotonicMs()) : call.fail(flaw);
     }
     const stream = this.#streams.add(call);
-    if (call.request.keepHeaders !== false) call.peer = this.#peer ??= peerOf(this.#socket, this.#isTls, "HTTP/2.0");
+    call.peer = this.#peer ??= peerOf(this.#socket, this.#isTls, "HTTP/2.0");
     this.#sender.open(call, stream);
     this.idle.onWritten(call.writtenMs, call.request.http?.idleTimeoutMs);
     if (call.message.closes) {

@@ -12,7 +12,7 @@ import { countApdex, readsBody, verdictsOf } from "./plugins.ts";
 import { fillParams, requestOf, withReadBody, withTarget } from "./request.ts";
 import { isStreamed } from "./streamed-body.ts";
 import { fill, isPlain } from "./templates.ts";
-import { type Scope, Step } from "./test.ts";
+import { endpointTagOf, type Scope, Step } from "./test.ts";
 import { contentOf, firstByteMsOf, phasesOf, type Result, transfer } from "./transfer.ts";
 import { type Convention, Failure, type Task, type User } from "./user.ts";
 
@@ -71,8 +71,9 @@ class RequestStep {
     const selected = scope.plan.thresholds.map((threshold) => threshold.tags["endpoint"]);
     const endpoint = names.map((name) => String(name).replace(/[{}]/g, "")).find((name) => selected.includes(name));
     const name = String(written["name"] ?? `${this.#method} ${url.split("?")[0]}`).slice(0, 200);
+    const grouped = written["name"] === undefined ? endpointTagOf(this.#method, url.split("?")[0]!) : {};
     this.#step = new Step(
-      ...scope.baseOf(name, "http", { ...tags, method: this.#method, ...(endpoint && { endpoint }) }),
+      ...scope.baseOf(name, "http", { ...tags, ...grouped, method: this.#method, ...(endpoint && { endpoint }) }),
     );
   }
 

@@ -11,6 +11,7 @@ import { StepFailures } from "../../../engine/session/failures.ts";
 import { reservedTags, seriesKey } from "../../../engine/session/keys.ts";
 import { Operation } from "../../../engine/session/operation.ts";
 import { AnyTarget } from "../../../engine/session/targets.ts";
+import { ENDPOINT, endpointOf } from "../../../metrics/series/endpoints.ts";
 import { CHECKS, REFUSED_HOSTS, type Tag } from "../../../metrics/series/series.ts";
 import { ITERATION_FAILED } from "../../../plan/syntax/thresholds.ts";
 import type { Plan } from "../../../plan/types.ts";
@@ -44,6 +45,12 @@ export function loadTest(plan: Plan, resources: RunResources, run: string, fetch
   const env = watchUnset({ ...plan.script!.env, ...agentVariables(resources) }, (name) => unsetVariables.note(name));
   const processor = new Processor(bundle.processor, { env, files, log: resources.log, fetch });
   return { bundle, env, unsetVariables, files, processor };
+}
+
+/** Returns the tag that groups a request without a name into its endpoint, if its URL has ids. */
+export function endpointTagOf(method: string, url: string): Record<string, string> {
+  const endpoint = endpointOf(url);
+  return endpoint === url ? {} : { [ENDPOINT]: `${method} ${endpoint}` };
 }
 
 /** Records the metrics of one step's requests, and the results of the step's expectations. */
@@ -116,7 +123,7 @@ export class Scope {
   }
 
   stepOfFetch(method: string, url: URL): Step {
-    const own = `${method} ${url.origin}${url.pathname}`;
+    const own = `${method} ${endpointOf(url.origin + url.pathname)}`;
     const name = this.#madeUp.has(own) || this.#madeUp.size < MAX_NAMES ? own : "fetch";
     return this.#madeUp.getOrInsertComputed(name, () => new Step(...this.baseOf(name, "http", {}, false)));
   }

@@ -4,6 +4,7 @@ import type { SessionContext } from "../../../engine/session/context.ts";
 import { StepFailures } from "../../../engine/session/failures.ts";
 import { reservedTags } from "../../../engine/session/keys.ts";
 import { Operation, type OperationBase } from "../../../engine/session/operation.ts";
+import { ENDPOINT } from "../../../metrics/series/endpoints.ts";
 import type { Tag } from "../../../metrics/series/series.ts";
 import { LIMITS } from "../../../plan/defaults.ts";
 import { builtInTags } from "../../../plan/requests.ts";
@@ -29,7 +30,7 @@ export class BoundRequest {
 
   constructor(
     compiled: CompiledRequest,
-    { scenario, reserved }: Flow,
+    { scenario, reserved, endpoints }: Flow,
     context: SessionContext,
     budget: OperationBudget,
   ) {
@@ -40,7 +41,8 @@ export class BoundRequest {
     compiled.preload?.();
     this.compiled = compiled;
     this.#base = { name, protocol, driver, evaluation, context, failures };
-    this.#builtIn = reservedTags(builtInTags(scenario, step));
+    const grouped = endpoints.has(name) && { [ENDPOINT]: endpoints.get(name)! };
+    this.#builtIn = reservedTags({ ...builtInTags(scenario, step), ...grouped });
     this.#reserved = reserved;
     this.#budget = budget;
     const values = tags.map(([, template]) => template.constant);

@@ -1,8 +1,10 @@
 // Converts the batches of results from one Python process to the same metrics that any other run records.
 
 import type { Arena } from "../../../engine/recording/arena.ts";
+import { UrlNames } from "../../../engine/recording/url-names.ts";
 import { reservedTags, seriesKey } from "../../../engine/session/keys.ts";
 import { maskCredentials } from "../../../engine/session/masking.ts";
+import { ENDPOINT } from "../../../metrics/series/endpoints.ts";
 import {
   FAILURES,
   INTERNAL_PREFIX,
@@ -41,6 +43,7 @@ const messageOf = (text: string): string => maskCredentials(text, null).slice(0,
 
 export class BatchRecorder {
   readonly #arena: Arena;
+  readonly #urls = new UrlNames();
   /** The `tag=value` pairs that thresholds refer to. Their series are kept even if there are too many request names. */
   readonly #selected: ReadonlySet<string>;
   readonly #shown: (text: string) => string;
@@ -82,12 +85,13 @@ export class BatchRecorder {
   }
 
   #requests(entry: Batch["requests"][number], interval: number, isCounted: boolean): void {
-    const [method, name, code, error, bytes, timesMs] = entry;
+    const [method, name, code, error, bytes, timesMs, isUnnamed = false] = entry;
     const arena = this.#arena;
     const times = floatsOf(timesMs);
     for (let i = 0; i < times.length; i++) arena.requestEnded(interval, error !== null);
     if (!isCounted) return;
-    const [status, texts] = [String(code), { name, method }];
+    const status = String(code);
+    const texts: Record<string, string> = { method, ...(isUnnamed ? this.#tagsOfUrl(name) : { name }) };
     const fixed = { protocol: "http", status, expected_response: String(error === null) };
     const slot = this.#slot(REQUESTS, "requests", fixed, texts);
     arena.series.traffic(slot, 0, Number.isFinite(bytes) ? Math.max(0, Math.round(bytes)) : 0);
@@ -98,8 +102,20 @@ export class BatchRecorder {
     if (error === null) return;
     const kind = KINDS.find(([, pattern]) => pattern.test(error))?.[0] ?? "other";
     const reason = messageOf(error);
-    const failure = this.#slot(FAILURES, "failures", { status, kind }, { ...texts, reason });
+    const failure = this.#slot(
+      FAILURES,
+      "failures",
+      { status, kind },
+      { method, name: texts[ENDPOINT] ?? name, reason },
+    );
     for (let i = 0; i < times.length; i++) arena.series.failure(failure);
+  }
+
+  #tagsOfUrl(url: string): { name: string; [ENDPOINT]?: string } {
+    const shown = this.#arena.series.mask(url);
+    const endpoint = this.#urls.endpointOf(shown);
+    if (endpoint === shown) return { name: url };
+    return { name: this.#selected.has(`name=${url}`) ? url : this.#urls.nameOf(shown, endpoint), [ENDPOINT]: endpoint };
   }
 
   #slot(metric: string, type: SeriesType, fixed: Record<string, string>, texts: Record<string, string>): number {

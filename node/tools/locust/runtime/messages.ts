@@ -27,6 +27,7 @@ export interface Batch extends ChildBatch {
     error: string | null,
     bytes: number,
     timesMs: Floats,
+    isUnnamed?: boolean,
   ])[];
   readonly exceptions: readonly (readonly [fn: string, text: string, place: string, traceback: string, n: number])[];
   /** Environment variables that the user's code tried to read, but that are not set. */

@@ -125,7 +125,7 @@ export class HttpClient {
   operationOf({ method, target }: Hop, tags: TagSet, expected: ExpectedStatuses | null): ScriptOperation {
     const latest = target.operation;
     if (target.tags === tags && latest!.method === method && latest!.expected === expected) return latest!;
-    const named = tags.get("name") === undefined ? tags.with("name", target.url.name) : tags;
+    const named = tags.get("name") === undefined ? tags.table.ofUrl(tags, target.url.name) : tags;
     const operations = named.operations as ScriptOperation[];
     let operation = operations.find((each) => each.method === method && each.expected === expected);
     if (operation === undefined) {

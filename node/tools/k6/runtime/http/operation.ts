@@ -5,7 +5,8 @@ import { decoded } from "../../../../engine/javascript/decoding.ts";
 import { reservedTags, seriesKey } from "../../../../engine/session/keys.ts";
 import { Operation } from "../../../../engine/session/operation.ts";
 import { PHASES } from "../../../../metrics/results.ts";
-import { INTERNAL_PREFIX, REQUESTS } from "../../../../metrics/series/series.ts";
+import { ENDPOINT } from "../../../../metrics/series/endpoints.ts";
+import { INTERNAL_PREFIX, OTHER, REQUESTS } from "../../../../metrics/series/series.ts";
 import type { Scope } from "../vu/scope.ts";
 import type { TagSet, TagTable } from "../vu/tags.ts";
 import { DECOMPRESSION, errorCodeOf, type Failure, failureOf, SWITCHED } from "./errors.ts";
@@ -67,6 +68,8 @@ function selectionOf(table: TagTable): Selection {
 
 export class ScriptOperation extends Operation {
   override readonly ifUnread: "resend" | "fail";
+  /** True if the requests have different URLs, although the script has not given them a name. */
+  readonly hasManyUrls: boolean;
   readonly method: string;
   /** The statuses that count as success. If null, no status counts as a failure. */
   readonly expected: ExpectedStatuses | null;
@@ -85,15 +88,20 @@ export class ScriptOperation extends Operation {
   constructor(scope: Scope, driver: Driver, set: TagSet, method: string, expected: ExpectedStatuses | null) {
     const { table } = set;
     const base = scope.baseOf(set, "http", driver);
+    const endpoint = set.get(ENDPOINT);
     super(base, [
       ...set.tags.filter((tag) => !SYSTEM_TAGS.has(tag.name)),
       ...(set.get("protocol") === undefined ? reservedTags({ protocol: "http" }) : []),
-      ...(table.isSelectedBy("url") ? [table.tagOf("url", base.name)] : []),
+      // A tag with the URL would keep the URLs of an endpoint apart, so they get one only if a threshold names them.
+      ...(table.isSelectedBy("url") && (endpoint === undefined || table.isReserved("url", base.name))
+        ? [table.tagOf("url", base.name)]
+        : []),
       STANDARD_METHODS.has(method)
         ? { name: "method", value: method, isReserved: true }
         : table.tagOf("method", method),
     ]);
     this.ifUnread = RESENT_METHODS.has(method) ? "resend" : "fail";
+    this.hasManyUrls = base.name === OTHER || base.name === endpoint;
     this.method = method;
     this.expected = expected;
     this.#table = table;

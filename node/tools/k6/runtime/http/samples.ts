@@ -2,7 +2,6 @@
 
 import type { Exchange } from "../../../../engine/base/driver.ts";
 import type { Sampler, SeriesHandle } from "../../../../engine/recording/sampler.ts";
-import { OTHER } from "../../../../metrics/series/series.ts";
 import { maskUrl } from "../../../../plan/syntax/secrets.ts";
 import { metadataOf } from "../vu/metadata.ts";
 import type { Hop } from "./client.ts";
@@ -37,8 +36,8 @@ export function sampleRequest(sampler: Sampler, ended: Ended): void {
   const status = failure === null ? exchange!.status : 0;
   const failed = operation.expected === null ? Number.NaN : Number(!ExpectedStatuses.has(operation.expected, status));
   let series: SeriesHandle | undefined;
-  // Do not cache failures, or requests grouped under the name `OTHER`, as their tags can have any number of values.
-  if (failure !== null || operation.name === OTHER) series = seriesOf(sampler, ended, status, failed);
+  // Do not cache failures, or the requests of many URLs, as their tags can have any number of values.
+  if (failure !== null || operation.hasManyUrls) series = seriesOf(sampler, ended, status, failed);
   else {
     const outcomes = known.get(operation) ?? known.getOrInsert(operation, []);
     const { peer } = exchange!;

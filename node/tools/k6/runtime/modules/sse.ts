@@ -143,13 +143,14 @@ class EventStream implements Caller {
     const { flaw, name } = request.target.url;
     if (flaw !== null) throw new InvalidRequest(flaw);
     const named = request.tags.with("name", request.tags.get("name") ?? name);
+    const grouped = request.tags.get("name") === undefined ? named.table.ofUrl(request.tags, name) : named;
     const driver = vu.scope!.context.protocols.driverOf("http");
     // Pass null as the expected statuses, because k6's SSE extension does not count a stream in http_req_failed.
     const operation = operations
-      .getOrInsertComputed(named, () => new Map())
+      .getOrInsertComputed(grouped, () => new Map())
       .getOrInsertComputed(
         request.method,
-        () => new StreamOperation(vu.scope!, closable(driver), named, request.method, null),
+        () => new StreamOperation(vu.scope!, closable(driver), grouped, request.method, null),
       );
     this.#sent = { request, operation, tags: named.table.isSelectedBy("url") ? named.with("url", name) : named };
     const headers = [...request.headers];

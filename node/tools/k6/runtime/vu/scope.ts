@@ -8,6 +8,7 @@ import { StepFailures } from "../../../../engine/session/failures.ts";
 import { reservedTags } from "../../../../engine/session/keys.ts";
 import type { OperationBase } from "../../../../engine/session/operation.ts";
 import { AnyTarget } from "../../../../engine/session/targets.ts";
+import { endpointIn } from "../../../../metrics/series/endpoints.ts";
 import { REFUSED_HOSTS } from "../../../../metrics/series/series.ts";
 import type { Plan, Protocol, Scenario } from "../../../../plan/types.ts";
 import type { Script } from "./script.ts";
@@ -54,10 +55,11 @@ export class Scope {
     return this.context.timing?.clock.nowMs() ?? Date.now();
   }
 
-  /** Returns the base of the `Operation` for requests with these tags. Their failures are listed under the `name` tag. */
+  /** Returns the base of the `Operation` for requests with these tags. Their failures are listed by endpoint or name. */
   baseOf({ tags, table }: TagSet, protocol: Protocol, driver: Driver, evaluation = NO_EVALUATION): OperationBase {
     const { value: name, isReserved } = tags.find((tag) => tag.name === "name") ?? { value: "", isReserved: true };
-    const failures = new StepFailures(table.recorder, this.scenario?.name ?? "", name, NO_EVALUATION, isReserved);
+    const step = isReserved ? name : endpointIn({ metric: "", tags });
+    const failures = new StepFailures(table.recorder, this.scenario?.name ?? "", step, NO_EVALUATION, isReserved);
     return { name, protocol, driver, evaluation, context: this.context, failures };
   }
 

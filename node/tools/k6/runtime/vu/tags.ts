@@ -1,10 +1,12 @@
 // Interns sets of tags, so that a request, check or metric can find its metric series without building a key.
 
 import type { Recorder } from "../../../../engine/recording/recorder.ts";
+import { UrlNames } from "../../../../engine/recording/url-names.ts";
 import type { SessionContext } from "../../../../engine/session/context.ts";
 import { seriesKey } from "../../../../engine/session/keys.ts";
 import type { Observer } from "../../../../engine/session/observer.ts";
 import type { Operation } from "../../../../engine/session/operation.ts";
+import { ENDPOINT } from "../../../../metrics/series/endpoints.ts";
 import { CHECKS, OTHER, type SeriesType, type Tag } from "../../../../metrics/series/series.ts";
 import { maskUrl } from "../../../../plan/syntax/secrets.ts";
 import type { Threshold } from "../../../../plan/types.ts";
@@ -17,6 +19,7 @@ export class TagTable {
   readonly #code: string;
   readonly #selected = new Map<string, Set<string>>();
   readonly #metricsByAllTags: ReadonlySet<string>;
+  readonly #urls = new UrlNames();
   readonly #sets = new Map<string, TagSet>();
   /** Counts the results that `TagSet.with` has cached. This can exceed `#sets.size`, as masking merges tag values. */
   #entries = 0;
@@ -57,6 +60,7 @@ export class TagTable {
    */
   isReserved(name: string, value: string): boolean {
     if (this.#selected.get(name)?.has(value) === true) return true;
+    if (name === "name") return this.#selected.get("url")?.has(value) === true;
     if (name !== "check" && name !== "group") return false;
     return value.split("::").every((part) => /^(?:setup|teardown)$/.test(part) || this.#code.includes(part));
   }
@@ -66,6 +70,15 @@ export class TagTable {
     // Masking is slow, so skip URLs without `=` or `@`, which cannot contain credentials.
     const needsMask = !isReserved && value.includes("://") && (value.includes("=") || value.includes("@"));
     return { name, value: needsMask ? maskUrl(value) : value, isReserved };
+  }
+
+  /** Returns the tags of a request that has no `name`. Its URL is its name until there are too many URLs. */
+  ofUrl(tags: TagSet, url: string): TagSet {
+    const shown = this.recorder.mask(url);
+    const endpoint = this.#urls.endpointOf(shown);
+    if (endpoint === shown) return tags.with("name", url);
+    const isKept = this.isReserved("name", url) || this.#urls.nameOf(shown, endpoint) === shown;
+    return tags.with(ENDPOINT, endpoint).with("name", isKept ? url : endpoint);
   }
 
   setOf(unsorted: readonly Tag[]): TagSet {

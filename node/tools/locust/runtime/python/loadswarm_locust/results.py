@@ -9,6 +9,7 @@ import traceback
 from array import array
 from collections import Counter
 from typing import Any
+from urllib.parse import unquote
 
 from .loading import describe, own_frames, shown_path
 from .stalls import Stalls
@@ -27,6 +28,13 @@ def _packed(values: array[float]) -> str:
     return base64.b64encode(values.tobytes()).decode()
 
 
+def _is_unnamed(name: Any, url: Any) -> bool:
+    """Returns whether Locust took the name from the URL. An old Locust does not pass the URL, so the name must show it."""
+    if not isinstance(name, str) or not name.startswith(("/", "http://", "https://")):
+        return False
+    return unquote(str(url)).endswith(unquote(name)) if url else set(name).isdisjoint("[{<*")
+
+
 class Results(logging.Handler):
     def __init__(self) -> None:
         super().__init__()
@@ -36,7 +44,7 @@ class Results(logging.Handler):
         self._clear()
 
     def _clear(self) -> None:
-        #: Each method, name, status and error maps to the bytes received and the response times.
+        #: Each method, name, status and error maps to the bytes received, the response times and `_is_unnamed`.
         self._requests: dict[tuple[Any, Any, int, str | None], list[Any]] = {}
         self._exceptions: Counter[tuple[str, str, str, str]] = Counter()
         self._lines: list[dict[str, str]] = []
@@ -47,11 +55,11 @@ class Results(logging.Handler):
         self.interrupted = 0
         self.completed_ms = array("d")
 
-    def request(self, method: Any, name: Any, ms: Any, size: Any, status: int, error: str | None) -> None:
+    def request(self, method: Any, name: Any, ms: Any, size: Any, status: int, error: str | None, url: Any = None) -> None:
         key = (method, name, status, error)
         entry = self._requests.get(key)
         if entry is None:
-            entry = self._requests[key] = [0, array("d")]
+            entry = self._requests[key] = [0, array("d"), _is_unnamed(name, url)]
         entry[1].append(math.nan if ms is None else ms)
         entry[0] += size or 0
 
@@ -91,13 +99,13 @@ class Results(logging.Handler):
         self._lines.append({"level": level, "text": text.rstrip()[:MAX_TEXT_LENGTH]})
 
     def take(self) -> dict[str, Any]:
-        for (_, _, _, error), (_, times) in self._requests.items():
+        for (_, _, _, error), (_, times, _) in self._requests.items():
             if error != ERROR:
                 self._answers.add(times)
         batch = {
             "requests": [
-                [str(method), str(name), status, error and error[:MAX_TEXT_LENGTH], size, _packed(times)]
-                for (method, name, status, error), (size, times) in self._requests.items()
+                [str(method), str(name), status, error and error[:MAX_TEXT_LENGTH], size, _packed(times), is_url]
+                for (method, name, status, error), (size, times, is_url) in self._requests.items()
             ],
             "exceptions": [[*key, count] for key, count in self._exceptions.items()],
             "lines": self._lines,

@@ -81,7 +81,7 @@ class Users:
             response_length: Any,
             exception: Any = None,
             response: Any = None,
-            # The next three parameters are unused. Naming them is faster than having `**_` collect them on each call.
+            # The next two parameters are unused. Naming them is faster than having `**_` collect them on each call.
             context: Any = None,
             start_time: Any = None,
             url: Any = None,
@@ -92,7 +92,7 @@ class Users:
                 error = StatsError.parse_error(exception)
             else:
                 status, error = 0 if response is None else _status_of(response), None
-            results.request(request_type, name, response_time, response_length, status, error)
+            results.request(request_type, name, response_time, response_length, status, error, url)
             now = perf_counter()
             if now >= stalls.suspect_at:
                 stalls.on_request(now, response_time)

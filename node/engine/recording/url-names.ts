@@ -1,0 +1,50 @@
+// Chooses the `name` and the endpoint under which a thread records a request that has no name (endpoints.ts).
+
+import { ANY_SEGMENT, endpointOf, MAX_SIBLINGS, MAX_URLS, partsOf } from "../../metrics/series/endpoints.ts";
+
+/** Beyond this many different segments in all, every new one becomes `*`. Half of `MAX_SERIES` leaves room for statuses. */
+const MAX_SEGMENTS_IN_ALL = 2500;
+
+/** The segments that have followed one beginning of a path. Those that end the path are counted apart from the folders. */
+interface Folder {
+  readonly folders: Map<string, Folder>;
+  readonly ends: Set<string>;
+}
+
+const newFolder = (): Folder => ({ folders: new Map(), ends: new Set() });
+
+export class UrlNames {
+  readonly #origins = new Map<string, Folder>();
+  readonly #endpoints = new Set<string>();
+  #segments = 0;
+  /** This is null once there have been too many. */
+  #urls: Set<string> | null = new Set();
+
+  /** Returns the endpoint of a URL. Ids that `endpointOf` cannot recognise become `*` once there have been many. */
+  endpointOf(url: string): string {
+    const wanted = endpointOf(url);
+    if (this.#endpoints.has(wanted)) return wanted;
+    const [origin, ...segments] = partsOf(wanted);
+    let endpoint = this.#origins.has(origin!) || this.#admits(0) ? origin! : ANY_SEGMENT;
+    let folder = this.#origins.getOrInsertComputed(endpoint, newFolder);
+    for (const [i, segment] of segments.entries()) {
+      const siblings = i === segments.length - 1 ? folder.ends : folder.folders;
+      const kept = siblings.has(segment) || this.#admits(siblings.size) ? segment : ANY_SEGMENT;
+      endpoint += `/${kept}`;
+      if (siblings === folder.ends) folder.ends.add(kept);
+      else folder = folder.folders.getOrInsertComputed(kept, newFolder);
+    }
+    this.#endpoints.add(endpoint);
+    return endpoint;
+  }
+
+  /** Returns the `name` for a URL that differs from its endpoint. */
+  nameOf(url: string, endpoint: string): string {
+    if (this.#urls !== null && this.#urls.add(url).size > MAX_URLS) this.#urls = null;
+    return this.#urls === null ? endpoint : url;
+  }
+
+  #admits(siblings: number): boolean {
+    return siblings < MAX_SIBLINGS && this.#segments++ < MAX_SEGMENTS_IN_ALL;
+  }
+}
