@@ -105,11 +105,14 @@ export abstract class HttpCall implements Call, Exchange, Expiring {
     this.writtenMs = Math.max(this.writtenMs, readyMs + stalledMs);
   }
 
-  /** Ends the call successfully once the complete response has arrived. */
-  succeed(endMs: number): void {
+  /**
+   * Ends the call successfully once the complete response has arrived. `isShared` says that other bytes may have followed
+   * it on its connection, so that `endMs` may be their time.
+   */
+  succeed(endMs: number, isShared = false): void {
     // A stalled thread reads before it looks for timeouts, so it can find a response that came too late.
-    if (endMs - this.startMs > this.request.timeoutMs && endMs === lastRead.receivedMs && lastRead.isExact)
-      return this.fail(TIMED_OUT.waiting);
+    const isLate = endMs - this.startMs > this.request.timeoutMs;
+    if (isLate && !isShared && endMs === lastRead.receivedMs && lastRead.isExact) return this.fail(TIMED_OUT.waiting);
     if (!this.settle(null, endMs)) return;
     this.#sink.onSettled(this);
     // Do not recycle a redirect's body, because the failure report quotes it if following the redirect fails.

@@ -160,7 +160,7 @@ export class Channel implements Carrier, TransportEvents, Renewable {
     }
     if (call?.request.message?.awaitsReply === true) this.#device.backoff.succeed();
     if (this.#isRetired) this.end();
-    call?.succeed(receivedMs());
+    call?.succeed(receivedMs(), true);
   }
 
   onRejected(errorDetail: ErrorDetail): void {

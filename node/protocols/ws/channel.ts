@@ -227,7 +227,7 @@ export class Channel implements Carrier, ConnectionListener, OpeningOwner {
     const nowMs = receivedMs();
     call.status = SWITCHING_PROTOCOLS;
     if (call.firstByteMs === 0 && call.request.message!.awaitsReply) call.firstByteMs = nowMs;
-    call.succeed(nowMs);
+    call.succeed(nowMs, true);
   }
 
   #fail(error: ErrorDetail): void {

@@ -251,7 +251,7 @@ export class Connection implements Carrier, ReapableConnection, Renewable {
     } else {
       this.#owner.hasRoom(this);
     }
-    call.succeed(nowMs);
+    call.succeed(nowMs, isMore);
   }
 
   /** Handles the target's FIN. This completes a response of unknown length, and fails any other response. */

@@ -396,9 +396,10 @@ export class Connection implements Carrier, ReceiverEvents, ReapableConnection, 
     this.#receiver.progress();
     if (!call.isWritten) this.#sender.reset(call, NO_ERROR);
     this.#remove(call);
+    const isShared = this.#streams.size > 0;
     if (this.isRetired || this.#waiting.length > 0) this.#advance();
     else this.#owner.hasRoom(this);
-    call.succeed(this.#readMs);
+    call.succeed(this.#readMs, isShared);
   }
 
   /** Fails a malformed or oversized response by resetting its stream. The connection stays open. */
