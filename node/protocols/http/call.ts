@@ -95,7 +95,11 @@ export abstract class HttpCall implements Call, Exchange, Expiring {
     return this.mayBegin();
   }
 
-  /** Call this once the start of the request has been written. It starts later by any pause of the thread before the write. */
+  /**
+   * Starts the request later by any pause of the thread before its write, which has just returned. Do not call this
+   * after a write above `MAX_SENT_AT_ONCE_BYTES`: the kernel tells only when it last sent, and the time until then can be
+   * a wait for the target.
+   */
   leaveOutStall(socket: Socket, nowMs: number): void {
     const { setup } = this;
     const readyMs = setup ? this.startMs + setup.blockedMs + setup.connectingMs + setup.tlsMs : this.startMs;

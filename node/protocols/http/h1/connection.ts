@@ -14,6 +14,7 @@ import { ConnectTimings } from "../connect-timings.ts";
 import { takeSocket } from "../declined-socket.ts";
 import type { ReapableConnection } from "../idle-reaper.ts";
 import { type IdleTimeout, IdleTracker } from "../idle-timeout.ts";
+import { MAX_SENT_AT_ONCE_BYTES } from "../limits.ts";
 import type { Carrier, Http1Call } from "./call.ts";
 import { readAfterFailedWrite } from "./early-response.ts";
 import { BEHIND_FAILED, malformed, UNSOLICITED } from "./error-details.ts";
@@ -188,7 +189,7 @@ export class Connection implements Carrier, ReapableConnection, Renewable {
     else socket.write(head, written);
     call.isWritten = !isBig;
     call.writtenMs = monotonicMs();
-    call.leaveOutStall(socket, call.writtenMs);
+    if (sizeBytes <= MAX_SENT_AT_ONCE_BYTES) call.leaveOutStall(socket, call.writtenMs);
     this.idle.onWritten(call.writtenMs, call.request.http?.idleTimeoutMs);
   }
 

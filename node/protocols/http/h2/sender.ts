@@ -3,7 +3,7 @@
 
 import type { Socket } from "node:net";
 import { monotonicMs } from "../../../engine/base/clock.ts";
-import { MAX_HEADER_BYTES } from "../limits.ts";
+import { MAX_HEADER_BYTES, MAX_SENT_AT_ONCE_BYTES } from "../limits.ts";
 import type { Http2Call } from "./call.ts";
 import type { OpenBody } from "./duplex.ts";
 import {
@@ -55,6 +55,8 @@ export class Sender {
   #initialWindow = DEFAULT_WINDOW_BYTES;
   #isFirst = true;
   #isPumping = false;
+  /** True once a write was so large that the kernel may still be sending it when a later request is written. */
+  #hasUploaded = false;
   readonly #onUpload: () => void;
   /** The requests whose bodies are not fully sent, in round-robin order. */
   readonly #uploads: Http2Call[] = [];
@@ -221,6 +223,8 @@ export class Sender {
     this.#staged = 0;
     this.#socket.write(bytes);
     const { unwritten } = this;
+    this.#hasUploaded ||= bytes.length > MAX_SENT_AT_ONCE_BYTES;
+    if (this.#hasUploaded) unwritten.length = 0;
     const nowMs = unwritten.length > 0 ? monotonicMs() : 0;
     while (unwritten.length > 0) unwritten.pop()!.leaveOutStall(this.#socket, nowMs);
   }
