@@ -69,6 +69,9 @@ function judgeBy(summary: Summary, earlier: Earlier, maxWorse: number | null, on
   const spoiled = whySpoiled(summary);
   const isUnknown = changes.length === 0 || (worse.length > 0 ? spoiled !== null : doubt !== undefined);
   const noise = changes.find(({ key }) => key === MEDIAN)?.noise ?? 0;
+  const [lost] = listed(changes.flatMap(({ sinceLast }) => sinceLast ?? []).filter((one) => sizeOf(one) > limit));
+  const areFew = current.length + former.length < ENOUGH_RUNS;
+  const noisy = areFew ? "few or so noisy" : "noisy";
   const notes: string[] = [];
   if (spoiled !== null) notes.push(`this run ${spoiled}, so its figures may not be the target's`);
   if (current.length === 0) notes.push("there is no earlier run to compare with");
@@ -76,11 +79,13 @@ function judgeBy(summary: Summary, earlier: Earlier, maxWorse: number | null, on
   if (maxWorse !== null && worse.length === 0 && doubt !== undefined)
     notes.push(`${changeText(doubt)}, but the runs are so noisy that ${trim(100 * doubt.noise!)}% may be chance`);
   else if (maxWorse !== null && noise > limit)
-    notes.push(`the runs are so noisy that the median must rise by ${trim(100 * noise)}% to count as worse`);
+    notes.push(`the runs are so ${noisy} that the median must rise by ${trim(100 * noise)}% to count as worse`);
+  if (maxWorse !== null && worse.length === 0 && doubt === undefined && lost !== undefined)
+    notes.push(`since the last run, ${changeText(lost)}; that passes only because one fast run may be an outlier`);
   if (drift.length > 0) notes.push(`in small steps, ${changeText(drift[0]!)}`);
   if (current.length > 0) notes.push(...notesOnSteps(summary, changes));
   notes.push(...onRuns.slice(0, MAX_FIGURES));
-  if (current.length > 0 && current.length + former.length < ENOUGH_RUNS)
+  if (current.length > 0 && areFew)
     notes.push(`it takes ${ENOUGH_RUNS} baselines to know how much runs differ by chance`);
   const best = changes.flatMap((one) => (one.best === null ? [] : [[one.key, one.best]])).slice(0, MAX_FIGURES);
   return {
@@ -148,8 +153,12 @@ function changesAgainst(summary: Summary, { current, former, isHistory }: Earlie
     const rise = now.level - mean(usual.map(({ level }) => level));
     const change = regressionOf(now, mean(usual.map(({ value }) => value)), margin);
     const { best, drift } = isHistory ? driftOf(before, now, passedOn?.[key], margin) : { best: null, drift: null };
+    const last = recent.at(-1)!;
+    // A return to the old level looks the same after an outlier and after an improvement, so it can only be reported.
+    const hasReturned = isHistory && !now.isShare && Math.min(centre, now.level) - last.level > margin;
     return {
       ...change,
+      sinceLast: hasReturned ? regressionOf(now, last.value, margin) : null,
       noise: change.noise && Math.max(change.noise, ofChance.get(key)?.noise ?? 0),
       key,
       isBeyondNoise: rise > margin && !ofChance.has(key),

@@ -50,6 +50,16 @@ test("in 60 nights, unchanged runs pass, every regression fails at once, and a d
   assert.ok(alarms <= 0.02 * unchanged);
 });
 
+test("a return to the old level after one faster run passes, and is reported", () => {
+  const [run, night] = [runMaker(0.005), gate()];
+  assert.deepEqual(many(8, () => night(run())).at(-1).baseline.notes, []);
+  night(run({ level: 0.8 }));
+  const { result, notes } = night(run()).baseline;
+  assert.equal(result, "passed");
+  assert.match(notes.join(), /^since the last run, .*\(\+2\d.*may be an outlier$/);
+  assert.deepEqual(night(run()).baseline.notes, []);
+});
+
 test("a drift is reported although it is slower than the history is long", () => {
   const [run, night] = [runMaker(0.002), gate()];
   const nights = many(70, (_, i) => night(run({ level: 1.002 ** i })));
