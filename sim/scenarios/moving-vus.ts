@@ -25,12 +25,12 @@ export const MOVING_VUS: readonly Scenario[] = [
   long(
     "scaling",
     "agents join and leave, three times",
-    [0, 14, 50].flatMap((atS): Planned[] => [
+    [0, 10, 30].flatMap((atS): Planned[] => [
       { atS: [atS + 2, atS + 4], fault: { kind: "join", who: { part: 0.25 }, overS: 1 } },
       { atS: [atS + 3, atS + 9], fault: { kind: "leave", who: { part: 0.25 } } },
     ]),
     1000,
-    130,
+    60,
   ),
   long(
     "crash",

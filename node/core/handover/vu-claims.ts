@@ -21,7 +21,7 @@ import type { Claim } from "../frame.ts";
 import { CLAIMS, DRAIN_MS, NEVER, startOf } from "../limits.ts";
 import type { Membership } from "../membership/membership.ts";
 import type { Outbox } from "../outbox.ts";
-import type { MemberId, RunRecord } from "../records.ts";
+import type { MemberId, MemberRecord, RunRecord } from "../records.ts";
 import { canRun } from "../view/levels.ts";
 import { Owners } from "./owners.ts";
 
@@ -114,8 +114,12 @@ export class VuClaims {
       const instants = new Set([changeMs, ...viewsMs.filter((ms) => ms < changeMs && ms > changeMs - CLAIMS.pastMs)]);
       const stripe = this.#changes!.stripeAt(changeMs);
       const earlier = [...instants].flatMap((ms) => new Owners(this.#membership, run, false, ms - 1).ownersOf(stripe));
+      // A member that left at an earlier change may have exited. If it has not, it sends its claims unasked.
+      const hasLeft = (record?: MemberRecord): boolean => record?.state === "left" && record.untilMs < changeMs;
       const isAwaited = (id: MemberId): boolean =>
-        this.#takesPart(id, nowMs) && (this.#peers.get(id)?.heard?.atMs ?? 0) < changeMs;
+        this.#takesPart(id, nowMs) &&
+        !hasLeft(this.#membership.members.get(id)) &&
+        (this.#peers.get(id)?.heard?.atMs ?? 0) < changeMs;
       const awaited = new Set(nowMs < changeMs + CLAIMS.maxSilenceMs ? earlier.filter(isAwaited) : []);
       if (nowMs < changeMs) this.nextMs = changeMs;
       if (nowMs < changeMs || awaited.size > 0) return awaited;
