@@ -83,5 +83,6 @@ for (const signal of ["SIGINT", "SIGTERM"] as const)
 if (chosen.some((file) => file.endsWith(".system.test.ts")) && resolve(".") === resolve(ROOT)) await installedPackage();
 console.log(`Running ${chosen.length} test files. Each dot is one that has passed.`);
 await Promise.all([run("background"), run("alone").then(() => run("shared"))]);
+results.storeTimes(`.cache/test-times/${suite}.tsv`);
 results.print();
 process.exitCode = results.hasFailed ? 1 : 0;

@@ -1,5 +1,7 @@
 // Collects the reports of a suite, and prints its progress and its result.
 
+import { mkdirSync, writeFileSync } from "node:fs";
+import { dirname } from "node:path";
 import type { Report } from "./reporter.ts";
 
 const MARKS_PER_LINE = 100;
@@ -31,6 +33,16 @@ export class Results {
       process.stdout.write(report.hasPassed ? "." : `\nFailed: ${file}\n`);
       if (this.#ended.length % MARKS_PER_LINE === 0) process.stdout.write(` ${this.#ended.length}\n`);
     } else this.#tests[type].push(report);
+  }
+
+  /** Writes the seconds of each file, the slowest first, so that a slow suite can be divided or shortened by measure. */
+  storeTimes(path: string): void {
+    const slowestFirst = this.#ended.toSorted((a, b) => b.durationMs - a.durationMs);
+    mkdirSync(dirname(path), { recursive: true });
+    writeFileSync(
+      path,
+      slowestFirst.map(({ file, durationMs }) => `${(durationMs / 1000).toFixed(1)}\t${file}\n`).join(""),
+    );
   }
 
   print(): void {
