@@ -2,6 +2,7 @@
 // body.
 
 import { brotliDecompressSync, constants, gunzipSync, inflateSync, zstdDecompressSync } from "node:zlib";
+import { gunzipped, inflated, unbrotlied } from "../base/decompressor.ts";
 import { MAX_KEPT_BODY_BYTES } from "../limits.ts";
 
 const LIMIT = { maxOutputLength: MAX_KEPT_BODY_BYTES };
@@ -13,10 +14,17 @@ const DECODERS = new Map<string, (body: Buffer, options: typeof LIMIT & { finish
   ["zstd", zstdDecompressSync],
 ]);
 
+const WHOLE_DECODERS = new Map<string, (body: Buffer) => Buffer>([
+  ["gzip", gunzipped],
+  ["deflate", inflated],
+  ["br", unbrotlied],
+  ["zstd", (body) => zstdDecompressSync(body, LIMIT)],
+]);
+
 /** `codings` is the value of `content-encoding`. Unknown codings are skipped. Throws if the body is corrupt or too large. */
 export function decoded(body: Buffer, codings: string): Buffer {
   if (body.length === 0) return body;
-  return codings.split(",").reduceRight((bytes, coding) => DECODERS.get(coding.trim())?.(bytes, LIMIT) ?? bytes, body);
+  return codings.split(",").reduceRight((bytes, coding) => WHOLE_DECODERS.get(coding.trim())?.(bytes) ?? bytes, body);
 }
 
 /** Decodes as much as possible of a body that was cut off. Returns an empty body if that is corrupt too. */

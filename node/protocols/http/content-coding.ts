@@ -8,6 +8,7 @@ import {
   inflateSync,
   zstdDecompressSync,
 } from "node:zlib";
+import { gunzipped, inflated, unbrotlied } from "../../engine/base/decompressor.ts";
 import { MAX_KEPT_BODY_BYTES } from "../../engine/limits.ts";
 
 /** `isPartial` is true if the input may end before the compressed stream does. */
@@ -77,18 +78,19 @@ function decodersOf(coding: string): Decoder[] {
 }
 
 function gunzip(body: Buffer, maxOutputLength: number, isPartial: boolean): Buffer {
-  return gunzipSync(body, { maxOutputLength, finishFlush: isPartial ? constants.Z_SYNC_FLUSH : constants.Z_FINISH });
+  return isPartial ? gunzipSync(body, { maxOutputLength, finishFlush: constants.Z_SYNC_FLUSH }) : gunzipped(body);
 }
 
 /** Decodes "deflate" with or without the zlib header, which many servers omit. The first byte tells which it is. */
 function inflate(body: Buffer, maxOutputLength: number, isPartial: boolean): Buffer {
   const options = { maxOutputLength, finishFlush: isPartial ? constants.Z_SYNC_FLUSH : constants.Z_FINISH };
-  return (body[0]! & 0x0f) === 8 ? inflateSync(body, options) : inflateRawSync(body, options);
+  if ((body[0]! & 0x0f) !== 8) return inflateRawSync(body, options);
+  return isPartial ? inflateSync(body, options) : inflated(body);
 }
 
 function unbrotli(body: Buffer, maxOutputLength: number, isPartial: boolean): Buffer {
-  const finishFlush = isPartial ? constants.BROTLI_OPERATION_FLUSH : constants.BROTLI_OPERATION_FINISH;
-  return brotliDecompressSync(body, { maxOutputLength, finishFlush });
+  if (!isPartial) return unbrotlied(body);
+  return brotliDecompressSync(body, { maxOutputLength, finishFlush: constants.BROTLI_OPERATION_FLUSH });
 }
 
 function unzstd(body: Buffer, maxOutputLength: number, isPartial: boolean): Buffer {
