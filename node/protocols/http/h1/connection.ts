@@ -19,7 +19,7 @@ import type { Carrier, Http1Call } from "./call.ts";
 import { readAfterFailedWrite } from "./early-response.ts";
 import { BEHIND_FAILED, malformed, UNSOLICITED } from "./error-details.ts";
 import type { HeadCache } from "./head-cache.ts";
-import { BIG_REQUEST_BYTES } from "./limits.ts";
+import { BIG_REQUEST_BYTES, FINISH_UPLOAD_MS } from "./limits.ts";
 import { ResponseParser } from "./parser.ts";
 
 /** The connection pool that an HTTP/1.1 connection belongs to. */
@@ -66,6 +66,8 @@ export class Connection implements Carrier, ReapableConnection, Renewable {
   #hasUploaded = false;
   /** The error of a failed upload. It is reported only if no response is left to read. */
   #writeError: ErrorDetail | null = null;
+  /** This timer runs while a request that has already had its response is still being written. */
+  #finishing: NodeJS.Timeout | null = null;
   #peer: Peer | null = null;
 
   constructor(owner: ConnectionOwner, isTls: boolean) {
@@ -197,6 +199,10 @@ export class Connection implements Carrier, ReapableConnection, Renewable {
     call.isWritten = true;
     // Keep `writtenMs` unchanged if the response began, or the call ended, before the request was fully written.
     if (call.firstByteMs === 0 && !call.isSettled) call.writtenMs = monotonicMs();
+    if (this.#finishing === null) return;
+    clearTimeout(this.#finishing);
+    this.#finishing = null;
+    if (!this.isClosed) this.#owner.hasRoom(this);
   }
 
   /** Corks the socket, so that all requests of the current tick go out in one write. */
@@ -243,14 +249,18 @@ export class Connection implements Carrier, ReapableConnection, Renewable {
     if (this.#calls.length === 1) this.#calls.pop();
     else this.#calls.shift();
     if (this.#calls.length === 0) this.idle.onIdle(nowMs, keepAliveSeconds);
+    // A target that refuses an upload does not want the rest of it (RFC 9112, 9.5).
+    const stopsUpload = !call.isWritten && (!this.isExclusive || call.status >= 300);
     const isOver =
-      !persists || call.message.closes || !call.isWritten || ((isMore || this.isRetired) && this.#calls.length === 0);
+      !persists || call.message.closes || stopsUpload || ((isMore || this.isRetired) && this.#calls.length === 0);
     if (isOver) {
       const isAnnounced = this.#parser.saysClose || call.message.closes;
       this.close(call.request.http?.close === "rst");
       this.#failOrRetryPending(BEHIND_FAILED, isAnnounced);
-    } else {
+    } else if (call.isWritten) {
       this.#owner.hasRoom(this);
+    } else {
+      this.#finishing = setTimeout(() => this.close(), FINISH_UPLOAD_MS).unref();
     }
     call.succeed(nowMs, isMore);
   }

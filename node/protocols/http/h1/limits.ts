@@ -8,3 +8,9 @@ export const MAX_CHUNK_EXTENSION_BYTES = 1024;
  * kernel has taken its last byte. A lower value would add the cost of a write callback to more requests.
  */
 export const BIG_REQUEST_BYTES = 16 * 1024;
+
+/**
+ * After a successful response, the rest of its request gets this long to be written, as in Go, which k6 uses. Otherwise
+ * the connection is closed. A higher value would keep more connections to a target that has stopped reading.
+ */
+export const FINISH_UPLOAD_MS = 50;

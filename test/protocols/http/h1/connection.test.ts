@@ -2,11 +2,12 @@
 
 import assert from "node:assert/strict";
 import { createRequire } from "node:module";
-import type { Socket } from "node:net";
+import { createServer, type Socket } from "node:net";
 import { describe, it } from "node:test";
 import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
 import type { Exchange, HttpOptions } from "../../../../node/engine/base/driver.ts";
+import { FINISH_UPLOAD_MS } from "../../../../node/protocols/http/h1/limits.ts";
 import { timeOutWhen } from "../../../support/held-clock.ts";
 import { clientOf, listen, OK, onRequest, READY, requestTo } from "./servers.ts";
 
@@ -192,6 +193,36 @@ describe("a connection", () => {
     assert.equal((await client.settle(requestTo(target.origin))).status, 413);
     assert.equal(target.connections(), 2);
   });
+
+  for (const isRead of [true, false]) {
+    it(`is ${isRead ? "kept if the target reads" : "closed if it ignores"} the rest of an upload that it has accepted`, async (t) => {
+      t.mock.timers.enable({ apis: ["setTimeout"] });
+      const body = Buffer.alloc(32 * 1024 * 1024, "x");
+      const [uploaded, closed] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
+      const sockets: Socket[] = [];
+      let count = 0;
+      await using target = await listen(
+        createServer((socket) => {
+          sockets.push(socket.on("close", closed.resolve));
+          socket.on("data", (bytes) => {
+            const start = bytes.toString("latin1", 0, 4);
+            if (start === "POST") socket.pause();
+            if (start === "POST" || start === "GET ") socket.write(OK);
+            count += bytes.length - (start === "POST" ? bytes.indexOf("\r\n\r\n") + 4 : 0);
+            if (count === body.length) uploaded.resolve();
+          });
+        }),
+      );
+      using client = clientOf();
+      assert.equal((await client.settle(requestTo(target.origin, { method: "POST", body }))).status, 200);
+      if (!isRead) t.mock.timers.tick(FINISH_UPLOAD_MS);
+      sockets[0]!.resume();
+      await (isRead ? uploaded : closed).promise;
+      await new Promise(setImmediate);
+      assert.equal((await client.settle(requestTo(target.origin))).status, 200);
+      assert.equal(target.connections(), isRead ? 1 : 2);
+    });
+  }
 });
 
 it("an idle connection does not keep the last response and its body in memory", async () => {

@@ -2,10 +2,14 @@
 
 import { randomBytes } from "node:crypto";
 import { brotliCompressSync, constants, deflateSync, gzipSync, zstdCompressSync } from "node:zlib";
+import { type Body, sizeOf, startOf } from "../../../../engine/base/request-body.ts";
 import { bytesOf } from "../crypto/bytes.ts";
 import { formOf } from "../html/form-encoding.ts";
 import { InvalidRequest } from "./errors.ts";
 import { percentEncoded } from "./url.ts";
+
+/** A larger multipart form is sent in pieces, without a copy of its files. A smaller one is cheaper to write as one. */
+const MAX_COPIED_BYTES = 16 * 1024;
 
 /** This is what `http.file` returns. */
 export class FileData {
@@ -23,7 +27,7 @@ export class FileData {
 }
 
 export interface EncodedBody {
-  readonly body: string | Buffer;
+  readonly body: Body;
   readonly contentType: string | null;
 }
 
@@ -42,11 +46,11 @@ export function encodeBody(body: unknown, mayChange: boolean, warn: (text: strin
     warn("A nested value in a form is sent empty. Use JSON.stringify() to send structured data.");
     return "";
   };
-  if (Object.values(fields).some((value) => value instanceof FileData)) return multipartOf(fields, textOf);
+  if (Object.values(fields).some((value) => value instanceof FileData)) return multipartOf(fields, textOf, mayChange);
   return { body: formOf(fields, textOf), contentType: "application/x-www-form-urlencoded" };
 }
 
-function multipartOf(fields: Fields, textOf: (value: unknown) => string): EncodedBody {
+function multipartOf(fields: Fields, textOf: (value: unknown) => string, mayChange: boolean): EncodedBody {
   const boundary = randomBytes(30).toString("hex");
   const parts = Object.entries(fields).flatMap(([name, value]) => {
     const isFile = value instanceof FileData;
@@ -54,7 +58,8 @@ function multipartOf(fields: Fields, textOf: (value: unknown) => string): Encode
     const head = `--${boundary}\r\nContent-Disposition: form-data; name=${quoted(name)}${file}\r\n\r\n`;
     return [head, isFile ? value.data : textOf(value), "\r\n"];
   });
-  const body = Buffer.concat([...parts, `--${boundary}--\r\n`].map(bytesOf));
+  const pieces = [...parts, `--${boundary}--\r\n`].map(bytesOf);
+  const body = mayChange || sizeOf(pieces) <= MAX_COPIED_BYTES ? Buffer.concat(pieces) : pieces;
   return { body, contentType: `multipart/form-data; boundary=${boundary}` };
 }
 
@@ -66,7 +71,7 @@ function oneLine(text: string): string {
   return String(text).replace(/[\r\n]/g, percentEncoded);
 }
 
-type Compressor = (body: string | Buffer) => Buffer;
+type Compressor = (body: Buffer) => Buffer;
 
 /** Use k6's Brotli quality. Node's default quality is a hundred times slower. */
 const BROTLI = { params: { [constants.BROTLI_PARAM_QUALITY]: 6 } };
@@ -87,6 +92,6 @@ export function codingsOf(list: string): string[] {
   throw new InvalidRequest(`unknown compression algorithm ${unknown}, supported algorithms are [${known}]`);
 }
 
-export function compressed(body: string | Buffer, codings: readonly string[]): string | Buffer {
-  return codings.reduce((plain, coding) => COMPRESSORS.get(coding)!(plain), body);
+export function compressed(body: Body, codings: readonly string[]): Buffer {
+  return codings.reduce((plain, coding) => COMPRESSORS.get(coding)!(plain), startOf(body));
 }

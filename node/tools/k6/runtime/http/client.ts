@@ -2,6 +2,7 @@
 
 import type { Driver, HttpOptions, PreparedRequest } from "../../../../engine/base/driver.ts";
 import type { Network } from "../../../../engine/base/network.ts";
+import type { Body } from "../../../../engine/base/request-body.ts";
 import { USER_AGENT } from "../../../../protocols/http/user-agent.ts";
 import { MAX_CACHED_URLS } from "../vu/limits.ts";
 import { networkOfScript } from "../vu/network.ts";
@@ -58,7 +59,7 @@ export class Target {
 export interface Hop {
   readonly method: string;
   readonly target: Target;
-  readonly body: string | Buffer | null;
+  readonly body: Body | null;
 }
 
 export class HttpClient {
@@ -159,7 +160,7 @@ export class HttpClient {
       keepBody,
       keepHeaders: true,
       // The HTTP client caches the last body of each `Step`. To save memory, all large bodies share one `Step`.
-      step: body === null || body.length <= MAX_CACHED_BODY_LENGTH ? step : this.#firstUse,
+      step: body === null || (!Array.isArray(body) && body.length <= MAX_CACHED_BODY_LENGTH) ? step : this.#firstUse,
       http: step.needsHttp1 ? this.#http1 : this.#http,
       network: this.#network,
     };

@@ -1,6 +1,7 @@
 // Logs each request and response of a script whose option `httpDebug` is set, in the form that k6 gives them.
 
 import type { Exchange, PreparedRequest } from "../../../../engine/base/driver.ts";
+import { type Body, startOf } from "../../../../engine/base/request-body.ts";
 import { MAX_LOG_LINE_LENGTH } from "../../../../engine/limits.ts";
 import type { Vu } from "../vu/vu.ts";
 
@@ -24,11 +25,11 @@ function redacted(name: string, value: string): string {
   return /^x-(api-key|auth-token|amz-security-token)$/i.test(name) ? "[REDACTED]" : value;
 }
 
-function log(vu: Vu, head: string, headers: readonly string[], body: unknown): void {
+function log(vu: Vu, head: string, headers: readonly string[], body: Body | null): void {
   const valueOf = vu.script.options.redactsHttpDebug ? redacted : (_name: string, value: string) => value;
   const lines = headers.flatMap((name, i) => (i % 2 === 0 ? `${name}: ${valueOf(name, headers[i + 1]!)}\n` : []));
   // Decode more than fits in a log line, so that the log can mask whole secrets before it truncates the line.
-  const start = Buffer.isBuffer(body) ? body.toString("utf8", 0, 8 * MAX_LOG_LINE_LENGTH) : body;
-  const shown = vu.script.options.httpDebug === "full" && typeof start === "string" ? start : "";
+  const start = typeof body === "string" ? body : startOf(body, 8 * MAX_LOG_LINE_LENGTH).toString();
+  const shown = vu.script.options.httpDebug === "full" ? start : "";
   vu.log("info", `${head}\n${lines.join("")}\n${shown}`);
 }

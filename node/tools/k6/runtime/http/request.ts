@@ -1,5 +1,6 @@
 // Reads the arguments of a script's request: its method, URL, body and params.
 
+import type { Body } from "../../../../engine/base/request-body.ts";
 import { readDuration } from "../../../../plan/syntax/units.ts";
 import type { CookieJar } from "../../../../protocols/http/cookies.ts";
 import type { TagSet } from "../vu/tags.ts";
@@ -50,9 +51,9 @@ export class ScriptRequest implements Hop {
   readonly sender: Sender;
   readonly method: string;
   readonly target: Target;
-  body: string | Buffer | null = null;
+  body: Body | null = null;
   /** The body before compression. */
-  plainBody: string | Buffer | null = null;
+  plainBody: Body | null = null;
   headers: readonly string[];
   tags: TagSet;
   timeoutMs = DEFAULT_TIMEOUT_MS;

@@ -2,6 +2,7 @@
 
 import { createRequire } from "node:module";
 import type { Exchange } from "../../../../engine/base/driver.ts";
+import { startOf } from "../../../../engine/base/request-body.ts";
 import { decodedPart } from "../../../../engine/javascript/decoding.ts";
 import { followPath, MAX_SCANS, reachedString, reachedText } from "../../../../engine/session/json-scanner.ts";
 import { LazyFields } from "../contract.ts";
@@ -40,7 +41,8 @@ class RequestView extends LazyFields {
   }
 
   get body(): string {
-    return this.#transfer.request.plainBody?.toString() ?? "";
+    const { plainBody } = this.#transfer.request;
+    return typeof plainBody === "string" ? plainBody : startOf(plainBody).toString();
   }
 
   get headers(): object {
