@@ -69,9 +69,13 @@ function extracted(spec: Loose, document: unknown, body: unknown, headers: Loose
   if (!selector) return "";
   const { compileSelector } =
     require("../../../engine/session/html.ts") as typeof import("../../../engine/session/html.ts");
-  const select = compileSelector({ selector: fill(selector, context), attribute: spec["attr"] }, true);
-  const all = select({ text, document: null }) as unknown[];
+  const source = { selector: fill(selector, context), attribute: spec["attr"] };
+  const page = { text, document: null };
   const { index = 0 } = spec;
+  // The first match may not need the whole page. If it lacks the attribute, a later match counts as the first.
+  const first = index === 0 ? compileSelector(source, false)(page) : undefined;
+  if (first !== undefined) return first;
+  const all = compileSelector(source, true)(page) as unknown[];
   return all.at(index === "random" ? Math.floor(Math.random() * all.length) : index === "last" ? -1 : Number(index));
 }
 

@@ -17,19 +17,25 @@ const ENTITIES: Readonly<Record<string, string>> = {
 
 const escape = (text: string): string => text.replace(/[&<>"'\r]/g, (character) => ENTITIES[character]!);
 
-export function innerHtml(node: Node): string {
-  return childNodes(node).map(outerHtml).join("");
-}
-
-function outerHtml(node: Node): string {
-  if (isText(node)) return escape(node.data);
-  if (node.type === "comment") return `<!--${node.data}-->`;
-  if (node.type === "directive") return `<!DOCTYPE ${nodeName(node)}>`;
-  if (!isTag(node)) return innerHtml(node);
-  const attributes = Object.entries(node.attribs).map(([name, value]) => ` ${name}="${escape(value)}"`);
-  const start = `<${node.name}${attributes.join("")}`;
-  if (VOID_TAGS.has(node.name)) return `${start}/>`;
-  const raw = RAW_TEXT_TAGS.has(node.name);
-  const content = node.children.map((child) => (raw && isText(child) ? child.data : outerHtml(child)));
-  return `${start}>${content.join("")}</${node.name}>`;
+/** This is a loop, because a page can be nested more deeply than the call stack allows. */
+export function innerHtml(root: Node): string {
+  let html = "";
+  // The nodes and the finished markup that are still to be written, last first.
+  const pending: (Node | string)[] = childNodes(root).toReversed();
+  for (let node = pending.pop(); node !== undefined; node = pending.pop()) {
+    if (typeof node === "string") html += node;
+    else if (isText(node)) html += escape(node.data);
+    else if (node.type === "comment") html += `<!--${node.data}-->`;
+    else if (node.type === "directive") html += `<!DOCTYPE ${nodeName(node)}>`;
+    else if (isTag(node)) {
+      const attributes = Object.entries(node.attribs).map(([name, value]) => ` ${name}="${escape(value)}"`);
+      const isVoid = VOID_TAGS.has(node.name);
+      html += `<${node.name}${attributes.join("")}${isVoid ? "/>" : ">"}`;
+      if (isVoid) continue;
+      pending.push(`</${node.name}>`);
+      const isRaw = RAW_TEXT_TAGS.has(node.name);
+      for (const child of node.children.toReversed()) pending.push(isRaw && isText(child) ? child.data : child);
+    }
+  }
+  return html;
 }

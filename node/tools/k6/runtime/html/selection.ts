@@ -1,6 +1,7 @@
 // Implements k6's Selection, a list of nodes with the methods of jQuery.
 
 import { isTag } from "domhandler";
+import { type HtmlPage, looksOnlyBack } from "../../../../engine/session/html-page.ts";
 import { mapValues } from "../../../../plan/syntax/is-map.ts";
 import { resume, type Steps } from "../contract.ts";
 import { dataValue, dataValues } from "./data-attributes.ts";
@@ -19,12 +20,23 @@ import {
   nearestElement,
   type Node,
   type NodeTest,
-  parseDocument,
+  pageOf,
   textOf,
 } from "./tree.ts";
 
 type Callback = (index: number, item: unknown) => unknown;
 type Direction = "next" | "prev" | "parent";
+
+/** Stands for the nodes of a selection until a script needs all of them, so that a page is parsed no further than needed. */
+interface Unparsed {
+  all(): readonly Node[];
+  /** Returns the first node, whose surroundings may still be incomplete. */
+  first(): Node | undefined;
+  /** This is set if the selection is the whole document. */
+  readonly source?: HtmlPage;
+  /** True if the selection has at most one node. */
+  readonly isSingle?: boolean;
+}
 
 /** Parses a document. Its elements resolve relative links against `url`. */
 export function parseHTML(html: string, url = ""): Selection {
@@ -33,7 +45,8 @@ export function parseHTML(html: string, url = ""): Selection {
     element: (node) => (node === undefined ? undefined : new (elementClassOf(node))(node, page)),
     select: (node) => new Selection([node], page),
   };
-  return new Selection([parseDocument(String(html ?? ""))], page);
+  const source = pageOf(String(html ?? ""));
+  return new Selection({ all: () => [source.document], first: () => source.document, source }, page);
 }
 
 /** Calls back for each item in order, and passes the results to `finish`. The callback may block, as in k6. */
@@ -61,18 +74,31 @@ function forItems<T>(
 
 export class Selection {
   readonly url: string;
-  readonly #nodes: readonly Node[];
+  #content: readonly Node[] | Unparsed;
   readonly #page: Page;
   readonly #previous: Selection | undefined;
 
-  constructor(nodes: readonly Node[], page: Page, previous?: Selection) {
+  constructor(content: readonly Node[] | Unparsed, page: Page, previous?: Selection) {
     this.url = page.url;
-    this.#nodes = nodes;
+    this.#content = content;
     this.#page = page;
     this.#previous = previous;
   }
 
-  #with(nodes: readonly Node[]): Selection {
+  get #nodes(): readonly Node[] {
+    return (this.#content = this.#unparsed?.all() ?? (this.#content as Node[]));
+  }
+
+  get #unparsed(): Unparsed | null {
+    return Array.isArray(this.#content) ? null : (this.#content as Unparsed);
+  }
+
+  /** Only the attributes and the content of this node may be read. */
+  get #first(): Node | undefined {
+    return this.#unparsed === null ? this.#nodes[0] : this.#unparsed.first();
+  }
+
+  #with(nodes: readonly Node[] | Unparsed): Selection {
     return new Selection(nodes, this.#page, this);
   }
 
@@ -117,7 +143,7 @@ export class Selection {
   }
 
   attr(name: string, fallback?: string): string | undefined {
-    return attribute(this.#nodes[0], name) ?? fallback;
+    return attribute(this.#first, name) ?? fallback;
   }
 
   children(filter?: string): Selection {
@@ -146,6 +172,8 @@ export class Selection {
   }
 
   eq(index: number): Selection {
+    if (index === 0 && this.#unparsed !== null)
+      return this.#with({ all: () => this.#nodes.slice(0, 1), first: () => this.#first, isSingle: true });
     const node = this.#nodes.at(index);
     return this.#with(node === undefined ? [] : [node]);
   }
@@ -156,7 +184,10 @@ export class Selection {
 
   find(selector: unknown): Selection {
     const test = Selection.#test(selector);
-    return this.#related((node) => descendants(node, test));
+    const source = this.#unparsed?.source;
+    if (source === undefined || typeof selector !== "string" || !looksOnlyBack(selector))
+      return this.#related((node) => descendants(node, test));
+    return this.#with({ all: () => descendants(source.document, test), first: () => source.first(test) });
   }
 
   first(): Selection {
@@ -173,7 +204,8 @@ export class Selection {
   }
 
   html(): string {
-    return this.#nodes[0] === undefined ? "" : innerHtml(this.#nodes[0]);
+    const first = this.#first;
+    return first === undefined ? "" : innerHtml(first);
   }
 
   index(selector?: unknown): number {
@@ -254,7 +286,7 @@ export class Selection {
   }
 
   single(selector: string): Selection {
-    return this.#with(this.find(selector).#nodes.slice(0, 1));
+    return this.#with(this.find(selector).first().#content);
   }
 
   size(): number {
@@ -266,7 +298,9 @@ export class Selection {
   }
 
   text(): string {
-    return this.#nodes.map(textOf).join("");
+    if (this.#unparsed?.isSingle !== true) return this.#nodes.map(textOf).join("");
+    const first = this.#first;
+    return first === undefined ? "" : textOf(first);
   }
 
   toArray(): Selection[] {
@@ -274,6 +308,7 @@ export class Selection {
   }
 
   val(): FormValue["value"] {
-    return this.#nodes[0] === undefined ? undefined : valueOf(this.#nodes[0]);
+    const first = this.#first;
+    return first === undefined ? undefined : valueOf(first);
   }
 }

@@ -2,9 +2,8 @@
 
 import { compile } from "css-select";
 import { type AnyNode, type Element, hasChildren, isTag, isText } from "domhandler";
-import { parse } from "parse5";
-import { adapter } from "parse5-htmlparser2-tree-adapter";
 import { memoized } from "../../../../engine/javascript/memoized.ts";
+import { HtmlPage } from "../../../../engine/session/html-page.ts";
 
 export type Node = AnyNode;
 export type NodeTest = (node: Node) => boolean;
@@ -13,14 +12,13 @@ export type NodeTest = (node: Node) => boolean;
 const MAX_CACHED_SELECTORS = 1000;
 
 /** k6 treats the content of a `<template>` as its children, so that selectors find it. */
-const TREE_ADAPTER: typeof adapter = {
-  ...adapter,
+const TEMPLATES = {
   setTemplateContent: () => {},
-  getTemplateContent: (template) => template as never,
+  getTemplateContent: (template: Element) => template as never,
 };
 
-export function parseDocument(html: string): Node {
-  return parse(html, { treeAdapter: TREE_ADAPTER });
+export function pageOf(html: string): HtmlPage {
+  return new HtmlPage(html, TEMPLATES);
 }
 
 export function childNodes(node: Node): Node[] {

@@ -1,0 +1,127 @@
+// Parses an HTML page as a browser does, but only as far as is needed.
+//
+// The parser mostly adds to the end of the tree, so the first match in the start of a page is the first match in the
+// whole page. These are the exceptions (HTML standard, 13.2.6), and the parser goes on while one of them could apply:
+// - While a table is open, misplaced content is inserted before it.
+// - While a formatting element such as `<b>` is open, a misplaced end tag moves the elements in it.
+// - A further `<html>` or `<body>` tag adds attributes to the first one, and `<frameset>` replaces the body.
+
+import { type AnyNode, type Document, Element, hasChildren, isTag } from "domhandler";
+import { Parser, TokenizerMode } from "parse5";
+import { adapter, type Htmlparser2TreeAdapterMap } from "parse5-htmlparser2-tree-adapter";
+
+/** The parser stops at the first ">" after this many characters. A lower value would make it stop more often. */
+const MIN_STEP_LENGTH = 512;
+/**
+ * A selector may look at all ancestors of each element, so a higher limit would let a page stall the thread for longer.
+ * Browsers stop nesting at 512.
+ */
+export const MAX_DEPTH = 5000;
+
+const REORDERING = new Set("table template a b big code em font i nobr s small strike strong tt u".split(" "));
+const ROOT_TAG = /<(?:html|body|frameset)/gi;
+const ATTRIBUTE_TEST = /\[[\w\s~|^$*-]+(?:=(?:"[^"\\]*"|'[^'\\]*'|[\w\s-]*))?\]/g;
+
+/** Returns true if the selector tests only an element, its ancestors and its earlier siblings. It may err towards false. */
+export function looksOnlyBack(selector: string): boolean {
+  return /^[\w\s.#*>+~,-]+$/.test(selector.replace(ATTRIBUTE_TEST, "*"));
+}
+
+/** This saves the two objects for each element in which the adapter keeps the namespaces of SVG's attributes. */
+const createElement: typeof adapter.createElement = (name, namespace, attributes) => {
+  if (attributes.some(({ prefix }) => prefix !== undefined) || name === "html" || name === "body")
+    return adapter.createElement(name, namespace, attributes);
+  const element = new Element(name, Object.create(null), []);
+  for (const { name: key, value } of attributes) element.attribs[key] = value;
+  element.namespace = namespace;
+  return element;
+};
+
+export class HtmlPage {
+  readonly #text: string;
+  readonly #parser: Parser<Htmlparser2TreeAdapterMap>;
+  /** The length of the text that has been parsed, or infinity once the parser has seen the end. */
+  #parsed = 0;
+  #lastRootTag: number | undefined;
+  #error: RangeError | null = null;
+
+  /** `overrides` replaces functions that build the tree. */
+  constructor(text: string, overrides: Partial<typeof adapter> = {}) {
+    const treeAdapter = { ...adapter, createElement, onItemPush: () => this.#checkDepth(), ...overrides };
+    this.#text = text;
+    this.#parser = new Parser({ treeAdapter });
+  }
+
+  /** Says why the page could not be parsed, if that is so. */
+  get problem(): string | null {
+    return this.#error?.message ?? null;
+  }
+
+  /** The tree of the whole page. Like `first`, this throws if the page is nested too deeply. */
+  get document(): Document {
+    this.#parseTo(Number.POSITIVE_INFINITY);
+    return this.#parser.document;
+  }
+
+  /**
+   * Returns the first element that passes `test`, which must be that of a selector that `looksOnlyBack`. The element
+   * has its attributes and all of its content, but whatever follows it may be missing until `document` is read.
+   */
+  first(test: (element: Element) => boolean): Element | undefined {
+    const { document, openElements, tokenizer } = this.#parser;
+    let node: AnyNode = document;
+    let found: Element | undefined;
+    for (; this.#parsed < this.#text.length; this.#parseStep()) {
+      this.#lastRootTag ??= this.#text.matchAll(ROOT_TAG).reduce((_, { index }) => index, -1);
+      if (this.#parsed <= this.#lastRootTag || tokenizer.state !== TokenizerMode.DATA) continue;
+      const open = openElements.items.slice(0, openElements.stackTop + 1) as (Element | undefined)[];
+      // Until the body begins, the parser may return to the head.
+      if (open[1]?.name !== "body" || open.some((element) => REORDERING.has(element?.name ?? ""))) continue;
+      for (let next = following(node); found === undefined && next !== null; next = following(node)) {
+        node = next;
+        if (test(next)) found = next;
+      }
+      if (found !== undefined && !isWithin(open.at(-1)!, found)) return found;
+    }
+    found = following(this.document) ?? undefined;
+    while (found !== undefined && !test(found)) found = following(found) ?? undefined;
+    return found;
+  }
+
+  /** The steps grow, so that the work between them stays in proportion to the page. */
+  #parseStep(): void {
+    const end = this.#text.indexOf(">", this.#parsed + Math.max(MIN_STEP_LENGTH, this.#parsed >> 2));
+    this.#parseTo(end < 0 ? Number.POSITIVE_INFINITY : end + 1);
+  }
+
+  #parseTo(end: number): void {
+    if (this.#error !== null) throw this.#error;
+    if (this.#parsed >= end) return;
+    this.#parser.tokenizer.write(this.#text.slice(this.#parsed, end), end === Number.POSITIVE_INFINITY);
+    this.#parsed = end;
+  }
+
+  #checkDepth(): void {
+    if (this.#parser.openElements.stackTop < MAX_DEPTH) return;
+    throw (this.#error = new RangeError(`the page's elements are nested more than ${MAX_DEPTH} deep`));
+  }
+}
+
+function isWithin(node: AnyNode | null, ancestor: Element): boolean {
+  while (node !== null && node !== ancestor) node = node.parent;
+  return node !== null;
+}
+
+/** Returns the next element in the order of the document. The content of a template is no part of that. */
+function following(start: AnyNode): Element | null {
+  let node: AnyNode | null = start;
+  do {
+    if (hasChildren(node) && node.children.length > 0 && (isTag(node) || node.parent === null))
+      node = node.children[0]!;
+    else {
+      while (node !== null && node.next === null) node = node.parent;
+      node = node?.next ?? null;
+    }
+  } while (node !== null && !isTag(node));
+  return node;
+}

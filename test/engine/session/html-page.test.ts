@@ -1,0 +1,87 @@
+// Checks that parsing only the start of a page gives what parse5 gives for the whole page.
+
+import assert from "node:assert/strict";
+import { it } from "node:test";
+import { selectOne } from "css-select";
+import { textContent } from "domutils";
+import { parse } from "parse5";
+import { adapter } from "parse5-htmlparser2-tree-adapter";
+import { HtmlPage, looksOnlyBack, MAX_DEPTH } from "../../../node/engine/session/html-page.ts";
+import { compileSelector } from "../../../node/engine/session/html.ts";
+import { parseHTML } from "../../../node/tools/k6/runtime/html/selection.ts";
+import { forSeeds } from "../../support/random.ts";
+
+const COMMON = "div p span form input li".split(" ");
+const RARE = `a b i table tr td caption template select option svg title textarea script head meta button nobr
+  h1 ul math`.split(/\s+/);
+const ROOTS = ["html", "body", "frameset"];
+const TEXTS = ["x", " ", "\r\n", "&amp;", "&not", "a > b", "😀", "<!-- > -->", "<", "\0"];
+const SELECTORS =
+  `input; p; div; form; head; body; meta; b; a; td; select; title; *; .k; [name=n]; div p; b > p; div > p;
+  form input[name='n']; p + p; div ~ .k; body.k p; td, li; a div; p:last-child; div:has(input); p:empty`.split(/;\s+/);
+
+function pageFrom(random) {
+  const names = [...COMMON, ...Array.from({ length: 3 }, () => random.pick([...RARE, ...RARE, ...ROOTS]))];
+  const part = (_, i) => {
+    const name = random.pick(names);
+    const attributes = random.pick(["", "", " class=k", ' name="n"', " title='>'"]);
+    const filler = random.integer(0, 9) === 0 ? random.pick([" ", "y"]).repeat(random.integer(0, 600)) : "";
+    return random.pick([`<${name} id=e${i}${attributes}>`, `</${name}>`, random.pick(TEXTS)]) + filler;
+  };
+  return Array.from({ length: random.integer(0, 120) }, part).join("");
+}
+
+it("a plan's selector finds in the start of a page what it finds in the whole page", () => {
+  forSeeds(100, (random) => {
+    const text = pageFrom(random);
+    const whole = parse(text, { treeAdapter: adapter });
+    const shared = { text, document: null };
+    for (const selector of SELECTORS) {
+      const element = selectOne(selector, whole);
+      const page = random.pick([shared, { text, document: null }]);
+      assert.equal(compileSelector({ selector, attribute: "id" }, false)(page), element?.attribs.id, selector);
+      assert.equal(compileSelector({ selector }, false)(page), element ? textContent(element) : undefined, selector);
+    }
+  });
+});
+
+it("a script reads the same from a selection before and after the whole page is parsed", () => {
+  const read = (found) => [found.attr("id"), found.attr("class"), found.val(), found.html(), found.first().text()];
+  forSeeds(100, (random) => {
+    const text = pageFrom(random);
+    const whole = parseHTML(text);
+    whole.size();
+    for (const selector of SELECTORS) {
+      const page = parseHTML(text);
+      const found = page.find(selector);
+      assert.deepEqual(read(found), read(whole.find(selector)), selector);
+      if (random.integer(0, 9) > 0) continue;
+      assert.deepEqual([found.size(), page.html()], [whole.find(selector).size(), whole.html()]);
+    }
+  });
+});
+
+it("the parser stops soon after the first match", () => {
+  let comments = 0;
+  const createCommentNode = (data) => adapter.createCommentNode(`${comments++}${data}`);
+  const page = new HtmlPage(`<form><input name=csrf></form>${"<p><!---->".repeat(5000)}`, { createCommentNode });
+  assert.equal(page.first(({ name }) => name === "input").attribs.name, "csrf");
+  assert.ok(comments < 100, `${comments}`);
+  assert.ok(looksOnlyBack('form > input[name="a:b"]') && !looksOnlyBack("[a]:has(b)") && !looksOnlyBack("a < b"));
+});
+
+it("a page that is nested 100,000 deep is refused with the reason, and one just within the limit is read", () => {
+  for (const tag of ["<div>", "<b>", "<table><td>", "<svg>", "<template>"]) {
+    const text = `${tag.repeat(100_000)}<input>`;
+    const document = parseHTML(text);
+    assert.throws(() => document.find("section input").attr("id"), /nested more than 5000 deep/);
+    assert.throws(() => document.text(), /nested more than 5000 deep/);
+    const page = { text, document: null, problem: null };
+    assert.throws(() => compileSelector({ selector: "input" }, false)(page));
+    assert.match(page.problem, /nested more than 5000 deep/);
+  }
+  const text = `${"<div>".repeat(MAX_DEPTH - 2)}x`;
+  assert.equal(parseHTML(text).find("div").first().text(), "x");
+  assert.equal(compileSelector({ selector: "div" }, false)({ text, document: null }), "x");
+  assert.ok(parseHTML(text).html().includes("<div>x</div>"));
+});
