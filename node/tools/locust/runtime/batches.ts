@@ -102,12 +102,8 @@ export class BatchRecorder {
     if (error === null) return;
     const kind = KINDS.find(([, pattern]) => pattern.test(error))?.[0] ?? "other";
     const reason = messageOf(error);
-    const failure = this.#slot(
-      FAILURES,
-      "failures",
-      { status, kind },
-      { method, name: texts[ENDPOINT] ?? name, reason },
-    );
+    // Locust's own report of errors is made from these series, and it names the URL.
+    const failure = this.#slot(FAILURES, "failures", { status, kind }, { method, name: texts["name"]!, reason });
     for (let i = 0; i < times.length; i++) arena.series.failure(failure);
   }
 

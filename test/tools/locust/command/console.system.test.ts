@@ -51,7 +51,7 @@ it(
     await page.getByRole("button", { name: "Start" }).click();
     await page.waitForURL(/#\/?runs\//);
     await page.getByRole("link", { name: "Statistics" }).click();
-    await page.getByText("/south/9/True").first().waitFor();
+    await page.getByText("/south/{id}/True").first().waitFor();
     command.child.kill("SIGINT");
     const { code, stderr } = await command;
     assert.deepEqual(target.received, ["GET /south/9/True", "GET /south/9/True"]);
