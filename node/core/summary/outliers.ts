@@ -171,17 +171,24 @@ function contrastsOf(samples: Sample[], intervals: Merged["intervals"], quantile
   const contrasts = new Map<Sample, Contrast>();
   for (const like of Map.groupBy(samples, ({ among, scenario }) => JSON.stringify([among, scenario])).values()) {
     if (like.length < 2 || like[0]!.scenario === OTHER) continue;
-    const durations = mergeAll(like, (sample) => sample.durations);
     const [requests, failed] = [sum(like.map((one) => one.requests)), sum(like.map((one) => one.failed))];
     const span = Math.max(...like.map(({ last }) => last)) - Math.min(...like.map(({ first }) => first)) + 1;
-    for (const own of like) {
-      const others = { requests: requests - own.requests, failed: failed - own.failed };
-      if (Math.min(own.requests, others.requests) < MIN_REQUESTS) continue;
-      const isPartial = own.last - own.first + 1 < MIN_OVERLAP * span;
-      const ownTime = () => (isPartial ? intervals.filter(({ index }) => index >= own.first && index <= own.last) : []);
+    const timeOf = ({ first, last }: Sample): Merged["intervals"] =>
+      last - first + 1 < MIN_OVERLAP * span ? intervals.filter(({ index }) => index >= first && index <= last) : [];
+    const judged = like.filter((own) => Math.min(own.requests, requests - own.requests) >= MIN_REQUESTS);
+    for (const own of judged) {
+      const contrast = failing(own, { requests: requests - own.requests, failed: failed - own.failed }, () =>
+        timeOf(own),
+      );
+      if (contrast !== null) contrasts.set(own, contrast);
+    }
+    // Failures are often quick, so beside one that fails, all the healthy ones would seem slow.
+    const durations = mergeAll(like, (one) => (contrasts.has(one) ? EMPTY_SKETCH : one.durations));
+    for (const own of judged) {
+      const others = contrasts.has(own) ? durations : differenceOf(durations, own.durations);
       // `differenceOf` derives its extremes from the buckets of requests, which are not those of a trend.
-      const rest = { ...differenceOf(durations, own.durations), min: durations.min, max: durations.max };
-      const contrast = slowness(own.durations, rest, ownTime, quantileOf) ?? failing(own, others, ownTime);
+      const rest = { ...others, min: durations.min, max: durations.max };
+      const contrast = slowness(own.durations, rest, () => timeOf(own), quantileOf);
       if (contrast !== null) contrasts.set(own, contrast);
     }
   }

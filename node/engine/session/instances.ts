@@ -36,7 +36,7 @@ export class Instances {
     this.#scenario = scenario;
   }
 
-  /** A request that reached no instance, or whose response lacks the header, is left out. */
+  /** A request is left out if it reached no instance, met a limit of the generator, or got no such header. */
   record(
     { origin }: PreparedRequest,
     exchange: Exchange,
@@ -46,7 +46,7 @@ export class Instances {
   ): void {
     const instance =
       this.#header === undefined ? this.#ofPeer(origin, exchange.peer) : this.#ofHeader(origin, exchange);
-    if (instance === null) return;
+    if (instance === null || exchange.error === "generator") return;
     const series = this.#series;
     series.hit(instance.failed, isFailed);
     if (exchange.error === null || exchange.error === "timeout") series.observe(instance.durations, durationMs);

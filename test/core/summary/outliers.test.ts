@@ -67,6 +67,18 @@ it("names an agent that fails more, and one that joined late and is slow", () =>
   });
 });
 
+it("does not call the healthy agents slow beside one whose requests fail at once", () => {
+  forSeeds(10, (random) => {
+    for (const healthy of [1, 2, 3]) {
+      const found = named(random, [{ failing: 1 }, ...even(healthy, { addedMs: 400 })]);
+      assert.deepEqual(
+        found.map(({ name, problem }) => `${name} ${problem.kind}`),
+        ["a0 failing"],
+      );
+    }
+  });
+});
+
 it("names nobody for chance, small samples, a ramp, a far zone or another scenario", () => {
   forSeeds(30, (random) => {
     assert.deepEqual(named(random, even(10)), []);
