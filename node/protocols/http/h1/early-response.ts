@@ -8,7 +8,9 @@ type Done = (error?: Error | null) => void;
  * Node destroys a socket when a write fails, and with it the response that is still in the kernel. After this call, a
  * failed write goes to `onError` and never completes. Reading goes on, and soon reaches the end of the connection.
  */
-export function readAfterFailedWrite(socket: Socket, onError: (error: Error) => void): void {
+export function readAfterFailedWrite(outer: Socket, onError: (error: Error) => void): void {
+  // Behind a proxy, the socket that fails is the one inside the `ProxySocket`.
+  const socket = (outer as { inner?: Socket }).inner ?? outer;
   const held =
     (done: Done): Done =>
     (error) => {

@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { createServer } from "node:http";
 import { it } from "node:test";
 import { REQUESTS } from "../../../../node/metrics/series/series.ts";
-import { driversOf, started } from "../../../protocols/support.ts";
+import { driversOf, network, started } from "../../../protocols/support.ts";
 import { runFlow } from "../../../protocols/ws/support.ts";
 import { load } from "./support.ts";
 
@@ -45,16 +45,20 @@ it("a plan repeats nothing", async (t) => {
   assert.deepEqual([seen.length, failures], [2, ["1 reset: connection closed without a response"]]);
 });
 
-it("the response of a target that refuses an upload and closes is read, although the next write fails", async (t) => {
-  const { port, sockets } = await started(
-    t,
-    createServer((_, response) => response.end()),
-  );
-  const { send } = driversOf(t);
-  await send(`http://127.0.0.1:${port}`);
-  // The response and the reset are both there before the client writes, as they are before a later part of an upload.
-  sockets[0].write("HTTP/1.1 403 No\r\ncontent-length: 0\r\n\r\n");
-  sockets[0].resetAndDestroy();
-  const exchange = await send(`http://127.0.0.1:${port}`, { method: "POST", body: Buffer.alloc(5_000_000) });
-  assert.equal(exchange.status, 403, exchange.reason());
-});
+for (const peer of ["target", "proxy"]) {
+  it(`the response of a ${peer} that refuses an upload and closes is read, although the next write fails`, async (t) => {
+    const { port, sockets } = await started(
+      t,
+      createServer((_, response) => response.end()),
+    );
+    const { send } = driversOf(t);
+    const url = `http://127.0.0.1:${port}`;
+    const route = peer === "proxy" ? { network: network({ proxy: url }) } : {};
+    await send(url, route);
+    // The response and the reset are both there before the client writes, as they are before a later part of an upload.
+    sockets[0].write("HTTP/1.1 403 No\r\ncontent-length: 0\r\n\r\n");
+    sockets[0].resetAndDestroy();
+    const exchange = await send(url, { ...route, method: "POST", body: Buffer.alloc(5_000_000) });
+    assert.equal(exchange.status, 403, exchange.reason());
+  });
+}
