@@ -3,6 +3,7 @@
 
 export const REASON = {
   bodiesInFlight: "the bodies in flight",
+  bodyTooLarge: "the body is larger than",
   closedNew: "new connection closed",
   connecting: "timed out connecting",
   forbiddenCharacter: "has a character that HTTP forbids",

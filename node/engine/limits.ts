@@ -59,7 +59,7 @@ export const FULL_TICK_MS = 10;
  */
 export const MAX_IN_FLIGHT_PER_WORKER = 10_000;
 
-/** A response body is kept for checks and captures up to this size. A larger one fails the request as "too_large". */
+/** A response body is kept for checks and captures up to this size. A larger one ends the request as "generator". */
 export const MAX_KEPT_BODY_BYTES = 16 * 1024 * 1024;
 
 /**

@@ -57,6 +57,7 @@ const BY_REASON: readonly (readonly [kinds: RegExp, reason: RegExp | string, hin
     REASON.noSourceAddress,
     "Every agent must have each source address. Add it to an interface (ip address add), or take it off the list.",
   ],
+  [/^generator$/, REASON.bodyTooLarge, 'Do not check or capture this body (in a script: responseType "none").'],
   [
     /^generator$/,
     REASON.bodiesInFlight,

@@ -38,7 +38,7 @@ const ROWS: readonly (readonly [string, () => Server, ErrorKind, boolean?])[] = 
   ["resets every new connection", () => createServer((socket) => socket.resetAndDestroy()), "reset"],
   ["never responds", () => createServer(), "timeout"],
   ["sends 1 GB", () => onRequest(gigabyte), "timeout"],
-  ["sends 1 GB when the plan reads the body", () => onRequest(gigabyte), "too_large", true],
+  ["sends 1 GB when the plan reads the body", () => onRequest(gigabyte), "generator", true],
   [
     "responds with garbage",
     () => onRequest((socket) => socket.write(Buffer.from("\x00\x01garbage\xff\r\n\r\n", "latin1"))),
@@ -110,7 +110,9 @@ function assertOutcome({ scenarios, steps, errors, engineErrors, seen, grownByte
     (reason) => dropped[DROP_REASONS.indexOf(reason)],
   );
   assert.deepEqual([started + late + beyondVus + stopped, completed], [scheduled, started]);
-  assert.deepEqual([bad.requests, bad.failed, errors[ERROR_KINDS.indexOf(kind)]], [started, started, started]);
+  // A request that meets a limit of the generator is unanswered, and not failed.
+  const failed = kind === "generator" ? 0 : started;
+  assert.deepEqual([bad.requests, bad.failed, errors[ERROR_KINDS.indexOf(kind)]], [failed, failed, started]);
   assert.deepEqual([then.requests, then.failed, new Set(seen).size, seen.length], [started, 0, started, started]);
   // A timeout is recorded as a latency, measured from the intended start. An immediate failure is not recorded.
   assert.equal(sketchCount(bad.latency), kind === "timeout" ? started : 0);

@@ -1,12 +1,15 @@
-// Puts the same questions to every protocol that plans and scripts send to a web server: is a refusal or a reset a
-// failure, is a request that hangs a timeout, and is a stream that is healthy at the end left in peace? The brokers
-// have no responses of this kind, and answer these questions in test/integration/protocols/cases.
+// Puts the same questions to every protocol: is a refusal or a reset a failure, is a request that hangs a timeout, and is
+// a stream that is healthy at the end left in peace? A broker's refusals need the real broker, and are tested in
+// test/integration/protocols/cases.
 
 import assert from "node:assert/strict";
+import { createSocket } from "node:dgram";
+import { once } from "node:events";
+import { writeFileSync } from "node:fs";
 import { createServer } from "node:http";
 import { createServer as createHttp2Server } from "node:http2";
 import { createServer as createTcpServer } from "node:net";
-import { dirname } from "node:path";
+import { dirname, join } from "node:path";
 import { describe, it } from "node:test";
 import { WebSocketServer } from "ws";
 import { monotonicMs } from "../../node/engine/base/clock.ts";
@@ -15,9 +18,11 @@ import { allocateArena } from "../../node/engine/recording/arena.ts";
 import { shapeOf } from "../../node/engine/recording/shape.ts";
 import { standaloneContext } from "../../node/engine/threads/standalone-context.ts";
 import { runtimeOf } from "../../node/engine/threads/tools.ts";
+import { load as loadSource } from "../../node/loader/load.ts";
 import { REQUESTS } from "../../node/metrics/series/series.ts";
 import { KeptBody } from "../../node/protocols/http/body.ts";
 import { rowsOf } from "../engine/session/support.ts";
+import { temporaryFolder } from "../support/cli.ts";
 import { delivered, holdClock } from "../support/held-clock.ts";
 import { protosFor, TEST_PROTO } from "../support/servers/grpc.ts";
 import { until } from "../support/until.ts";
@@ -35,9 +40,15 @@ async function targetOf(t, transport, conduct) {
     else if (conduct === "resets") target.sockets.forEach((socket) => socket.destroy());
     else if (conduct === "streams") response.writeHead(200, { "content-type": type }).write(MESSAGES[transport]);
   };
+  if (transport === "udp") {
+    const socket = createSocket("udp4", () => handle()).bind(0, "127.0.0.1");
+    await once(socket, "listening");
+    t.after(() => socket.close());
+    return Object.assign(target, { port: socket.address().port });
+  }
   const server =
-    transport === "tcp"
-      ? createTcpServer((socket) => socket.once("data", () => handle()))
+    transport === "tcp" || transport === "nats"
+      ? createTcpServer((socket) => socket.once("data", () => handle()).write(MESSAGES[transport]))
       : (transport === "h2c" ? createHttp2Server : createServer)(handle);
   if (transport === "ws" && conduct === "streams")
     new WebSocketServer({ server }).on("connection", (socket) => {
@@ -47,23 +58,39 @@ async function targetOf(t, transport, conduct) {
   return Object.assign(target, await started(t, server));
 }
 
-const MESSAGES = { http: "data: 1\n\n", h2c: Buffer.alloc(5) };
+const MESSAGES = { http: "data: 1\n\n", h2c: Buffer.alloc(5), tcp: "", nats: 'INFO {"version":"2.10.0"}\r\n' };
+
+function runnerOf(whole, files) {
+  const memory = allocateArena(shapeOf(whole));
+  const resources = { ...inputsOf({ files }), log() {} };
+  const context = standaloneContext(whole, { run: "run", guard, memory, resources });
+  const runner = runtimeOf(whole).runnersOf(whole, false)(context);
+  const start = () => {
+    const { promise: ended, resolve } = Promise.withResolvers();
+    const iteration = runner.iterationOf(0, 0, 0, resolve);
+    iteration.begin(null, monotonicMs());
+    return { iteration, ended };
+  };
+  return { start, rows: (metric) => rowsOf(memory, metric), [Symbol.dispose]: () => context.protocols.close() };
+}
 
 const plan =
   (scheme, flow, { http, ...top } = {}) =>
   ({ port }) => {
     const scenarios = { a: { ...SCENARIO, flow, ...(http && { http }) } };
-    const whole = parsed({ target: `${scheme}://127.0.0.1:${port}`, scenarios, ...top });
-    const memory = allocateArena(shapeOf(whole));
-    const context = standaloneContext(whole, { run: "run", guard, memory, resources: inputsOf() });
-    const runner = runtimeOf(whole).runnersOf(whole, false)(context);
-    const start = () => {
-      const { promise: ended, resolve } = Promise.withResolvers();
-      const iteration = runner.iterationOf(0, 0, 0, resolve);
-      iteration.begin(null, monotonicMs());
-      return { iteration, ended };
-    };
-    return { start, rows: (metric) => rowsOf(memory, metric), [Symbol.dispose]: () => context.protocols.close() };
+    return runnerOf(parsed({ target: `${scheme}://127.0.0.1:${port}`, scenarios, ...top }));
+  };
+
+const artillery =
+  (scheme, scenario) =>
+  async ({ port }) => {
+    const file = join(temporaryFolder(), "test.yml");
+    const phases = [{ duration: 1, arrivalCount: 1 }];
+    const config = { target: `${scheme}://127.0.0.1:${port}`, phases, timeout: 600 };
+    writeFileSync(file, JSON.stringify({ config, scenarios: [scenario] }));
+    const { plan: whole, blobs } = await loadSource(file, { command: {} });
+    const files = Object.entries(whole.files).map(([name, { sha256 }]) => [name, blobs.get(sha256)]);
+    return runnerOf(whole, Object.fromEntries(files));
   };
 
 const script =
@@ -81,6 +108,7 @@ const script =
 const protos = protosFor("Echo", "Count");
 const CALL = { refuses: "status", resets: "reset", hangs: "timeout" };
 const STREAM = { refuses: "status", resets: "reset", hangs: "unanswered", streams: "succeeded" };
+const MESSAGE = { resets: "reset", hangs: "timeout" };
 const TABLE = [
   ["HTTP/1.1 in a plan", "http", plan("http", [{ get: "/" }]), { ...CALL, streams: "timeout" }],
   ["HTTP/2 in a plan", "h2c", plan("http", [{ get: "/" }], { http: { version: 2 } }), { ...CALL, streams: "timeout" }],
@@ -88,11 +116,25 @@ const TABLE = [
   ["a gRPC stream in a plan", "h2c", plan("http", [{ grpc: "test.Test/Count" }], { protos }), STREAM],
   ["events in a plan", "http", plan("http", [{ sse: "/" }]), STREAM],
   ["a WebSocket in a plan", "ws", plan("ws", [{ ws: "/" }]), { ...CALL, hangs: "unanswered", streams: "succeeded" }],
+  ["TCP in a plan", "tcp", plan("tcp", [{ send: "x\n", expect: { body: "y" } }]), MESSAGE],
+  ["UDP in a plan", "udp", plan("udp", [{ send: "x", expect: { body: "y" } }]), { hangs: "timeout" }],
+  ["Redis in a plan", "tcp", plan("redis", [{ redis: "PING" }]), MESSAGE],
+  ["NATS in a plan", "nats", plan("nats", [{ publish: "a" }]), MESSAGE],
+  ["MQTT in a plan", "tcp", plan("mqtt", [{ publish: "a" }]), MESSAGE],
+  ["AMQP in a plan", "tcp", plan("amqp", [{ publish: "a" }]), MESSAGE],
+  ["Kafka in a plan", "tcp", plan("kafka", [{ publish: "a" }]), MESSAGE],
+  // An error also ends Artillery's user, which is listed as a failure of its own.
   [
-    "TCP in a plan",
-    "tcp",
-    plan("tcp", [{ send: "x\n", expect: { body: "y" } }]),
-    { resets: "reset", hangs: "timeout" },
+    "HTTP in an Artillery file",
+    "http",
+    artillery("http", { flow: [{ get: { url: "/" } }] }),
+    { ...CALL, resets: "iteration_failed,reset", streams: "timeout" },
+  ],
+  [
+    "a WebSocket in an Artillery file",
+    "ws",
+    artillery("ws", { engine: "ws", flow: [{ send: "x" }] }),
+    { refuses: "iteration_failed,status", resets: "iteration_failed,reset", hangs: "" },
   ],
   ["HTTP in a script", "http", script("http.get(`http://${at}`)"), { ...CALL, streams: "timeout" }],
   ["a gRPC call in a script", "h2c", script('connected().invoke("test.Test/Echo", {})'), CALL],
@@ -126,7 +168,7 @@ for (const [name, transport, testOf, verdicts] of TABLE) {
           iteration.interrupt();
         }
         await ended;
-        assert.equal(verdictOf(test), verdict);
+        assert.equal(verdictOf(test), verdict, JSON.stringify(test.rows("failures")));
       });
     }
   });
@@ -162,3 +204,13 @@ for (const [name, transport, testOf] of TABLE.filter(([name]) => /^(?:HTTP|a gRP
     assert.deepEqual([verdictOf(test), count, unanswered], ["generator", 0, 1]);
   });
 }
+
+it("a body that is too large to keep is no failed request", async (t) => {
+  const server = createServer((_, response) =>
+    response.writeHead(200, { "content-length": MAX_KEPT_BODY_BYTES + 1 }).write("x"),
+  );
+  using test = await script("http.get(`http://${at}`)")(await started(t, server));
+  await test.start().ended;
+  const [{ count, unanswered }] = test.rows(REQUESTS);
+  assert.deepEqual([verdictOf(test), count, unanswered], ["generator", 0, 1]);
+});

@@ -239,9 +239,9 @@ export class Transcript implements Observer {
 }
 
 /** Returns notes that explain a missing or unusual response. */
-function noteLines(request: PreparedRequest | null, { error }: Exchange): string[] {
+function noteLines(request: PreparedRequest | null, { error, errorCode }: Exchange): string[] {
   const message = request?.message;
-  if (error === "too_large")
+  if (error === "too_large" || errorCode === "OVER_BUDGET")
     return ["  debug keeps every body, whereas a run keeps only those that it checks or captures"];
   if (message === undefined || error !== null) return [];
   if (["CONNECT", "CLOSE", "GET"].includes(request!.method)) return [];

@@ -11,8 +11,9 @@ const NOTHING = Buffer.alloc(0);
 
 const MIB = 1024 * 1024;
 const TOO_LARGE_TO_KEEP = errorDetail(
-  "too_large",
-  `the body is larger than the ${MAX_KEPT_BODY_BYTES / MIB} MiB that checks and captures can read`,
+  "generator",
+  `${REASON.bodyTooLarge} the ${MAX_KEPT_BODY_BYTES / MIB} MiB that checks and captures can read`,
+  "OVER_BUDGET",
 );
 const OVER_BUDGET = errorDetail(
   "generator",

@@ -345,7 +345,7 @@ describe("pipelining", () => {
     const all = await Promise.all([1, 2].map(() => client.settle(requestTo(target.origin, { http }))));
     assert.deepEqual(
       all.map(({ error }) => error),
-      ["too_large", "reset"],
+      ["generator", "reset"],
     );
   });
 

@@ -84,7 +84,7 @@ const ROWS: readonly Row[] = [
   row("trickles chunks", "timeout", () =>
     onRequest((socket) => drip(socket, `${HEAD}transfer-encoding: chunked\r\n\r\n`, chunk("x"))),
   ),
-  row("announces 1 GB for a body that is kept", "too_large", () =>
+  row("announces 1 GB for a body that is kept", "generator", () =>
     responding(`${HEAD}content-length: 1073741824\r\n\r\n`),
   ),
   row(
@@ -93,7 +93,7 @@ const ROWS: readonly Row[] = [
     () => responding(`${HEAD}content-length: 1073741825\r\n\r\n`),
     counted,
   ),
-  row("sends endless chunks for a body that is kept", "too_large", () =>
+  row("sends endless chunks for a body that is kept", "generator", () =>
     onRequest((socket) => endless(socket, `${HEAD}transfer-encoding: chunked\r\n\r\n`, chunk(MEGABYTE))),
   ),
   row(

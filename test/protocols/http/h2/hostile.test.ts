@@ -227,7 +227,7 @@ const RESPONSES: readonly Row[] = [
   responds("has 1,000 fields", null, (stream) => longHeaders(stream, 1_000)),
   responds("has 10,000 fields", "protocol", (stream) => longHeaders(stream, 10_000)),
   responds("refers to an empty dynamic table", "protocol", (stream) => frame(HEADERS, WHOLE, stream, [0x88, 0xbe])),
-  responds("announces 1 GB for a body that is kept", "too_large", (stream) =>
+  responds("announces 1 GB for a body that is kept", "generator", (stream) =>
     head(stream, END_HEADERS, "content-length", "1073741824"),
   ),
   responds(
@@ -236,7 +236,7 @@ const RESPONSES: readonly Row[] = [
     (stream) => head(stream, END_HEADERS, "content-length", "1073741825"),
     counted,
   ),
-  row("sends 1 GB for a body that is kept", "too_large", () => endlessBodyServer()),
+  row("sends 1 GB for a body that is kept", "generator", () => endlessBodyServer()),
   row("sends 1 GB for a body that is only counted", "timeout", () => endlessBodyServer(), counted),
   responds("is reset with REFUSED_STREAM", "refused", (stream) => reset(stream, 7)),
   responds("is reset with CANCEL", "reset", (stream) => Buffer.concat([head(stream), reset(stream, 8)])),
@@ -290,7 +290,7 @@ const FRAMES: readonly Row[] = [
   row("GOAWAY with an error and then closes", "protocol", () =>
     scriptedServer({ onRequest: ({ socket }, stream) => socket.end(goaway(stream, 1)) }),
   ),
-  row("endless DATA regardless of flow control", "too_large", () =>
+  row("endless DATA regardless of flow control", "generator", () =>
     flooding(
       (stream) => data(stream, Buffer.alloc(16_384), 0),
       (stream) => head(stream),

@@ -77,7 +77,7 @@ const OTHERWISE: readonly (readonly [why: string, applies: (each: Case) => boole
   [
     "a response that announces an oversized body is rejected at once",
     ({ text, our, theirs }) =>
-      our.error === "too_large" && theirs.error !== null && /content-length:[\t ]*\d{8,}/i.test(text),
+      our.error === "generator" && theirs.error !== null && /content-length:[\t ]*\d{8,}/i.test(text),
   ],
   [
     "an empty length is rejected at the end of its line; undici waits for the end of the headers, which never arrived",
