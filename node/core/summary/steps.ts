@@ -1,6 +1,14 @@
 // Builds the summary's tables of requests: by name, and by endpoint where that differs (metrics/series/endpoints.ts).
 
-import { ANY_SEGMENT, endpointIn, isOfEndpoint, MAX_SIBLINGS, partsOf } from "../../metrics/series/endpoints.ts";
+import {
+  ANY_SEGMENT,
+  endpointIn,
+  isOfEndpoint,
+  isOfUrl,
+  MAX_SIBLINGS,
+  MAX_URLS,
+  partsOf,
+} from "../../metrics/series/endpoints.ts";
 import type { RequestStep } from "../../plan/types.ts";
 import type { Summary } from "../summary-type.ts";
 import type { Merged } from "./merge-reports.ts";
@@ -22,7 +30,8 @@ export function stepsOf({ planned, readings }: Merged): Pick<Summary, "steps" | 
     return { steps: tableOf(byName, protocols.keys(), protocols) };
   const ungrouped = protocols.keys().filter((name) => byEndpoint.has(name) || !byName.has(name));
   const endpoints = tableOf(byEndpoint, ungrouped, protocols);
-  return all.some(isOfEndpoint)
+  const urls = new Set(all.filter(isOfUrl).map((series) => tagOf(series, "name")));
+  return urls.size > MAX_URLS || all.some(isOfEndpoint)
     ? { steps: endpoints }
     : { steps: tableOf(byName, protocols.keys(), protocols), endpoints };
 }

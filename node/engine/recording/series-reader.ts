@@ -1,6 +1,6 @@
 // Sums the series of an agent's load threads. It caches the sums, and rereads only the series that have changed.
 
-import { areTooMany, endpointKeyOf, isOfEndpoint, isOfUrl } from "../../metrics/series/endpoints.ts";
+import { endpointKeyOf, isOfEndpoint, isOfUrl, MAX_URL_SERIES } from "../../metrics/series/endpoints.ts";
 import { Folding } from "../../metrics/series/folding.ts";
 import {
   compareSeries,
@@ -123,7 +123,7 @@ export class SeriesReader {
     this.#scan(isLast);
     const [urls, others] = [this.#urls.read(this.#seriesOf), this.#boundedWithoutUrls()];
     if (urls.length === 0) return others;
-    this.#hasTooManyUrls ||= areTooMany(urls);
+    this.#hasTooManyUrls ||= urls.length > MAX_URL_SERIES;
     const series = union(others, this.#hasTooManyUrls ? this.#byEndpoint.of(urls) : urls);
     return this.#hasTooManyUrls && series.length > MAX_SERIES ? mergeSeries(series, []) : series;
   }

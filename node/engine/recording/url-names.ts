@@ -19,6 +19,11 @@ export class UrlNames {
   #segments = 0;
   /** This is null once there have been too many. */
   #urls: Set<string> | null = new Set();
+  readonly #maxUrls: number;
+
+  constructor(maxUrls = MAX_URLS) {
+    this.#maxUrls = maxUrls;
+  }
 
   /** Returns the endpoint of a URL. Ids that `endpointOf` cannot recognise become `*` once there have been many. */
   endpointOf(url: string): string {
@@ -40,7 +45,7 @@ export class UrlNames {
 
   /** Returns the `name` for a URL that differs from its endpoint. */
   nameOf(url: string, endpoint: string): string {
-    if (this.#urls !== null && this.#urls.add(url).size > MAX_URLS) this.#urls = null;
+    if (this.#urls !== null && this.#urls.add(url).size > this.#maxUrls) this.#urls = null;
     return this.#urls === null ? endpoint : url;
   }
 

@@ -1,16 +1,16 @@
 // Groups the URLs of requests that have no name into endpoints, such as `https://shop/orders/{id}?page`.
 //
-// A series of such a request has the URL as its `name` and the endpoint in the tag `ENDPOINT`. Once a run has more than
-// `MAX_URLS` of these URLs, the `name` becomes the endpoint too, so ids cost no more series than a name would. A series
-// whose two tags are equal shows every merge that this has happened somewhere.
+// A series of such a request has the URL as its `name` and the endpoint in the tag `ENDPOINT`. Once there are too many of
+// these URLs, the `name` becomes the endpoint too, so ids cost no more series than a name would. A series whose two tags
+// are equal shows every merge that this has happened somewhere.
 
-import type { Series, SeriesKey } from "./series.ts";
+import type { SeriesKey } from "./series.ts";
 
 export const ENDPOINT = "loadswarm.endpoint";
-/** A summary lists the URLs that differ from their endpoints only up to this number. */
+/** `steps` lists the URLs that differ from their endpoints only up to this number, so a load thread records no more. */
 export const MAX_URLS = 1000;
-/** Statuses and a script's own tags multiply the series of a URL, so these have a limit too. It is below `MAX_SERIES`. */
-const MAX_URL_SERIES = 4000;
+/** A merge keeps so many series of single URLs, which Locust's own reports list. It leaves room within `MAX_SERIES`. */
+export const MAX_URL_SERIES = 4000;
 
 /** This stands for a segment that has more than `MAX_SIBLINGS` values, such as the names of users. */
 export const ANY_SEGMENT = "*";
@@ -96,11 +96,6 @@ export function isOfUrl(series: SeriesKey): boolean {
 export function isOfEndpoint(series: SeriesKey): boolean {
   const endpoint = valueOf(series, ENDPOINT);
   return endpoint !== undefined && endpoint === valueOf(series, "name");
-}
-
-export function areTooMany(ofUrls: readonly Series[]): boolean {
-  if (ofUrls.length <= MAX_URLS) return false;
-  return ofUrls.length > MAX_URL_SERIES || new Set(ofUrls.map((series) => valueOf(series, "name"))).size > MAX_URLS;
 }
 
 /** Returns the key that has the endpoint as its name, or null if the series has no `ENDPOINT`. */

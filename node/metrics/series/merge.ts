@@ -5,7 +5,7 @@
 
 import { mergePacked } from "../packed-sketch.ts";
 import { mergeSketch } from "../sketch.ts";
-import { areTooMany, endpointKeyOf, isOfEndpoint, isOfUrl } from "./endpoints.ts";
+import { endpointKeyOf, isOfEndpoint, isOfUrl, MAX_URL_SERIES } from "./endpoints.ts";
 import { addExactly } from "./exact-sum.ts";
 import {
   type Gauge,
@@ -72,7 +72,7 @@ export function mergeSeries(a: readonly Series[], b: readonly Series[]): Series[
 /** Sums the series of single URLs into their endpoints if there are too many, here or in any list that was merged. */
 function withFewUrls(sorted: Series[]): Series[] {
   const ofUrls = sorted.filter(isOfUrl);
-  if (ofUrls.length === 0 || !(areTooMany(ofUrls) || sorted.some(isOfEndpoint))) return sorted;
+  if (ofUrls.length === 0 || !(ofUrls.length > MAX_URL_SERIES || sorted.some(isOfEndpoint))) return sorted;
   const summed = sortSeries(ofUrls.map((series) => ({ ...endpointKeyOf(series)!, value: series.value })));
   return union(
     sorted.filter((series) => !isOfUrl(series)),

@@ -4,7 +4,7 @@ import type { Arena } from "../../../engine/recording/arena.ts";
 import { UrlNames } from "../../../engine/recording/url-names.ts";
 import { reservedTags, seriesKey } from "../../../engine/session/keys.ts";
 import { maskCredentials } from "../../../engine/session/masking.ts";
-import { ENDPOINT } from "../../../metrics/series/endpoints.ts";
+import { ENDPOINT, MAX_URL_SERIES } from "../../../metrics/series/endpoints.ts";
 import {
   FAILURES,
   INTERNAL_PREFIX,
@@ -43,7 +43,7 @@ const messageOf = (text: string): string => maskCredentials(text, null).slice(0,
 
 export class BatchRecorder {
   readonly #arena: Arena;
-  readonly #urls = new UrlNames();
+  readonly #urls = new UrlNames(MAX_URL_SERIES);
   /** The `tag=value` pairs that thresholds refer to. Their series are kept even if there are too many request names. */
   readonly #selected: ReadonlySet<string>;
   readonly #shown: (text: string) => string;
