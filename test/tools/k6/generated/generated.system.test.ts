@@ -13,13 +13,10 @@ import { AgentProcesses } from "../../../support/agents.ts";
 import { loadswarm, temporaryFolder } from "../../../support/cli.ts";
 import { until } from "../../../support/until.ts";
 import { violationsOf } from "./properties.ts";
-import { generate } from "./script.ts";
+import { generate, seedsOf } from "./script.ts";
 import { startTarget } from "./target.ts";
 
-const SEEDS = (process.env.SCRIPT_SEEDS ?? "1-3,51").split(",").flatMap((part) => {
-  const [first, last = first] = part.split("-").map(Number);
-  return Array.from({ length: last - first + 1 }, (_, i) => first + i);
-});
+const SEEDS = seedsOf("1-3,51");
 const k6Missing = spawnSync("k6", ["version"]).status !== 0 && "k6 is not on PATH (.ci/run gets it from conda-forge)";
 
 const folder = temporaryFolder();

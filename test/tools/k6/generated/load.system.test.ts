@@ -1,0 +1,109 @@
+// Runs generated scripts against a slow target with real k6, in one process and on three agents, and compares how the VUs
+// are used. `SCRIPT_SEEDS=1-100` chooses other seeds. They run in fours, and during every other four an agent joins and
+// another leaves.
+
+import assert from "node:assert/strict";
+import { execFile, spawnSync } from "node:child_process";
+import { rmSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { after, before, describe, it } from "node:test";
+import { promisify } from "node:util";
+import { untilMembers, withoutSettings } from "../../../../node/cli/local/spawn-agents.ts";
+import { EXIT } from "../../../../node/common/errors.ts";
+import { AgentProcesses } from "../../../support/agents.ts";
+import { loadswarm, temporaryFolder } from "../../../support/cli.ts";
+import { until } from "../../../support/until.ts";
+import { figuresOf, generateLoad, loadViolationsOf, startSlowTarget } from "./load.ts";
+import { seedsOf } from "./script.ts";
+
+const BATCHES = Map.groupBy(seedsOf("2,4"), (seed) => Math.floor((seed - 1) / 4));
+const k6Missing = spawnSync("k6", ["version"]).status !== 0 && "k6 is not on PATH (.ci/run gets it from conda-forge)";
+
+const folder = temporaryFolder();
+const target = await startSlowTarget();
+const processes = new AgentProcesses();
+const agents = [];
+let started = 0;
+
+async function startAgent() {
+  const flags = ["--allow-scripts", "--workers", String(1 + (started % 2))];
+  const join = agents.map(({ listen }) => listen);
+  agents.push(await processes.start({ env: withoutSettings(process.env), name: `agent-${started++}`, join, flags }));
+}
+
+before(async () => {
+  for (let i = 0; i < 3; i++) await startAgent();
+});
+after(async () => {
+  await processes.killAll();
+  target.close();
+  rmSync(folder, { recursive: true });
+});
+
+function start(seed: number, isLong: boolean) {
+  const script = generateLoad(seed, isLong);
+  const file = join(folder, `seed-${seed}.js`);
+  writeFileSync(file, script.source);
+  const [k6, alone, shared] = [target.newRun(), target.newRun(), target.newRun()];
+  const ended = Promise.allSettled([
+    promisify(execFile)("k6", ["run", "--no-usage-report", "--quiet", "--address=", ...k6.flags, file]),
+    loadswarm("run", file, "--json", "-", "--workers", String([1, 2, 8][seed % 3]), ...alone.flags),
+    loadswarm("publish", file, "--json", "-", "--to", agents[0].apiUrl, ...shared.flags),
+  ]);
+  return { script, ended, k6: k6.seen, alone: alone.seen, shared: shared.seen };
+}
+
+for (const [batch, seeds] of BATCHES) {
+  const hasMoves = batch % 2 === 0;
+  const name = `VUs are used as k6 uses them${hasMoves ? ", through a join and a leave" : ""}`;
+  describe(name, { skip: !process.env.CI && k6Missing }, () => {
+    let runs;
+    before(async () => {
+      assert.ok(!k6Missing, String(k6Missing));
+      for (const { apiUrl } of agents) await untilMembers(apiUrl, 3, 60_000);
+      runs = new Map(seeds.map((seed) => [seed, start(seed, hasMoves)]));
+      if (hasMoves) {
+        await until("the swarm sends", () => runs.values().every(({ shared }) => shared.iterations > 0));
+        await startAgent();
+        await untilMembers(agents[0].apiUrl, 4, 60_000);
+        await agents.splice(1, 1)[0].leave();
+      }
+      await Promise.all(runs.values().map(({ ended }) => ended));
+    });
+
+    for (const seed of seeds)
+      it(`seed ${seed}`, async (t) => {
+        const { script, ended, k6, alone, shared } = runs.get(seed);
+        const [ofK6, ...ours] = await ended;
+        assert.equal(ofK6.status, "fulfilled", String(ofK6.reason));
+        // The counts below show whether load was lost.
+        for (const { value } of ours) assert.ok([0, EXIT.rateNotMet].includes(value.code), value.stdout + value.stderr);
+        for (const [i, seen] of [alone, shared].entries()) seen.ledger = JSON.parse(ours[i].value.stdout).iterations;
+        const figures = `k6: ${figuresOf(k6)}\none process: ${figuresOf(alone)}\nthree agents: ${figuresOf(shared)}`;
+        t.diagnostic(figures);
+        const violations = [
+          ...loadViolationsOf(script, alone, k6, false).map((property) => `one process: ${property}`),
+          ...loadViolationsOf(script, shared, k6, hasMoves).map((property) => `three agents: ${property}`),
+        ];
+        const what = `${JSON.stringify(script.scenario)}, ${script.holdMs} ms each`;
+        assert.ok(violations.length === 0, [...violations, what, figures].join("\n"));
+      });
+  });
+}
+
+it("an agent warns before the start if a script's VUs will not fit its memory", async () => {
+  const file = join(folder, "large.js");
+  const stages = [1, 1000].map((vus) => ({ duration: "1h", target: vus }));
+  writeFileSync(
+    file,
+    `import exec from "k6/execution";
+    const users = Array.from({ length: Number(__ENV.USERS) }, (_, id) => ({ id, name: "user " + id }));
+    export const options = ${JSON.stringify({ stages })};
+    export default () => exec.test.abort(users[0].name);`,
+  );
+  const [few, many] = await Promise.all(
+    [100, 30_000].map((users) => loadswarm("run", file, "-e", `USERS=${users}`, "--script-memory", "500MiB")),
+  );
+  assert.doesNotMatch(few.stderr, /memory/);
+  assert.match(many.stderr, /1,000 VUs will need about [\d,]+ MiB of memory, but only \d+ MiB are left.*SharedArray/);
+});

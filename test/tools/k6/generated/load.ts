@@ -1,0 +1,95 @@
+// Generates a script whose VUs wait for a slow target, and judges from the target's side how the VUs were used.
+
+import { once } from "node:events";
+import { createServer } from "node:http";
+import { Random } from "../../../support/random.ts";
+
+/** With `isLong`, the load outlasts a join and a leave. */
+export function generateLoad(seed: number, isLong: boolean) {
+  const random = new Random(seed);
+  const seconds = isLong ? 12 : 4;
+  const vus = random.pick([2, 3, 4, 5, 8, 13, 20]);
+  const holdMs = random.pick([600, 1000, 1500]);
+  // The VUs are busy for this fraction of the time. Above 1, k6 drops arrivals.
+  const busy = random.pick([0.3, 0.5, 0.7, 0.7, 2.5]);
+  const rate = Math.round((60_000 * busy * vus) / holdMs);
+  const maxVUs = vus * (busy > 1 ? 1 : random.pick([1, 1, 3]));
+  const pool = { timeUnit: "1m", preAllocatedVUs: vus, maxVUs };
+  const duration = `${seconds}s`;
+  const rounds = Math.floor((1000 * seconds) / holdMs);
+  const constant = { executor: "constant-arrival-rate", rate, duration, ...pool };
+  const scenario = random.pick([
+    constant,
+    constant,
+    { executor: "ramping-arrival-rate", startRate: Math.ceil(rate / 2), stages: [{ duration, target: rate }], ...pool },
+    random.pick([
+      { executor: "constant-vus", vus, duration },
+      { executor: "per-vu-iterations", vus, iterations: rounds },
+      { executor: "shared-iterations", vus, iterations: vus * rounds },
+    ]),
+  ]);
+  // The load starts late, so that the other processes of the test have started by then.
+  const source = `import http from "k6/http";
+export const options = ${JSON.stringify({ scenarios: { s: { ...scenario, startTime: "2s" } } })};
+export default function () { http.get(__ENV.TARGET + "/" + __VU + "/${holdMs}"); }`;
+  return { scenario, holdMs, source, isOverloaded: "timeUnit" in scenario && busy > 1 };
+}
+
+export async function startSlowTarget() {
+  const runs = [];
+  const server = createServer((request, response) => {
+    const [run, vu, holdMs] = request.url.split("/").slice(1).map(Number);
+    const seen = runs[run];
+    seen.iterations++;
+    seen.vus.add(vu);
+    seen.sockets.add(request.socket);
+    if (seen.open.includes(vu)) seen.twice++;
+    seen.peak = Math.max(seen.peak, seen.open.push(vu));
+    setTimeout(() => {
+      seen.open.splice(seen.open.indexOf(vu), 1);
+      response.end();
+    }, holdMs);
+  });
+  server.keepAliveTimeout = 0;
+  await once(server.listen(0, "127.0.0.1"), "listening");
+  return {
+    newRun() {
+      const seen = { iterations: 0, vus: new Set(), sockets: new Set(), open: [], twice: 0, peak: 0 };
+      return { flags: ["-e", `TARGET=http://127.0.0.1:${server.address().port}/${runs.push(seen) - 1}`], seen };
+    },
+    close: () => server.close().closeAllConnections(),
+  };
+}
+
+export const figuresOf = ({ iterations, vus, sockets, peak, twice, ledger }) =>
+  `${iterations} iterations, ${vus.size} VUs, ${sockets.size} connections, ${peak} at once, ${twice} twice` +
+  (ledger ? `, made up ${ledger.madeUp ?? 0}, dropped ${JSON.stringify(ledger.dropped)}` : "");
+
+/** Returns the properties that do not hold. `hasMoved` is true if agents joined and left during the run. */
+export function loadViolationsOf({ scenario, isOverloaded }, seen, ofK6, hasMoved: boolean): string[] {
+  const limit = scenario.maxVUs ?? scenario.vus;
+  const missing = ofK6.iterations - seen.iterations;
+  // After a stall of the machine, late arrivals are made up when VUs are free again. k6 drops them.
+  const madeUp = seen.ledger.madeUp ?? 0;
+  // The tools disagree on an arrival at the very end. With constant VUs, each may fit in one more iteration or not.
+  const edge = scenario.executor === "constant-vus" ? limit : "timeUnit" in scenario ? 1 : 0;
+  // An overloaded VU waits for the next of its own thread's arrivals, which k6's VUs do not.
+  const allowed = isOverloaded ? Math.max(limit, 0.35 * ofK6.iterations) : edge;
+  // Until every VU has had an arrival, the one at the very end adds a VU.
+  const slack = ofK6.iterations <= ofK6.vus.size ? 1 : 0;
+  const properties = {
+    "no VU runs twice at once": seen.twice === 0,
+    "no more iterations run at once than there are VUs": seen.peak <= limit && Math.max(...seen.vus) <= limit,
+    "about as many iterations run at once as in k6": Math.abs(seen.peak - ofK6.peak) <= Math.max(1, ofK6.peak / 4),
+    // While a VU is moving, an arrival may take one of those that k6 would not have needed.
+    "k6's VUs are used": hasMoved
+      ? seen.vus.size >= 0.8 * ofK6.vus.size - slack
+      : Math.abs(seen.vus.size - ofK6.vus.size) <= slack &&
+        (ofK6.vus.size < (scenario.preAllocatedVUs ?? limit) - slack ||
+          seen.vus.symmetricDifference(ofK6.vus).size <= 2 * slack),
+    "each VU has one connection wherever it runs": seen.sockets.size <= (hasMoved ? 4 : 1) * seen.vus.size,
+    "as many iterations are dropped as in k6":
+      missing <= allowed && -missing <= madeUp + (isOverloaded ? allowed : edge),
+  };
+  return Object.keys(properties).filter((property) => !properties[property]);
+}
