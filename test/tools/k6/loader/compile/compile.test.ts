@@ -315,7 +315,7 @@ describe("a mistake that k6 meets only when the code runs", { concurrency: 4 }, 
       const main = `import { a } from "./ok.js"; import * as all from "./ok.js";
         function wrong() { ${mistake} }
         export default function () { log(a); wrong(); }`;
-      const ran = await run(await compile({ ...files, "main.js": main }));
+      const ran = await run(await compile({ "main.js": main, ...files }));
       assert.equal(ran.effects[0], "log 1");
       assert.match(ran.error, error);
     });
