@@ -10,7 +10,7 @@ import { runSteady } from "./engine/steady.ts";
 import { runThink } from "./engine/think.ts";
 import { printFigures } from "./figures.ts";
 import { runJourneys } from "./journeys.ts";
-import { runPeers, type PeersFlags, runRow, writeDocs } from "./peers/command.ts";
+import { runPeers, type PeersFlags, runRow, runSite, writeDocs } from "./peers/command.ts";
 import { WORKLOADS } from "./peers/workloads.ts";
 import { runReceiver } from "./receiver.ts";
 import { runScripts } from "./scripts.ts";
@@ -24,6 +24,8 @@ const USAGE = `npm run bench [-- BENCHMARK] [OPTIONS]
               The benchmark then runs in a network namespace with nothing but loopback.
   row WORKLOAD [TOOL]  Compare one workload with one tool, in a little over a minute. The workloads are
               ${WORKLOADS.join(", ")}.
+  site        Compare k6 scripts with real k6 on a site with TLS, HTTP/2, gzip, cookies and pages, in five minutes.
+              --only site-visit,site-html,…  --rounds 1  --seconds 9
   docs FILE   Write the results that "peers --json FILE" saved into docs/benchmarks.md and its chart.
   baseline DIR  Compare requests per CPU-second with the checkout in DIR, for a bare GET, a three-step flow and a script.
               --rounds 5  --seconds 10
@@ -121,6 +123,7 @@ const [what = "peers", file, tool] = positionals;
 if (values.help) console.log(USAGE);
 else if (what === "peers") await runPeers(values as PeersFlags);
 else if (what === "row" && file !== undefined) await runRow(file, tool, values as PeersFlags);
+else if (what === "site") await runSite(values as PeersFlags);
 else if (what === "docs" && file !== undefined) writeDocs(file);
 else if (what === "baseline" && file !== undefined) await runBaseline(file, values);
 else if (what === "scripts") process.exitCode = (await runScripts(values.only)) ? 0 : 1;

@@ -1,4 +1,4 @@
-// Implements `npm run bench -- peers` and `row`, which print a comparison, and `docs`, which puts one into the manual.
+// Implements `npm run bench -- peers`, `row` and `site`, which print a comparison, and `docs`, which publishes one.
 
 import { readFileSync, writeFileSync } from "node:fs";
 import { resolve } from "node:path";
@@ -7,6 +7,7 @@ import { chart } from "./chart.ts";
 import { type Choice, compare } from "./compare.ts";
 import { enterLoopbackOnly } from "./loopback-only.ts";
 import { type Comparison, figuresOf, OURS } from "./results.ts";
+import { SITE_ROWS, SITE_WORKLOADS, siteRowOf } from "./site.ts";
 import { documentOf, textTable } from "./table.ts";
 import { TOOLS } from "./tools.ts";
 import { DESCRIPTIONS, WORKLOADS } from "./workloads.ts";
@@ -47,6 +48,29 @@ export async function runRow(name: string, tool: string | undefined, flags: Peer
   await runPeers({ ...flags, only: workload!, tools: `${OURS},${peer!}` });
 }
 
+/** Compares the scripts for a real site with k6, and prints the table that docs/benchmarks.md has of them. */
+export async function runSite({ only, rounds = "1", seconds = "9" }: PeersFlags): Promise<void> {
+  const workloads = only === undefined ? SITE_WORKLOADS : among(only, SITE_WORKLOADS, "--only");
+  const choice = choiceOf({ only: workloads.join(), tools: `${OURS},k6`, rounds, seconds });
+  const comparison = await compare(choice, (line) => console.error(line));
+  console.log(
+    "| Script | Row | loadswarm | k6 | Our ratio | Memory, ours and k6's |\n| --- | --- | ---: | ---: | ---: | ---: |",
+  );
+  for (const workload of workloads) {
+    const [ours, k6] = figuresOf(comparison, workload);
+    if (ours === undefined || k6 === undefined) {
+      process.exitCode = 1;
+      continue;
+    }
+    // nginx counts each of these uploads twice (see `writeSite`).
+    const counted = workload === "site-upload" ? 2 : 1;
+    const speeds = [ours, k6].map((each) => Math.round(each.steadyPerCpuSecond / counted).toLocaleString("en-US"));
+    const memory = `${ours.peakMB.toFixed(0)} and ${k6.peakMB.toFixed(0)} MB`;
+    const cells = [SITE_ROWS[workload].title, `\`${workload}\``, ...speeds, `${k6.steadyRatio.toFixed(2)} x`, memory];
+    console.log(`| ${cells.join(" | ")} |`);
+  }
+}
+
 /** Writes the results that `runPeers` saved as JSON into docs/benchmarks.md and its chart. */
 export function writeDocs(file: string): void {
   const comparison = JSON.parse(readFileSync(file, "utf8")) as Comparison;
@@ -63,7 +87,10 @@ function choiceOf({ only, tools, rounds, seconds, script }: PeersFlags): Choice 
   const names = TOOLS.map(({ name }) => name);
   const possible = WORKLOADS.filter((workload) => workload !== "script-given" || script !== undefined);
   return {
-    workloads: only === undefined ? possible : among(only, possible, "--only"),
+    workloads:
+      only === undefined
+        ? possible.filter((workload) => siteRowOf(workload) === undefined)
+        : among(only, possible, "--only"),
     givenScript: script === undefined ? undefined : resolve(script),
     tools: tools === undefined ? null : among(tools, names, "--tools"),
     rounds: positive(rounds ?? String(ROUNDS), "--rounds"),

@@ -115,10 +115,7 @@ export const K6_SOURCES: Readonly<Partial<Record<Workload, string>>> = {
   flow: THREE_STEPS,
   json: catalogCheck(`r.json().items[${CHECKED_ITEM}].title`),
   open: TEMPLATED,
-  "script-get": GET_AND_CHECK,
-  "script-named": getItem("named"),
   "script-typical": TYPICAL,
-  "script-flow": THREE_STEPS,
   "script-long": recorded(),
   "script-failing": recorded(),
 };

@@ -3,6 +3,7 @@
 import { writeFileSync } from "node:fs";
 import { basename, join } from "node:path";
 import { CATALOG_PATH, CHECKED_ITEM, NEEDLE, titleOf } from "./bodies.ts";
+import { siteRowOf } from "./site.ts";
 import type { Task, Workload } from "./workloads.ts";
 
 /** With HTTP/2, all concurrent requests are multiplexed over this many connections. */
@@ -75,7 +76,7 @@ export function k6Script(task: Task, connections: number, source: string): strin
   // k6 would otherwise spend its whole graceful stop on the long iterations that have begun.
   const scenarios = { one: { ...executorOf(task, connections), ...vus, gracefulStop: "0s" } };
   const rest = workload === "bare" ? { discardResponseBodies: true } : { thresholds: { checks: ["rate==1"] } };
-  return `${source}export const options = ${JSON.stringify({ scenarios, ...rest })};\n`;
+  return `${source}export const options = ${JSON.stringify({ scenarios, ...rest, ...siteRowOf(workload)?.options })};\n`;
 }
 
 export function locustScript(task: Task): string {

@@ -7,6 +7,7 @@ import { join } from "node:path";
 import { freePort } from "../../test/support/free-port.ts";
 import { CATALOG_PATH, catalogDirectives, FAILING_PATH, FAILURE, LARGE_CATALOG_PATH, MOVIE, MOVIES } from "./bodies.ts";
 import { type Pin, pinned } from "./pin.ts";
+import { writeSite } from "./site.ts";
 
 const BINARY = ["/usr/sbin/nginx", "/usr/local/sbin/nginx", "/usr/bin/nginx"].find((path) => existsSync(path));
 
@@ -17,7 +18,11 @@ export interface Urls {
   readonly failing: string;
   readonly tls: string;
   readonly h2: string;
+  readonly site: string;
+  readonly siteHttp1: string;
 }
+
+type Ports = [plain: number, logged: number, tls: number, h2: number, site: number, siteHttp1: number];
 
 export class Target {
   readonly urls: Urls;
@@ -37,8 +42,8 @@ export class Target {
     if (BINARY === undefined) throw new Error("nginx is not installed: bench/peers/install.sh nginx");
     const folder = mkdtempSync(join(tmpdir(), "loadswarm-bench-"));
     makeCertificates(folder);
-    const ports = [await freePort(), await freePort(), await freePort(), await freePort()] as const;
-    const [plain, logged, tls, h2] = ports;
+    const ports = (await Array.fromAsync({ length: 6 }, () => freePort())) as Ports;
+    const [plain, logged, tls, h2, site, siteHttp1] = ports;
     writeFileSync(join(folder, "nginx.conf"), configuration(folder, ports));
     const [command, ...args] = pinned(pin, [
       BINARY,
@@ -57,6 +62,8 @@ export class Target {
       logged: at("http", logged),
       tls: at("https", tls),
       h2: at("https", h2),
+      site: at("https", site),
+      siteHttp1: at("https", siteHttp1),
     };
     const target = new Target(folder, urls, child);
     await target.#waitUntilReady();
@@ -102,7 +109,7 @@ export class Target {
 }
 
 /** Returns nginx's configuration. The access log is unbuffered, so a request appears in it at once. */
-function configuration(folder: string, [plain, logged, tls, h2]: readonly [number, number, number, number]): string {
+function configuration(folder: string, [plain, logged, tls, h2, site, siteHttp1]: Ports): string {
   const response = `default_type application/json; return 200 '${MOVIE}';`;
   const secured = `ssl_certificate ${folder}/server.pem; ssl_certificate_key ${folder}/server.key;`;
   return `
@@ -137,6 +144,11 @@ function configuration(folder: string, [plain, logged, tls, h2]: readonly [numbe
       }
       server { listen 127.0.0.1:${tls} ssl backlog=4096; ${secured} location / { ${response} } }
       server { listen 127.0.0.1:${h2} ssl http2 backlog=4096; ${secured} location / { ${response} } }
+      server {
+        listen 127.0.0.1:${site} ssl http2 backlog=4096;
+        listen 127.0.0.1:${siteHttp1} ssl backlog=4096;
+        ${secured} ${writeSite(folder, `http://127.0.0.1:${plain}`)}
+      }
     }`;
 }
 

@@ -11,6 +11,7 @@ import { CATALOG_PATH } from "./bodies.ts";
 import { CATALOG_BY_SELECTOR, K6_SOURCES } from "./k6-sources.ts";
 import type { Command } from "./measure.ts";
 import { artilleryScript, H2_CONNECTIONS, k6Script, locustScript, ourPlan, RECORDED_VUS, write } from "./scripts.ts";
+import { SITE_WORKLOADS, siteRowOf, siteSourceOf } from "./site.ts";
 import { type Task, type Workload, WORKLOADS } from "./workloads.ts";
 
 /** Every tool uses this many connections, or this many VUs with one connection each. */
@@ -44,12 +45,16 @@ function script(task: Task, name: string, text: string): string {
   return write(task.target.folder, name, text);
 }
 
-function k6Arguments(task: Task, source = K6_SOURCES[task.workload]!): string[] {
+function sourceOf({ workload }: Task): string {
+  return K6_SOURCES[workload] ?? siteSourceOf(siteRowOf(workload)!);
+}
+
+function k6Arguments(task: Task, source?: string): string[] {
   if (task.workload === "script-given") {
     const variables = ["-e", `BASE=${task.url}`, "-e", `TARGET_HOSTNAME=${new URL(task.url).host}`];
     return [...variables, "--vus", String(RECORDED_VUS), "--duration", `${task.seconds}s`, task.givenScript!];
   }
-  return ["-e", `BASE=${task.url}`, script(task, "k6.js", k6Script(task, CONNECTIONS, source))];
+  return ["-e", `BASE=${task.url}`, script(task, "k6.js", k6Script(task, CONNECTIONS, source ?? sourceOf(task)))];
 }
 
 function locustArguments(task: Task): string[] {
@@ -58,7 +63,7 @@ function locustArguments(task: Task): string[] {
   return ["-f", file, "--headless", "--only-summary", "-u", C, "-r", C, "-t", `${task.seconds}s`, "-H", origin];
 }
 
-/** wrk is the ceiling of every workload: it gets the same responses on as many connections, by HTTP/1.1, and checks nothing. */
+/** wrk is the ceiling of a workload: it gets the same responses on as many connections, by HTTP/1.1, and checks nothing. */
 function wrkArguments({ workload, url, seconds, target }: Task): string[] {
   const isRecorded = ["script-long", "script-failing", "script-given"].includes(workload);
   const path = isRecorded ? "/api/movies" : workload === "json" ? CATALOG_PATH : "/";
@@ -82,7 +87,7 @@ const OURS: Tool = {
       return [...installedCommand(), "locust", "--python", pythonOfLocust(), ...locustArguments(task)];
     if (task.workload === "artillery-file")
       return [...installedCommand(), "artillery", "run", "--workers", "1", "--quiet", writeArtilleryFile(task)];
-    const isScript = task.workload.startsWith("script-");
+    const isScript = /^(script|site)-/.test(task.workload);
     const source = isScript ? k6Arguments(task) : [script(task, "plan.yaml", ourPlan(task, CONNECTIONS))];
     return [...installedCommand(), "run", "--workers", "1", ...source];
   },
@@ -92,7 +97,7 @@ const PEERS: readonly Tool[] = [
   {
     name: "wrk",
     binary: "wrk",
-    workloads: WORKLOADS,
+    workloads: WORKLOADS.filter((workload) => siteRowOf(workload) === undefined),
     rate: 0,
     needsNoWarmUp: true,
     command: wrkArguments,
@@ -167,13 +172,11 @@ const PEERS: readonly Tool[] = [
       "flow",
       "json",
       "open",
-      "script-get",
-      "script-named",
       "script-typical",
-      "script-flow",
       "script-long",
       "script-failing",
       "script-given",
+      ...SITE_WORKLOADS,
     ],
     rate: 4000,
     command: (task) => ["run", "--quiet", "--no-usage-report", ...k6Arguments(task)],
@@ -240,5 +243,6 @@ export function versionOf(tool: Tool, path: string): string {
 export function commandOf(tool: Tool, path: string, task: Task): Command {
   const args = tool.command(task);
   const argv = tool.binary === null ? args : [path, ...args];
-  return { argv, env: tool.env?.(task) ?? {}, cwd: task.target.folder };
+  const trust = siteRowOf(task.workload) && { SSL_CERT_FILE: task.target.authority };
+  return { argv, env: { ...trust, ...tool.env?.(task) }, cwd: task.target.folder };
 }

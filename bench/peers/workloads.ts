@@ -1,5 +1,6 @@
 // Lists the workloads that the load generators are given, and our goals against them.
 
+import { SITE_ROWS, SITE_WORKLOADS, type SiteWorkload } from "./site.ts";
 import type { Target, Urls } from "./target.ts";
 
 export const WORKLOADS = [
@@ -9,15 +10,13 @@ export const WORKLOADS = [
   "json",
   "open",
   "h2",
-  "script-get",
-  "script-named",
   "script-typical",
-  "script-flow",
   "script-long",
   "script-failing",
   "script-given",
   "locustfile",
   "artillery-file",
+  ...SITE_WORKLOADS,
 ] as const;
 export type Workload = (typeof WORKLOADS)[number];
 
@@ -45,10 +44,7 @@ export const DESCRIPTIONS: Readonly<Record<Workload, Description>> = {
     goals: { oha: 1.2, wrk: 0.6, autocannon: 1.2, k6: 5, locust: 7, artillery: 30 },
   },
   h2: { title: "Bare GET over HTTP/2 and TLS", port: "h2", goals: { h2load: 0.7 } },
-  "script-get": { title: "Our k6 script that gets and checks", port: "plain", goals: { k6: 8 } },
-  "script-named": { title: "Our k6 script with an id in the URL and a name tag", port: "plain", goals: { k6: 6 } },
   "script-typical": { title: "Our k6 script as people write it", port: "plain", goals: { k6: 5 } },
-  "script-flow": { title: "Our k6 script with three steps", port: "plain", goals: { k6: 8 } },
   "script-long": {
     title: "Our imitation of a stranger's k6 script with 550 requests",
     port: "plain",
@@ -64,6 +60,12 @@ export const DESCRIPTIONS: Readonly<Record<Workload, Description>> = {
   "script-given": { title: "A stranger's k6 script", port: "plain", goals: { k6: 5.5 }, timeFactor: 2 },
   locustfile: { title: "Our locustfile with FastHttpUser", port: "plain", goals: { locust: 0.97 } },
   "artillery-file": { title: "Our Artillery file with a processor", port: "plain", goals: { artillery: 5 } },
+  ...(Object.fromEntries(
+    Object.entries(SITE_ROWS).map(([name, { title, port, goal }]): [string, Description] => [
+      name,
+      { title, port, goals: { k6: goal } },
+    ]),
+  ) as Record<SiteWorkload, Description>),
 };
 
 /** This is the work of one measurement. */
