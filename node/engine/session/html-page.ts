@@ -9,6 +9,7 @@
 import { type AnyNode, type Document, Element, hasChildren, isTag } from "domhandler";
 import { Parser, TokenizerMode } from "parse5";
 import { adapter, type Htmlparser2TreeAdapterMap } from "parse5-htmlparser2-tree-adapter";
+import { TextTokenizer } from "./html-tokenizer.ts";
 
 /** The parser stops at the first ">" after this many characters. A lower value would make it stop more often. */
 const MIN_STEP_LENGTH = 512;
@@ -50,6 +51,7 @@ export class HtmlPage {
     const treeAdapter = { ...adapter, createElement, onItemPush: () => this.#checkDepth(), ...overrides };
     this.#text = text;
     this.#parser = new Parser({ treeAdapter });
+    this.#parser.tokenizer = new TextTokenizer(this.#parser);
   }
 
   /** Says why the page could not be parsed, if that is so. */

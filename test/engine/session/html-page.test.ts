@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { it } from "node:test";
 import { selectOne } from "css-select";
 import { textContent } from "domutils";
-import { parse } from "parse5";
+import { parse, serialize } from "parse5";
 import { adapter } from "parse5-htmlparser2-tree-adapter";
 import { HtmlPage, looksOnlyBack, MAX_DEPTH } from "../../../node/engine/session/html-page.ts";
 import { compileSelector } from "../../../node/engine/session/html.ts";
@@ -13,9 +13,9 @@ import { forSeeds } from "../../support/random.ts";
 
 const COMMON = "div p span form input li".split(" ");
 const RARE = `a b i table tr td caption template select option svg title textarea script head meta button nobr
-  h1 ul math`.split(/\s+/);
+  h1 ul math pre style colgroup`.split(/\s+/);
 const ROOTS = ["html", "body", "frameset"];
-const TEXTS = ["x", " ", "\r\n", "&amp;", "&not", "a > b", "😀", "<!-- > -->", "<", "\0"];
+const TEXTS = ["x", "two words\n", " ", "\n", "\r\n", "&amp;", "&not", "a > b", "😀", "<!-- > -->", "<", "\0"];
 const SELECTORS =
   `input; p; div; form; head; body; meta; b; a; td; select; title; *; .k; [name=n]; div p; b > p; div > p;
   form input[name='n']; p + p; div ~ .k; body.k p; td, li; a div; p:last-child; div:has(input); p:empty`.split(/;\s+/);
@@ -58,6 +58,16 @@ it("a script reads the same from a selection before and after the whole page is 
       if (random.integer(0, 9) > 0) continue;
       assert.deepEqual([found.size(), page.html()], [whole.find(selector).size(), whole.html()]);
     }
+  });
+});
+
+it("the tree of a whole page is parse5's, also beyond the 64 kB after which it drops the text that it has read", () => {
+  forSeeds(400, (random, seed) => {
+    const text = Array.from({ length: seed % 40 === 0 ? 100 : 1 }, () => pageFrom(random)).join("");
+    const page = new HtmlPage(text);
+    if (seed % 3 === 0) page.first(() => false);
+    const [ours, theirs] = [page.document, parse(text, { treeAdapter: adapter })];
+    assert.ok(serialize(ours, { treeAdapter: adapter }) === serialize(theirs, { treeAdapter: adapter }));
   });
 });
 

@@ -4,6 +4,7 @@ import { trimmed } from "../grammar.ts";
 
 /** Matches the break in a folded header value, which stands for a space (RFC 9112, 5.2). */
 const FOLD = /\r?\n[\t ]+/g;
+const HAS_FOLD = /\n[\t ]/;
 const NO_VALUES: readonly string[] = [];
 
 /** Returns the names and values of the headers in the order received. */
@@ -34,8 +35,19 @@ export function valuesOf(text: string, name: string): readonly string[] {
   // Cache the lower-cased text, because several headers are looked up in the same response.
   if (text !== lastText) lastLowerCased = (lastText = text).toLowerCase();
   // A substring search rules out an absent header far more cheaply than splitting the head into headers.
-  if (!lastLowerCased.includes(name)) return NO_VALUES;
-  return headersOf(text).filter((_, i, all) => i % 2 === 1 && all[i - 1]!.toLowerCase() === name);
+  if (name === "" || !lastLowerCased.includes(name)) return NO_VALUES;
+  if (HAS_FOLD.test(text))
+    return headersOf(text).filter((_, i, all) => i % 2 === 1 && all[i - 1]!.toLowerCase() === name);
+  const values: string[] = [];
+  // The text is Latin-1, so lower-casing has moved no character.
+  for (let at = lastLowerCased.indexOf(name); at >= 0; at = lastLowerCased.indexOf(name, at + 1)) {
+    if (text[at - 1] !== "\n") continue;
+    const colon = text.indexOf(":", at);
+    if (colon < 0 || trimmed(lastLowerCased.slice(at, colon)) !== name) continue;
+    const end = text.indexOf("\n", colon);
+    values.push(trimmed(text.slice(colon + 1, text[end - 1] === "\r" ? end - 1 : end)));
+  }
+  return values;
 }
 
 /** A response head shared by many responses, which may differ in `content-length`. It caches header lookups. */

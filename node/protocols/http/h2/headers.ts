@@ -27,6 +27,9 @@ const CONNECTION_HEADERS: ReadonlySet<string> = new Set([
   "upgrade",
 ]);
 
+/** The last fields that were valid. The next response mostly has the same ones, which need not be tested again. */
+let lastRegular: readonly string[] = [];
+
 /** Returns null if the fields are not valid response headers. */
 export function parseResponseHeaders(fields: readonly string[]): ResponseHeaders | null {
   if (fields[0] !== ":status" || !IS_STATUS.test(fields[1]!)) return null;
@@ -45,8 +48,10 @@ export function areRegular(fields: readonly string[]): boolean {
   for (let i = 0; i < fields.length; i += 2) {
     const name = fields[i]!;
     const value = fields[i + 1]!;
-    if (!IS_NAME.test(name) || !HEADER_VALUE_PATTERN.test(value)) return false;
+    if (name !== lastRegular[i] && !IS_NAME.test(name)) return false;
+    if (value !== lastRegular[i + 1] && !HEADER_VALUE_PATTERN.test(value)) return false;
   }
+  lastRegular = fields;
   return true;
 }
 

@@ -1,7 +1,7 @@
 // Decodes HPACK header blocks (RFC 7541). The decoder's state belongs to one connection, so it must see every block of
 // that connection in order.
 
-import { decodeHuffman } from "./huffman.ts";
+import { literalOf } from "./literals.ts";
 import { STATIC, STATIC_ENTRIES } from "./static-table.ts";
 
 /** The dynamic table holds at most this many bytes, which is the default that a target assumes. */
@@ -191,8 +191,7 @@ export class HpackDecoder {
       return "";
     }
     this.#at += length;
-    if (!isHuffman) return this.#bytes.toString("latin1", from, this.#at);
-    const text = decodeHuffman(this.#bytes, from, this.#at);
+    const text = literalOf(this.#bytes, from, this.#at, isHuffman);
     if (text === null) this.#isMalformed = true;
     return text ?? "";
   }
