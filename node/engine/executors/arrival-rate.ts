@@ -215,7 +215,11 @@ export class ArrivalRateLoad implements ScenarioLoad, ArrivalSink {
   #take(k: number): number | "busy" | "elsewhere" {
     const vus = this.#vus;
     if (vus instanceof VuNumbers) return vus.take() ?? (vus.awaitsAny ? "elsewhere" : "busy");
-    return this.#mayStart(k % this.#options.executor.connections!) ? (vus.take(k) ?? "busy") : "elsewhere";
+    const vu = k % this.#options.executor.connections!;
+    if (!this.#mayStart(vu)) return "elsewhere";
+    // A thread that is behind follows a new stripe only when it has caught up.
+    if (this.#nowMs >= this.#stripeUntilMs) vus.keep(vu);
+    return vus.take(k) ?? "busy";
   }
 
   taken(nextAtMs: number): void {

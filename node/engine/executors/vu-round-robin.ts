@@ -7,7 +7,7 @@ import { owns, type Stripe } from "../../plan/schedule/stripe.ts";
 export class VuRoundRobin {
   readonly #users: number;
   readonly #onGone: (vus: readonly number[]) => void;
-  #own: ReadonlySet<number> = new Set();
+  #own = new Set<number>();
   /** The entry of a VU is 1 while that VU has an iteration in flight. */
   readonly #busy: Uint8Array;
 
@@ -44,6 +44,11 @@ export class VuRoundRobin {
     if (this.#busy[vu] === 1) return null;
     this.#busy[vu] = 1;
     return vu;
+  }
+
+  /** Keeps the connection of a VU open until the next call of `follow` says whose it is. */
+  keep(vu: number): void {
+    this.#own.add(vu);
   }
 
   /** Marks a VU as idle, and reports it as gone if it now belongs to another worker. */

@@ -525,3 +525,11 @@ test("a stop or a crash of the thread drops the backlog as late", () => {
   crashed.arena.abandon();
   assert.deepEqual(crashed.drops(), { late: 175 });
 });
+
+test("a thread that is behind from its first arrival keeps its connections", () => {
+  const executor = { ...(rate(1_000, 1_000, 1_000) as ArrivalRateExecutor), connections: 4 };
+  const { load, vus, ends, gone } = setUp(executor, { nowMs: () => START + 3 });
+  assert.equal(load.turn(START + 3, 1, UNBOUNDED), true);
+  ends[0]!({ vu: vus[0] } as Iteration, START + 3);
+  assert.deepEqual([vus, gone], [[0], []]);
+});
