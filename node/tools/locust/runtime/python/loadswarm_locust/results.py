@@ -29,7 +29,7 @@ def _packed(values: array[float]) -> str:
 
 
 def _is_unnamed(name: Any, url: Any) -> bool:
-    """Returns whether Locust took the name from the URL. An old Locust does not pass the URL, so the name must show it."""
+    """Returns whether Locust took the name from the URL. An old Locust passes no URL, so the name must show it."""
     if not isinstance(name, str) or not name.startswith(("/", "http://", "https://")):
         return False
     return unquote(str(url)).endswith(unquote(name)) if url else set(name).isdisjoint("[{<*")
@@ -55,7 +55,9 @@ class Results(logging.Handler):
         self.interrupted = 0
         self.completed_ms = array("d")
 
-    def request(self, method: Any, name: Any, ms: Any, size: Any, status: int, error: str | None, url: Any = None) -> None:
+    def request(
+        self, method: Any, name: Any, ms: Any, size: Any, status: int, error: str | None, url: Any = None
+    ) -> None:
         key = (method, name, status, error)
         entry = self._requests.get(key)
         if entry is None:
