@@ -40,6 +40,8 @@ export class VuNumbers {
   readonly #known = new Set<number>();
   /** The VUs that were passed over, because `mayStart` refused them. */
   #awaited: number[] = [];
+  /** The VUs that were passed over and may start now, but only if no other is idle. The lowest number comes last. */
+  #spare: number[] = [];
   /** True if `#next` may not be used yet, and no later number may take its place. */
   #isBlocked = false;
   readonly #onGone: (vus: readonly number[]) => void;
@@ -81,6 +83,7 @@ export class VuNumbers {
     this.#idle = [];
     this.#first = 0;
     this.#awaited = [];
+    this.#spare = [];
     this.#carriedOver = new Set(inUse());
     this.#leave([...this.#known].filter((vu) => !this.#owns(vu) && !this.#carriedOver.has(vu)));
   }
@@ -89,12 +92,14 @@ export class VuNumbers {
   recheck(): void {
     this.#isBlocked = false;
     for (const vu of this.#awaited.splice(0)) this.#offer(vu);
+    this.#spare.sort((a, b) => b - a);
   }
 
   /** Returns true if `take` would return a VU. */
   isFreeFor(): boolean {
-    if (this.#idle.length === this.#first) this.#skipTaken();
-    return this.#idle.length > this.#first || (this.#next < Number.POSITIVE_INFINITY && !this.#isBlocked);
+    if (this.#idle.length > this.#first || this.#spare.length > 0) return true;
+    this.#skipTaken();
+    return this.#next < Number.POSITIVE_INFINITY && !this.#isBlocked;
   }
 
   /** Returns null if all of this thread's VUs are busy. */
@@ -104,9 +109,10 @@ export class VuNumbers {
     if (!hasIdle || this.#next < (preAllocatedVUs ?? 0)) this.#skipTaken();
     if (hasIdle && (this.#isBlocked || this.#next >= (preAllocatedVUs ?? 0)))
       return preAllocatedVUs === undefined ? this.#idle.pop()! : this.#takeOldest();
-    const vu = this.#next;
-    if (vu === Number.POSITIVE_INFINITY || this.#isBlocked) return null;
-    this.#next = this.#following();
+    const spare = this.#spare.pop();
+    const vu = spare ?? this.#next;
+    if (spare === undefined && (vu === Number.POSITIVE_INFINITY || this.#isBlocked)) return null;
+    if (spare === undefined) this.#next = this.#following();
     this.#known.add(vu);
     return vu;
   }
@@ -123,6 +129,7 @@ export class VuNumbers {
 
   #offer(vu: number): void {
     if (this.#options.mayStart?.(vu) === false) return void this.#awaited.push(vu);
+    if (!this.#known.has(vu) && vu >= (this.#options.preAllocatedVUs ?? 0)) return void this.#spare.push(vu);
     this.#known.add(vu);
     this.#idle.push(vu);
   }

@@ -62,3 +62,20 @@ test("plans, runs with zones and runs of an older level keep the division by arr
   assert.equal(takesTurns({ ...scriptOf(10, 5, 5), zones: [{ name: "a", weight: 1 }] }), false);
   assert.equal(turnsOf(scriptOf(10, 5, 5), 0, VU_LEVEL - 1), null);
 });
+
+test("after waiting for its new VUs, a thread again uses only the preallocated ones, and then the lowest", () => {
+  let isConfirmed = false;
+  const options = { turns: { vus: 50, groups: 2 }, preAllocatedVUs: 2, maxVUs: 50, mayStart: () => isConfirmed };
+  const numbers = new VuNumbers(undefined, options);
+  numbers.follow(cut([1])[0], () => []);
+  assert.deepEqual([numbers.take(), numbers.awaitsAny], [null, true]);
+  isConfirmed = true;
+  numbers.recheck();
+  for (const expected of [0, 1, 0, 1, 0]) {
+    assert.equal(numbers.take(), expected);
+    numbers.release(expected);
+  }
+  const all = Array.from({ length: 50 }, () => numbers.isFreeFor() && numbers.take());
+  assert.deepEqual(all, [1, 0, ...Array.from({ length: 48 }, (_, i) => i + 2)]);
+  assert.equal(numbers.take(), null);
+});
