@@ -195,7 +195,12 @@ class AgentRunner:
         self._applied = {**wanted, "total": total, "deals": deals}
         if total < before["total"] or not is_same_share:
             lost = [k for k in users.running if k >= total or not holds(stripe, position_of(k, deals))]
-            users.move([k for k in lost if k < total])
+            moved = [k for k in lost if k < total]
+            # Agents do not know the master's deals, so the new owner of a dealt user would not wait for its task.
+            if deals or before["deals"]:
+                users.stop(moved, 0)
+            else:
+                users.move(moved)
             gone = [k for k in [*lost, *users.moving] if k >= total]
             # Without a lease, other agents start these users without waiting, so they get no stop timeout.
             users.stop([k for k in gone if k < wanted["total"]], 0)
