@@ -60,8 +60,7 @@ export class CookieJar implements Cookies {
       return;
     }
     this.#cookies.set(key, cookie);
-    const [oldest] = this.#cookies.keys();
-    if (this.#cookies.size > MAX_COOKIES && oldest !== undefined) this.#cookies.delete(oldest);
+    if (this.#cookies.size > MAX_COOKIES) this.#cookies.delete(this.#cookies.keys().next().value!);
   }
 }
 
@@ -93,14 +92,20 @@ function pathMatches(path: string, prefix: string): boolean {
   return path === prefix || (path.startsWith(prefix) && (prefix.endsWith("/") || path[prefix.length] === "/"));
 }
 
+/** Caches the last attributes, because a load balancer sets a cookie with the same ones in every response. */
+let latest = { attributes: "", found: new Map<string, string>() };
+
 /** Parses a `set-cookie` value. Returns null if the cookie is empty or this URL is not allowed to set it. */
 function parse(text: string, url: URL): Cookie | null {
-  const [pair = "", ...attributes] = text.split(";");
+  const semicolon = text.indexOf(";");
+  const pair = semicolon < 0 ? text : text.slice(0, semicolon);
   const equals = pair.indexOf("=");
   const name = trimmed(equals < 0 ? "" : pair.slice(0, equals));
   const value = trimmed(pair.slice(equals + 1));
   if (name === "" && value === "") return null;
-  const found = attributesOf(attributes);
+  const attributes = text.slice(pair.length + 1);
+  if (attributes !== latest.attributes) latest = { attributes, found: attributesOf(attributes.split(";")) };
+  const { found } = latest;
   const domain = found.get("domain")?.replace(/^\./, "").toLowerCase() ?? "";
   const isSecure = found.has("secure");
   // A domain without a dot is a top-level domain or invalid, so the cookie is rejected.
