@@ -24,8 +24,10 @@ const [MAX_SEGMENTS, MAX_KEYS] = [32, 16];
 const MAX_WORD_LENGTH = 64;
 
 const VERSION = /^v?\d{1,2}(?:\.\d{1,2}){1,2}$/;
-/** These match a number or a list of numbers, `order-7` or `sku12345`, and an email address. */
-const NUMBERED = /^-?\d[\d,:.-]*$|[a-z][_-]\d+$|\d{4}/i;
+/** This matches a number or a list of numbers, `order-7`, `vu3-17` and `sku12345`. */
+const NUMBERED = /^-?\d[\d,:.-]*$|[a-z\d][_-]\d+$|\d{4}/i;
+/** Most words that end in a short number are names, such as `oauth2` or `step1`, but scripts number these things. */
+const NUMBERED_THING = /(?:user|vu|customer|account|tenant|client|device|session|item|product|order|key|id)\d+$/i;
 const EMAIL = /.(?:@|%40).+\./;
 const HEX = /^(?=.*\d)[\da-f-]{8,}$/i;
 /** A random token switches between letters and digits more often than a word such as `oauth2` or `k8s` does. */
@@ -65,7 +67,7 @@ function segmentOf(segment: string): string {
 }
 
 function isId(text: string): boolean {
-  return NUMBERED.test(text) || HEX.test(text) || TOKEN.test(text);
+  return NUMBERED.test(text) || NUMBERED_THING.test(text) || HEX.test(text) || TOKEN.test(text);
 }
 
 function keysOf(query: string): string {

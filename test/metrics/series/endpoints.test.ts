@@ -18,6 +18,7 @@ const GROUPED = {
   "/a/507f1f77bcf86cd799439011/b/01ARZ3NDEKTSV4RRFFQ69G5FAV": "/a/{id}/b/{id}",
   "/orders/ORD-7/items/sku12345/at/1.534618": "/orders/{id}/items/{id}/at/{id}",
   "/mail/ann@example.com/x/bob%40example.com": "/mail/{id}/x/{id}",
+  "/wallets/user/user7/votes/k6-3-17": "/wallets/user/{id}/votes/{id}",
   "/img/123.jpg": "/img/{id}.jpg",
   "/static/main.3f9a2c1b.min.js": "/static/main.{id}.min.js",
   "/cart;jsessionid=A1": "/cart",
@@ -26,7 +27,7 @@ const GROUPED = {
 };
 const KEPT = [
   "https://api2.example.com",
-  "/api/v1/oauth2/k8s/s3/2fa/sha256",
+  "/api/v1/oauth2/k8s/s3/2fa/sha256/step1",
   "/api/1.0/jquery-3.5.1.min.js",
   "/users/ann/photo.mp4",
   "/orders/{{ $randomNumber(1, 5000) }}",
