@@ -204,7 +204,7 @@ export class LoadEngine {
   /** Warns if the VUs will not fit, going by what a simple VU of the tool needs. A sandbox measures its own VUs. */
   #checkMemory(assignment: Assignment): void {
     const { run, plan } = assignment;
-    const vuBytes = plan.runsInSandbox ? 0 : 1024 * ENGINE_TOOLS.of(plan).cost.vuKiB;
+    const vuBytes = plan.runsInSandbox ? 0 : 1024 * (ENGINE_TOOLS.of(plan).cost?.vuKiB ?? 0);
     const allBytes = (): number => Math.min(totalmem(), process.constrainedMemory() || Number.POSITIVE_INFINITY);
     const freeBytes = (): number => allBytes() - process.memoryUsage.rss() - this.sandboxUsage().residentBytes;
     const text = memoryWarning(assignment, vuBytes, freeBytes);

@@ -49,7 +49,7 @@ it("three agents name the slow pod behind a balancer, and a threshold keeps its 
     [5, [["<b>\tslow", 60]]],
     text,
   );
-  assert.match(text, /^FAILED: .*\n {2}! uneven instance: <b>\\\w+slow has a med of/);
+  assert.match(text, /^FAILED: .*\n {2}! uneven instance: <b>\\\w+slow has a med of/m);
 });
 
 it("a plan names the address that fails and the one that cannot be reached, and groups its literal ids", async (t) => {

@@ -16,7 +16,7 @@ export interface EngineTool extends Pick<PlanTool, "kind" | "traits"> {
   findProgram?(named: string | null, env: Variables): string;
 }
 
-export const ENGINE_TOOLS = new Registry<EngineTool & { readonly cost: { readonly vuKiB: number } }>();
+export const ENGINE_TOOLS = new Registry<EngineTool & { readonly cost?: { readonly vuKiB: number } }>();
 
 export function runtimeOf(plan: Plan): Runtime {
   return ENGINE_TOOLS.of(plan).runtime!();
