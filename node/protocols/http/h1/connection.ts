@@ -66,8 +66,8 @@ export class Connection implements Carrier, ReapableConnection, Renewable {
   #hasUploaded = false;
   /** The error of a failed upload. It is reported only if no response is left to read. */
   #writeError: ErrorDetail | null = null;
-  /** This timer runs while a request that has already had its response is still being written. */
-  #finishing: NodeJS.Timeout | null = null;
+  /** The request that has already had its response, but is still being written. */
+  #finishing: { readonly call: Http1Call; readonly endMs: number; readonly timer: NodeJS.Timeout } | null = null;
   #peer: Peer | null = null;
 
   constructor(owner: ConnectionOwner, isTls: boolean) {
@@ -140,6 +140,7 @@ export class Connection implements Carrier, ReapableConnection, Renewable {
     this.#calls.length = 0;
     this.#isReadingResponse = false;
     this.close();
+    this.#finishUpload();
   }
 
   /** Closes the connection and fails pending requests. If `resets` is true, sends a TCP reset to avoid TIME_WAIT. */
@@ -199,10 +200,17 @@ export class Connection implements Carrier, ReapableConnection, Renewable {
     call.isWritten = true;
     // Keep `writtenMs` unchanged if the response began, or the call ended, before the request was fully written.
     if (call.firstByteMs === 0 && !call.isSettled) call.writtenMs = monotonicMs();
+    this.#finishUpload();
+  }
+
+  /** Reports an early response once nothing more of its request is sent, because the caller may then change the body. */
+  #finishUpload(): void {
     if (this.#finishing === null) return;
-    clearTimeout(this.#finishing);
+    const { call, endMs, timer } = this.#finishing;
+    clearTimeout(timer);
     this.#finishing = null;
     if (!this.isClosed) this.#owner.hasRoom(this);
+    call.succeed(endMs);
   }
 
   /** Corks the socket, so that all requests of the current tick go out in one write. */
@@ -260,7 +268,8 @@ export class Connection implements Carrier, ReapableConnection, Renewable {
     } else if (call.isWritten) {
       this.#owner.hasRoom(this);
     } else {
-      this.#finishing = setTimeout(() => this.close(), FINISH_UPLOAD_MS).unref();
+      this.#finishing = { call, endMs: nowMs, timer: setTimeout(() => this.abandon(call), FINISH_UPLOAD_MS) };
+      return;
     }
     call.succeed(nowMs, isMore);
   }
@@ -279,6 +288,7 @@ export class Connection implements Carrier, ReapableConnection, Renewable {
     const hadResponseStarted = this.#isReadingResponse;
     this.#isReadingResponse = false;
     this.close();
+    this.#finishUpload();
     if (hadResponseStarted) this.#calls.shift()?.fail(errorDetail);
     this.#failOrRetryPending(hadResponseStarted ? BEHIND_FAILED : errorDetail, false);
   }

@@ -7,6 +7,7 @@ import { describe, it } from "node:test";
 import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
 import type { Exchange, HttpOptions } from "../../../../node/engine/base/driver.ts";
+import type { Http1Call } from "../../../../node/protocols/http/h1/call.ts";
 import { FINISH_UPLOAD_MS } from "../../../../node/protocols/http/h1/limits.ts";
 import { timeOutWhen } from "../../../support/held-clock.ts";
 import { clientOf, listen, OK, onRequest, READY, requestTo } from "./servers.ts";
@@ -194,33 +195,37 @@ describe("a connection", () => {
     assert.equal(target.connections(), 2);
   });
 
-  for (const isRead of [true, false]) {
-    it(`is ${isRead ? "kept if the target reads" : "closed if it ignores"} the rest of an upload that it has accepted`, async (t) => {
-      t.mock.timers.enable({ apis: ["setTimeout"] });
+  for (const rest of ["reads", "ignores", "ignores until the timeout", "resets"]) {
+    it(`reports an early response once the upload has ended, if the target ${rest}`, async (t) => {
+      if (rest !== "ignores until the timeout") t.mock.timers.enable({ apis: ["setTimeout"] });
       const body = Buffer.alloc(32 * 1024 * 1024, "x");
-      const [uploaded, closed] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
       const sockets: Socket[] = [];
-      let count = 0;
+      let isChanged = false;
       await using target = await listen(
         createServer((socket) => {
-          sockets.push(socket.on("close", closed.resolve));
+          sockets.push(socket);
           socket.on("data", (bytes) => {
             const start = bytes.toString("latin1", 0, 4);
             if (start === "POST") socket.pause();
-            if (start === "POST" || start === "GET ") socket.write(OK);
-            count += bytes.length - (start === "POST" ? bytes.indexOf("\r\n\r\n") + 4 : 0);
-            if (count === body.length) uploaded.resolve();
+            if (start === "POST" || bytes.includes("GET ")) socket.write(OK);
+            isChanged ||= bytes.includes("!");
           });
         }),
       );
       using client = clientOf();
-      assert.equal((await client.settle(requestTo(target.origin, { method: "POST", body }))).status, 200);
-      if (!isRead) t.mock.timers.tick(FINISH_UPLOAD_MS);
+      const answered = Promise.withResolvers<Http1Call>();
+      const request = requestTo(target.origin, { method: "POST", body, onHead: answered.resolve });
+      const settled = client.settle(request).finally(() => body.fill("!"));
+      const call = await answered.promise;
+      if (rest === "reads") sockets[0]!.resume();
+      else if (rest === "ignores") t.mock.timers.tick(FINISH_UPLOAD_MS);
+      else if (rest === "resets") sockets[0]!.resetAndDestroy();
+      else call.expire();
+      const { status, error, endMs, firstByteMs, body: text } = await settled;
+      assert.deepEqual([status, error, endMs, text.toString()], [200, null, firstByteMs, "ok"]);
       sockets[0]!.resume();
-      await (isRead ? uploaded : closed).promise;
-      await new Promise(setImmediate);
       assert.equal((await client.settle(requestTo(target.origin))).status, 200);
-      assert.equal(target.connections(), isRead ? 1 : 2);
+      assert.deepEqual([target.connections(), isChanged], [rest === "reads" ? 1 : 2, false]);
     });
   }
 });
