@@ -2,10 +2,13 @@
 //
 // `gunzipSync` and its like make a stream for every call. Only a full garbage collection frees such a stream and its
 // output buffers, and those collections cost more than the decompression. Node has no public way to use a stream again
-// synchronously, so this file calls the stream's native object as `gunzipSync` does.
+// synchronously, so this file calls the stream's native object as `gunzipSync` does. A call with the wrong arguments
+// would abort the process, so any other major version of Node than the tested one gets the public functions.
 
-import { constants, createBrotliDecompress, createGunzip, createInflate, type Gunzip } from "node:zlib";
+import zlib, { constants, type Gunzip } from "node:zlib";
 import { MAX_KEPT_BODY_BYTES } from "../limits.ts";
+
+const IS_TESTED_NODE = process.versions.node.startsWith("26.");
 
 /** The size of the buffer that the streams write to. A larger body is copied once more. */
 const OUTPUT_BYTES = 256 * 1024;
@@ -13,10 +16,13 @@ const OUTPUT_BYTES = 256 * 1024;
 /** Each buffer is followed by where to start in it and how many of its bytes to use. */
 type Write = (flush: number, input: Buffer, at: number, size: number, output: Buffer, to: number, room: number) => void;
 
+type Once = (body: Buffer, options: { maxOutputLength: number }) => Buffer;
+
 let output: Buffer | undefined;
 
 /** The returned function throws if the body is corrupt, is cut off or expands beyond `MAX_KEPT_BODY_BYTES`. */
-function decompressor(create: () => Gunzip, finish: number): (body: Buffer) => Buffer {
+function decompressor(create: () => Gunzip, finish: number, once: Once): (body: Buffer) => Buffer {
+  if (!IS_TESTED_NODE) return (body) => once(body, { maxOutputLength: MAX_KEPT_BODY_BYTES });
   let spare: Gunzip | null = null;
   return (body) => {
     // A stream that has failed is not used again. Its error is thrown below, and so needs no listener.
@@ -45,6 +51,10 @@ function decompressor(create: () => Gunzip, finish: number): (body: Buffer) => B
   };
 }
 
-export const gunzipped = decompressor(createGunzip, constants.Z_FINISH);
-export const inflated = decompressor(createInflate, constants.Z_FINISH);
-export const unbrotlied = decompressor(createBrotliDecompress, constants.BROTLI_OPERATION_FINISH);
+export const gunzipped = decompressor(zlib.createGunzip, constants.Z_FINISH, zlib.gunzipSync);
+export const inflated = decompressor(zlib.createInflate, constants.Z_FINISH, zlib.inflateSync);
+export const unbrotlied = decompressor(
+  zlib.createBrotliDecompress,
+  constants.BROTLI_OPERATION_FINISH,
+  zlib.brotliDecompressSync,
+);

@@ -45,3 +45,13 @@ for (const [name, ours, nodes, encode] of [
     assert.equal(ours(encode("next")).toString(), "next");
   });
 }
+
+it("another major version of Node gets the public functions, with the same limit", async (t) => {
+  const real = Object.getOwnPropertyDescriptor(process.versions, "node");
+  t.after(() => Object.defineProperty(process.versions, "node", real));
+  Object.defineProperty(process.versions, "node", { value: "99.0.0" });
+  const other = await import(`${import.meta.resolve("../../../node/engine/base/decompressor.ts")}?other`);
+  assert.equal(other.inflated(zlib.deflateSync("a")).toString(), "a");
+  assert.equal(other.unbrotlied(brotli("b")).toString(), "b");
+  assert.throws(() => other.gunzipped(zlib.gzipSync(Buffer.alloc(17 * 2 ** 20))), { code: "ERR_BUFFER_TOO_LARGE" });
+});
