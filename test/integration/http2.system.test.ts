@@ -12,7 +12,7 @@ import { type LogLine, Nginx, nginxMissing } from "../support/nginx.ts";
 
 const skip = process.env["CI"] === undefined && nginxMissing !== null ? nginxMissing : false;
 /** One scenario makes a TLS handshake for each request, so a higher rate would fill a slow core. */
-const RATE = 50;
+const RATE = 30;
 const SECONDS = 4;
 /** The limit is so low that nginx closes connections many times while requests are in flight. */
 const REQUESTS_PER_CONNECTION = 20;
