@@ -49,8 +49,9 @@ export function markedThresholds(
 
 /** Returns a table with a row for each step. A run with one step gets no table, because it would repeat the totals. */
 export function stepLines(summary: Summary, style: Style): string[] {
-  if (Object.keys(endpointsOf(summary)).length < 2) return [];
-  const selection = selectSteps(summary, style.limit);
+  const listed = Number.isFinite(style.limit) ? summary : { ...summary, endpoints: summary.steps };
+  if (Object.keys(endpointsOf(listed)).length < 2) return [];
+  const selection = selectSteps(listed, style.limit);
   const isMixed = protocolsOf(summary).length > 1;
   const statistics = style.columns < MAX_COLUMNS ? COMPACT_STEP_STATISTICS : STEP_STATISTICS;
   const head = [...(isMixed ? ["protocol"] : []), "count", "failed", ...statistics];

@@ -124,7 +124,12 @@ it("a status, a check and a header are explained, and thresholds and exports sel
 });
 
 it("a plan of 5,000 steps sends each once, and its summary is short and shows the one that failed", async () => {
-  const flow = Array.from({ length: 5000 }, (_, i) => ({ get: `/item/${i}`, expect: { status: 200 } }));
+  // Steps without a name would be shown as one endpoint.
+  const flow = Array.from({ length: 5000 }, (_, i) => ({
+    get: `/item/${i}`,
+    name: `/item/${i}`,
+    expect: { status: 200 },
+  }));
   const run = await outputsOf("large", "run", planFile("large", plain, 1, flow), "--workers", "1");
   assert.ok(flow.every(({ get }) => seen.get(get) === 1));
   assert.deepEqual([run.summary.requests.total, Object.keys(run.summary.steps).length], [5000, 5000]);
@@ -135,7 +140,7 @@ it("a plan of 5,000 steps sends each once, and its summary is short and shows th
   );
   const { stdout } = await loadswarm("report", run.file, "--all-steps");
   assert.equal(new Set(stdout.match(/\/item\/\d+(?= +1 )/g)).size, 5000);
-  run.summary.steps["GET /item/2345"].duration["p(95)"] *= 10;
+  run.summary.steps["/item/2345"].duration["p(95)"] *= 10;
   writeFileSync(join(folder, "slower.json"), JSON.stringify(run.summary));
   const compared = await loadswarm("compare", run.file, join(folder, "slower.json"));
   assert.match(compared.stdout, /http_req_failed[^]*\/item\/2345.*\+900% +-\n… and 4980 more steps/);
