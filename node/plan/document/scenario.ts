@@ -90,7 +90,7 @@ const ARRIVAL_VUS = {
   ),
   preAllocatedVUs: optional(
     integer(
-      "Has no effect outside a k6 script, because VUs are created on demand. It must not " + "exceed `maxVUs`.",
+      "Has no effect outside a k6 script, because VUs are created on demand. It must not exceed `maxVUs`.",
       0,
       LIMITS.vus,
     ),
