@@ -153,7 +153,9 @@ export class VuClaims {
       const isOpen = askedMs > 0 || hasAny(claimed);
       if (isAnswer || isNew || (isOpen && nowMs >= peer.sentAtMs + CLAIMS.repeatMs)) {
         const stripe = askedMs > 0 ? (this.#changes?.stripeAt(askedMs) ?? EMPTY_STRIPE) : EMPTY_STRIPE;
-        peer.sent = { run: run.spec.id, sequence: ++this.#sequence, atMs, vus: claimed, askedMs, stripe };
+        // The time keeps the numbers rising when this agent restarts as the same member.
+        this.#sequence = Math.max(this.#sequence + 1, Math.floor(nowMs));
+        peer.sent = { run: run.spec.id, sequence: this.#sequence, atMs, vus: claimed, askedMs, stripe };
         peer.sentAtMs = nowMs;
         peer.isReplyDue = false;
         this.#out.send(id, { claim: peer.sent });
