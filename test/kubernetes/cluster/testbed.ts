@@ -161,7 +161,12 @@ export class Testbed {
 
   /** A pod that starts can stall the agents on these few cores, and a stop would drop what they are still making up. */
   async untilMadeUp(run: string): Promise<void> {
-    await this.cluster.until("no arrival is missing", async () => missedIn(this.target.hits(run)).length === 0);
+    await this.cluster.until("no arrival is missing", async () => {
+      const hits = this.target.hits(run);
+      // An arrival that has waited for a second changes places with a new one, so a backlog can hide among the newest.
+      const earlier = hits.filter(({ atMs }) => atMs < hits.at(-1)!.atMs - 500);
+      return [hits, earlier].every((some) => missedIn(some, RATE / 10).length === 0);
+    });
   }
 
   /** Waits until Prometheus counts as many requests of the run as the target does. */
@@ -198,8 +203,8 @@ export function assertExact({ code, stdout, summary, hits }: Ended): void {
 }
 
 /** A stop may take a second to reach all agents, so only the arrivals before the last second must be complete. */
-function missedIn(hits: Ended["hits"]): number[] {
+function missedIn(hits: Ended["hits"], newest = RATE): number[] {
   const received = new Set(hits.map(({ k }) => k));
-  const due = Array.from({ length: Math.max(...received) - RATE }, (_, k) => k);
+  const due = Array.from({ length: Math.max(...received) - newest }, (_, k) => k);
   return due.filter((k) => !received.has(k));
 }
