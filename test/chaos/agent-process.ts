@@ -7,6 +7,7 @@ import { type IncomingMessage, request } from "node:http";
 import { createInterface } from "node:readline";
 import { text } from "node:stream/consumers";
 import { setTimeout as sleep } from "node:timers/promises";
+import { MAX_WARM_UP_WAIT_MS } from "../../node/core/limits.ts";
 import { sameTime } from "../support/dilation.ts";
 import type { Host, Netns } from "../support/netns.ts";
 import { MAIN } from "../support/program.ts";
@@ -17,6 +18,8 @@ export const API_PORT = 7480;
 /** The startup timeout is generous, because twenty agents that start at once on two cores take ten seconds. */
 const READY_MS = 60_000;
 const API_MS = 3000;
+/** An agent responds to a new plan only when the members have started their load threads. */
+const PUBLISH_MS = API_MS + MAX_WARM_UP_WAIT_MS;
 /** The timeout from SIGTERM to exit. A graceful leave needs a view change, and the agent gives up on that after 8 s. */
 const LEAVE_MS = 15_000;
 
@@ -130,7 +133,7 @@ export class AgentProcess {
       path,
       // The port is forwarded to loopback, and the API rejects any other Host header.
       headers: { host: "127.0.0.1", "content-length": Buffer.byteLength(body) },
-      signal: AbortSignal.timeout(API_MS),
+      signal: AbortSignal.timeout(method === "POST" && path === "/api/v1/runs" ? PUBLISH_MS : API_MS),
     });
     outgoing.end(body);
     const [response] = (await once(outgoing, "response")) as [IncomingMessage];

@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Worker } from "node:worker_threads";
-import { MAX_SERIES, OTHER } from "../../../node/metrics/series/series.ts";
+import { MAX_SERIES, OTHER, PAUSE } from "../../../node/metrics/series/series.ts";
 import { trendQuantile } from "../../../node/metrics/series/trend.ts";
 import { sketchCount } from "../../../node/metrics/sketch.ts";
 import { assignmentOf, planOf, rate, run, scenario, startEngine, startTarget, step } from "../support.ts";
@@ -24,7 +24,8 @@ test("counters, gauges, rates and trends reach the snapshot, also those of a thr
   // The tag makes the report carry all series. The run is empty, because the threads record on their own.
   const plan = planOf(target.url, scenario(rate(0, 0, 100), [step("/", { tags: { a: "b" } })]));
   harness.engine.assign(assignmentOf(plan, 0));
-  const { series } = (await harness.done).totals;
+  // Whether the threads have sampled their pauses by the end depends on the machine.
+  const series = (await harness.done).totals.series.filter(({ metric }) => metric !== PAUSE);
   assert.deepEqual([lives, harness.engineErrors.length], [[2, 1], 1]);
   assert.deepEqual(
     series.map(({ metric }) => metric),
