@@ -125,7 +125,9 @@ describe("two agents of the installed package and one of the last release", { sk
 
   for (const kind of Object.keys(KINDS))
     it(`share a test of the kind ${kind}`, needsOf(kind), async () => {
-      const { agents, run } = await summaryOf(kind, "publish", "--to", first.apiUrl);
+      // The released agent must first compile its own adapter for JMeter. If it directs the run, it waits only 5 s.
+      const all = kind === "jmeter" ? ["--min-agents", "3"] : [];
+      const { agents, run } = await summaryOf(kind, "publish", "--to", first.apiUrl, ...all);
       const metrics = await (await fetch(`${elder.apiUrl}/metrics`)).text();
       const series = metrics.matchAll(new RegExp(`^loadswarm_requests_total.*${run}.* (\\d+)$`, "gm"));
       const sentByElder = series.reduce((sum, [, count]) => sum + Number(count), 0);

@@ -8,7 +8,8 @@ const require = createRequire(import.meta.url);
 export const jmeter: Tool = {
   kind: "jmeter",
   noun: "JMeter plan",
-  traits: { hasCode: true, program: "jmeter", hasFixedLoad: true },
+  // An agent compiles the adapter for its first plan, and is then ready many seconds after the others.
+  traits: { hasCode: true, program: "jmeter", hasFixedLoad: true, stragglerMs: 60_000 },
   cost: {
     requestsPerCore: 4000,
     benchmark: "a JMeter plan with one HTTP sampler",
