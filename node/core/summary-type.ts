@@ -386,6 +386,8 @@ export interface Summary {
   locust?: LocustResults;
   /** Present if a scenario may wait for another scenario's VUs. `startedAtMs` counts from the start of the run. */
   vuGroups?: { scenario: string; startedAtMs?: number; stoppedVus: number }[];
+  /** Present if the test has ended the run itself, as JMeter's "Stop Test" does. */
+  stoppedByTest?: true;
   thresholds: ThresholdResult[];
   generator: {
     verdict: GeneratorVerdict;

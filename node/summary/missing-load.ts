@@ -72,7 +72,7 @@ export function shortfallsOf(summary: Summary): Reason[] {
       (a, b) => (b.fraction ?? 1) - (a.fraction ?? 1),
     ),
   ];
-  const isEmpty = isFinished && summary.iterations.started === 0;
+  const isEmpty = isFinished && summary.iterations.started === 0 && !summary.stoppedByTest;
   return reasons.length === 0 && isEmpty
     ? because("the run sent no load", "it did not start a single iteration")
     : reasons;
@@ -121,7 +121,8 @@ function missedIterations(summary: Summary): Reason[] {
   const { scheduled, lost } = iterations;
   // A run that was ended early drops its remaining iterations on purpose.
   const isExcused = (reason: string): boolean =>
-    PLAN_LIMIT_REASONS.has(reason) || (reason === "stopped" && state !== "finished");
+    PLAN_LIMIT_REASONS.has(reason) ||
+    (reason === "stopped" && (state !== "finished" || summary.stoppedByTest === true));
   const dropped = Object.entries(iterations.dropped).reduce(
     (sum, [reason, count]) => (isExcused(reason) ? sum : sum + count),
     0,
