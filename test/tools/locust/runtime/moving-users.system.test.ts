@@ -20,6 +20,6 @@ it("a user that moves finishes its task, and one that runs elsewhere does not st
   assert.deepEqual(await countsOf("hashed"), [3, 4, 4, 0]);
 });
 
-it("a user that the master has dealt stops at once, because its new agent cannot wait for it", LOCUST_2, async () => {
-  assert.deepEqual(await countsOf("dealt"), [3, 4, 0, 0]);
+it("so does a user that the master has dealt", LOCUST_2, async () => {
+  assert.deepEqual(await countsOf("dealt"), [3, 4, 4, 0]);
 });

@@ -9,8 +9,9 @@ from gevent.event import Event
 from locust import User, task
 from locust.env import Environment
 
-sys.modules["loadswarm_locust.pipe"] = SimpleNamespace(send=lambda _: None, send_soon=lambda *_, **__: None)
-from loadswarm_locust.deals import CIRCLE, WHOLE  # noqa: E402
+sent = []
+sys.modules["loadswarm_locust.pipe"] = SimpleNamespace(send=sent.append, send_soon=lambda *_, **__: None)
+from loadswarm_locust.deals import CIRCLE, PHI, WHOLE, place_of, position_of  # noqa: E402
 from loadswarm_locust.results import Results  # noqa: E402
 from loadswarm_locust.runner import AgentRunner  # noqa: E402
 
@@ -34,7 +35,9 @@ environment.create_local_runner()
 loaded = SimpleNamespace(environment=environment, all_classes={"Holder": Holder})
 runner = AgentRunner(loaded, Results(), {"settings": {}, "index": 0})
 runner._is_leased = True
-runner._deals = [(WHOLE, [WHOLE])] if sys.argv[1] == "dealt" else []
+halves = [{"low": low, "width": CIRCLE // 2} for low in (0, CIRCLE // 2)]
+runner._deals = deals = [(WHOLE, halves)] if sys.argv[1] == "dealt" else []
+gevent.spawn(runner._report_holds)
 
 
 def count_after(stripe, held=()):
@@ -44,7 +47,9 @@ def count_after(stripe, held=()):
     return len(in_task)
 
 
-counts = [count_after(WHOLE, held=[2]), count_after(WHOLE), count_after(EMPTY)]
+counts = [count_after(WHOLE, held=[place_of(2, deals)]), count_after(WHOLE), count_after(EMPTY)]
+# Agents look for the new owners at the positions of the reported numbers.
+assert {place * PHI % CIRCLE for place in sent[-1]["vus"][0]} == {position_of(k, deals) for k in range(4)}
 may_end.set()
 gevent.sleep(0.01)
 print(json.dumps([*counts, len(environment.runner.user_greenlets)]))

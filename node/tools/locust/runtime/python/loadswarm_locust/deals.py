@@ -9,6 +9,8 @@ from typing import Any
 
 CIRCLE = 2**32
 PHI = 2654435769
+#: Multiplying by this undoes a multiplication by PHI, modulo CIRCLE.
+PHI_INVERSE = 340573321
 WHOLE = {"low": 0, "width": CIRCLE}
 #: The intervals of equal workers differ in width by up to this much, because they are rounded per agent and process.
 ROUNDING = 2
@@ -36,6 +38,11 @@ def position_of(user: int, deals: list[Any]) -> int:
             turn, index = divmod(user, len(stripes))
             position = stripes[index]["low"] + turn * PHI % CIRCLE * stripes[index]["width"] // CIRCLE
     return position
+
+
+def place_of(user: int, deals: list[Any]) -> int:
+    """Returns the number that has the user's position without deals. Agents know no deals, so they get this number."""
+    return position_of(user, deals) * PHI_INVERSE % CIRCLE
 
 
 def encoded(sources: list[dict[str, int]], stripes: list[dict[str, int]], before: list[dict[str, int]]) -> Any:

@@ -19,7 +19,7 @@ from locust import runners
 from . import pipe
 from .bounded_stats import bound_keys, forget_old_seconds
 from .clients import STATE_SPAWNING
-from .deals import CIRCLE, holds, position_of
+from .deals import CIRCLE, holds, place_of, position_of
 from .loading import Loaded, LoadError
 from .mix import Mix
 from .results import Results
@@ -195,12 +195,10 @@ class AgentRunner:
         self._applied = {**wanted, "total": total, "deals": deals}
         if total < before["total"] or not is_same_share:
             lost = [k for k in users.running if k >= total or not holds(stripe, position_of(k, deals))]
-            moved = [k for k in lost if k < total]
-            # Agents do not know the master's deals, so the new owner of a dealt user would not wait for its task.
-            if deals or before["deals"]:
-                users.stop(moved, 0)
-            else:
-                users.move(moved)
+            # A worker has quit, and the workers that are dealt its users start them without waiting.
+            dealt = [k for k in [*lost, *users.moving] if position_of(k, deals) != position_of(k, before["deals"])]
+            users.stop(dealt, 0)
+            users.move([k for k in lost if k < total and k in users.running])
             gone = [k for k in [*lost, *users.moving] if k >= total]
             # Without a lease, other agents start these users without waiting, so they get no stop timeout.
             users.stop([k for k in gone if k < wanted["total"]], 0)
@@ -213,8 +211,8 @@ class AgentRunner:
         numbers = range(before["total"] if is_same_share and not has_gaps and not self._is_waiting else 0, total)
         new = [k for k in numbers if holds(stripe, position_of(k, deals)) and k not in users.running and classes[k]]
         self._runner.target_user_count = self._target_count(wanted["target"], len(users.running) + len(new))
-        held = {k for vus in wanted["held"] for k in vus} | set(users.moving)
-        free = [k for k in new if k not in held and holds(wanted["open"], position_of(k, deals))]
+        held = {place for vus in wanted["held"] for place in vus} | {place_of(k, deals) for k in users.moving}
+        free = [k for k in new if place_of(k, deals) not in held and holds(wanted["open"], position_of(k, deals))]
         self._is_waiting = len(free) < len(new)
         for count, k in enumerate(free, 1):
             if self._environment.host:
@@ -236,7 +234,8 @@ class AgentRunner:
             users.has_ended.clear()
             applied, is_ending = self._applied, self._ending.is_set()
             stripe, deals = applied["stripe"], applied["deals"]
-            vus = [k for k in users.ending.values() if is_ending or not holds(stripe, position_of(k, deals))]
+            held = [k for k in users.ending.values() if is_ending or not holds(stripe, position_of(k, deals))]
+            vus = [place_of(k, deals) for k in held]
             report = {"sinceMs": None if is_ending and not users.running else applied["sinceMs"], "vus": [vus]}
             if report != sent:
                 pipe.send({"kind": "holds", **report})
