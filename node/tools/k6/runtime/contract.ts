@@ -44,9 +44,12 @@ export abstract class LazyFields {
   abstract listFields(): void;
 }
 
+/** A pattern with a rest element reads this key just before it copies the remaining fields. */
+export const BEFORE_REST = Symbol("before rest");
+
 // The compiler cannot detect every library that copies an object. A generic copy function first checks the value's type
 // through one of these properties, so reading them calls `listFields`.
-for (const name of ["constructor", Symbol.toStringTag])
+for (const name of ["constructor", Symbol.toStringTag, BEFORE_REST])
   Object.defineProperty(LazyFields.prototype, name, {
     get(this: LazyFields): unknown {
       this.listFields();

@@ -1,6 +1,6 @@
-// Guesses which values are HTTP responses, so that only code that copies a response or lists its properties is
-// rewritten. Other scripts must compile to the same code as in earlier releases. Otherwise an upgraded agent would not
-// recognise the script that it had published.
+// Guesses which values are HTTP responses whose properties the script copies or lists. The runtime finds the others
+// (listing.ts and spreads.ts). These guesses must stay as in earlier releases, or an upgraded agent would not recognise
+// the script that it had published.
 
 import type { AnyNode } from "acorn";
 import { builtInOf } from "./analysis.ts";

@@ -3,6 +3,7 @@
 
 import { compileFunction } from "node:vm";
 import type { VuHost } from "../contract.ts";
+import { SPREAD_HELPERS, SPREAD_NAME } from "./spreads.ts";
 
 type Globals = Record<string, unknown>;
 
@@ -19,6 +20,8 @@ export function scopeOf(globals: Globals, fallback: Readonly<Globals> = {}): obj
     has: () => true,
     get(_, name) {
       if (typeof name !== "string") return undefined;
+      // A script may evaluate the source of one of its own functions.
+      if (name === SPREAD_NAME) return SPREAD_HELPERS;
       return name === "eval" ? DIRECT_EVAL : name in globals ? globals[name] : fallback[name];
     },
     set: (_, name, value) => Reflect.set(globals, name, value),

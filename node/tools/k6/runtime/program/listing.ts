@@ -13,7 +13,7 @@ const INSPECTING = [
 
 let isDone = false;
 
-function listed<T>(value: T): T {
+export function listed<T>(value: T): T {
   if (value instanceof LazyFields) value.listFields();
   return value;
 }

@@ -4,6 +4,7 @@ import { originalPositionFor, TraceMap, LEAST_UPPER_BOUND } from "@jridgewell/tr
 import { ASYNC_MARK, type Bundle, DIRECT_EVAL_MARK, suspension, type VuHost } from "../contract.ts";
 import { evaluator } from "./realm.ts";
 import { restoreOriginals } from "./replacements.ts";
+import { withListedSpreads } from "./spreads.ts";
 import { lastThrown, Support } from "./support.ts";
 import { Turns, UnawaitedCallError } from "./turns.ts";
 
@@ -68,12 +69,15 @@ export class Instance {
 export class Program {
   readonly #bundle: Bundle;
   readonly #factoryFor: (host: VuHost) => Factory;
+  readonly #columnOf: (line: number, column: number) => number;
   #map: TraceMap | undefined;
   #lines: string[] | undefined;
 
   constructor(bundle: Bundle) {
     this.#bundle = bundle;
-    const evaluate = evaluator(bundle.code, FILENAME);
+    const { code, columnOf } = withListedSpreads(bundle.code);
+    this.#columnOf = columnOf;
+    const evaluate = evaluator(code, FILENAME);
     const factory = evaluate();
     if (typeof factory !== "function") throw new TypeError("The bundle is not a compiled script.");
     // A direct `eval` looks up globals in the scope around the bundle, so evaluate the bundle separately for each VU.
@@ -113,7 +117,8 @@ export class Program {
     const lines = (this.#lines ??= this.#bundle.code.split("\n"));
     const calls: Call[] = [];
     for (const match of stack.matchAll(STACK_FRAME)) {
-      const call = { name: match[1], line: Number(match[2]), column: Number(match[3]) - 1 };
+      const line = Number(match[2]);
+      const call = { name: match[1], line, column: this.#columnOf(line, Number(match[3]) - 1) };
       const before = lines[call.line - 1]?.slice(Math.max(0, call.column - 40), call.column) ?? "";
       if (!END_OF_BODY.test(before)) calls.push(call);
       else if (calls.length > 0) calls.at(-1)!.name = call.name;

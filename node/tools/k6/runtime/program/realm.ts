@@ -6,6 +6,7 @@ import type { VuHost } from "../contract.ts";
 import { codeMakersOf, scopeOf } from "./generated-code.ts";
 import { listLazyFields, LISTING_PROXY } from "./listing.ts";
 import { dropLocales } from "./locale.ts";
+import { SPREAD_HELPERS, SPREAD_NAME } from "./spreads.ts";
 
 const SHARED_NAMES = `AggregateError Array ArrayBuffer BigInt BigInt64Array BigUint64Array Boolean DataView Date Error
   EvalError Float32Array Float64Array Infinity Int16Array Int32Array Int8Array Iterator JSON Map Math NaN Number Object
@@ -57,7 +58,8 @@ export function evaluator(code: string, filename: string): (globals?: Record<str
   const body = `"use strict";\n${code}\n`;
   // Check that the code parses by itself. Otherwise a stray `}` could close the wrapper and escape the `with` scope.
   compileFunction(body, [], { filename, lineOffset: -1 });
-  const enclosed = `with (scope) return function () {${body}};`;
+  const enclosed = `with (scope) return function (${SPREAD_NAME}) {${body}};`;
   const enclose = compileFunction(enclosed, ["scope"], { filename, lineOffset: -1 });
-  return (globals) => enclose(globals === undefined ? OUTERMOST_SCOPE : scopeOf(globals, OUTERMOST_NAMES))();
+  return (globals) =>
+    enclose(globals === undefined ? OUTERMOST_SCOPE : scopeOf(globals, OUTERMOST_NAMES))(SPREAD_HELPERS);
 }

@@ -2,9 +2,10 @@
 // member may expose more than a script can access anyway.
 
 import { posix } from "node:path";
-import { andThen, type Callable, LazyFields, suspension, type VuHost } from "../contract.ts";
+import { andThen, type Callable, suspension, type VuHost } from "../contract.ts";
 import { AsyncFrame, Frame } from "./frame.ts";
 import { codeMakersOf } from "./generated-code.ts";
+import { listed } from "./listing.ts";
 import { newPromise, waitingVersionOf } from "./natives.ts";
 import { latest, STANDARD } from "./realm.ts";
 import { keepOriginal, withOwnProperties } from "./replacements.ts";
@@ -115,8 +116,7 @@ export class Support {
 
   /** Fills in a value's lazy fields before the script copies or enumerates it. This is called without `this`. */
   listed(value: unknown): unknown {
-    if (value instanceof LazyFields) value.listFields();
-    return value;
+    return listed(value);
   }
 
   thrown(value: unknown, line: number): unknown {

@@ -175,6 +175,7 @@ describe("an error at run time", () => {
 
   for (const [body, expected] of [
     ["nothing;", /^ReferenceError: nothing is not defined\n.*main\.js:2:1/],
+    ["log({ ...log }); log([{ ...log }, null.x, 1, 2, 3, 4]);", /main\.js:2:40/],
     ["nothing = 1;", /^ReferenceError: nothing is not defined/],
     ["require('fs');", /"fs" is not available[^]*main\.js:2:1/],
     ["throw 'text';", /^text\n {4}at main\.js:2:1$/],

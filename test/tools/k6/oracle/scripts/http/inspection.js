@@ -21,6 +21,14 @@ const LOOKS = [
   (x) => new Proxy(x, {}).body,
   (x) => Object.create(x).body,
   keysIn,
+  (x) => Object.keys({ ...x }),
+  (x) => ({ ...(x ?? {}), more: { ...null } }).body,
+  ({ url: _url, ...rest }) => Object.keys(rest),
+  (x) => {
+    let rest;
+    [{ ...rest }] = [x];
+    return rest.body;
+  },
 ];
 
 export default function () {
