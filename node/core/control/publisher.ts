@@ -1,5 +1,6 @@
 // Creates runs, gives them a start time, changes their rate and stops them.
 
+import { requiredLevel } from "../../plan/required-level.ts";
 import { durationMs } from "../../plan/schedule/duration.ts";
 import { MAX_FACTORS, type Ramp } from "../../plan/schedule/scaling.ts";
 import { takesTurns, VU_LEVEL } from "../../plan/schedule/vu-turns.ts";
@@ -87,11 +88,10 @@ export class Publisher {
 
   /**
    * Raises a run's protocol level if its arrivals can then follow their VUs. That excludes agents of the previous
-   * release, so it happens only if the swarm has none and the run waits for no further agents.
+   * release, so it happens only if the swarm has none. `decide` undoes it if one joins while the run waits for agents.
    */
   #levelOf({ plan, level }: Pick<RunSpec, "plan" | "level">): number | undefined {
-    const { view } = this.#membership.agreement;
-    const isAllNew = view.size >= plan.start.minAgents && tooOldIn(view, { level: VU_LEVEL }).length === 0;
+    const isAllNew = tooOldIn(this.#membership.agreement.view, { level: VU_LEVEL }).length === 0;
     return isAllNew && takesTurns(plan) ? Math.max(level ?? 0, VU_LEVEL) : level;
   }
 
@@ -152,9 +152,18 @@ export class Publisher {
     if (!agreement.hasLease(nowMs) || nowMs < this.#mayStartMs() || this.#leavesAlone()) return [];
     return this.#runs.active(nowMs).flatMap((run) => {
       if (agreement.ableMembers(run.spec)[0]?.id !== this.#membership.self) return [];
+      const spec = this.#loweredSpecOf(run);
+      if (spec !== null) return [this.amend({ ...run, spec }, {}, nowMs)];
       const change = this.#changeOf(run, nowMs);
       return change === null ? [] : [this.amend(run, change, nowMs)];
     });
+  }
+
+  /** Returns the spec of a waiting run at its plan's own level, if a member is too old for the raised one. */
+  #loweredSpecOf({ spec, control }: RunRecord): RunSpec | null {
+    if (control.lineage !== null || spec.level !== VU_LEVEL || !takesTurns(spec.plan)) return null;
+    const { level } = requiredLevel(spec.plan);
+    return level < VU_LEVEL && tooOldIn(this.#membership.agreement.view, spec).length > 0 ? { ...spec, level } : null;
   }
 
   #changeOf(run: RunRecord, nowMs: number): Partial<RunControl> | null {

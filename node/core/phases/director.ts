@@ -17,7 +17,7 @@ import {
   RETURN_LEAD_MS,
   STRAGGLER_MS,
 } from "../limits.ts";
-import type { Abort, Absence, MemberId, Phase, PhaseRecord, RunControl, RunRecord } from "../records.ts";
+import type { Abort, Absence, MemberId, Phase, PhaseRecord, RunControl, RunRecord, RunSpec } from "../records.ts";
 import { toAcknowledge } from "../runs/decision-record.ts";
 import { mergeAbsences } from "../runs/phase-record.ts";
 import { endAtMs, isActive, teardownUntilMs } from "../runs/run-record.ts";
@@ -45,7 +45,7 @@ export class Director {
   /** The load starts at least this long after the decision. */
   leadMs: number;
   readonly #agreement: () => Agreement;
-  #order: { readonly view: AgreedView; readonly ids: readonly MemberId[] } | null = null;
+  #order: { readonly view: AgreedView; readonly spec: RunSpec; readonly ids: readonly MemberId[] } | null = null;
   #awaited: { readonly what: Awaited; readonly sinceMs: number } | null = null;
   #pollAtMs = NEVER;
   /** When `hurry` was last called. Polls are frequent right after that, and then slow down. */
@@ -64,9 +64,9 @@ export class Director {
   first({ spec }: RunRecord, fits: (id: MemberId) => boolean = () => true): MemberId | undefined {
     const agreement = this.#agreement();
     const { view } = agreement;
-    if (this.#order?.view !== view) {
+    if (this.#order?.view !== view || this.#order.spec !== spec) {
       const able = view.members.filter((member) => canRun(member, spec)).map(({ id }) => id);
-      this.#order = { view, ids: firstInHashOrder(spec.id, able, able.length) };
+      this.#order = { view, spec, ids: firstInHashOrder(spec.id, able, able.length) };
     }
     return this.#order.ids.find((id) => !agreement.isExcluded(id) && fits(id));
   }

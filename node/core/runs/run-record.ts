@@ -180,6 +180,13 @@ export function mergeSpec(a: RunSpec, b: RunSpec): RunSpec {
   return a.author <= b.author ? a : b;
 }
 
+/** Merges the specs of two versions of a run. Its level may change while it waits, so that follows the winning control. */
+export function mergeSpecsOf(a: RunRecord, b: RunRecord): RunSpec {
+  const spec = mergeSpec(a.spec, b.spec);
+  const { level = 0 } = (comesBefore(a.control, b.control) ? a : b).spec;
+  return level === (spec.level ?? 0) ? spec : { ...spec, level };
+}
+
 /** Returns the next version of a run, in which `author` has made `change`. */
 export function amended({ spec, control }: RunRecord, change: Partial<RunControl>, author: MemberId): RunRecord {
   return { spec, control: { ...control, ...change, sequence: control.sequence + 1, author } };

@@ -22,7 +22,7 @@ import {
   isUnfinished,
   mergeControl,
   mergeRivals,
-  mergeSpec,
+  mergeSpecsOf,
   sameControl,
   withdrawn,
 } from "./run-record.ts";
@@ -252,7 +252,7 @@ export class Runs {
       this.#ceded.add(known.spec.id);
       return { spec: received.spec, control };
     }
-    return { spec: mergeSpec(known.spec, received.spec), control };
+    return { spec: mergeSpecsOf(known, received), control };
   }
 
   /**

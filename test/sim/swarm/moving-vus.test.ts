@@ -21,6 +21,33 @@ for (const [name, agents] of [
     );
   });
 
+for (const level of [VU_LEVEL, VU_LEVEL - 1])
+  it(`a run that waits for agents has level ${level} on all of them if the last has that level`, () => {
+    for (let seed = 1; seed <= 6; seed++) {
+      const levels = [VU_LEVEL, VU_LEVEL, level];
+      const assigned = new Map();
+      const make = (self, ...rest) => {
+        const machine = new SwarmMachine({ ...self, level: levels.shift() }, ...rest);
+        const handle = machine.handle.bind(machine);
+        machine.handle = (...input) => {
+          const effects = handle(...input);
+          for (const { kind, assignment } of effects)
+            if (kind === "assign") assigned.getOrInsert(machine, new Set()).add(assignment.level);
+          return effects;
+        };
+        return machine;
+      };
+      const world = new World(seed, { make });
+      const [id] = [world.join(), world.join()];
+      world.runFor(4000);
+      world.publish(id, { ...withVus("script-arrivals", "a", 10, 5), start: { minAgents: 3, delayMs: 0 } }, () => {});
+      world.runFor(2000);
+      world.join();
+      world.runFor(8000);
+      assert.deepEqual([...assigned.values()], new Array(3).fill(new Set([level])));
+    }
+  });
+
 it("arrivals follow their VUs only if no member is of the previous release", () => {
   const levelOfRun = (levels: number[]) => {
     const make = (self, ...rest) => new SwarmMachine({ ...self, level: levels.pop() }, ...rest);
