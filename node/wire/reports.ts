@@ -31,8 +31,10 @@ import {
 } from "./check.ts";
 import { seriesFromWire, seriesToWire } from "./series.ts";
 
-/** The wire format leaves the iterations with this drop reason out of `scheduled`, and the receiver adds them again. */
-const REFUSED_TARGET = DROP_REASONS.indexOf("refused_target");
+/** The wire format leaves these drops out of `scheduled`, so an agent that does not know a reason counts them as lost. */
+function newerDropsOf(dropped: readonly number[]): number {
+  return (dropped[DROP_REASONS.indexOf("refused_target")] ?? 0) + (dropped[DROP_REASONS.indexOf("vus_elsewhere")] ?? 0);
+}
 
 export function reportToWire({ since, snapshot, isSeriesDelta }: Report): Loose {
   const { run, member, sequence, atMs, done, totals, points } = snapshot;
@@ -53,7 +55,7 @@ export function totalsToWire(totals: Totals): Loose {
   return {
     scenarios: totals.scenarios.map((scenario) => ({
       ...scenario,
-      scheduled: scenario.scheduled - (scenario.dropped[REFUSED_TARGET] ?? 0),
+      scheduled: scenario.scheduled - newerDropsOf(scenario.dropped),
       iterationDuration: sketchToWire(scenario.iterationDuration),
       pacing: sketchToWire(scenario.pacing),
       phases: scenario.phases.map(sketchToWire),
@@ -121,9 +123,9 @@ function secondFromWire(wire: Loose): Interval {
 
 function scenarioFromWire(wire: Loose): ScenarioTotals {
   const dropped = counts(wire, "dropped");
-  const refused = dropped[REFUSED_TARGET] ?? 0;
+  const newer = newerDropsOf(dropped);
   return {
-    scheduled: count(wire, "scheduled", Number.MAX_SAFE_INTEGER - refused) + refused,
+    scheduled: count(wire, "scheduled", Number.MAX_SAFE_INTEGER - newer) + newer,
     started: count(wire, "started"),
     completed: count(wire, "completed"),
     interrupted: count(wire, "interrupted"),

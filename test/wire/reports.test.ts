@@ -7,7 +7,7 @@ import { reportFromWire, reportToWire } from "../../node/wire/reports.ts";
 import { readFrame, writeFrame } from "../../node/wire/schema.ts";
 import { point, scenarioTotals, snapshot, totals } from "../core/support.ts";
 
-const dropped = DROP_REASONS.map((reason) => (reason === "refused_target" ? 3 : 0));
+const dropped = DROP_REASONS.map((reason) => ({ refused_target: 2, vus_elsewhere: 1 })[reason] ?? 0);
 const REPORT = {
   since: 0,
   snapshot: snapshot("a", 1, {
@@ -24,6 +24,6 @@ it("VU time and refusals arrive as they were sent", () => {
   assert.deepEqual(reportFromWire(WIRE), REPORT);
 });
 
-it("an agent that does not know the reason refused_target finds those iterations missing, and so counts them as lost", () => {
+it("an agent that does not know a drop reason finds those iterations missing, and so counts them as lost", () => {
   assert.equal(WIRE.scenarios[0].scheduled, 7);
 });

@@ -16,7 +16,7 @@ import {
 } from "../../plan/schedule/moving-vus.ts";
 import type { Segment, Waits } from "../../plan/schedule/schedule.ts";
 import { EMPTY_STRIPE, owns, type Stripe } from "../../plan/schedule/stripe.ts";
-import { turnsOf, VU_LEVEL } from "../../plan/schedule/vu-turns.ts";
+import { placeOf, turnsOf, VU_LEVEL } from "../../plan/schedule/vu-turns.ts";
 import type { Claim } from "../frame.ts";
 import { CLAIMS, DRAIN_MS, NEVER, startOf } from "../limits.ts";
 import type { Membership } from "../membership/membership.ts";
@@ -131,11 +131,10 @@ export class VuClaims {
     const { sinceMs, vus } = this.#holds;
     const atMs = Math.min(nowMs, (this.#changes?.nextMs(sinceMs) ?? NEVER) - 1);
     const turns = run.spec.plan.scenarios.map((_, scenario) => turnsOf(run.spec.plan, scenario, run.spec.level));
-    const placeOf = (vu: number, scenario: number): number => vu % (turns[scenario]?.groups ?? NEVER);
     const instants = hasAny(vus) ? [nowMs, nowMs + CLAIMS.pastMs] : [];
     const owners = instants.map((ms) => new Owners(this.#membership, run, false, ms));
     const ids = owners.flatMap((at) =>
-      vus.flatMap((list, i) => list.flatMap((vu) => at.ownerOf(placeOf(vu, i)) ?? [])),
+      vus.flatMap((list, i) => list.flatMap((vu) => at.ownerOf(placeOf(vu, turns[i])) ?? [])),
     );
     for (const id of new Set([...awaited, ...ids])) if (this.#takesPart(id, nowMs)) this.#peerOf(id);
     const changeMs = this.#changes?.nextMs(this.#answeredMs) ?? NEVER;
@@ -143,7 +142,9 @@ export class VuClaims {
       const { question, heard, sent } = peer;
       const stripes: Stripe[] = [question.stripe, ...owners.map((at) => at.stripeOf(id))];
       const claimed: VuLists = vus.map((list, scenario) =>
-        list.filter((vu) => stripes.some((stripe) => owns(stripe, placeOf(vu, scenario)))).slice(0, CLAIMS.maxVus),
+        list
+          .filter((vu) => stripes.some((stripe) => owns(stripe, placeOf(vu, turns[scenario]))))
+          .slice(0, CLAIMS.maxVus),
       );
       // Ask a member with claims again if it falls silent, because the message that ended them may have been lost.
       const isStale = heard !== null && hasAny(heard.vus) && nowMs >= peer.heardAtMs + 2 * CLAIMS.repeatMs;

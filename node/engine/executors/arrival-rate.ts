@@ -5,12 +5,11 @@ import { curveOf, type RateCurve } from "../../plan/schedule/curve.ts";
 import { LATE_LIMIT_MS, LateBacklog } from "../../plan/schedule/late-backlog.ts";
 import { awaitsRenewal, type Lease, skippedUntilMs } from "../../plan/schedule/lease.ts";
 import type { LateOrders } from "../../plan/schedule/pools.ts";
-import { usersOf } from "../../plan/schedule/round-robin.ts";
 import { type Factor, scaled } from "../../plan/schedule/scaling.ts";
 import { type Arrival, OwnArrivals, type Segment, stripeAt } from "../../plan/schedule/schedule.ts";
 import { ownedBelow, type Stripe } from "../../plan/schedule/stripe.ts";
 import { VuNumbers } from "../../plan/schedule/vu-numbers.ts";
-import { ownsVu, type Turns, walkOfTurns } from "../../plan/schedule/vu-turns.ts";
+import { ownsVu, type Turns, vusIn, walkOfTurns } from "../../plan/schedule/vu-turns.ts";
 import type { ArrivalRateExecutor } from "../../plan/types.ts";
 import { monotonicMs, type SharedClock } from "../base/clock.ts";
 import { BACKLOG_TICK_MS, MAX_IN_FLIGHT_PER_WORKER, OVERDUE_MS } from "../limits.ts";
@@ -67,10 +66,10 @@ export class ArrivalRateLoad implements ScenarioLoad, ArrivalSink {
   readonly #owns = (stripe: Stripe, vu: number): boolean => ownsVu(stripe, vu, this.#options.turns);
   readonly #mayStart = (vu: number): boolean =>
     this.#options.moves?.mayStart(this.#options.scenario, vu, this.#owns) !== false;
-  /** Null unless the arrivals follow the VUs. `#beganMs` has each VU's latest start, counted from the scenario's start. */
+  /** Null unless the VUs are preallocated. `#beganMs` has each VU's latest start, counted from the scenario's start. */
   readonly #cause: DropCause | null;
   readonly #beganMs = new Map<number, number>();
-  /** The number of VUs that all threads of this agent own together, if the arrivals follow the VUs. */
+  /** The number of VUs that all threads of this agent own together. It is kept only for `#cause`. */
   #agentVus = 0;
   /** The next swarm time at which `#slots` and `#vus` must be updated, as the stage or this thread's share changes. */
   #stripeUntilMs = Number.NEGATIVE_INFINITY;
@@ -118,7 +117,7 @@ export class ArrivalRateLoad implements ScenarioLoad, ArrivalSink {
     this.#late = new LateBacklog({ executor, turns, factors, segments, ...span, gracefulStopMs, late });
     this.#segments = segments;
     this.#endMs = span.endMs;
-    this.#cause = turns ? new DropCause(turns.vus) : null;
+    this.#cause = preAllocatedVUs === undefined || maxVUs === null ? null : new DropCause(maxVUs);
     this.#curve = curveOf(scaled(executor, factors));
     const walkOf = walkOfTurns(connections === undefined ? turns : { vus: connections, groups: connections });
     const arrivals = new OwnArrivals(this.#curve, span.startMs, segments, fromMs, walkOf);
@@ -301,14 +300,14 @@ export class ArrivalRateLoad implements ScenarioLoad, ArrivalSink {
   }
 
   #wasFreeElsewhere({ atMs }: Arrival): boolean {
-    const { turns, span, free } = this.#options;
-    if (!turns || this.#agentVus === turns.vus) return false;
+    const { executor, span, free } = this.#options;
+    if (this.#cause === null || this.#agentVus === executor.maxVUs) return false;
     const elapsedMs = this.#nowMs - span.startMs;
     const perSecond = this.#curve.rateAt(atMs - span.startMs);
     // If none of the latest arrivals has ended here, the target has stalled, and the other agents' VUs are busy too.
-    const roundMs = (1000 * turns.vus) / perSecond;
+    const roundMs = (1000 * executor.maxVUs!) / perSecond;
     if (this.#agentVus >= MIN_VUS_FOR_STALL && elapsedMs - (free?.latestEndedMs() ?? 0) > roundMs) return false;
-    return this.#cause!.wasFreeElsewhere(elapsedMs, perSecond);
+    return this.#cause.wasFreeElsewhere(elapsedMs, perSecond);
   }
 
   /** Starts an overdue iteration. The load generator caused the delay, so it counts as pacing error, not as latency. */
@@ -424,7 +423,8 @@ export class ArrivalRateLoad implements ScenarioLoad, ArrivalSink {
     const isUnbounded = maxVUs === Infinity || Boolean(turns) || this.#vus instanceof VuRoundRobin;
     this.#slots = isUnbounded ? Number.POSITIVE_INFINITY : Math.max(1, ownedBelow(stripe, maxVUs));
     this.#vus.follow(stripe, () => inFlight.vus());
-    if (turns) this.#agentVus = usersOf(stripe.within ?? stripe, turns.vus, turns.groups).length;
+    if (turns) this.#agentVus = vusIn(stripe.within ?? stripe, turns).length;
+    else if (this.#cause !== null) this.#agentVus = ownedBelow(stripe.within ?? stripe, maxVUs);
     this.#showFree();
     this.#mayHaveMoved = true;
     this.#stripeUntilMs = Math.min(

@@ -5,7 +5,7 @@
 
 import type { Plan } from "../types.ts";
 import { MAX_SCRIPT_NUMBER, type Pool, poolsOf, type Range } from "./pools.ts";
-import { turnsOf } from "./vu-turns.ts";
+import { placeOf, turnsOf } from "./vu-turns.ts";
 
 /** A late arrival. Arrival number `k` of the scenario is overdue, and has been neither started nor dropped. */
 export interface LateArrival {
@@ -18,26 +18,28 @@ export function latePoolsOf(plan: Plan, level?: number): Pool[] {
   return plan.scenarios.map(({ executor }, scenario) => ({
     kind: "arrivals",
     scenario,
-    vus: vusOf(plan, scenario, level),
-    total: MAX_SCRIPT_NUMBER,
+    vus: vusOf(plan, scenario),
+    total: turnsOf(plan, scenario, level) ? MAX_SCRIPT_NUMBER ** 2 : MAX_SCRIPT_NUMBER,
     isMovable: "curve" in executor,
   }));
 }
 
+/** If arrivals follow their VUs, the range has the VU's place, and its round is the arrival's number. */
 export function rangeOfArrival(plan: Plan, { scenario, k }: LateArrival, level?: number): Range {
-  const vus = vusOf(plan, scenario, level);
-  const from = Math.floor(k / vus);
-  return { pool: poolsOf(plan).length + scenario, vu: k % vus, from, to: from + 1 };
+  const vus = vusOf(plan, scenario);
+  const turns = turnsOf(plan, scenario, level);
+  const vu = turns ? placeOf(k % turns.vus, turns) : k % vus;
+  const from = turns ? k : Math.floor(k / vus);
+  return { pool: poolsOf(plan).length + scenario, vu, from, to: from + 1 };
 }
 
 export function arrivalOfRange(plan: Plan, { pool, vu, from }: Range, level?: number): LateArrival {
   const scenario = pool - poolsOf(plan).length;
-  return { scenario, k: vu + vusOf(plan, scenario, level) * from };
+  return { scenario, k: turnsOf(plan, scenario, level) ? from : vu + vusOf(plan, scenario) * from };
 }
 
-/** Returns the number of VUs that share a scenario's arrivals: one per connection or group, or else per arrival. */
-function vusOf(plan: Plan, scenario: number, level?: number): number {
+/** Returns the number of VUs that share a scenario's arrivals: one per connection if set, or else one per arrival. */
+function vusOf(plan: Plan, scenario: number): number {
   const { executor } = plan.scenarios[scenario]!;
-  const connections = "curve" in executor ? executor.connections : undefined;
-  return connections ?? turnsOf(plan, scenario, level)?.groups ?? MAX_SCRIPT_NUMBER;
+  return ("curve" in executor ? executor.connections : undefined) ?? MAX_SCRIPT_NUMBER;
 }

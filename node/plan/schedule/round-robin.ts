@@ -2,15 +2,11 @@
 
 import { type Stripe, StripeWalk, type Walk } from "./stripe.ts";
 
-/**
- * Returns, in ascending order, the VUs that fall in `stripe`, one thread's part of the load. VU v has the position of
- * v mod `groups`. Takes linear time.
- */
-export function usersOf(stripe: Stripe, users: number, groups = users): number[] {
+/** Returns, in ascending order, the VUs that fall in `stripe`, one thread's part of the load. Takes linear time. */
+export function usersOf(stripe: Stripe, users: number): number[] {
   const own: number[] = [];
   const walk = new StripeWalk(stripe);
-  for (let v = walk.seek(0); v < groups; v = walk.next()) own.push(v);
-  for (let i = 0; i < own.length && own[i]! + groups < users; i++) own.push(own[i]! + groups);
+  for (let v = walk.seek(0); v < users; v = walk.next()) own.push(v);
   return own;
 }
 
@@ -21,9 +17,9 @@ export class RoundRobinWalk implements Walk {
   #round = 0;
   #turn = 0;
 
-  constructor(stripe: Stripe, users: number, groups = users) {
+  constructor(stripe: Stripe, users: number, own = usersOf(stripe, users)) {
     this.#users = users;
-    this.#own = usersOf(stripe, users, groups);
+    this.#own = own;
   }
 
   seek(from: number): number {

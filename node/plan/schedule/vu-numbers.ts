@@ -1,8 +1,7 @@
 // Chooses the VU for each arrival of an arrival-rate scenario in one load thread. The simulator uses this code too.
 
-import { usersOf } from "./round-robin.ts";
 import { type Stripe, StripeWalk, WHOLE_CIRCLE } from "./stripe.ts";
-import { ownsVu, type Turns } from "./vu-turns.ts";
+import { ownsVu, type Turns, vusIn } from "./vu-turns.ts";
 
 export interface VuNumbersOptions {
   /** Without `turns`, the numbers have no end, and the caller limits how many are in use. */
@@ -70,7 +69,7 @@ export class VuNumbers {
     if (isSame || (stripe.width === 0 && !turns)) return;
     this.#stripe = stripe;
     if (turns) {
-      const own = usersOf(stripe, turns.vus, turns.groups);
+      const own = vusIn(stripe, turns);
       const numbers = own.values();
       this.size = own.length;
       this.#following = () => numbers.next().value ?? Number.POSITIVE_INFINITY;

@@ -5,9 +5,10 @@
 // order in which k6 takes them. An owner of n VUs gets n of any V consecutive arrivals, so with a constant duration it
 // drops nothing that k6 sends.
 
-import type { Plan } from "../types.ts";
-import { RoundRobinWalk } from "./round-robin.ts";
-import { owns, type Stripe, type Walk } from "./stripe.ts";
+import type { Executor, Plan } from "../types.ts";
+import { RoundRobinWalk, usersOf } from "./round-robin.ts";
+import { CIRCLE, owns, type Stripe, StripeWalk, type Walk } from "./stripe.ts";
+import { stripesOfZones } from "./zone-stripes.ts";
 
 /** Agents below this protocol level divide the arrivals by their own numbers, and do not wait for moving VUs. */
 export const VU_LEVEL = 5;
@@ -18,6 +19,10 @@ export const VU_LEVEL = 5;
  */
 const MAX_GROUP_VUS = 50;
 const MAX_GROUP_RATE = 100;
+/** Whole VUs may change a zone's rate by this fraction. With a lower value, more runs would be divided by arrivals. */
+const MAX_ZONE_ERROR = 0.05;
+/** At most this many groups are added to meet the zones' weights. Each uses a VU that k6 would not use. */
+const MAX_ADDED_GROUPS = 100;
 
 /**
  * VU v has the same owner as VU v mod `groups`. Normally each group has one of the `preAllocatedVUs`, so a thread that
@@ -26,21 +31,42 @@ const MAX_GROUP_RATE = 100;
 export interface Turns {
   readonly vus: number;
   readonly groups: number;
+  /** With zones, group g has the position of the number `places[g]` instead of its own. */
+  readonly places?: readonly number[];
 }
 
-/**
- * Returns null if the scenario's arrivals are divided by their own numbers. That is so with zones, whose weights a few
- * VUs could not keep. `level` is the protocol level of the run.
- */
-export function turnsOf({ scenarios, zones }: Plan, scenario: number, level = 0): Turns | null {
-  const { executor } = scenarios[scenario]!;
-  if (level < VU_LEVEL || zones !== undefined || !("curve" in executor)) return null;
+const zonedTurns = new WeakMap<Executor, Turns | null>();
+
+/** Returns null if the scenario's arrivals are divided by their own numbers. `level` is the run's protocol level. */
+export function turnsOf(plan: Plan, scenario: number, level = 0): Turns | null {
+  const { executor } = plan.scenarios[scenario]!;
+  if (level < VU_LEVEL || !("curve" in executor)) return null;
   const { preAllocatedVUs, maxVUs: vus, curve } = executor;
   if (preAllocatedVUs === undefined || vus === null) return null;
   const peak = curve.stages.reduce((most, stage) => Math.max(most, stage.targetPerSecond), curve.startPerSecond);
   const step = Math.max(1, preAllocatedVUs);
   const needed = Math.max(vus / MAX_GROUP_VUS, peak / MAX_GROUP_RATE);
-  return { vus, groups: Math.min(vus, step * Math.ceil(needed / step)) };
+  const groups = Math.min(vus, step * Math.ceil(needed / step));
+  if (plan.zones === undefined) return { vus, groups };
+  return zonedTurns.getOrInsertComputed(executor, () => inZones([...stripesOfZones(plan).values()], vus, groups, step));
+}
+
+/** Gives each zone its share of the fewest groups that meet the weights. Returns null if the VUs are too few for that. */
+function inZones(zones: readonly Stripe[], vus: number, minGroups: number, step: number): Turns | null {
+  for (let added = 0; added <= MAX_ADDED_GROUPS; added += step) {
+    const groups = Math.min(vus, minGroups + added);
+    const below = (position: number): number => Math.round((groups * position) / CIRCLE);
+    const places = zones.flatMap((zone) => {
+      const walk = new StripeWalk(zone);
+      const length = below(zone.low + zone.width) - below(zone.low);
+      return Array.from({ length }, (_, i) => (i === 0 ? walk.seek(0) : walk.next()));
+    });
+    // In ascending order the zones alternate, so each has a steady rate.
+    const turns = { vus, groups, places: places.sort((a, b) => a - b) };
+    const errorOf = (zone: Stripe): number => (vusIn(zone, turns).length * CIRCLE) / (vus * zone.width) - 1;
+    if (zones.every((zone) => Math.abs(errorOf(zone)) <= MAX_ZONE_ERROR)) return turns;
+  }
+  return null;
 }
 
 /** Returns true if a run of the plan should get `VU_LEVEL`, provided that all members have that level. */
@@ -48,11 +74,23 @@ export function takesTurns(plan: Plan): boolean {
   return plan.scenarios.some((_, scenario) => turnsOf(plan, scenario, VU_LEVEL) !== null);
 }
 
+/** Returns the number whose position on the circle the VU has. */
+export function placeOf(vu: number, turns: Turns | null | undefined): number {
+  return turns ? (turns.places?.[vu % turns.groups] ?? vu % turns.groups) : vu;
+}
+
+/** Returns the VUs that a stripe owns, in ascending order. */
+export function vusIn(stripe: Stripe, { vus, groups, places }: Turns): number[] {
+  const own = places ? [...places.keys()].filter((group) => owns(stripe, places[group]!)) : usersOf(stripe, groups);
+  for (let i = 0; i < own.length && own[i]! + groups < vus; i++) own.push(own[i]! + groups);
+  return own;
+}
+
 export function ownsVu(stripe: Stripe, vu: number, turns: Turns | null | undefined): boolean {
-  return owns(stripe, turns ? vu % turns.groups : vu);
+  return owns(stripe, placeOf(vu, turns));
 }
 
 /** Returns how a stripe's arrivals are found, for `OwnArrivals`. */
 export function walkOfTurns(turns: Turns | null | undefined): ((stripe: Stripe) => Walk) | undefined {
-  return turns ? (stripe) => new RoundRobinWalk(stripe, turns.vus, turns.groups) : undefined;
+  return turns ? (stripe) => new RoundRobinWalk(stripe, turns.vus, vusIn(stripe, turns)) : undefined;
 }

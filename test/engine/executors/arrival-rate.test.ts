@@ -108,6 +108,21 @@ for (const [what, maxVUs, size, inFlight, reason] of ROWS) {
   });
 }
 
+test("if a script's arrivals cannot follow its VUs, a drop counts against the generator while other agents have VUs", () => {
+  const dropsOf = (stripe: Stripe) => {
+    let nowMs = START;
+    const executor = { ...rate(10, 10, 1_000, 4), preAllocatedVUs: 4 };
+    const { load, inFlight, vus, ends, drops } = setUp(executor, { stripe, nowMs: () => nowMs });
+    load.turn(nowMs, 64, UNBOUNDED);
+    nowMs += 100;
+    ends[0]({ vu: vus[0] }, nowMs);
+    inFlight.size = 4;
+    for (; nowMs <= START + 200; nowMs += 100) load.turn(nowMs, 64, UNBOUNDED);
+    return drops();
+  };
+  assert.deepEqual([dropsOf(cut([1, 1])[0]), dropsOf(ALL)], [{ vus_elsewhere: 1 }, { max_vus: 2 }]);
+});
+
 test("the maxVUs of a stage holds only during that stage", () => {
   const stageVUs = [null, 5, 6].map((maxVUs, i) => ({ untilMs: 1_000 * (i + 1), maxVUs }));
   const { load, ks, drops } = setUp({ ...rate(2, 2, 3_000, null), stageVUs }, { size: 5 });

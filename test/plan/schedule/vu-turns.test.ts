@@ -2,7 +2,8 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { cut } from "../../../node/plan/schedule/stripe.ts";
+import { arrivalOfRange, rangeOfArrival } from "../../../node/plan/schedule/late-pools.ts";
+import { CIRCLE, cut, owns } from "../../../node/plan/schedule/stripe.ts";
 import { VuNumbers } from "../../../node/plan/schedule/vu-numbers.ts";
 import { takesTurns, turnsOf, VU_LEVEL, walkOfTurns } from "../../../node/plan/schedule/vu-turns.ts";
 import { planOf, rate, scenario, step } from "../../engine/support.ts";
@@ -56,10 +57,32 @@ test("a high rate is spread over more threads than there are preallocated VUs", 
   assert.equal(turnsOf(scriptOf(50_000, 10, 2000), 0, VU_LEVEL).groups, 500);
 });
 
-test("plans, runs with zones and runs of an older level keep the division by arrivals", () => {
+const zoned = (plan, weights) => ({ ...plan, zones: weights.map((weight, i) => ({ name: `z${i}`, weight })) });
+
+test("zones keep their weights, drop nothing while maxVUs is enough, and keep their late arrivals", () => {
+  forSeeds(100, (random) => {
+    const maxVUs = 200 + Math.floor(random.next() * 200);
+    const weights = Array.from({ length: 2 + random.next() * 2 }, () => 1 + random.next());
+    const plan = zoned(scriptOf(10, 1 + Math.floor(random.next() * maxVUs), maxVUs), weights);
+    assert.ok(vusOfArrivals(plan, new Array(30).fill(1), maxVUs, 1000).every(Number.isInteger));
+    for (const zone of cut(weights)) {
+      const walk = walkOfTurns(turnsOf(plan, 0, VU_LEVEL))(zone);
+      let count = 0;
+      for (let k = walk.seek(maxVUs); k < 2 * maxVUs; k = walk.next()) {
+        count++;
+        const range = rangeOfArrival(plan, { scenario: 0, k }, VU_LEVEL);
+        assert.deepEqual([owns(zone, range.vu), arrivalOfRange(plan, range, VU_LEVEL).k], [true, k]);
+      }
+      assert.ok(Math.abs(count / maxVUs / (zone.width / CIRCLE) - 1) <= 0.05);
+    }
+  });
+});
+
+test("plans, runs with too few VUs for their zones and runs of an older level keep the division by arrivals", () => {
   assert.equal(takesTurns(scriptOf(10, 5, 5)), true);
   assert.equal(takesTurns(scriptOf(10, undefined, 5)), false);
-  assert.equal(takesTurns({ ...scriptOf(10, 5, 5), zones: [{ name: "a", weight: 1 }] }), false);
+  assert.equal(takesTurns(zoned(scriptOf(10, 10, 10), [70, 20, 10])), true);
+  assert.equal(takesTurns(zoned(scriptOf(10, 5, 5), [1, 1])), false);
   assert.equal(turnsOf(scriptOf(10, 5, 5), 0, VU_LEVEL - 1), null);
 });
 

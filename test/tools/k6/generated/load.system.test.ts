@@ -91,6 +91,52 @@ for (const [batch, seeds] of BATCHES) {
   });
 }
 
+/** Writes a script with an arrival rate. `holdMs` is an expression, in which `draw` is fixed for each arrival and below 1. */
+function arrivalScript(name: string, options: object, holdMs: string): string {
+  const file = join(folder, `${name}.js`);
+  const scenario = { executor: "constant-arrival-rate", startTime: "2s", ...options };
+  writeFileSync(
+    file,
+    `import http from "k6/http";
+    import exec from "k6/execution";
+    export const options = ${JSON.stringify({ scenarios: { s: scenario } })};
+    export default function () {
+      const draw = Math.abs(10000 * Math.sin(1 + exec.scenario.iterationInTest ** 2)) % 1;
+      http.get(__ENV.TARGET + "/" + __VU + "/" + Math.round(${holdMs}));
+    }`,
+  );
+  return file;
+}
+
+it("four VUs that are 85 % busy send every arrival, on any threads, agents and zones", async () => {
+  const file = arrivalScript("few", { rate: 1, duration: "9s", preAllocatedVUs: 4 }, "3400");
+  const commands = [
+    ...["1", "2", "8"].map((workers) => ["run", "--workers", workers]),
+    ["run", "--agents", "2", "--workers", "1", "--zones", "eu=3,us=1"],
+    ["publish", "--to", agents[0].apiUrl],
+  ];
+  const runs = commands.map(async (command) => {
+    const { flags, seen } = target.newRun();
+    const { stdout, stderr } = await loadswarm(...command, file, ...flags);
+    assert.deepEqual([seen.iterations, seen.vus.size, seen.twice], [9, 4, 0], `${command}\n${stdout}${stderr}`);
+  });
+  await Promise.all(runs);
+});
+
+const asked = { skip: !process.env.RANDOM_DURATIONS && "it needs an idle machine and RANDOM_DURATIONS=1" };
+for (const [name, holdMs] of Object.entries({ uniform: "840 * draw", exponential: "-420 * Math.log(1 - draw)" }))
+  it(`60 VUs that are 70 % busy with ${name} durations drop at most 1 % more than k6`, asked, async (t) => {
+    await untilMembers(agents[0].apiUrl, 3, 60_000);
+    const file = arrivalScript(name, { rate: 100, duration: "40s", preAllocatedVUs: 60 }, holdMs);
+    const [k6, shared] = [target.newRun(), target.newRun()];
+    await Promise.all([
+      promisify(execFile)("k6", ["run", "--no-usage-report", "--quiet", "--address=", ...k6.flags, file]),
+      loadswarm("publish", file, "--to", agents[0].apiUrl, ...shared.flags),
+    ]);
+    t.diagnostic(`k6: ${figuresOf(k6.seen)}\nthree agents: ${figuresOf(shared.seen)}`);
+    assert.ok(k6.seen.iterations - shared.seen.iterations <= 40);
+  });
+
 it("an agent warns before the start if a script's VUs will not fit its memory", async () => {
   const file = join(folder, "large.js");
   const stages = [1, 1000].map((vus) => ({ duration: "1h", target: vus }));

@@ -3,11 +3,10 @@
 
 import { monotonicMs } from "../../../../engine/base/clock.ts";
 import { executorDurationMs } from "../../../../plan/schedule/duration.ts";
-import { usersOf } from "../../../../plan/schedule/round-robin.ts";
 import { CIRCLE, ownedBelow, type Stripe } from "../../../../plan/schedule/stripe.ts";
 import { plannedVus } from "../../../../plan/schedule/vu-ids.ts";
 import { hasVuTime, vusAt } from "../../../../plan/schedule/vu-time.ts";
-import { turnsOf } from "../../../../plan/schedule/vu-turns.ts";
+import { turnsOf, vusIn } from "../../../../plan/schedule/vu-turns.ts";
 import type { Plan } from "../../../../plan/types.ts";
 import { Delay } from "../vu/event-loop.ts";
 import type { Scope } from "../vu/scope.ts";
@@ -74,7 +73,7 @@ export function shareOf(plan: Plan, stripe: Stripe, elapsedMs: number, level?: n
     const vus = hasVuTime(executor) ? vusAt(executor, sinceMs) : plannedVus(executor);
     all += vus;
     const turns = turnsOf(plan, scenario, level);
-    if (turns !== null) own += usersOf(stripe, vus, turns.groups).length;
+    if (turns !== null) own += vusIn(stripe, turns).length;
     // Otherwise every thread has arrivals even if there are few VUs, so use its fraction of the load.
     else own += "curve" in executor ? (vus * stripe.width) / CIRCLE : ownedBelow(stripe, vus);
   }
