@@ -86,6 +86,16 @@ export interface RunControl {
   readonly absences?: readonly Absence[];
   /** Changes that the members must acknowledge, sorted by time. Omitted if there are none. */
   readonly decisions?: readonly Decision[];
+  /** Who has started, stopped or scaled the run. Omitted if nobody is known. */
+  readonly actions?: readonly Action[];
+}
+
+export const ACTION_KINDS = ["started", "stopped", "scaled"] as const;
+
+export interface Action {
+  readonly kind: (typeof ACTION_KINDS)[number];
+  readonly by: string;
+  readonly atMs: number;
 }
 
 /** A change of a run's rate, or of which members take part, that the members must acknowledge. */

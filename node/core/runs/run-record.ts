@@ -13,6 +13,7 @@ import {
   PHASE_SLACK_MS,
 } from "../limits.ts";
 import type { LineageId, MemberId, RunControl, RunRecord, RunSpec } from "../records.ts";
+import { withActions } from "./actions.ts";
 import { decisionsText, withDecisions } from "./decision-record.ts";
 import { needsTeardown, phasesText, withPhases } from "./phase-record.ts";
 import { laterScaling, scalingText, withScaling } from "./scale-factors.ts";
@@ -32,7 +33,7 @@ export function mergeControl(a: RunControl, b: RunControl): RunControl {
     assert((merged.startAtMs ?? Infinity) <= (startAtMs ?? Infinity), "a merge never postpones the start of a run");
     assert((merged.stopAtMs ?? Infinity) <= (stopAtMs ?? Infinity), "a merge never postpones or undoes a stop");
   }
-  return merged;
+  return withActions(merged, a.actions, b.actions);
 }
 
 /** Returns the start time of a run that the caller knows to have one. */
@@ -85,6 +86,7 @@ export function sameControl(a: RunControl, b: RunControl): boolean {
     a.stopReason === b.stopReason &&
     scalingText(a.scaling) === scalingText(b.scaling) &&
     phasesText(a) === phasesText(b) &&
+    JSON.stringify(a.actions) === JSON.stringify(b.actions) &&
     decisionsText(a) === decisionsText(b) &&
     a.abort?.exception === b.abort?.exception &&
     a.setup?.result?.timedOut === b.setup?.result?.timedOut &&
