@@ -162,7 +162,7 @@ export class Director {
     }
     if (ready.size < plan.start.minAgents) return null;
     this.#hasQuorumSinceMs = Math.min(this.#hasQuorumSinceMs, nowMs);
-    if (preparing > 0 && nowMs < this.#hasQuorumSinceMs + STRAGGLER_MS) return null;
+    if (preparing > 0 && nowMs < this.#hasQuorumSinceMs + (plan.stragglerMs ?? STRAGGLER_MS)) return null;
     if (phaseTimeoutMs(plan, "setup") !== null && control.setup?.result === undefined)
       return this.#attempt(run, "setup", poll, nowMs);
     const startAtMs = nowMs + Math.max(MIN_PREPARED_LEAD_MS, this.leadMs, plan.start.delayMs);

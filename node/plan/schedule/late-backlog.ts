@@ -20,7 +20,7 @@ export const LATE_LIMIT_MS = 50;
  */
 const STALL_MARGIN_MS = 25;
 /** Late arrivals add up to 4 % to the rate. The allowed excess is 5 %, which leaves 1 % for timer and network jitter. */
-const MAKE_UP_FRACTION = 0.04;
+export const MAKE_UP_FRACTION = 0.04;
 /** Delays up to this long are normal timer error. Counting them as stalls would slow the starting of late arrivals. */
 const TIMER_ERROR_MS = 2;
 /** Late arrivals start at fixed times (slots). A slot missed by more than this is skipped, to avoid a burst. */
@@ -29,8 +29,8 @@ const MAX_SLOT_DELAY_MS = 20;
  * The backlog holds this many seconds of arrivals, between `MIN_BACKLOG` and `MAX_BACKLOG`. Catching up on one second
  * takes 25 s, so a higher value would let a generator fall far behind unnoticed.
  */
-const BACKLOG_SECONDS = 2;
-const MIN_BACKLOG = 4;
+export const BACKLOG_SECONDS = 2;
+export const MIN_BACKLOG = 4;
 const MAX_BACKLOG = 200_000;
 /**
  * An arrival that has waited this long starts in place of the next arrival that is due, which then waits. A lower value
