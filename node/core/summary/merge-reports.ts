@@ -3,6 +3,7 @@
 
 import { emptyTotals, intervalsOf, mergeIntervals, mergeTotals, NO_TOTALS } from "../../metrics/merge.ts";
 import {
+  DROP_REASONS,
   ERROR_KINDS,
   type Interval,
   type Refusal,
@@ -11,8 +12,10 @@ import {
   type Totals,
   type Unready,
 } from "../../metrics/results.ts";
+import { bucketOf } from "../../metrics/sketch.ts";
 import { type PlannedRequest, requestsOf } from "../../plan/requests.ts";
-import { customMetricsOf } from "../../plan/script-settings.ts";
+import { peakRateOf } from "../../plan/schedule/scaling.ts";
+import { customMetricsOf, k6OptionsOf } from "../../plan/script-settings.ts";
 import { type DeclaredMetrics, OBSERVED_METRICS, SCRIPT_METRICS } from "../../plan/syntax/thresholds.ts";
 import type { Plan, Scenario } from "../../plan/types.ts";
 import { assert } from "../assert.ts";
@@ -78,7 +81,10 @@ export function merge(
   const isStopped = stopReason === "stopped" || stopReason === "aborted";
   const totals = snapshots.reduce((all, snapshot) => mergeTotals(all, snapshot.totals), rest.totals);
   const [nothing] = emptyTotals(1).scenarios;
-  const scenarios = plan.scenarios.map((scenario, i) => ({ scenario, totals: totals.scenarios[i] ?? nothing! }));
+  const scenarios = plan.scenarios.map((scenario, i) => {
+    const own = totals.scenarios[i] ?? nothing!;
+    return { scenario, totals: counted.size > 1 ? withDropCauses(plan, scenario, own) : own };
+  });
   const planned = requestsOf(plan);
   const intervals = snapshots.reduce<readonly Interval[]>(
     (all, snapshot) => mergeIntervals(all, intervalsOf(snapshot.points)),
@@ -110,6 +116,23 @@ export function merge(
     delivery: delivery?.rows ?? null,
     intervals,
   };
+}
+
+/**
+ * Counts a script's drops as `vus_elsewhere` as far as its slow iterations cannot explain them. A single agent has too
+ * few samples in a short run, and one of the previous release always reports `max_vus`.
+ */
+function withDropCauses(plan: Plan, { executor }: Scenario, totals: ScenarioTotals): ScenarioTotals {
+  if (!("curve" in executor) || executor.preAllocatedVUs === undefined || executor.maxVUs === null) return totals;
+  // In these cases VUs were busy for longer than the recorded durations say.
+  if (totals.completed < Math.max(1, totals.started) || k6OptionsOf(plan)["minIterationDuration"]) return totals;
+  // A VU misses one of its turns for each whole `turnMs` that an iteration lasts.
+  const turnMs = (1000 * executor.maxVUs) / peakRateOf(executor.curve);
+  const { index, count, max } = totals.iterationDuration;
+  const explained = sum(count.filter((_, i) => index[i]! >= bucketOf(turnMs))) * Math.floor(max / turnMs);
+  const excess = Math.max(0, (totals.dropped[DROP_REASONS.indexOf("max_vus")] ?? 0) - explained);
+  const changes: Record<string, number> = { max_vus: -excess, vus_elsewhere: excess };
+  return { ...totals, dropped: DROP_REASONS.map((reason, i) => (totals.dropped[i] ?? 0) + (changes[reason] ?? 0)) };
 }
 
 /** Returns the metrics that a plan has besides the built-in ones, whether or not they were recorded. */

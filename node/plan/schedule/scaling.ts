@@ -159,8 +159,11 @@ function plannedLevel(executor: Executor, elapsedMs: number): number {
 function demandOf(executor: Executor): number | null {
   if (hasFixedIterations(executor)) return null;
   if (!("curve" in executor)) return plannedVus(executor) / LIMITS.vus;
-  const { startPerSecond, stages } = executor.curve;
-  return stages.reduce((max, stage) => Math.max(max, stage.targetPerSecond), startPerSecond) / LIMITS.ratePerSecond;
+  return peakRateOf(executor.curve) / LIMITS.ratePerSecond;
+}
+
+export function peakRateOf({ startPerSecond, stages }: RateCurveSpec): number {
+  return stages.reduce((max, stage) => Math.max(max, stage.targetPerSecond), startPerSecond);
 }
 
 /** Multiplies a curve by factors. Each factor splits a stage in two and inserts a zero-length stage for the jump. */

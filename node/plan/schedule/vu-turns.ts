@@ -7,6 +7,7 @@
 
 import type { Executor, Plan } from "../types.ts";
 import { RoundRobinWalk, usersOf } from "./round-robin.ts";
+import { peakRateOf } from "./scaling.ts";
 import { CIRCLE, owns, type Stripe, StripeWalk, type Walk } from "./stripe.ts";
 import { stripesOfZones } from "./zone-stripes.ts";
 
@@ -43,9 +44,8 @@ export function turnsOf(plan: Plan, scenario: number, level = 0): Turns | null {
   if (level < VU_LEVEL || !("curve" in executor)) return null;
   const { preAllocatedVUs, maxVUs: vus, curve } = executor;
   if (preAllocatedVUs === undefined || vus === null) return null;
-  const peak = curve.stages.reduce((most, stage) => Math.max(most, stage.targetPerSecond), curve.startPerSecond);
   const step = Math.max(1, preAllocatedVUs);
-  const needed = Math.max(vus / MAX_GROUP_VUS, peak / MAX_GROUP_RATE);
+  const needed = Math.max(vus / MAX_GROUP_VUS, peakRateOf(curve) / MAX_GROUP_RATE);
   const groups = Math.min(vus, step * Math.ceil(needed / step));
   if (plan.zones === undefined) return { vus, groups };
   return zonedTurns.getOrInsertComputed(executor, () => inZones([...stripesOfZones(plan).values()], vus, groups, step));

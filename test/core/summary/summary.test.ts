@@ -54,6 +54,20 @@ describe("counts", () => {
     });
   });
 
+  it("a script's drops are the generator's as far as slow iterations cannot explain them", () => {
+    const [scenario] = RUN.spec.plan.scenarios;
+    const executor = { ...scenario.executor, preAllocatedVUs: 4, maxVUs: 4 };
+    const run = runOf({ ...RUN.spec.plan, scenarios: [{ ...scenario, executor }] }, NOW);
+    const dropsOf = (longestMs, completed) => {
+      const busy = counted("a", 50, [0, 3]);
+      Object.assign(busy.totals.scenarios[0], { completed, iterationDuration: sketch(100, longestMs) });
+      return summary([busy, counted("b", 50)], END + 5000, run).iterations.dropped;
+    };
+    assert.deepEqual(dropsOf(340, 47), { late: 0, vus_elsewhere: 3 });
+    assert.deepEqual(dropsOf(410, 47), { late: 0, max_vus: 1, vus_elsewhere: 2 });
+    for (const drops of [dropsOf(2000, 47), dropsOf(340, 46)]) assert.deepEqual(drops, { late: 0, max_vus: 3 });
+  });
+
   it("nothing counts as lost while the run is running, because reports are up to a second apart", () => {
     const { iterations } = summary([counted("a", 20, [], false)], NOW + 5000);
     assert.deepEqual([iterations.scheduled, iterations.lost], [20, 0]);
