@@ -12,10 +12,10 @@ const PARTS = ["package.json", "node", "proto", "sim", "examples"];
 let home: string | undefined;
 
 /** Copies the package below `folder`, with a link to the checkout's dependencies, and returns its launcher. */
-export function installInto(folder: string): string {
+export function installInto(folder: string, checkout = ROOT): string {
   const root = join(folder, "node_modules", "loadswarm");
-  for (const part of PARTS) cpSync(join(ROOT, part), join(root, part), { recursive: true });
-  symlinkSync(join(ROOT, "node_modules"), join(root, "node_modules"));
+  for (const part of PARTS) cpSync(join(checkout, part), join(root, part), { recursive: true });
+  symlinkSync(join(checkout, "node_modules"), join(root, "node_modules"));
   return join(root, "node", "package", "launcher.mjs");
 }
 

@@ -1,7 +1,7 @@
 // Implements `npm run bench -- journeys`, which measures what control steps cost. A flow with a choice, a loop and a
 // condition takes turns with a flat flow that sends the same requests, so that a slow minute affects both.
 
-import { perCpuSecond, ROOT } from "./baseline.ts";
+import { flowCommand, ratiosOf, ROOT } from "./baseline.ts";
 import { positive } from "./peers/command.ts";
 import { cores, pinSelfToTargetCore } from "./peers/pin.ts";
 import { median } from "./peers/results.ts";
@@ -36,18 +36,8 @@ export async function runJourneys(flags: { rounds?: string; seconds?: string }):
   pinSelfToTargetCore(pins);
   const target = await Target.start(pins.target);
   try {
-    const run = (flow: readonly object[], runSeconds = seconds) =>
-      perCpuSecond(ROOT, flow, runSeconds, target, pins.generator);
-    // The first start fills the compile cache.
-    await run(NESTED, 1);
-    const ratios: number[] = [];
-    for (let round = 0; round < rounds; round++) {
-      const before = round % 2 === 0 ? await run(FLAT) : null;
-      const nested = await run(NESTED);
-      const flat = before ?? (await run(FLAT));
-      console.log(`flat ${flat.toFixed(0)}, nested ${nested.toFixed(0)} requests per CPU-second`);
-      ratios.push(nested / flat);
-    }
+    const commands = [NESTED, FLAT].map((flow) => flowCommand(ROOT, flow, target, pins.generator));
+    const ratios = await ratiosOf(commands, rounds, seconds, target);
     console.log(`The nested flow keeps ${median(ratios).toFixed(2)} of the flat flow's figure. The goal is ${GOAL}.`);
     return median(ratios) >= GOAL;
   } finally {

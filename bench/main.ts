@@ -24,11 +24,11 @@ const USAGE = `npm run bench [-- BENCHMARK] [OPTIONS]
               The benchmark then runs in a network namespace with nothing but loopback.
   row WORKLOAD [TOOL]  Compare one workload with one tool, in a little over a minute. The workloads are
               ${WORKLOADS.join(", ")}.
-  site        Compare k6 scripts with real k6 on a site with TLS, HTTP/2, gzip, cookies and pages, in five minutes.
-              --only site-visit,site-html,…  --rounds 1  --seconds 9
+  site        Compare k6 scripts with real k6 on a site with TLS, HTTP/2, gzip, cookies and pages, in six minutes.
+              --only site-visit,site-html,…  --seconds 5
   docs FILE   Write the results that "peers --json FILE" saved into docs/benchmarks.md and its chart.
   baseline DIR  Compare requests per CPU-second with the checkout in DIR, for a bare GET, a three-step flow and a script.
-              --rounds 5  --seconds 10
+              --only bare,flow,script  --rounds 5  --seconds 10
   scripts     Compare a script with real k6 in the memory of 10,000 VUs and in requests per CPU-second with
               --out json.
               --only memory,out

@@ -5,11 +5,15 @@ import { resolve } from "node:path";
 import { fileURLToPath } from "node:url";
 import { chart } from "./chart.ts";
 import { type Choice, compare } from "./compare.ts";
+import { inTurns, type Speed } from "./in-turns.ts";
 import { enterLoopbackOnly } from "./loopback-only.ts";
+import { measure } from "./measure.ts";
+import { cores, pinned, pinSelfToTargetCore } from "./pin.ts";
 import { type Comparison, figuresOf, OURS } from "./results.ts";
 import { SITE_ROWS, SITE_WORKLOADS, siteRowOf } from "./site.ts";
 import { documentOf, textTable } from "./table.ts";
-import { TOOLS } from "./tools.ts";
+import { Target } from "./target.ts";
+import { commandOf, k6Path, TOOLS } from "./tools.ts";
 import { DESCRIPTIONS, WORKLOADS } from "./workloads.ts";
 
 export interface PeersFlags {
@@ -49,25 +53,35 @@ export async function runRow(name: string, tool: string | undefined, flags: Peer
 }
 
 /** Compares the scripts for a real site with k6, and prints the table that docs/benchmarks.md has of them. */
-export async function runSite({ only, rounds = "1", seconds = "9" }: PeersFlags): Promise<void> {
+export async function runSite({ only, seconds = "5" }: PeersFlags): Promise<void> {
   const workloads = only === undefined ? SITE_WORKLOADS : among(only, SITE_WORKLOADS, "--only");
-  const choice = choiceOf({ only: workloads.join(), tools: `${OURS},k6`, rounds, seconds });
-  const comparison = await compare(choice, (line) => console.error(line));
+  const tools = [OURS, "k6"].map((name) => TOOLS.find((tool) => tool.name === name)!);
+  const pins = cores();
+  pinSelfToTargetCore(pins);
+  const target = await Target.start(pins.target);
   console.log(
     "| Script | Row | loadswarm | k6 | Our ratio | Memory, ours and k6's |\n| --- | --- | ---: | ---: | ---: | ---: |",
   );
-  for (const workload of workloads) {
-    const [ours, k6] = figuresOf(comparison, workload);
-    if (ours === undefined || k6 === undefined) {
-      process.exitCode = 1;
-      continue;
+  try {
+    for (const workload of workloads) {
+      const { port, title } = SITE_ROWS[workload];
+      const task = { workload, url: target.urls[port], rate: 0, target, givenScript: undefined };
+      const commands = tools.map((tool) => (testSeconds: number) => {
+        const command = commandOf(tool, k6Path(), { ...task, seconds: testSeconds });
+        return { ...command, argv: pinned(pins.generator, command.argv) };
+      });
+      // The first start fills the compile cache.
+      if (workload === workloads[0]) await measure(commands[0]!(1), 60_000);
+      const [ours, k6] = (await inTurns(commands, positive(seconds, "--seconds"), target)) as [Speed, Speed];
+      // nginx counts each of these uploads twice (see `writeSite`).
+      const counted = workload === "site-upload" ? 2 : 1;
+      const speeds = [ours, k6].map((each) => Math.round(each.perCpuSecond / counted).toLocaleString("en-US"));
+      const ratio = `${(ours.perCpuSecond / k6.perCpuSecond).toFixed(2)} x`;
+      const memory = `${ours.peakMB.toFixed(0)} and ${k6.peakMB.toFixed(0)} MB`;
+      console.log(`| ${[title, `\`${workload}\``, ...speeds, ratio, memory].join(" | ")} |`);
     }
-    // nginx counts each of these uploads twice (see `writeSite`).
-    const counted = workload === "site-upload" ? 2 : 1;
-    const speeds = [ours, k6].map((each) => Math.round(each.steadyPerCpuSecond / counted).toLocaleString("en-US"));
-    const memory = `${ours.peakMB.toFixed(0)} and ${k6.peakMB.toFixed(0)} MB`;
-    const cells = [SITE_ROWS[workload].title, `\`${workload}\``, ...speeds, `${k6.steadyRatio.toFixed(2)} x`, memory];
-    console.log(`| ${cells.join(" | ")} |`);
+  } finally {
+    await target.stop();
   }
 }
 

@@ -29,7 +29,7 @@ export interface Listener {
   /** This callback gets the resident memory of all the command's processes once a second. */
   readonly onMemory?: (residentMB: number) => void;
   /** This callback gets a function that returns the CPU seconds that the command's living processes have used. */
-  readonly onStart?: (cpuSeconds: () => number) => void;
+  readonly onStart?: (cpuSeconds: () => number, processGroup: number) => void;
   /** This callback gets everything that the command prints. */
   readonly onText?: (text: string) => void;
 }
@@ -48,7 +48,7 @@ export async function measure(
     stdio: ["ignore", "pipe", "pipe"],
     detached: true,
   });
-  onStart?.(() => cpuSecondsBelow(child.pid!));
+  onStart?.(() => cpuSecondsBelow(child.pid!), child.pid!);
   let times = "";
   let output = "";
   child.stdout.setEncoding("utf8").on("data", (text: string) => (times += text));

@@ -1,0 +1,77 @@
+// Compares the cost of commands that run at full speed. A shared machine changes its speed by up to a factor of two
+// within seconds, so the commands run together, and all but one are stopped at any moment.
+
+import { setTimeout as sleep } from "node:timers/promises";
+import { EXIT } from "../../node/common/errors.ts";
+import { type Command, measure } from "./measure.ts";
+import type { Target } from "./target.ts";
+
+const TURN_MS = 250;
+/** The first seconds of each command are not measured, because V8 is still compiling. */
+const WARM_UP_SECONDS = 8;
+const GRACE_MS = 60_000;
+
+export interface Speed {
+  readonly perCpuSecond: number;
+  readonly peakMB: number;
+}
+
+/** Returns the command for a test that lasts this long. */
+export type TimedCommand = (testSeconds: number) => Command;
+
+/** Measures each command for `seconds` of its own turns. */
+export async function inTurns(commands: readonly TimedCommand[], seconds: number, target: Target): Promise<Speed[]> {
+  const testSeconds = commands.length * (WARM_UP_SECONDS + seconds) + 1;
+  const runs = commands.map((command) => start(command(testSeconds), testSeconds * 1000 + GRACE_MS));
+  const endMs = performance.now() + 1000 * (testSeconds - 1);
+  try {
+    for (const run of runs) run.signal("SIGSTOP");
+    while (performance.now() < endMs)
+      for (const run of runs) {
+        const before = { requests: await target.counted(), cpuSeconds: run.cpuSecondsNow() };
+        run.signal("SIGCONT");
+        await sleep(TURN_MS);
+        run.signal("SIGSTOP");
+        const requests = await settledCount(target);
+        if (performance.now() < endMs - 1000 * runs.length * seconds) continue;
+        run.requests += requests - before.requests;
+        run.cpuSeconds += run.cpuSecondsNow() - before.cpuSeconds;
+      }
+  } finally {
+    for (const run of runs) run.signal("SIGCONT");
+  }
+  return Array.fromAsync(runs, async ({ cost, requests, cpuSeconds }) => {
+    const { exitCode, output, peakMB } = await cost;
+    // loadswarm reports that it was kept from running.
+    const hasPassed = exitCode === EXIT.pass || exitCode === EXIT.rateNotMet;
+    if (!hasPassed || requests === 0) throw new Error(`${requests} requests, exit code ${exitCode}: ${output}`);
+    return { perCpuSecond: requests / cpuSeconds, peakMB };
+  });
+}
+
+/** Waits until the target has served what was on its way, and returns its count without these requests for it. */
+async function settledCount(target: Target): Promise<number> {
+  for (let asked = 1, last = -1; ; asked++) {
+    const count = (await target.counted()) - asked;
+    if (count === last) return count;
+    last = count;
+  }
+}
+
+function start(command: Command, timeoutMs: number) {
+  let group = 0;
+  let cpuSecondsNow = (): number => 0;
+  const onStart = (cpuSeconds: () => number, pid: number): void => {
+    cpuSecondsNow = cpuSeconds;
+    group = pid;
+  };
+  const cost = measure(command, timeoutMs, { onStart });
+  const signal = (name: NodeJS.Signals): void => {
+    try {
+      process.kill(-group, name);
+    } catch {
+      // The command has ended, and its exit code says why.
+    }
+  };
+  return { cost, signal, cpuSecondsNow, requests: 0, cpuSeconds: 0 };
+}
