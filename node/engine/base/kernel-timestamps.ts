@@ -183,6 +183,8 @@ class Timestamps implements KernelTimestamps {
     const arrivedMs = this.#msAt(CMSG_TIMESPEC) - this.#minOffsetMs;
     const ageMs = monotonicMs() - arrivedMs;
     if (ageMs <= MAX_UNCHECKED_AGE_MS) return ageMs < 0 ? Number.NaN : arrivedMs;
+    // A thread at full speed finds most responses at this age. Taking out only the safe part saves the system call.
+    if (ageMs <= 2 * MAX_UNCHECKED_AGE_MS) return arrivedMs + ageMs - MAX_UNCHECKED_AGE_MS;
     if (!this.#readInfo(fd)) return Number.NaN;
     const wasInOrder = this.#outOfOrder[fd] === memory[RCV_OOOPACK];
     this.#outOfOrder[fd] = memory[RCV_OOOPACK]!;

@@ -10,7 +10,7 @@ import { monotonicMs } from "./clock.ts";
  * lower value would cost a thread at full speed several percent, in system calls and in smaller batches.
  */
 export const PROMPT_MS = 1;
-/** A shorter stall is ignored. It is longer than `PROMPT_MS`, so that the turns of a thread at full speed are no stalls. */
+/** A shorter stall is ignored. It is longer than `PROMPT_MS`, so that an ordinary turn is no stall. */
 export const MIN_STALL_MS = 2;
 /** Only so many of the latest stalls are kept, so an estimate for a very long upload is too low. */
 const MAX_STALLS = 256;

@@ -4,8 +4,15 @@
 
 import { MAX_WAKE_UPS_PER_TURN } from "../limits.ts";
 import { monotonicMs } from "./clock.ts";
-import { afterWork } from "./receive-times.ts";
+import { afterWork, hasKernelTimestamps } from "./receive-times.ts";
 import { noteWork, PROMPT_MS } from "./stalls.ts";
+
+/**
+ * If the kernel times the responses, a turn may go on for this long while each VU takes less than `MAX_QUICK_MS`. Shorter
+ * turns cost a script at full speed a tenth more. Longer ones would delay what needs the thread, such as handshakes.
+ */
+const MAX_QUICK_TURN_MS = 3;
+const MAX_QUICK_MS = 0.2;
 
 export interface Sleeper {
   /** Resumes the VU. The implementation must check whether the VU was interrupted while it was queued. */
@@ -19,6 +26,9 @@ let next = 0;
 let steps = 0;
 let isInTurn = false;
 let turnStartMs = 0;
+let lastWakeMs = 0;
+/** A turn schedules at most this many sleepers. It follows how many have fitted, because an unused step takes time too. */
+let maxSleepers = MAX_WAKE_UPS_PER_TURN;
 let atEnd: (() => void) | null = null;
 
 /** Wakes the sleeper once the thread has read its sockets and the sleepers before it have woken. */
@@ -41,7 +51,7 @@ export function atEndOfTurn(callback: () => void): void {
  * two such callbacks. One more callback ends the turn.
  */
 function scheduleSteps(): void {
-  const wanted = Math.min(waiting.length - next, MAX_WAKE_UPS_PER_TURN) + 1;
+  const wanted = Math.min(waiting.length - next, maxSleepers) + 1;
   for (; steps < wanted; steps++) setImmediate(step);
 }
 
@@ -50,13 +60,17 @@ function step(): void {
   const nowMs = monotonicMs();
   if (!isInTurn) noteWork((turnStartMs = nowMs));
   isInTurn = true;
-  if (nowMs - turnStartMs <= PROMPT_MS) waiting[next++]!.wake();
+  const limitMs = nowMs - lastWakeMs < MAX_QUICK_MS && hasKernelTimestamps() ? MAX_QUICK_TURN_MS : PROMPT_MS;
+  if (nowMs - turnStartMs > limitMs) return void maxSleepers--;
+  lastWakeMs = nowMs;
+  waiting[next++]!.wake();
 }
 
 function endTurn(): void {
   const callback = atEnd;
   atEnd = null;
   isInTurn = false;
+  maxSleepers = Math.min(2 * maxSleepers, MAX_WAKE_UPS_PER_TURN);
   if (2 * next >= waiting.length) {
     waiting.splice(0, next);
     next = 0;
