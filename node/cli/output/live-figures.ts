@@ -40,7 +40,8 @@ function loadOf(summary: Summary): Figure[] {
   const plan = point.target > 0 ? ` of ${trim(point.target)}/s` : "";
   return [
     { text: `${trim(point.started)}/s${plan}`, tone: isBehind ? "bad" : "plain" },
-    { text: `p95 ${duration(point.p95)}`, tone: "plain" },
+    // A second has no durations if no request has ended in it, or if a stalled agent has added them to the next one.
+    ...(point.p95 === 0 ? [] : [{ text: `p95 ${duration(point.p95)}`, tone: "plain" } as const]),
     ...(point.vus === undefined ? [] : [{ text: `${trim(point.vus)} VUs`, tone: "plain" } as const]),
   ];
 }
