@@ -208,11 +208,18 @@ function secure(endpoint: Endpoint, protocols: readonly string[], transport: Con
     ...(session === null ? {} : { session }),
     ...(network?.asksForOcsp === true && { requestOCSP: true }),
   });
+  // Without verification, the chain may be read to find what it lacks (`ChainCompleter`).
+  if (network?.isInsecure !== true) socket.getPeerCertificate = leafCertificate as TLSSocket["getPeerCertificate"];
   if (network?.asksForOcsp === true)
     socket.once("OCSPResponse", (response: Buffer | null) => response && ocspResponses.set(socket, response));
   if (network?.chains !== undefined) socket.once("error", (error) => network.chains!.onError(endpoint, error));
   if (network?.resumesSessions !== false) socket.on("session", (latest) => (endpoint.session = latest));
   return socket;
+}
+
+/** OpenSSL has verified the chain. Node would copy all of it only to check the name in the first certificate. */
+function leafCertificate(this: TLSSocket): object {
+  return TLSSocket.prototype.getPeerCertificate.call(this, false);
 }
 
 function watchLookup(socket: Socket, { host, addresses }: Endpoint): Socket {

@@ -6,10 +6,16 @@
 // - While a formatting element such as `<b>` is open, a misplaced end tag moves the elements in it.
 // - A further `<html>` or `<body>` tag adds attributes to the first one, and `<frameset>` replaces the body.
 
-import { type AnyNode, type Document, Element, hasChildren, isTag } from "domhandler";
+import type { AnyNode, Document, Element } from "domhandler";
+import * as dom from "domhandler";
 import { Parser, TokenizerMode } from "parse5";
 import { adapter, type Htmlparser2TreeAdapterMap } from "parse5-htmlparser2-tree-adapter";
 import { TextTokenizer } from "./html-tokenizer.ts";
+
+/** In a bundle, each use of a package's export calls a slow getter, so those that every node needs are read once. */
+export const { Element: DomElement, hasChildren, isTag, isText } = dom;
+/** An object with this prototype inherits nothing, and V8 keeps it smaller than one without any prototype. */
+const NO_ATTRIBUTES: object = Object.create(null);
 
 /** The parser stops at the first ">" after this many characters. A lower value would make it stop more often. */
 const MIN_STEP_LENGTH = 512;
@@ -32,7 +38,7 @@ export function looksOnlyBack(selector: string): boolean {
 const createElement: typeof adapter.createElement = (name, namespace, attributes) => {
   if (attributes.some(({ prefix }) => prefix !== undefined) || name === "html" || name === "body")
     return adapter.createElement(name, namespace, attributes);
-  const element = new Element(name, Object.create(null), []);
+  const element = new DomElement(name, Object.create(NO_ATTRIBUTES), []);
   for (const { name: key, value } of attributes) element.attribs[key] = value;
   element.namespace = namespace;
   return element;

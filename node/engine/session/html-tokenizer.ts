@@ -4,8 +4,10 @@
 import { InsertionMode, type Parser, Tokenizer } from "parse5";
 import type { Htmlparser2TreeAdapterMap } from "parse5-htmlparser2-tree-adapter";
 
+const { IN_BODY, IN_CELL, TEXT } = InsertionMode;
 /** Matches the characters that stand for themselves in any text. */
 const PLAIN_TEXT = /[^<&\0\r]+/y;
+const PLAIN_VALUE = /[^"&\0\r]+/y;
 
 export class TextTokenizer extends Tokenizer {
   readonly #parser: Parser<Htmlparser2TreeAdapterMap>;
@@ -30,16 +32,26 @@ export class TextTokenizer extends Tokenizer {
     this.#readOn(codePoint);
   }
 
+  protected override _stateAttributeValueDoubleQuoted(codePoint: number): void {
+    const { state } = this;
+    super._stateAttributeValueDoubleQuoted(codePoint);
+    if (this.state === state && codePoint > 0x20) this.#extendRunOver(PLAIN_VALUE);
+  }
+
   /** Adds the plain text that follows the first character of a word to the token of that word. */
   #readOn(codePoint: number): void {
     if (codePoint <= 0x20 || codePoint === 0x3c || codePoint === 0x26) return;
     const { insertionMode: mode } = this.#parser;
-    if (mode !== InsertionMode.IN_BODY && mode !== InsertionMode.IN_CELL && mode !== InsertionMode.TEXT) return;
+    if (mode !== IN_BODY && mode !== IN_CELL && mode !== TEXT) return;
+    this.#extendRunOver(PLAIN_TEXT);
+  }
+
+  /** The tokenizer keeps the text of a token as a range of the page, which it calls a run. */
+  #extendRunOver(pattern: RegExp): void {
     const { preprocessor } = this;
-    PLAIN_TEXT.lastIndex = preprocessor.pos + 1;
-    const text = PLAIN_TEXT.exec(preprocessor.html)?.[0];
-    if (text === undefined) return;
-    preprocessor.pos += text.length;
-    this._extendRunWith(text, 0);
+    pattern.lastIndex = preprocessor.pos + 1;
+    if (this.runEnd !== pattern.lastIndex || !pattern.test(preprocessor.html)) return;
+    this.runEnd = pattern.lastIndex;
+    preprocessor.pos = this.runEnd - 1;
   }
 }

@@ -55,7 +55,7 @@ export function partsOf(url: string): string[] {
 }
 
 function segmentOf(segment: string): string {
-  if (segment.length > MAX_WORD_LENGTH) return ID;
+  if (segment.length > MAX_WORD_LENGTH || /^\d+$/.test(segment)) return ID;
   // Most segments are plain words. A template of a plan or an Artillery file already stands for all of its values.
   if (!/[\d@;]/.test(segment) || segment.includes("{") || VERSION.test(segment)) return segment;
   if (segment.includes(";")) return segmentOf(segment.slice(0, segment.indexOf(";")));

@@ -24,7 +24,8 @@ function pageFrom(random) {
   const names = [...COMMON, ...Array.from({ length: 3 }, () => random.pick([...RARE, ...RARE, ...ROOTS]))];
   const part = (_, i) => {
     const name = random.pick(names);
-    const attributes = random.pick(["", "", " class=k", ' name="n"', " title='>'"]);
+    const value = Array.from({ length: 3 }, () => random.pick(TEXTS)).join("");
+    const attributes = random.pick(["", "", " class=k", ' name="n"', " title='>'", ` alt="${value}" __proto__="a"`]);
     const filler = random.integer(0, 9) === 0 ? random.pick([" ", "y"]).repeat(random.integer(0, 600)) : "";
     return random.pick([`<${name} id=e${i}${attributes}>`, `</${name}>`, random.pick(TEXTS)]) + filler;
   };

@@ -47,7 +47,7 @@ export class Http1Call extends HttpCall implements ResponseSink {
   }
 
   /** Returns the response's header names and values in the order received. */
-  headers(): string[] {
+  headers(): readonly string[] {
     return headersOf(this.#head);
   }
 

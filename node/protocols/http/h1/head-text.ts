@@ -7,8 +7,15 @@ const FOLD = /\r?\n[\t ]+/g;
 const HAS_FOLD = /\n[\t ]/;
 const NO_VALUES: readonly string[] = [];
 
-/** Returns the names and values of the headers in the order received. */
-export function headersOf(text: string): string[] {
+let lastSplit = { text: "", headers: NO_VALUES };
+
+/** Returns the names and values of the headers in the order received. Many responses in a row have the same head. */
+export function headersOf(text: string): readonly string[] {
+  if (text !== lastSplit.text) lastSplit = { text, headers: split(text) };
+  return lastSplit.headers;
+}
+
+function split(text: string): string[] {
   const head = text.replace(FOLD, " ");
   const headers: string[] = [];
   // Every header line has a colon. The search starts after the status line.

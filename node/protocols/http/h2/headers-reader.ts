@@ -20,6 +20,9 @@ export interface FieldList {
 
 /** This `version` marks a cached header block as always valid, because it does not use HPACK's dynamic table. */
 const ANY = -1;
+/** A target that sends a request id never repeats a block. After this many misses in a row, the cache is rarely tried. */
+const MAX_MISSES = 6;
+const MISSES_PER_TRY = 128;
 
 interface Known {
   readonly list: FieldList;
@@ -33,12 +36,15 @@ export class HeadersReader {
   readonly #decoder = new HpackDecoder(MAX_HEADER_BYTES);
   /** Caches the last header block that left its stream open, and the last that ended it. gRPC alternates the two. */
   readonly #known: [opening: Known | null, ending: Known | null] = [null, null];
+  #misses = 0;
 
   /** Decodes a header block. Returns null on an HPACK error, after which the connection cannot be used. */
   read(bytes: Buffer, from: number, to: number, isEnd = false): FieldList | null {
     const place = isEnd ? 1 : 0;
     const known = this.#known[place];
-    if (known !== null && this.#isSame(known, bytes, from, to)) {
+    const usesCache = this.#misses++ % MISSES_PER_TRY < MAX_MISSES;
+    if (usesCache && known !== null && this.#isSame(known, bytes, from, to)) {
+      this.#misses = 0;
       this.#decoder.repeat(known.added);
       return known.list;
     }
@@ -54,7 +60,7 @@ export class HeadersReader {
       areTrailers: isEnd && headers === null && areRegular(fields),
     };
     const length = to - from;
-    if ((isPure || version === after) && length <= MAX_CACHED_BLOCK_BYTES) {
+    if (usesCache && (isPure || version === after) && length <= MAX_CACHED_BLOCK_BYTES) {
       const kept = known !== null && known.bytes.length >= length ? known.bytes : Buffer.allocUnsafeSlow(length);
       bytes.copy(kept, 0, from, to);
       this.#known[place] = { list, bytes: kept, length, version: isPure ? ANY : after, added };

@@ -76,7 +76,8 @@ function contentLengthOf(fields: readonly string[]): number | null {
   let found = -1;
   for (let i = 0; i < fields.length; i += 2) {
     if (fields[i] !== "content-length") continue;
-    for (const value of listOf(fields[i + 1]!)) {
+    const text = fields[i + 1]!;
+    for (const value of /^\d+$/.test(text) ? [text] : listOf(text)) {
       const length = /^\d+$/.test(value) ? Number(value) : Number.NaN;
       if (!Number.isSafeInteger(length) || (found >= 0 && length !== found)) return null;
       found = length;

@@ -9,6 +9,10 @@ const ENTRIES = 1024;
 const MAX_CACHED_BYTES = 64;
 
 const encoded = new Uint8Array(ENTRIES * MAX_CACHED_BYTES);
+/** These views compare four bytes at a time. Nearly all literals come from the same read buffer. */
+const encodedView = new DataView(encoded.buffer);
+let viewed: Uint8Array = encoded;
+let view: DataView = encodedView;
 /** Each entry's length in bytes, which is negative for Huffman's code. */
 const lengths = new Int8Array(ENTRIES);
 const texts = Array.from({ length: ENTRIES }, () => "");
@@ -22,7 +26,9 @@ export function literalOf(bytes: Buffer, from: number, to: number, isHuffman: bo
   const start = entry * MAX_CACHED_BYTES;
   const signed = isHuffman ? -length : length;
   if (lengths[entry] === signed) {
+    if (bytes !== viewed) view = new DataView((viewed = bytes).buffer, bytes.byteOffset, bytes.length);
     let i = 0;
+    while (i + 4 <= length && encodedView.getInt32(start + i, true) === view.getInt32(from + i, true)) i += 4;
     while (i < length && encoded[start + i] === bytes[from + i]) i++;
     if (i === length) return texts[entry]!;
   }

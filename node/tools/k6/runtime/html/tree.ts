@@ -1,9 +1,9 @@
 // Parses HTML into a tree, and reads and searches its nodes.
 
 import { compile } from "css-select";
-import { type AnyNode, type Element, hasChildren, isTag, isText } from "domhandler";
+import type { AnyNode, Element } from "domhandler";
 import { memoized } from "../../../../engine/javascript/memoized.ts";
-import { HtmlPage } from "../../../../engine/session/html-page.ts";
+import { hasChildren, HtmlPage, isTag, isText } from "../../../../engine/session/html-page.ts";
 
 export type Node = AnyNode;
 export type NodeTest = (node: Node) => boolean;

@@ -65,7 +65,18 @@ export function receivedText(value: string): string {
   return NOT_ASCII.test(value) ? Buffer.from(value, "latin1").toString() : value;
 }
 
+let lastReceived: readonly string[] = [];
+let lastHeaders: Record<string, string> | null = null;
+
+/** The clients return the same list for repeated headers, and copying an object is faster than building it. */
 export function responseHeadersOf(received: readonly string[]): Record<string, string> {
+  if (received === lastReceived) return { ...(lastHeaders ??= objectOf(received)) };
+  lastReceived = received;
+  lastHeaders = null;
+  return objectOf(received);
+}
+
+function objectOf(received: readonly string[]): Record<string, string> {
   const headers: Record<string, string> = {};
   for (let i = 0; i < received.length; i += 2) {
     const name = canonicalName(received[i]!);

@@ -109,6 +109,7 @@ export class Response extends LazyFields {
   /** The transfer is null if the arguments of the request were invalid. */
   readonly #transfer: Transfer | null;
   readonly #navigate: Navigate;
+  readonly #decodedBody: Buffer | null;
   #body: unknown = UNREAD;
   #json: unknown = UNREAD;
   #scans = 0;
@@ -123,6 +124,9 @@ export class Response extends LazyFields {
     this.error_code = errorCodeOf(this.status, failure);
     this.#transfer = transfer;
     this.#navigate = navigate;
+    this.#decodedBody = transfer?.decodedBody ?? null;
+    // The transfer is older, so only a full garbage collection might free the body there.
+    if (transfer !== null) transfer.decodedBody = null;
   }
 
   static {
@@ -165,7 +169,7 @@ export class Response extends LazyFields {
     if (this.#body !== UNREAD) return this.#body;
     const answer = this.#answer();
     return (this.#body =
-      answer === null ? partOf(this.#transfer) : bodyOf(answer, this.#transfer!.decodedBody, this.#transfer!.request));
+      answer === null ? partOf(this.#transfer) : bodyOf(answer, this.#decodedBody, this.#transfer!.request));
   }
 
   set body(value: unknown) {
@@ -261,7 +265,7 @@ export class Response extends LazyFields {
     const answer = this.#answer();
     if (answer === null || this.#transfer!.request.responseType !== "text" || this.#scans++ >= MAX_SCANS) return UNREAD;
     const steps = plainStepsOf(selector);
-    const reached = steps && followPath(this.#transfer!.decodedBody ?? answer.body, steps);
+    const reached = steps && followPath(this.#decodedBody ?? answer.body, steps);
     if (reached === null) return UNREAD;
     return reached.steps < steps!.length ? undefined : (reachedString() ?? JSON.parse(reachedText()));
   }

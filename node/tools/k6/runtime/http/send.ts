@@ -1,7 +1,7 @@
 // Sends one request of a script, and returns the response. With the `throw` option, a failure throws instead.
 
 import { maskUrl } from "../../../../plan/syntax/secrets.ts";
-import { suspend } from "../contract.ts";
+import { Box, suspend } from "../contract.ts";
 import { startInStage } from "../vu/stages.ts";
 import { InvalidRequest, SWITCHED } from "./errors.ts";
 import { startInTurn } from "./rate-limit.ts";
@@ -31,7 +31,9 @@ export function sendAsync(sender: Sender, method: string, url: unknown, body: un
 }
 
 /** Sends the request. Rejects on failure if `throw` is set. Never settles if the VU's iteration ends first. */
-export function responseTo(request: ScriptRequest, isBlocking = false): Promise<Response> {
+export function responseTo(request: ScriptRequest): Promise<Response>;
+export function responseTo(request: ScriptRequest, isBlocking: true): Promise<Box>;
+export function responseTo(request: ScriptRequest, isBlocking = false): Promise<Response | Box> {
   // Create the error before waiting, so that its stack trace includes the calling line of the script.
   const error = request.throws ? new Error() : null;
   return new Promise((resolve, reject) => {
@@ -43,7 +45,8 @@ export function responseTo(request: ScriptRequest, isBlocking = false): Promise<
         if (error !== null) return reject(Object.assign(error, { message: text }));
         request.sender.vu.script.logOnce("warn", `Request failed: ${text}`);
       }
-      resolve(new Response(transfer, failure, send));
+      const response = new Response(transfer, failure, send);
+      resolve(isBlocking ? new Box(response) : response);
     });
     const { scope, script } = request.sender.vu;
     if (script.options.rps > 0 && scope !== null) startInTurn(whole, scope, script.options.rps);

@@ -25,8 +25,15 @@ export class Frame extends Box {
     return claim();
   }
 
+  /**
+   * Takes the result out of its box. A promise that has waited long is in V8's old generation, and would keep a response
+   * and all that was parsed from it alive until the next full garbage collection.
+   */
   got(result: unknown): unknown {
-    return unbox(result);
+    if (!(result instanceof Box)) return result;
+    const { value } = result;
+    result.value = undefined;
+    return value;
   }
 
   /** Unboxes the result of a `super()` call that blocked. Halts the VU if that result is not `self`. */
