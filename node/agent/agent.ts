@@ -8,6 +8,7 @@ import { isJoinKey } from "../common/join-key.ts";
 import { timeText } from "../common/time-text.ts";
 import type { SwarmEvent } from "../core/events.ts";
 import type { MemberId, RunRecord } from "../core/records.ts";
+import { ownerOf } from "../core/runs/actions.ts";
 import { needsPreparation } from "../core/runs/phase-record.ts";
 import { isActive, runStateAt } from "../core/runs/run-record.ts";
 import { factorNow } from "../core/runs/scale-factors.ts";
@@ -18,14 +19,17 @@ import { NO_INPUTS } from "../engine/base/resources.ts";
 import { LoadEngine } from "../engine/engine.ts";
 import { vuLimitWarning } from "../engine/executors/vu-limit.ts";
 import type { Measured } from "../engine/recording/report.ts";
+import { ENGINE_TOOLS } from "../engine/threads/tools.ts";
 import { type Network, type NetworkEvents, SOLO } from "../mesh/network.ts";
 import type { Reading } from "../metrics/catalogue/reading.ts";
+import type { Snapshot } from "../metrics/results.ts";
 import { Unmet } from "../metrics/unmet-rate.ts";
 import { phaseTimeoutMs } from "../plan/phase-limits.ts";
 import { requiredLevel } from "../plan/required-level.ts";
 import { notRunnable } from "../plan/runnable.ts";
 import type { Ramp } from "../plan/schedule/scaling.ts";
 import type { Assignment } from "../plan/schedule/schedule.ts";
+import { maskUrl } from "../plan/syntax/secrets.ts";
 import type { BlobRef, Plan } from "../plan/types.ts";
 import { hasEnded } from "../summary/exit-code.ts";
 import { withoutTables } from "../summary/live-tables.ts";
@@ -34,6 +38,7 @@ import type { Operators } from "../wire/permit.ts";
 import { MAX_PLAN_BYTES, planHash } from "../wire/plan-hash.ts";
 import { rememberPlan, withLevel } from "../wire/runs.ts";
 import type { CheckedConfig } from "./config/config.ts";
+import { CostMeter, usageOf } from "./cost-meter.ts";
 import type { History } from "./history/history.ts";
 import type { Judgement, StoredRun } from "./history/stored-run.ts";
 import { createLog, type Logger } from "./log.ts";
@@ -56,7 +61,7 @@ import {
   unexpected,
   unknownRun,
 } from "./refusals.ts";
-import { latestFirst, type RunView } from "./run-view.ts";
+import { latestFirst, type RunView, targetOf } from "./run-view.ts";
 import type { RunLogs } from "./runs/logs.ts";
 import { AgentMessages } from "./runs/messages.ts";
 import { SharedValues } from "./runs/shared-values.ts";
@@ -127,6 +132,7 @@ export class Agent {
   #history: History | null = null;
   #loadingHistory: Promise<History> | null = null;
   readonly #unmet = new Unmet();
+  readonly #cost = new CostMeter();
   readonly #metrics: AgentMetrics;
   #pushes: readonly Push[] = [];
   readonly #listeners = new Set<(event: SwarmEvent) => void>();
@@ -171,7 +177,7 @@ export class Agent {
       onLog: (run, lines) => this.#shell.input({ kind: "log", run, lines }),
       onSnapshot: (snapshot) => {
         this.#unmet.take(snapshot);
-        this.#shell.input({ kind: "report", snapshot });
+        this.#shell.input({ kind: "report", snapshot: this.#withCost(snapshot) });
         quorumWarning.check(snapshot.run, this.#shell.machine);
         refusalWarning.check(snapshot, this.#shell.machine.runs.get(snapshot.run)?.spec.plan.targets ?? []);
       },
@@ -274,6 +280,7 @@ export class Agent {
     key: string | null,
     permit: string | null = null,
     origins: readonly string[] = [],
+    by?: string,
   ): Promise<Published> {
     const parsed = await readPlan(text);
     if (!parsed.ok) return parsed;
@@ -307,6 +314,7 @@ export class Agent {
     const reply = await this.#shell.request({
       kind: "publish",
       joins,
+      by,
       plan: parsed.plan,
       document: parsed.document,
       planHash: hash,
@@ -485,8 +493,8 @@ export class Agent {
   /**
    * Stops one run, or every run if `run` is "all". Returns the ids of the runs that were active. Throws RUN_UNKNOWN.
    */
-  async stop(run: string): Promise<readonly string[]> {
-    const reply = await this.#shell.request({ kind: "stop", run });
+  async stop(run: string, by?: string): Promise<readonly string[]> {
+    const reply = await this.#shell.request({ kind: "stop", run, by });
     if (reply.kind === "unknownRun") throw this.#unknownRun(run);
     if (reply.kind !== "stopped") throw unexpected(reply);
     return reply.runs;
@@ -496,9 +504,14 @@ export class Agent {
    * Sets the rate of a run to `factor` times its planned rate. Resolves to the time at which the change takes effect,
    * or null if the run is still waiting for agents. Throws RUN_UNKNOWN, RUN_FIXED, USAGE, KEY_MISSING or UNREACHABLE.
    */
-  async scale(run: string, factor: number, ramp?: Omit<Ramp, "from">): Promise<{ readonly fromMs: number | null }> {
+  async scale(
+    run: string,
+    factor: number,
+    by?: string,
+    ramp?: Omit<Ramp, "from">,
+  ): Promise<{ readonly fromMs: number | null }> {
     checkFactor(this.#recordOf(run), factor, this.#operators);
-    const reply = await this.#shell.request({ kind: "scale", run, factor, ramp });
+    const reply = await this.#shell.request({ kind: "scale", run, factor, ramp, by });
     if (reply.kind === "unknownRun") throw this.#unknownRun(run);
     if (reply.kind === "noQuorum") throw new NoQuorumError("the rate was not changed");
     if (reply.kind === "notScaled") throw notScaled(run, reply.because);
@@ -508,9 +521,14 @@ export class Agent {
   }
 
   /** Ramps a run to `vus` VUs in the whole swarm and keeps it there. Throws the same errors as `scale`. */
-  async ramp(run: string, vus: number, spawnRate: number): Promise<{ factor: number; fromMs: number | null }> {
+  async ramp(
+    run: string,
+    vus: number,
+    spawnRate: number,
+    by?: string,
+  ): Promise<{ factor: number; fromMs: number | null }> {
     const { factor, ramp } = rampOf(this.#recordOf(run), vus, spawnRate, this.#clock.nowMs());
-    return { factor, fromMs: (await this.scale(run, factor, ramp)).fromMs };
+    return { factor, fromMs: (await this.scale(run, factor, by, ramp)).fromMs };
   }
 
   /** Returns a run's plan document as published, or null if the run is unknown or remains only in the history. */
@@ -573,6 +591,8 @@ export class Agent {
         state: runStateAt(run, now),
         startsAt: timeText(run.control.startAtMs),
         factor: factorNow(run, now),
+        ...ownerOf(run.control),
+        ...targetOf(run.spec.plan.targets.map(maskUrl)),
         ...(!this.#shell.machine.runs.isOurs(run) && isActive(run, now) && { otherSwarm: true as const }),
       },
       run.spec.publishedAtMs,
@@ -659,6 +679,12 @@ export class Agent {
     process.nextTick(() => {
       throw error;
     });
+  }
+
+  #withCost(snapshot: Snapshot): Snapshot {
+    const plan = this.#shell.machine.runs.get(snapshot.run)?.spec.plan;
+    const processes = plan && ENGINE_TOOLS.of(plan).cost?.processes?.maxPerAgent(plan);
+    return this.#cost.addTo(snapshot, usageOf(this.#engine), processes ?? this.#config.workers);
   }
 
   #isInEngine(run: string): boolean {

@@ -12,6 +12,9 @@ export interface RunView {
   readonly startsAt: string | null;
   /** The run's current rate is its planned rate multiplied by this factor. */
   readonly factor: number;
+  readonly owner?: string;
+  /** The first of the summary's `targets`. A script has one here only once it has ended. */
+  readonly target?: string;
   /** Set while the run is active in a swarm that this agent does not belong to. */
   readonly otherSwarm?: true;
   /** The next six fields are set once the final summary is known. `p95` refers to the request duration in milliseconds. */
@@ -25,6 +28,10 @@ export interface RunView {
   readonly stored?: true;
   /** Set if the run exists only in the history on disk. It then has a summary and a plan, but no logs. */
   readonly archived?: true;
+}
+
+export function targetOf([target]: readonly string[] = []): Pick<RunView, "target"> {
+  return target === undefined ? {} : { target };
 }
 
 /**

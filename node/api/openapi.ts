@@ -47,6 +47,8 @@ const LISTED_RUN = {
   ...RUN,
   state: TEXT,
   factor: NUMBER,
+  owner: { ...TEXT, description: "Who has published the run, if that is known" },
+  target: { ...TEXT, description: "Its first target; that of a script is present once the run has ended" },
   verdict: { ...TEXT, description: "This field and the next five are present once the final summary is known" },
   outcome: shape("How the run went, in words", { text: TEXT, tone: TEXT }),
   durationSeconds: NUMBER,

@@ -9,6 +9,7 @@ import { LIMITS } from "../plan/defaults.ts";
 import { SPAWN_RATES } from "../plan/schedule/scaling.ts";
 import { MAX_PLAN_BYTES } from "../wire/plan-hash.ts";
 import { NOT_FOR_READ_ONLY } from "./access/authentication.ts";
+import { userOf } from "./access/user.ts";
 import { hitsPlan } from "./hits.ts";
 import { idempotencyKeyOf, KEY_HEADERS } from "./idempotency.ts";
 
@@ -22,6 +23,7 @@ const PUBLISH_HEADERS = {
       maxLength: 400,
       description: "A permit signed by an operator; required by agents started with --operators",
     },
+    "loadswarm-user": { type: "string", description: "The user who is stated as the owner, percent-encoded" },
     "loadswarm-origins": {
       type: "string",
       description: "The origins that a script will use, separated by spaces; the agent must allow them",
@@ -76,6 +78,7 @@ export function runRoutes(server: FastifyInstance, agent: () => Agent, targetUrl
         idempotencyKeyOf(request),
         header("loadswarm-permit"),
         originsOf(header("loadswarm-origins")),
+        userOf(request),
       );
       if (!published.ok) return reply.code(422).send(refusalBody(published, text));
       return reply.code(201).send(publishedBody(agent(), published));
@@ -130,7 +133,7 @@ function againRoute(server: FastifyInstance, agent: () => Agent): void {
         const message = `"${run}" is only in the history, which keeps neither its credentials nor its files`;
         throw new LoadswarmError("RUN_FIXED", message, "start it from its source again");
       }
-      const published = await agent().publish(document, idempotencyKeyOf(request));
+      const published = await agent().publish(document, idempotencyKeyOf(request), null, [], userOf(request));
       if (!published.ok) return reply.code(422).send({ error: "the plan cannot run again", faults: published.faults });
       return reply.code(201).send(publishedBody(agent(), published));
     },
@@ -144,7 +147,7 @@ function testsRoute(server: FastifyInstance, agent: () => Agent, targetUrl: stri
     async (request, reply) => {
       const key = idempotencyKeyOf(request);
       const { plan, parameters } = hitsPlan(String(request.body ?? ""), targetUrl, key);
-      const published = await agent().publish(plan, key);
+      const published = await agent().publish(plan, key, null, [], userOf(request));
       if (!published.ok) return reply.code(422).send({ error: "the parameters have errors", faults: published.faults });
       const message = `${parameters.hits_per_sec} hits per second for ${parameters.duration_sec} s`;
       return reply.code(202).send({ test_id: published.run.spec.id, message, parameters });
@@ -175,7 +178,7 @@ function changeRoutes(server: FastifyInstance, agent: () => Agent): void {
   server.post<{ Params: { run: string } }>(
     "/api/v1/runs/:run/stop",
     { schema: { summary: "Stop a run", params: RUN_PARAMS } },
-    async (request) => ({ stopped: await agent().stop(request.params.run) }),
+    async (request) => ({ stopped: await agent().stop(request.params.run, userOf(request)) }),
   );
 
   server.patch<{ Params: { run: string } }>(
@@ -190,17 +193,17 @@ function changeRoutes(server: FastifyInstance, agent: () => Agent): void {
       const { run } = request.params;
       const change = changeIn(String(request.body ?? ""));
       if ("spawnRate" in change) {
-        const { factor, fromMs } = await agent().ramp(run, change.vus, change.spawnRate);
+        const { factor, fromMs } = await agent().ramp(run, change.vus, change.spawnRate, userOf(request));
         return { run, factor, from: timeText(fromMs) };
       }
       const factor = "factor" in change ? change.factor : agent().factorFor(run, change);
-      const { fromMs } = await agent().scale(run, factor);
+      const { fromMs } = await agent().scale(run, factor, userOf(request));
       return { run, factor, from: timeText(fromMs) };
     },
   );
 
-  server.post("/api/v1/stop", { schema: { summary: "Stop all runs" } }, async () => ({
-    stopped: await agent().stop("all"),
+  server.post("/api/v1/stop", { schema: { summary: "Stop all runs" } }, async (request) => ({
+    stopped: await agent().stop("all", userOf(request)),
   }));
 }
 

@@ -127,7 +127,7 @@ async function restrictAccess(
 ): Promise<Authentication | null> {
   const { tokenFile, tls, hosts } = apiAccess;
   const authentication = tokenFile === null ? null : new Authentication(await TokenFile.open(tokenFile, log));
-  if (authentication !== null) addAudit(server, authentication, log);
+  if (authentication !== null) addAudit(server, log);
   // With both TLS and tokens, any host name is safe to accept. Otherwise accept only the configured host names, because
   // a request for any other name has bypassed the ingress.
   const isOwnName = (name: string) => hosts.includes(name) || (tls !== null && authentication !== null);

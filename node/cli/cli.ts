@@ -36,7 +36,7 @@ const LOADERS: { readonly [N in CommandName]: Loader<N> } = {
   accept: () => import("./commands/accept.ts"),
   stop: () => import("./commands/stop.ts"),
   scale: () => import("./commands/scale.ts"),
-  up: () => import("./commands/up.ts"),
+  up: async () => ({ command: async (invocation) => (await import("./commands/up.ts")).command(invocation, cli) }),
   down: () => import("./commands/down.ts"),
   job: () => import("./commands/job.ts"),
   validate: () => import("./commands/validate.ts"),

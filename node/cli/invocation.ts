@@ -1,16 +1,16 @@
 // Defines what a command receives: its option values, its positional arguments and its I/O.
 
-import type { Io } from "../common/io.ts";
 import type { Loaded } from "../loader/load.ts";
 import type { SourceValues } from "../loader/options/source-options.ts";
 import type { Values } from "../loader/options/spec.ts";
 import type { CommandName, COMMAND_SPECS } from "./args/command-specs.ts";
 import type { FollowOptions } from "./follow/follow.ts";
+import type { IoWithSwarm } from "./follow/own-swarm.ts";
 
 export interface Invocation<N extends CommandName> {
   readonly values: Values<(typeof COMMAND_SPECS)[N]>;
   readonly positionals: readonly string[];
-  readonly io: Io;
+  readonly io: IoWithSwarm;
 }
 
 /** Lets the command line of another tool change how `run` and `publish` load a test and report on it. */

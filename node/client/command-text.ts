@@ -9,6 +9,7 @@ export interface SwarmAddress {
   readonly to: string;
   /** This is the value of --kube-context. */
   readonly context: string | null;
+  readonly tokenFile?: string | null;
 }
 
 /** Quotes a word for a POSIX shell if it contains special characters, as a Kubernetes context name may. */
@@ -17,9 +18,17 @@ export function shellWord(word: string): string {
 }
 
 /** Returns the command line `loadswarm <command> <swarm address> <flags>`. */
-export function commandText(command: string, { to, context }: SwarmAddress, flags = ""): string {
+export function commandText(command: string, { to, context, tokenFile }: SwarmAddress, flags = ""): string {
   const address = command === "up" || command === "down" ? shellWord(to) : `--to ${shellWord(to)}`;
-  const words = ["loadswarm", command, address, context === null ? "" : `--kube-context ${shellWord(context)}`, flags];
+  const token = tokenFile ? `--token-file ${shellWord(tokenFile)}` : "";
+  const words = [
+    "loadswarm",
+    command,
+    address,
+    context === null ? "" : `--kube-context ${shellWord(context)}`,
+    token,
+    flags,
+  ];
   return words.filter((word) => word !== "").join(" ");
 }
 

@@ -1,6 +1,7 @@
 // Defines `Endpoint`, a connection to one agent, and `Directory`, which finds agents that have no direct address.
 
 import type { KeyObject } from "node:crypto";
+import { hostname } from "node:os";
 
 export interface Endpoint {
   /** The agent's name in messages to the user. */
@@ -35,6 +36,15 @@ export function fetchFrom(
   path: string,
   init: Omit<RequestInit, "headers"> & { readonly headers?: Readonly<Record<string, string>> },
 ): Promise<Response> {
-  const headers = token === null ? init.headers : { ...init.headers, authorization: `Bearer ${token}` };
+  const headers = {
+    ...init.headers,
+    ...(token !== null && { authorization: `Bearer ${token}` }),
+    ...((init.method ?? "GET") !== "GET" && { "loadswarm-user": encodeURIComponent(statedUser()) }),
+  };
   return fetch(origin + path, { ...init, headers, redirect: "error", dispatcher } as RequestInit);
+}
+
+function statedUser(): string {
+  const { LOADSWARM_USER, USER, USERNAME } = process.env;
+  return LOADSWARM_USER || [USER || USERNAME, hostname()].filter(Boolean).join("@");
 }

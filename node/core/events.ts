@@ -93,6 +93,8 @@ export type In =
       readonly keyHash: string | null;
       /** If true and the key is new, join the plan's active run instead of starting another (common/join-key.ts). */
       readonly joins?: boolean;
+      /** Who asks for this, in words. */
+      readonly by?: string | undefined;
       readonly permit?: string;
       /** The plan needs agents of at least this protocol level. */
       readonly level?: number;
@@ -101,7 +103,7 @@ export type In =
       /** If this is set, a new run is created only after a quorum has responded, and is refused otherwise. */
       readonly needsQuorum?: true;
     }
-  | { readonly kind: "stop"; readonly token: number; readonly run: RunId | "all" }
+  | { readonly kind: "stop"; readonly token: number; readonly run: RunId | "all"; readonly by?: string | undefined }
   /**
    * This input multiplies the planned rate by `factor`, starting once all members have had time to receive the change.
    */
@@ -111,6 +113,7 @@ export type In =
       readonly run: RunId;
       readonly factor: number;
       readonly ramp?: Omit<Ramp, "from"> | undefined;
+      readonly by?: string | undefined;
     }
   /** `tablesAtMs` says how far into the run the client last got its tables. If it is set, the summary may merge series. */
   | { readonly kind: "summarise"; readonly token: number; readonly run: RunId; readonly tablesAtMs?: number }

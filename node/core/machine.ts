@@ -26,7 +26,7 @@ import type { Members, Tables } from "./membership/members.ts";
 import { Membership } from "./membership/membership.ts";
 import { type Heard, Outbox } from "./outbox.ts";
 import { Phases } from "./phases/phases.ts";
-import type { LineageId, LogLine, MemberId, RunId } from "./records.ts";
+import type { Action, LineageId, LogLine, MemberId, RunId, RunRecord } from "./records.ts";
 import { Restarts } from "./restart/restarts.ts";
 import { Results } from "./results/results.ts";
 import { inBatches } from "./runs/batches.ts";
@@ -257,12 +257,12 @@ export class SwarmMachine {
       case "stop": {
         const stopped = this.#publisher.stop(input.run, this.#nowMs);
         if (stopped === null) return this.#out.reply(token, { kind: "unknownRun" });
-        this.#assignments.announce(stopped);
+        this.#assignments.announce(stopped.map((run) => this.#withAction(run, "stopped", input.by)));
         return this.#out.reply(token, { kind: "stopped", runs: stopped.map((run) => run.spec.id) });
       }
       case "scale": {
         const scaled = this.#publisher.scale(input.run, input.factor, this.#nowMs, input.ramp);
-        if (scaled.kind === "scaled") this.#assignments.announce([scaled.run]);
+        if (scaled.kind === "scaled") this.#assignments.announce([this.#withAction(scaled.run, "scaled", input.by)]);
         return this.#out.reply(token, scaled);
       }
       case "summarise": {
@@ -278,9 +278,15 @@ export class SwarmMachine {
     const published = this.#publisher.publish(input, this.#nowMs, stays, waitedMs);
     if (published.kind === "published" && published.created) {
       this.#phases.published(published.run.spec.id, input.leadMs ?? 0);
-      this.#assignments.announce([published.run]);
+      this.#assignments.announce([this.#withAction(published.run, "started", input.by)]);
     }
     this.#out.reply(input.token, published);
+  }
+
+  #withAction(run: RunRecord, kind: Action["kind"], by: string | undefined): RunRecord {
+    if (by === undefined) return run;
+    const control = { ...run.control, actions: [{ kind, by, atMs: this.#nowMs }] };
+    return this.runs.merge({ ...run, control }, this.#nowMs) ?? run;
   }
 
   #report(ofEngine: Snapshot): void {

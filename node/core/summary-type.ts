@@ -262,6 +262,10 @@ export interface Summary {
    * instead ramps to that many VUs at `spawnRate` and holds them.
    */
   changes?: { atSeconds: number; factor: number; vus?: number; spawnRate?: number }[];
+  /** Who has published the run, as in "ana@laptop (stated), token ci". Only the name of the token is proved. */
+  owner?: string;
+  /** Who has stopped or scaled the run, named in the same way. Only the last 19 are kept. */
+  actions?: { kind: "stopped" | "scaled"; by: string; atSeconds: number }[];
   /** `setup` and `teardown` are present from the time when that phase is due. */
   setup?: PhaseSummary;
   teardown?: PhaseSummary;
@@ -386,7 +390,7 @@ export interface Summary {
   locust?: LocustResults;
   /** Present if a scenario may wait for another scenario's VUs. `startedAtMs` counts from the start of the run. */
   vuGroups?: { scenario: string; startedAtMs?: number; stoppedVus: number }[];
-  /** Present if the test has ended the run itself, as JMeter's "Stop Test" does. */
+  /** Present if the test has ended the run itself. */
   stoppedByTest?: true;
   thresholds: ThresholdResult[];
   generator: {
@@ -412,6 +416,12 @@ export interface Summary {
     pauses?: { fraction: number; avgWaitMs: number; maxMs: number };
     /** The part of the time in which a tool's child process needed a core and got under a quarter of one. */
     starved?: number;
+    /** The CPU time of an iteration in each agent's busiest 10 s, or in the last 10 s while the run is running. */
+    cpuMsPerIteration?: number;
+    /** The most memory that an agent has used, with its child processes. */
+    memoryMb?: number;
+    /** In the same seconds, an average agent used `load` cores for iterations and `base` cores for its main thread. */
+    cores?: { load: number; base: number; available: number };
   };
   series: SeriesPoint[];
   /** While the run is running, its last complete second. `agents` counts the agents that are sending load now. */

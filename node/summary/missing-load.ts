@@ -26,6 +26,9 @@ const MAX_BOTTLENECK_DROPPED_FRACTION = 0.001;
  */
 export const PLAN_LIMIT_REASONS: ReadonlySet<string> = new Set(["max_vus", "max_duration"]);
 
+/** Beside a longer cause, the words "of the load" would push its end out of the verdict's line. */
+const MAX_CAUSE_COLUMNS = 22;
+
 const LOST_CAUSES =
   "agents that crashed, were too old for the plan or had no quorum (could not reach a majority of the swarm)";
 
@@ -46,7 +49,7 @@ function unsent(fraction: number, text: string, cause: LossCause | null = null):
   if (cause === null) return [{ text, brief: `the generator did not send ${share}`, fraction }];
   const brief = cause.isSole
     ? `${cause.text}, so ${share} was not sent`
-    : `${share} was not sent; main cause: ${cause.text}`;
+    : `${cause.text.length > MAX_CAUSE_COLUMNS ? percent(fraction) : share} was not sent; main cause: ${cause.text}`;
   return [{ text, brief, fraction }];
 }
 

@@ -174,6 +174,11 @@ const SUMMARY: v.GenericSchema<unknown, Summary> = v.object({
       }),
     ),
   ),
+  stoppedByTest: flag,
+  owner: v.exactOptional(v.string()),
+  actions: v.exactOptional(
+    v.array(v.object({ kind: v.picklist(["stopped", "scaled"]), by: v.string(), atSeconds: amount })),
+  ),
   setup: v.exactOptional(phase),
   teardown: v.exactOptional(phase),
   abort: v.exactOptional(
@@ -283,6 +288,9 @@ const SUMMARY: v.GenericSchema<unknown, Summary> = v.object({
     addedDelay: v.exactOptional(v.object({ requests: amount, "p(95)": amount, "p(99)": amount, max: amount })),
     readDelay: v.exactOptional(v.object({ requests: amount, med: amount, max: amount })),
     starved: v.exactOptional(amount),
+    cpuMsPerIteration: v.exactOptional(amount),
+    memoryMb: v.exactOptional(amount),
+    cores: v.exactOptional(v.object({ load: amount, base: amount, available: amount })),
     pauses: v.exactOptional(v.object({ fraction: amount, avgWaitMs: amount, maxMs: amount })),
   }),
   series: v.array(point),

@@ -1,6 +1,7 @@
-// Says what a run tested: its targets, its load and its time. Every report has these facts.
+// Says what a run tested: its targets, its load, its time and its cost. Every report has these facts.
 
 import type { Summary } from "../core/summary-type.ts";
+import { costTexts } from "./cost.ts";
 import { hasEnded } from "./exit-code.ts";
 import { counted, duration } from "./format.ts";
 
@@ -26,9 +27,16 @@ export function subjectOf(summary: Summary): [label: string, entries: string[]][
     [targets.length > 1 ? "targets" : "target", firstOf(targets, "target")],
     ["load", firstOf(loads, "scenario")],
     ["time", [time]],
+    ["owner", summary.owner === undefined ? [] : [summary.owner]],
+    ["changes", firstOf((summary.actions ?? []).map(actionText).reverse(), "change")],
+    ["cost", hasEnded(summary) ? costTexts(summary) : []],
     ["against", summary.baseline?.runs.length ? [summary.baseline.runs.join(", ")] : []],
   ];
   return all.filter(([, entries]) => entries.length > 0);
+}
+
+export function actionText({ kind, by, atSeconds }: NonNullable<Summary["actions"]>[number]): string {
+  return `${kind} after ${duration(Math.round(atSeconds) * 1000)} by ${by}`;
 }
 
 function firstOf(all: readonly string[], noun: string): string[] {

@@ -80,10 +80,17 @@ export function reasonsText(summary: Summary): string {
   return [...listed.shown.map(printable), ...leftOutLines(listed, "reason", style)].map((text) => `${text}\n`).join("");
 }
 
-/** Returns what stands out, the zones and the slowest requests, to follow another tool's summary. It may be empty. */
+/** Returns the cost, what stands out, the zones and the slowest requests, to follow another tool's summary. */
 export function supplementText(untrusted: Summary, { colour = false, listsAll = false }: TextOptions): string {
   const style = styleOf(colour, listsAll, false);
-  return textOf([unevenLines(untrusted, style), zoneLines(untrusted, style), slowestLines(untrusted, style)], style);
+  const cost = subject(
+    subjectOf(untrusted).filter(([label]) => label === "cost"),
+    style,
+  );
+  return textOf(
+    [cost, unevenLines(untrusted, style), zoneLines(untrusted, style), slowestLines(untrusted, style)],
+    style,
+  );
 }
 
 /** The instances and agents that stand out say where it is slow, so they follow the verdict at once. */

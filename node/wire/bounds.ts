@@ -15,6 +15,7 @@ import {
   MEMBERS_KEPT,
   RECENT_PREDECESSORS,
 } from "../core/limits.ts";
+import { MAX_ACTIONS } from "../core/runs/actions.ts";
 import { MAX_DECISIONS, MAX_MISSES } from "../core/runs/decision-record.ts";
 import { DROP_REASONS, MAX_LOADS, MAX_REFUSALS, PHASES } from "../metrics/results.ts";
 import { MAX_TAGS } from "../metrics/series/series.ts";
@@ -67,6 +68,7 @@ export const LIMITS: Readonly<Record<string, number>> = {
   "Absences.members": MAX_ABSENCES,
   "Absences.fromMs": MAX_ABSENCES,
   "Absences.untilMs": MAX_ABSENCES,
+  "Control.actions": MAX_ACTIONS,
   "Control.decisions": MAX_DECISIONS,
   // Each `Miss` is encoded as five numbers.
   "Decision.misses": 5 * MAX_MISSES,

@@ -2,7 +2,7 @@
 
 import { LoadswarmError } from "../common/errors.ts";
 import type { ForgottenRun } from "../core/frame.ts";
-import type { RunControl, RunRecord, RunSpec } from "../core/records.ts";
+import { ACTION_KINDS, type RunControl, type RunRecord, type RunSpec } from "../core/records.ts";
 import { PROTOCOL_LEVEL } from "../core/view/levels.ts";
 import { parseCanonical } from "../plan/parse.ts";
 import { areRampsBounded, MAX_FACTOR, type Ramp, SPAWN_RATES, whyNotScaled } from "../plan/schedule/scaling.ts";
@@ -56,7 +56,8 @@ export function runToWire({ spec, control }: RunRecord): Loose {
   const marked = level === undefined ? {} : { document, planHash: planHash(document) };
   const stopReason = STOP_REASONS.indexOf(control.stopReason);
   const decisions = control.decisions?.map(decisionToWire);
-  return { ...sent, ...marked, control: { ...control, stopReason, decisions, ...phasesToWire(control) } };
+  const actions = control.actions?.map((one) => ({ ...one, kind: ACTION_KINDS.indexOf(one.kind) }));
+  return { ...sent, ...marked, control: { ...control, stopReason, decisions, actions, ...phasesToWire(control) } };
 }
 
 /** Thrown for a plan that is invalid in this version but might be valid in a newer one. */
@@ -97,6 +98,11 @@ function controlFromWire(wire: Loose): RunControl {
   if ((stopAtMs === null) !== (stopReason === null)) throw invalid("a stop needs both its time and its reason");
   const scaling = message(wire, "scaling");
   const decisions = messages(wire, "decisions").map(decisionFromWire);
+  const actions = messages(wire, "actions").map((one) => ({
+    kind: choice(one, "kind", ACTION_KINDS),
+    by: identifier(one, "by"),
+    atMs: timeMs(one, "atMs"),
+  }));
   return {
     sequence: count(wire, "sequence"),
     author: identifier(wire, "author"),
@@ -106,6 +112,7 @@ function controlFromWire(wire: Loose): RunControl {
     stopReason,
     ...(scaling === null ? {} : { scaling: scalingFromWire(scaling) }),
     ...(decisions.length > 0 && { decisions }),
+    ...(actions.length > 0 && { actions }),
     ...phasesFromWire(wire, stopReason === "aborted"),
   };
 }

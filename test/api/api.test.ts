@@ -204,7 +204,14 @@ describe("runs", () => {
   it("a published run is listed, has a summary, and can be stopped", async () => {
     const { run } = (await publish(waiting("life"))).json;
     const listed = (await send("GET", "/api/v1/runs")).json.runs;
-    assert.deepEqual(listed[0], { run, plan: "life", state: "scheduled", startsAt: null, factor: 1 });
+    assert.deepEqual(listed[0], {
+      run,
+      plan: "life",
+      state: "scheduled",
+      startsAt: null,
+      factor: 1,
+      target: target.url,
+    });
     const summary = (await send("GET", `/api/v1/runs/${run}`)).json as Summary;
     assert.deepEqual([summary.schema, summary.run, summary.state], ["loadswarm.summary/1", run, "scheduled"]);
     const page = await fetch(`${served.apiUrl}/api/v1/runs/${run}/report.html`);

@@ -334,7 +334,7 @@ test("status shows members and runs, and stop lists the runs it stopped", async 
   const status = await runCli(["status", "--to", agent.url]);
   assert.equal(status.code, 0);
   assert.match(status.out, /^\* agent-0 +- +alive +1 +50\.00% +http:\/\/127\.0\.0\.1:\d+ +m0$/m);
-  assert.match(status.out, /^r1 +movies +running +- +0\.5 x +-$/m);
+  assert.match(status.out, /^r1 +movies +running +- +0\.5 x +\S+ +- +-$/m);
   assert.deepEqual(Object.keys(JSON.parse((await runCli(["status", "--json", "--to", agent.url])).out)), [
     "self",
     "view",

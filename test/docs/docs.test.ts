@@ -104,9 +104,9 @@ it("a test or CI runs every command of the README", () => {
   const blocks = [...read("README.md").matchAll(/^```sh\n(.*?)^```/gms)].map(([, block]) =>
     block.replace(/ +#.*/g, "").trim().split("\n"),
   );
-  // A new block needs a test. examples.system.test.ts runs the second, and test/kubernetes/cluster/up-steps.ts the third.
+  // A new block needs a test. examples.system.test.ts runs the second, and test/kubernetes/cluster/one-test.ts the third.
   const [[install, ...ofClone], , ofCluster, ...others] = blocks;
-  assert.deepEqual([ofCluster.length, others], [5, []]);
+  assert.deepEqual([ofCluster.length, others], [2, []]);
   // test/package/install.system.test.ts does this in two steps, so as to leave no file in the checkout.
   assert.equal(install, 'npm install -g "./$(npm pack --silent)"');
   const ofCi = read(".ci/run")

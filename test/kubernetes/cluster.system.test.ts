@@ -12,6 +12,7 @@ import { RELEASED_COMMIT } from "../support/released-version.ts";
 import { busyScaling } from "./cluster/busy-scaling.ts";
 import { REGISTRY } from "./cluster/cluster.ts";
 import { blockAfter, blockBelow, documented } from "./cluster/manual.ts";
+import { oneTest } from "./cluster/one-test.ts";
 import { bed, group, inCluster, step } from "./cluster/steps.ts";
 import { type Agent, assertExact, RATE, TARGET } from "./cluster/testbed.ts";
 import {
@@ -275,6 +276,8 @@ function uninstall(installer: Installer): void {
 }
 
 inCluster(() => {
+  group("with up --rm", oneTest);
+
   group("with up", () => {
     firstRuns();
     access();

@@ -8,6 +8,7 @@ import { hasEnded } from "../../summary/exit-code.ts";
 import { trendOf } from "../../summary/metrics.ts";
 import { outcomeOf } from "../../summary/outcome.ts";
 import { BASELINE, checkedSummary, DAMAGED_BASELINE, OUTCOME } from "../../summary/read.ts";
+import { targetOf } from "../run-view.ts";
 
 export const SCHEMA = "loadswarm.stored-run/1";
 
@@ -55,6 +56,8 @@ export const ENTRY = v.object({
     state: v.picklist(["scheduled", "running", "finished", "stopped", "aborted"]),
     startsAt: v.nullable(v.string()),
     factor: v.number(),
+    owner: v.exactOptional(v.string()),
+    target: v.exactOptional(v.string()),
     verdict: v.picklist(["pass", "fail", "none"]),
     outcome: v.object({ text: v.string(), tone: v.picklist(["good", "warn", "bad", ""]) }),
     durationSeconds: v.number(),
@@ -116,6 +119,8 @@ export function entryOf(stored: Omit<StoredRun, "schema" | "plan">, sizeBytes: n
     state,
     startsAt: startedAt?.slice(0, MAX_ID_LENGTH) ?? null,
     factor: changes?.at(-1)?.factor ?? 1,
+    ...(summary.owner !== undefined && { owner: summary.owner }),
+    ...targetOf(summary.targets?.map((target) => target.slice(0, MAX_ID_LENGTH))),
     verdict,
     outcome: outcomeOf(summary),
     durationSeconds,

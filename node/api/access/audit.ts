@@ -3,7 +3,8 @@
 import type { FastifyInstance, FastifyRequest } from "fastify";
 import type { Logger } from "../../agent/log.ts";
 import { TokenBucket } from "../../mesh/token-bucket.ts";
-import { type Authentication, isChange } from "./authentication.ts";
+import { isChange, tokenNameOf } from "./authentication.ts";
+import { statedUserOf } from "./user.ts";
 
 /** Limits the log lines for requests without a valid token, which anyone can send. The excess is only counted. */
 const ANONYMOUS_LINES = { perSecond: 5, burst: 200 };
@@ -25,7 +26,7 @@ const ACTIONS: Readonly<Record<string, string>> = {
   "POST /api/v1/stop": "stop",
 };
 
-export function addAudit(server: FastifyInstance, authentication: Authentication, log: Logger): void {
+export function addAudit(server: FastifyInstance, log: Logger): void {
   const anonymous = new TokenBucket(ANONYMOUS_LINES.perSecond, ANONYMOUS_LINES.burst, performance.now());
   let unlogged = 0;
   // Use `onSend`, which runs even if the client has disconnected. The request still takes effect in that case.
@@ -34,12 +35,20 @@ export function addAudit(server: FastifyInstance, authentication: Authentication
     const action = ACTIONS[`${request.method} ${request.routeOptions.url}`] ?? (isChange(request) ? "other" : "read");
     // A CLI command sends many messages per second to its run. Log only the first message that it sends to each agent.
     if (action === "message" && status === 200 && (request.query as { first: number }).first > 0) return body;
-    const token = authentication.nameOf(request);
+    const token = tokenNameOf(request);
     if (token === null && !anonymous.takeIfAny(1, performance.now())) {
       unlogged++;
       return body;
     }
-    const line = { audit: true, action, token, status, ...originOf(request), ...outcomeOf(body) };
+    const line = {
+      audit: true,
+      action,
+      token,
+      user: statedUserOf(request),
+      status,
+      ...originOf(request),
+      ...outcomeOf(body),
+    };
     const counted = unlogged === 0 ? line : { ...line, unloggedRefusals: unlogged };
     unlogged = 0;
     if (status < 400) log.info(counted, `audit: ${action}`);

@@ -18,22 +18,23 @@ const HINT =
 /** Pass this as a route's `config` to refuse read-only tokens, if the route returns sensitive data. */
 export const NOT_FOR_READ_ONLY: object = { isRestricted: true };
 
+const known = new WeakMap<FastifyRequest, Token>();
+
+/** Returns the name of the request's token, or null if it had no valid one. */
+export function tokenNameOf(request: FastifyRequest): string | null {
+  return known.get(request)?.name ?? null;
+}
+
 export class Authentication {
   readonly #tokens: TokenFile;
   readonly #wrong = new TokenBucket(WRONG_TOKENS.perSecond, WRONG_TOKENS.burst, performance.now());
-  readonly #known = new WeakMap<FastifyRequest, Token>();
 
   constructor(tokens: TokenFile) {
     this.#tokens = tokens;
   }
 
-  /** Returns the name of the request's token, or null if it had no valid one. */
-  nameOf(request: FastifyRequest): string | null {
-    return this.#known.get(request)?.name ?? null;
-  }
-
   isReadOnly(request: FastifyRequest): boolean {
-    return this.#known.get(request)?.isReadOnly ?? false;
+    return known.get(request)?.isReadOnly ?? false;
   }
 
   /** Resolves to true if the request may proceed. Otherwise it sends an error response and resolves to false. */
@@ -50,7 +51,7 @@ export class Authentication {
       return refuse(reply.header("retry-after", "1"), 429, "too many requests had a wrong token", "try again later");
     if (token === null) return refuse(reply, 401, "the token is not valid", HINT);
     if (mayBeGuess) this.#wrong.take(-1, nowMs);
-    this.#known.set(request, token);
+    known.set(request, token);
     if (token.isReadOnly && (isChange(request) || "isRestricted" in request.routeOptions.config))
       return refuse(reply, 403, `the token "${token.name}" is read-only`, "use a token that is not marked read-only");
     this.#endWhenRevoked(reply.raw, presented);

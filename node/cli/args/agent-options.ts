@@ -131,6 +131,13 @@ export const AGENT = [
     help: "keep at most this many stored runs; 0 stores none",
   },
   option("history-size", "size", "SIZE", "keep at most this much of stored runs, such as 1GiB (default: 256MiB)"),
+  option(
+    "exit-when-idle",
+    "duration",
+    "TIME",
+    "exit with 0 this long after the last run has ended; a signal then gives 130",
+    { min: 1000 },
+  ),
   ...PUSH,
   logLevel("info"),
   { ...JSON_FLAG, help: "print {member, api, listen} as one line of JSON when the agent is ready" },

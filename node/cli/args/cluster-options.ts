@@ -9,11 +9,22 @@ import { BASELINE, KUBE_CONTEXT, OUTPUTS } from "./common-options.ts";
 const NAMESPACE = { name: "k8s://NAMESPACE", required: true } as const;
 const CONTEXT = { ...KUBE_CONTEXT, help: "context of the kubeconfig (default: the current one)" } as const;
 
+export const MEASURED = flag(
+  "measured",
+  "string",
+  "RUN|FILE",
+  "take the cost of an iteration from this run of the test, or from its --json file",
+);
+
 /** These options have no defaults here, because an omitted option keeps its value from the previous `up`. */
 export const UP = {
-  summary: "start a swarm in a Kubernetes namespace, or change it, and wait until it is ready",
-  positionals: [NAMESPACE],
+  summary: "start a swarm in a Kubernetes namespace, for one test or to stay, or change it",
+  positionals: [NAMESPACE, { name: "-- COMMAND", required: false, isRepeated: true }],
   examples: [
+    [
+      "loadswarm up k8s://my-team --rm --allow-target shop.example.com --max-agents 50 -- k6 run script.js",
+      "Run one test on as many agents as it needs.",
+    ],
     [
       "loadswarm up k8s://loadswarm --image REGISTRY/IMAGE --agents 20 --allow-target shop.example.com",
       "Start 20 agents.",
@@ -21,10 +32,13 @@ export const UP = {
     ["loadswarm up k8s://loadswarm --agents 50", "Change their number, and keep the other settings."],
   ],
   options: [
+    toggle("rm", "run the command after -- on a new swarm, remove the swarm, and exit with the command's code"),
+    flag("max-agents", "integer", "N", "with --rm, add agents ahead of the load, up to N", { min: 1 }),
     flag("image", "string", "IMAGE", "image of the agents (default: that of this version)"),
-    flag("agents", "integer", "N", "run N agents as a Deployment (default: 3)", { min: 1 }),
+    flag("agents", "integer", "N", "run N agents (default: 3)", { min: 1 }),
     toggle("daemonset", "run one agent on each node that has the label loadswarm.io/pool=true"),
     flag("for", "string", "FILE", "run as many agents as plan-capacity computes for this test"),
+    MEASURED,
     flag(
       "cpu",
       "string",

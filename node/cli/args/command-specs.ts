@@ -16,7 +16,7 @@ import { MAX_FACTOR } from "../../plan/schedule/scaling.ts";
 import { ARTILLERY_OPTIONS, SCRIPT_OPTIONS } from "../../tools/flags.ts";
 import { AGENT } from "./agent-options.ts";
 import { BREAKPOINT } from "./breakpoint-options.ts";
-import { DOWN, FOR_JOBS, JOB, UP } from "./cluster-options.ts";
+import { DOWN, FOR_JOBS, JOB, MEASURED, UP } from "./cluster-options.ts";
 import {
   AGENTS,
   ALLOW_TARGET,
@@ -275,14 +275,11 @@ export const COMMAND_SPECS = {
     options: [
       { name: "node-cores", type: "integer", default: 16, min: 1, max: 1024, value: "N", help: "CPU cores per node" },
       option("nodes", "integer", "N", "number of nodes available (default: as many as needed)", { min: 1 }),
-      {
-        name: "latency",
-        type: "duration",
-        default: 100,
+      MEASURED,
+      ...CLIENT,
+      option("latency", "duration", "TIME", "expected response time of the target (default: as measured, or 100ms)", {
         min: 0.001,
-        value: "TIME",
-        help: "expected response time of the target",
-      },
+      }),
       option(
         "requests-per-core",
         "number",

@@ -40,7 +40,7 @@ export interface Limit {
   readonly limit: number;
   /** The utilisation is `need / limit`. */
   readonly used: number;
-  /** Where the figures come from: "assumed", "set", "computed" or "simulated". */
+  /** Where the figures come from: "assumed", "measured", "set", "computed" or "simulated". */
   readonly origin: string;
 }
 
@@ -78,7 +78,7 @@ const FILES = 1_048_576;
 /** An agent needs this many file descriptors besides target connections, for libp2p links, threads and logs. */
 const OWN_FILES = 300;
 /** The resident memory of an agent without its workers, as measured with 1 to 8 load threads. */
-const AGENT_MIB = 130;
+export const AGENT_MIB = 130;
 /**
  * Each request step of a plan takes `AGENT_STEP_KIB` of memory in the agent and `WORKER_STEP_KIB` in each load thread.
  * Both were measured with 5,000 steps that had checks. A thread needed 13 kB, which is rounded up because histograms
@@ -146,7 +146,9 @@ function limitsOf({ demand, cost }: Workload, machines: Machines, workers: numbe
       "requests per second of the load threads",
       share(demand.requestsPerSecond),
       workers * (requestsPerCore ?? cost.requestsPerCore),
-      `${requestsPerCore === null ? "assumed" : "set"}: --requests-per-core`,
+      requestsPerCore === null && cost.isMeasured
+        ? "measured: --measured"
+        : `${requestsPerCore === null ? "assumed" : "set"}: --requests-per-core`,
     ),
     limit(
       "iterations in flight of the load threads",

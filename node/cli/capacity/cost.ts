@@ -6,6 +6,8 @@ import type { Plan } from "../../plan/types.ts";
 export interface Cost {
   /** The requests per second that one worker is assumed to send. This is about a quarter of the benchmark's result. */
   readonly requestsPerCore: number;
+  /** True if the figures come from a run of the user's test instead. */
+  readonly isMeasured?: boolean;
   /** Names the test of docs/benchmarks.md from which the figures come, as in "a simple recorded script". */
   readonly benchmark: string;
   /** Extra memory that an agent needs for a run, regardless of the number of workers. */

@@ -41,6 +41,19 @@ export function peakDemand(plan: Plan, latencyMs: number, usualPool: Cost["pool"
   return demands.reduce(maxOf, NONE);
 }
 
+/** Returns the most iterations per second within `spanMs` after `fromMs`, given how long each scenario's take. */
+export function peakRate(
+  { scenarios }: Plan,
+  iterationMs: (scenario: string) => number,
+  fromMs: number,
+  spanMs: number,
+): number {
+  const within = scenarios.flatMap(momentsOf).filter((atMs) => atMs > fromMs && atMs < fromMs + spanMs);
+  const rateAt = (atMs: number): number =>
+    scenarios.reduce((all, one) => all + iterationRate(one.executor, atMs - one.startTimeMs, iterationMs(one.name)), 0);
+  return Math.max(...[fromMs, fromMs + spanMs, ...within].map(rateAt));
+}
+
 /** Returns the times of a scenario's stage boundaries. Rates are linear within a stage, so peaks lie at boundaries. */
 function momentsOf({ executor, startTimeMs }: Scenario): number[] {
   const stages = "curve" in executor ? executor.curve.stages : "stages" in executor ? executor.stages : [];

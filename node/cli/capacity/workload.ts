@@ -1,11 +1,48 @@
 // Collects the inputs of a capacity estimate from a plan and its tool, and lists the estimate's assumptions.
 
+import { printable } from "../../common/printable.ts";
+import type { Summary } from "../../core/summary-type.ts";
 import { requestsOf } from "../../plan/requests.ts";
 import type { Plan } from "../../plan/types.ts";
+import { costTexts } from "../../summary/cost.ts";
 import type { Workload } from "./capacity.ts";
 import type { Cost } from "./cost.ts";
 import { peakDemand } from "./demand.ts";
 import { type Given, iterationAssumptionsOf } from "./iteration.ts";
+import { figuresOf } from "./measured.ts";
+
+/** The response time that is assumed if neither the user nor a run gives one. */
+const LATENCY_MS = 100;
+
+type Flags = Given & { readonly requestsPerCore?: number | null; readonly latencyMs?: number | null };
+
+/** Takes each figure from the user's flags, or else from the `measured` run, or else assumes it. `notes` say which. */
+export function estimateOf(
+  plan: Plan,
+  usual: Cost,
+  measured: Summary | null,
+  flags: Flags = {},
+): { workload: Workload; notes: string[] } {
+  const ofRun = measured && figuresOf(measured, usual);
+  const given = { requests: flags.requests ?? ofRun?.requests, thinkMs: flags.thinkMs ?? ofRun?.thinkMs };
+  const notes = [
+    ...(plan.hasLiveVus
+      ? ["the test decides its VUs while it runs, so none are counted; size a copy that has a fixed number of VUs"]
+      : []),
+    ...(measured === null ? assumptionsOf(plan, usual, flags) : notesOn(measured, plan)),
+  ];
+  return {
+    workload: workloadOf(plan, ofRun?.cost ?? usual, flags.latencyMs ?? ofRun?.latencyMs ?? LATENCY_MS, given),
+    notes,
+  };
+}
+
+function notesOn(run: Summary, { name }: Plan): string[] {
+  return [
+    `measured in run ${run.run}: ${costTexts(run)[0]}; the agents' cores are assumed to be as fast`,
+    ...(run.plan === name ? [] : [`that run was of the test ${run.plan}, and this is ${name}`]),
+  ].map(printable);
+}
 
 export function workloadOf(plan: Plan, cost: Cost, latencyMs: number, given: Given = {}): Workload {
   return {
@@ -18,19 +55,12 @@ export function workloadOf(plan: Plan, cost: Cost, latencyMs: number, given: Giv
 }
 
 /** Returns a sentence for each figure that had to be assumed because neither the test nor the user gave it. */
-export function assumptionsOf(
-  plan: Plan,
-  { benchmark, requestsPerCore }: Cost,
-  given: Given & { readonly requestsPerCore?: number | null } = {},
-): string[] {
+function assumptionsOf(plan: Plan, { benchmark, requestsPerCore }: Cost, given: Flags): string[] {
   const speed = `a core is assumed to send ${requestsPerCore.toLocaleString("en-US")} requests/s`;
   return [
-    ...(plan.hasLiveVus
-      ? ["the test decides its VUs while it runs, so none are counted; size a copy that has a fixed number of VUs"]
-      : []),
     ...iterationAssumptionsOf(plan, given),
     given.requestsPerCore
       ? `memory is assumed from the benchmark of ${benchmark}`
-      : `${speed}; this and the memory come from the benchmark of ${benchmark}; measure your test, and give --requests-per-core`,
+      : `${speed}; this and the memory come from the benchmark of ${benchmark}, and your test may cost 100 times as much; run it for 30 s with --json FILE, and give --measured FILE`,
   ];
 }

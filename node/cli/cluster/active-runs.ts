@@ -39,3 +39,7 @@ export async function stopRuns(client: FailoverClient, runs: readonly RunView[],
   }
   await sleep(FOLLOWER_MS, undefined, { signal });
 }
+
+export function runText({ run, state, owner }: RunView): string {
+  return `run ${run} is ${state}${owner === undefined ? "" : ` for ${owner}`}`;
+}

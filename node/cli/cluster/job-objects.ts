@@ -13,6 +13,7 @@ import {
   JOB_LABELS,
   type KubeObject,
   manifest,
+  NOT_EVICTED,
   withoutUserIds,
 } from "./objects.ts";
 
@@ -29,8 +30,11 @@ export interface Job {
   /** These are the user's arguments for `publish`. */
   readonly args: readonly string[];
   readonly files: JobFiles;
+  /** Two Jobs have the same test if they share one of these hashes, which the annotation `TEST_HASHES` lists. */
+  readonly hashes: readonly string[];
 }
 
+export const TEST_HASHES = "loadswarm.io/test";
 const TEST = "/test";
 const OPERATOR = "/etc/loadswarm/operator";
 /** Each variable from a Secret is set a second time with this prefix, which tells `publish` to pass it to the test. */
@@ -42,7 +46,7 @@ const STARTING_DEADLINE_SECONDS = 120;
 
 export function jobObjects(job: Job): KubeObject[] {
   const { name, namespace, schedule, timeZone, files } = job;
-  const metadata = { name, namespace, labels: JOB_LABELS };
+  const metadata = { name, namespace, labels: JOB_LABELS, annotations: { [TEST_HASHES]: job.hashes.join() } };
   const entries = [...files.contents].map(([path, content], i) => ({ path, content, key: keyOf(path, i) }));
   const valuesOf = (encoding: "utf8" | "base64") =>
     entries
@@ -59,9 +63,7 @@ export function jobObjects(job: Job): KubeObject[] {
   const annotations = {
     // A Job is immutable, so this checksum makes `kubectl apply` fail on changed files instead of ignoring them.
     [CHECKSUM]: checksumOf(configMap),
-    // Ask autoscalers not to evict the pod, because that would stop the run.
-    "cluster-autoscaler.kubernetes.io/safe-to-evict": "false",
-    "karpenter.sh/do-not-disrupt": "true",
+    ...NOT_EVICTED,
   };
   const spec = {
     // Retry only if the pod was killed or reached no agent. The new pod has the same --key, so it follows the same run.
@@ -100,8 +102,12 @@ function isPlainText(content: Buffer): boolean {
   return isUtf8(content) && !/^\s|[^\P{C}\n\t]|[\u2028\u2029]/u.test(content.toString());
 }
 
+function fromLabel(name: string, label: string): Fields {
+  return { name, valueFrom: { fieldRef: { fieldPath: `metadata.labels['batch.kubernetes.io/${label}']` } } };
+}
+
 function podOf(
-  { name, image, userIds, secrets, args, files }: Job,
+  { name, image, userIds, secrets, args, files, schedule }: Job,
   entries: readonly { path: string; key: string }[],
 ): Fields {
   const agents = manifest("components/pod/pod.yaml")["spec"].template.spec;
@@ -125,10 +131,8 @@ function podOf(
     ],
     workingDir,
     env: [
-      {
-        name: "JOB_UID",
-        valueFrom: { fieldRef: { fieldPath: "metadata.labels['batch.kubernetes.io/controller-uid']" } },
-      },
+      fromLabel("JOB_UID", "controller-uid"),
+      ...(schedule === null ? [] : ["LOADSWARM_USER", "LOADSWARM_CRON_JOB"].map((each) => fromLabel(each, "job-name"))),
     ],
     ...(secrets.length > 0 && {
       envFrom: secrets.flatMap((secret) => [

@@ -1,9 +1,10 @@
 // Finds out what a namespace holds, and what the user may do in it.
 
-import { loadswarmText, placeText } from "../../client/kubernetes/failures.ts";
+import { setTimeout as sleep } from "node:timers/promises";
+import { kubectlText, loadswarmText, placeText } from "../../client/kubernetes/failures.ts";
 import { type Kubectl, KubectlError } from "../../client/kubernetes/kubectl.ts";
 import { LoadswarmError, invalidConfig } from "../../common/errors.ts";
-import { isMadeByUp, type KubeObject, nameOf } from "./objects.ts";
+import { isMadeByUp, type KubeObject, nameOf, someOf } from "./objects.ts";
 
 /** The resource types that `up` creates. The text after the first dot is the API group. */
 export const RESOURCES = [
@@ -19,6 +20,9 @@ export const RESOURCES = [
 
 /** Objects that Kubernetes creates in every namespace. */
 const OF_KUBERNETES = new Set(["serviceaccount/default", "configmap/kube-root-ca.crt"]);
+
+/** The command gives up if no object has disappeared for this long. */
+const GONE_WITHIN_MS = 120_000;
 
 export type Right = readonly [verb: string, resource: string];
 
@@ -68,12 +72,16 @@ export async function checkRights(kubectl: Kubectl, rights: readonly Right[]): P
 }
 
 /** Passes the objects to kubectl by file descriptor, because arguments or a file would expose keys to other users. */
-export async function send(kubectl: Kubectl, args: readonly string[], items: readonly object[]): Promise<string> {
+export async function send(
+  kubectl: Kubectl,
+  args: readonly string[],
+  items: readonly object[],
+  hint = `Fix that and run the command again, or remove the swarm: ${loadswarmText(kubectl.place, "down")}`,
+): Promise<string> {
   try {
     return await kubectl.run(args, JSON.stringify({ apiVersion: "v1", kind: "List", items }));
   } catch (error) {
     if (!(error instanceof KubectlError && /^Error from server|is invalid/.test(error.reason))) throw error;
-    const hint = `Fix that and run the command again, or remove the swarm: ${loadswarmText(kubectl.place, "down")}`;
     throw invalidConfig(`the cluster refuses an object: ${error.reason}`, hint, error);
   }
 }
@@ -86,4 +94,29 @@ export async function objectsOfOthers(kubectl: Kubectl): Promise<KubeObject[]> {
     (object) =>
       !isMadeByUp(object) && !object.metadata["ownerReferences"]?.length && !OF_KUBERNETES.has(nameOf(object)),
   );
+}
+
+/** Each poll starts a kubectl and lists every pod, so a large swarm is polled less often. */
+export function pollIntervalMs(pods: number): number {
+  return Math.min(5000, Math.max(1500, 15 * pods));
+}
+
+/** Polls `find` until it returns no objects. `stalledMs` is the time since the last object disappeared. */
+export async function untilGone(
+  { place }: Kubectl,
+  signal: AbortSignal,
+  find: (stalledMs: number) => Promise<readonly KubeObject[]>,
+): Promise<void> {
+  let fewest = Infinity;
+  for (let sinceMs = performance.now(); ; await sleep(pollIntervalMs(fewest), undefined, { signal })) {
+    const left = await find(performance.now() - sinceMs);
+    if (left.length === 0) return;
+    if (left.length < fewest) sinceMs = performance.now();
+    fewest = Math.min(fewest, left.length);
+    if (performance.now() - sinceMs > GONE_WITHIN_MS) {
+      const hint = `See why with \`${kubectlText(place, `describe ${nameOf(left[0]!)}`)}\`, and then run \`${loadswarmText(place, "down")}\` again.`;
+      const message = `Kubernetes has not removed ${someOf(left)} within ${GONE_WITHIN_MS / 1000} s`;
+      throw new LoadswarmError("UNREACHABLE", message, hint);
+    }
+  }
 }

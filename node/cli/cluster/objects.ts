@@ -20,6 +20,11 @@ export const MANAGED_BY = "app.kubernetes.io/managed-by";
 export const CHECKSUM = "loadswarm.io/checksum";
 /** The labels of a Job's pod. The name is not `loadswarm`, or the agents' Services would select the pod too. */
 export const JOB_LABELS = { "app.kubernetes.io/name": "loadswarm-job", "app.kubernetes.io/part-of": "loadswarm" };
+/** These annotations ask autoscalers not to evict a pod, because that would disturb its run. */
+export const NOT_EVICTED = {
+  "cluster-autoscaler.kubernetes.io/safe-to-evict": "false",
+  "karpenter.sh/do-not-disrupt": "true",
+};
 export const API_SERVICE = "loadswarm-api";
 export const USER_IDS = ["runAsUser", "runAsGroup", "fsGroup"];
 

@@ -73,7 +73,7 @@ function agentOf({ status }: KubeObject): Fields {
   return status?.containerStatuses?.find(({ name }: Fields) => name === "agent") ?? {};
 }
 
-/** Detects that pod creation was refused. A Deployment reports that in a condition, and a DaemonSet uses an event. */
+/** Detects that pod creation was refused. A Deployment reports that in a condition, and the others use an event. */
 function ofWorkload(workload: KubeObject, observed: Observed): Problem | null {
   const { desiredNumberScheduled: desired, currentNumberScheduled: current } = workload["status"] ?? {};
   if (desired === 0) {
@@ -85,8 +85,10 @@ function ofWorkload(workload: KubeObject, observed: Observed): Problem | null {
       limitMs: LASTING_MS,
     };
   }
-  const refusal: string | undefined =
-    current < desired ? lastWarning(workload, observed) : conditionOf(workload, "ReplicaFailure")?.["message"];
+  const isShort = current < desired || observed.pods.length < workload["spec"].parallelism;
+  const refusal: string | undefined = isShort
+    ? lastWarning(workload, observed)
+    : conditionOf(workload, "ReplicaFailure")?.["message"];
   // Ignore the warning that a DaemonSet gives when it replaces a failed pod.
   if (refusal === undefined || refusal.startsWith("Found failed daemon pod")) return null;
   const reason = refusal.replace(/^.*? is forbidden: /, "");

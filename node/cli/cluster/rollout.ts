@@ -10,7 +10,7 @@ import { whyNotReady } from "../../client/kubernetes/pods.ts";
 import { LoadswarmError } from "../../common/errors.ts";
 import type { Io } from "../../common/io.ts";
 import { missingAgents } from "./missing-agents.ts";
-import { list } from "./namespace.ts";
+import { list, pollIntervalMs } from "./namespace.ts";
 import { CHECKSUM, type KubeObject, MANAGED_BY } from "./objects.ts";
 import { isScalingUp, type Observed, type Problem, problemOf } from "./pod-problems.ts";
 import type { Site } from "./sites.ts";
@@ -45,6 +45,8 @@ export interface Waiting {
   readonly timeoutMs: number;
   readonly say: (text: string) => void;
   readonly signal: AbortSignal;
+  /** The name of the agents' Job, if the swarm is that of one test. */
+  readonly job?: string;
 }
 
 export interface Formed {
@@ -64,13 +66,8 @@ interface State {
   readonly observed?: Observed;
 }
 
-/** Each poll starts a kubectl and lists every pod, so a large swarm is polled less often. */
-export function pollIntervalMs(pods: number): number {
-  return Math.min(5000, Math.max(1500, 15 * pods));
-}
-
 /** Returns a client that uses the token stored in the cluster. A token in the user's environment is for another swarm. */
-export function swarmClient({ place }: Kubectl, io: Io): FailoverClient {
+export function swarmClient({ place }: Pick<Kubectl, "place">, io: Io): FailoverClient {
   const to = `k8s://${place.namespace}`;
   const { context } = place;
   return new FailoverClient(() => podDirectory(to, context, null, io), { address: { to, context } });
@@ -100,7 +97,7 @@ export async function untilOneSwarm(waiting: Waiting): Promise<Formed & { readon
     if (observed !== undefined && state.progress !== progress) say((progress = state.progress));
     if (isNew) say(`waiting: ${problem.text}\n  ${problem.hint.replaceAll("\n", "\n  ")}`);
     const limitMs = formed === undefined ? (problem?.limitMs ?? Infinity) : Infinity;
-    if (stalledMs > Math.min(timeoutMs, limitMs)) throw await failureOf(kubectl, state);
+    if (stalledMs > Math.min(timeoutMs, limitMs)) throw await failureOf(waiting, state);
     await sleep(pollIntervalMs(observed?.pods.length ?? 0), undefined, { signal });
   }
 }
@@ -109,12 +106,9 @@ function isReady(pod: KubeObject): boolean {
   return whyNotReady(pod) === null;
 }
 
-async function stateOf({ kubectl, client, site }: Waiting): Promise<State> {
-  const all = await list(
-    kubectl,
-    ["pods", "deployments.apps", "daemonsets.apps"],
-    `--selector=${MANAGED_BY}=loadswarm`,
-  );
+async function objectsOf(kubectl: Kubectl, job: string | undefined) {
+  const kinds = job === undefined ? ["deployments.apps", "daemonsets.apps"] : ["jobs.batch"];
+  const all = await list(kubectl, ["pods", ...kinds], `--selector=${MANAGED_BY}=${job ?? "loadswarm"}`);
   const workloads = all.filter(({ kind }) => kind !== "Pod");
   const checksums = workloads.map(({ spec }) => spec.template.metadata.annotations[CHECKSUM]);
   const pods = all.filter(
@@ -122,21 +116,38 @@ async function stateOf({ kubectl, client, site }: Waiting): Promise<State> {
       kind === "Pod" && !metadata["deletionTimestamp"] && !/Failed|Succeeded/.test(status?.phase),
   );
   const current = pods.filter(({ metadata }) => checksums.includes(metadata.annotations?.[CHECKSUM]));
+  return { all, workloads, pods, current };
+}
+
+function eventsOf(kubectl: Kubectl): Promise<KubeObject[]> {
+  return list(kubectl, ["events"], `--field-selector=${EVENT_FILTER}`).catch(() => []);
+}
+
+/** Returns what keeps a Job from getting more agents, or null. */
+export async function problemNow(kubectl: Kubectl, job: string): Promise<Problem | null> {
+  return problemOf({ place: kubectl.place, ...(await objectsOf(kubectl, job)), events: await eventsOf(kubectl) }, 0);
+}
+
+async function stateOf({ kubectl, client, site, job }: Waiting): Promise<State> {
+  const { all, workloads, pods, current } = await objectsOf(kubectl, job);
   const ready = current.filter(isReady);
-  const replicas = workloads.reduce((sum, { spec }) => sum + (spec.replicas ?? 0), 0);
+  const replicas = workloads.reduce((sum, { spec }) => sum + (spec.replicas ?? spec.parallelism ?? 0), 0);
   // A DaemonSet's desired count omits nodes that are down or were tainted later, although they keep their pods.
   const wanted = workloads.reduce((sum, { status }) => sum + (status?.desiredNumberScheduled ?? 0), replicas);
   const lacking = Math.max(0, wanted - ready.length);
   const tolerated = Math.floor(wanted / MISSING_ONE_IN);
-  const progress = `${wanted - lacking} of ${wanted} pods are ready`;
-  if (workloads.some(({ metadata, status }) => status?.observedGeneration !== metadata["generation"]))
+  const isReplacing = pods.filter(isReady).length > ready.length;
+  const progress = `${wanted - lacking} of ${wanted} pods are ${isReplacing ? "replaced" : "ready"}`;
+  if (
+    job === undefined &&
+    workloads.some(({ metadata, status }) => status?.observedGeneration !== metadata["generation"])
+  )
     return { progress, problem: null };
 
   const isShort = lacking > 0 || wanted === 0;
-  const events = isShort ? await list(kubectl, ["events"], `--field-selector=${EVENT_FILTER}`).catch(() => []) : [];
+  const events = isShort ? await eventsOf(kubectl) : [];
   const observed = { place: kubectl.place, workloads, pods, current, events };
   const problem = isShort ? problemOf(observed, toleratedOf(observed, ready, tolerated)) : null;
-  const isReplacing = pods.filter(isReady).length > ready.length;
   const isShrinking = pods.filter(({ metadata }) => metadata.labels?.["pod-template-hash"]).length > replicas;
   if (ready.length === 0 || lacking > tolerated || isReplacing || isShrinking) return { progress, problem, observed };
 
@@ -180,9 +191,12 @@ export async function membershipOf(
   return { progress, problem: null, formed: { pods: joined, others }, acceptAfterMs: isComplete ? 0 : STRAGGLER_MS };
 }
 
-async function failureOf(kubectl: Kubectl, { progress, problem, observed }: State): Promise<LoadswarmError> {
+async function failureOf({ kubectl, job }: Waiting, { progress, problem, observed }: State): Promise<LoadswarmError> {
   const { place } = kubectl;
-  const next = `Then run \`${loadswarmText(place, "up")}\` again, or remove the swarm with \`${loadswarmText(place, "down")}\`.`;
+  const next =
+    job !== undefined
+      ? "No load was sent."
+      : `Then run \`${loadswarmText(place, "up")}\` again, or remove the swarm with \`${loadswarmText(place, "down")}\`.`;
   const ready = observed?.current.filter(isReady) ?? [];
   const missing = observed === undefined ? [] : await missingAgents(kubectl, observed, ready);
   if (problem === null) {

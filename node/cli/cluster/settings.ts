@@ -7,13 +7,14 @@ import { ownVersion } from "../../agent/version.ts";
 import { usageError } from "../../common/errors.ts";
 import type { Io } from "../../common/io.ts";
 import { printable } from "../../common/printable.ts";
+import type { Summary } from "../../core/summary-type.ts";
+import type { Plan } from "../../plan/types.ts";
 import { PROGRAMS } from "../../tools/flags.ts";
 import { COMMAND_SPECS } from "../args/command-specs.ts";
 import { capacityFor } from "../capacity/capacity.ts";
 import { type PushingSwarm, type PushSettings, pushesSentence } from "../capacity/pushes.ts";
-import { assumptionsOf, workloadOf } from "../capacity/workload.ts";
+import { estimateOf } from "../capacity/workload.ts";
 import type { Invocation } from "../invocation.ts";
-import { loadSource } from "../source/load-source.ts";
 import { toolOf } from "../tools.ts";
 import { checkImage, checkObjectName } from "./names.ts";
 import { manifest } from "./objects.ts";
@@ -70,13 +71,14 @@ export function givenSettings(values: Invocation<"up">["values"]): Partial<Setti
   const { "allow-target": allowTargets, "remote-write-url": remoteWriteUrl, "pull-secret": pullSecret } = values;
   if ([agents !== null, daemonset, values.for !== null].filter(Boolean).length > 1)
     throw usageError("--agents, --daemonset and --for each decide the number of agents", "Give one of them.");
-  if (agents !== null && agents > MAX_REPLICAS)
-    throw usageError(`--agents is above ${MAX_REPLICAS}`, "Give fewer agents more cores with --cpu.");
+  const tooMany = (["agents", "max-agents"] as const).find((name) => (values[name] ?? 0) > MAX_REPLICAS);
+  if (tooMany !== undefined)
+    throw usageError(`--${tooMany} is above ${MAX_REPLICAS}`, "Give fewer agents more cores with --cpu.");
   if (memory !== null && memory < MIN_MEMORY_MIB * 2 ** 20)
     throw usageError(`--memory is below ${MIN_MEMORY_MIB}MiB`, "Give it with its unit, as in --memory 1GiB.");
   for (const entry of allowTargets ?? []) checkAllowEntry(entry);
   if (remoteWriteUrl) {
-    const login = "for a receiver that needs a login, install the chart: see docs/kubernetes.md";
+    const login = "for a receiver that needs a login, install the chart: see docs/helm.md";
     checkPushUrl(remoteWriteUrl, "--remote-write-url", { example: "http://prometheus:9090/api/v1/write", login });
   }
   if (pullSecret) checkObjectName("--pull-secret", pullSecret);
@@ -152,24 +154,28 @@ export function imageOf(settings: Settings): string {
 }
 
 /** Returns the swarm size that `plan-capacity` would compute for a test by default. @throws LoadswarmError */
-export async function sizeFor(file: string, settings: Settings, io: Io): Promise<Partial<Settings>> {
-  const { plan } = await loadSource(file, {}, io);
+export function sizeFor(
+  file: string,
+  plan: Plan,
+  settings: Settings,
+  measured: Summary | null,
+  io: Io,
+): Partial<Settings> {
   const usual = (name: string) =>
     COMMAND_SPECS["plan-capacity"].options.find((each) => each.name === name)!.default as number;
-  const { cost } = toolOf(plan);
+  const { workload, notes } = estimateOf(plan, toolOf(plan).cost, measured);
   const cores = settings.millicores / 1000;
   const machines = {
     // Add one core, because `capacityFor` reserves one core of each node for the system.
     nodeCores: Math.ceil(cores) + 1,
     nodes: null,
-    requestsPerCore: (cost.requestsPerCore * cores) / Math.ceil(cores),
+    requestsPerCore: (workload.cost.requestsPerCore * cores) / Math.ceil(cores),
     targetAddresses: usual("target-addresses"),
     exchangeBytes: usual("exchange-bytes"),
     nodeGbps: usual("node-gbps"),
     ports: usual("ports"),
     conntrack: usual("conntrack"),
   };
-  const workload = workloadOf(plan, cost, usual("latency"));
   const { agents, fits, perAgent } = capacityFor(workload, machines);
   const estimate = `loadswarm plan-capacity ${file} --node-cores ${machines.nodeCores}`;
   if (!fits) {
@@ -177,10 +183,21 @@ export async function sizeFor(file: string, settings: Settings, io: Io): Promise
     throw usageError(`no number of agents with --cpu ${cores} can run ${file}`, hint);
   }
   io.stderr.write(`${printable(file)} needs ${agents} agents with --cpu ${cores}\n`);
-  const remedy = `up does not take these flags; add them to "${estimate}", and give its result with --agents and --memory`;
-  for (const note of [...assumptionsOf(plan, cost), remedy, ...pushLines(settings, agents, workload)])
+  const remedy = `of these flags, up takes only --measured; add the others to "${estimate}", and give its result with --agents and --memory`;
+  for (const note of [...notes, ...(measured === null ? [remedy] : []), ...pushLines(settings, agents, workload)])
     io.stderr.write(`  note: ${printable(note)}\n`);
   const memoryMiB = Math.max(settings.memoryMiB, Math.ceil(perAgent.memoryMiB));
+  return { replicas: agents, memoryMiB, ...programFor(plan) };
+}
+
+/** Returns the setting that gives the agents the program that a test needs, such as Locust. */
+export function programFor(plan: Plan): Partial<Settings> {
   const program = PROGRAMS.find(({ option }) => option.name === plan.program);
-  return { replicas: agents, memoryMiB, ...(program && { [fieldOf(program)]: true }) };
+  return program === undefined ? {} : { [fieldOf(program)]: true };
+}
+
+export function described(settings: Settings): string {
+  const { isDaemonSet, replicas, millicores, memoryMiB } = settings;
+  const agents = isDaemonSet ? "an agent on each labelled node" : replicas === 1 ? "1 agent" : `${replicas} agents`;
+  return `${agents} (${imageOf(settings)}, ${millicores / 1000} CPU, ${memoryMiB} MiB)`;
 }

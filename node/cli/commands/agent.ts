@@ -1,12 +1,15 @@
 // `loadswarm agent` runs one member of a swarm until the process receives a signal.
 
 import { resolve } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
+import type { Agent } from "../../agent/agent.ts";
 import type { AgentConfig } from "../../agent/config/config.ts";
 import { usableCores } from "../../agent/config/cores.ts";
 import { checkPlanAtStart, publishAtStart } from "../../agent/publish-at-start.ts";
 import { EXIT } from "../../common/errors.ts";
 import type { Io } from "../../common/io.ts";
 import type { LoadedPlan } from "../../loader/files/plan-file.ts";
+import { hasEnded } from "../../summary/exit-code.ts";
 import { programsIn } from "../../tools/flags.ts";
 import { pushConfig } from "../args/push-options.ts";
 import type { Invocation } from "../invocation.ts";
@@ -59,10 +62,14 @@ export async function command({ values, io }: Invocation<"agent">): Promise<numb
           agent.log.error({ err: cause }, "the plan given with --publish could not be published");
       });
     }
+    const idleMs = values["exit-when-idle"];
+    if (idleMs !== null) untilIdle(agent, idleMs, leaving.signal).then(first.resolve, () => {});
     await first.promise;
+    // Once a pod has succeeded, its Job makes no more, so an evicted agent must not exit with 0.
+    const code = idleMs !== null && count > 0 ? EXIT.interrupted : EXIT.pass;
     leaving.abort();
     const left = leave().then(
-      () => (hasCrashed ? EXIT.internal : EXIT.pass),
+      () => (hasCrashed ? EXIT.internal : code),
       (cause: unknown) => {
         if (!hasCrashed) throw cause;
         return EXIT.internal;
@@ -71,6 +78,14 @@ export async function command({ values, io }: Invocation<"agent">): Promise<numb
     return await Promise.race([left, tooLong.promise, second.promise.then(() => EXIT.interrupted)]);
   } finally {
     undo();
+  }
+}
+
+async function untilIdle(agent: Agent, idleMs: number, signal: AbortSignal): Promise<void> {
+  for (let sinceMs = performance.now(); performance.now() - sinceMs < idleMs;) {
+    await sleep(1000, undefined, { signal });
+    const runs = agent.runs();
+    if (runs.length === 0 || !runs.every(hasEnded)) sinceMs = performance.now();
   }
 }
 

@@ -48,8 +48,9 @@ export async function command(invocation: Invocation<"breakpoint">): Promise<num
   if (values["max-rate"] < values.rate)
     throw usageError("--max-rate is below --rate", "The search starts at --rate and goes up.");
   const { to } = values;
-  const swarm = to === null ? {} : { swarmZones: () => fetchZones(clientOf({ ...values, to }, io)) };
+  const swarm = to === null ? {} : { swarmZones: () => fetchZones(clientOf({ ...values, to }, io), io) };
   const loaded = await loadSource(source, { ...values, ...swarm, rate: null, vus: null }, io);
+  io.ownSwarm?.expect(loaded, {});
   const range = rangeOf(loaded.plan, values);
   warnIfUnfollowed(loaded, io);
   const files = (["json", "html"] as const).flatMap((name) =>

@@ -1,26 +1,32 @@
 // `loadswarm down` removes what `up` has made in a Kubernetes namespace, and nothing else.
 
-import { setTimeout as sleep } from "node:timers/promises";
+import { shellWord } from "../../client/command-text.ts";
 import type { FailoverClient } from "../../client/failover.ts";
-import { kubectlText, loadswarmText, placeText } from "../../client/kubernetes/failures.ts";
+import { loadswarmText, placeText } from "../../client/kubernetes/failures.ts";
 import { Kubectl } from "../../client/kubernetes/kubectl.ts";
 import { EXIT, LoadswarmError, usageError } from "../../common/errors.ts";
 import type { Io } from "../../common/io.ts";
 import { printable } from "../../common/printable.ts";
-import { activeRuns, stopRuns } from "../cluster/active-runs.ts";
+import { activeRuns, runText, stopRuns } from "../cluster/active-runs.ts";
 import { untilInterrupted } from "../cluster/interruption.ts";
 import { namespaceOf } from "../cluster/names.ts";
-import { checkRights, list, objectsOfOthers, readNamespace, RESOURCES, type Right } from "../cluster/namespace.ts";
+import {
+  checkRights,
+  list,
+  objectsOfOthers,
+  readNamespace,
+  RESOURCES,
+  type Right,
+  untilGone,
+} from "../cluster/namespace.ts";
 import { isDown, readNodes } from "../cluster/nodes.ts";
 import { isMadeByUp, type KubeObject, MANAGED_BY, nameOf, someOf } from "../cluster/objects.ts";
-import { pollIntervalMs, swarmClient } from "../cluster/rollout.ts";
+import { swarmClient } from "../cluster/rollout.ts";
 import type { Invocation } from "../invocation.ts";
 import { warn } from "../warnings.ts";
 
 /** A pod gets 30 s to terminate. If it is still there after this time, its node is not responding. */
 const POD_END_MS = 45_000;
-/** The command gives up if no object has disappeared for this long. */
-const GONE_WITHIN_MS = 120_000;
 const OWN = `--selector=${MANAGED_BY}=loadswarm`;
 const WORKLOADS = RESOURCES.filter((resource) => resource.endsWith(".apps"));
 
@@ -47,8 +53,8 @@ export async function command({ values, positionals, io }: Invocation<"down">): 
   const client = swarmClient(kubectl, io);
   const [active] = values.force ? [] : await activeRuns(client, own);
   if (active !== undefined) {
-    const hint = `Wait for its end, stop it with \`${loadswarmText(kubectl.place, "stop --all")}\`, or give --force.`;
-    throw usageError(`run ${active.run} is ${active.state} in ${place}`, hint);
+    const hint = `Wait for its end, stop it with \`${loadswarmText(kubectl.place, `stop ${shellWord(active.run)}`)}\`, or give --force.`;
+    throw usageError(`${runText(active)} in ${place}`, hint);
   }
 
   const left = [`parts of the swarm may be left in ${place}`, `Remove them: ${loadswarmText(kubectl.place, "down")}`];
@@ -111,25 +117,5 @@ async function whyInUse(kubectl: Kubectl): Promise<string | null> {
   } catch (error) {
     if (!(error instanceof LoadswarmError)) throw error;
     return `it may hold objects of others: ${error.message}`;
-  }
-}
-
-/** Polls `find` until it returns no objects. `stalledMs` is the time since the last object disappeared. */
-async function untilGone(
-  { place }: Kubectl,
-  signal: AbortSignal,
-  find: (stalledMs: number) => Promise<readonly KubeObject[]>,
-): Promise<void> {
-  let fewest = Infinity;
-  for (let sinceMs = performance.now(); ; await sleep(pollIntervalMs(fewest), undefined, { signal })) {
-    const left = await find(performance.now() - sinceMs);
-    if (left.length === 0) return;
-    if (left.length < fewest) sinceMs = performance.now();
-    fewest = Math.min(fewest, left.length);
-    if (performance.now() - sinceMs > GONE_WITHIN_MS) {
-      const hint = `See why with \`${kubectlText(place, `describe ${nameOf(left[0]!)}`)}\`, and then run \`${loadswarmText(place, "down")}\` again.`;
-      const message = `Kubernetes has not removed ${someOf(left)} within ${GONE_WITHIN_MS / 1000} s`;
-      throw new LoadswarmError("UNREACHABLE", message, hint);
-    }
   }
 }

@@ -1,5 +1,6 @@
 // `loadswarm job` prints a Kubernetes Job or CronJob that publishes a test to the swarm of its namespace.
 
+import { resolve } from "node:path";
 import { commandText } from "../../client/command-text.ts";
 import { loadswarmText, placeText } from "../../client/kubernetes/failures.ts";
 import { Kubectl } from "../../client/kubernetes/kubectl.ts";
@@ -11,10 +12,10 @@ import { FOREVER, isForever } from "../../plan/syntax/forever.ts";
 import { PROGRAMS, programsIn } from "../../tools/flags.ts";
 import { PUBLISHED_BY_JOB } from "../args/cluster-options.ts";
 import { checkCopy, filesOf, portable } from "../cluster/job-files.ts";
-import { type Job, jobObjects } from "../cluster/job-objects.ts";
+import { type Job, jobObjects, TEST_HASHES } from "../cluster/job-objects.ts";
 import { checkImage, checkObjectName, namespaceOf } from "../cluster/names.ts";
 import { list } from "../cluster/namespace.ts";
-import { API_SERVICE, type KubeObject, USER_IDS, yamlOf } from "../cluster/objects.ts";
+import { API_SERVICE, checksumOf, type KubeObject, USER_IDS, yamlOf } from "../cluster/objects.ts";
 import { checkSchedule, checkTimeZone } from "../cluster/schedule.ts";
 import { baselineFiles } from "../follow/baselines.ts";
 import type { Invocation } from "../invocation.ts";
@@ -52,8 +53,14 @@ export async function command({ values: given, positionals, io }: Invocation<"jo
   const loaded = await loadSource(source, options, { ...io, env });
   const files = filesOf(source, { ...loaded, files: [...loaded.files, ...(await baselineFiles(values))] });
   await checkCopy(source, options, env, files);
+  const name = values.name ?? nameOf(loaded.plan.name);
+  // An edited file keeps its path, and another checkout has the same content.
+  const hashes = [resolve(source), [...files.contents.values()].join() || source].map((mark) =>
+    checksumOf([loaded.plan.targets, loaded.origins, mark]).slice(0, 16),
+  );
   const objects = jobObjects({
-    name: values.name ?? nameOf(loaded.plan.name),
+    name,
+    hashes,
     namespace,
     ...(values.image === null ? await likeAgents(kubectl) : { image: values.image, userIds: null }),
     schedule: values.schedule,
@@ -62,6 +69,7 @@ export async function command({ values: given, positionals, io }: Invocation<"jo
     args: [source.replace(/^-/, "./-"), ...argumentsOf(values)],
     files,
   });
+  if (values.name === null && values.image === null) await checkNameIsFree(await kubectl(), name, hashes);
   if (JSON.stringify(objects[0]).length > MAX_ANNOTATION_BYTES)
     warn(
       "the files are too large for plain `kubectl apply`; use `kubectl create` or `kubectl apply --server-side`",
@@ -71,6 +79,17 @@ export async function command({ values: given, positionals, io }: Invocation<"jo
     warn("without --time-zone, the schedule is in the time zone of the control plane, which is usually UTC", io);
   io.stdout.write(yamlOf(objects));
   return EXIT.pass;
+}
+
+/** Refuses a default name that another test has, because `kubectl replace` would stop that test and take its place. */
+async function checkNameIsFree(kubectl: Kubectl, name: string, hashes: readonly string[]): Promise<void> {
+  const isOfOther = ({ metadata }: KubeObject): boolean =>
+    metadata.name === name && hashes.every((hash) => metadata.annotations?.[TEST_HASHES]?.includes(hash) === false);
+  // A user who may not list Jobs only prints them for somebody else.
+  const other = (await list(kubectl, ["jobs.batch", "cronjobs.batch"]).catch(() => [])).find(isOfOther);
+  if (other === undefined) return;
+  const hint = `Give yours another name with --name, or replace that one with --name ${name}.`;
+  throw usageError(`the ${other.kind} ${name} in ${placeText(kubectl.place)} has another test or target`, hint);
 }
 
 function checkFlags(source: string, values: Values, io: Io): void {
@@ -165,6 +184,6 @@ async function likeAgents(open: () => Promise<Kubectl>): Promise<Pick<Job, "imag
   const hint =
     newest === undefined
       ? `Start them: ${loadswarmText(kubectl.place, "up")}`
-      : "The chart makes it with its value api.enabled. “Tests as Jobs” in docs/kubernetes.md has the commands.";
+      : "The chart makes it with its value api.enabled. “Jobs” in docs/helm.md has the commands.";
   throw usageError(`${placeText(kubectl.place)} ${problem}`, hint);
 }

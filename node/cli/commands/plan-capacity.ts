@@ -6,8 +6,10 @@ import { printable } from "../../common/printable.ts";
 import { formatDuration } from "../../plan/syntax/units.ts";
 import { bytes } from "../../summary/format.ts";
 import { type Capacity, capacityFor, type Limit, snatPortsOf, type Workload } from "../capacity/capacity.ts";
+import { measuredRun } from "../capacity/measured.ts";
 import { pushesSentence } from "../capacity/pushes.ts";
-import { assumptionsOf, workloadOf } from "../capacity/workload.ts";
+import { estimateOf } from "../capacity/workload.ts";
+import { clientOf } from "../follow/swarm-source.ts";
 import type { Invocation } from "../invocation.ts";
 import { loadSource } from "../source/load-source.ts";
 import { toolOf } from "../tools.ts";
@@ -26,10 +28,11 @@ export async function command({ values, positionals, io }: Invocation<"plan-capa
     requests: values["requests-per-iteration"],
     thinkMs: values["think-time"],
     requestsPerCore: values["requests-per-core"],
+    latencyMs: values.latency,
   };
-  const workload = workloadOf(plan, cost, values.latency, given);
+  const measured = await measuredRun(values.measured, () => clientOf(values, io));
+  const { workload, notes: assumptions } = estimateOf(plan, cost, measured, given);
   const { demand } = workload;
-  const assumptions = assumptionsOf(plan, cost, given);
   const machines = {
     nodeCores: values["node-cores"],
     nodes: values.nodes,

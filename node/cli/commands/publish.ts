@@ -8,7 +8,7 @@ import type { Io } from "../../common/io.ts";
 import { printable } from "../../common/printable.ts";
 import { maskUrl } from "../../plan/syntax/secrets.ts";
 import { bounded } from "../follow/bounded-source.ts";
-import { publishOwnRun, untilReachable, withPrefixedVariables } from "../follow/in-job.ts";
+import { checkNotLate, publishOwnRun, untilReachable, withPrefixedVariables } from "../follow/in-job.ts";
 import { type Published, publishPlan } from "../follow/publish-plan.ts";
 import { clientOf, swarmSource, watchingClient, fetchZones } from "../follow/swarm-source.ts";
 import type { Adaptation, Invocation } from "../invocation.ts";
@@ -28,6 +28,7 @@ export async function command(
   const file = maskUrl(source);
   const swarmZones = () => zonesOfSwarm(values, io);
   const plan = await (adaptation.load?.({ swarmZones }) ?? loadSource(source, { ...values, swarmZones }, io));
+  io.ownSwarm?.expect(plan, values);
   if (values.detach) checkDetached(values);
   const operator = values["operator-key"] === null ? null : readKeyFile(values["operator-key"]);
   const { key } = values;
@@ -57,7 +58,7 @@ export async function command(
   let note = (text: string): void => void io.stderr.write(`${text}\n`);
   const client = watchingClient(values, io, (text) => note(text));
   const isOwn = values["own-run"];
-  if (isOwn) await untilReachable(client);
+  if (isOwn) await untilReachable(client).then(() => checkNotLate(client, io));
   const swarm = { members: async () => (await fetchMembers(client)).members };
   const choice = { out: values.out, pushesK6Series: true, swarm, python: values.python };
   const { loaded, finish, note: noteInProgress } = await followerOf(plan, choice, { ...following, client }, io);
@@ -82,7 +83,7 @@ export async function command(
 async function zonesOfSwarm(values: Invocation<"publish">["values"], io: Io): Promise<string[]> {
   const client = clientOf(values, io);
   if (values["own-run"]) await untilReachable(client);
-  return fetchZones(client);
+  return fetchZones(client, io);
 }
 
 function checkDetached(values: Invocation<"publish">["values"]): void {

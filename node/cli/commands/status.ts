@@ -1,6 +1,8 @@
 // `loadswarm status` lists the members and the runs of a swarm.
 
-import { fetchMembers, fetchRuns } from "../../client/client.ts";
+import { type RunView, targetOf } from "../../agent/run-view.ts";
+import { fetchMembers, fetchRuns, fetchSummary } from "../../client/client.ts";
+import type { FailoverClient } from "../../client/failover.ts";
 import { EXIT } from "../../common/errors.ts";
 import { NO_QUORUM_ADVICE, TWO_SWARMS, TWO_SWARMS_ADVICE } from "../../common/swarm-advice.ts";
 import { percent, trim } from "../../summary/format.ts";
@@ -22,7 +24,7 @@ const OUTDATED = "run an older release\nPlans that use newer features are refuse
 export async function command({ values, io }: Invocation<"status">): Promise<number> {
   const client = clientOf(values, io);
   const swarm = await fetchMembers(client);
-  const runs = await fetchRuns(client, true);
+  const runs = await Promise.all((await fetchRuns(client, true)).map((run) => withTarget(run, client)));
   // The pod or workload named in --to. The names of a workload's pods start with the workload's name.
   const named = /^k8s:\/\/[^/]+\/(.+)$/.exec(values.to[0] ?? "")?.[1];
   if (named !== undefined && !`${client.current}-`.startsWith(`pod/${named}-`))
@@ -55,7 +57,7 @@ export async function command({ values, io }: Invocation<"status">): Promise<num
   if (runs.length === 0) io.stdout.write("no runs\n");
   else {
     const listed = runs.filter(({ archived }, i) => !archived || i < MAX_LISTED);
-    const rows = listed.map(({ run, plan, state, startsAt, factor, outcome, otherSwarm }) => [
+    const rows = listed.map(({ run, plan, state, startsAt, factor, outcome, otherSwarm, owner, target }) => [
       run,
       plan,
       otherSwarm
@@ -65,12 +67,21 @@ export async function command({ values, io }: Invocation<"status">): Promise<num
           : state,
       startsAt ?? "-",
       factor === 1 ? "-" : `${factor} x`,
+      target ?? "-",
+      owner ?? "-",
       outcome?.text ?? "-",
     ]);
-    io.stdout.write(textTable(["RUN", "PLAN", "STATE", "STARTS", "SCALED", "OUTCOME"], rows));
+    io.stdout.write(textTable(["RUN", "PLAN", "STATE", "STARTS", "SCALED", "TARGET", "OWNER", "OUTCOME"], rows));
     if (listed.length < runs.length) io.stdout.write("… and more stored runs; --json lists them\n");
   }
   return EXIT.pass;
+}
+
+/** Only the results of a script show its target. The status is needed most when those cannot be gathered. */
+async function withTarget(view: RunView, client: FailoverClient): Promise<RunView> {
+  if (view.target !== undefined || view.state !== "running") return view;
+  const summary = await fetchSummary({ call: (request) => client.call(request, 0) }, view.run).catch(() => null);
+  return { ...view, ...targetOf(summary?.targets) };
 }
 
 function asLines(sentences: string): string {

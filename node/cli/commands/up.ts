@@ -3,10 +3,12 @@
 import { shellWord } from "../../client/command-text.ts";
 import { loadswarmText, type Place, placeText } from "../../client/kubernetes/failures.ts";
 import { Kubectl } from "../../client/kubernetes/kubectl.ts";
+import { newTestSwarmName } from "../../client/kubernetes/pods.ts";
 import { EXIT, usageError } from "../../common/errors.ts";
 import type { Io } from "../../common/io.ts";
 import { printableLines } from "../../common/printable.ts";
-import { activeRuns } from "../cluster/active-runs.ts";
+import { measuredRun } from "../capacity/measured.ts";
+import { activeRuns, runText } from "../cluster/active-runs.ts";
 import { type Change, changeLines, harmOf } from "../cluster/changes.ts";
 import { checkClaim } from "../cluster/history-claim.ts";
 import { untilInterrupted } from "../cluster/interruption.ts";
@@ -15,12 +17,16 @@ import { isOnLaptop, LAPTOP_SIZE } from "../cluster/laptop.ts";
 import { namespaceOf } from "../cluster/names.ts";
 import { assignsUserIds, checkRights, list, readNamespace, RESOURCES, type Right, send } from "../cluster/namespace.ts";
 import { isMadeByUp, JOB_LABELS, type KubeObject, nameOf, someOf, yamlOf } from "../cluster/objects.ts";
+import { checkOneTest, type Cli, runOneTest } from "../cluster/one-test.ts";
 import { namespaceFor, relabelled } from "../cluster/pod-security.ts";
 import { type Formed, swarmClient, untilOneSwarm } from "../cluster/rollout.ts";
-import { DEFAULTS, givenSettings, imageOf, pushLines, type Settings, sizeFor } from "../cluster/settings.ts";
+import { DEFAULTS, described, givenSettings, pushLines, type Settings, sizeFor } from "../cluster/settings.ts";
 import { checkSite, joinAddresses, MESH_POLICY } from "../cluster/sites.ts";
 import { marked, SETTINGS, swarmObjects } from "../cluster/swarm-objects.ts";
+import { testObjects } from "../cluster/test-objects.ts";
+import { IDLE_MS } from "../cluster/test-swarm.ts";
 import type { Invocation } from "../invocation.ts";
+import { loadSource } from "../source/load-source.ts";
 import { warn } from "../warnings.ts";
 
 const RIGHTS: readonly Right[] = [
@@ -31,7 +37,35 @@ const RIGHTS: readonly Right[] = [
 /** Server-side apply avoids copying each object into an annotation. --force-conflicts overrides `kubectl scale`. */
 const APPLY = ["apply", "--server-side", "--force-conflicts", "--field-manager=loadswarm"];
 
-export async function command(invocation: Invocation<"up">): Promise<number> {
+export async function command(invocation: Invocation<"up">, cli: Cli): Promise<number> {
+  const { values, positionals, io } = invocation;
+  checkOneTest(invocation);
+  if (!values.rm) return startOrChange(invocation);
+  const place = { namespace: namespaceOf(positionals[0]!), context: values["kube-context"] };
+  const given = givenSettings(values);
+  if (values["dry-run"]) {
+    const objects = testObjects(
+      place.namespace,
+      newTestSwarmName(),
+      await settingsOf(invocation, place, given, []),
+      IDLE_MS,
+    );
+    io.stdout.write(yamlOf(objects.filter(({ kind }) => kind !== "Secret")));
+    return EXIT.pass;
+  }
+  const kubectl = await Kubectl.open(place.namespace, place.context, io);
+  const ids = { assignsUserIds: await assignsUserIds(kubectl) };
+  const settings = await settingsOf(invocation, kubectl.place, { ...given, ...ids }, []);
+  return runOneTest(
+    invocation,
+    kubectl,
+    settings,
+    await measuredRun(values.measured, () => swarmClient(kubectl, io)),
+    cli,
+  );
+}
+
+async function startOrChange(invocation: Invocation<"up">): Promise<number> {
   const { values, positionals, io } = invocation;
   const namespace = namespaceOf(positionals[0]!);
   const given = givenSettings(values);
@@ -119,9 +153,9 @@ async function checkRuns(kubectl: Kubectl, change: Change, io: Io): Promise<void
   if (harm === null) return;
   const [active] = await activeRuns(swarmClient(kubectl, io), change.own);
   if (active === undefined) return;
-  const stop = loadswarmText(kubectl.place, "stop --all");
+  const stop = loadswarmText(kubectl.place, `stop ${shellWord(active.run)}`);
   const hint = `Nothing was changed. Wait for the run's end, stop it with \`${stop}\`, or give --force.`;
-  throw usageError(`run ${active.run} is ${active.state}, and ${harm}`, hint);
+  throw usageError(`${runText(active)}, and ${harm}`, hint);
 }
 
 async function keysOf(
@@ -169,7 +203,10 @@ async function settingsOf(
   const replicas = isDaemonSet ? (live ?? 0) : live || (before.replicas ?? DEFAULTS.replicas);
   const settings = { ...DEFAULTS, ...(isOnLaptop(place) && LAPTOP_SIZE), ...before, replicas, ...given };
   checkSite(settings);
-  return values.for === null ? settings : { ...settings, ...(await sizeFor(values.for, settings, io)), ...given };
+  if (values.for === null) return settings;
+  const { plan } = await loadSource(values.for, {}, io);
+  const measured = await measuredRun(values.measured, () => swarmClient({ place }, io));
+  return { ...settings, ...sizeFor(values.for, plan, settings, measured, io), ...given };
 }
 
 /** Refuses a new swarm in a namespace with other workloads, because anyone who can start pods there can read the keys. */
@@ -186,10 +223,4 @@ function checkOthers({ place }: Kubectl, existing: readonly KubeObject[], wanted
   const what = release === undefined ? `${someOf(inTheWay)}, which up did not make` : `the Helm release ${release}`;
   const hint = "Give the swarm a namespace of its own, which up makes. Nothing was changed.";
   throw usageError(`${placeText(place)} holds ${what}`, hint);
-}
-
-function described(settings: Settings): string {
-  const { isDaemonSet, replicas, millicores, memoryMiB } = settings;
-  const agents = isDaemonSet ? "an agent on each labelled node" : replicas === 1 ? "1 agent" : `${replicas} agents`;
-  return `${agents} (${imageOf(settings)}, ${millicores / 1000} CPU, ${memoryMiB} MiB)`;
 }

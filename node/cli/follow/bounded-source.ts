@@ -3,12 +3,12 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { SlowError } from "../../client/failover.ts";
 import { whileAwake } from "../../client/liveness-timeout.ts";
-import type { Io } from "../../common/io.ts";
 import type { Summary } from "../../core/summary-type.ts";
 import { hasEnded } from "../../summary/exit-code.ts";
 import { Deadline, OVERDUE_MS, OverdueError } from "./deadline.ts";
 import type { RunSource } from "./follow.ts";
 import { betterOf, lacksAgents } from "./last-known.ts";
+import type { IoWithSwarm as Io } from "./own-swarm.ts";
 
 /** If the final summary lacks some agents' results, it is requested again at this interval. */
 const RETRY_MS = 1000;
@@ -56,6 +56,7 @@ export function bounded(source: RunSource, io: Io, note: (text: string) => void,
         isStopDue = summary === latest && hasSignal;
         if (isStopDue) return summary;
         deadline.heard(summary);
+        io.ownSwarm?.update(summary, note);
         if (!hasEnded(summary) || !lacksAgents(summary, best)) {
           if (hasEnded(summary)) deadline.close();
           best = betterOf(best, summary);

@@ -9,6 +9,7 @@ import { shrinkHeapRegularly } from "../../engine/threads/garbage.ts";
 import type { SampleSource } from "../../metrics/samples/page.ts";
 import { asPartial, baselineCode, exitCode, hasEnded } from "../../summary/exit-code.ts";
 import { tablesAtOf, withTablesOf } from "../../summary/live-tables.ts";
+import { actionText } from "../../summary/subject.ts";
 import { withOutcome } from "../../summary/verdict.ts";
 import { warningsOf, warningText } from "../../summary/warnings.ts";
 import { checkOutputs, failedBy, type OutputOptions, writeOutputs } from "../output/outputs.ts";
@@ -259,6 +260,7 @@ async function untilEnded(
   });
   let isStopping = false;
   let isStopped = false;
+  const told = new Set<string>();
   const printLogs =
     source.logs === undefined
       ? null
@@ -267,6 +269,10 @@ async function untilEnded(
     const summary = await interrupts.unlessExiting(source.summary());
     if (summary === null) break;
     onSummary(summary);
+    for (const text of (summary.actions ?? []).filter(({ by }) => by !== summary.owner).map(actionText)) {
+      if (!told.has(text)) progress.note(printable(`the run was ${text}`));
+      told.add(text);
+    }
     if (printLogs !== null) await interrupts.unlessExiting(printLogs());
     progress.update(summary);
     if (hasEnded(summary)) return summary;

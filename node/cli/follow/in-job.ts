@@ -1,15 +1,17 @@
 // Implements the options that `publish` needs when it runs in a Kubernetes Job.
 
 import { setTimeout as sleep } from "node:timers/promises";
-import { fetchMembers, runPath } from "../../client/client.ts";
+import { fetchMembers, fetchRuns, runPath } from "../../client/client.ts";
 import type { FailoverClient } from "../../client/failover.ts";
-import { LoadswarmError } from "../../common/errors.ts";
+import { LoadswarmError, usageError } from "../../common/errors.ts";
 import type { Io } from "../../common/io.ts";
 import { type Publication, type Published, publishPlan } from "./publish-plan.ts";
 
 /** How long to retry the first request, because a network policy admits a new pod only after some seconds. */
 const FIRST_CONTACT_MS = 15_000;
 const RETRY_MS = 500;
+/** A scheduled run may start this late, which is enough to add a node and to pull the image. */
+const MAX_LATE_MINUTES = 10;
 
 interface Variables {
   readonly env: readonly string[];
@@ -42,4 +44,19 @@ export async function untilReachable(client: FailoverClient): Promise<void> {
     const outcome: unknown = await fetchMembers(client).catch((error: unknown) => error);
     if (!(outcome instanceof LoadswarmError && outcome.code === "UNREACHABLE")) return;
   }
+}
+
+/** Refuses to start a scheduled run late. A CronJob's own deadline does not cover the time that its pod is Pending. */
+export async function checkNotLate(client: FailoverClient, { env }: Io): Promise<void> {
+  const job = env["LOADSWARM_CRON_JOB"] ?? "";
+  // A CronJob ends a Job's name with its time in minutes since 1970. A date in a name that a user chose is smaller.
+  const dueMinutes = Number(/-((?:29|[3-9]\d)\d{6})$/.exec(job)?.[1] ?? Infinity);
+  const lateMinutes = Math.floor(Date.now() / 60_000 - dueMinutes);
+  if (lateMinutes <= MAX_LATE_MINUTES) return;
+  // The successor of a killed pod only follows the run that has started in time.
+  if ((await fetchRuns(client)).some(({ owner }) => owner?.split(" ")[0] === job)) return;
+  throw usageError(
+    `the run was due ${lateMinutes} minutes ago, so it is not started`,
+    "See what kept the pod waiting.",
+  );
 }

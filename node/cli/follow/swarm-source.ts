@@ -21,6 +21,7 @@ import type { Io } from "../../common/io.ts";
 import { MAX_UNPACKED_BYTES } from "../../common/packed-json.ts";
 import { warn } from "../warnings.ts";
 import type { RunSource } from "./follow.ts";
+import type { IoWithSwarm } from "./own-swarm.ts";
 import type { LogPage } from "./script-log.ts";
 import { type ClientValues, tokenOf } from "./token.ts";
 
@@ -30,13 +31,17 @@ const SAMPLES_TIMEOUT_MS = 15_000;
 const VERDICT_GIVE_UP_MS = 5000;
 
 /** Creates the client of a command that makes a few requests. */
-export function clientOf(values: ClientValues, io: Io, options: FailoverOptions = {}): FailoverClient {
+export function clientOf(values: ClientValues, io: IoWithSwarm, options: FailoverOptions = {}): FailoverClient {
   const token = tokenOf(values, io);
   const address = values.to.find((each) => each.startsWith("k8s://"));
-  const context = values["kube-context"];
+  const { "kube-context": context, "token-file": tokenFile } = values;
   if (address === undefined) {
     if (context !== null) warn("--kube-context has no effect without --to k8s://NAMESPACE", io);
-    return new FailoverClient(values.to, { ...options, token });
+    return new FailoverClient(values.to, {
+      ...options,
+      token,
+      address: { to: values.to.join(","), context: null, tokenFile },
+    });
   }
   if (values.to.length > 1) {
     const hint = "It stands for all agents of that swarm, so give it alone.";
@@ -44,7 +49,7 @@ export function clientOf(values: ClientValues, io: Io, options: FailoverOptions 
   }
   const open = async () =>
     (await import("../../client/kubernetes/pod-directory.ts")).podDirectory(address, context, token, io);
-  return new FailoverClient(open, { ...options, address: { to: address, context } });
+  return new FailoverClient(io.ownSwarm?.open ?? open, { ...options, address: { to: address, context, tokenFile } });
 }
 
 /** Creates a client that notifies the user when it fails over to another agent, or finds none. */
@@ -139,7 +144,8 @@ export async function latestRun(client: FailoverClient, withStored = false): Pro
   throw new LoadswarmError("RUN_UNKNOWN", "the swarm has no runs yet", hint);
 }
 
-export async function fetchZones(client: FailoverClient): Promise<string[]> {
+export async function fetchZones(client: FailoverClient, { ownSwarm }: IoWithSwarm): Promise<string[]> {
+  if (ownSwarm !== undefined) return [ownSwarm.zone];
   const { members } = await fetchMembers(client);
   return members.map(({ zone }) => zone);
 }

@@ -23,10 +23,12 @@ const DROP_TEXTS: ReadonlyMap<string, string> = new Map([
 export class LiveShortfall {
   /** Snapshots of the cumulative counts of dropped iterations. Recent drops are the difference between two snapshots. */
   readonly #ledgers: { atSeconds: number; dropped: Summary["iterations"]["dropped"] }[] = [];
+  #noQuorumAtSeconds = Number.NEGATIVE_INFINITY;
 
   /** Returns why load is missing, or null. Call it with every summary. Any host or zone name ends the returned text. */
   reasonOf(summary: Summary): string | null {
     if (summary.state !== "running" || summary.phase !== undefined) return null;
+    if (summary.noQuorum) this.#noQuorumAtSeconds = summary.durationSeconds;
     const drops = this.#recentDrops(summary);
     const points = recentPoints(summary);
     const missed = missedIn(points.map(({ target, started }) => [target, target - started]));
@@ -39,6 +41,9 @@ export class LiveShortfall {
       return `an agent's --allow-target does not cover ${refusal.target}`;
     if (!isBehind) return null;
     if (summary.noQuorum) return "the agents cannot reach a majority of the swarm";
+    // What fell due without a quorum is dropped as late once the quorum is back.
+    if (summary.durationSeconds - this.#noQuorumAtSeconds <= 2 * WINDOW_SECONDS)
+      return "the agents could not reach a majority of the swarm";
     if (summary.failedIterations?.dataExhausted) return "a table has run out of unique rows";
     // Drops are the cause if they explain at least half of the missed load. Otherwise some agent is not sending.
     if (count > 0 && 2 * count >= missed) return DROP_TEXTS.get(reason) ?? `iterations are dropped as ${reason}`;

@@ -23,9 +23,9 @@ export function operatorKeyIn(data: Data): KeyObject {
 }
 
 /** Resolves to null if the Secret is missing or forbidden. That is no error, as agents may accept unsigned plans. */
-export async function readOperatorSecret(kubectl: Kubectl): Promise<KeyObject | null> {
+export async function readOperatorSecret(kubectl: Kubectl, swarm = "loadswarm"): Promise<KeyObject | null> {
   try {
-    const secret = await kubectl.find<{ data: Data }>("secret", OPERATOR_SECRET);
+    const secret = await kubectl.find<{ data: Data }>("secret", `${swarm}-operator`);
     return secret && operatorKeyIn(secret.data);
   } catch (error) {
     if (error instanceof LoadswarmError && error.code === "UNAUTHORIZED") return null;

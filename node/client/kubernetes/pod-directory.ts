@@ -9,6 +9,7 @@ import type { Directory, Endpoint } from "../endpoint.ts";
 import { kubectlText, placeText } from "./failures.ts";
 import { type Forward, Kubectl, KubectlError } from "./kubectl.ts";
 import {
+  AGENT_LABEL,
   AGENT_SELECTOR,
   type AgentPod,
   agentPodOf,
@@ -16,6 +17,7 @@ import {
   noAgent,
   noReadyAgent,
   type PodObject,
+  testSwarmOf,
   type Workload,
 } from "./pods.ts";
 
@@ -72,12 +74,13 @@ class PodDirectory implements Directory {
   }
 
   async operatorKey(): Promise<KeyObject | null> {
-    return (await import("./operator-key.ts")).readOperatorSecret(this.#kubectl);
+    return (await import("./operator-key.ts")).readOperatorSecret(this.#kubectl, testSwarmOf(this.#wanted));
   }
 
   async #list(): Promise<readonly string[]> {
     const { place } = this.#kubectl;
-    const { items } = await this.#kubectl.get<{ items: PodObject[] }>("pods", `--selector=${AGENT_SELECTOR}`);
+    const selector = `--selector=${AGENT_LABEL}=${testSwarmOf(this.#wanted) ?? "true"}`;
+    const { items } = await this.#kubectl.get<{ items: PodObject[] }>("pods", selector);
     const all = items.map(agentPodOf);
     if (all.length > 0) this.#swarm ??= chooseSwarm(all, this.#wanted, place);
     else if (this.#swarm === null) await this.#checkNamespace();

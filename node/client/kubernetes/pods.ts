@@ -4,8 +4,14 @@ import { LoadswarmError, usageError } from "../../common/errors.ts";
 import { kubectlText, loadswarmText, type Place, placeText } from "./failures.ts";
 
 /** Only agent pods have this label. The Kubernetes manifests and the Helm chart of every release set it. */
-export const AGENT_SELECTOR = "loadswarm.io/agent=true";
+export const AGENT_LABEL = "loadswarm.io/agent";
+export const AGENT_SELECTOR = `${AGENT_LABEL}=true`;
 const DEFAULT_API_PORT = 7480;
+
+/** The agents of `up --rm` have this name as their `AGENT_LABEL`, so only a command that names them finds them. */
+export const newTestSwarmName = (): string => `loadswarm-test-${crypto.randomUUID().slice(0, 8)}`;
+export const testSwarmOf = (name: string | null): string | undefined =>
+  name?.match(/^loadswarm-test-[\da-f]{8}\b/)?.[0];
 
 /** The fields of a Kubernetes Pod that this module reads. */
 export interface PodObject {

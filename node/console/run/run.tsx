@@ -121,11 +121,11 @@ function Title({ summary }: { summary: Summary }): VNode {
   const outcome = outcomeOf(summary);
   const isLive = !hasEnded(summary) && outcome.tone === "";
   const length = plannedSeconds === undefined || hasEnded(summary) ? "" : ` of ${clock(plannedSeconds)}`;
-  const loads = subjectOf(summary).find(([label]) => label === "load")?.[1] ?? [];
+  const subject = new Map(subjectOf(summary));
   const facts = [
     clock(durationSeconds) + length,
     ...targets.slice(0, 3),
-    ...loads,
+    ...["load", "owner", "changes", "cost"].flatMap((label) => subject.get(label) ?? []),
     startedAt && dateText(startedAt),
     run,
   ];

@@ -17,6 +17,8 @@ export interface RunEntry {
   readonly state: string;
   readonly startsAt: string | null;
   readonly factor: number;
+  readonly owner?: string;
+  readonly target?: string;
   readonly outcome?: Outcome;
   readonly durationSeconds?: number;
   readonly requests?: number;
@@ -54,6 +56,8 @@ const COLUMNS: Column<RunEntry>[] = [
   { title: "Requests", value: ({ requests }) => requests ?? null },
   figures("Failures", ({ requests, failed = 0 }) => (requests ? failed / requests : null), percent),
   figures("p95", ({ p95 }) => p95 || null, duration),
+  { title: "Target", kind: "text", value: ({ target }) => target ?? null },
+  { title: "Owner", kind: "text", value: ({ owner }) => owner ?? null },
 ];
 
 function TrendLinks({ runs }: { runs: readonly RunEntry[] }): VNode | null {

@@ -8,7 +8,16 @@ import {
   MIN_STARTS,
   worstVerdict,
 } from "../../metrics/self-diagnosis.ts";
-import { ADDED_DELAY, PAUSE, PAUSE_SAMPLE_MS, READ_DELAY, STARVED } from "../../metrics/series/series.ts";
+import {
+  ADDED_DELAY,
+  COST,
+  type CostPart,
+  MEMORY,
+  PAUSE,
+  PAUSE_SAMPLE_MS,
+  READ_DELAY,
+  STARVED,
+} from "../../metrics/series/series.ts";
 import { trendQuantile } from "../../metrics/series/trend.ts";
 import { EMPTY_SKETCH, quantile, sketchCount, type SketchData } from "../../metrics/sketch.ts";
 import { unmetOf } from "../../metrics/unmet-rate.ts";
@@ -68,6 +77,22 @@ export function generatorOf(
     ...timings,
     ...pauses,
     ...starvedOf(merged.readings),
+    ...costOf(merged.readings),
+  };
+}
+
+function costOf(readings: Readings): Pick<Generator, "cpuMsPerIteration" | "memoryMb" | "cores"> {
+  const total = (part: CostPart): number => {
+    const reading = readings.read(COST + part);
+    return reading?.type === "counter" ? Math.max(0, reading.sum) : 0;
+  };
+  const memory = readings.read(MEMORY);
+  if (memory?.type !== "gauge" || total("elapsedMs") === 0) return {};
+  const cores = (part: CostPart): number => round(total(part) / total("elapsedMs"));
+  return {
+    ...(total("iterations") > 0 && { cpuMsPerIteration: round(total("loadMs") / total("iterations")) }),
+    memoryMb: Math.max(0, Math.round(memory.max / 1e6)),
+    cores: { load: cores("loadMs"), base: cores("baseMs"), available: cores("availableMs") },
   };
 }
 

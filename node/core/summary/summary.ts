@@ -27,6 +27,7 @@ import type { RunState } from "../events.ts";
 import { DRAIN_MS, LATE_DRAIN_MS, LATE_REPORT_MS } from "../limits.ts";
 import type { Members } from "../membership/members.ts";
 import type { MemberId, MemberRecord, RunRecord } from "../records.ts";
+import { ownerOf } from "../runs/actions.ts";
 import { closedAtMs, endAtMs, hasEnded } from "../runs/run-record.ts";
 import type { IterationCounts, SeriesPoint, Summary } from "../summary-type.ts";
 import { failedCapturesOf, failedIterationsOf, failuresOf, markedFailedOf } from "./failures.ts";
@@ -128,7 +129,7 @@ export function summarise(
     ...(!clock.isFinal && loadsOf(members, merged)),
     iterations,
     ...(vuLedger === null ? {} : { vuTime: vuTimeOf(vuLedger) }),
-    changes: changesOf(run, clock),
+    ...actionsOf(run, clock),
     ...phases,
     ...marked,
     ...failedIterationsOf(merged),
@@ -252,6 +253,15 @@ function changesOf({ control }: RunRecord, clock: Clock): NonNullable<Summary["c
       factor,
       ...(ramp && { vus: sum(ramp.to), spawnRate: ramp.spawnRate }),
     }));
+}
+
+function actionsOf(run: RunRecord, clock: Clock): Pick<Summary, "changes" | "owner" | "actions"> {
+  const actions = (run.control.actions ?? [])
+    .toSorted((a, b) => a.atMs - b.atMs)
+    .flatMap(({ kind, by, atMs }) =>
+      kind === "started" ? [] : { kind, by, atSeconds: round(Math.max(0, atMs - clock.startAtMs) / 1000) },
+    );
+  return { changes: changesOf(run, clock), ...ownerOf(run.control), ...(actions.length > 0 && { actions }) };
 }
 
 function refusalsOf({ targets }: Plan, members: Members, merged: Merged): Pick<Summary, "refusals"> {

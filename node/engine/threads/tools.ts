@@ -16,7 +16,12 @@ export interface EngineTool extends Pick<PlanTool, "kind" | "traits"> {
   findProgram?(named: string | null, env: Variables): string;
 }
 
-export const ENGINE_TOOLS = new Registry<EngineTool & { readonly cost?: { readonly vuKiB: number } }>();
+interface Cost {
+  readonly vuKiB: number;
+  readonly processes?: { maxPerAgent(plan: Plan): number | null };
+}
+
+export const ENGINE_TOOLS = new Registry<EngineTool & { readonly cost?: Cost }>();
 
 export function runtimeOf(plan: Plan): Runtime {
   return ENGINE_TOOLS.of(plan).runtime!();

@@ -173,6 +173,11 @@ export const ADDED_DELAY = "loadswarm.read_delay";
 export const PAUSE = "loadswarm.pause";
 /** This counter has the milliseconds in which a child process needed a core and got only a small part of one. */
 export const STARVED = "loadswarm.starved";
+/** The counters `COST + part` hold what agent/cost-meter.ts has measured in some seconds of each agent. */
+export const COST = "loadswarm.cost.";
+export type CostPart = "iterations" | "loadMs" | "baseMs" | "elapsedMs" | "availableMs";
+/** This gauge has the most resident bytes of an agent and its child processes. */
+export const MEMORY = "loadswarm.memory";
 /** This is a prime, so that the samples do not keep step with the 100 ms periods of a CPU limit. */
 export const PAUSE_SAMPLE_MS = 47;
 

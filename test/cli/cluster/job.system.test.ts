@@ -201,3 +201,14 @@ it("takes the schedules that Kubernetes takes", () => {
   for (const each of [...bad, "* * * mon *", "1,,2 * * * *", "@reboot", "TZ=UTC * * * * *"])
     assert.throws(() => checkSchedule(each), { code: "USAGE" }, each);
 });
+
+it("does not take the name of another test's Job, unless it is given", async () => {
+  const agent = pod("a", "");
+  agent.object.spec.containers[0].ports.push({ name: "api" });
+  const { objects } = await printed("plan.yaml");
+  const io = () => new FakeIo(new FakeCluster({ pods: [agent], objects }).env);
+  const again = (...args) => runCli(["job", "plan.yaml", "--to", "k8s://load", ...args], io());
+  assert.equal((await again()).code, 0);
+  assert.match((await again("--target", "http://other.test")).err, /the Job my-plan .* has another test/);
+  assert.equal((await again("--target", "http://other.test", "--name", "my-plan")).code, 0);
+});

@@ -7,7 +7,7 @@ import { join } from "node:path";
 import { after, describe, it } from "node:test";
 import { capacityFor, type Machines } from "../../../node/cli/capacity/capacity.ts";
 import { type Demand, peakDemand } from "../../../node/cli/capacity/demand.ts";
-import { assumptionsOf, workloadOf } from "../../../node/cli/capacity/workload.ts";
+import { estimateOf, workloadOf } from "../../../node/cli/capacity/workload.ts";
 import { cli } from "../../../node/cli/cli.ts";
 import { toolOf } from "../../../node/cli/tools.ts";
 import { parsePlan } from "../../../node/plan/parse.ts";
@@ -222,7 +222,8 @@ describe("each tool has its own cost", () => {
   });
 
   it("a note says that the users of a live shape are not counted", () => {
-    const hasNote = (settings) => assumptionsOf(...locust(settings)).some((note) => note.includes("none are counted"));
+    const hasNote = (settings) =>
+      estimateOf(...locust(settings), null).notes.some((note) => note.includes("none are counted"));
     assert.deepEqual([hasNote({ shape: "live" }), hasNote({ users: 5 })], [true, false]);
   });
 
@@ -360,7 +361,7 @@ describe("loadswarm plan-capacity", () => {
     assert.match(assumed.out, /assumed: --requests-per-core.*note: a core is assumed to send 15,000 requests/s);
     assert.match(given.out, /set: --requests-per-core/);
     assert.doesNotMatch(given.out, /assumed to send/);
-    assert.doesNotMatch(assumed.out + given.out, /measured/);
+    assert.doesNotMatch(assumed.out + given.out, /(?<!--)measured/);
   });
 
   it("says what the swarm pushes, which quota that exceeds, and which option lowers it", async () => {

@@ -110,17 +110,8 @@ export class Cluster {
   }
 
   /** Runs a shell command with kubectl, helm and loadswarm on its PATH. */
-  attempt(command: string): Promise<Result> {
-    const [file, ...args] = [
-      ...this.enter,
-      "timeout",
-      `${COMMAND_MS / 1000}`,
-      "bash",
-      "-eo",
-      "pipefail",
-      "-c",
-      command,
-    ];
+  attempt(command: string, timeoutMs = COMMAND_MS): Promise<Result> {
+    const [file, ...args] = [...this.enter, "timeout", `${timeoutMs / 1000}`, "bash", "-eo", "pipefail", "-c", command];
     return resultOf(spawn(file!, args, { env: this.env, stdio: ["ignore", "pipe", "pipe"] }));
   }
 

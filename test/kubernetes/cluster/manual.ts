@@ -1,10 +1,10 @@
-// Takes commands and files from docs/kubernetes.md, so that the tests run what the page says.
+// Takes commands and files from docs/kubernetes.md and docs/helm.md, so that the tests run what they say.
 
 import assert from "node:assert/strict";
 import { read } from "../../conventions/repository.ts";
 import { REGISTRY } from "./cluster.ts";
 
-const PAGE = read("docs/kubernetes.md");
+const PAGE = read("docs/kubernetes.md") + read("docs/helm.md");
 
 /** Maps a placeholder of the page, or a figure that is too large for this cluster, to what takes its place. */
 export type Replacements = Readonly<Record<string, string>>;
@@ -21,7 +21,7 @@ function filledIn(text: string, replacements: Replacements): string {
 /** Returns the command, and throws unless the page has it as a line of code or between backticks. */
 export function documented(command: string, replacements: Replacements = {}): string {
   const isThere = new RegExp(`(^|\`)${RegExp.escape(command)}($|\`| +#)`, "m").test(PAGE);
-  assert.ok(isThere, `docs/kubernetes.md lacks the command: ${command}`);
+  assert.ok(isThere, `The manual lacks the command: ${command}`);
   return filledIn(command, replacements);
 }
 

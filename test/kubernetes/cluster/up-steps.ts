@@ -1,19 +1,19 @@
-// Follows the README and the manual with `loadswarm up`, `job` and `down`.
+// Follows the manual with `loadswarm up`, `job` and `down`.
 
 import assert from "node:assert/strict";
 import { twice } from "../../chaos/figures.ts";
-import { read } from "../../conventions/repository.ts";
 import { VERSION } from "../../docs/version.ts";
 import { ADDRESS, REGISTRY } from "./cluster.ts";
-import { blockAfter, blockBelow, documented } from "./manual.ts";
+import { blockBelow, documented } from "./manual.ts";
 import { bed, step } from "./steps.ts";
 import { assertExact, RATE, TARGET } from "./testbed.ts";
 import { ARTILLERY_FILE, LOCUSTFILE, SCRIPT_WITH_FILES, scriptOf } from "./users-files.ts";
 
-const IMAGE = `${REGISTRY}/loadswarm-locust:${VERSION}`;
-const [BUILD, UP, K6, LOCUST, DOWN] = blockAfter("## On a cluster", read("README.md"), { IMAGE }).trim().split("\n");
+export const IMAGE = `${REGISTRY}/loadswarm-locust:${VERSION}`;
+const [UP, K6, DOWN] = blockBelow("A swarm that stays", { "/loadswarm:": "/loadswarm-locust:" }).trim().split("\n");
+const LOCUST = `loadswarm locust -H ${TARGET} -u 30 -r 30 -t 5s --headless --to k8s://loadswarm`;
 /** The three nodes claim six cores together, which must hold the agents and some Jobs. */
-const SMALL = "--cpu 200m --memory 768MiB";
+export const SMALL = "--cpu 200m --memory 768MiB";
 /** All pods and the control plane share two real cores, on which many more agents drop load while they start. */
 const MOST_AGENTS = 5;
 
@@ -21,11 +21,9 @@ const kubectl = (args: string) => bed.cluster.run(`kubectl -n loadswarm ${args}`
 const writeAll = (files: Record<string, string>) => Object.entries(files).forEach((file) => bed.write(...file));
 
 export function firstRuns(): void {
-  step("goes from an empty cluster to a k6 run and a Locust run with the README's commands", async (t) => {
-    // The cluster's registry already has the image, which buildah has built from the package in Docker's place.
-    assert.equal(BUILD, `docker buildx build --target locust -t ${IMAGE} --push "$(npm root -g)/loadswarm"`);
+  step("goes from an empty cluster to a k6 run and a Locust run with the manual's commands", async (t) => {
     writeAll({ "script.js": scriptOf("script", "3s"), "locustfile.py": LOCUSTFILE });
-    const up = await bed.cluster.attempt(`${UP} ${SMALL}`);
+    const up = await bed.cluster.attempt(`${UP} --locust ${SMALL}`);
     t.diagnostic(up.stderr + up.stdout);
     assert.equal(up.code, 0);
     assert.match(up.stderr, /^starting 3 agents .* of the context test\n/);

@@ -1,0 +1,65 @@
+// Decides how many agents a running test needs soon, from what it costs now and from its plan.
+
+import type { Summary } from "../../core/summary-type.ts";
+import type { Plan } from "../../plan/types.ts";
+import { isSaturated, loadCoresOf } from "../../summary/cost.ts";
+import { completePoints } from "../../summary/timeline.ts";
+import { peakRate } from "./demand.ts";
+import { maxVusPerAgent, MIN_MEASURED_VUS } from "./measured.ts";
+
+/** The present load is the mean of this many seconds. */
+const WINDOW_SECONDS = 5;
+/** A test that starts less of its planned iterations is held back by its agents or by its target. */
+const MIN_STARTED_FRACTION = 0.9;
+/** Agents are added above this part of their memory. A script's sandbox is ended at 0.7. */
+const MAX_MEMORY_FRACTION = 0.55;
+/** Growing for memory makes room for this many times the present VUs. */
+const VU_MARGIN = 1.25;
+
+export interface Wanted {
+  readonly agents: number;
+  readonly resource: "CPU" | "memory";
+}
+
+/** Returns the agents of this size that the load of the next `leadMs` needs, or 0 while nothing is measured. */
+export function agentsWanted(
+  plan: Plan,
+  summary: Summary,
+  size: Readonly<Record<"millicores" | "memoryMiB", number>>,
+  leadMs: number,
+): Wanted {
+  const { current, generator, scenarios, durationSeconds, plannedSeconds = Infinity } = summary;
+  const points = completePoints(summary).slice(-WINDOW_SECONDS);
+  if (current === undefined || generator.cores === undefined || durationSeconds >= plannedSeconds)
+    return { agents: 0, resource: "CPU" };
+  const mean = (values: number[]): number => values.reduce((sum, value) => sum + value, 0) / values.length;
+  const started = mean(points.map((point) => point.started));
+  const due = mean(points.map((point) => point.target));
+  // A pod may use more than it has reserved, but only while its node has CPU to spare.
+  const cores = { ...generator.cores, available: Math.min(generator.cores.available, size.millicores / 1000) };
+  const iterationMs = (name: string): number => scenarios[name]?.iteration_duration.avg || 1000;
+  const planned = mean(points.map(({ t }) => peakRate(plan, iterationMs, 1000 * t + 500, 0)));
+  const rise = planned === 0 ? 1 : peakRate(plan, iterationMs, 1000 * durationSeconds, leadMs) / planned;
+  // If the agents have CPU left, it is the target that holds the load back, and more agents would send no more.
+  const isHeldBack = started < MIN_STARTED_FRACTION * due && !isSaturated(cores);
+  const hasOnlyRates = plan.scenarios.every(({ executor }) => "curve" in executor);
+  const rate = isHeldBack ? started : rise * (hasOnlyRates ? due : Math.max(started, due));
+  const { cpuMsPerIteration, memoryMb = 0 } = generator;
+  const neededCores =
+    cpuMsPerIteration === undefined
+      ? cores.load * current.agents * (isHeldBack ? 1 : rise)
+      : (cpuMsPerIteration * rate) / 1000;
+  // An agent without a VU sends nothing.
+  const vus = mean(points.map((point) => point.vus ?? 0));
+  const forCpu = Math.ceil(Math.min(neededCores / loadCoresOf(cores), due > 0 ? Infinity : vus * rise));
+  // A process keeps its memory when VUs leave, so the most memory is compared with the most VUs that an agent had.
+  const excess = (memoryMb * 1e6) / (MAX_MEMORY_FRACTION * size.memoryMiB * 2 ** 20);
+  const mostVus = maxVusPerAgent(summary);
+  const forMemory = excess < 1 || mostVus < MIN_MEASURED_VUS ? 0 : Math.ceil((VU_MARGIN * vus * excess) / mostVus);
+  return forMemory > forCpu ? { agents: forMemory, resource: "memory" } : { agents: forCpu, resource: "CPU" };
+}
+
+/** Returns true if a plan reaches over half of its highest load within `withinMs`. */
+export function startsNearPeak(plan: Plan, withinMs: number): boolean {
+  return 2 * peakRate(plan, () => 1000, 0, withinMs) > peakRate(plan, () => 1000, 0, Infinity);
+}

@@ -1,0 +1,175 @@
+// Implements `up --rm`: it runs a command on a swarm of its own, and refuses beforehand what that swarm could not run.
+
+import { isIP } from "node:net";
+import type { Directory } from "../../client/endpoint.ts";
+import { kubectlText, placeText } from "../../client/kubernetes/failures.ts";
+import type { Kubectl } from "../../client/kubernetes/kubectl.ts";
+import { EXIT, LoadswarmError, usageError } from "../../common/errors.ts";
+import type { Io } from "../../common/io.ts";
+import type { Summary } from "../../core/summary-type.ts";
+import { TargetGuard } from "../../engine/base/guard.ts";
+import { unbracketed } from "../../engine/base/hosts.ts";
+import { dialledHostsOf } from "../../engine/base/network.ts";
+import type { LoadedPlan } from "../../loader/files/plan-file.ts";
+import { secretNames } from "../../plan/secret-names.ts";
+import type { Plan } from "../../plan/types.ts";
+import { startsNearPeak } from "../capacity/growth.ts";
+import type { IoWithSwarm, OwnSwarm } from "../follow/own-swarm.ts";
+import { isFile } from "../follow/summary-source.ts";
+import type { Invocation } from "../invocation.ts";
+import { warn } from "../warnings.ts";
+import { checkClaim } from "./history-claim.ts";
+import { checkRights, readNamespace, type Right } from "./namespace.ts";
+import { programFor, type Settings, sizeFor } from "./settings.ts";
+import { MIN_LEAD_MS, TEST_RESOURCES, TestSwarm } from "./test-swarm.ts";
+
+export type Cli = (argv: readonly string[], io: IoWithSwarm) => Promise<number>;
+
+const RIGHTS: readonly Right[] = [
+  ...["create", "list"].flatMap((verb) => TEST_RESOURCES.map((resource): Right => [verb, resource])),
+  ["patch", "jobs.batch"],
+  ["delete", "jobs.batch"],
+  ["get", "secrets"],
+  ["list", "pods"],
+  ["create", "pods/portforward"],
+];
+const OF_LASTING_SWARMS = ["daemonset", "mesh", "mesh-from", "join", "keys-from", "force"] as const;
+/** Matches an origin whose host is written out in full. */
+const ORIGIN = /\b(?:http|ws)s?:\/\/[\w.-]*\w(?::\d+)?(?=[/?"'`\\])/g;
+/** A longer file is data, whose first rows show its hosts. */
+const MAX_SEARCHED_BYTES = 2 ** 22;
+const EXAMPLE =
+  "For example: loadswarm up k8s://NAMESPACE --rm --allow-target HOST --max-agents 50 -- k6 run script.js";
+
+/** Checks the flags that depend on --rm. @throws LoadswarmError USAGE */
+export function checkOneTest({ values, positionals: [, ...argv] }: Invocation<"up">): void {
+  const refuse = (message: string, hint = EXAMPLE): never => {
+    throw usageError(message, hint);
+  };
+  const { rm, agents, measured, "max-agents": maxAgents } = values;
+  if (measured !== null && (agents !== null || (values.for === null && !rm)))
+    refuse("--measured needs --for or --rm, and no --agents", "It decides how many agents that test gets.");
+  if (!rm && argv.length > 0) refuse(`unexpected argument ${argv[0]} for up without --rm`);
+  if (!rm && maxAgents !== null) refuse("--max-agents needs --rm");
+  if (!rm) return;
+  if (argv.length === 0) refuse("--rm needs a command after --");
+  const lasting = OF_LASTING_SWARMS.find((name) => values[name]);
+  if (lasting !== undefined) refuse(`--${lasting} cannot be used with --rm`, "It is for a swarm that stays.");
+  const own = argv.find((word) => /^--(to|kube-context|allow-target|token-file|operator-key)(=|$)/.test(word));
+  if (own !== undefined) refuse(`the command after -- cannot have ${own}, because up sets up its swarm`);
+  if (maxAgents !== null && argv[0] === "breakpoint")
+    refuse("the steps of breakpoint end before new agents could join", "Give --agents in place of --max-agents.");
+}
+
+/** Resolves to the command's exit code once the swarm is removed. */
+export async function runOneTest(
+  invocation: Invocation<"up">,
+  kubectl: Kubectl,
+  given: Settings,
+  measured: Summary | null,
+  cli: Cli,
+): Promise<number> {
+  const { values, positionals, io } = invocation;
+  const argv = positionals.slice(1);
+  await checkNamespace(kubectl, given, io);
+  const swarm = new TestSwarm(kubectl, io);
+  const maxAgents = values["max-agents"];
+  let settings = given;
+  let plan: Plan | null = null;
+  let started: Promise<Directory> | undefined;
+  const interrupted = Promise.withResolvers<number>();
+  let removal: AbortController | null = null;
+  const ownSwarm: OwnSwarm = {
+    zone: settings.zone,
+    expect(test, flags) {
+      checkTest(test, flags, given);
+      settings = settingsFor(test.plan, invocation, given, measured);
+      if (argv[0] !== "breakpoint") plan = test.plan;
+    },
+    // After an interruption the start fails, which the abandoned command must not report as an error.
+    open: () =>
+      (started ??= swarm
+        .start(settings, plan, maxAgents, values.timeout)
+        .catch((error: unknown) => (removal === null ? Promise.reject(error) : new Promise<never>(() => {})))),
+    update: (summary, note) => swarm.update(summary, note),
+  };
+  // A command that follows a run stops it and reports by itself.
+  const undo = io.onInterrupt(() => {
+    removal?.abort();
+    if (!swarm.isFollowed) interrupted.resolve(EXIT.interrupted);
+  });
+  // A closed terminal would detach the command from a run whose swarm is then removed.
+  const onInterrupt: Io["onInterrupt"] = (listener) =>
+    io.onInterrupt((signal) => listener(signal === "SIGHUP" ? "SIGTERM" : signal));
+  const { context } = kubectl.place;
+  const to = ["--to", swarm.address, ...(context === null ? [] : ["--kube-context", context])];
+  try {
+    const words = argv.toSpliced(argv.includes("--") ? argv.indexOf("--") : argv.length, 0, ...to);
+    return await Promise.race([interrupted.promise, cli(words, { ...io, onInterrupt, ownSwarm })]);
+  } finally {
+    removal = new AbortController();
+    await swarm.remove(removal.signal).finally(undo);
+  }
+}
+
+function settingsFor(
+  plan: Plan,
+  { values, io }: Invocation<"up">,
+  given: Settings,
+  measured: Summary | null,
+): Settings {
+  const maxAgents = values["max-agents"];
+  const isSized = values.agents !== null || values.for !== null;
+  const size = measured === null || isSized ? programFor(plan) : sizeFor(plan.name, plan, given, measured, io);
+  const fewest = Math.max(plan.start.minAgents, values.agents ?? 1);
+  if (fewest > (maxAgents ?? Infinity))
+    throw usageError(`the test is to start with ${fewest} agents, but --max-agents is ${maxAgents}`, "Raise it.");
+  const replicas = Math.min(maxAgents ?? Infinity, Math.max(fewest, size.replicas ?? given.replicas));
+  if (replicas < (maxAgents ?? 0) && !isSized && measured === null && startsNearPeak(plan, 2 * MIN_LEAD_MS))
+    warn(
+      `the test nears its peak before more agents can join; if ${replicas} are too few, give --measured or --agents`,
+      io,
+    );
+  return { ...given, ...size, replicas, ...(values.memory !== null && { memoryMiB: given.memoryMiB }) };
+}
+
+async function checkNamespace(kubectl: Kubectl, { historyClaim }: Settings, io: Io): Promise<void> {
+  const { place } = kubectl;
+  if ((await readNamespace(kubectl)) === null) {
+    const hint = `Name one in which you have the role admin, or make it: ${kubectlText(place, `create namespace ${place.namespace}`)}`;
+    throw usageError(`${placeText(place)} does not exist`, hint);
+  }
+  await checkRights(kubectl, RIGHTS);
+  if (historyClaim !== "") await checkClaim(kubectl, historyClaim, io);
+}
+
+function checkTest(test: LoadedPlan, flags: Parameters<OwnSwarm["expect"]>[1], settings: Settings): void {
+  const { plan, origins = [] } = test;
+  if (flags.detach) throw usageError("--detach would end the run with its swarm", "Follow the run, or leave --rm out.");
+  if (settings.historyClaim === "" && !(flags.baseline ?? []).every(isFile))
+    throw usageError("a new swarm has no earlier runs for --baseline", "Name a file, or give up --history-claim.");
+  if (secretNames(plan).length > 0)
+    throw usageError("the test needs secrets, and the agents of up have none", "Use the chart's runSecrets.");
+  const allow = settings.allowTargets;
+  const guard = new TargetGuard({ allow });
+  // Only the cluster's DNS can tell whether a name lies in an allowed block, so the agents check those.
+  const hasBlocks = allow.some((entry) => isIP(unbracketed(entry.split("/")[0]!)) !== 0);
+  const targets = [...plan.targets, ...origins, ...(plan.observe === undefined ? [] : [plan.observe.url])];
+  const isRefused = (host: string): boolean =>
+    isIP(host) === 0 ? !hasBlocks && !guard.listsName(host) : guard.refusalOfHost(host) !== null;
+  // A script need not use every URL in its text, so it is refused only if none of them is allowed.
+  const written = dialledHostsOf({ ...plan, targets: targets.length === 0 ? originsInText(test, allow) : [] });
+  const hosts = [...dialledHostsOf({ ...plan, targets }), ...(written.every(isRefused) ? written.slice(0, 3) : [])];
+  const refused = [...new Set(hosts)].filter(isRefused);
+  if (refused.length === 0 && allow.length > 0) return;
+  const hint = `No pod was made. Before the --, give: --allow-target ${[...allow, ...refused].join(",") || "HOST"}`;
+  throw new LoadswarmError("TARGET_REFUSED", `load may not be sent to ${refused.join(", ") || "any host"}`, hint);
+}
+
+/** Returns the origins in a test's files and variables, or none if it could also build a URL from an allowed host. */
+function originsInText({ document, blobs }: LoadedPlan, allow: readonly string[]): string[] {
+  const files = [document, ...blobs.values()].map((content) => Buffer.from(content));
+  if (files.some((file) => allow.some((host) => file.includes(host)))) return [];
+  const origins = files.flatMap((file) => file.toString("latin1", 0, MAX_SEARCHED_BYTES).match(ORIGIN) ?? []);
+  return [...new Set(origins)].filter((origin) => URL.canParse(origin));
+}

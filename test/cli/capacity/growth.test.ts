@@ -1,0 +1,88 @@
+// Tests how many agents a measured test gets: while it runs, in its summary, and with --measured.
+
+import assert from "node:assert/strict";
+import { writeFileSync } from "node:fs";
+import { it } from "node:test";
+import { agentsWanted, startsNearPeak } from "../../../node/cli/capacity/growth.ts";
+import { parsePlan } from "../../../node/plan/parse.ts";
+import { costTexts } from "../../../node/summary/cost.ts";
+import "../../../node/tools/table.ts";
+import { runMaker } from "../../summary/noisy-runs.ts";
+import { temporaryFolder } from "../../support/cli.ts";
+import { FakeIo, runCli } from "../fake-io.ts";
+
+const textOf = (s) =>
+  JSON.stringify({ name: "p", target: "http://127.0.0.1:1", scenarios: { s: { ...s, flow: [{ get: "/" }] } } });
+const planOf = (scenario) => parsePlan(textOf(scenario)).plan;
+const constant = (rate) => ({ executor: "constant-arrival-rate", rate, duration: "10m" });
+const stages = [
+  { duration: "60s", target: 100 },
+  { duration: "10s", target: 700 },
+  { duration: "10s", target: 0 },
+];
+const SPIKE = planOf({ executor: "ramping-arrival-rate", startRate: 100, stages });
+const FLAT = planOf(constant(100));
+
+/** Three agents of one core have run for 30 s. An iteration costs 10 ms, so each has room for 75 a second. */
+function live({ started = 100, target = 100, vus = 10, memoryMb = 200, cpuMs = 10, last = {} } = {}) {
+  const series = Array.from({ length: 30 }, (_, t) => ({ t, started, target, vus, agents: 3, ...(t > 20 && last) }));
+  const cores = { load: (started * cpuMs) / 3000, base: 0.05, available: 1 };
+  return {
+    durationSeconds: 30,
+    series,
+    current: series.at(-1),
+    scenarios: {},
+    generator: { cpuMsPerIteration: cpuMs, memoryMb, cores },
+  };
+}
+const wanted = (plan, summary, leadMs = 60_000, millicores = 1000) =>
+  agentsWanted(plan, summary, { millicores, memoryMiB: 1024 }, leadMs).agents;
+
+it("sizes for the highest load within the lead time, by the CPU that is reserved", () => {
+  assert.deepEqual([wanted(SPIKE, live(), 20_000), wanted(SPIKE, live()), wanted(FLAT, live(), 0, 250)], [2, 10, 7]);
+  assert.equal(wanted(planOf({ executor: "ramping-vus", startVUs: 100, stages }), live({ target: 0, vus: 100 })), 10);
+  assert.equal(wanted(SPIKE, { ...live(), generator: {} }), 0);
+});
+
+it("grows for load that busy agents drop, but not for load that a slow target holds back", () => {
+  assert.equal(wanted(FLAT, live({ started: 28, cpuMs: 100 })), 14);
+  assert.equal(wanted(SPIKE, live({ started: 2, cpuMs: 100, vus: 3000 })), 1);
+});
+
+it("grows once for VUs that fill the memory, although the agents keep that memory", () => {
+  const full = { vus: 3000, memoryMb: 650 };
+  assert.deepEqual([wanted(FLAT, live(full)), wanted(FLAT, live({ ...full, last: { agents: 5 } }))], [5, 5]);
+});
+
+it("wants no more agents than VUs, and knows a test that starts at its peak", () => {
+  assert.equal(
+    wanted(planOf({ executor: "constant-vus", vus: 3, duration: "10m" }), live({ started: 290, target: 0, vus: 3 })),
+    3,
+  );
+  assert.deepEqual([startsNearPeak(FLAT, 40_000), startsNearPeak(SPIKE, 40_000)], [true, false]);
+});
+
+it("says how much room was left, or how many agents the test needs", () => {
+  assert.deepEqual(costTexts(live({ started: 75, target: 75 })), [
+    "10ms of CPU per iteration, 200 MB per agent",
+    "there was CPU for about 3 times this load",
+  ]);
+  assert.equal(costTexts(live({ started: 280, target: 700 }))[1], "the test needs about 10 agents of this size");
+});
+
+it("plans with the cost of --measured, and refuses a run that has none", async () => {
+  const folder = temporaryFolder();
+  const run = { ...runMaker(0)(), durationSeconds: 30 };
+  writeFileSync(`${folder}/plan.json`, textOf(constant(1000)));
+  const planned = (generator, ...command) => {
+    writeFileSync(`${folder}/run.json`, JSON.stringify({ ...run, generator: { verdict: "ok", ...generator } }));
+    return runCli([...command, `${folder}/plan.json`, "--measured", `${folder}/run.json`], new FakeIo());
+  };
+  const { generator } = live();
+  assert.match(
+    (await planned(generator, "plan-capacity", "--node-cores", "2")).out,
+    /15 agents of 1 .*measured in run/s,
+  );
+  assert.match((await planned(generator, "up", "k8s://a", "--dry-run", "--cpu", "1", "--for")).out, /replicas: 15\n/);
+  assert.match((await planned({}, "plan-capacity")).err, /has not measured its cost/);
+});

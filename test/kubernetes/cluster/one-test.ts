@@ -1,0 +1,89 @@
+// Follows the README with `loadswarm up --rm`, as a user who has only the role admin in one namespace.
+// CLUSTER_GROWTH=1 adds the steps that take minutes.
+
+import assert from "node:assert/strict";
+import { twice } from "../../chaos/figures.ts";
+import { read } from "../../conventions/repository.ts";
+import { blockAfter } from "./manual.ts";
+import { bed, step } from "./steps.ts";
+import { RATE, TARGET } from "./testbed.ts";
+import { IMAGE, SMALL } from "./up-steps.ts";
+import { scriptOf } from "./users-files.ts";
+
+const [BUILD, UP] = blockAfter("## On a cluster", read("README.md"), { IMAGE }).trim().split("\n");
+const up = (flags: string, file: string) =>
+  `KUBECONFIG=team ${UP!.replace(" -- ", ` ${flags} -- `).replace("script.js", file)}`;
+const leftovers = async () =>
+  (await bed.cluster.run("kubectl -n my-team get all,secrets,configmaps,serviceaccounts,networkpolicies -o name"))
+    .split("\n")
+    .filter((name) => name.includes("loadswarm"));
+
+/** An iteration computes for about 15 ms. */
+const RAMP = `
+import exec from "k6/execution";
+import http from "k6/http";
+
+const stages = [{ duration: "200s", target: 40 }, { duration: "40s", target: 40 }];
+export const options = { scenarios: { ramp: { executor: "ramping-arrival-rate", startRate: 2, stages, preAllocatedVUs: 300 } } };
+
+export default function () {
+  let hash = 0;
+  for (let i = 0; i < 1e7; i++) hash = Math.imul(hash, 31) ^ i;
+  http.get(\`${TARGET}/hit?run=ramp&k=\${exec.scenario.iterationInTest}\`, { headers: { hash: String(hash) } });
+}`;
+const RAMP_ITERATIONS = 200 * 21 + 40 * 40;
+/** `up` rounds a CPU limit up to whole cores, so this kubectl lowers it to what the agents reserve. */
+const LIMITING_KUBECTL = `#!/bin/bash
+PATH=\${PATH#*:}
+[[ $* = *--filename=-* ]] || exec kubectl "$@"
+sed 's/"limits":{"cpu":"1"/"limits":{"cpu":"200m"/' | kubectl "$@"`;
+
+export function oneTest(): void {
+  step("runs the README's command, exits with the test's code and leaves nothing", async (t) => {
+    // The cluster's registry already has the image, which buildah has built from the package in Docker's place.
+    assert.equal(BUILD, `docker buildx build --target locust -t ${IMAGE} --push "$(npm root -g)/loadswarm"`);
+    await bed.cluster.run(`kubectl create namespace my-team
+      kubectl -n my-team create rolebinding ana --clusterrole admin --user ana
+      kubectl config view --flatten >team; KUBECONFIG=team kubectl config set users.admin.act-as ana`);
+    bed.write("once.js", scriptOf("once", "3s", { http_reqs: ["count<1"] }));
+    const { code, stderr, stdout, summary, hits } = await bed.follow(up(SMALL, "once.js"), "once");
+    t.diagnostic(stderr);
+    assert.deepEqual([code, hits.length, summary.requests.total], [99, 3 * RATE, 3 * RATE], stdout);
+    assert.deepEqual([new Set(hits.map(({ from }) => from)).size, await leftovers()], [3, []]);
+  });
+  if (process.env["CLUSTER_GROWTH"] === undefined) return;
+
+  step("grows ahead of a ramp that three agents cannot send", async (t) => {
+    bed.write("ramp.js", RAMP);
+    bed.write("limiting/kubectl", LIMITING_KUBECTL);
+    const command = `chmod +x limiting/kubectl; PATH=$PWD/limiting:$PATH ${up(SMALL, "ramp.js")} --json -`;
+    const { code, stdout, stderr } = await bed.cluster.attempt(command, 480_000);
+    t.diagnostic(stderr);
+    const { generator, agents } = JSON.parse(stdout);
+    const hits = bed.target.hits("ramp");
+    const needed = Math.ceil((40 * generator.cpuMsPerIteration) / 1000 / (0.2 - generator.cores.base));
+    t.diagnostic(
+      `${hits.length} of ${RAMP_ITERATIONS} requests, from ${agents.planned} agents where ${needed} were needed`,
+    );
+    assert.deepEqual([code, twice(hits, 0, Infinity), await leftovers()], [0, 0, []]);
+    assert.ok(hits.length >= 0.995 * RAMP_ITERATIONS && needed > 3 && agents.planned <= 1.5 * needed);
+  });
+
+  step("keeps two tests apart, and removes their swarms after Ctrl-C and after kill -9", async () => {
+    const signalled = async (run: string, duration: string, signal: string) => {
+      bed.write(`${run}.js`, scriptOf(run, duration));
+      const ended = bed.cluster.attempt(`echo $$ >${run}.pid; exec env ${up(`${SMALL} --agents 1`, `${run}.js`)}`);
+      await bed.cluster.until("the run begins", async () => bed.target.hits(run).length > 0);
+      await bed.cluster.run(`kill -${signal} $(cat ${run}.pid)`);
+      return ended;
+    };
+    const [{ code, stdout }] = await Promise.all([
+      signalled("stopped", "10m", "INT"),
+      signalled("killed", "15s", "KILL"),
+    ]);
+    assert.equal(code, 105);
+    assert.match(stdout, new RegExp(`on 1 agent.*http_reqs\\W+${bed.target.hits("stopped").length}\\b`, "s"));
+    await bed.cluster.until("the run has ended", async () => bed.target.hits("killed").length === 15 * RATE);
+    await bed.cluster.until("nothing is left", async () => (await leftovers()).length === 0);
+  });
+}
