@@ -80,7 +80,8 @@ and if the collector does not know that path, yours is used as it is.
 \`OTEL_RESOURCE_ATTRIBUTES\`, except that \`service.instance.id\` is always the agent's name. The endpoint variables are not
 used with \`OTEL_METRICS_EXPORTER=none\` or \`OTEL_SDK_DISABLED=true\`, nor, after a warning, if the protocol is \`grpc\`.
 
-Counts are cumulative from the start of the run, so the next export makes up for a failed one. If the last export before
+Counts are cumulative from the start of the run, so the next export makes up for a failed one.
+\`OTEL_EXPORTER_OTLP_METRICS_TEMPORALITY_PREFERENCE=delta\` exports deltas instead. If the last export before
 the agent exits fails, that is logged as an error. If the collector accepts only a part of an export, its reason and the
 number of rejected data points are logged as a warning, at most once a minute.
 
@@ -140,13 +141,8 @@ again. The summary has limits of its own, which are higher.
 - A series keeps its place until its run ends, so no counter goes backwards and sums stay exact.
 - Above 500 agents, tags and the names of requests and checks are omitted (\`--metrics-detail\`).
 
-| measurement | result | command |
-|---|---|---|
-| one push of 250 series, 50 of them native histograms | under 2 ms of CPU | \`npm run bench -- figures\` |
-| one such push every 5 s | 0.04 % of a core | same |
-| including HTTP | 0.08 % of a core | same |
-| including merging the results of four load threads | under 0.2 % of a core | same |
-| Prometheus 2.42 with 200 agents (50,000 series) | 22 % of a core, 404 MB | \`npm run bench -- receiver\` |
+Pushing 250 series with 50 native histograms every 5 s takes under 0.2 % of a core with four load threads
+(\`npm run bench -- figures\`). For 200 such agents, Prometheus 2.42 takes 22 % of a core and 404 MB (\`npm run bench -- receiver\`).
 
 ### Quotas
 
