@@ -27,6 +27,8 @@ export function restrictionsOf(hasNetwork: boolean): Restrictions {
   const program = [SOURCES, ENTRY_POINTS, join(dirname(SOURCES), "package.json")];
   const readable = [...program, ...packageFolders(), ...cache];
   const inherited = INHERITED.flatMap((name) => (name in process.env ? [[name, inheritedValue(name)]] : []));
+  // Threads call the system for timestamps on Linux, and for finer timers on Windows.
+  const needsFfi = mayHaveTimestamps() || process.platform === "win32";
   return {
     execArgv: [
       "--permission",
@@ -35,7 +37,7 @@ export function restrictionsOf(hasNetwork: boolean): Restrictions {
       // Give the young generation the same limit as a load thread's (threads/spawn.ts). V8 would let it grow to 64 MB.
       "--max-semi-space-size=4",
       ...(hasNetwork && process.allowedNodeEnvironmentFlags.has("--allow-net") ? ["--allow-net"] : []),
-      ...(hasNetwork && canDropRights() && mayHaveTimestamps() ? ["--allow-ffi"] : []),
+      ...(hasNetwork && canDropRights() && needsFfi ? ["--allow-ffi"] : []),
       ...[...new Set(readable)].map((path) => `--allow-fs-read=${path}`),
       ...cache.map((path) => `--allow-fs-write=${path}`),
     ],
