@@ -18,6 +18,11 @@ export interface Feature {
 /** The features whose level is above `MIN_PROTOCOL_LEVEL`. Remove a feature once the minimum reaches its level. */
 const FEATURES: readonly Feature[] = [
   { name: "trace.sampledOnly", level: 5, isUsedBy: (plan) => plan.trace?.sampledOnly !== undefined },
+  {
+    name: "its tool's shared files, listeners or settings",
+    level: 5,
+    isUsedBy: (plan) => plan.hasNewSettings === true,
+  },
   { name: "backendHeader", level: 5, isUsedBy: (plan) => plan.backendHeader !== undefined },
   { name: "maxConnectionAge", level: 5, isUsedBy: (plan) => plan.maxConnectionAgeMs !== undefined },
   {

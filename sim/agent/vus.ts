@@ -1,10 +1,12 @@
 // Simulates the constant-vus and ramping-vus executors, in which each VU starts an iteration every 100 ms.
 
 import { intervalMs } from "../../node/metrics/results.ts";
+import { NumberBatches, type Taken } from "../../node/plan/number-batches.ts";
 import { durationMs } from "../../node/plan/schedule/duration.ts";
 import { ownedShareAt } from "../../node/plan/schedule/lease.ts";
-import { NONE_LEFT } from "../../node/plan/schedule/range-table.ts";
-import { RunRanges } from "../../node/plan/schedule/run-ranges.ts";
+import type { RangeOrders } from "../../node/plan/schedule/pools.ts";
+import { LIMITED, NONE_LEFT } from "../../node/plan/schedule/range-table.ts";
+import type { RunRanges } from "../../node/plan/schedule/run-ranges.ts";
 import { type Assignment, stripeAt } from "../../node/plan/schedule/schedule.ts";
 import { spareNumber } from "../../node/plan/schedule/spare-numbers.ts";
 import { CIRCLE, ownedBelow, owns } from "../../node/plan/schedule/stripe.ts";
@@ -15,6 +17,8 @@ import type { VuPoint } from "./snapshot.ts";
 export const VU_ITERATION_MS = 100;
 /** A VU of a script waits this long for a number, as in node/engine/executors/script-numbers.ts. */
 const NUMBER_WAIT_MS = 2000;
+/** A child process fetches this many rows at a time. */
+const BATCH = 4;
 
 /** Returns the highest number of VUs that an executor plans. */
 function maxVusOf(executor: VusExecutor): number {
@@ -41,7 +45,9 @@ function slotMs(k: number, maxVus: number): number {
  */
 export class VusWork {
   /** This has a table of iteration numbers if the VUs run a script. */
-  readonly ranges: RunRanges;
+  readonly ranges: Pick<RunRanges, "tables" | "apply" | "report">;
+  readonly #batches: NumberBatches;
+  readonly #fetched: Taken[] = [];
   #emptySinceMs = Number.POSITIVE_INFINITY;
   readonly #executor: VusExecutor;
   readonly #maxVus: number;
@@ -49,6 +55,7 @@ export class VusWork {
   /** These are the counts of the intervals that have changed since the last report, and of the current one. */
   readonly #points = new Map<number, VuPoint>();
   #slot = 0;
+  #lacksRows = false;
   /** The work has been simulated up to this many milliseconds after the start of the run. */
   #doneMs: number;
   assignment: Assignment;
@@ -60,17 +67,22 @@ export class VusWork {
   /** `nowMs` is the swarm time at which this agent learned of the run. */
   constructor(assignment: Assignment, executor: VusExecutor, nowMs: number) {
     this.assignment = assignment;
-    this.ranges = new RunRanges(assignment.plan, 1);
+    const { ranges } = (this.#batches = new NumberBatches(assignment.plan));
+    this.ranges = {
+      tables: ranges.tables,
+      apply: (orders) => this.#apply(orders),
+      report: (state) => ranges.report(state),
+    };
     this.#executor = executor;
     this.#maxVus = maxVusOf(executor);
     this.#widthMs = intervalMs(durationMs(assignment.plan));
     this.#doneMs = Math.max(0, nowMs - assignment.startAtMs);
   }
 
-  /** Returns the fraction of the circle that this agent owns at a swarm time, or 0 outside the run. */
+  /** Returns the fraction of the circle that this agent owns at a swarm time, or 0 outside the run or without rows. */
   widthAt(nowMs: number): number {
     const { startAtMs, endAtMs, segments } = this.assignment;
-    return nowMs < startAtMs || nowMs >= endAtMs ? 0 : stripeAt(segments, nowMs).width / CIRCLE;
+    return this.#lacksRows || nowMs < startAtMs || nowMs >= endAtMs ? 0 : stripeAt(segments, nowMs).width / CIRCLE;
   }
 
   /** Runs the VUs up to now, and calls `hit` with the number and the local time of each iteration. */
@@ -89,7 +101,7 @@ export class VusWork {
       const [atMs, vu] = [slotMs(this.#slot, this.#maxVus), this.#slot % this.#maxVus];
       if (atMs < fromMs || atMs >= toMs || vu >= vusAt(this.#executor, atMs)) continue;
       if (!owns(stripeAt(segments, startAtMs + atMs), vu)) continue;
-      const number = table?.take() ?? this.#slot;
+      const number = table?.pool.kind === "sequence" ? this.#nextRow() : (table?.take() ?? this.#slot);
       if (number < 0) table!.askForMore();
       this.#emptySinceMs = number === NONE_LEFT ? Math.min(this.#emptySinceMs, atMs) : Number.POSITIVE_INFINITY;
       if (number < 0 && atMs < this.#emptySinceMs + NUMBER_WAIT_MS) continue;
@@ -99,6 +111,20 @@ export class VusWork {
     }
     this.#countVuTime(fromMs, toMs);
     this.#doneMs = untilMs;
+  }
+
+  /** As in node/engine/child/child-ranges.ts, a child process returns its unused rows before any range moves. */
+  #apply(orders: RangeOrders): boolean {
+    if (this.#batches.newOrders(orders).some(({ release }) => release.length > 0))
+      this.#batches.giveBack(this.#fetched.splice(0));
+    return this.#batches.apply(orders, []);
+  }
+
+  /** A VU waits for a row for as long as it takes, because there are no spare ones. */
+  #nextRow(): number {
+    if (this.#fetched.length === 0) this.#fetched.push(...this.#batches.take({ pools: [0], vu: null, count: BATCH }));
+    this.#lacksRows = this.#fetched.length === 0;
+    return this.#fetched.shift()?.[1] ?? LIMITED;
   }
 
   /** Returns the points for the next report. */

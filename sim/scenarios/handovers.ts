@@ -1,5 +1,6 @@
 // Defines scenarios with work that is done once, and that must follow its VUs when agents come and go.
 
+import { takesOver } from "./bounds.ts";
 import type { Guarantee, Planned, Scenario } from "./scenario.ts";
 
 const JOINS: Planned = { atS: [2, 3], fault: { kind: "join", who: { part: 0.5 }, overS: 1 } };
@@ -100,6 +101,18 @@ export const HANDOVERS: readonly Scenario[] = [
       count: [2, 5],
       atS: [2, 16],
     },
+  },
+  {
+    name: "rows-crash",
+    description: "an agent is killed, and later the swarm grows, while paced VUs of child processes fetch rows",
+    minAgents: 3,
+    seconds: 26,
+    executor: "child-vus",
+    timeline: [
+      { atS: [4, 6], fault: { kind: "crash", who: { count: 1 } } },
+      { ...JOINS, atS: [15, 16] },
+    ],
+    guarantees: [takesOver("crash", 5000), ...SMALL_NUMBERS],
   },
   {
     name: "numbers-rolling-restart",

@@ -155,7 +155,8 @@ export type Guarantee =
    * No fixed iteration is sent twice, at most the fraction `missing` is never sent, and every summary says that the run
    * has finished and counts those as lost.
    */
-  | { readonly name: "each once"; readonly missing: number }
+  // With `onlyOfKilled`, no more may be missing than the killed agents still had to do.
+  | { readonly name: "each once"; readonly missing: number; readonly onlyOfKilled?: true }
   /** A script's iteration numbers are unique, and stay below twice the iterations started plus a block for each agent. */
   | { readonly name: "small numbers" }
   /**
@@ -228,6 +229,8 @@ export interface Scenario {
     | "constant-vus"
     | "ramping-vus"
     | "script-vus"
+    // These are paced VUs of a child process, which fetches a data row for each iteration.
+    | "child-vus"
     | "script-arrivals"
     | "shared-iterations"
     | "per-vu-iterations";

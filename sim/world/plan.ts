@@ -38,7 +38,7 @@ export function constantRate(name: string, ratePerSecond: number, seconds: numbe
 
 /** Builds a plan whose VUs send `ratePerSecond` at their peak. A ramp starts at a quarter of that and ends at half. */
 export function withVus(
-  kind: "constant-vus" | "ramping-vus" | "script-vus" | "script-arrivals" | IterationsExecutor["kind"],
+  kind: "constant-vus" | "ramping-vus" | "script-vus" | "child-vus" | "script-arrivals" | IterationsExecutor["kind"],
   name: string,
   ratePerSecond: number,
   seconds: number,
@@ -63,5 +63,6 @@ export function withVus(
     kind === "ramping-vus"
       ? { kind, startVUs: vus / 4, stages, gracefulRampDownMs: 0 }
       : ({ kind: "constant-vus", vus, durationMs: seconds * 1000 } as const);
+  if (kind === "child-vus") return { ...plan, scenarios: [{ ...scenario!, executor, sequences: 1 }] };
   return { ...plan, scenarios: [{ ...scenario!, executor, ...(kind === "script-vus" && { exec: "default" }) }] };
 }

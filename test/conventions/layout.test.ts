@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { dirname } from "node:path";
 import { describe, it } from "node:test";
 import { TOOLS } from "../../node/tools/table.ts";
-import { CODE_FILES, FILES, type Import, IMPORTS, read } from "./repository.ts";
+import { CODE_FILES, type Import, IMPORTS, read } from "./repository.ts";
 
 /** Each of these files of `node/` starts a process or a thread that needs the tools. No other file imports their table. */
 const TABLE_IMPORTERS = [
@@ -139,7 +139,7 @@ const LAYERS: Record<string, string[]> = {
     "parse.ts runnable.ts secret-names.ts",
     "document normalise warnings",
     "protocols",
-    "requests.ts",
+    "number-batches.ts requests.ts",
     "schedule",
     "tools.ts",
     "files.ts format.ts schema steps.ts",
@@ -282,19 +282,6 @@ describe("a tool", () => {
       return toolOf(to) !== undefined && toolOf(to) !== toolOf(from);
     });
     assert.deepEqual(outside.map(describeImport), []);
-  });
-
-  it("that is one folder and one row, as JMeter is, is named nowhere else", () => {
-    const naming = FILES.filter((file) => /^node\/(?!tools\/jmeter\/)/.test(file)).flatMap((file) =>
-      Array.from(read(file).matchAll(/^.*(jmeter|\bjmx\b).*/gim), ([line]) => `${file}: ${line}`),
-    );
-    // The table has two files, because the commands derive their types from the flags and lie below the rows.
-    assert.deepEqual(naming, [
-      'node/tools/flags.ts: import * as jmeter from "./jmeter/flags.ts";',
-      "node/tools/flags.ts: const WITH_PROGRAM = [locust, jmeter] as const;",
-      'node/tools/table.ts: import { jmeter } from "./jmeter/row.ts";',
-      "node/tools/table.ts: export const TOOLS: readonly Tool[] = [flow, k6, locust, artillery, jmeter];",
-    ]);
   });
 
   it("has a row whose parts are type-checked", () => {

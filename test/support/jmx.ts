@@ -20,8 +20,12 @@ export function jmx(...children: string[]): string {
   return `<?xml version="1.0" encoding="UTF-8"?>\n<jmeterTestPlan version="1.2" properties="5.0"><hashTree>\n${plan}</hashTree></jmeterTestPlan>\n`;
 }
 
-export function group({ threads = 1, loops = -1, seconds = 0, kind = "ThreadGroup" }, ...children: string[]): string {
+export function group(
+  { threads = 1, loops = -1, seconds = 0, kind = "ThreadGroup", name = "", onError = "continue" },
+  ...children: string[]
+): string {
   const values = {
+    "ThreadGroup.on_sample_error": onError,
     "ThreadGroup.num_threads": threads,
     "ThreadGroup.ramp_time": 0,
     "ThreadGroup.scheduler": seconds > 0,
@@ -29,7 +33,7 @@ export function group({ threads = 1, loops = -1, seconds = 0, kind = "ThreadGrou
   };
   const loop = properties({ "LoopController.continue_forever": false, "LoopController.loops": loops });
   const controller = `<elementProp name="ThreadGroup.main_controller" elementType="LoopController">${loop}</elementProp>`;
-  return element(kind, kind, values, children.join(""), controller);
+  return element(kind, name || kind, values, children.join(""), controller);
 }
 
 export function http(origin: string, path: string, { timeoutMs = 0, ...more } = {}): string {
@@ -45,7 +49,7 @@ export const timer = (delayMs: number) => element("ConstantTimer", "pause", { "C
 /** BeanShell starts in a fraction of the time that Groovy takes. */
 export const script = (text: string) => element("JSR223Sampler", "code", { scriptLanguage: "beanshell", script: text });
 
-export function csv(filename: string, variableNames: string): string {
-  const values = { filename, variableNames, delimiter: ",", recycle: true, shareMode: "shareMode.all" };
+export function csv(filename: string, variableNames: string, more = {}): string {
+  const values = { filename, variableNames, delimiter: ",", recycle: true, shareMode: "shareMode.all", ...more };
   return element("CSVDataSet", "rows", values);
 }

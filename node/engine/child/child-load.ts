@@ -1,7 +1,7 @@
 // Manages the load of one test on this agent, from the first assignment to the final report. It tells each child
 // process which users to run, and records the results of those users.
 
-import { intervalMs, type Snapshot } from "../../metrics/results.ts";
+import { DROP_REASONS, type DropReason, intervalMs, type Snapshot } from "../../metrics/results.ts";
 import { FAILURES, PROCESS_CRASH } from "../../metrics/series/series.ts";
 import { durationMs } from "../../plan/schedule/duration.ts";
 import { UNBOUNDED } from "../../plan/schedule/lease.ts";
@@ -17,7 +17,7 @@ import { OwnDelays } from "../recording/own-delays.ts";
 import { type Measured, RunReport } from "../recording/report.ts";
 import { reservedTags, seriesKey } from "../session/keys.ts";
 import type { EngineListener } from "../threads/listener.ts";
-import { ChildRanges } from "./child-ranges.ts";
+import { type AboutNumbers, ChildRanges } from "./child-ranges.ts";
 import type { ChildBatch, ChildTest } from "./contract.ts";
 import type { Worker } from "./worker.ts";
 
@@ -66,8 +66,10 @@ export class ChildLoad {
   readonly #ranges: ChildRanges | null;
   readonly #moves: AgentMoves;
   #timer: NodeJS.Timeout | undefined;
+  #urgent: NodeJS.Immediate | undefined;
   #reportedSecond = 0;
   #isEnding = false;
+  #hasEndedWell = false;
 
   constructor(assignment: Assignment, test: ChildTest, host: LoadHost) {
     const { run, plan, startAtMs } = assignment;
@@ -79,7 +81,8 @@ export class ChildLoad {
     const nowMs = host.clock.nowMs();
     this.#isLate = nowMs > startAtMs + FRESH_START_MS;
     this.#meteredFromMs = this.#isLate ? nowMs : startAtMs;
-    this.#ranges = poolsOf(plan).length > 0 ? new ChildRanges() : null;
+    const ofRanges = { reportSoon: () => this.#reportSoon(), dropped: this.#dropped.bind(this) };
+    this.#ranges = poolsOf(plan).length > 0 ? new ChildRanges(assignment, ofRanges) : null;
     this.#moves = new AgentMoves(startAtMs, test.processes);
     this.#parts = Array.from({ length: test.processes }, (_, index) => {
       const { arena } = this.#report.addArena();
@@ -121,6 +124,7 @@ export class ChildLoad {
     const nowMs = this.#host.clock.nowMs();
     if (this.#isLate || nowMs > this.startAtMs + FRESH_START_MS) this.#count(part, nowMs);
     Object.assign(part, { worker, sent: "", cpuSeconds: 0 });
+    this.#ranges?.attach(worker);
     this.#moves.begin(index, nowMs);
     this.#sendLease(worker);
     if (this.#host.setupData !== null) worker.send({ kind: "setupData", data: this.#host.setupData });
@@ -135,7 +139,7 @@ export class ChildLoad {
     part.isReplaced = true;
     part.arena.abandon();
     this.hold(index, NOTHING_HELD);
-    this.#ranges?.resend();
+    this.#ranges?.attach(null);
     if (crash === null) return;
     const { series } = part.arena;
     const tags = reservedTags({ name: `${this.#test.subject}'s process`, status: "0", kind: PROCESS_CRASH });
@@ -152,15 +156,35 @@ export class ChildLoad {
     part.cpuSeconds = batch.cpuSeconds;
     OwnDelays.of(part.arena.series).onBatch({ ...batch, cpuMs }, atMs - this.startAtMs);
     this.#count(part, batch.isLast ? this.#host.clock.nowMs() : atMs);
-    if (this.#ranges === null || batch.ranges === undefined) return;
-    this.#ranges.take(batch.ranges);
-    if (this.#ranges.isDone(this.#assignment)) this.end(true);
-    else if (batch.isUrgent && !batch.isLast) this.#host.listener.onSnapshot(this.#snapshot(false));
+    this.#hasEndedWell ||= batch.isLast;
+    this.#ranges?.setIdle(batch.idleVersion ?? -1);
+    if (this.#ranges?.isDone()) this.end(true);
+  }
+
+  takeNumbers(message: AboutNumbers): void {
+    this.#ranges?.take(message);
+  }
+
+  #reportSoon(): void {
+    clearImmediate(this.#urgent);
+    this.#urgent = setImmediate(() => this.#host.listener.onSnapshot(this.#snapshot(false)));
+  }
+
+  #dropped(scenario: number, reason: DropReason, count: number): void {
+    const sinceStartMs = Math.max(0, Math.min(this.#host.clock.nowMs(), this.#endAtMs() - 1) - this.startAtMs);
+    this.#parts[0]!.arena.dropped(
+      scenario,
+      Math.floor(sinceStartMs / this.#widthMs),
+      DROP_REASONS.indexOf(reason),
+      count,
+    );
   }
 
   /** Takes a process's report of the users that it still runs outside its stripe. */
   hold(index: number, holds: Holds): void {
     this.#moves.take(index, holds);
+    // The core asks again for the rows of users that have ended when it gets the next report.
+    if (this.#ranges !== null) this.#reportSoon();
     const nowMs = this.#host.clock.nowMs();
     if (nowMs >= this.startAtMs && nowMs < this.#endAtMs() && !this.#isEnding) this.#sendUsers(nowMs);
     this.#reportHolds();
@@ -197,7 +221,8 @@ export class ChildLoad {
     this.#isEnding = true;
     this.#assignment = { ...this.#assignment, endAtMs: Math.min(this.#endAtMs(), this.#host.clock.nowMs()) };
     const graceMs = Math.min(maxGraceMs, this.#graceLeftMs());
-    for (const { worker } of this.#parts) worker?.send({ kind: "end", isGraceful, graceMs });
+    const isLeaving = this.#assignment.ranges?.handsOver ?? (this.#assignment.graceMs ?? 0) > 0;
+    for (const { worker } of this.#parts) worker?.send({ kind: "end", isGraceful, graceMs, isLeaving });
     this.#host.onEnding(graceMs);
   }
 
@@ -207,6 +232,7 @@ export class ChildLoad {
 
   /** Stops the timer. This is enough to discard a load that has not begun. */
   cancel(): void {
+    clearImmediate(this.#urgent);
     clearTimeout(this.#timer);
   }
 
@@ -218,7 +244,8 @@ export class ChildLoad {
       this.#count(part, this.#endAtMs());
       part.arena.abandon();
     }
-    this.#ranges?.forget();
+    // After a final crash, the iterations that are left count as lost.
+    if (this.#hasEndedWell) this.#ranges?.dropAll(this.#assignment, this.#host.clock.nowMs() - this.startAtMs);
     listener.onSnapshot(this.#snapshot(true));
     listener.onFinished?.(this.measure());
   }
@@ -227,7 +254,7 @@ export class ChildLoad {
     clearTimeout(this.#timer);
     const nowMs = this.#host.clock.nowMs();
     const elapsedMs = nowMs - this.startAtMs;
-    this.#ranges?.send(this.#parts[0]!.worker, this.#assignment, this.#lease(), nowMs);
+    this.#ranges?.follow(this.#assignment, this.#lease(), nowMs);
     if (nowMs >= this.#endAtMs()) this.end(this.#assignment.graceMs === undefined);
     else if (elapsedMs >= 0 && !this.#isEnding) this.#sendUsers(nowMs);
     this.#reportHolds();
@@ -257,7 +284,13 @@ export class ChildLoad {
       if (part.sent === "") this.#sendLease(worker);
       part.sent = text;
       const startMs = worker.childMs(this.#host.clock.monotonicOf(this.startAtMs));
-      worker.send({ kind: "users", startMs, isLate: this.#isLate || part.isReplaced, ...wanted });
+      worker.send({
+        kind: "users",
+        startMs,
+        isLate: this.#isLate || part.isReplaced,
+        isRestarted: part.isReplaced,
+        ...wanted,
+      });
     }
   }
 
@@ -279,7 +312,7 @@ export class ChildLoad {
    * last.
    */
   #snapshot(done: boolean): Snapshot & WithRanges {
-    const ranges = this.#ranges?.report();
+    const ranges = this.#ranges?.report(done);
     const snapshot = { ...this.#report.snapshot(this.#host.clock.nowMs(), done || ranges?.isIdle === true), done };
     return ranges === undefined ? snapshot : { ...snapshot, ranges };
   }

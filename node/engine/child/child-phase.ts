@@ -1,7 +1,7 @@
 // Runs setup or teardown in a process of the test, and records what that process reports meanwhile.
 
 import { phaseTimeoutMs } from "../../plan/phase-limits.ts";
-import { type PhaseResult, withSetupText } from "../base/resources.ts";
+import { type PhaseResult, type RunInputs, withSetupText } from "../base/resources.ts";
 import { allocateArena, Arena } from "../recording/arena.ts";
 import { SeriesReader } from "../recording/series-reader.ts";
 import { shapeOf } from "../recording/shape.ts";
@@ -9,6 +9,12 @@ import { cleanerOf } from "../threads/log.ts";
 import { failedPhase, type PhaseJob } from "../threads/phase.ts";
 import type { ChildTest, FromChild } from "./contract.ts";
 import type { Worker } from "./worker.ts";
+
+/** Returns the result of setup as the test's processes get it. */
+export function setupDataOf({ setupResult }: ChildTest, inputs: RunInputs): string | null {
+  const { setupData } = withSetupText(inputs);
+  return setupData === null ? null : (setupResult?.unpack(setupData) ?? setupData);
+}
 
 export class ChildPhase {
   /** This promise never rejects. It gives the metrics that the phase recorded, even if the phase failed. */
@@ -29,8 +35,11 @@ export class ChildPhase {
     const timer = setTimeout(stop, timeoutMs, late);
     signal.addEventListener("abort", cancel);
     void worker.process.ended.then((why) => this.#end.resolve(failedPhase(`${phase} crashed: ${why}`)));
-    worker.send({ kind: "phase", phase, data: withSetupText(inputs).setupData });
-    this.result = this.#end.promise.then((end) => {
+    worker.send({ kind: "phase", phase, data: setupDataOf(test, inputs) });
+    const packed = this.#end.promise
+      .then((end) => ({ ...end, data: end.data && (test.setupResult?.pack(end.data) ?? end.data) }))
+      .catch((error: Error) => failedPhase(error.message));
+    this.result = packed.then((end) => {
       clearTimeout(timer);
       signal.removeEventListener("abort", cancel);
       const reader = new SeriesReader();

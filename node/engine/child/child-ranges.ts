@@ -1,55 +1,179 @@
-// Passes the core's instructions about ranges of iteration numbers to a child process, and the process's reports back
-// to the core. The process stores the ranges itself, so that starting an iteration needs no message.
+// Serves a child process the numbers of its iterations and data rows, and follows the core's orders to move them.
 
+import type { DropReason } from "../../metrics/results.ts";
+import { NumberBatches, type Taken, type Want } from "../../plan/number-batches.ts";
+import { executorDurationMs } from "../../plan/schedule/duration.ts";
 import { type Lease, ownedShareAt } from "../../plan/schedule/lease.ts";
+import type { VuLists } from "../../plan/schedule/moving-vus.ts";
 import type { Range, RangeReport } from "../../plan/schedule/pools.ts";
 import { type Assignment, mergeSegments, type Segment, stripeAt } from "../../plan/schedule/schedule.ts";
-import type { Stripe } from "../../plan/schedule/stripe.ts";
-import type { Worker } from "./worker.ts";
+import { EMPTY_STRIPE } from "../../plan/schedule/stripe.ts";
+import { monotonicMs } from "../base/clock.ts";
+import { startsOf, type Upcoming } from "./child-arrivals.ts";
+import type { MessageProcess } from "./process.ts";
+
+/** Rows are borrowed from other agents after this wait. The rows of a VU that has moved here come sooner. */
+const BORROW_AFTER_MS = 3000;
+
+type Request = (Want & { readonly kind: "want"; readonly id: number }) | Upcoming;
+
+/** "unused" answers a "recall" if it has `running`. "drop" gives up the remaining iterations of a VU. */
+export type AboutNumbers =
+  | Request
+  | { readonly kind: "unused"; readonly numbers: readonly Taken[]; readonly running?: VuLists }
+  | { readonly kind: "drop"; readonly pool: number; readonly vu: number; readonly reason: DropReason };
+
+interface Worker {
+  readonly process: Pick<MessageProcess, "send">;
+  readonly isEnding: boolean;
+}
+
+interface Host {
+  reportSoon(): void;
+  dropped(scenario: number, reason: DropReason, count: number): void;
+}
 
 export class ChildRanges {
+  readonly #batches: NumberBatches;
+  readonly #host: Host;
+  #assignment: Assignment;
   /** The history of this agent's share of the load in the run. It includes old shares that assignments no longer list. */
   #shares: readonly Segment[] = [];
-  #dealt: Stripe | null = null;
-  #sent: Assignment | null = null;
-  #latest: RangeReport | undefined;
-  #released: Range[] = [];
+  #worker: Worker | null = null;
+  /** The requests that could not be answered yet, with the time of each. */
+  readonly #waiting = new Map<Request, number>();
+  readonly #borrowing = new Set<number>();
+  #isDealt = false;
+  #isRecalling = false;
+  #toldVersion = -1;
+  #idleVersion = -1;
 
-  /** Tells the process which ranges of iteration numbers to take or give up, and which VUs it owned at the start (`dealt`). */
-  send(worker: Worker | null, assignment: Assignment, lease: Lease, nowMs: number): void {
-    const { startAtMs, segments, ranges } = assignment;
-    if (assignment === this.#sent) return;
-    this.#shares = mergeSegments(this.#shares, segments);
-    // If the lease (the right to send load) had expired at the start, other agents may have taken over our VUs. Wait
-    // for the renewal, which shows whether they did.
-    if (worker === null || nowMs < startAtMs || (this.#dealt === null && lease.untilMs < startAtMs)) return;
-    this.#dealt ??= ownedShareAt(lease, startAtMs) ? stripeAt(this.#shares, startAtMs) : { low: 0, width: 0 };
-    this.#sent = assignment;
-    worker.send({ kind: "ranges", ...ranges, dealt: this.#dealt });
+  constructor(assignment: Assignment, host: Host) {
+    this.#assignment = assignment;
+    this.#batches = new NumberBatches(assignment.plan);
+    this.#host = host;
   }
 
-  take(report: RangeReport): void {
-    this.#latest = report;
-    this.#released = this.#released.concat(report.released);
+  attach(worker: Worker | null): void {
+    this.#worker = worker;
+    this.#waiting.clear();
+    this.#isRecalling = false;
+    this.#toldVersion = -1;
   }
 
-  /** Makes the next `send` repeat the pending instructions, which a restarted process needs. */
-  resend(): void {
-    this.#sent = null;
+  follow(assignment: Assignment, lease: Lease, nowMs: number): void {
+    const { startAtMs, segments, ranges } = (this.#assignment = assignment);
+    if (!this.#isDealt) {
+      this.#shares = mergeSegments(this.#shares, segments);
+      // If the lease (the right to send load) had expired at the start, other agents may have taken over our VUs. Wait
+      // for the renewal, which shows whether they did.
+      if (nowMs < startAtMs || lease.untilMs < startAtMs) return;
+      const stripe = ownedShareAt(lease, startAtMs) ? stripeAt(this.#shares, startAtMs) : EMPTY_STRIPE;
+      for (const table of this.#batches.ranges.tables) table.deal(0, stripe);
+      this.#isDealt = true;
+      this.#host.reportSoon();
+    }
+    if (this.#isRecalling) return;
+    // A range moves only when the process has returned the numbers that it fetched from it.
+    const orders = ranges === undefined || this.#worker === null ? [] : this.#batches.newOrders(ranges);
+    this.#isRecalling = orders.some(({ release }) => release.length > 0);
+    if (this.#isRecalling) this.#worker!.process.send({ kind: "recall" });
+    else this.#apply([]);
   }
 
-  /** Stops reporting the iteration numbers that the process still held. After a final crash, those iterations are lost. */
-  forget(): void {
-    this.#latest &&= { ...this.#latest, held: [], isIdle: false };
+  take(message: AboutNumbers): void {
+    if (message.kind === "drop") this.#drop(message.pool, message.vu, message.reason);
+    else if (message.kind === "unused") {
+      this.#batches.giveBack(message.numbers);
+      if (message.running !== undefined) this.#apply(message.running);
+    } else if (this.#isRecalling || !this.#answer(message, 0)) this.#waiting.set(message, monotonicMs());
+  }
+
+  /** Notes that the process has nothing left to do after the "ranges" of this `version`, or with -1 that it is busy. */
+  setIdle(version: number): void {
+    if (version !== this.#idleVersion) this.#host.reportSoon();
+    this.#idleVersion = version;
   }
 
   /** Returns true if the process has no iterations left, and no other agent can hand it more. */
-  isDone({ ranges }: Assignment): boolean {
-    const { isIdle = false, applied = 0 } = this.#latest ?? {};
-    return isIdle && ranges?.isInSwarm !== true && (ranges?.orders.at(-1)?.sequence ?? 0) <= applied;
+  isDone(): boolean {
+    return this.#isIdle() && this.#assignment.ranges?.isInSwarm !== true;
   }
 
-  report(): RangeReport | undefined {
-    return this.#latest && { ...this.#latest, released: this.#released.splice(0) };
+  /** Counts the iterations that are left at the end as dropped, unless other agents take them. */
+  dropAll({ plan, ranges }: Assignment, elapsedMs: number): void {
+    for (const [pool, table] of this.#batches.ranges.tables.entries()) {
+      if (ranges?.handsOver || table.pool.kind !== "iterations") continue;
+      const isOver = elapsedMs >= executorDurationMs(plan.scenarios[table.pool.scenario]!.executor);
+      for (const vu of table.vus()) this.#drop(pool, vu, isOver ? "max_duration" : "stopped");
+    }
+  }
+
+  report(isLast: boolean): RangeReport | undefined {
+    return this.#isDealt ? this.#batches.ranges.report(isLast ? "done" : this.#isIdle() ? "idle" : "busy") : undefined;
+  }
+
+  #version(): number {
+    return this.#batches.ranges.tables.reduce((sum, { version }) => sum + version, 0);
+  }
+
+  #isIdle(): boolean {
+    return this.#idleVersion === this.#version();
+  }
+
+  #apply(running: VuLists): void {
+    const { ranges } = this.#assignment;
+    const orders = ranges === undefined ? [] : this.#batches.newOrders(ranges);
+    this.#isRecalling = false;
+    if (orders.some(({ release }) => release.length > 0)) this.#borrowing.clear();
+    if (ranges !== undefined && this.#batches.apply(ranges, running)) this.#host.reportSoon();
+    this.#tell(orders.flatMap(({ add }) => add));
+    for (const [request, sinceMs] of this.#waiting)
+      if (this.#answer(request, monotonicMs() - sinceMs)) this.#waiting.delete(request);
+  }
+
+  /** Tells the process which VUs have iterations here, and which have just been given numbers. */
+  #tell(added: readonly Range[]): void {
+    if (this.#toldVersion === this.#version()) return;
+    const version = (this.#toldVersion = this.#version());
+    const vus = this.#batches.ranges.tables.map((table) => table.vus().filter((vu) => table.left(vu) > 0));
+    this.#worker?.process.send({ kind: "ranges", version, vus, added });
+  }
+
+  /** Returns false if the request must wait. */
+  #answer(request: Request, waitedMs: number): boolean {
+    const pools = request.kind === "want" ? request.pools : [request.pool];
+    const tables = pools.map((pool) => this.#batches.ranges.tables[pool]!);
+    // Iterations that are sent after "end" might arrive too late to be given back.
+    if (this.#worker?.isEnding && tables[0]!.pool.kind === "iterations") return true;
+    const wasLimited = tables.some(({ isLimited }) => isLimited);
+    const answer = request.kind === "want" ? this.#numbers(request, waitedMs) : this.#starts(request);
+    if (!wasLimited && tables.some(({ isLimited }) => isLimited)) this.#host.reportSoon();
+    if (answer !== null) this.#worker?.process.send(answer);
+    return answer !== null;
+  }
+
+  #numbers(want: Want & { readonly id: number }, waitedMs: number): object | null {
+    const pool = want.pools[0]!;
+    const table = this.#batches.ranges.tables[pool]!;
+    const numbers = this.#batches.take(want);
+    if (want.vu === null && !table.hasAny()) {
+      if (waitedMs >= BORROW_AFTER_MS) this.#borrowing.add(pool);
+      if (this.#borrowing.has(pool)) table.askForMore();
+    }
+    const isOver = table.pool.kind === "iterations" && table.left(want.vu!) === 0;
+    return numbers.length > 0 || isOver ? { kind: "numbers", id: want.id, numbers } : null;
+  }
+
+  #starts(upcoming: Upcoming): object {
+    const { dropped, ...starts } = startsOf(this.#batches, upcoming);
+    if (dropped > 0) this.#host.dropped(this.#batches.ranges.tables[upcoming.pool]!.pool.scenario, "late", dropped);
+    return { kind: "starts", pool: upcoming.pool, ...starts };
+  }
+
+  #drop(pool: number, vu: number, reason: DropReason): void {
+    const table = this.#batches.ranges.tables[pool]!;
+    const count = table.drop(vu, true);
+    if (count > 0) this.#host.dropped(table.pool.scenario, reason, count);
   }
 }

@@ -5,14 +5,14 @@ import type { Assignment } from "../../plan/schedule/schedule.ts";
 import { monotonicMs, type SharedClock } from "../base/clock.ts";
 import { type GuardPolicy, TargetGuard } from "../base/guard.ts";
 import type { Mailbox } from "../base/mailbox.ts";
-import { type LogLine, type PhaseResult, type RunInputs, withSetupText } from "../base/resources.ts";
+import { type LogLine, type PhaseResult, type RunInputs } from "../base/resources.ts";
 import type { Measured } from "../recording/report.ts";
 import type { EngineListener } from "../threads/listener.ts";
 import { cleanerOf, RunLog } from "../threads/log.ts";
 import type { PhaseJob } from "../threads/phase.ts";
 import type { ToolEngineOptions } from "../threads/process-engine.ts";
 import { ChildLoad } from "./child-load.ts";
-import { ChildPhase } from "./child-phase.ts";
+import { ChildPhase, setupDataOf } from "./child-phase.ts";
 import type { ChildBatch, ChildTest, RunControl } from "./contract.ts";
 import { Restarts } from "./supervision.ts";
 import { Worker } from "./worker.ts";
@@ -76,7 +76,12 @@ export class ChildRun implements RunControl {
       return known.assign(assignment);
     known?.cancel();
     const onEnding = (graceMs: number): void => this.#endWithin(Math.max(MIN_GRACE_MS, graceMs));
-    const { setupData } = withSetupText(inputs);
+    let setupData: string | null;
+    try {
+      setupData = setupDataOf(this.#test, inputs);
+    } catch (error) {
+      return queueMicrotask(() => this.#abort(`the result of setup cannot be used: ${(error as Error).message}`));
+    }
     const load = new ChildLoad(assignment, this.#test, { member, clock, listener: this.#options, setupData, onEnding });
     this.#load = load;
     for (const [index, worker] of this.#workers.entries()) if (worker?.isReady) load.attach(index, worker);
@@ -135,7 +140,8 @@ export class ChildRun implements RunControl {
   }
 
   #connect(mailbox: Mailbox): void {
-    mailbox.onLetter = ({ process, data }) => this.#workers[process]?.process.send({ kind: "letter", data });
+    mailbox.onLetter = ({ process, data }) =>
+      this.#test.onLetter ? this.#test.onLetter(data) : this.#workers[process]?.process.send({ kind: "letter", data });
     const timer = setInterval(() => {
       const isPresent = mailbox.isFollowed;
       if (isPresent === this.#isFollowed) return;
@@ -148,11 +154,19 @@ export class ChildRun implements RunControl {
   }
 
   #start(index: number): Worker {
-    const { command, onOutput = (text: string) => this.#add({ level: "info", text }) } = this.#test;
+    const { command, onOutput = (text: string) => this.#add(this.#test.lineOf?.(text) ?? { level: "info", text }) } =
+      this.#test;
     const worker: Worker = new Worker(command, onOutput, (message) => {
       if (message.kind === "batch") this.#take(index, worker, message);
       else if (message.kind === "holds")
         this.#load?.hold(index, { sinceMs: message.sinceMs ?? Number.POSITIVE_INFINITY, vus: message.vus });
+      else if (
+        message.kind === "want" ||
+        message.kind === "upcoming" ||
+        message.kind === "unused" ||
+        message.kind === "drop"
+      )
+        this.#load?.takeNumbers(message);
       else if (message.kind === "quit") this.#quit();
       else if (message.kind === "abort") this.#abort(message.reason);
       else if (message.kind === "phaseEnded") this.#phase?.take(message);

@@ -1,17 +1,16 @@
 // Defines what a tool whose tests run in child processes gives the engine, and what those processes send.
 //
 // A process gets its `setup` message and answers with "ready". Then it gets "lease" (`untilMs`), "users" (`startMs`,
-// `isLate`, its `stripe` and the fields of `usersAt`) and at last "end" (`isGraceful`, `graceMs`). Times are on the
-// process's monotonic clock, so a message keeps its meaning however long it waits in the pipe.
+// `isLate`, its `stripe` and the fields of `usersAt`) and at last "end" (`isGraceful`, `graceMs`, `isLeaving`). Times
+// are on the process's monotonic clock, so a message keeps its meaning however long it waits in the pipe.
 //
 // "users" also says when the stripe last changed (`sinceMs`). The process starts only users that are in the stripe `open`
 // and not in `held`, because the others may still be running elsewhere. It answers each change with "holds": that
 // `sinceMs`, and the users that it still runs outside its stripe (plan/schedule/moving-vus.ts).
 //
 // If agents divide iteration numbers among themselves (plan/schedule/pools.ts), the test must have one process. That
-// process gets "ranges" (`RangeOrders`, and its initial VUs as `dealt`), applies the orders as
-// plan/schedule/run-ranges.ts does, and reports its ranges in each batch. It stores the ranges where a replacement
-// process can find them after a crash.
+// process gets "ranges", which lists its VUs. It fetches "numbers" with "want", or the "starts" of arrivals with "upcoming",
+// and answers "recall" with "unused" (child-ranges.ts).
 //
 // If the plan has a setup or a teardown, a process may get "phase" (`phase`, and setup's `data`) and "cancel", and
 // answers with "phaseEnded". Before the load it gets "setupData" (`data`). With a teardown it stays until "exit".
@@ -22,12 +21,12 @@
 // A process may "share" values with processes on other agents. It must wait for the reply, "shared", to share again.
 
 import type { VuLists } from "../../plan/schedule/moving-vus.ts";
-import type { RangeReport } from "../../plan/schedule/pools.ts";
 import type { Factor } from "../../plan/schedule/scaling.ts";
 import type { Scenario } from "../../plan/types.ts";
 import type { LogLine, Phase } from "../base/resources.ts";
 import type { Arena } from "../recording/arena.ts";
 import type { ValuesRequest } from "../threads/process-engine.ts";
+import type { AboutNumbers } from "./child-ranges.ts";
 import type { Command, OnOutput } from "./process.ts";
 
 /** What happened in a process during the `elapsedMs` before `atMs`. Each tool extends this with its results. */
@@ -50,9 +49,8 @@ export interface ChildBatch {
   readonly addedMs?: readonly number[];
   /** The length of each period in which the process was kept from running. */
   readonly pausesMs?: readonly number[];
-  readonly ranges?: RangeReport;
-  /** True if the core is waiting for `ranges`, or if the process has just run out of iterations or received more. */
-  readonly isUrgent?: boolean;
+  /** The `version` of the latest "ranges", if the process has nothing left to do. */
+  readonly idleVersion?: number;
 }
 
 /** A message from a child process. "quit" ends the run normally, and "abort" ends it as failed. */
@@ -67,6 +65,7 @@ export type FromChild =
   | { readonly kind: "holds"; readonly sinceMs: number | null; readonly vus: VuLists }
   | { readonly kind: "abort"; readonly reason: string }
   | { readonly kind: "phaseEnded"; readonly data: string | null; readonly error: string | null }
+  | AboutNumbers
   | ChildBatch;
 
 /** One run of a test on this agent. */
@@ -80,6 +79,12 @@ export interface ChildTest {
   readonly hasTeardown?: boolean;
   /** Receives what the processes print. By default, their output goes into the run's log. */
   readonly onOutput?: OnOutput | undefined;
+  /** Turns a printed line into a line of the log. By default, its level is "info". */
+  lineOf?(text: string): LogLine;
+  /** `pack` adds to the result of setup what the agent knows. `unpack` takes that out before a process gets the result. */
+  readonly setupResult?: Record<"pack" | "unpack", (data: string) => string>;
+  /** Receives the messages of the command that follows the run. By default, they go to the processes. */
+  onLetter?(data: string): void;
   setup(index: number): object;
   /** Returns the users that the whole swarm should be running at `elapsedMs`, which never decreases between calls. */
   usersAt(elapsedMs: number, factors: readonly Factor[]): object;

@@ -75,6 +75,8 @@ export interface Command {
   readonly args: readonly string[];
   readonly cwd: string;
   readonly env: Readonly<Record<string, string | undefined>>;
+  /** This many of the last lines on stderr explain why the program has ended. The default is 1. */
+  readonly errorLines?: number;
 }
 
 /** Receives each line that a process prints. `end` is empty if the line goes on. */
@@ -92,10 +94,10 @@ export class MessageProcess<From = unknown> {
   readonly #waiting = new Map<string | symbol, string>();
   #waitingLength = 0;
   #why: string | null = null;
-  #lastError = "";
+  #errors: string[] = [];
 
   constructor(
-    { program, args, cwd, env }: Command,
+    { program, args, cwd, env, errorLines = 1 }: Command,
     onOutput: OnOutput | undefined,
     onMessage: (message: From) => void,
   ) {
@@ -108,7 +110,7 @@ export class MessageProcess<From = unknown> {
     };
     lines(1, MAX_OUTPUT_LENGTH, (line, end) => onOutput?.(line, "stdout", end));
     lines(2, MAX_OUTPUT_LENGTH, (line, end) => {
-      if (/^\S/.test(line)) this.#lastError = line.slice(0, 500);
+      if (/^\S/.test(line)) this.#errors = [...this.#errors, line.slice(0, 500)].slice(-errorLines);
       onOutput?.(line, "stderr", end);
     });
     lines(4, MAX_MESSAGE_MIB * 2 ** 20, (line, end) => {
@@ -131,7 +133,8 @@ export class MessageProcess<From = unknown> {
           clearTimeout(timer);
           for (const stream of child.stdio) stream?.destroy();
           done(
-            why ?? `it ended with ${this.cause}${this.#lastError === "" ? "" : ` after printing: ${this.#lastError}`}`,
+            why ??
+              `it ended with ${this.cause}${this.#errors.length === 0 ? "" : ` after printing: ${this.#errors.join("; ")}`}`,
           );
         };
         const timer = setTimeout(finish, DRAIN_MS);

@@ -19,12 +19,12 @@ export class Worker implements MonitoredThread {
   readonly ready: Promise<readonly string[]>;
   readonly process: MessageProcess<FromChild>;
   isReady = false;
+  isEnding = false;
   /** The latest report of results from the process, or null. */
   last: ChildBatch | null = null;
   /** A lower bound on how far the child's clock is ahead of this process's monotonic clock. */
   #aheadMs = Number.NEGATIVE_INFINITY;
   #isStarting = false;
-  #isEnding = false;
   #time = { idle: 0, active: 0, utilization: 0 };
 
   readonly performance = {
@@ -32,7 +32,7 @@ export class Worker implements MonitoredThread {
       if (before === undefined) return now;
       const [idle, active] = [now.idle - before.idle, now.active - before.active];
       // If the process sent no results, it counts as fully busy, unless its users have yet to start or are ending.
-      const whenSilent = this.#hasUsers() || (this.#isStarting && !this.#isEnding) ? 1 : 0;
+      const whenSilent = this.#hasUsers() || (this.#isStarting && !this.isEnding) ? 1 : 0;
       return { idle, active, utilization: idle + active === 0 ? whenSilent : active / (idle + active) };
     },
   };
@@ -64,7 +64,7 @@ export class Worker implements MonitoredThread {
 
   /** Sends a message. It replaces any queued message of the same `kind`, because only the latest one matters. */
   send<M extends { readonly kind: string }>(message: M): void {
-    this.#isEnding ||= message.kind === "end";
+    this.isEnding ||= message.kind === "end";
     this.process.send(message, message.kind);
   }
 
@@ -82,7 +82,7 @@ export class Worker implements MonitoredThread {
   }
 
   #hasUsers(): boolean {
-    return this.last?.hasStarted === true && !this.#isEnding;
+    return this.last?.hasStarted === true && !this.isEnding;
   }
 
   #took(batch: ChildBatch): void {

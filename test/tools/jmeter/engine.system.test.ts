@@ -142,7 +142,7 @@ describe("a JVM", { skip: JMETER.skip }, () => {
         .filter((path) => path.includes(`/${thread}-`))
         .map((path) => +path.split("-")[1]);
       assert.equal(new Set(counts).size, counts.length, "no number is used twice");
-      assert.ok(Math.max(...counts) <= counts.length + 1, "only the number that was in use is lost");
+      assert.ok(Math.max(...counts) <= counts.length + 25, "only one batch, which lasts 250 ms, is lost");
     }
   });
 

@@ -211,9 +211,11 @@ describe("a JMeter plan on three agents", { skip: JMETER.skip }, () => {
         java.net.http.HttpResponse.BodyHandlers.discarding())`,
     ];
     const groovy = (text) => element("JSR223Sampler", "code", { scriptLanguage: "groovy", script: text });
-    // No single agent has 14 threads, so this ends only if the count is that of the swarm.
+    // No single agent has 30 threads, so this ends only if the count is that of the swarm.
+    const unseen = { "WhileController.condition": "${__P(unseen,true)}" };
     const watcher = `def count = { org.apache.jmeter.threads.JMeterContextService.getNumberOfThreads() }
-      while (count() < 14) Thread.sleep(20)
+      while (count() < 30) Thread.sleep(20)
+      props.put("unseen", "false")
       while (count() > 1) Thread.sleep(20)
       ctx.getEngine().stopTest(false)`;
     const plan = jmx(
@@ -224,6 +226,12 @@ describe("a JMeter plan on three agents", { skip: JMETER.skip }, () => {
         rows("own", "shareMode.group") + get("/open/${__threadNum}/${own}"),
       ),
       threads("watcher", { count: 1, loops: 1, seconds: 60 }, groovy(watcher)),
+      // These threads stay until the watcher has counted them, however late it starts.
+      threads(
+        "crowd",
+        { count: 30, loops: 1 },
+        element("WhileController", "wait", unseen, element("DebugSampler", "idle") + timer(1000)),
+      ),
       threads("clean up", { count: 1, loops: 1, kind: "PostThreadGroup" }, get("/teardown")),
       threads("ultimate", { count: 0, kind: "kg.apc.jmeter.threads.UltimateThreadGroup", more }, ...beat("ultimate")),
       threads(
@@ -286,12 +294,23 @@ describe("a JMeter plan on three agents", { skip: JMETER.skip }, () => {
       target.get("/loop/${row}/${__threadNum}-${__counter(TRUE)}"),
       timer(200),
     ];
-    const run = publish("leave", jmx(threads("users", { count: 12, loops: 30 }, ...loop)), 360);
+    // These threads have no fixed loops, and take a number in the middle of each.
+    const steps = ["begin", "middle/${__counter(TRUE)}", "end"].map((step) =>
+      target.get(`/step/\${__threadNum}/${step}`),
+    );
+    const timed = threads("timed", { count: 12, seconds: 8 }, ...steps, timer(200));
+    const run = publish("leave", jmx(threads("users", { count: 12, loops: 30 }, ...loop), timed), 360);
     await untilWhile(run, () => target.requests.length > 12);
     await agents.pop().leave();
     const { code, stderr } = await run;
 
     assert.equal(code, 0, stderr);
+    for (const own of Map.groupBy(target.of("step"), ({ values }) => values[0]).values())
+      assert.deepEqual(
+        own.map(({ values }) => values.slice(1).join("/")),
+        own.map((_, i) => ["begin", `middle/${(i + 2) / 3}`, "end"][i % 3]),
+        "a thread runs in one place at a time, and moves between its loops",
+      );
     assert.deepEqual(sorted(target.column("loop", 0)), range(360));
     assert.deepEqual(
       target.column("loop", 1).sort(),

@@ -1,17 +1,17 @@
 // `loadswarm jmeter` accepts JMeter's non-GUI command line, and runs the plan locally or on a swarm.
 
-import { mkdirSync } from "node:fs";
+import { mkdirSync, rmSync } from "node:fs";
 import { dirname } from "node:path";
-import type { Companion } from "../../../cli/follow/follow.ts";
 import { checkFiles } from "../../../cli/output/output-files.ts";
 import { errorOf } from "../../../cli/source/load-source.ts";
 import { flagSection, parseFlags } from "../../../cli/tool-command/flag-table.ts";
 import { launch } from "../../../cli/tool-command/launch.ts";
 import { SWARM_FLAGS, takeSwarmFlags } from "../../../cli/tool-command/swarm-flags.ts";
-import { printWarning } from "../../../cli/warnings.ts";
+import { printWarning, warn } from "../../../cli/warnings.ts";
 import { EXIT, LoadswarmError, usageError } from "../../../common/errors.ts";
 import type { Io } from "../../../common/io.ts";
 import { printable } from "../../../common/printable.ts";
+import { isFile } from "../../../loader/files/project-files.ts";
 import { load, type Loaded } from "../../../loader/load.ts";
 import { OWN_CLIENT } from "../../../loader/options/source-options.ts";
 import type { OptionSpec } from "../../../loader/options/spec.ts";
@@ -20,8 +20,9 @@ import { PER_PROCESS_LOCKS, PROGRAM, THRESHOLD } from "../flags.ts";
 import { argsOf, type LoadedJmx, type Options } from "../loader/read.ts";
 import { findJmeter } from "../runtime/find-jmeter.ts";
 import { FLAGS, passedOn } from "./flags.ts";
+import { together } from "./follow.ts";
 import { checkReport, makeReport } from "./report.ts";
-import { writeLog, writeResults } from "./results.ts";
+import { writeLog } from "./results.ts";
 
 const APPLICABLE = SWARM_FLAGS.filter((spec) => !(OWN_CLIENT as readonly OptionSpec[]).includes(spec));
 const OUR_FLAGS: readonly OptionSpec[] = [...APPLICABLE, PROGRAM.option, INCLUDE, THRESHOLD, PER_PROCESS_LOCKS];
@@ -50,31 +51,29 @@ export async function command(argv: readonly string[], io: Io): Promise<number> 
   if (source === undefined) throw usage("-t must name the plan");
   const hasReport = isOn("reportatendofloadtests");
   if (hasReport && resultsFile === undefined) throw usage("-e needs -l FILE, from which the report is made");
-  if (!hasReport && given.has("reportoutputfolder")) throw usage("-o needs -e");
+  if (!hasReport && given.has("reportoutputfolder")) warn("-o has no effect without -e", io);
   const replaces = isOn("forceDeleteResultFile");
   const report = hasReport && {
     results: resultsFile!,
     folder: valueOf("reportoutputfolder") ?? "report-output",
     replaces,
+    log: logFile,
   };
   if (report) checkReport(report);
   const jmeterFlags = passedOn(given);
   const jmeter = findJmeter(valueOf("homedir") ?? destination.values.jmeter, io.env);
-  const options = { ...destination.values, jmeter, jmeterFlags, wantsResults: resultsFile !== undefined };
-  const note = (text: string): void => void io.stderr.write(`${printable(text)}\n`);
+  const options = { ...destination.values, jmeter, jmeterFlags, resultsFile, replaces };
   return launch(destination, source, { jmeter }, io, {
     load: (swarm) => loadPlan(source, { ...options, ...swarm }, io),
-    follow({ results, files }: LoadedJmx, usual) {
-      if (report && results!.footer !== "")
+    follow({ project, files }: LoadedJmx, usual) {
+      const { inspection, isDivided } = project!;
+      if (report && inspection.results.footer !== "")
         throw usage("JMeter's report needs results in CSV, and jmeter.save.saveservice.output_format asks for XML");
       checkOutputs({ "-l": resultsFile, "-j": logFile }, files, io);
+      // As in JMeter, -f also replaces the files of listeners. On a swarm, that happens when they come back.
+      if (replaces && !isDivided) for (const { path } of inspection.outputs) if (isFile(path)) rmSync(path);
       return {
-        beside: (run) =>
-          together([
-            resultsFile === undefined ? {} : writeResults({ ...results!, path: resultsFile, replaces }, run, note),
-            logFile === undefined ? {} : writeLog(logFile, run),
-            usual.beside?.(run) ?? {},
-          ]),
+        beside: (run) => together([logFile === undefined ? {} : writeLog(logFile, run), usual.beside?.(run) ?? {}]),
         afterRun: async () => {
           if (report) await makeReport(report, jmeter, argsOf(jmeterFlags, process.cwd()), io.env);
           return false;
@@ -92,7 +91,8 @@ function help(io: Io): number {
 }
 
 async function loadPlan(source: string, options: Options, io: Io): Promise<Loaded> {
-  const result = await load(source, options, { env: io.env, kind: "jmeter" });
+  const onLog = ({ text }: { text: string }): void => void io.stderr.write(`${printable(text)}\n`);
+  const result = await load(source, options, { env: io.env, kind: "jmeter", onLog });
   for (const diagnostic of result.diagnostics) if (diagnostic.severity === "warning") printWarning(diagnostic, io);
   if (result.ok) return result;
   const error = errorOf(result);
@@ -111,15 +111,4 @@ function checkOutputs(files: Readonly<Record<string, string | undefined>>, input
     }
   }
   checkFiles(outputs, inputs, io);
-}
-
-/** Combines several side tasks of a run into one. If the `end` of one task fails, the others still finish. */
-function together(companions: readonly Companion[]): Companion {
-  return {
-    update: (summary) => companions.forEach((each) => each.update?.(summary)),
-    async end(summary) {
-      const ends = await Promise.allSettled(companions.map((each) => each.end?.(summary)));
-      for (const end of ends) if (end.status === "rejected") throw end.reason;
-    },
-  };
 }

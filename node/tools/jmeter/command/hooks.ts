@@ -1,9 +1,11 @@
-// Defines the hooks that make `debug` and `breakpoint` refuse a JMeter plan.
+// Defines how loadswarm's own commands handle a JMeter plan.
 
 import type { CommandHooks } from "../../../cli/hooks.ts";
 import { LoadswarmError } from "../../../common/errors.ts";
 
 export const hooks: CommandHooks = {
+  follow: async (...all) => (await import("./follow.ts")).follow(...all),
+
   debug() {
     throw new LoadswarmError("USAGE", "debug cannot run a JMeter plan", "Use Validate on a thread group in JMeter.");
   },

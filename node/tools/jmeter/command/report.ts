@@ -1,13 +1,14 @@
 // Runs JMeter's own report generator on the JTL file of a run.
 
 import { execFile } from "node:child_process";
-import { existsSync, mkdtempSync, readdirSync, rmSync, statSync } from "node:fs";
+import { cpSync, existsSync, mkdtempSync, readdirSync, rmSync, statSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join, relative, resolve } from "node:path";
 import { promisify } from "node:util";
 import { LoadswarmError } from "../../../common/errors.ts";
 import type { Variables } from "../../../engine/base/program.ts";
-import { findJava } from "../runtime/find-jmeter.ts";
+import { findJava, startVariables } from "../runtime/find-jmeter.ts";
+import { jvmFlags } from "../runtime/java.ts";
 
 /** Matches everything that JMeter writes into the report folder. -f deletes only these files. */
 const PARTS = /^(index\.html|statistics\.json|content|sbadmin2-[\d.]+)$/;
@@ -15,18 +16,18 @@ const PARTS = /^(index\.html|statistics\.json|content|sbadmin2-[\d.]+)$/;
 export interface Report {
   readonly results: string;
   readonly folder: string;
+  readonly log: string | undefined;
   readonly replaces: boolean;
 }
 
 /** Checks the results file and the report folder before the run, as JMeter does. @throws LoadswarmError USAGE */
-export function checkReport({ results, folder, replaces }: Report): void {
+export function checkReport({ results, log = results, folder, replaces }: Report): void {
   if (!replaces && (statSync(results, { throwIfNoEntry: false })?.size ?? 0) > 0)
     throw new LoadswarmError("USAGE", `the results file ${results} is not empty`, "Add -f to replace it.");
-  if (!relative(folder, results).startsWith(".."))
-    throw new LoadswarmError("USAGE", `${results} lies in the report's folder`, "JMeter needs that folder empty.");
   if (!existsSync(folder)) return;
   if (!statSync(folder).isDirectory()) throw new LoadswarmError("USAGE", `-o ${folder} is no folder`, "Name another.");
-  const names = readdirSync(folder);
+  const own = [results, log].map((file) => relative(folder, file).split("/")[0]);
+  const names = readdirSync(folder).filter((name) => !own.includes(name));
   const other = names.find((name) => !PARTS.test(name));
   if (other !== undefined || (names.length > 0 && !names.includes("index.html")))
     throw new LoadswarmError(
@@ -39,19 +40,25 @@ export function checkReport({ results, folder, replaces }: Report): void {
 }
 
 /** `args` are JMeter's flags for properties. @throws LoadswarmError OUTPUT_FAILED */
-export async function makeReport(report: Report, home: string, args: readonly string[], env: Variables): Promise<void> {
+export async function makeReport(
+  report: Report,
+  home: string,
+  args: readonly string[],
+  given: Variables,
+): Promise<void> {
+  const env = startVariables(home, given);
   const { results, folder } = report;
   const scratch = mkdtempSync(join(tmpdir(), "loadswarm-report-"));
   const own = ["-j", join(scratch, "jmeter.log"), `-Jjmeter.reportgenerator.temp_dir=${join(scratch, "temp")}`];
-  // Like JMeter's start script, take the JVM's flags from HEAP and JVM_ARGS.
-  const jvm = `-Djava.awt.headless=true ${env["HEAP"] ?? ""} ${env["JVM_ARGS"] ?? ""}`.trim().split(/\s+/);
+  // JMeter needs an empty folder, and the user's may hold the results file by now.
+  const made = join(scratch, "report");
   const jar = ["-jar", join(home, "bin", "ApacheJMeter.jar")];
   try {
     for (const name of existsSync(folder) ? readdirSync(folder) : [])
       if (PARTS.test(name)) rmSync(join(folder, name), { recursive: true });
-    const command = [...jvm, ...jar, "-g", resolve(results), "-o", resolve(folder), ...own, ...args];
+    const command = [...jvmFlags(env), ...jar, "-g", resolve(results), "-o", made, ...own, ...args];
     const { stdout = "" } = await promisify(execFile)(findJava(env), command, { env }).catch((error) => error);
-    if (existsSync(join(folder, "index.html"))) return;
+    if (existsSync(join(made, "index.html"))) return cpSync(made, folder, { recursive: true });
     const why = /^An error occurred: (.*)/m.exec(stdout)?.[1] ?? "it gave no reason";
     const hint = `The samples are in ${results}. To try again: jmeter -g ${results} -o ${folder}`;
     throw new LoadswarmError("OUTPUT_FAILED", `JMeter made no report: ${why}`, hint);

@@ -2,7 +2,6 @@
 
 import { closeSync, fstatSync, ftruncateSync, openSync, readSync, writeFileSync } from "node:fs";
 import type { Companion, RunSource } from "../../../cli/follow/follow.ts";
-import { RunMessages } from "../../../cli/follow/messages.ts";
 import { logPrinter } from "../../../cli/follow/script-log.ts";
 import { LoadswarmError } from "../../../common/errors.ts";
 import { fileReason } from "../../../common/file-errors.ts";
@@ -52,11 +51,8 @@ export interface ResultsFile extends Readonly<Inspection["results"]> {
   readonly replaces: boolean;
 }
 
-export function writeResults(results: ResultsFile, source: RunSource, note: (text: string) => void): Companion {
-  if (source.messages === undefined) {
-    const message = `${results.path} was not written, because the command that started the run gets its samples`;
-    return { end: () => Promise.reject(new LoadswarmError("OUTPUT_FAILED", message, "")) };
-  }
+/** Opens a file for more samples. The caller ends it with the footer. */
+export function openResults(results: ResultsFile): GrowingFile {
   const file = new GrowingFile(results.path, results.replaces ? "w" : "a+");
   file.change((descriptor) => {
     const { size } = fstatSync(descriptor);
@@ -68,14 +64,7 @@ export function writeResults(results: ResultsFile, source: RunSource, note: (tex
     readSync(descriptor, tail, 0, tail.length, size - tail.length);
     if (tail.includes(closing)) ftruncateSync(descriptor, size - tail.length + tail.lastIndexOf(closing));
   });
-  const messages = new RunMessages(source.messages, (_, { data }) => file.write(Buffer.from(data, "base64")), note);
-  return {
-    async end(summary) {
-      await messages.close(summary !== null);
-      file.write(results.footer);
-      file.close();
-    },
-  };
+  return file;
 }
 
 export function writeLog(path: string, source: RunSource): Companion {

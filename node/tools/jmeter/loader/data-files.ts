@@ -1,11 +1,12 @@
 // Finds the data files, scripts and jars that a JMeter plan reads, so that they can be sent to the agents.
 
-import { globSync } from "node:fs";
-import { isAbsolute, relative, resolve } from "node:path";
+import { existsSync, globSync } from "node:fs";
+import { dirname, extname, isAbsolute, relative, resolve } from "node:path";
 import { LoadswarmError } from "../../../common/errors.ts";
 import { filesIn, isFile } from "../../../loader/files/project-files.ts";
 import type { Inspection } from "../runtime/inspect.ts";
 import { type Element, propertyOf } from "./elements.ts";
+import type { Properties } from "./properties.ts";
 
 /** Matches a JMeter variable or function call, `${…}`, with up to one level of nesting. */
 const REFERENCE = /\$\{(?:[^{}]|\{[^{}]*\})*\}/g;
@@ -37,9 +38,13 @@ function candidatesOf(name: string, folders: readonly string[]): string[] {
 /**
  * Resolves the file names in the plan's elements. `paths` lists the files that were found, and `open` lists the names
  * that are known only at run time.
- * @throws LoadswarmError PLAN_UNREADABLE if a file is missing
+ * @throws LoadswarmError PLAN_UNREADABLE if a file is missing, unless the plan `mayCreate` files
  */
-export function filesOfElements(named: readonly Named[], { plan, cwd }: Folders): { paths: string[]; open: Named[] } {
+export function filesOfElements(
+  named: readonly Named[],
+  { plan, cwd }: Folders,
+  mayCreate = false,
+): { paths: string[]; open: Named[] } {
   const open: Named[] = [];
   const paths = named.flatMap((file) => {
     const value = file.value.trim();
@@ -47,7 +52,7 @@ export function filesOfElements(named: readonly Named[], { plan, cwd }: Folders)
     const folders = isScript(file) ? [cwd] : file.kind.endsWith("CSVDataSet") ? [plan] : [plan, cwd];
     const found = candidatesOf(value, folders);
     if (found.length > 0) return found;
-    if (value.includes("${")) open.push(file);
+    if (value.includes("${") || (mayCreate && !isScript(file))) open.push(file);
     else if (isScript(file) || file.kind.endsWith("CSVDataSet") || file.property === "File.path") {
       const hint = `JMeter looks for it at ${resolve(folders[0]!, value)}.`;
       throw new LoadswarmError("PLAN_UNREADABLE", `"${file.element}" reads ${value}, which is missing`, hint);
@@ -57,13 +62,46 @@ export function filesOfElements(named: readonly Named[], { plan, cwd }: Folders)
   return { paths, open };
 }
 
+export const namesIn = (text: string): string[] =>
+  Array.from(text.matchAll(NAMED_IN_TEXT), (match) => match[1] ?? match[2]!);
+
+export const isInside = (folder: string, path: string): boolean => relative(folder, path).split("/")[0] !== "..";
+
+/**
+ * Finds the properties that name a file, such as a keystore. An absolute path also counts if it is a folder of the
+ * project, or a new file in one. Outside the project it may be the path of a URL, so it needs an extension there.
+ */
+export function pathProperties({ values, system }: Properties, { plan, cwd }: Folders) {
+  const isOwn = (path: string): boolean => [plan, cwd].some((root) => root !== "/" && isInside(root, path));
+  return Object.entries({ "-J": values, "-D": system }).flatMap(([flag, all]) =>
+    [...all].flatMap(([name, value]) => {
+      const files = [cwd, plan].map((root) => resolve(root, value)).filter(isFile);
+      const isPath = !isAbsolute(value)
+        ? files.length > 0
+        : isOwn(value)
+          ? existsSync(extname(value) === "" ? value : dirname(value))
+          : files.length > 0 && (flag === "-D" || extname(value) !== "");
+      return isPath ? [{ flag, name, value, files }] : [];
+    }),
+  );
+}
+
+/** Returns the project's folders whose names are in `text`. A script that writes into one expects it to exist. */
+export function foldersIn(text: string, { plan, cwd }: Folders): string[] {
+  const below = (folder: string): string[] =>
+    globSync("*", { cwd: folder, withFileTypes: true })
+      .filter((entry) => entry.isDirectory() && text.includes(entry.name))
+      .flatMap(({ name }) => [resolve(folder, name), ...below(resolve(folder, name))]);
+  return [...new Set([plan, cwd].flatMap(below))];
+}
+
 /** Returns the files that functions, scripts and variables seem to name. Absolute paths must be inside `folders`. */
 export function filesInTexts(texts: readonly string[], variables: Inspection["variables"], folders: Folders): string[] {
-  const names = texts.flatMap((text) => Array.from(text.matchAll(NAMED_IN_TEXT), (match) => match[1] ?? match[2]!));
+  const names = texts.flatMap(namesIn);
   const known = (name: string): string =>
     name.replace(/\$\{([\w.-]+)\}/g, (all, key: string) => (Object.hasOwn(variables, key) ? variables[key]! : all));
   const roots = [folders.plan, folders.cwd];
-  const isBelow = (path: string): boolean => roots.some((root) => !relative(root, path).startsWith(".."));
+  const isBelow = (path: string): boolean => roots.some((root) => isInside(root, path));
   return [
     ...new Set([...names.map(known), ...Object.values(variables).filter((value) => /\.\w+$/.test(value))]),
   ].flatMap((name) => candidatesOf(name.trim(), roots).filter((path) => !isAbsolute(name) || isBelow(path)));

@@ -13,6 +13,8 @@ export interface Properties {
   readonly values: ReadonlyMap<string, string>;
   /** The properties files. Maps the path where JMeter will look for a file to the local path that has its content. */
   readonly files: ReadonlyMap<string, string>;
+  /** The system properties, which name keystores. */
+  readonly system: ReadonlyMap<string, string>;
 }
 
 function entriesOf(file: string): [string, string][] {
@@ -20,8 +22,8 @@ function entriesOf(file: string): [string, string][] {
   return Array.from(text.matchAll(/^[ \t]*([^\s#!=:]+)[ \t]*[=:][ \t]*(.*)/gm), ([, name, value]) => [name!, value!]);
 }
 
-/** @throws LoadswarmError PLAN_UNREADABLE */
-export function propertiesOf(flags: readonly Flag[], home: string, cwd: string): Properties {
+/** `jvm` holds the flags of Java. @throws LoadswarmError PLAN_UNREADABLE */
+export function propertiesOf(flags: readonly Flag[], jvm: readonly string[], home: string, cwd: string): Properties {
   const files = new Map<string, string>();
   // Send the user's versions of these files to the agents' working directory, where they override JMeter's own.
   for (const name of ["user.properties", "system.properties"]) {
@@ -29,8 +31,15 @@ export function propertiesOf(flags: readonly Flag[], home: string, cwd: string):
     if (source !== undefined && entriesOf(source).length > 0) files.set(join(cwd, name), source);
   }
   for (const [flag, value] of flags) if (FILE_FLAGS.includes(flag)) files.set(resolve(cwd, value), resolve(cwd, value));
-  const given = flags
-    .filter(([flag]) => flag === "-J")
-    .map(([, value]) => value.split(/=(.*)/s, 2) as [string, string]);
-  return { values: new Map([...[...files.values()].flatMap(entriesOf), ...given]), files };
+  const valuesOf = (wanted: string): string[] => flags.filter(([flag]) => flag === wanted).map(([, value]) => value);
+  const inFiles = (...names: string[]) =>
+    names.flatMap((name) => files.get(resolve(cwd, name)) ?? []).flatMap(entriesOf);
+  const split = (entry: string) => entry.split(/=(.*)/s, 2) as [string, string];
+  const base = entriesOf(resolve(cwd, valuesOf("-p").at(-1) ?? join(home, "bin", "jmeter.properties")));
+  const ofJava = jvm.filter((flag) => /^-D.*=/.test(flag)).map((flag) => split(flag.slice(2)));
+  return {
+    values: new Map([...base, ...inFiles("user.properties", ...valuesOf("-q")), ...valuesOf("-J").map(split)]),
+    system: new Map([...ofJava, ...inFiles("system.properties", ...valuesOf("-S")), ...valuesOf("-D").map(split)]),
+    files,
+  };
 }

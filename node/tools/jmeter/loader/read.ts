@@ -1,7 +1,7 @@
 // Turns a .jmx file into a loadswarm plan, together with the files that are sent to the agents.
 
 import { readFileSync } from "node:fs";
-import { dirname, isAbsolute, relative, resolve, sep } from "node:path";
+import { basename, dirname, isAbsolute, join, relative, resolve, sep } from "node:path";
 import { LoadswarmError } from "../../../common/errors.ts";
 import { checkSizes, readBlob, withBlobs } from "../../../loader/files/blobs.ts";
 import { type LoadedPlan, parseOrThrow } from "../../../loader/files/plan-file.ts";
@@ -9,25 +9,39 @@ import { commonFolder, isFile, matching, planNameOf } from "../../../loader/file
 import type { SourceValues } from "../../../loader/options/source-options.ts";
 import type { Context, Reader } from "../../../loader/source.ts";
 import { LIMITS } from "../../../plan/defaults.ts";
-import { findJmeter } from "../runtime/find-jmeter.ts";
-import { inspect, type Inspection } from "../runtime/inspect.ts";
-import { filesInTexts, filesOfElements, type Folders, isScript, jarsOf } from "./data-files.ts";
+import { type Feature, ROOT } from "../plan/types.ts";
+import { findJmeter, startVariables } from "../runtime/find-jmeter.ts";
+import { inspect, type Inspection, type LocalPlan } from "../runtime/inspect.ts";
+import { flagsIn } from "../runtime/java.ts";
+import { codeOf, mayWriteFiles, writesFiles } from "./code.ts";
+import { filesInTexts, filesOfElements, type Folders, foldersIn, isInside } from "./data-files.ts";
+import { isScript, jarsOf, pathProperties } from "./data-files.ts";
 import { type Element, propertyOf, readElements } from "./elements.ts";
 import { FILE_FLAGS, type Flag, propertiesOf } from "./properties.ts";
-import { refuseSharedState, sharedStateOf } from "./shared-state.ts";
+import { absoluteWritesOf, lateGroupsOf, refuseSharedState, sharedStateOf } from "./shared-state.ts";
 
 export interface Options extends SourceValues {
   /** `agents` is set by commands that start agents, and `to` by commands that connect to a swarm. */
   readonly agents?: number;
   readonly to?: unknown;
-  /** Only `loadswarm jmeter` sets `jmeterFlags` and `wantsResults`. */
+  readonly detach?: boolean;
+  /** Only `loadswarm jmeter` sets these three. */
   readonly jmeterFlags?: readonly Flag[];
-  readonly wantsResults?: boolean;
+  readonly resultsFile?: string | undefined;
+  readonly replaces?: boolean;
 }
 
 export interface LoadedJmx extends LoadedPlan {
-  readonly results?: Inspection["results"];
+  /** What the command needs while it follows the run. `root` is the local folder of the run's files. */
+  readonly project?: Project & { readonly root: string };
 }
+
+type Project = Awaited<ReturnType<typeof projectOf>>;
+
+/** Agents get the user's jmeter.properties under this name. */
+const BASE_PROPERTIES = ".jmeter.properties";
+/** These flags of the user's JVM go to the agents. The others may not suit their Java or their machine. */
+const PORTABLE_FLAG = /^(-D(?!java\.io\.tmpdir|user\.(home|dir)|log4j\.conf)|-Xmx|-Xss|--add-(opens|exports)=)/;
 
 const AS_PROPERTY = "Let the plan read a property, as in ${__P(threads,1)}, and set it with -e threads=50.";
 
@@ -51,54 +65,45 @@ export const read: Reader = async (input, context) => {
   context.needScripts();
   checkOptions(input.name, context);
   const thresholds = thresholdsOf(options.threshold ?? []);
-  const file = resolve(input.name);
-  const folders = { plan: dirname(file), cwd: context.origin === "agent" ? dirname(file) : process.cwd() };
-  const { cwd } = folders;
-  const home = findJmeter(options.jmeter, context.env);
-  const given = [...(options.jmeterFlags ?? []), ...(options.env ?? []).map((entry): Flag => ["-J", entry])];
-  const properties = propertiesOf(given, home, cwd);
-  const { elements, files: fragments } = readElements(
-    file,
-    cwd,
-    properties.values.get("includecontroller.prefix") ?? "",
-  );
-  const included = matching(options.include ?? [], cwd);
-  const jars = [
-    ...new Set([...jarsOf(elements, properties.values, cwd), ...included.filter((path) => path.endsWith(".jar"))]),
-  ];
-  const inspection = await inspect({ home, env: context.env, cwd, file, args: argsOf(given, cwd), jars });
-  const { paths: ofElements, open } = filesOfElements(inspection.files, folders);
-  const scriptOf = (element: Element): string => scriptText(element, inspection, cwd);
-  const texts = elements
-    .filter(({ kind }) => kind !== "ResultCollector")
-    .flatMap((element) => [...element.properties.map(([, value]) => value), scriptOf(element)]);
-
-  const isRemote = context.origin !== "user" || (options.to ?? null) !== null;
-  const acceptsLocal = options["per-process-locks"] ?? false;
-  const isDivided = isRemote || (options.agents ?? 1) > 1;
-  const { refused, usesValues } = sharedStateOf(elements, inspection.layout, scriptOf);
-  if (isDivided) {
-    if (!acceptsLocal) refuseSharedState([...refused, ...inspection.local]);
-    warnAboutFiles(elements, isRemote && included.length === 0 ? open : [], context);
-  }
-  const flags = isRemote
-    ? withRelativePaths(given, inspection, [...texts, ...properties.values.values()], folders)
-    : given;
-
-  const ofTexts = filesInTexts(texts, inspection.variables, folders);
-  const paths = [...fragments, ...ofElements, ...ofTexts, ...included, ...jars];
-  const sources = new Map([...paths.map((path) => [path, path] as const), ...properties.files]);
+  const project = await projectOf(resolve(input.name), context);
+  const { inspection, local, texts, given, isDivided, isRemote } = project;
+  const { cwd, file } = local;
+  const { usesValues, features } = needsOf(project, context);
+  const { sources, flags, absolute } = filesOf(project, context);
   const root = commonFolder([cwd, ...sources.keys().map((path) => dirname(path))]);
   const nameOf = (path: string): string => relative(root, path).replaceAll(sep, "/") || ".";
+  const moved = absolute.map(({ flag, name, value }): Flag => [
+    flag,
+    `${name}=${ROOT}/${nameOf(value)}${value.endsWith("/") ? "/" : ""}`,
+  ]);
+  const jvm =
+    isRemote && context.origin === "user" ? flagsIn(project.env).filter((flag) => PORTABLE_FLAG.test(flag)) : [];
+  if (moved.length + jvm.length > 0) features.add("settings");
+  const paths = inspection.outputs.map(({ path }) => resolve(cwd, path));
+  // A file outside the command's folder gets a hidden name, which makes the command put it aside.
+  const outputs = paths.map((path) =>
+    nameOf(
+      isInside(cwd, path) && !path.includes("\\")
+        ? path
+        : join(cwd, `.${paths.indexOf(path)}`, basename(path.replaceAll("\\", "/"))),
+    ),
+  );
+  const folders = (): string[] =>
+    foldersIn([...texts, ...given].join("\n"), project.folders)
+      .slice(0, LIMITS.files)
+      .map(nameOf);
+  const acceptsLocal = options["per-process-locks"] ?? false;
   const jmeter = {
     file: nameOf(file),
     cwd: nameOf(cwd),
-    args: argsOf(flags, cwd),
-    jars: jars.map(nameOf),
-    env: context.origin === "user" ? variablesReadBy(texts, context.env) : {},
-    results: options.wantsResults ?? false,
+    args: argsOf([...flags, ...moved], cwd),
+    jars: local.jars.map(nameOf),
+    env: context.origin === "user" ? variablesReadBy(texts, project.env) : {},
+    results: options.resultsFile !== undefined,
     acceptsLocal,
     sharesValues: isDivided && usesValues && !acceptsLocal,
+    ...(features.size > 0 && { features: [...features].sort(), jvm }),
+    ...(features.has("files") && { outputs, folders: folders() }),
     layout: inspection.layout,
   };
   const document = { name: planNameOf(file, "jmeter"), jmeter, ...(options.threshold?.length && { thresholds }) };
@@ -107,9 +112,117 @@ export const read: Reader = async (input, context) => {
   const hosts = [...inspection.hosts, ...given.filter(([flag]) => flag === "-H").map(([, host]) => host)];
   const origins = hosts.flatMap((host) => URL.parse(`http://${host}`)?.origin ?? []);
   const files = [...sources].filter(([path, source]) => path === source).map(([path]) => path);
-  const loaded: LoadedJmx = { ...parsed, files, blobs, origins, results: inspection.results };
+  const loaded: LoadedJmx = { ...parsed, files, blobs, origins, project: { ...project, root } };
   return { loaded, document: JSON.parse(loaded.document) };
 };
+
+/** Reads the plan and its properties, and lets JMeter inspect it. */
+async function projectOf(file: string, context: Context) {
+  const options: Options = context.options;
+  const folders = { plan: dirname(file), cwd: context.origin === "agent" ? dirname(file) : process.cwd() };
+  const { cwd } = folders;
+  const home = findJmeter(options.jmeter, context.env);
+  const env = startVariables(home, context.env);
+  const given = [...(options.jmeterFlags ?? []), ...(options.env ?? []).map((entry): Flag => ["-J", entry])];
+  const properties = propertiesOf(given, flagsIn(env), home, cwd);
+  const { values } = properties;
+  const { elements, files: fragments } = readElements(file, cwd, values.get("includecontroller.prefix") ?? "");
+  const included = matching(options.include ?? [], cwd);
+  const jars = [...new Set([...jarsOf(elements, values, cwd), ...included.filter((path) => path.endsWith(".jar"))])];
+  const isRemote = context.origin !== "user" || (options.to ?? null) !== null;
+  const isDivided = isRemote || (options.agents ?? 1) > 1;
+  const plainCode = (each: Element): string =>
+    codeOf(each, isScript(each) ? textOf([propertyOf(each, "filename")], cwd) : "");
+  const late = lateGroupsOf(elements, plainCode, (name) => isDivided && values.has(name));
+  if (isDivided && late.length > 0)
+    throw new LoadswarmError(
+      "PLAN_INVALID",
+      `the threads cannot be divided: ${late[0]}`,
+      "Run the plan on one agent, or give that value with -J.",
+    );
+  const features: Feature[] = isDivided ? ["seeds", "rowsInTurns"] : [late.length > 0 ? "lateGroups" : "rowsOnDemand"];
+  if (isDivided && context.origin === "user" && !options.detach) features.push("files", "backends");
+  const local: LocalPlan = { home, env: context.env, cwd, file, args: argsOf(given, cwd), jars, features };
+  context.log({ level: "info", text: "waiting for JMeter to start and read the plan" });
+  const inspection = await inspect(local);
+  const scriptOf = ({ name }: Element): string =>
+    textOf(
+      inspection.files.filter((each) => each.element === name && isScript(each)).map(({ value }) => value),
+      cwd,
+    );
+  const texts = elements
+    .filter(({ kind }) => kind !== "ResultCollector")
+    .flatMap((element) => [...element.properties.map(([, value]) => value), scriptOf(element)]);
+  const found = { elements, fragments, included, inspection, scriptOf, texts };
+  return { ...found, options, folders, env, given, properties, isRemote, isDivided, local };
+}
+
+/** Finds what the agents must do for the plan. @throws LoadswarmError PLAN_INVALID if it cannot be divided */
+function needsOf({ elements, inspection, scriptOf, local, isDivided, isRemote }: Project, { options, warn }: Context) {
+  const codeIn = (element: Element): string => codeOf(element, scriptOf(element));
+  const { refused, usesValues } = sharedStateOf(elements, inspection.layout, scriptOf);
+  const mayWrite = local.jars.length > 0 || elements.some((element) => mayWriteFiles(element, codeIn(element)));
+  const features = new Set(inspection.features);
+  if (!isDivided) return { usesValues, features };
+  if (!options["per-process-locks"])
+    refuseSharedState([...refused, ...inspection.local, ...(isRemote ? absoluteWritesOf(elements, codeIn) : [])]);
+  if (elements.some((each) => /hreadGroup\b[^]*umberOfThreads/.test(codeIn(each)))) features.add("groupCounts");
+  if (local.features.includes("files") && (mayWrite || inspection.outputs.length > 0)) features.add("files");
+  if (local.features.includes("files")) return { usesValues, features };
+  if (mayWrite || inspection.outputs.length > 0)
+    warn("no command follows the run, so the files that it writes are lost");
+  for (const { name } of elements.filter(({ kind }) => kind === "BackendListener"))
+    warn(`no command follows the run, so each agent reports only its own part to "${name}"`);
+  return { usesValues, features };
+}
+
+/** Finds the files that travel. The properties in `absolute` must point into each agent's folder. */
+function filesOf(project: Project, { warn }: Context) {
+  const { inspection, folders, texts, properties, included, given, local, isRemote } = project;
+  const mayCreate = project.elements.some(
+    (each) => each.kind === "SystemSampler" || writesFiles(codeOf(each, project.scriptOf(each))),
+  );
+  const { paths, open } = filesOfElements(inspection.files, folders, mayCreate);
+  for (const { element, value } of isRemote && included.length === 0 ? open : [])
+    if (value.includes("${"))
+      warn(`"${element}" reads ${value}, which is known only during the run; send such files with --include`);
+  const known = (text: string): string =>
+    text.replace(
+      /\$\{__P\(([\w.-]+)(?:,([^()]*))?\)\}/g,
+      (all, name: string, usual = all) => properties.values.get(name) ?? usual,
+    );
+  const { resultsFile = "" } = project.options;
+  const outputs = [resultsFile, ...inspection.outputs.map(({ path }) => path)].map((path) => resolve(local.cwd, path));
+  const named = pathProperties(properties, folders);
+  const guessed = [
+    ...filesInTexts(texts.map(known), inspection.variables, folders),
+    ...(isRemote ? named.flatMap(({ files }) => files) : []),
+  ];
+  const all = [
+    ...project.fragments,
+    ...paths,
+    ...guessed.filter((path) => !outputs.includes(path)),
+    ...included,
+    ...local.jars,
+  ];
+  const sources = new Map([...all.map((path) => [path, path] as const), ...properties.files]);
+  if (!isRemote) return { sources, flags: given, absolute: [] };
+  const found = named.filter(({ value }) => isAbsolute(value));
+  const written = [
+    ...texts,
+    ...properties.values.values().filter((text) => !found.some(({ value }) => value === text)),
+  ];
+  const flags = withRelativePaths(given, inspection, written, folders);
+  // A relative path also suits agents of release 0.5, but only data sets look for it in the plan's folder.
+  const isRelative = (name: string): boolean =>
+    flags.some(([, entry], i) => entry !== given[i]![1] && entry.startsWith(`${name}=`));
+  const absolute = found.filter(({ name }) => folders.plan !== folders.cwd || !isRelative(name));
+  for (const { name, value } of absolute.filter(({ files }) => files.length === 0))
+    warn(`the property ${name} is taken for a path, so each agent gets its own in place of ${value}`);
+  if (given.some(([flag]) => flag === "-p")) return { sources, flags, absolute };
+  sources.set(join(local.cwd, BASE_PROPERTIES), join(local.home, "bin", "jmeter.properties"));
+  return { sources, flags: [["-p", BASE_PROPERTIES] as const, ...flags], absolute };
+}
 
 function checkOptions(name: string, { options, origin }: Context): void {
   if (origin === "upload")
@@ -124,14 +237,6 @@ function checkOptions(name: string, { options, origin }: Context): void {
       throw new LoadswarmError("USAGE", `--${flag} cannot be used with a JMeter plan`, hint);
   const bare = options.env?.find((entry) => !/^[^=]+=/.test(entry));
   if (bare !== undefined) throw new LoadswarmError("USAGE", `--env ${bare} has no value`, "Write -e PROPERTY=VALUE.");
-}
-
-/** Warns about files that agents write locally or may lack. `open` lists file names that are only known at run time. */
-function warnAboutFiles(elements: readonly Element[], open: Inspection["files"], { warn }: Context): void {
-  for (const { name } of elements.filter((each) => each.kind === "ResultCollector" && propertyOf(each, "filename")))
-    warn(`each agent writes its own file for the listener "${name}"; loadswarm jmeter -l FILE writes one for all`);
-  for (const { element, value } of open)
-    warn(`"${element}" reads ${value}, which is known only during the run; send such files with --include`);
 }
 
 function thresholdsOf(entries: readonly string[]): Record<string, string[]> {
@@ -156,9 +261,8 @@ export function argsOf(flags: readonly Flag[], cwd: string): string[] {
   });
 }
 
-function scriptText({ name }: Element, { files }: Inspection, cwd: string): string {
-  const paths = files.filter((file) => file.element === name && isScript(file)).map(({ value }) => resolve(cwd, value));
-  return [...new Set(paths)]
+function textOf(names: readonly string[], cwd: string): string {
+  return [...new Set(names.map((name) => resolve(cwd, name)))]
     .filter(isFile)
     .map((path) => readFileSync(path, "utf8"))
     .join("\n");

@@ -1,10 +1,15 @@
 // Finds state that a JMeter plan's threads share within one JVM, such as locks, which does not work across agents.
 
+import { basename } from "node:path";
 import { LoadswarmError } from "../../../common/errors.ts";
 import type { Layout } from "../plan/types.ts";
+import { buildsOnProperty, codeOf, propertiesReadBy, propertiesWrittenBy, writesFiles } from "./code.ts";
+import { namesIn } from "./data-files.ts";
 import { type Element, propertyOf } from "./elements.ts";
 
 const MAX_LISTED = 5;
+/** Matches a name that is the same for all threads, and is unlikely to be that of a property or a host. */
+const DATA_FILE = /^[^$]+\.(csv|tsv|txt|json|xml|dat|properties)$/i;
 
 /** Patterns for `Element.kind`, each with the reason why such an element cannot be divided among agents. */
 const KINDS: readonly (readonly [RegExp, string])[] = [
@@ -22,21 +27,18 @@ const CODE: readonly (readonly [RegExp, string])[] = [
 ];
 
 /** Matches code that may use JVM-wide values, such as properties. SharedValues.java syncs them between agents. */
-const VALUES = /\bprops\b|\$\{__setProperty\(|\bJMeterUtils\b|\bbsh\.(shared|system)\b|\bgetNumberOfThreads\b/;
+const VALUES =
+  /\bprops\b|\$\{__setProperty\(|\bJMeterUtils\b|\bbsh\.(shared|system)\b|\b(getN|n)umberOfThreads\b|\bgetThreadCounts\b/;
 const READ = String.raw`\b(?:props|bsh\.shared|JMeterUtils)\b[^;\n]{0,200}?`;
 /** Matches a read of a JVM-wide value up to the point of its use, even if it is first stored in a variable. */
 const READ_THEN = String.raw`(?:${READ}|\b(\w+)\s*=[^;\n=]{0,100}${READ}[;\n][^]{0,5000}?\b\1\s*)`;
-const WRITE =
-  /\$\{__setProperty\(|\b(props|JMeterUtils)\.(put|setProperty)\b|\b(props|bsh\.shared)(\[[^\]\n]*\]|\.\w+)\s*([-+]?=(?![=~])|\+\+|--)/;
 
 /** Patterns for read-modify-write code, which would lose updates because values take a moment to reach other agents. */
 const UPDATES: readonly (readonly [RegExp, string])[] = [
-  [/\bsynchronized\b/, "takes a lock"],
+  [/\bsynchronized\s*(\(|\w+\s+\w+\s*\()/, "takes a lock"],
   [/\bprops\.(compute\w*|merge|putIfAbsent)\b/, "updates a property in one step"],
-  [/\$\{__setProperty\([^,]*,\s*\$\{__(int|long)Sum\(\$\{__(P|property)\(/, "counts in a property"],
   [new RegExp(String.raw`${READ_THEN}(\.(add|addAll|poll|pop|push|offer)\(|<<)`), "changes a shared list"],
 ];
-const INCREMENT = new RegExp(String.raw`${READ_THEN}(\+\+|--|[-+]=|[-+]\s*1L?\b)`);
 
 /** Matches Java's concurrency classes. Even if a setUp group creates the object, each agent gets a separate copy. */
 const CONCURRENT =
@@ -56,9 +58,20 @@ export function sharedStateOf(
     group !== null &&
     (["SetupThreadGroup", "PostThreadGroup"].includes(group.kind) ||
       (serial && !group.name.includes("${") && !groups.some(({ name }) => name === group.name)));
+  const codes = new Map(elements.map((element) => [element, codeOf(element, scriptOf(element))]));
+  const filesOf = (code: string): string[] =>
+    namesIn(code)
+      .map((name) => basename(name))
+      .filter((name) => DATA_FILE.test(name));
+  const read = new Set(
+    [...codes].flatMap(([element, code]) => {
+      if (runsOnce(element.group) || writesFiles(code)) return [];
+      return element.kind.endsWith("CSVDataSet") ? basename(propertyOf(element, "filename")) : filesOf(code);
+    }),
+  );
   const reasonOf = (element: Element): string | undefined => {
-    const { kind, group, properties } = element;
-    const code = [...properties.map(([, value]) => value), scriptOf(element)].join("\n").replace(/^[ \t]*\/\/.*/gm, "");
+    const { kind, group } = element;
+    const code = codes.get(element)!;
     const concurrent = /JSR223|BeanShell/.test(kind) ? CONCURRENT.exec(code)?.[0] : undefined;
     if (concurrent !== undefined) return `uses ${concurrent}`;
     // Skip groups that run once, and user-defined variables, which every process evaluates with the same result.
@@ -67,15 +80,52 @@ export function sharedStateOf(
       return "takes turns among threads";
     const hasValues = VALUES.test(code);
     usesValues ||= hasValues;
-    if (hasValues && WRITE.test(code) && INCREMENT.test(code)) return "counts in a property";
+    if (hasValues && buildsOnProperty(code)) return "counts in a property";
+    const passed = writesFiles(code) ? filesOf(code).find((name) => read.has(name)) : undefined;
+    if (passed !== undefined) return `writes ${passed}, which other threads of the load read`;
     const patterns = hasValues ? [...CODE, ...UPDATES] : CODE;
     return (KINDS.find(([pattern]) => pattern.test(kind)) ?? patterns.find(([pattern]) => pattern.test(code)))?.[1];
   };
   const sentences = elements.flatMap((element) => {
     const reason = reasonOf(element);
-    return reason === undefined ? [] : [`"${element.name}" (${element.place.file}:${element.place.line}) ${reason}`];
+    return reason === undefined ? [] : [sentenceOf(element, reason)];
   });
   return { refused: [...new Set(sentences)], usesValues };
+}
+
+const sentenceOf = ({ name, place }: Element, reason: string): string =>
+  `"${name}" (${place.file}:${place.line}) ${reason}`;
+
+/** Describes the load's thread groups that take a number from a property which an earlier group sets. */
+export function lateGroupsOf(
+  elements: readonly Element[],
+  codeIn: (element: Element) => string,
+  isGiven: (name: string) => boolean,
+): string[] {
+  const isSerial = elements.some((element) => propertyOf(element, "TestPlan.serialize_threadgroups") === "true");
+  return elements.flatMap((group, i) => {
+    if (!/(?<!Setup|Post)ThreadGroup$/.test(group.kind)) return [];
+    const earlier = elements.filter(
+      (each, k) => each.group?.kind === "SetupThreadGroup" || (isSerial && k < i && each.group !== null),
+    );
+    const written = earlier.flatMap((each) => propertiesWrittenBy(codeIn(each)));
+    const name = propertiesReadBy(codeIn(group)).find((each) => written.includes(each) && !isGiven(each));
+    return name === undefined
+      ? []
+      : [sentenceOf(group, `depends on the property ${name}, which is set during the run`)];
+  });
+}
+
+/** Describes the scripts that write to an absolute path, where the file would stay on one agent. */
+export function absoluteWritesOf(elements: readonly Element[], codeIn: (element: Element) => string): string[] {
+  return elements.flatMap((element) => {
+    const code = codeIn(element);
+    const path =
+      /(?:(?:File\w*|Writer|Paths?\.\w+)\(\s*["']?|=\s*["'](?=[^"'\n]*\.(?:csv|txt|log)["']))(\/(?!dev\/)[^"',\n]+)/.exec(
+        code,
+      )?.[1];
+    return path !== undefined && writesFiles(code) ? [sentenceOf(element, `writes to the absolute path ${path}`)] : [];
+  });
 }
 
 /** @throws LoadswarmError PLAN_INVALID if `sentences`, the descriptions of shared state, is not empty */
@@ -85,6 +135,6 @@ export function refuseSharedState(sentences: readonly string[]): void {
   throw new LoadswarmError(
     "PLAN_INVALID",
     `the plan would behave differently on more than one agent: ${sentences.slice(0, MAX_LISTED).join("; ")}${more}`,
-    "Run it on one agent, or add --per-process-locks if each agent may have its own locks, queues and properties.",
+    "Run it on one agent, or add --per-process-locks if each agent may have its own locks, queues, properties and files.",
   );
 }

@@ -7,7 +7,7 @@ import type { Problem } from "../../../plan/syntax/diagnostics.ts";
 import { dictionary, flag, integer, leaf, list, optional, readMatch } from "../../../plan/syntax/schema-kit.ts";
 import { readText, type Schema, struct } from "../../../plan/syntax/schema-kit.ts";
 import { scenariosOf, startsOf } from "./scenarios.ts";
-import { type JmeterPlan, type JmeterSettings, settingsOf } from "./types.ts";
+import { FEATURES, type JmeterPlan, type JmeterSettings, settingsOf } from "./types.ts";
 
 /** The timeout for setUp and tearDown groups. JMeter has none, but the swarm needs one in case an agent hangs. */
 const PHASE_TIMEOUT_MS = 3_600_000;
@@ -25,6 +25,12 @@ const text = (description: string): Schema => leaf(readText(LIMITS.textBytes, 0)
 const path = (description: string): Schema =>
   leaf(readMatch(RELATIVE, "a relative path without .. or \\"), { type: "string" }, description);
 const time = (description: string): Schema => integer(description, 0, LIMITS.durationMs);
+
+const FEATURE = leaf(
+  readMatch(new RegExp(`^(${Object.keys(FEATURES).join("|")})$`), "a feature"),
+  { type: "string" },
+  "Its name.",
+);
 
 const GROUP = struct("A thread group.", {
   name: text("Its name."),
@@ -50,6 +56,10 @@ const JMETER = struct("A JMeter plan, which real JMeter runs.", {
   results: optional(flag("If true, the lines of the results file go to the command.")),
   acceptsLocal: optional(flag("If true, each process may have its own locks and queues.")),
   sharesValues: optional(flag("If true, the properties that the load sets reach the other agents.")),
+  features: optional(list("What the agents must be able to do.", FEATURE, 1, Object.keys(FEATURES).length)),
+  jvm: optional(list("The flags for Java.", text("A flag."), 0, LIMITS.variables)),
+  outputs: optional(list("The files of the listeners.", path("A file."), 0, LIMITS.files)),
+  folders: optional(list("The folders that scripts may write to.", path("A folder."), 0, LIMITS.files)),
   layout: struct("What JMeter found in the file.", {
     serial: flag("Whether the groups run one after another."),
     setup: flag("Whether one agent runs something before the load."),
@@ -61,7 +71,8 @@ const JMETER = struct("A JMeter plan, which real JMeter runs.", {
 function read(document: Readonly<Record<string, unknown>>, problems: Problem[]): Partial<JmeterPlan> {
   const written = document["jmeter"] as Partial<JmeterSettings> & Pick<JmeterSettings, "file" | "layout">;
   const flags = { results: false, acceptsLocal: false, sharesValues: false };
-  const jmeter = { cwd: ".", args: [], jars: [], env: {}, ...flags, ...written };
+  const lists = { args: [], jars: [], features: [], jvm: [], outputs: [], folders: [] };
+  const jmeter: JmeterSettings = { cwd: ".", env: {}, ...lists, ...flags, ...written };
   const { layout } = jmeter;
   for (const name of Object.keys(document["files"] ?? {}))
     if (!RELATIVE.test(name)) problems.push({ path: ["files", name], message: "must be a relative path without .." });
@@ -77,7 +88,8 @@ function read(document: Readonly<Record<string, unknown>>, problems: Problem[]):
   return {
     jmeter,
     scenarios: scenariosOf(layout),
-    hasMessages: jmeter.results,
+    hasMessages: jmeter.results || jmeter.features.includes("files") || jmeter.features.includes("backends"),
+    hasNewSettings: ["features", "jvm", "outputs", "folders"].some((key) => key in written),
     hasLiveVus: isOpenEnded,
     mayEndEarly: isOpenEnded,
     phaseTimeoutsMs: {

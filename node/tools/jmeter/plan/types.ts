@@ -11,6 +11,26 @@ export function settingsOf(plan: JmeterPlan): JmeterSettings {
   return plan.jmeter!;
 }
 
+/** What agents of release 0.5 cannot do. A plan lists only what it needs, so that those agents can share other runs. */
+export const FEATURES = {
+  files: "the files that the plan writes go to the command",
+  backends: "the command runs the Backend Listeners",
+  seeds: "a seeded Random Variable has one sequence in the swarm",
+  groupCounts: "a thread group counts its threads in the whole swarm",
+  rowsInTurns: "groups that use up one file get its rows in turns",
+  rowsOnDemand: "groups that use up one file get its rows as they ask, which needs a single agent",
+  lateGroups: "thread groups get their numbers during the run, which needs a single agent",
+  settings: "`jvm` has flags, or `args` have paths that begin with ROOT",
+} as const;
+
+export type Feature = keyof typeof FEATURES;
+
+/** In `args`, this stands for the folder of the run's files. */
+export const ROOT = "${loadswarm.root}";
+
+/** An agent's messages to the command have one of these in place of the number of a process. */
+export const CHANNELS = { results: 0, files: 1, backends: 2 } as const;
+
 /** Each path is a key of `Plan.files`, or a folder that contains such files. */
 export interface JmeterSettings {
   readonly file: string;
@@ -25,6 +45,12 @@ export interface JmeterSettings {
   readonly acceptsLocal: boolean;
   /** If true, values that threads store in properties or `bsh.shared` are copied to the other agents. */
   readonly sharesValues: boolean;
+  readonly features: readonly Feature[];
+  /** The user's flags for the JVM. Those of an agent come after them. */
+  readonly jvm: readonly string[];
+  /** With the feature `files`, the file of each listener that writes one, and the folders that must exist. */
+  readonly outputs: readonly string[];
+  readonly folders: readonly string[];
   readonly layout: Layout;
 }
 

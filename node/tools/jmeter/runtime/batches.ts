@@ -5,11 +5,10 @@ import type { ChildBatch } from "../../../engine/child/contract.ts";
 import type { Arena } from "../../../engine/recording/arena.ts";
 import { reservedTags, seriesKey } from "../../../engine/session/keys.ts";
 import { maskCredentials } from "../../../engine/session/masking.ts";
-import { DROP_REASONS, type DropReason } from "../../../metrics/results.ts";
 import { CHECKS, FAILURES, GROUP_DURATION, REFUSED_HOSTS, REQUESTS } from "../../../metrics/series/series.ts";
 import type { SeriesType } from "../../../metrics/series/series.ts";
 import type { Plan } from "../../../plan/types.ts";
-import { GROUP_START, STOPPED_THREADS } from "../plan/metrics.ts";
+import { GROUP_START, STOPPED_THREADS, TEST_STOPS } from "../plan/metrics.ts";
 import type { GroupStarts } from "./group-starts.ts";
 
 /** `error` is JMeter's message for a failed sample. `failure` is the message of the sample's first failed assertion. */
@@ -27,12 +26,11 @@ type SampleKey = readonly [
 interface Tally {
   readonly key:
     | SampleKey
-    | readonly [kind: "started" | "completed" | "interrupted" | "ended", scenario: number]
-    | readonly [kind: "dropped", scenario: number, reason: DropReason]
+    | readonly [kind: "started" | "completed" | "interrupted" | "ended" | "stoppedTest", scenario: number]
     | readonly [kind: "died", scenario: number, reason: string]
     | readonly [kind: "assertion", scenario: number, label: string, name: string]
     | readonly [kind: "transaction", scenario: number, label: string, failure: string | null];
-  /** How often each value occurred. A value is a time in ms, a number of dropped loops, or 1 for a passed assertion. */
+  /** How often each value occurred. A value is a time in ms, or 1 for a passed assertion. */
   readonly values: Readonly<Record<string, number>>;
   readonly sent: number;
   readonly received: number;
@@ -101,6 +99,7 @@ export class BatchRecorder {
         if (failure !== null) series.failure(failure);
       };
     }
+    if (key[0] === "stoppedTest") return () => series.add(this.#slot(TEST_STOPS, "counter", -1), 1);
     // Loops in setup and teardown do not count as iterations of the run.
     if (typeof part === "string" || scenario < 0) return () => {};
     switch (key[0]) {
@@ -110,8 +109,6 @@ export class BatchRecorder {
         return (ms) => arena.completed(scenario, ms);
       case "interrupted":
         return () => arena.interrupted(scenario);
-      case "dropped":
-        return (loops) => arena.dropped(scenario, interval, DROP_REASONS.indexOf(key[2]), loops);
       case "died":
         return () => series.failure(this.#failure(scenario, "test_fail", key[2], "0", {}));
       case "ended":

@@ -1,5 +1,6 @@
 // Creates the engine that runs JMeter plans. Each run gets its own JVM.
 
+import { mkdirSync } from "node:fs";
 import { join } from "node:path";
 import type { Summary } from "../../../core/summary-type.ts";
 import { networksOf } from "../../../engine/base/guard.ts";
@@ -9,13 +10,15 @@ import type { ChildTest } from "../../../engine/child/contract.ts";
 import { copyOf, rootOfOriginals } from "../../../engine/child/process.ts";
 import type { EngineFactory, ToolEngineOptions } from "../../../engine/threads/process-engine.ts";
 import type { Plan } from "../../../plan/types.ts";
-import { settingsOf } from "../plan/types.ts";
+import { CHANNELS, ROOT, settingsOf } from "../plan/types.ts";
 import { BatchRecorder } from "./batches.ts";
 import { GroupStarts } from "./group-starts.ts";
-import { javaCommand, searchPathOf } from "./java.ts";
+import { javaCommand, JVM_VARIABLES } from "./java.ts";
+import { lineOf } from "./log.ts";
+import { RunFiles } from "./run-files.ts";
 
 /** The JVM inherits only these environment variables from an agent, because others may hold the agent's keys. */
-const PASSED_ON = ["PATH", "JAVA_HOME", "HEAP", "JVM_ARGS", "TMPDIR", "TZ"];
+const PASSED_ON = ["PATH", "JAVA_HOME", "TMPDIR", "TZ", ...JVM_VARIABLES];
 
 export const createEngine: EngineFactory = (options) =>
   new ChildEngine(options, (run, plan, inputs) => testOf(run, plan, inputs, options));
@@ -23,7 +26,7 @@ export const createEngine: EngineFactory = (options) =>
 function testOf(run: string, plan: Plan, inputs: RunInputs, options: ToolEngineOptions): ChildTest {
   const jmeter = options.programs?.["jmeter"];
   if (jmeter === undefined) throw new Error("it has no JMeter");
-  const { file, args, layout, results, acceptsLocal, ...settings } = settingsOf(plan);
+  const { file, args, layout, results, acceptsLocal, features, outputs, jvm, ...settings } = settingsOf(plan);
   const own = jmeter.isLocal ? rootOfOriginals(plan, settings.cwd, [file]) : null;
   const temporary = copyOf(own === null ? inputs.files : {}, settings.cwd, "loadswarm-jmeter-");
   const root = own ?? temporary.root;
@@ -37,17 +40,24 @@ function testOf(run: string, plan: Plan, inputs: RunInputs, options: ToolEngineO
   const env = { ...(jmeter.isLocal ? process.env : fresh), ...settings.env, ...agentVariables(inputs) };
   const starts = new GroupStarts(plan, async () => (await options.gather?.(run)) as Summary | undefined);
   const shown = (text: string): string => (own === null ? text.replaceAll(`${root}/`, "") : text);
+  for (const folder of settings.folders) mkdirSync(join(temporary.root, folder), { recursive: true });
+  const command = javaCommand({ home: jmeter.path, cwd, env, jars, jvm });
+  const mailbox = options.mailboxOf?.(run) ?? null;
+  const warn = (text: string): void => options.onLog?.(run, [{ level: "warn", text }]);
+  const files = new RunFiles(temporary.root, features.includes("files") ? mailbox : null, outputs, warn);
   return {
     subject: "the JMeter plan",
     processes: 1,
-    command: javaCommand({ home: jmeter.path, cwd, env, jars }),
+    command,
     metered: starts.metered,
     hasTeardown: layout.teardown,
     setup: () => ({
       file: join(root, file),
-      args: [...searchPathOf(cwd, jars), ...args],
+      args: args.map((arg) => arg.replace(ROOT, () => root)),
+      jars,
+      features,
       root: own === null ? root : null,
-      rangesFile: join(temporary.root, ".loadswarm-ranges"),
+      outputs: outputs.map((name) => join(temporary.root, name)),
       guard: networksOf(options.guard),
       seed: Math.round(inputs.publishedAtMs ?? 0),
       layout,
@@ -57,8 +67,18 @@ function testOf(run: string, plan: Plan, inputs: RunInputs, options: ToolEngineO
     }),
     usersAt: (elapsedMs) => starts.at(elapsedMs),
     recorderOf: (arena, phase) => new BatchRecorder(arena, plan, phase ?? starts, shown),
-    onMessage() {},
+    onMessage({ kind, data }: { kind: string; data?: string }, _, control) {
+      if (kind === "backend") mailbox?.post({ process: CHANNELS.backends, data: data! }, true);
+      if (kind === "flush" || kind === "gather")
+        void files.exchange(kind).then(() => control.broadcast({ kind: "exchanged" }));
+    },
+    onLetter: (data) => files.take(data),
+    setupResult: files,
+    lineOf,
     shown,
-    remove: temporary.remove,
+    remove() {
+      files.close();
+      temporary.remove();
+    },
   };
 }

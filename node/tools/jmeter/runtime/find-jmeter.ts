@@ -1,12 +1,16 @@
 // Finds the user's JMeter and the Java that runs it.
 
-import { existsSync, readdirSync, realpathSync } from "node:fs";
+import { spawnSync } from "node:child_process";
+import { existsSync, readdirSync, readFileSync, realpathSync } from "node:fs";
 import { dirname, join, resolve } from "node:path";
 import { LoadswarmError } from "../../../common/errors.ts";
 import { findProgram, type Variables } from "../../../engine/base/program.ts";
 
 /** Only 5.6 is supported, because our Java adapter extends JMeter classes that change between minor versions. */
 const SUPPORTED_VERSION = /^5\.6(\.|$)/;
+
+/** setenv.sh only sets variables. The limit keeps one that hangs from blocking an agent for good. */
+const SETENV_MS = 10_000;
 
 const INSTALL = "Unpack Apache JMeter 5.6.3, and name its folder with JMETER_HOME or --jmeter.";
 
@@ -36,7 +40,7 @@ export function findJmeter(explicit: string | null | undefined, env: Variables, 
   const version = versionOf(home);
   if (version !== undefined && !SUPPORTED_VERSION.test(version))
     throw new LoadswarmError("CONFIG_INVALID", `${home} has JMeter ${version}, and loadswarm needs 5.6`, INSTALL);
-  findJava(env);
+  findJava(startVariables(home, env));
   return home;
 }
 
@@ -45,6 +49,26 @@ function versionOf(home: string): string | undefined {
   const folder = join(home, "lib", "ext");
   const names = existsSync(folder) ? readdirSync(folder) : [];
   return names.flatMap((name) => /^ApacheJMeter_core-(\d[\d.]*)\.jar$/.exec(name)?.[1] ?? [])[0];
+}
+
+/** Returns the variables with which JMeter's start script would run Java. @throws LoadswarmError CONFIG_INVALID */
+export function startVariables(home: string, given: Variables): Variables {
+  // Homebrew's wrapper names Homebrew's own JDK, which is not on the PATH.
+  const wrapper = join(home, "..", "bin", "jmeter");
+  const text = home.endsWith("/libexec") && existsSync(wrapper) ? readFileSync(wrapper, "utf8") : "";
+  const JAVA_HOME = given["JAVA_HOME"] || /JAVA_HOME="(?:\$\{JAVA_HOME:-)?([^"}]+)/.exec(text)?.[1];
+  const [env, file] = [{ ...given, JAVA_HOME, JMETER_HOME: home }, join(home, "bin", "setenv.sh")];
+  if (!existsSync(file)) return env;
+  const script = 'set -a; . "$0" >&2; /usr/bin/env -0';
+  const { stdout, stderr } = spawnSync("/bin/sh", ["-c", script, file], { env, encoding: "utf8", timeout: SETENV_MS });
+  if (!stdout)
+    throw new LoadswarmError("CONFIG_INVALID", `${file} has failed: ${stderr?.trim()}`, "Correct that file.");
+  return Object.fromEntries(
+    stdout
+      .split("\0")
+      .filter(Boolean)
+      .map((entry) => entry.split(/=(.*)/s, 2)),
+  );
 }
 
 /** Returns the absolute path of `java`. @throws LoadswarmError CONFIG_INVALID */

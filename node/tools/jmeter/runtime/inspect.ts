@@ -3,8 +3,8 @@
 import { LoadswarmError } from "../../../common/errors.ts";
 import type { FromChild } from "../../../engine/child/contract.ts";
 import { MessageProcess } from "../../../engine/child/process.ts";
-import type { Layout } from "../plan/types.ts";
-import { javaCommand, type JavaOptions, searchPathOf } from "./java.ts";
+import type { Feature, Layout } from "../plan/types.ts";
+import { javaCommand, type JavaOptions } from "./java.ts";
 
 /** The time limit is generous, because JMeter needs seconds of CPU time and the plan's variables may run scripts. */
 const TIMEOUT_MS = 300_000;
@@ -20,21 +20,27 @@ export interface Inspection {
   readonly local: readonly string[];
   /** The results file begins and ends with these texts. */
   readonly results: { readonly header: string; readonly footer: string };
+  readonly outputs: readonly (Inspection["results"] & { readonly path: string })[];
+  /** Those of the offered features that the plan's elements need. */
+  readonly features: readonly Feature[];
+}
+
+export interface LocalPlan extends JavaOptions {
+  readonly file: string;
+  readonly args: readonly string[];
+  readonly features: readonly Feature[];
 }
 
 type Response = (Inspection & { readonly kind: "inspected" }) | Extract<FromChild, { kind: "failed" }>;
 
 /** @throws LoadswarmError SCRIPT_FAILED or CONFIG_INVALID */
-export async function inspect(
-  options: JavaOptions & { readonly file: string; readonly args: readonly string[] },
-): Promise<Inspection> {
-  const { file, cwd, jars, env } = options;
+export async function inspect(options: LocalPlan): Promise<Inspection> {
+  const { file, args, jars, features } = options;
   const responses: Response[] = [];
   // Disable the optimising JIT compiler, which costs more than it saves in such a short process.
-  const quick = { ...env, JVM_ARGS: `-XX:TieredStopAtLevel=1 ${env["JVM_ARGS"] ?? ""}` };
-  const command = javaCommand({ ...options, env: quick });
+  const command = javaCommand({ ...options, jvm: ["-XX:TieredStopAtLevel=1"] });
   const job = new MessageProcess<Response>(command, undefined, (message) => void responses.push(message));
-  job.send({ kind: "inspect", file, args: [...searchPathOf(cwd, jars), ...options.args] });
+  job.send({ kind: "inspect", file, args, jars, features });
   const timer = setTimeout(() => void job.kill(`it took more than ${TIMEOUT_MS / 1000} s`), TIMEOUT_MS);
   const why = await job.ended.finally(() => clearTimeout(timer));
   const [response] = responses;

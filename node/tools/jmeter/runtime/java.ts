@@ -6,14 +6,16 @@ import { homedir } from "node:os";
 import { delimiter, join, resolve } from "node:path";
 import type { Variables } from "../../../engine/base/program.ts";
 import type { Command } from "../../../engine/child/process.ts";
-import { findJava } from "./find-jmeter.ts";
+import { findJava, startVariables } from "./find-jmeter.ts";
 
 export const SOURCES = join(import.meta.dirname, "java", "loadswarm");
 
 /** The packages for `--add-opens`: those of JMeter's start script, plus java.io, which the adapter needs for its pipes. */
 const OPENED = [
-  ...["io", "lang", "lang.invoke", "util", "text"].map((name) => `java.base/java.${name}`),
-  ...["sun.awt", "sun.swing", "javax.swing.text.html", "java.awt", "java.awt.font"].map((one) => `java.desktop/${one}`),
+  ...["io", "lang", "lang.invoke", "lang.reflect", "util", "text"].map((name) => `java.base/java.${name}`),
+  ...["sun.awt", "sun.awt.shell", "sun.swing", "javax.swing.text.html", "java.awt", "java.awt.font"].map(
+    (one) => `java.desktop/${one}`,
+  ),
 ];
 
 /**
@@ -39,9 +41,37 @@ exec "$java" $allow -cp "$classes:$path" "$@"`;
 export interface JavaOptions {
   readonly home: string;
   readonly cwd: string;
-  /** JAVA_HOME, HEAP and JVM_ARGS have the same meaning as in JMeter's start script. */
   readonly env: Variables;
   readonly jars: readonly string[];
+  /** These flags override the defaults, and those in `env` override them. */
+  readonly jvm?: readonly string[];
+}
+
+/** JMeter's start script takes the JVM's flags from these variables, in this order. */
+export const JVM_VARIABLES = ["HEAP", "VERBOSE_GC", "GC_ALGO", "JMETER_LANGUAGE", "JVM_ARGS", "JMETER_OPTS"];
+
+export function flagsIn(env: Variables): string[] {
+  const names = env["JMETER_COMPLETE_ARGS"] ? JVM_VARIABLES.slice(-2) : JVM_VARIABLES;
+  return names.flatMap((name) => env[name]?.split(/\s+/) ?? []).filter(Boolean);
+}
+
+/** Returns the flags of JMeter's start script. The heap is not allocated at once, and is not dumped if it runs out. */
+export function jvmFlags(env: Variables, more: readonly string[] = []): string[] {
+  const given = [...more, ...flagsIn(env)];
+  const hasCollector = /-XX:\+Use\w+GC\b/.test([...given, env["JAVA_TOOL_OPTIONS"], env["JDK_JAVA_OPTIONS"]].join());
+  const defaults = {
+    HEAP: ["-Xmx1g"],
+    GC_ALGO: hasCollector ? [] : ["-XX:+UseG1GC", "-XX:MaxGCPauseMillis=100", "-XX:G1ReservePercent=20"],
+    JMETER_LANGUAGE: ["-Duser.language=en", "-Duser.region=EN"],
+  };
+  return [
+    "-XX:+DisplayVMOutputToStderr",
+    "-Djava.awt.headless=true",
+    "-Djava.security.egd=file:/dev/urandom",
+    ...OPENED.map((name) => `--add-opens=${name}=ALL-UNNAMED`),
+    ...Object.entries(defaults).flatMap(([name, flags]) => (env[name] || env["JMETER_COMPLETE_ARGS"] ? [] : flags)),
+    ...given,
+  ];
 }
 
 export function classPathOf(home: string): string[] {
@@ -49,7 +79,8 @@ export function classPathOf(home: string): string[] {
 }
 
 /** @throws LoadswarmError CONFIG_INVALID */
-export function javaCommand({ home, cwd, env, jars }: JavaOptions): Command {
+export function javaCommand({ home, cwd, env: given, jars, jvm }: JavaOptions): Command {
+  const env = startVariables(home, given);
   const java = findJava(env);
   const hash = createHash("sha256").update(`${java}\0${home}`);
   for (const name of readdirSync(SOURCES).sort()) hash.update(readFileSync(join(SOURCES, name)));
@@ -57,18 +88,12 @@ export function javaCommand({ home, cwd, env, jars }: JavaOptions): Command {
   const classes = join(cache, "loadswarm", `jmeter-${hash.digest("hex").slice(0, 16)}`);
   const path = [...classPathOf(home), ...jars.map((jar) => resolve(cwd, jar))].join(delimiter);
   const flags = [
-    ...OPENED.map((name) => `--add-opens=${name}=ALL-UNNAMED`),
     "-XX:+ExitOnOutOfMemoryError",
-    "-Djava.awt.headless=true",
     `-Djmeter.home=${home}`,
     `-Dlog4j.configurationFile=${join(SOURCES, "..", "log4j2.xml")}`,
-    ...`${env["HEAP"] ?? "-Xmx1g"} ${env["JVM_ARGS"] ?? ""}`.split(/\s+/).filter(Boolean),
+    ...jvmFlags(env, jvm),
   ];
   const own = [java, classes, path, SOURCES, ...flags, "loadswarm.Main"];
-  return { program: "/bin/sh", args: ["-c", START, "jmeter", ...own], cwd, env };
-}
-
-/** Returns the flag that sets `search_paths`, where JMeter looks for functions and other plug-ins. */
-export function searchPathOf(cwd: string, jars: readonly string[]): string[] {
-  return jars.length === 0 ? [] : [`-Jsearch_paths=${jars.map((jar) => resolve(cwd, jar)).join(";")}`];
+  // Java follows the cause of a failed start with two lines of its own.
+  return { program: "/bin/sh", args: ["-c", START, "jmeter", ...own], cwd, env, errorLines: 3 };
 }

@@ -33,7 +33,7 @@ it("files travel, and the samples of all agents make one JTL file, a report and 
   const first = await start("first", []);
   await start("second", [first.listen]);
   await untilMembers(first.apiUrl, 2, 60_000);
-  const line = "jmeter -n -t @plan.jmx -Gthreads=8 -Jrows=@rows.csv -q @shop.properties -l @out/all.jtl -e -o @report";
+  const line = "jmeter -n -t @plan.jmx -Gthreads=8 -Jrows=@rows.csv -q @shop.properties -l @out/all.jtl -e -o @out";
   const ours = ["--to", first.apiUrl, "--jmeter", JMETER.home, "--threshold", "http_reqs=count<24"];
   const { code, stdout, stderr } = await loadswarm(...line.replaceAll("@", `${folder}/`).split(" "), ...ours);
 
@@ -43,5 +43,5 @@ it("files travel, and the samples of all agents make one JTL file, a report and 
   const [header, ...lines] = readFileSync(path("out/all.jtl"), "utf8").trimEnd().split("\n");
   assert.match(header, /^timeStamp,elapsed,label,/);
   assert.deepEqual(lines.map((each) => /\/north\/row\d+/.exec(each)[0]).sort(), paths);
-  assert.equal(JSON.parse(readFileSync(path("report/statistics.json"), "utf8")).Total.sampleCount, 24);
+  assert.equal(JSON.parse(readFileSync(path("out/statistics.json"), "utf8")).Total.sampleCount, 24);
 });

@@ -9,7 +9,7 @@ import { filesInTexts, filesOfElements } from "../../../../node/tools/jmeter/loa
 import { readElements } from "../../../../node/tools/jmeter/loader/elements.ts";
 import { sharedStateOf } from "../../../../node/tools/jmeter/loader/shared-state.ts";
 import { temporaryFolder } from "../../../support/cli.ts";
-import { element, group, http, jmx, script } from "../../../support/jmx.ts";
+import { csv, element, group, http, jmx, script } from "../../../support/jmx.ts";
 
 const cwd = temporaryFolder();
 after(() => rmSync(cwd, { recursive: true }));
@@ -87,11 +87,24 @@ it("values that are set are shared, and code that builds on the previous value i
     'props.put("n", (props.get("n") as int) + 1)': "counts in a property",
     'int n = props.get("n");\nn++;\nprops.put("n", n);': "counts in a property",
     "${__setProperty(n,${__intSum(${__P(n)},1)})}": "counts in a property",
+    'props.put("n", amount + props.get("n"))': "counts in a property",
+    'n = props["n"]\nif (n == null) n = 0\nm = n * 2\nprops.n = m': "counts in a property",
+    'props.put("n",\n  Integer.sum(props.get("n"), 2))': "counts in a property",
+    'props.put("next", props.get("first") + 1)': "shared",
+    't = props.get("t")\nif (!t) { t = logIn(); props.put("t", t) }': "shared",
     'def ids = props.get("ids")\nids << id': "changes a shared list",
     "bsh.shared.ids.add(id);": "changes a shared list",
     'synchronized (props) { props.put("a", "b") }': "takes a lock",
   };
   assert.deepEqual(Object.fromEntries(Object.keys(cases).map((code) => [code, judged(code)])), cases);
+});
+
+it("the body of a request is no script, and a file that the load writes for itself is refused", () => {
+  const body = element("HTTPSamplerProxy", "post", { body: '{"props":{"state":"synchronized (x)"}}' });
+  const { elements } = read(jmx(group({}, body, script('new File("ids.csv") << id'), csv("ids.csv", "id"))));
+  const { refused, usesValues } = sharedStateOf(elements, { serial: false, groups: [] }, () => "");
+  assert.deepEqual([refused.length, usesValues], [1, false]);
+  assert.match(refused[0], /"code" .* writes ids\.csv/);
 });
 
 describe("the files of a plan", () => {

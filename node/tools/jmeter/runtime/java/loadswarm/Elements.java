@@ -6,16 +6,21 @@ import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.text.DecimalFormat;
 import java.util.*;
+import java.util.Random;
 import java.util.concurrent.ConcurrentHashMap;
-import org.apache.jmeter.config.CSVDataSet;
+import java.util.function.Consumer;
+import org.apache.commons.lang3.function.Failable;
+import org.apache.commons.lang3.math.NumberUtils;
+import org.apache.commons.lang3.reflect.*;
+import org.apache.jmeter.config.*;
 import org.apache.jmeter.control.*;
 import org.apache.jmeter.engine.event.*;
 import org.apache.jmeter.engine.util.*;
 import org.apache.jmeter.functions.*;
 import org.apache.jmeter.modifiers.CounterConfig;
+import org.apache.jmeter.reporters.ResultSaver;
 import org.apache.jmeter.samplers.*;
 import org.apache.jmeter.save.CSVSaveService;
-import org.apache.jmeter.services.FileServer;
 import org.apache.jmeter.testbeans.TestBeanHelper;
 import org.apache.jmeter.testelement.*;
 import org.apache.jmeter.threads.*;
@@ -27,8 +32,6 @@ import org.apache.jorphan.util.*;
 
 @SuppressWarnings("serial")
 public final class Elements {
-  private record Table(String header, List<String[]> rows) {}
-
   /** A cache of the data files that have been read. It is cleared for each phase, because setup may write files. */
   static final Map<Object, Table> TABLES = new ConcurrentHashMap<>();
 
@@ -41,7 +44,12 @@ public final class Elements {
     if (sequence != null && node instanceof CounterConfig counter) return new Counter(counter, sequence, user);
     if (sequence != null && node instanceof ThroughputController own)
       return new Quota((TestElement) own.clone(), sequence, user);
-    if (user.group.scenario < 0) return node;
+    if (sequence != null && node instanceof RandomVariableConfig random) return new Seeded(random, sequence, user);
+    if (sequence != null && node instanceof ResultSaver saver)
+      return new Listener(event -> save(saver, event.getResult(), 0, sequence, user));
+    Integer backend = user.group.worker.script.forwarded.get(node);
+    if (backend != null) return new Listener(event -> Backends.forward(backend, event.getResult()));
+    if (!user.group.isDivided) return node;
     if (node instanceof PreciseThroughputTimer timer)
       return new PreciseTimer((PreciseThroughputTimer) timer.clone(), user);
     boolean isForAllThreads = node instanceof ConstantThroughputTimer timer && timer.getCalcMode() > 0;
@@ -55,11 +63,85 @@ public final class Elements {
   /** The base class of the replacement elements. Each thread gets its own instance, so JMeter need not clone them. */
   private abstract static class Own extends AbstractTestElement implements NoThreadClone {}
 
+  static final class Listener extends Own implements SampleListener {
+    private final Consumer<SampleEvent> onSample;
+
+    Listener(Consumer<SampleEvent> onSample) {
+      this.onSample = onSample;
+    }
+
+    @Override
+    public void sampleOccurred(SampleEvent event) {
+      onSample.accept(event);
+    }
+
+    @Override
+    public void sampleStarted(SampleEvent event) {}
+
+    @Override
+    public void sampleStopped(SampleEvent event) {}
+  }
+
+  /** Saves a response and its parts under numbers of the swarm. Returns the index of the next part. */
+  private static int save(ResultSaver saver, SampleResult result, int index, Sequence sequence, User user) {
+    Failable.run(() -> {
+      if ((Boolean) MethodUtils.invokeMethod(saver, true, "ignoreSampler", result)) return;
+      long number = sequence.take(user);
+      synchronized (saver) {
+        FieldUtils.writeField(saver, "sequenceNumber", number, true);
+        MethodUtils.invokeMethod(saver, true, "saveSample", result, index);
+      }
+    });
+    int next = index + 1;
+    for (SampleResult part : result.getSubResults()) next = save(saver, part, next, sequence, user);
+    return next;
+  }
+
+  private static String formatted(long value, String format) {
+    try {
+      return format.isEmpty() ? Long.toString(value) : new DecimalFormat(format).format(value);
+    } catch (IllegalArgumentException invalid) {
+      // Like JMeter, fall back to the plain number if the format is invalid.
+      return Long.toString(value);
+    }
+  }
+
+  /** Replaces a Random Variable whose threads share a seeded generator. Each thread skips the draws of the others. */
+  private static final class Seeded extends Own implements LoopIterationListener {
+    private final RandomVariableConfig config;
+    private final Sequence sequence;
+    private final User user;
+    private Random random;
+    private long drawn = Long.MAX_VALUE;
+
+    Seeded(RandomVariableConfig config, Sequence sequence, User user) {
+      this.config = config;
+      this.sequence = sequence;
+      this.user = user;
+    }
+
+    @Override
+    public void iterationStart(LoopIterationEvent event) {
+      long min = NumberUtils.toLong(config.getPropertyAsString("minimumValue"));
+      long max = NumberUtils.toLong(config.getPropertyAsString("maximumValue"));
+      if (min > max) return;
+      int range = max - min < 0 ? Integer.MAX_VALUE : (int) Math.min(max - min, Integer.MAX_VALUE - 1) + 1;
+      long number = sequence.take(user);
+      if (number < drawn) {
+        random = new Random(config.getPropertyAsLong("randomSeed"));
+        drawn = 0;
+      }
+      while (drawn++ < number) random.nextInt(range);
+      String text = formatted(min + random.nextInt(range), config.getPropertyAsString("outputFormat"));
+      variables().put(config.getPropertyAsString("variableName"), text);
+    }
+  }
+
   private static final class Rows extends Own implements LoopIterationListener {
     private final CSVDataSet csv;
     private final Sequence sequence;
     private final User user;
-    private List<String[]> rows;
+    private Table table;
     private String[] names;
 
     Rows(CSVDataSet csv, Sequence sequence, User user) {
@@ -70,10 +152,8 @@ public final class Elements {
 
     @Override
     public void iterationStart(LoopIterationEvent event) {
-      if (rows == null) open();
-      long number = sequence.take(user);
-      if (csv.getRecycle() && !rows.isEmpty()) number %= rows.size();
-      String[] values = number < rows.size() ? rows.get((int) number) : new String[0];
+      if (table == null) open();
+      String[] values = Failable.get(() -> table.row(sequence.take(user), csv.getRecycle()));
       for (int i = 0; i < names.length && i < values.length; i++) variables().put(names[i].trim(), values[i]);
       if (values.length > 0) return;
       if (csv.getStopThread()) throw new JMeterStopThreadException("End of file: " + csv.getFilename());
@@ -91,32 +171,13 @@ public final class Elements {
       boolean hasNames = csv.getVariableNames() != null && !csv.getVariableNames().isEmpty();
       boolean hasHeader = !hasNames || csv.isIgnoreFirstLine();
       Object key = Arrays.asList(file, csv.getFileEncoding(), delimiter, csv.getQuotedData(), hasHeader);
-      Table table = TABLES.computeIfAbsent(key, unused -> read(file, delimiter, hasHeader));
-      rows = table.rows;
+      table = TABLES.computeIfAbsent(key, unused -> new Table(csv, delimiter, hasHeader));
       try {
         names = hasNames ? JOrphanUtils.split(csv.getVariableNames(), ",")
                          : CSVSaveService.csvSplitString(table.header, delimiter.charAt(0));
       } catch (IOException error) {
         throw new UncheckedIOException(error);
       }
-    }
-
-    private Table read(String file, String delimiter, boolean hasHeader) {
-      FileServer server = FileServer.getFileServer();
-      String alias = UUID.randomUUID().toString();
-      Table table = new Table(server.reserveFile(file, csv.getFileEncoding(), alias, hasHeader), new ArrayList<>());
-      try {
-        if (csv.getQuotedData())
-          for (String[] row; (row = server.getParsedLine(alias, false, false, delimiter.charAt(0))).length > 0;)
-            table.rows.add(row);
-        else
-          for (String line; (line = server.readLine(alias, false)) != null;)
-            table.rows.add(JOrphanUtils.split(line, delimiter, false));
-        server.closeFile(alias);
-      } catch (IOException error) {
-        throw new Main.Refusal(file + " cannot be read: " + error.getMessage());
-      }
-      return table;
     }
   }
 
@@ -138,14 +199,7 @@ public final class Elements {
       long step = counter.getIncrement();
       long number = start > end ? 0 : sequence.take(user);
       if (step > 0 && start <= end && end != Long.MAX_VALUE) number %= (end - start) / step + 1;
-      long value = start + number * step;
-      String text = Long.toString(value);
-      try {
-        if (!counter.getFormat().isEmpty()) text = new DecimalFormat(counter.getFormat()).format(value);
-      } catch (IllegalArgumentException invalid) {
-        // Like JMeter, fall back to the plain number if the format is invalid.
-      }
-      variables().put(counter.getVarName(), text);
+      variables().put(counter.getVarName(), formatted(start + number * step, counter.getFormat()));
     }
   }
 
@@ -248,10 +302,11 @@ public final class Elements {
         intervalMs = Math.floor(carriedMs);
         carriedMs -= intervalMs;
       }
-      // This mode multiplies the interval by JMeter's count of threads, which may include those of other agents.
-      int all = JMeterContextService.getNumberOfThreads();
-      if (mode == ConstantThroughputTimer.Mode.AllActiveThreads)
-        intervalMs *= Math.max(1.0, all - user.group.worker.shared.otherThreads) / Math.max(1, all);
+      // The other modes multiply the interval by JMeter's count of threads, which may include those of other agents.
+      int all = isForGroup ? user.group.visible.getNumberOfThreads() : JMeterContextService.getNumberOfThreads();
+      int others = isForGroup ? user.group.otherThreads : user.group.worker.shared.otherThreads;
+      if (mode.compareTo(ConstantThroughputTimer.Mode.AllActiveThreads_Shared) < 0)
+        intervalMs *= Math.max(1.0, all - others) / Math.max(1, all);
       own.setThroughput(60_000 / intervalMs);
       return own.delay();
     }

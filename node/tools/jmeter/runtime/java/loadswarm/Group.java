@@ -20,7 +20,6 @@ final class Group {
   final ListedHashTree tree;
   /** The group's number, which appears in the names of its threads. */
   final int number;
-  final List<Pool> pools = new ArrayList<>();
   final Map<Object, Sequence> sequences = new IdentityHashMap<>();
   final Map<Integer, User> users = new ConcurrentHashMap<>();
   Worker worker;
@@ -28,8 +27,14 @@ final class Group {
   /** The index of the scenario, or -1 for a group of setup or teardown. */
   int scenario = -1;
   boolean endsEarly;
-  /** The loops that this agent may still run. Null unless the group has a fixed number of loops to divide. */
-  Pool loops;
+  /** False if this process runs all threads: in setup, in teardown, or if their number is decided during the run. */
+  boolean isDivided;
+  /** The group has `pools` of the plan's pools (plan/schedule/pools.ts). If it `hasLoops`, the first numbers those. */
+  int firstPool;
+  int pools;
+  boolean hasLoops;
+  /** The threads of this group in other processes, which have been added to JMeter's count. */
+  volatile int otherThreads;
   /** The thread group that elements and scripts see. It replaces a plug-in's group, which would miss our threads. */
   ThreadGroup visible;
   Elements.Arrivals arrivals;
@@ -43,7 +48,11 @@ final class Group {
   /** True once all threads of the swarm have stopped. */
   boolean isOver;
   /** Null unless this is an Open Model group that has begun. */
-  private Pacer pacer;
+  Starts starts;
+  /** The threads that have loops left on this agent. */
+  private final BitSet looping = new BitSet();
+  private final Map<Integer, Numbers> loops = new ConcurrentHashMap<>();
+  private boolean hasEnded;
   private volatile JsonNode stripe;
   /** A thread of `stripe` may still be running on another agent if it is outside `open` or is in `held`. */
   private JsonNode open;
@@ -57,33 +66,38 @@ final class Group {
     this.number = number;
   }
 
-  void becomeScenario(int index) {
+  void becomeScenario(int index, boolean divides) {
     scenario = index;
-    endsEarly = element.getOnErrorStopThread() || schedule.endMs == Schedule.NEVER;
-    if (isOpen()) loops = addPool(schedule.arrivalsMs.length);
-    else if (schedule.loops > 0) loops = addPool((long) schedule.threads * schedule.loops);
+    isDivided = divides;
+    endsEarly = !divides || element.getOnErrorStopThread() || schedule.endMs == Schedule.NEVER;
+    hasLoops = divides && schedule.loops > 0;
+    pools = hasLoops ? 1 : 0;
+    if (!divides && isOpen()) throw changed();
   }
 
   boolean isOpen() {
     return schedule.arrivalsMs != null;
   }
 
-  boolean isRunning(int thread) {
-    return isOpen() ? users.values().stream().anyMatch(user -> user.number == thread) : users.containsKey(thread);
+  List<Integer> running() {
+    return users.values().stream().filter(user -> Double.isNaN(user.endedAtMs)).map(user -> user.number).toList();
   }
 
   long countBlocked() {
     return users.values().stream().filter(User::isBlocked).count();
   }
 
-  Pool addPool(long total) {
-    pools.add(new Pool(schedule.threads, total));
-    return pools.get(pools.size() - 1);
+  Numbers loopsOf(int thread) {
+    return loops.computeIfAbsent(thread, unused -> new Numbers(List.of(firstPool), thread));
   }
 
   /** Describes the group in the JSON format of the type `ThreadGroup` in plan/types.ts. */
   Object describe(Schedule of) {
-    long count = pools.size() - (loops == null ? 0 : 1);
+    // To the agent, a group that is not divided is one thread that ends by itself.
+    if (!isDivided)
+      return Link.object("name", element.getName(), "threads", 1, "curve", List.of(List.of(0, 1)), "endsEarly", true,
+          "sequences", pools);
+    long count = pools - (hasLoops ? 1 : 0);
     var group = Link.object("name", element.getName(), "threads", of.threads, "curve", of.curve(), "endsEarly",
         endsEarly, "sequences", count);
     if (of.loops > 0) group.put("loops", of.loops);
@@ -105,13 +119,13 @@ final class Group {
     Schedule now = new Schedule(element, worker.seed + number);
     if (scenario >= 0 && !Link.isSame(describe(now), Link.JSON.valueToTree(describe(schedule)))) throw changed();
     schedule = now;
-    if (isOpen()) pacer = new Pacer(this);
+    if (isOpen()) starts = new Starts(this);
     visible = element instanceof ThreadGroup stock ? stock : new ThreadGroup();
     if (visible != element) {
       visible.setName(element.getName());
       visible.setNumThreads(now.threads);
     }
-    if (scenario < 0) owned = IntStream.range(0, now.threads).toArray();
+    if (!isDivided) owned = IntStream.range(0, now.threads).toArray();
     org.apache.jmeter.threads.JMeterContextService.addTotalThreads(now.threads);
     stopped.clear();
     startMs = atMs;
@@ -123,38 +137,47 @@ final class Group {
   }
 
   void own(JsonNode next, JsonNode nowOpen, JsonNode nowHeld) {
+    if (!isDivided) return;
     open = nowOpen;
     held.clear();
     for (JsonNode thread : nowHeld) held.set(thread.asInt());
     if (next.equals(stripe)) return;
     if (stripe != null && hasBegun()) ownedSinceMs = elapsedMs();
     stripe = next;
-    owned = IntStream.range(0, schedule.threads).filter(thread -> Ranges.owns(next, thread)).toArray();
+    owned = IntStream.range(0, schedule.threads).filter(thread -> owns(next, thread)).toArray();
     countedAtMs = Double.NEGATIVE_INFINITY;
-    // The rows and counters of a thread move with it at once, so a thread that uses any could not finish its loop.
-    if (loops != null || pools.isEmpty()) return;
-    for (User user : users.values()) if (hasMoved(user.number)) user.dismiss();
+  }
+
+  /** Returns true if the thread hashes into `part`, a part of the load (plan/schedule/stripe.ts). */
+  private static boolean owns(JsonNode part, int thread) {
+    long offset = (thread * 2654435769L & 0xffffffffL) - part.get("low").asLong();
+    return offset >= 0 && offset < part.get("width").asLong();
   }
 
   boolean hasMoved(int thread) {
-    return scenario >= 0 && !Ranges.owns(stripe, thread);
+    return isDivided && !owns(stripe, thread);
   }
 
   /** Returns the threads that run here or may yet, although they have moved. With `all`, every thread counts as moved. */
   List<Integer> holds(boolean all) {
     if (isOpen()) return List.of();
-    Set<Integer> threads = new TreeSet<>(loops == null || all ? List.of() : loops.held());
-    for (User user : users.values()) if (Double.isNaN(user.endedAtMs)) threads.add(user.number);
+    Set<Integer> threads = new TreeSet<>(running());
+    if (!all) looping.stream().forEach(threads::add);
     return threads.stream().filter(thread -> all || hasMoved(thread)).toList();
   }
 
   private boolean mayRunElsewhere(int thread) {
-    return scenario >= 0 && (held.get(thread) || (!hasMoved(thread) && !Ranges.owns(open, thread)));
+    return isDivided && (held.get(thread) || (!hasMoved(thread) && !owns(open, thread)));
   }
 
-  /** Lets a thread that ran out of CSV rows start again, because another agent has handed over more rows. */
-  void revive(int thread) {
-    stopped.clear(thread);
+  /** Learns which threads have loops here. A thread that ran out of rows starts again if it has been given more. */
+  void follow(JsonNode ranges) {
+    looping.clear();
+    if (hasLoops) for (JsonNode thread : ranges.get("vus").get(firstPool)) looping.set(thread.asInt());
+    for (JsonNode range : ranges.get("added")) {
+      int pool = range.get("pool").asInt() - firstPool;
+      if (pool >= 0 && pool < pools) stopped.clear(range.get("vu").asInt());
+    }
   }
 
   /** Starts the threads that are due. Returns false if this process has nothing more to do for the group. */
@@ -162,27 +185,31 @@ final class Group {
     // Remove an ended thread only after other agents have its properties. The next group or teardown may need them.
     for (User user : users.values())
       if (!Double.isNaN(user.endedAtMs) && worker.shared.isCurrentSince(user.endedAtMs)) remove(user);
-    List<Integer> candidates = loops == null ? Arrays.stream(owned).boxed().toList() : loops.held();
-    if (!hasBegun()) return loops == null || !candidates.isEmpty();
+    int[] candidates = hasLoops ? looping.stream().toArray() : owned;
+    if (!hasBegun()) return !hasLoops || candidates.length > 0;
     double nowMs = elapsedMs();
     if (nowMs >= countedAtMs + COUNT_EVERY_MS) count(nowMs);
+    if (isOpen() && (!mayStart || nowMs >= schedule.endMs)) starts.giveBack();
     if (isOpen() && nowMs < schedule.endMs) {
-      if (mayStart && Link.nowMs() < worker.leaseUntilMs) pacer.turn(nowMs);
+      if (mayStart && Link.nowMs() < worker.leaseUntilMs) starts.turn(nowMs);
       return true;
     }
-    boolean hasMore = scenario >= 0 && loops == null && !endsEarly && nowMs < schedule.endMs;
+    boolean hasMore = isDivided && !hasLoops && !endsEarly && nowMs < schedule.endMs;
     for (int thread : candidates) {
-      if ((!isOpen() && users.containsKey(thread)) || (loops == null && stopped.get(thread))) continue;
+      if (!isOpen() && (users.containsKey(thread) || stopped.get(thread))) continue;
       if (nowMs >= schedule.endsMs[thread]) {
-        if (loops != null) drop(thread, reasonAtEnd());
+        if (hasLoops) drop(thread, looping.get(thread));
         continue;
       }
-      if (schedule.startsMs[thread] >= schedule.endsMs[thread] && loops == null) continue;
+      if (schedule.startsMs[thread] >= schedule.endsMs[thread] && !hasLoops) continue;
       hasMore = true;
       if (!mayStart || nowMs < schedule.startsMs[thread] || elapsedMs() > nowMs + MAX_TURN_MS) continue;
       if (!mayRunElsewhere(thread)) start(thread, thread);
     }
-    return hasMore || !users.isEmpty();
+    if (hasMore || !users.isEmpty()) return true;
+    if (!isDivided && !hasEnded) worker.results.ended(scenario);
+    hasEnded = true;
+    return false;
   }
 
   void start(int thread, int id) {
@@ -191,40 +218,36 @@ final class Group {
     user.thread.start();
   }
 
-  /** Records the loops that remain at the end of the run as dropped. */
-  void dropAll() {
-    if (loops == null) return;
-    for (int thread : loops.held())
-      drop(thread, hasBegun() && elapsedMs() >= schedule.endsMs[thread] ? reasonAtEnd() : "stopped");
-  }
-
-  /** Every arrival of an Open Model group is due before the group's end, so one that is left over was late. */
-  private String reasonAtEnd() {
-    return isOpen() ? "late" : "max_duration";
-  }
-
   private void count(double nowMs) {
     countedAtMs = nowMs;
-    ownActive = (int) Arrays.stream(owned).filter(thread -> schedule.isActive(thread, nowMs)).count();
+    long finishing = isOpen() ? 0 : running().stream().filter(this::hasMoved).count();
+    var active = Arrays.stream(owned).filter(thread -> schedule.isActive(thread, nowMs) && !mayRunElsewhere(thread));
+    ownActive = (int) (active.count() + finishing);
     allActive = schedule.activeAt(nowMs).length;
   }
 
   private void remove(User user) {
     users.remove(user.id);
     if (isOpen()) return;
-    if (user.hasTakenLastLoop) worker.results.ended(scenario);
+    List<JsonNode> unused = hasLoops ? loopsOf(user.number).drain() : List.of();
+    if (!unused.isEmpty()) Link.send(Link.object("kind", "unused", "numbers", unused));
+    // The thread's loops may have come back since it found none, and then the agent has sent a newer list.
+    if (user.foundNoLoopIn == worker.rangesVersion) looping.clear(user.number);
+    if (user.hasTakenLastLoop) drop(user.number, true);
     else if (user.hasMoved) return;
-    else if (loops != null) drop(user.number, "max_duration");
+    else if (hasLoops) drop(user.number, looping.get(user.number) || !unused.isEmpty());
     else if (!schedule.replacesThreads) {
       stopped.set(user.number);
-      worker.results.ended(scenario);
+      if (isDivided) worker.results.ended(scenario);
     }
   }
 
-  private void drop(int thread, String reason) {
-    long[] rounds = loops.release(thread);
-    if (rounds[0] == rounds[1]) return;
-    worker.results.dropped(scenario, reason, rounds[1] - rounds[0]);
-    worker.results.ended(scenario);
+  /** Every arrival of an Open Model group is due before the group's end, so one that is left over was late. */
+  private void drop(int thread, boolean hasLoopsHere) {
+    String reason = isOpen() ? "late" : "max_duration";
+    Link.send(Link.object("kind", "drop", "pool", firstPool, "vu", thread, "reason", reason));
+    looping.clear(thread);
+    if (hasLoopsHere && !stopped.get(thread)) worker.results.ended(scenario);
+    stopped.set(thread);
   }
 }

@@ -29,15 +29,16 @@ public final class Main {
   public static void main(String[] unused) {
     JsonNode setup = Link.read();
     try {
-      startJmeter(setup.get("args"));
-      boolean isInspection = setup.get("kind").asText().equals("inspect");
-      if (!isInspection) {
+      startJmeter(setup.get("args"), setup.get("jars"));
+      String kind = setup.get("kind").asText();
+      if (kind.equals("setup")) {
         warmUp();
         Guard.install(setup.get("guard"));
       }
-      Script script = new Script(new File(setup.get("file").asText()));
+      Script script = new Script(new File(setup.get("file").asText()), setup.path("features"));
       script.startScriptEngines();
-      if (isInspection) Link.send(script.describe());
+      if (kind.equals("inspect")) Link.send(script.describe());
+      else if (kind.equals("backends")) Backends.serve(script.backends);
       else new Worker(script, setup).run();
     } catch (Throwable error) {
       Link.send(Link.object("kind", "failed", "message", reasonOf(error), "file", null, "line", null));
@@ -76,11 +77,20 @@ public final class Main {
   }
 
   /** Initialises JMeter by running it with --version, which applies its properties, proxy and class path. */
-  private static void startJmeter(JsonNode flags) throws ReflectiveOperationException {
+  private static void startJmeter(JsonNode flags, JsonNode jars) throws ReflectiveOperationException {
     Field loader = NewDriver.class.getDeclaredField("loader");
     loader.setAccessible(true);
     Thread.currentThread().setContextClassLoader((ClassLoader) loader.get(null));
     List<String> args = new ArrayList<>(List.of("--version"));
+    // JMeter finds no function at all if it meets a jar without a manifest while it looks for plug-ins.
+    List<String> plugIns = new ArrayList<>();
+    for (JsonNode path : jars)
+      try (var jar = new java.util.jar.JarFile(path.asText())) {
+        if (jar.getManifest() != null) plugIns.add(path.asText());
+      } catch (IOException broken) {
+        throw new Refusal(path.asText() + " is not a jar: " + broken.getMessage());
+      }
+    if (!plugIns.isEmpty()) args.add("-Jsearch_paths=" + String.join(";", plugIns));
     flags.forEach(flag -> args.add(flag.asText()));
     System.setProperty(JMeter.JMETER_NON_GUI, "true");
     JMeter jmeter = new JMeter();

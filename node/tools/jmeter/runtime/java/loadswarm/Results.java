@@ -8,11 +8,10 @@ import java.util.*;
 import org.apache.commons.lang3.StringUtils;
 import org.apache.jmeter.assertions.AssertionResult;
 import org.apache.jmeter.control.TransactionController;
-import org.apache.jmeter.engine.util.NoThreadClone;
 import org.apache.jmeter.protocol.http.sampler.HTTPSampleResult;
 import org.apache.jmeter.samplers.*;
 import org.apache.jmeter.save.*;
-import org.apache.jmeter.testelement.AbstractTestElement;
+import org.apache.jmeter.threads.JMeterContextService;
 
 final class Results {
   /** Buffered lines of the results file are sent once they reach this length, well below the message size limit. */
@@ -35,8 +34,7 @@ final class Results {
     this.writesFile = writesFile;
   }
 
-  static Map<String, Object> startAndEndOfFile() {
-    SampleSaveConfiguration format = SampleSaveConfiguration.staticConfig();
+  static Map<String, Object> startAndEndOfFile(SampleSaveConfiguration format) {
     String xml =
         "<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n<testResults version=\"" + SaveService.getVERSION() + "\">\n";
     if (format.saveAsXml()) return Link.object("header", xml, "footer", "\n</testResults>\n");
@@ -53,8 +51,8 @@ final class Results {
     add(Math.round(ms), ms < 0 ? "interrupted" : "completed", scenario);
   }
 
-  void dropped(int scenario, String reason, long loops) {
-    add(loops, "dropped", scenario, reason);
+  void stoppedTest() {
+    add(0, "stoppedTest", -1);
   }
 
   /** Counts a thread that has finished and will not run again. */
@@ -133,39 +131,25 @@ final class Results {
     return text == null ? "" : text.length() > MAX_TEXT_LENGTH ? text.substring(0, MAX_TEXT_LENGTH) : text;
   }
 
-  @SuppressWarnings("serial")
-  final class Listener extends AbstractTestElement implements SampleListener, NoThreadClone {
-    private final Group group;
+  /** Scales the counts of threads up to the whole swarm, because JMeter's report plots them. */
+  static void scaleThreads(Group group, SampleResult result) {
+    int inGroup = Math.max(1, group.visible.getNumberOfThreads() - group.otherThreads);
+    int inAll = Math.max(1, JMeterContextService.getNumberOfThreads() - group.worker.shared.otherThreads);
+    result.setGroupThreads((int) Math.round(inGroup / group.worker.shareOf(group)));
+    result.setAllThreads((int) Math.round(inAll / group.worker.shareOf(null)));
+  }
 
-    Listener(Group group) {
-      this.group = group;
+  void take(Group group, SampleEvent event) {
+    SampleResult result = event.getResult();
+    record(group.scenario, result);
+    try {
+      if (writesFile) write(event);
+      // A plug-in may reach a proxy with a client that the guard cannot see into, so check who has responded.
+      if (isHttpResponse(result)) Guard.checkProxied(result.getURL().getHost());
+    } catch (IOException error) {
+      group.worker.died(group, error);
+    } catch (Guard.Refused refused) {
+      Link.send(Link.object("kind", "abort", "reason", refused.getMessage()));
     }
-
-    @Override
-    public void sampleOccurred(SampleEvent event) {
-      SampleResult result = event.getResult();
-      record(group.scenario, result);
-      try {
-        if (writesFile && group.scenario >= 0) {
-          // Scale the thread counts up to the whole swarm, because JMeter's report plots them.
-          result.setGroupThreads((int) Math.round(result.getGroupThreads() / group.worker.shareOf(group)));
-          int own = Math.max(1, result.getAllThreads() - group.worker.shared.otherThreads);
-          result.setAllThreads((int) Math.round(own / group.worker.shareOf(null)));
-        }
-        if (writesFile) write(event);
-        // A plug-in may reach a proxy with a client that the guard cannot see into, so check who has responded.
-        if (isHttpResponse(result)) Guard.checkProxied(result.getURL().getHost());
-      } catch (IOException error) {
-        group.worker.died(group, error);
-      } catch (Guard.Refused refused) {
-        Link.send(Link.object("kind", "abort", "reason", refused.getMessage()));
-      }
-    }
-
-    @Override
-    public void sampleStarted(SampleEvent event) {}
-
-    @Override
-    public void sampleStopped(SampleEvent event) {}
   }
 }

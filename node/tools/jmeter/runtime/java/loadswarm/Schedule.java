@@ -84,6 +84,10 @@ final class Schedule {
     endMs = Arrays.stream(endsMs).max().orElse(0);
   }
 
+  long totalLoops() {
+    return arrivalsMs != null ? arrivalsMs.length : (long) threads * loops;
+  }
+
   boolean isActive(int thread, double atMs) {
     return startsMs[thread] <= atMs && atMs < endsMs[thread];
   }

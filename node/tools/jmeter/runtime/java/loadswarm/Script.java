@@ -2,6 +2,7 @@
 
 package loadswarm;
 
+import com.fasterxml.jackson.databind.JsonNode;
 import java.io.File;
 import java.io.IOException;
 import java.lang.reflect.Field;
@@ -17,19 +18,23 @@ import org.apache.jmeter.gui.tree.*;
 import org.apache.jmeter.modifiers.CounterConfig;
 import org.apache.jmeter.reporters.*;
 import org.apache.jmeter.sampler.TestAction;
-import org.apache.jmeter.samplers.SampleEvent;
+import org.apache.jmeter.samplers.*;
 import org.apache.jmeter.save.SaveService;
 import org.apache.jmeter.services.FileServer;
 import org.apache.jmeter.testelement.*;
 import org.apache.jmeter.testelement.property.*;
 import org.apache.jmeter.threads.*;
 import org.apache.jmeter.util.JSR223TestElement;
+import org.apache.jmeter.visualizers.backend.BackendListener;
 import org.apache.jorphan.collections.*;
 
 final class Script {
   /** Matches a call of any function except `__P` and `__property`. Such a call may vary or have side effects. */
   private static final Pattern VARYING = Pattern.compile("\\$\\{__(?!P\\(|property\\()");
   private static final Pattern FILE_PROPERTY = Pattern.compile("(?i).*file(name)?|File\\.path");
+  /** Matches a function call or a variable that gives each thread another value. */
+  private static final Pattern OF_THREAD = Pattern.compile("\\$\\{\\w*(?i:thread_?(Num|Number|Name))[(}]"
+      + "|\\$\\{__\\w+\\([^}]*\\.(getT|t)hread(Num|Name)\\b");
 
   final HashTree tree;
   final boolean isSerial;
@@ -46,10 +51,18 @@ final class Script {
   private final Map<Object, List<Elements.CounterFunction>> counterFunctions = new IdentityHashMap<>();
   private final Map<Object, Integer> ids = new IdentityHashMap<>();
   private final Set<String> languages = new TreeSet<>();
+  /** The Backend Listeners that the command runs, each with its index. */
+  final Map<Object, Integer> forwarded = new IdentityHashMap<>();
+  final List<BackendListener> backends;
+  final List<ResultCollector> writers;
+  /** The features (plan/types.ts) that this run may use, and those that the plan has turned out to need. */
+  private final Set<String> offered = new HashSet<>();
+  private final Set<String> used = new TreeSet<>();
   private boolean hasVaryingVariables;
 
-  Script(File file)
+  Script(File file, JsonNode features)
       throws IOException, ReflectiveOperationException, org.apache.jmeter.exceptions.IllegalUserActionException {
+    features.forEach(feature -> offered.add(feature.asText()));
     FileServer.getFileServer().setBaseForScript(file);
     HashTree written = SaveService.loadTree(file);
     @SuppressWarnings("deprecation")
@@ -63,13 +76,22 @@ final class Script {
     compile();
     isSerial = plan.isSerialized();
     tearsDownAfterStop = plan.isTearDownOnShutdown();
+    backends = List.copyOf(search(tree, BackendListener.class));
+    for (BackendListener one : backends) if (uses("backends")) forwarded.put(one, forwarded.size());
+    writers = search(tree, ResultCollector.class).stream().filter(one -> !one.getFilename().isBlank()).toList();
     findGroups(plan);
     for (List<Group> groups : List.of(setup, leading, load, teardown))
       for (Group group : groups) scan(group, group.tree.getTree(group.element), true);
-    for (Sequence sequence : sequences.values()) sequence.divide(load);
+    for (Sequence sequence : sequences.values()) sequence.divide(this);
     // Add an unused pool if the group may end early. Without a pool, an agent that has run out of work in this run
     // accepts no more from other agents (see plan/scenarios.ts).
-    for (Group group : load) if (group.pools.isEmpty() && group.endsEarly) group.addPool(Pool.SEQUENCE_LENGTH);
+    for (Group group : load) if (group.pools == 0 && group.endsEarly) group.pools++;
+    for (int i = 1; i < load.size(); i++) load.get(i).firstPool = load.get(i - 1).firstPool + load.get(i - 1).pools;
+  }
+
+  boolean uses(String feature) {
+    if (offered.contains(feature)) used.add(feature);
+    return offered.contains(feature);
   }
 
   /** Finds elements by class, without duplicates. Plan-level elements also appear in each group's tree. */
@@ -120,8 +142,15 @@ final class Script {
           && teardown.stream().anyMatch(one.uses::containsKey))
         local.add("a tearDown group continues in " + one.singleUseFile + " where the load has stopped");
     }
+    List<Object> outputs = new ArrayList<>();
+    for (ResultCollector writer : writers) {
+      var output = Results.startAndEndOfFile(writer.getSaveConfig());
+      output.put("path", FileServer.resolveBaseRelativeName(writer.getFilename()));
+      outputs.add(output);
+    }
     return Link.object("kind", "inspected", "layout", layout(), "hosts", hosts, "files", files, "variables",
-        variables(), "local", local, "results", Results.startAndEndOfFile());
+        variables(), "local", local, "results", Results.startAndEndOfFile(SampleSaveConfiguration.staticConfig()),
+        "outputs", outputs, "features", used);
   }
 
   /** Returns the user-defined variables, with which every thread starts. */
@@ -169,14 +198,15 @@ final class Script {
       groups.add(new Group(element, own, groups.size() + 1));
     }
     for (Group group : load) group.schedule = new Schedule(group.element, 0);
-    load.stream().filter(group -> group.schedule.curve().isEmpty()).forEach(empty::add);
+    boolean divides = !uses("lateGroups");
+    if (divides) load.stream().filter(group -> group.schedule.curve().isEmpty()).forEach(empty::add);
     load.removeAll(empty);
     if (load.isEmpty())
       throw new Main.Refusal("the plan has no enabled thread group with threads and loops, besides setUp and tearDown");
-    if (isSerial && load.stream().anyMatch(group -> group.schedule.threads > 1))
+    if (divides && isSerial && load.stream().anyMatch(group -> group.schedule.threads > 1))
       while (load.get(0).schedule.threads == 1 && load.get(0).schedule.loops > 0 && !load.get(0).isOpen())
         leading.add(load.remove(0));
-    for (int i = 0; i < load.size(); i++) load.get(i).becomeScenario(i);
+    for (int i = 0; i < load.size(); i++) load.get(i).becomeScenario(i, divides);
   }
 
   /** Finds the data files and counters that a group uses. One that is not inside a controller is used once per loop. */
@@ -185,7 +215,7 @@ final class Script {
       if (!(node instanceof TestElement element)) continue;
       Sequence sequence = sequenceOf(group, element);
       if (sequence != null) {
-        sequence.isUsedBy(group, isOncePerLoop);
+        sequence.isUsedBy(group, isOncePerLoop && !(element instanceof ResultSaver));
         group.sequences.put(element, sequence);
       }
       for (var function : counterFunctions.getOrDefault(element, List.of())) {
@@ -214,6 +244,12 @@ final class Script {
   private Sequence sequenceOf(Group group, TestElement element) {
     Supplier<Integer> id = () -> ids.computeIfAbsent(element, unused -> ids.size());
     if (element.getClass() == CSVDataSet.class) return rowsOf(group, element);
+    if (element instanceof ResultSaver saver && !saver.getSkipAutoNumber() && uses("files"))
+      return sequence(id.get(), false);
+    if (element instanceof RandomVariableConfig && !element.getPropertyAsBoolean("perThread")
+        && !VARYING.matcher(written(element.getProperty("randomSeed"))).find()
+        && element.getPropertyAsString("randomSeed").matches("-?\\d+") && uses("seeds"))
+      return sequence(id.get(), false);
     if (element.getClass() == CounterConfig.class) {
       CounterConfig counter = (CounterConfig) element;
       return counter.isPerUser() && counter.isResetOnThreadGroupIteration() ? null
@@ -230,8 +266,8 @@ final class Script {
   private Sequence rowsOf(Group group, TestElement csv) {
     String text = written(csv.getProperty("filename"));
     String mode = csv.getPropertyAsString("shareMode");
-    boolean isPerThread = mode.equals("shareMode.thread") || text.matches("(?is).*thread(Num|Name).*");
-    boolean isPerGroup = mode.equals("shareMode.group") || text.contains("__threadGroupName");
+    boolean isPerThread = mode.equals("shareMode.thread") || OF_THREAD.matcher(text).find();
+    boolean isPerGroup = mode.equals("shareMode.group") || text.contains("${__threadGroupName");
     String name = isPerThread && VARYING.matcher(text).find() ? text : csv.getPropertyAsString("filename").trim();
     boolean exists = new File(name).exists() || new File(FileServer.getFileServer().getBaseDir(), name).exists();
     Object scope = isPerGroup ? group : mode.isEmpty() ? "shareMode.all" : mode;

@@ -22,7 +22,10 @@ final class SetupData {
   final String author = UUID.randomUUID().toString();
   final List<Map<Object, Object>> stores =
       List.of(JMeterUtils.getJMeterProperties(), new BeanShellShared(), System.getProperties());
-  private final Script script;
+  final Script script;
+  /** True if the test was stopped during setup, so that no load runs. */
+  boolean isStopped;
+  boolean hasLoadBegun;
   private final String root;
   private final boolean acceptsLocal;
   private final List<Map<Object, Object>> before = stores.stream().<Map<Object, Object>>map(HashMap::new).toList();
@@ -43,8 +46,8 @@ final class SetupData {
     Map<String, String> variables = Script.variables();
     variables.replaceAll((name, value) -> value.replace(root, ROOT));
     List<Long> used = script.sequences.values().stream().map(Sequence::used).toList();
-    return Link.JSON.writeValueAsString(
-        Link.object("author", author, "properties", properties, "variables", variables, "used", used));
+    return Link.JSON.writeValueAsString(Link.object("author", author, "properties", properties, "variables", variables,
+        "used", used, "isStopped", isStopped, "hasLoadBegun", hasLoadBegun));
   }
 
   /** Applies the result of setup to this JVM, once. `text` is null if the plan has no setup. */
@@ -52,6 +55,8 @@ final class SetupData {
     if (isApplied) return;
     isApplied = true;
     JsonNode data = Link.JSON.readTree(text == null ? "{}" : text);
+    isStopped = data.path("isStopped").asBoolean();
+    hasLoadBegun = data.path("hasLoadBegun").asBoolean();
     int i = 0;
     for (Sequence sequence : script.sequences.values()) sequence.continueAt(data.path("used").path(i++).asLong());
     if (data.path("author").asText().equals(author)) return;

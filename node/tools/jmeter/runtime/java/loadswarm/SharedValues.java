@@ -10,6 +10,7 @@ import com.fasterxml.jackson.databind.JsonNode;
 import java.io.*;
 import java.util.*;
 import java.util.concurrent.atomic.AtomicInteger;
+import org.apache.commons.lang3.function.Failable;
 import org.apache.commons.lang3.reflect.FieldUtils;
 import org.apache.jmeter.threads.JMeterContextService;
 
@@ -36,9 +37,11 @@ final class SharedValues {
   volatile int otherThreads;
   /** True if the run was stopped before its end, on any agent. */
   boolean isStopped;
+  /** True if that stop also interrupts the samples that are under way. */
+  boolean isStoppedNow;
   private final SetupData data;
   private final boolean isOn;
-  private final AtomicInteger allThreads;
+  private final AtomicInteger allThreads = countOf("ACTIVE_THREADS");
   private final Map<String, JsonNode> counts = new HashMap<>();
   private final Map<String, Integer> lengths = new HashMap<>();
   private Map<Place, Seen> known;
@@ -52,11 +55,15 @@ final class SharedValues {
   private double currentSinceMs = Double.NEGATIVE_INFINITY;
   private double apartSinceMs;
 
-  SharedValues(SetupData data, boolean isOn) throws ReflectiveOperationException {
+  SharedValues(SetupData data, boolean isOn) {
     this.data = data;
     this.isOn = isOn;
-    allThreads =
-        (AtomicInteger) FieldUtils.readStaticField(JMeterContextService.class, "NUMBER_OF_ACTIVE_THREADS", true);
+  }
+
+  /** Returns one of JMeter's own counts of threads. */
+  static AtomicInteger countOf(String name) {
+    return Failable.get(
+        () -> (AtomicInteger) FieldUtils.readStaticField(JMeterContextService.class, "NUMBER_OF_" + name, true));
   }
 
   /** Starts exchanging changes. `isAboutStop` forces this even without shared values, to tell others of a stop. */
@@ -84,8 +91,10 @@ final class SharedValues {
     Map<Place, Seen> before = known == null ? now : known;
     known = now;
     Map<String, String> changes = changesSince(before, now);
-    if (isStopped) changes.put(STOPPED, "");
+    if (isStopped) changes.put(STOPPED, isStoppedNow ? "now" : "");
     String count = Integer.toString(allThreads.get() - otherThreads);
+    for (Group group : countedGroups())
+      count += " " + (group.visible == null ? 0 : group.visible.getNumberOfThreads() - group.otherThreads);
     JsonNode told = counts.get(THREADS + data.author);
     if (told == null || !told.get(1).asText().equals(count) || runMs > told.get(2).asDouble() + 1000)
       changes.put(THREADS + data.author, count);
@@ -109,6 +118,7 @@ final class SharedValues {
       int size = key.length() + text.length();
       length += size - Objects.requireNonNullElse(lengths.put(key, size), 0);
       clockMs = Math.max(clockMs, value.get(2).asDouble());
+      isStoppedNow |= key.equals(STOPPED) && !text.isEmpty();
       if (key.equals(STOPPED)) isStopped = true;
       else if (key.startsWith(THREADS)) counts.put(key, value);
       else if (!value.get(3).asText().equals(data.author)) {
@@ -119,11 +129,25 @@ final class SharedValues {
     if (length > MAX_MIB << 20) throw refusal("the properties that the load sets exceed " + MAX_MIB + " MiB");
     if (!incoming.isEmpty()) apply(incoming);
     counts.values().removeIf(count -> count.get(2).asDouble() < clockMs - MAX_COUNT_AGE_MS);
-    int others = counts.values().stream().filter(count -> !count.get(3).asText().equals(data.author))
-        .mapToInt(count -> count.get(1).asInt()).sum();
-    allThreads.addAndGet(others - otherThreads);
-    otherThreads = others;
+    allThreads.addAndGet(othersIn(0) - otherThreads);
+    otherThreads = othersIn(0);
+    for (Group group : countedGroups()) {
+      if (group.visible == null) continue;
+      var own = (AtomicInteger) Failable.get(() -> FieldUtils.readField(group.visible, "numberOfThreads", true));
+      own.addAndGet(othersIn(1 + group.scenario) - group.otherThreads);
+      group.otherThreads = othersIn(1 + group.scenario);
+    }
     if (message.get("isCurrent").asBoolean()) currentSinceMs = sentAtMs;
+  }
+
+  private List<Group> countedGroups() {
+    return data.script.uses("groupCounts") ? data.script.load : List.of();
+  }
+
+  /** Adds up a count of the other processes. Each sends its total, and then the counts of the groups. */
+  private int othersIn(int column) {
+    return counts.values().stream().filter(count -> !count.get(3).asText().equals(data.author))
+        .mapToInt(count -> Integer.parseInt(count.get(1).asText().split(" ")[column])).sum();
   }
 
   /** Takes a snapshot of all shared values. Returns null if a thread modified a collection during the scan. */

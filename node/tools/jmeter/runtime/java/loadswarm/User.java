@@ -2,9 +2,12 @@
 
 package loadswarm;
 
+import com.fasterxml.jackson.databind.JsonNode;
+import java.lang.reflect.Field;
 import java.util.*;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.function.LongSupplier;
+import org.apache.commons.lang3.function.Failable;
+import org.apache.commons.lang3.reflect.FieldUtils;
 import org.apache.jmeter.control.LoopController;
 import org.apache.jmeter.engine.TreeCloner;
 import org.apache.jmeter.engine.util.NoThreadClone;
@@ -22,6 +25,7 @@ final class User {
   private static final int WAIT_MS = 20;
   /** A thread counts as blocked after waiting this long for a row. The rows of a thread that has moved come sooner. */
   private static final int BLOCKED_MS = 3000;
+  private static final Field IS_RUNNING = FieldUtils.getField(JMeterThread.class, "running", true);
 
   final Group group;
   /** The thread's index within its group across the whole swarm, starting at 0. */
@@ -37,10 +41,13 @@ final class User {
   /** True if the thread stopped because the swarm moved or dismissed it, and not as the plan intended. */
   volatile boolean hasMoved;
   boolean hasTakenLastLoop;
+  /** The version of the agent's ranges in which this thread found that it has no loop left. */
+  long foundNoLoopIn = Long.MIN_VALUE;
   private final JMeterThread jmeter;
   private final Map<Sequence, Long> counts = new ConcurrentHashMap<>();
   private volatile boolean isDismissed;
   private boolean isSampling;
+  private boolean hasSampledInLoop;
   private final double createdAtMs;
   private volatile boolean hasStarted;
   private volatile double waitsSinceMs = Double.POSITIVE_INFINITY;
@@ -62,9 +69,16 @@ final class User {
     };
     group.tree.traverse(cloner);
     ListedHashTree tree = cloner.getClonedTree();
-    tree.add(root, group.worker.results.new Listener(group));
+    tree.add(root, new Elements.Listener(event -> group.worker.results.take(group, event)));
+    ListenerNotifier notifier = new ListenerNotifier() {
+      @Override
+      public void notifyListeners(SampleEvent event, List<SampleListener> listeners) {
+        if (group.isDivided) Results.scaleThreads(group, event.getResult());
+        super.notifyListeners(event, listeners);
+      }
+    };
     jmeter = new JMeterThread(
-        tree, ended -> {}, new ListenerNotifier(), element == group.visible && element.isSameUserOnNextIteration());
+        tree, ended -> {}, notifier, element == group.visible && element.isSameUserOnNextIteration());
     jmeter.setThreadNum(id);
     jmeter.setThreadName(element.getName() + " " + group.number + "-" + (id + 1));
     jmeter.setThreadGroup(group.visible);
@@ -109,20 +123,15 @@ final class User {
     return counts.merge(sequence, 1L, Long::sum) - 1;
   }
 
-  /**
-   * Waits until `take` returns a loop or row number. If the thread has just moved here from another agent, its numbers
-   * may not have arrived yet.
-   */
-  long await(Object monitor, LongSupplier take) {
-    synchronized (monitor) {
-      for (;;) {
-        long taken = take.getAsLong();
-        waitsSinceMs = taken >= 0 ? Double.POSITIVE_INFINITY : Math.min(waitsSinceMs, Link.nowMs());
-        if (taken >= 0) return taken;
-        if (group.loops != null && !hasTakenLastLoop && !group.loops.has(number)) throw leave();
-        pause(monitor);
-      }
-    }
+  /** Waits for the number of a row. If the thread has just moved here, its numbers may not have arrived yet. */
+  JsonNode await(Numbers numbers) {
+    waitsSinceMs = Link.nowMs();
+    JsonNode taken = numbers.take(() -> {
+      if (isBlocked() && group.hasMoved(number)) throw leave();
+      pause(numbers);
+    });
+    waitsSinceMs = Double.POSITIVE_INFINITY;
+    return taken;
   }
 
   boolean isBlocked() {
@@ -138,27 +147,40 @@ final class User {
     } catch (Throwable error) {
       death = error;
     }
-    endLoop(death == null && !hasMoved && group.elapsedMs() < group.schedule.endsMs[number] - WAIT_MS);
+    boolean hasWorked = death == null && !hasMoved && hasSampledInLoop;
+    endLoop(hasWorked && group.elapsedMs() < group.schedule.endsMs[number] - WAIT_MS);
     if (death != null) group.worker.died(group, death);
     endedAtMs = Link.nowMs();
   }
 
   private void beginLoop() {
+    // JMeter still asks for the next sampler after it has stopped a thread, as in a pause that outlasts the group.
+    if (!Failable.getAsBoolean(() -> IS_RUNNING.getBoolean(jmeter))) throw new JMeterStopThreadException();
     endLoop(true);
     awaitLease();
-    Pool loops = group.loops;
-    if (loops == null && group.hasMoved(number)) throw leave();
-    if (loops != null && !group.isOpen())
-      synchronized (loops) {
-        long taken;
-        while ((taken = group.worker.isEnding ? Pool.NONE_LEFT : loops.take(number)) == Pool.LIMITED) pause(loops);
-        if (taken == Pool.NONE_LEFT) throw leave();
-        loop = taken / loops.threads;
-        hasTakenLastLoop = loop == group.schedule.loops - 1;
-        counts.clear();
-      }
+    if (group.isDivided && !group.isOpen()) {
+      if (hasTakenLastLoop || group.worker.isEnding || (!group.hasLoops && group.hasMoved(number))) throw leave();
+      if (group.hasLoops) takeLoop();
+    }
+    hasSampledInLoop = false;
     loopStartMs = Link.nowMs();
     group.worker.results.loopStarted(group.scenario);
+  }
+
+  private void takeLoop() {
+    Numbers loops = group.loopsOf(number);
+    long version = group.worker.rangesVersion;
+    JsonNode taken = loops.take(() -> {
+      if (group.worker.isEnding) throw leave();
+      pause(loops);
+    });
+    if (taken == null) {
+      foundNoLoopIn = version;
+      throw leave();
+    }
+    loop = taken.get(1).asLong() / group.schedule.threads;
+    hasTakenLastLoop = loop == group.schedule.loops - 1;
+    counts.clear();
   }
 
   private void endLoop(boolean isComplete) {
@@ -194,7 +216,7 @@ final class User {
   private final class Root extends ThreadGroup implements NoThreadClone, ThreadListener, SampleMonitor {
     Root() {
       LoopController controller = new LoopController();
-      int loops = group.loops == null ? group.schedule.loops : LoopController.INFINITE_LOOP_COUNT;
+      int loops = group.hasLoops ? LoopController.INFINITE_LOOP_COUNT : group.schedule.loops;
       controller.setLoops(group.isOpen() ? 1 : loops);
       controller.setName(group.element.getName());
       setName(group.element.getName());
@@ -229,7 +251,8 @@ final class User {
     public void sampleStarting(Sampler sampler) {
       awaitLease();
       synchronized (User.this) {
-        if (isDismissed) throw leave();
+        if (isDismissed || group.worker.isStopping) throw leave();
+        hasSampledInLoop = true;
         isSampling = !(sampler instanceof TestAction);
       }
     }

@@ -4,12 +4,15 @@
 package loadswarm;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import java.io.IOException;
+import java.io.*;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.*;
 import java.time.Duration;
 import java.util.*;
 import java.util.concurrent.*;
+import org.apache.commons.lang3.reflect.FieldUtils;
 import org.apache.jmeter.engine.StandardJMeterEngine;
+import org.apache.jmeter.reporters.ResultCollector;
 import org.apache.jmeter.testbeans.TestBeanHelper;
 import org.apache.jmeter.testelement.*;
 import org.apache.jmeter.threads.JMeterContextService;
@@ -22,24 +25,30 @@ final class Worker {
   private static final int CLOSING_MS = 1500;
   /** The process counts as saturated if its threads spend this fraction of their time waiting for a CPU core. */
   private static final double MAX_WAITING = 0.2;
-  private static volatile boolean isReportDue;
+  /** If threads outlast the end by this much, the other agents are asked whether "Stop Test Now" was the cause. */
+  private static final int LINGER_MS = 500;
 
   final Results results;
-  final Ranges ranges;
+  final Script script;
   final SharedValues shared;
   final long seed;
   /** The engine that elements and scripts call to stop the test. */
   final StandardJMeterEngine engine = new StandardJMeterEngine() {
     @Override
     public synchronized void stopTest(boolean now) {
-      messages.add(Link.JSON.createObjectNode().put("kind", "stopTest"));
+      isStopping = true;
+      messages.add(Link.JSON.createObjectNode().put("kind", "stopTest").put("now", now));
     }
   };
   volatile double leaseUntilMs = Double.NEGATIVE_INFINITY;
   /** When the lease was last renewed after it had lapsed. */
   volatile double renewedAtMs = Double.NEGATIVE_INFINITY;
   volatile boolean isEnding;
-  private final Script script;
+  /** True from a stop of the test until teardown. No thread begins a sample then. */
+  volatile boolean isStopping;
+  volatile long rangesVersion = -1;
+  /** The agent's answers to `exchangeFiles`. */
+  private final Semaphore exchanged = new Semaphore(0);
   private final SetupData setupData;
   private final BlockingQueue<JsonNode> messages = new LinkedBlockingQueue<>();
   private final Collection<TestStateListener> listeners;
@@ -50,7 +59,9 @@ final class Worker {
   private volatile String phaseError;
   private volatile JsonNode users;
   private Object sentHolds;
-  private boolean isIdle;
+  private long idleVersion = -1;
+  private double endedAtMs;
+  private boolean hasQuit;
   private boolean isLoadOver;
   private double endByMs;
   private double batchAtMs = Link.nowMs();
@@ -62,11 +73,12 @@ final class Worker {
       throw new Main.Refusal("its JMeter finds other thread groups in the plan than the command's did: "
           + Link.JSON.valueToTree(script.layout()));
     results = new Results(setup.get("results").asBoolean());
-    ranges = new Ranges(script.load, setup.get("rangesFile").asText());
     seed = setup.get("seed").asLong();
     for (List<Group> groups : List.of(script.setup, script.leading, script.load, script.teardown))
       for (Group group : groups) group.worker = this;
-    listeners = Script.search(script.tree, TestStateListener.class);
+    listeners = new ArrayList<>(Script.search(script.tree, TestStateListener.class));
+    listeners.removeIf(script.forwarded::containsKey);
+    redirectWriters(setup.get("outputs"));
     for (TestStateListener listener : listeners) {
       TestBeanHelper.prepare((TestElement) listener);
       listener.testStarted();
@@ -76,12 +88,32 @@ final class Worker {
     shared = new SharedValues(setupData, setup.get("sharesValues").asBoolean());
   }
 
-  static void reportSoon() {
-    isReportDue = true;
+  /** Lets listeners write only their samples, to files of the run's folder. The command joins them under one header. */
+  private void redirectWriters(JsonNode paths) throws IOException, ReflectiveOperationException {
+    Map<String, PrintWriter> files = new HashMap<>();
+    for (int i = 0; i < paths.size(); i++) {
+      String path = paths.get(i).asText();
+      new File(path).getParentFile().mkdirs();
+      if (!files.containsKey(path))
+        files.put(path, new PrintWriter(new FileOutputStream(path, true), true, StandardCharsets.UTF_8));
+      FieldUtils.writeField(script.writers.get(i), "out", files.get(path), true);
+      script.writers.get(i).setFilename(path);
+    }
+  }
+
+  /** Waits while the agent sends the files to the command ("flush"), or fetches those of all agents ("gather"). */
+  private void exchangeFiles(String kind) throws InterruptedException {
+    if (script.uses("files")) script.writers.forEach(ResultCollector::flushFile);
+    Link.send(Link.object("kind", kind));
+    double sinceMs = Link.nowMs();
+    while (!exchanged.tryAcquire(1, TimeUnit.SECONDS)) Link.send(Link.object("kind", "alive"));
+    // A late batch would count as a lack of CPU time.
+    batchAtMs += Link.nowMs() - sinceMs;
   }
 
   void run() throws InterruptedException, IOException {
     new Thread(this::listen, "loadswarm").start();
+    new Thread(() -> StopPort.listen(engine), "loadswarm stop port").start();
     results.stalls.start();
     cpuMs = cpuMs();
     Link.send(Link.object("kind", "ready", "hosts", script.hosts, "atMs", Link.nowMs()));
@@ -97,10 +129,10 @@ final class Worker {
       } catch (Main.Refusal refusal) {
         if (phase != null) failPhase(refusal.getMessage());
         else Link.send(Link.object("kind", "abort", "reason", refusal.getMessage()));
-        if (phase == null) end(0);
+        if (phase == null) end(0, false);
       }
       if (isLoadOver && script.teardown.isEmpty()) return;
-      if (isReportDue || Link.nowMs() >= batchAtMs + BATCH_MS) sendBatch(false);
+      if (Link.nowMs() >= batchAtMs + BATCH_MS) sendBatch(false);
     }
   }
 
@@ -124,12 +156,18 @@ final class Worker {
     else results.died(group.scenario, reason);
   }
 
-  /** Reads messages. Permission to send load (the lease) is renewed right here, because the main thread may be busy. */
+  /** Reads messages. Those that threads wait for are handled right here, because the main thread may be busy. */
   private void listen() {
     for (;;) {
       JsonNode message = Link.read();
-      if (message.get("kind").asText().equals("lease")) renew(message.get("untilMs").asDouble());
-      else messages.add(message);
+      switch (message.get("kind").asText()) {
+        case "lease" -> renew(message.get("untilMs").asDouble());
+        case "numbers" -> Numbers.receive(message);
+        case "recall" -> Link.send(Link.object("kind", "unused", "numbers", Numbers.drainAll(), "running",
+            script.load.stream().map(Group::running).toList()));
+        case "exchanged" -> exchanged.release();
+        default -> messages.add(message);
+      }
     }
   }
 
@@ -139,21 +177,23 @@ final class Worker {
   }
 
   /** Handles one message. Returns false if the process should end. */
-  private boolean take(JsonNode message) throws IOException {
+  private boolean take(JsonNode message) throws IOException, InterruptedException {
     switch (message.get("kind").asText()) {
       case "setupData" -> setupData.apply(message.get("data").asText());
       case "users" -> follow(message);
-      case "ranges" -> ranges.apply(message);
+      case "ranges" -> {
+        for (Group group : script.load) group.follow(message);
+        rangesVersion = message.get("version").asLong();
+      }
+      case "starts" -> {
+        for (Group group : script.load)
+          if (group.isOpen() && group.firstPool == message.get("pool").asInt()) group.starts.receive(message);
+      }
       case "shared" -> shared.take(message);
-      case "end" -> end(message.path("graceMs").asDouble());
+      case "end" -> end(message.path("graceMs").asDouble(), message.path("isLeaving").asBoolean());
       case "phase" -> beginPhase(message);
       case "cancel" -> failPhase("it was stopped");
-      case "stopTest" -> {
-        shared.isStopped |= phase == null;
-        if (phase == null && !script.teardown.isEmpty()) shared.begin(true);
-        if (phase == null) Link.send(Link.object("kind", "quit"));
-        else failPhase(phase.equals("setup") ? "a setUp group has stopped the test" : null);
-      }
+      case "stopTest" -> stopTest(message.get("now").asBoolean());
       case "exit" -> {
         endTest();
         return false;
@@ -163,11 +203,28 @@ final class Worker {
     return true;
   }
 
+  private void stopTest(boolean now) {
+    if (phase == null) {
+      shared.isStopped = true;
+      shared.isStoppedNow |= now;
+      shared.begin(true);
+      return;
+    }
+    // The groups of `leading` belong to the load, after whose stop teardown may still run.
+    setupData.isStopped |= phase.equals("setup");
+    setupData.hasLoadBegun = script.leading.stream().anyMatch(Group::hasBegun);
+    while (steps.size() > 1) steps.removeLast();
+    if (!steps.isEmpty()) usersOf(steps.peek()).forEach(now ? User::interrupt : User::dismiss);
+  }
+
   private void follow(JsonNode message) throws IOException {
     boolean isFirst = users == null;
     users = message;
     if (isFirst) {
       setupData.apply(null);
+      isStopping |= setupData.isStopped;
+      if (script.uses("lateGroups") && message.get("isRestarted").asBoolean())
+        throw new Main.Refusal("JMeter has crashed, and thread groups that are set during the run cannot continue");
       shared.begin(false);
       Elements.TABLES.clear();
       for (Group group : script.empty) if (!new Schedule(group.element, 0).curve().isEmpty()) throw group.changed();
@@ -183,9 +240,15 @@ final class Worker {
     }
   }
 
-  private void turnLoad() throws IOException {
-    boolean isReady =
-        users != null && (ranges.isDealt || script.load.stream().allMatch(group -> group.pools.isEmpty()));
+  private void turnLoad() throws IOException, InterruptedException {
+    boolean isReady = users != null && (rangesVersion >= 0 || script.load.stream().allMatch(group -> group.pools == 0));
+    if (isReady && isStopping && !hasQuit) {
+      hasQuit = true;
+      usersOf(script.load).forEach(User::dismiss);
+      results.stoppedTest();
+      sendBatch(false);
+      Link.send(Link.object("kind", "quit"));
+    }
     boolean isBusy = !isReady;
     for (Group group : script.load) {
       JsonNode offset = isReady && !isEnding && !group.hasBegun() ? users.get("startsMs").get(group.scenario) : null;
@@ -193,18 +256,28 @@ final class Worker {
                                                          : users.get("startMs").asDouble() + offset.asDouble();
       boolean isFirst = offset != null && offset.asDouble() == 0 && !users.get("isLate").asBoolean();
       if (Link.nowMs() >= startMs && (isFirst || shared.isCurrentSince(startMs))) group.begin(startMs);
-      isBusy |= group.turn(!isEnding);
+      isBusy |= group.turn(!isEnding && !isStopping);
     }
     if (users != null) reportHolds();
-    if (isIdle == isBusy) reportSoon();
-    isIdle = !isBusy;
+    long version = isBusy ? -1 : rangesVersion;
+    if (version != idleVersion) {
+      // The run may end, and teardown may begin, as soon as all agents are idle.
+      if (idleVersion < 0) exchangeFiles("flush");
+      idleVersion = version;
+      sendBatch(false);
+    }
     if (!isEnding) return;
     List<User> left = usersOf(script.load);
+    if (Link.nowMs() >= endedAtMs + LINGER_MS) shared.begin(true);
+    if (shared.isStoppedNow) endByMs = Math.min(endByMs, Link.nowMs());
     if (Link.nowMs() >= endByMs) left.forEach(User::interrupt);
     if (!left.isEmpty() && Link.nowMs() < endByMs + CLOSING_MS / 2) return;
-    if (!ranges.handsOver) script.load.forEach(Group::dropAll);
+    Link.send(Link.object("kind", "unused", "numbers", Numbers.drainAll()));
     isLoadOver = true;
+    if (script.uses("files")) script.writers.forEach(ResultCollector::flushFile);
     if (script.teardown.isEmpty()) endTest();
+    sendBatch(false);
+    exchangeFiles("flush");
     sendBatch(true);
   }
 
@@ -218,10 +291,11 @@ final class Worker {
   }
 
   /** Stops the threads. If the agent is leaving, they first finish their current loops, which nobody else would run. */
-  private void end(double graceMs) {
+  private void end(double graceMs, boolean isLeaving) {
+    endedAtMs = Link.nowMs();
     isEnding = true;
     endByMs = Link.nowMs() + graceMs - CLOSING_MS;
-    for (User user : usersOf(script.load)) if (user.group.loops == null || !ranges.handsOver) user.dismiss();
+    if (!isLeaving) usersOf(script.load).forEach(User::dismiss);
   }
 
   private void endTest() {
@@ -234,7 +308,7 @@ final class Worker {
     }
   }
 
-  private void beginPhase(JsonNode message) throws IOException {
+  private void beginPhase(JsonNode message) throws IOException, InterruptedException {
     phase = message.get("phase").asText();
     phaseAtMs = Link.nowMs();
     phaseError = null;
@@ -242,6 +316,9 @@ final class Worker {
     boolean isSetup = phase.equals("setup");
     if (!isSetup) setupData.apply(message.get("data").asText(null));
     if (!isSetup) shared.begin(!script.tearsDownAfterStop);
+    if (!isSetup) exchangeFiles("gather");
+    isStopping &= isSetup;
+    setupData.isStopped |= isStopping;
     List<Group> groups = isSetup ? script.setup : script.teardown;
     if (script.isSerial) groups.forEach(group -> steps.add(List.of(group)));
     else steps.add(groups);
@@ -249,22 +326,25 @@ final class Worker {
     for (List<Group> step : steps) for (Group group : step) group.startMs = Double.NaN;
   }
 
-  private void turnPhase() throws IOException {
+  private void turnPhase() throws IOException, InterruptedException {
     if (!steps.isEmpty() && !shared.isCurrentSince(phaseAtMs)) return;
-    if (shared.isStopped && !script.tearsDownAfterStop && !steps.isEmpty()) {
+    boolean isSkipped = script.tearsDownAfterStop ? setupData.isStopped && !setupData.hasLoadBegun
+                                                  : setupData.isStopped || shared.isStopped;
+    if (isSkipped && phase.equals("teardown") && !steps.isEmpty()) {
       System.out.println("The test was stopped, and the plan runs no tearDown group after a shutdown.");
       failPhase(null);
     }
     boolean isBusy = false;
     for (Group group : steps.isEmpty() ? List.<Group>of() : steps.peek()) {
       if (!group.hasBegun()) group.begin(Link.nowMs());
-      isBusy |= group.turn(true);
+      isBusy |= group.turn(!isStopping) && !(isStopping && group.users.isEmpty());
     }
     if (isBusy) return;
     steps.poll();
     if (!steps.isEmpty() && phaseError == null) return;
     steps.clear();
     sendBatch(false);
+    exchangeFiles("flush");
     String data = phase.equals("setup") && phaseError == null ? setupData.write() : null;
     Link.send(Link.object("kind", "phaseEnded", "data", data, "error", phaseError));
     phase = null;
@@ -281,8 +361,7 @@ final class Worker {
   }
 
   private void sendBatch(boolean isLast) throws IOException {
-    boolean isUrgent = isReportDue;
-    isReportDue = false;
+    if (!script.forwarded.isEmpty()) Backends.send(setupData.author, shared.otherThreads);
     double nowMs = Link.nowMs();
     double usedMs = cpuMs();
     double elapsedMs = nowMs - batchAtMs;
@@ -295,10 +374,9 @@ final class Worker {
     refused.forEach(Guard.REFUSED::remove);
     var batch = Link.object("kind", "batch", "atMs", nowMs, "elapsedMs", elapsedMs, "busyMs", busyMs, "cpuSeconds",
         usedMs / 1000, "residentBytes", residentBytes(), "lines", List.of(), "leftOut", 0, "refused", refused,
-        "hasStarted", users != null, "isLast", isLast, "isUrgent", isUrgent, "tallies", results.drain());
+        "hasStarted", users != null, "isLast", isLast, "idleVersion", idleVersion, "tallies", results.drain());
     batch.putAll(results.stalls.drain());
     batch.put("blockedUsers", script.load.stream().map(Group::countBlocked).toList());
-    if (ranges.isDealt && (isLast || !isLoadOver)) batch.put("ranges", ranges.report(isIdle, isLast));
     Link.send(batch);
   }
 

@@ -1,0 +1,129 @@
+// Does what JMeter's controller does while a command follows a run: it writes the results file and the plan's files, runs
+// the Backend Listeners, and listens for stoptest.sh.
+
+import { createSocket } from "node:dgram";
+import { type Companion, follower, type RunSource } from "../../../cli/follow/follow.ts";
+import { RunMessages } from "../../../cli/follow/messages.ts";
+import type { CommandHooks } from "../../../cli/hooks.ts";
+import { LoadswarmError } from "../../../common/errors.ts";
+import { printable } from "../../../common/printable.ts";
+import type { Summary } from "../../../core/summary-type.ts";
+import type { Letter } from "../../../engine/base/mail-schema.ts";
+import { MessageProcess } from "../../../engine/child/process.ts";
+import { exitCode } from "../../../summary/exit-code.ts";
+import type { LoadedJmx } from "../loader/read.ts";
+import { CHANNELS, settingsOf } from "../plan/types.ts";
+import type { LocalPlan } from "../runtime/inspect.ts";
+import { javaCommand } from "../runtime/java.ts";
+import { lineOf } from "../runtime/log.ts";
+import { encoded } from "../runtime/run-files.ts";
+import { openResults } from "./results.ts";
+import { ReturnedFiles } from "./returned-files.ts";
+
+/** The Backend Listeners have this long for their last report. JMeter's own clients wait for up to 30 s. */
+const LAST_REPORT_MS = 120_000;
+
+type Note = (text: string) => void;
+
+export const follow: NonNullable<CommandHooks["follow"]> = async (loaded, _, options, io) => {
+  const { project }: LoadedJmx = loaded;
+  if (project === undefined) return { loaded, ...(await follower(options, io)) };
+  let isStoppedByPort = false;
+  const note = (text: string): void => text.split("\n").forEach((line) => following.note(printable(line)));
+  const beside = (source: RunSource): Companion => {
+    const stop = (): void => {
+      isStoppedByPort = true;
+      source.stop().catch((error: Error) => note(`warning: the run was not stopped: ${error.message}`));
+    };
+    // The JVM of a local agent has the port itself.
+    const port = project.isRemote ? listenForStop(project.properties.values, stop) : {};
+    return together([
+      port,
+      loaded.plan.hasMessages ? receive(loaded, source, note) : {},
+      options.beside?.(source) ?? {},
+    ]);
+  };
+  const exitCodeOf = (summary: Summary, usual: number): number =>
+    isStoppedByPort && summary.state === "stopped"
+      ? exitCode({ ...summary, state: "finished", stoppedByTest: true })
+      : usual;
+  const following = await follower({ ...options, beside, exitCodeOf }, io);
+  return { loaded, ...following };
+};
+
+/** Combines several side tasks of a run into one. If the `end` of one task fails, the others still finish. */
+export function together(companions: readonly Companion[]): Companion {
+  return {
+    update: (summary) => companions.forEach((each) => each.update?.(summary)),
+    async end(summary) {
+      const ends = await Promise.allSettled(companions.map(async (each) => each.end?.(summary)));
+      for (const end of ends) if (end.status === "rejected") throw end.reason;
+    },
+  };
+}
+
+function receive({ project, plan, files: inputs }: LoadedJmx, source: RunSource, note: Note): Companion {
+  const { options, inspection, local, root } = project!;
+  const { resultsFile: path, replaces = false } = options;
+  if (source.messages === undefined) {
+    const message = "the command that started the run gets its samples and files";
+    if (path === undefined) return { end: () => note(`warning: ${message}`) };
+    return {
+      end: () => Promise.reject(new LoadswarmError("OUTPUT_FAILED", `${path} was not written, because ${message}`, "")),
+    };
+  }
+  const { features, outputs } = settingsOf(plan);
+  const results = path === undefined ? null : openResults({ ...inspection.results, path, replaces });
+  const listeners = new Map(outputs.map((name, i) => [name, inspection.outputs[i]!]));
+  const aside = `loadswarm-${source.run.replace(/[^\w-]/g, "")}`;
+  const files = features.includes("files")
+    ? new ReturnedFiles({ root, cwd: local.cwd, aside, replaces, inputs, listeners, note })
+    : null;
+  const backends = features.includes("backends") ? startBackends(local, note) : null;
+  const onLetter = (member: string, { process, data }: Letter): void => {
+    if (process === CHANNELS.results) results?.write(Buffer.from(data, "base64"));
+    else if (process === CHANNELS.backends) backends?.send(data);
+    else files?.take(member, data, (reply) => messages.send(member, { process, data: encoded(reply) }));
+  };
+  const messages = new RunMessages(source.messages, onLetter, note);
+  return {
+    async end(summary) {
+      await messages.close(summary !== null);
+      results?.write(inspection.results.footer);
+      await together([{ end: () => results?.close() }, { end: () => files?.write() }, backends ?? {}]).end!(summary);
+    },
+  };
+}
+
+function startBackends(plan: LocalPlan, note: Note): Companion & { send(data: string): void } {
+  let last: { kind: string; message?: string } | undefined;
+  const show = ({ level, text }: ReturnType<typeof lineOf>): void => note(`${level.toUpperCase()} ${text}`);
+  const jvm = new MessageProcess<typeof last>(
+    javaCommand(plan),
+    (line) => show(lineOf(line)),
+    (message) => (last = message),
+  );
+  jvm.send({ kind: "backends", file: plan.file, args: plan.args, jars: plan.jars });
+  return {
+    send: (data) => jvm.send({ data }),
+    async end(summary) {
+      if (summary === null) return void jvm.kill("the command is ending");
+      jvm.send({});
+      const timer = setTimeout(() => void jvm.kill("its last report took too long"), LAST_REPORT_MS);
+      const why = await jvm.ended.finally(() => clearTimeout(timer));
+      if (last?.kind !== "ended")
+        throw new LoadswarmError("OUTPUT_FAILED", `a Backend Listener has failed: ${last?.message ?? why}`, "");
+    },
+  };
+}
+
+/** Takes the first free one of JMeter's ports, as runtime/java/loadswarm/StopPort.java does on an agent. */
+function listenForStop(properties: ReadonlyMap<string, string>, stop: () => void): Companion {
+  let port = Number(properties.get("jmeterengine.nongui.port") ?? 4445);
+  const last = Math.min(65_535, Number(properties.get("jmeterengine.nongui.maxport") ?? 4455));
+  if (!(Number.isInteger(port) && port > 1000 && port <= 65_535)) return {};
+  const socket = createSocket("udp4", (command) => /^(StopTestNow|Shutdown)$/.test(command.toString()) && stop());
+  socket.on("error", () => port < last && socket.bind(++port, "127.0.0.1"));
+  socket.bind(port, "127.0.0.1").unref();
+  return { end: () => void socket.close() };
+}

@@ -1,0 +1,79 @@
+// Tests the way of a plan's files from the folders of two agents to that of the command, without Java.
+
+import assert from "node:assert/strict";
+import { mkdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
+import { dirname, join, relative } from "node:path";
+import { it } from "node:test";
+import { filesIn } from "../../../../node/loader/files/project-files.ts";
+import { ReturnedFiles } from "../../../../node/tools/jmeter/command/returned-files.ts";
+import { encoded, RunFiles } from "../../../../node/tools/jmeter/runtime/run-files.ts";
+import { temporaryFolder } from "../../../support/cli.ts";
+
+function setUp(t, { replaces = false, limits = undefined } = {}) {
+  const top = temporaryFolder();
+  t.after(() => rmSync(top, { recursive: true }));
+  const write = (name, text, flag = "w") => {
+    mkdirSync(dirname(join(top, name)), { recursive: true });
+    writeFileSync(join(top, name), text, { flag });
+  };
+  for (const folder of ["user", "a", "b"]) write(`${folder}/in.txt`, "old\n");
+  const cwd = join(top, "user");
+  const listeners = new Map([["all.xml", { header: "<all>", footer: "</all>" }]]);
+  const to = { root: cwd, cwd, aside: "aside", replaces, inputs: [join(cwd, "in.txt")], listeners, note() {} };
+  const command = new ReturnedFiles(to, limits);
+  const [a, b] = ["a", "b"].map((name) => {
+    const post = ({ data }) => command.take(name, data, (reply) => agent.take(encoded(reply)));
+    const agent = new RunFiles(join(top, name), { post, keptLength: 0, isFollowed: true }, ["all.xml"], assert.fail);
+    t.after(() => agent.close());
+    return agent;
+  });
+  const read = (folder) =>
+    Object.fromEntries(
+      filesIn(join(top, folder)).map((path) => [relative(join(top, folder), path), readFileSync(path, "utf8")]),
+    );
+  return { top, write, read, command, a, b };
+}
+
+it("the load gets the files of setUp, and tearDown and the command get those of all agents", async (t) => {
+  const { write, read, command, a, b } = setUp(t);
+  write("a/out/ids.csv", "id\n");
+  await a.exchange("flush");
+  b.unpack(a.pack("{}"));
+  for (const [name, agent] of Object.entries({ a, b })) {
+    for (const file of ["out/ids.csv", "in.txt", "new.txt", "all.xml"]) write(`${name}/${file}`, `${name}\n`, "a");
+    await agent.exchange("flush");
+  }
+  await b.exchange("gather");
+  command.write();
+  const joined = { "out/ids.csv": "id\na\nb\n", "in.txt": "old\na\nb\n", "new.txt": "a\nb\n" };
+  assert.deepEqual(read("b"), { ...joined, "all.xml": "<all>a\nb\n" });
+  assert.deepEqual(read("user"), { ...joined, "all.xml": "<all>a\nb\n</all>" });
+});
+
+for (const replaces of [false, true])
+  it(`files stay in the command's folder, and ${replaces ? "replace others with" : "replace nothing without"} -f`, async (t) => {
+    const { top, write, read, command, a } = setUp(t, { replaces });
+    write("outside/kept", "kept");
+    symlinkSync(join(top, "outside"), join(top, "user/link"));
+    for (const name of ["in.txt", "link/kept", ".git/hook"]) write(`a/${name}`, "new");
+    await a.exchange("flush");
+    command.write();
+    assert.deepEqual([read("outside"), read("user")["in.txt"]], [{ kept: "kept" }, replaces ? "new" : "old\n"]);
+    assert.deepEqual(Object.keys(read("user/aside")).sort(), [
+      "_git/hook",
+      ...(replaces ? [] : ["in.txt"]),
+      "link/kept",
+    ]);
+  });
+
+it("a path that leads upwards and a file beyond the limit fail the command", (t) => {
+  for (const [name, error] of Object.entries({ "../up": /sent the path/, large: /large exceeds the limit/ })) {
+    const { command, read } = setUp(t, { limits: { bytes: 2, files: 9 } });
+    command.take("a", encoded({ kind: "created", name, stage: 1, data: "AAAA" }), assert.fail);
+    assert.throws(() => command.write(), error);
+    assert.deepEqual(
+      Object.keys(read(".")).filter((path) => /up|large/.test(path)),
+      [],
+    );
+  }
+});

@@ -1,0 +1,53 @@
+// Compares generated plans with real JMeter: the target's requests, the JTL file, all other files and the exit code.
+// JMETER_SEEDS=1-60 runs more seeds.
+
+import assert from "node:assert/strict";
+import { after, before, describe, it } from "node:test";
+import { JMETER } from "../../../support/jmeter.ts";
+import { planOf } from "./plans.ts";
+import { Runs } from "./runs.ts";
+
+const SEEDS_PER_PLAN = 12;
+const [FIRST, LAST = FIRST] = (process.env["JMETER_SEEDS"] ?? "1-12").split("-").map(Number);
+
+/** The columns that depend on time or on the port are left out. So is the URL, as any thread may get any row. */
+const VARYING = ["time", "latency", "connect_time", "idle_time", "thread_counts", "url", "sent_bytes", "bytes"];
+const SAVED = [...VARYING.map((name) => `${name}=false`), "timestamp_format=none"];
+const ARGS = ["-l", "all.jtl", ...SAVED.map((entry) => `-Jjmeter.save.saveservice.${entry}`)];
+
+function partOf(seed, { code, requests, files }) {
+  const isOwn = (text) => text.includes(`s${seed}_`);
+  // A thread is named by its group alone, because threads race for rows and for the turns of a throughput controller.
+  const linesOf = (text = "") => text.replace(/ \d+-\d+,/g, ",").split("\n");
+  const [header, ...samples] = linesOf(files["all.jtl"]);
+  const own = Object.keys(files)
+    .filter(isOwn)
+    .map((name) => [name, linesOf(files[name]).sort()]);
+  return {
+    code,
+    requests: requests.filter(isOwn),
+    header,
+    samples: samples.filter(isOwn).sort(),
+    files: Object.fromEntries(own),
+  };
+}
+
+const runs = new Runs();
+after(() => runs.close());
+
+for (let first = FIRST; first <= LAST; first += SEEDS_PER_PLAN)
+  describe(`the plan that begins with seed ${first}`, { skip: JMETER.skip }, () => {
+    const seeds = Array.from({ length: Math.min(SEEDS_PER_PLAN, LAST - first + 1) }, (_, i) => first + i);
+    const results = {};
+    before(async () => {
+      for (const way of ["jmeter", "alone", "swarm"]) results[way] = await runs.run(way, planOf(seeds), ARGS);
+    });
+    for (const seed of seeds)
+      for (const way of ["alone", "swarm"])
+        it(`agrees with JMeter on seed ${seed}: ${way}`, () => {
+          const expected = partOf(seed, results.jmeter);
+          assert.ok(expected.requests.length > 0, results.jmeter.output);
+          assert.equal(results[way].code, expected.code, results[way].output);
+          assert.deepEqual(partOf(seed, results[way]), expected);
+        });
+  });

@@ -1,0 +1,100 @@
+// Tests what one JMeter does around its threads, where the result depends on timing and so cannot be generated.
+
+import assert from "node:assert/strict";
+import { after, describe, it } from "node:test";
+import { startTarget } from "../../../engine/support.ts";
+import { freePort } from "../../../support/free-port.ts";
+import { JMETER } from "../../../support/jmeter.ts";
+import { csv, element, group, http, jmx, script, timer } from "../../../support/jmx.ts";
+import { get } from "./plans.ts";
+import { Runs } from "./runs.ts";
+
+const runs = new Runs();
+after(() => runs.close());
+
+function influxListener(influxdbUrl) {
+  const classes = "org.apache.jmeter.visualizers.backend.influxdb";
+  const settings = { influxdbMetricsSender: `${classes}.HttpMetricsSender`, influxdbUrl, summaryOnly: true };
+  const all = Object.entries(settings).map(
+    ([name, value]) => `<elementProp name="${name}" elementType="Argument">
+      <stringProp name="Argument.name">${name}</stringProp><stringProp name="Argument.value">${value}</stringProp></elementProp>`,
+  );
+  const more = `<elementProp name="arguments" elementType="Arguments"><collectionProp name="Arguments.arguments">${all.join("")}</collectionProp></elementProp>`;
+  return element("BackendListener", "influx", { classname: `${classes}.InfluxdbBackendListenerClient` }, "", more);
+}
+
+describe("as in one JMeter", { skip: JMETER.skip }, () => {
+  it("a swarm reports to a backend once, counts a group's threads, shares a short file and stops at once", async () => {
+    let lines = "";
+    await using influx = await startTarget((request, response) =>
+      request.on("data", (chunk) => (lines += chunk)).on("end", () => response.end()),
+    );
+    await using silent = await startTarget(() => {});
+    const port = await freePort();
+    const rows = csv("rows.csv", "row", { recycle: false, stopThread: true });
+    const meet = script(`while (ctx.getThreadGroup().getNumberOfThreads() < 6) Thread.sleep(20);`);
+    const stop = script(`for (i = 1; i <= 6; i++) while (props.get("met" + i) == null) Thread.sleep(20);
+      while (org.apache.jmeter.threads.JMeterContextService.getNumberOfThreads() > 7) Thread.sleep(20);
+      ctx.getEngine().stopTest(true);`);
+    const reported = element(
+      "GenericController",
+      "reported",
+      {},
+      get("${__FileToString(${__P(text)})}") + influxListener(`${influx.url}/write`),
+    );
+    const plan = jmx(
+      ...["a", "b"].map((name) => group({ threads: 3, loops: 50 }, rows, get(`${name}/\${row}`), timer(50))),
+      group({ threads: 6, loops: 9 }, meet, reported, http(silent.url, "/${__setProperty(met${__threadNum},1)}")),
+      group({ loops: 1 }, stop),
+    );
+    const files = { "plan.jmx": plan, "rows.csv": [..."0123456789XY"].join("\n"), "data/text": "hello" };
+    const flags = ["-Jtext=@/data/text", `-Jjmeterengine.nongui.port=${port}`, "-l", "all.jtl"];
+    const { code, requests, output, files: left } = await runs.run("swarm", files, flags);
+
+    assert.equal(code, 0, output);
+    assert.equal(requests.join(""), `/a/0/a/1/a/2/a/6/a/7/a/8/b/3/b/4/b/5/b/9/b/X/b/Y${"/hello".repeat(6)}`);
+    const valuesOf = (text, pattern) => Array.from(text.matchAll(pattern), ([, value]) => Number(value));
+    assert.equal(
+      valuesOf(lines, /statut=all count=(\d+)/g).reduce((a, b) => a + b, 0),
+      6,
+      lines,
+    );
+    assert.deepEqual(lines.match(/ (started|ended)"/g), [' started"', ' ended"']);
+    assert.ok(Math.max(...valuesOf(lines, /maxAT=(\d+)/g)) >= 6, lines);
+    assert.ok(
+      Math.max(...valuesOf(left["all.jtl"], /^\d+,(\d+),get,/gm)) < 50_000,
+      "no sample has used the graceful stop",
+    );
+  });
+
+  it("setUp creates the data and sets the threads, errors are errors, and the UDP port stops the test", async () => {
+    const port = await freePort();
+    const prepare = script(
+      'w = new FileWriter("ids.csv"); w.write("a\\nb\\nc\\n"); w.close(); props.put("users", "3");',
+    );
+    const send = script(
+      `new DatagramSocket().send(new DatagramPacket("Shutdown".getBytes(), 8, InetAddress.getLoopbackAddress(), ${port}));`,
+    );
+    const plan = jmx(
+      group({ kind: "SetupThreadGroup", loops: 1 }, prepare, script("missing();")),
+      group({ threads: "${__P(users,1)}", loops: 1 }, csv("ids.csv", "id"), get("${id}")),
+      group({}, send, timer(200)),
+    ).replace("</TestPlan>", '<boolProp name="TestPlan.serialize_threadgroups">true</boolProp></TestPlan>');
+    const { code, requests, output } = await runs.run("alone", { "plan.jmx": plan }, [
+      `-Jjmeterengine.nongui.port=${port}`,
+    ]);
+
+    assert.deepEqual([code, requests], [0, ["/a", "/b", "/c"]], output);
+    assert.match(output, /^ERROR .*JSR223Sampler: [^]*^ +at bsh\./m);
+  });
+
+  it("a stop in setUp runs neither the load nor tearDown, and is no failure", async () => {
+    const plan = jmx(
+      group({ kind: "SetupThreadGroup", loops: 3, onError: "stoptest" }, get("fail")),
+      group({ threads: 2, loops: 2 }, get("load")),
+      group({ kind: "PostThreadGroup", loops: 1 }, get("teardown")),
+    );
+    const { code, requests, output } = await runs.run("alone", { "plan.jmx": plan });
+    assert.deepEqual([code, requests], [0, ["/fail"]], output);
+  });
+});
