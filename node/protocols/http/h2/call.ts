@@ -69,8 +69,9 @@ export class Http2Call extends HttpCall {
   }
 
   /** Returns the headers, followed by the trailers. */
-  headers(): string[] {
-    return [...(this.#headers?.fields ?? []), ...(this.#trailers ?? [])];
+  headers(): readonly string[] {
+    const fields = this.#headers?.fields ?? [];
+    return this.#trailers ? [...fields, ...this.#trailers] : fields;
   }
 
   statusLine(): string {
