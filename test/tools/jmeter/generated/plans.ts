@@ -140,7 +140,8 @@ export function planOf(seeds: number[]): Record<string, string> {
   if (isSerial) {
     const stop = pick(get(`${name}/fail`), action(2, 0));
     groups.push(group({ name, loops: 500, onError: pick("stoptest", "stoptestnow") }, get(name), stop, timer(300)));
-    groups.push(group({ name, threads: 3, loops: 2 }, get(`${name}/never`)));
+    // JMeter stops in a thread of its own, so without the pause the next group might still send.
+    groups.push(group({ name, threads: 3, loops: 2 }, get(`${name}/never`), timer(5000)));
   }
   const flags = Object.entries({ serialize_threadgroups: isSerial, tearDown_on_shutdown: pick(true, false) });
   const written = flags.map(([flag, isOn]) => `<boolProp name="TestPlan.${flag}">${isOn}</boolProp>`).join("");

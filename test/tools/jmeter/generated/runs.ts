@@ -58,10 +58,10 @@ export class Runs {
         done({ code: error === null ? 0 : error.code, output: stderr + stdout }),
       ),
     );
-    // loadswarm rightly fails a run that got too little CPU time, which says nothing about the plan.
+    // loadswarm rightly fails a run whose threads lost time on a busy machine. All other causes still count.
     if (ended.code === EXIT.rateNotMet) {
       const summary = JSON.parse(readFileSync(json, "utf8"));
-      ended.code = exitCode({ ...summary, generator: { ...summary.generator, starved: 0, pauses: undefined } });
+      ended.code = exitCode({ ...summary, vuTime: undefined });
     }
     const left = filesIn(cwd).map((path) => [relative(cwd, path), readFileSync(path, "utf8")]);
     return { ...ended, requests: target.seen.toSorted(), files: Object.fromEntries(left) };
