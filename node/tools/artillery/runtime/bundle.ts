@@ -4,7 +4,7 @@
 // oxlint-disable-next-line typescript/no-explicit-any
 export type Loose = Record<string, any>;
 
-/** These Node modules do no I/O, so a processor gets the real ones. */
+/** These Node modules do no I/O, so a processor gets the real ones. paths.ts adapts `path` and `url`. */
 export const COMPUTING_MODULES: readonly string[] =
   `assert assert/strict buffer crypto events path path/posix querystring stream stream/consumers stream/promises
   stream/web url util util/types zlib`.split(/\s+/);

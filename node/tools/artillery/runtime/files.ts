@@ -1,10 +1,9 @@
 // Implements `fs` for a processor. It can only read the files that were sent with the run.
 
-import { resolve, sep } from "node:path";
 import { Readable } from "node:stream";
-import { fileURLToPath } from "node:url";
 import { callbackify } from "node:util";
 import type { Loose } from "./bundle.ts";
+import type { PathModules } from "./paths.ts";
 
 export interface Files {
   /** Returns the bytes of the file at an absolute path, or null if there is none. */
@@ -17,9 +16,9 @@ const UNAVAILABLE =
   `appendFile chmod copyFile cp createWriteStream mkdir mkdtemp open rename rm rmdir truncate unlink watch write
   writeFile`.split(/\s+/);
 
-export function fsModule(files: Files, cwd: string): Loose {
+export function fsModule(files: Files, { path: { resolve, sep }, url }: PathModules): Loose {
   const pathOf = (given: unknown): string =>
-    given instanceof URL ? fileURLToPath(given) : resolve(cwd, String(given));
+    given instanceof URL ? resolve(url.fileURLToPath(given)) : resolve(String(given));
   const namesIn = (given: unknown): string[] => {
     const prefix = pathOf(given) + sep;
     const inside = files.list(pathOf(given)).filter((path) => path.startsWith(prefix));

@@ -10,6 +10,7 @@ import { hardenRealm } from "../../../engine/javascript/hardening.ts";
 import { ARTILLERY_VERSION } from "../plan/names.ts";
 import { COMPUTING_MODULES, type CompiledProcessor, HOST, type Loose, refusedModuleText } from "./bundle.ts";
 import { type Files, fsModule } from "./files.ts";
+import { pathModules } from "./paths.ts";
 import { chunksOf } from "./streamed-body.ts";
 
 /** The virtual user for which processor code runs. `owners` tracks it across timers and promises. */
@@ -129,11 +130,12 @@ export class Processor {
     compileFunction(body, [], options);
     const enclosed = `with (scope) return function (${HOST}, ${STANDARD_NAMES.join(", ")}) { ${body} };`;
     const run = compileFunction(enclosed, ["scope"], options)(scope) as (...values: unknown[]) => Promise<void>;
-    const fs = fsModule(this.#surroundings.files, this.#compiled.cwd);
-    const substitutes: Loose = { fs, "fs/promises": fs["promises"], process: globals["process"] };
+    const paths = pathModules(this.#compiled.cwd);
+    const fs = fsModule(this.#surroundings.files, paths);
+    const substitutes: Loose = { ...paths, fs, "fs/promises": fs["promises"], process: globals["process"] };
     const host = {
       module: (name: string): unknown =>
-        COMPUTING_MODULES.includes(name) ? process.getBuiltinModule(name) : (substitutes[name] ?? refused(name)),
+        substitutes[name] ?? (COMPUTING_MODULES.includes(name) ? process.getBuiltinModule(name) : refused(name)),
       chunksOf,
       // As under Artillery, the members of a default export count as exports.
       done: (exported: Loose): void => {

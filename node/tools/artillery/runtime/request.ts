@@ -1,13 +1,13 @@
 // Builds the HTTP request to send from the parameters of an Artillery request, after its hooks have run.
 
 import { randomBytes } from "node:crypto";
-import { basename, dirname, resolve } from "node:path";
 import { stringify } from "node:querystring";
 import { REASON } from "../../../common/reasons.ts";
 import type { HttpOptions, PreparedRequest } from "../../../engine/base/driver.ts";
 import { ACCEPT_ENCODING, TLS_OPTIONS, traceIdPrefixOf } from "../plan/client-options.ts";
 import { closesConnection } from "../plan/names.ts";
 import type { Loose } from "./bundle.ts";
+import { pathRulesOf } from "./paths.ts";
 import { isStreamed, readBody } from "./streamed-body.ts";
 import { fill, isPlain } from "./templates.ts";
 import { Failure, type User } from "./user.ts";
@@ -172,7 +172,8 @@ function partOf(
   user: User,
   refuse: (why: string) => never,
 ): Uint8Array[] {
-  const { variables, mediaTypes } = user.scope.test.bundle;
+  const { variables, mediaTypes, processor } = user.scope.test.bundle;
+  const { basename, dirname, resolve } = pathRulesOf(processor.cwd);
   const part: Loose = fill(written, user.context);
   const { fromFile, contentType, value = part } = isPlain(part) ? part : ({} as Loose);
   const path: string | undefined = fromFile ? resolve(dirname(variables["$scenarioFile"]), fromFile) : value?.path;

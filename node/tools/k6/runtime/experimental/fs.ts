@@ -1,6 +1,6 @@
 // Implements `k6/experimental/fs`, which lets VUs read a file in chunks without each VU holding a copy.
 
-import { basename } from "node:path";
+import { win32 } from "node:path";
 
 const SeekMode = { Start: 0, Current: 1, End: 2 } as const;
 
@@ -40,7 +40,8 @@ export class File {
   }
 
   async stat(): Promise<{ name: string; size: number }> {
-    return { name: basename(this.path), size: this.#bytes.length };
+    // The script may come from Windows, whose rules accept both separators.
+    return { name: win32.basename(this.path), size: this.#bytes.length };
   }
 }
 
