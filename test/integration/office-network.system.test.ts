@@ -105,6 +105,31 @@ for (const agents of process.env.K6 ? [1] : [1, 3]) {
       });
 
     if (process.env.K6) return;
+    it("a slow keychain is read before the load", async (t) => {
+      const { tlsPort, seen } = await startTargets(t);
+      const macos = `
+        if (!require("node:worker_threads").isMainThread) {
+          const tls = require("node:tls");
+          const original = tls.getCACertificates;
+          Object.defineProperty(process, "platform", { value: "darwin" });
+          tls.getCACertificates = (kind) => {
+            if (kind !== "system") return original(kind);
+            Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 3000);
+            require("node:fs").appendFileSync("read-at", Date.now() + "\\n");
+            return [${JSON.stringify(String(CERTIFICATE))}];
+          };
+        }`;
+      const { stdout, stderr } = await run(
+        `NODE_OPTIONS="--require ./macos.cjs" ${COMMAND} run https://localhost:${tlsPort} ${ours()} ` +
+          `--vus 3 --iterations 3 --json summary.json >&2; echo "[$(sort read-at | tail -1), $(cat summary.json)]"`,
+        "",
+        { "macos.cjs": macos },
+      );
+      assert.equal(seen.length, 3, stderr);
+      const [readAtMs, { startedAt }] = JSON.parse(stdout);
+      assert.ok(readAtMs < Date.parse(startedAt) + 1000, "the run began while the keychain was read");
+    });
+
     for (const processor of agents === 1 ? [undefined, "./p.js"] : [undefined]) {
       it(`an Artillery file ${processor ? "with" : "without"} a processor uses its proxy and its pfx`, async (t) => {
         const [{ tlsPort, seen }, proxy] = [await startTargets(t), await startProxy(t, "ann:secret")];

@@ -18,6 +18,9 @@ const CERTIFICATE = /-----BEGIN CERTIFICATE-----[^-]*-----END CERTIFICATE-----/g
 /** The prefix of the variables that pass certificates to a sandbox. Each holds one, as Linux limits a variable's size. */
 const VARIABLE = "TRUSTED_CERTIFICATE_";
 
+/** True if the system keeps its authorities in a store of its own, which can take many seconds to read. */
+export const HAS_KEYCHAIN = ["darwin", "win32"].includes(process.platform);
+
 let isTrusted = false;
 
 /** Adds the system's certificate authorities for the calling thread. Call this before creating a TLS context. */
@@ -28,7 +31,7 @@ export function trustSystem(): void {
   const isSandbox = process.permission !== undefined;
   const inherited = Object.entries(process.env).flatMap(([name, pem]) => (name.startsWith(VARIABLE) ? [pem!] : []));
   // Skip this call on Linux, where it takes 90 ms to parse hundreds of certificates that Node already has.
-  const ofKeychain = ["darwin", "win32"].includes(process.platform) ? tls.getCACertificates("system") : [];
+  const ofKeychain = HAS_KEYCHAIN ? tls.getCACertificates("system") : [];
   const found = [...(isSandbox ? inherited : certificatesInFiles(process.env)), ...ofKeychain];
   if (found.length === 0) return;
   const known = tls.getCACertificates("default");

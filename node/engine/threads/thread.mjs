@@ -7,6 +7,7 @@ import { workerData } from "node:worker_threads";
 enableCompileCache();
 (await import("../../common/own-modules.ts")).resolveOwnModulesDirectly();
 if (!workerData.isPacer) (await import("../base/receive-times.ts")).useKernelTimestamps();
+if (process.platform === "win32") (await import("./timer-resolution.ts")).raiseTimerResolution();
 if (process.permission !== undefined) (await import("./rights.ts")).dropRights();
 if (process.permission !== undefined && workerData.guard !== undefined)
   (await import("../base/confinement.ts")).confine(workerData.guard);

@@ -10,6 +10,7 @@ import { TargetGuard } from "../base/guard.ts";
 import { OpenCount } from "../base/open-count.ts";
 import { beginLoading, endLoading, pulse, pulseInto } from "../base/pulse.ts";
 import { NO_INPUTS, withSetupText } from "../base/resources.ts";
+import { HAS_KEYCHAIN, trustSystem } from "../base/system-trust.ts";
 import { loadDataModules } from "../executors/data-options.ts";
 import { allocateArena } from "../recording/arena.ts";
 import { concealedOf } from "../recording/concealed.ts";
@@ -39,6 +40,8 @@ const port = parentPort!;
 // Script threads skip the warm-up code. A thread started ahead of time has only `settingsPort`, and runs no script.
 const { runsScripts = false, settingsPort } = workerData as Partial<WorkerSettings> & { settingsPort?: MessagePort };
 const runners = loadRunners(runsScripts);
+// A run waits until its threads are ready, so the keychain delays its start and not its first request.
+if (HAS_KEYCHAIN) trustSystem();
 const [warmups] = await Promise.all([
   runsScripts ? null : import("./warmup/warmup-run.ts"),
   runsScripts ? null : warmUpClient(),
