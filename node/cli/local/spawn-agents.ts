@@ -82,7 +82,9 @@ export class AgentProcess {
 async function end(child: ChildProcess): Promise<void> {
   if (child.exitCode !== null || child.signalCode !== null) return;
   const exited = once(child, "exit");
-  child.kill("SIGTERM");
+  // Windows ends a process at once for any signal, but an agent also leaves when its IPC channel closes.
+  if (process.platform !== "win32") child.kill("SIGTERM");
+  else if (child.connected) child.disconnect();
   const timer = setTimeout(() => child.kill("SIGKILL"), LEAVE_MS);
   await exited;
   clearTimeout(timer);
@@ -117,7 +119,9 @@ export class AgentProcesses {
     const child = spawn(process.execPath, [this.#main, ...args], {
       env: { ...MALLOC, ...env, ...agentCompileCache(env["NODE_COMPILE_CACHE"]) },
       stdio: ["ignore", "pipe", "pipe", "ipc"],
-      detached: true,
+      // On Windows a hidden console does the same. A detached agent has none, so each of its sandboxes would open one.
+      detached: process.platform !== "win32",
+      windowsHide: true,
     });
     this.#children.add(child);
     child.once("exit", () => this.#children.delete(child));
