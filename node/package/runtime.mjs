@@ -10,8 +10,11 @@ import { createOnce } from "./cache.mjs";
 
 /** The Node version to fetch. A test keeps it equal to the version that the project is developed with. */
 export const NODE_VERSION = "26.10.0";
-/** The script sandbox needs `process.permission.drop`, which is known to work from this Node version on. */
-const MIN_VERSION = "26.10";
+/**
+ * The script sandbox needs `process.permission.drop`, which is known to work from this Node version on. It also relies
+ * on internals of Node, which a later major version may change.
+ */
+const [MAJOR, MIN_MINOR] = [26, 10];
 const FETCH_TIMEOUT_MS = 600_000;
 
 /**
@@ -42,7 +45,7 @@ const BINARIES = {
 };
 
 const EXECUTABLE = process.platform === "win32" ? "node.exe" : "node";
-const ADVICE = `install Node ${MIN_VERSION} or later from https://nodejs.org, or set LOADSWARM_RUNTIME to its path`;
+const ADVICE = `install Node ${MAJOR}.${MIN_MINOR} or a later ${MAJOR}.x from https://nodejs.org, or set LOADSWARM_RUNTIME to its path`;
 
 /**
  * @param {string} root The folder of the package.
@@ -53,17 +56,18 @@ export async function suitableNode(root, cache, note) {
   const chosen = process.env["LOADSWARM_RUNTIME"];
   if (chosen && !existsSync(chosen)) throw new Error(`LOADSWARM_RUNTIME names ${chosen}, which does not exist`);
   if (chosen) return chosen;
-  if (rankOf(process.versions.node) >= rankOf(MIN_VERSION)) return process.execPath;
+  const [major = 0, minor = 0] = process.versions.node.split(".").map(Number);
+  if (major === MAJOR && minor >= MIN_MINOR) return process.execPath;
   const ofCheckout = join(root, "node_modules", "node", "bin", EXECUTABLE);
   if (existsSync(ofCheckout)) return ofCheckout;
   const platform = `${process.platform}-${process.arch}`;
   const binary = BINARIES[platform];
-  const tooOld = `Node ${process.versions.node} is too old`;
-  if (binary === undefined) throw new Error(`${tooOld}; ${ADVICE}`);
+  const unsuitable = `Node ${process.versions.node} is ${major > MAJOR ? "untried" : "too old"}`;
+  if (binary === undefined) throw new Error(`${unsuitable}; ${ADVICE}`);
   const folder = join(cache, `node-${NODE_VERSION}-${platform}`);
   const node = join(folder, "node_modules", binary[0], "bin", EXECUTABLE);
   if (existsSync(folder)) return node;
-  note(`${tooOld}, so Node ${NODE_VERSION} is fetched once with npm into ${folder}`);
+  note(`${unsuitable}, so Node ${NODE_VERSION} is fetched once with npm into ${folder}`);
   try {
     await createOnce(folder, (temporary) => fetchBinary(temporary, ...binary));
   } catch (cause) {
@@ -72,12 +76,6 @@ export async function suitableNode(root, cache, note) {
     });
   }
   return node;
-}
-
-/** @param {string} version */
-function rankOf(version) {
-  const [major = 0, minor = 0] = version.split(".").map(Number);
-  return 1000 * major + minor;
 }
 
 /**

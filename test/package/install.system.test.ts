@@ -171,11 +171,11 @@ for (const [kind, source, flags] of [
 
     it("says in one line what to install if it can get no suitable Node", async (t) => {
       const node = (await succeed("node", ["-p", "process.execPath + ' ' + process.versions.node"])).stdout.split(" ");
-      if (Number.parseInt(node[1]) >= 26) return t.skip("the system's Node is new enough");
+      if (Number.parseInt(node[1]) === 26) return t.skip("the system's Node is suitable");
       const bare = { PATH: home, XDG_CACHE_HOME: join(home, "empty") };
       const { code, stderr } = await execute(node[0], [command, "--version"], { env: bare });
       assert.equal(code, 1);
-      assert.match(stderr.trim().split("\n").at(-1), /npm is not in PATH.*install Node 26\.10 or later/);
+      assert.match(stderr.trim().split("\n").at(-1), /npm is not in PATH.*install Node 26\.10 or a later 26\.x/);
     });
   });
 }

@@ -8,6 +8,7 @@ import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { it } from "node:test";
 import { bundle, ENTRY_POINTS } from "../../node/package/bundle.mjs";
+import { suitableNode } from "../../node/package/runtime.mjs";
 import { ROOT } from "../conventions/repository.ts";
 
 function installation(t) {
@@ -110,4 +111,18 @@ it("bundles the real program without leaving a require() that only the sources c
       null,
       file,
     );
+});
+
+it("prefers the pinned Node to an older one and to an untried major version", async (t) => {
+  const own = process.versions.node;
+  const pretend = (value) => Object.defineProperty(process.versions, "node", { value });
+  t.after(() => pretend(own));
+  const { at, write } = installation(t);
+  const pinned = "loadswarm/node_modules/node/bin/node";
+  write(pinned, "");
+  const expected = { "26.9.0": at(pinned), "26.11.0": process.execPath, "27.12.0": at(pinned) };
+  for (const [version, node] of Object.entries(expected)) {
+    pretend(version);
+    assert.equal(await suitableNode(at("loadswarm"), at("cache"), assert.fail), node);
+  }
 });
