@@ -102,6 +102,14 @@ describe("recovery", () => {
     });
   }
 
+  it("lets an older request stand for one arrival only", () => {
+    // For a second only every fifth place is used, by an older request, and all that were due then come 3 s later.
+    const hits = log((k, atMs) => [
+      atMs + (due(4000, 5000, atMs) ? 3000 : due(2000, 3000, atMs) && k % 5 === 0 ? 2000 : 0),
+    ]);
+    assert.equal(recovery(hits, 3000, 9000, SCHEDULE, calm).lowest, 0.2);
+  });
+
   it("counts an arrival that still waits at the end of the log, if an older one came in its place", () => {
     const waiting = log((k, atMs) => [atMs > 2000 && k % 2 === 0 ? atMs + 1000 : atMs]).filter(
       ({ atMs }) => atMs < 9000,

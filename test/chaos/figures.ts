@@ -11,8 +11,12 @@ export const WINDOW_MS = 1000;
 const FULL = 0.99;
 /** A request that arrives more than this long after its due time counts as missing. */
 const ON_TIME_MS = 1000;
-/** A request that takes the place of an arrival comes within one or two periods of this length after its due time. */
-const PERIOD_MS = 50;
+/** A request that takes the place of an arrival comes at most this long after its due time. */
+const IN_PLACE_MS = 100;
+/** The log has whole milliseconds, and the agents' clocks differ by a few. */
+const LOG_ERROR_MS = 5;
+/** The due times that a test computes differ at most this much from those of the agents. */
+const CLOCK_ERROR_MS = 50;
 /** An arrival that has given its place to an older one waits at most this long. */
 const MAX_WAIT_MS = 2500;
 /** At most this much CPU wait is excused per window, because most waits are short and drop no requests. */
@@ -71,13 +75,27 @@ export function twice(hits: readonly Hit[], fromMs: number, toMs: number): numbe
   return repeated;
 }
 
-/** Returns the requests that came on time, or in whose place their agent sent an older one (node/plan/schedule/late-backlog.ts). */
-export function onTime(hits: readonly Hit[], startMs: number, rate: number): Hit[] {
+/**
+ * Returns the requests that came on time, or in whose place their agent sent an older one
+ * (node/plan/schedule/late-backlog.ts). Each older one takes a single place, and `spare` has those that took none.
+ */
+export function onTime(hits: readonly Hit[], startMs: number, rate: number): { counted: Hit[]; spare: Hit[] } {
   const dueMs = ({ k }: Hit): number => startMs + (k * 1000) / rate;
-  const periodOf = ({ from }: Hit, atMs: number): string => `${from} ${Math.floor(atMs / PERIOD_MS)}`;
-  const late = hits.filter((hit) => hit.atMs - dueMs(hit) > ON_TIME_MS - PERIOD_MS);
-  const lateAt = new Set(late.flatMap((hit) => [periodOf(hit, hit.atMs), periodOf(hit, hit.atMs - PERIOD_MS)]));
-  return hits.filter((hit) => Math.abs(hit.atMs - dueMs(hit)) < ON_TIME_MS || lateAt.has(periodOf(hit, dueMs(hit))));
+  const lateMs = (hit: Hit): number => hit.atMs - dueMs(hit);
+  const counted = hits.filter((hit) => Math.abs(lateMs(hit)) < ON_TIME_MS);
+  const spare: Hit[] = [];
+  const late = hits.filter((hit) => lateMs(hit) > ON_TIME_MS - CLOCK_ERROR_MS);
+  for (const ofAgent of Map.groupBy(late, ({ from }) => from).values()) {
+    const waiting = ofAgent.filter((hit) => lateMs(hit) >= ON_TIME_MS).sort((a, b) => a.k - b.k);
+    for (const older of ofAgent) {
+      const dueIn = (fromMs: number, toMs: number) => (hit: Hit) => dueMs(hit) >= fromMs && dueMs(hit) <= toMs;
+      const before = waiting.findLastIndex(dueIn(older.atMs - IN_PLACE_MS, older.atMs + LOG_ERROR_MS));
+      const place = before >= 0 ? before : waiting.findIndex(dueIn(older.atMs, older.atMs + CLOCK_ERROR_MS));
+      if (place < 0) spare.push(older);
+      else counted.push(...waiting.splice(place, 1));
+    }
+  }
+  return { counted, spare: spare.sort((a, b) => a.atMs - b.atMs) };
 }
 
 export interface Recovery {
@@ -102,15 +120,15 @@ export function recovery(
   const from = Math.max(0, Math.ceil(((fromMs - startMs) * rate) / 1000));
   const to = Math.floor(((toMs - startMs) * rate) / 1000);
   const kept = new Uint8Array(Math.max(0, to - from));
-  for (const { k } of onTime(hits, startMs, rate)) if (k >= from && k < to) kept[k - from] = 1;
-  // At the end of the log some arrivals are still waiting. Each late request then stands for one that was due just before.
+  const { counted, spare } = onTime(hits, startMs, rate);
+  for (const { k } of counted) if (k >= from && k < to) kept[k - from] = 1;
+  // At the end of the log some arrivals are still waiting. Each spare request then stands for one that was due just before.
   const waitingFromMs = (hits.at(-1)?.atMs ?? 0) - MAX_WAIT_MS;
-  for (const { atMs, k } of hits) {
-    if (atMs < waitingFromMs || atMs - dueMs(k) <= ON_TIME_MS - PERIOD_MS) continue;
-    const firstK = Math.ceil(((atMs - 2 * PERIOD_MS - startMs) * rate) / 1000);
+  for (const { atMs } of spare) {
+    if (atMs < waitingFromMs) continue;
+    const firstK = Math.ceil(((atMs - IN_PLACE_MS - startMs) * rate) / 1000);
     const gap = kept.indexOf(0, Math.max(0, firstK - from));
-    // The log has whole milliseconds, and the agents' clocks differ by a few.
-    if (gap >= 0 && dueMs(from + gap) <= atMs + 5) kept[gap] = 1;
+    if (gap >= 0 && dueMs(from + gap) <= atMs + LOG_ERROR_MS) kept[gap] = 1;
   }
   const window = Math.round((rate * WINDOW_MS) / 1000);
   const maxExcusedMs = Math.max(0, Math.min(MAX_EXCUSED_MS, (MAX_OF_A_SHARE / agents - (1 - FULL)) * WINDOW_MS));
