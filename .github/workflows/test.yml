@@ -20,6 +20,36 @@ jobs:
       - run: npm test
       - run: npm run demo
       - run: npm run docs:build
+  node-only:
+    # These are the system tests that need no other program, so a hosted runner can run them for every pull request.
+    runs-on: ubuntu-latest
+    timeout-minutes: 40
+    strategy:
+      fail-fast: false
+      matrix:
+        shard: [1, 2, 3]
+    steps:
+      - uses: actions/checkout@v6
+        with: { fetch-depth: 0 }
+      - uses: actions/setup-node@v6
+        with: { node-version: 22, cache: npm }
+      - run: npm run test:system -- node-only --test-shard=${{ matrix.shard }}/3
+  laptop:
+    runs-on: ${{ matrix.os }}
+    timeout-minutes: 20
+    strategy:
+      fail-fast: false
+      matrix:
+        os: [macos-latest, windows-latest]
+    steps:
+      - uses: actions/checkout@v6
+      - uses: actions/setup-node@v6
+        with: { node-version: 22, cache: npm }
+      - name: Install the command, which must fetch its own Node
+        run: |
+          npm install -g "./$(npm pack --silent)"
+          loadswarm --version
+      - run: npm run laptop
   system:
     # The system tests need root, Debian's packages, micromamba, and cgroup v1 for the cluster. No hosted runner has all
     # of that, so they run once the repository's variable SYSTEM_RUNNER names the label of one that does. A release needs them.

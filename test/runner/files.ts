@@ -1,6 +1,7 @@
 // Decides from its path and its opening comment which suite and group a test file belongs to, and how it is scheduled.
 
-import { globSync, readFileSync } from "node:fs";
+import { existsSync, globSync, readFileSync } from "node:fs";
+import { dirname, join } from "node:path";
 
 /** `npm run hostile` runs these, because they take too long for CI. */
 const LEFT_OUT = ["test/hostile/{hostile,forgeries}.test.ts"];
@@ -31,6 +32,23 @@ export function testFiles(suite: "quick" | "system"): string[] {
 export function groupOf(file: string): string {
   const named = Object.entries(NAMED_GROUPS).find(([, folders]) => folders.some((folder) => file.startsWith(folder)));
   return named?.[0] ?? file.split(/[/.]/)[1];
+}
+
+/**
+ * A test that needs another program is skipped without it, unless the variable `CI` is set. So a test needs only Node if
+ * neither it nor the test code that it imports reads that variable. A computed import cannot be followed.
+ */
+export function needsOnlyNode(file: string): boolean {
+  const reached = new Set([file]);
+  for (const each of reached) {
+    const source = readFileSync(each, "utf8");
+    if (/\bprocess\.env(\.CI\b|\["CI"\])|\bimport\(`\./.test(source)) return false;
+    for (const [, name] of source.matchAll(/^(?:import|export|\}) (?:.*from )?"(\..*\.ts)";$/gm)) {
+      const path = join(dirname(each), name);
+      if (path.startsWith("test/") && existsSync(path)) reached.add(path);
+    }
+  }
+  return true;
 }
 
 /** A file chooses its schedule with a comment such as `// Schedule: alone, because it uses the default ports.` */

@@ -11,7 +11,7 @@ import { fileURLToPath } from "node:url";
 import { ROOT } from "../conventions/repository.ts";
 import { PRIVATE_FOLDERS } from "../support/cli.ts";
 import { installedPackage } from "../support/installed-package.ts";
-import { groupOf, type Schedule, scheduleOf, testFiles } from "./files.ts";
+import { groupOf, needsOnlyNode, type Schedule, scheduleOf, testFiles } from "./files.ts";
 import { Results } from "./results.ts";
 
 /** How many files run at a time. A system test starts several processes, so more of them would starve two cores. */
@@ -39,6 +39,7 @@ function chosenFiles(names: string[]): string[] {
 
 /** A group or a folder stands for its files in this suite. A file runs whichever suite it belongs to. */
 function filesNamed(name: string, files: string[]): string[] {
+  if (name === "node-only") return files.filter(needsOnlyNode);
   const ofGroup = suite === "system" ? files.filter((file) => groupOf(file) === name) : [];
   if (ofGroup.length > 0) return ofGroup;
   // npm starts a script in the repository's root, and says in this variable where the user was.

@@ -7,7 +7,7 @@ import { dirname, join } from "node:path";
 import { after, it } from "node:test";
 import { fileURLToPath } from "node:url";
 import { temporaryFolder } from "../support/cli.ts";
-import { scheduleOf } from "./files.ts";
+import { needsOnlyNode, scheduleOf } from "./files.ts";
 
 const MAIN = fileURLToPath(new URL("main.ts", import.meta.url));
 const TREE = {
@@ -52,6 +52,13 @@ it("runs the named files and folders, and prints the skips but nothing about a t
   assert.match(stdout, /\n- test\/core\/sums\.test\.ts: no \(later\)\n\n2 passed, 0 failed, 1 skipped\n$/);
   assert.doesNotMatch(stdout, /adds|noise/);
   assert.deepEqual([status, run("test/cor").status], [0, 2]);
+});
+
+it("gives pull requests the tests of access, ballots and parsers, but none that needs another program", () => {
+  const chosen = (names) => names.filter((name) => needsOnlyNode(`test/${name}.system.test.ts`));
+  const needed = ["api/access/access", "api/operators", "api/same-origin", "core/agreement/consensus/ballots-safety"];
+  needed.push("wire/fuzz", "protocols/http/h1/fuzz", "protocols/http/h2/fuzz");
+  assert.deepEqual(chosen([...needed, "integration/nginx", "kubernetes/cluster", "tools/jmeter/swarm"]), needed);
 });
 
 it("refuses an unknown group or schedule", () => {
