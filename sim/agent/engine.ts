@@ -73,6 +73,8 @@ export class SimulatedEngine {
   /** The largest fraction of the rate that this engine can send. It is finite only while the engine is saturated. */
   #ceiling = Number.POSITIVE_INFINITY;
   #credit = 0;
+  /** The fixed iterations that this engine still had to start when its process ended. */
+  abandoned = 0;
 
   constructor(options: EngineOptions) {
     this.#options = options;
@@ -215,6 +217,8 @@ export class SimulatedEngine {
   /** Sends the arrivals that are due and then discards all work, because the process has exited. */
   end(localMs: number): void {
     this.run(localMs);
+    for (const table of this.#fixedWork.values().map(({ ranges }) => ranges.tables[0]!))
+      for (const vu of table.vus()) this.abandoned += table.left(vu);
     this.#work.clear();
     this.#fixedWork.clear();
     this.#vusWork.clear();

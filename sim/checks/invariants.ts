@@ -112,8 +112,10 @@ const CHECKS: { readonly [P in GuaranteeName]: Check<P> } = {
     const violations = phaseViolations(guarantee, observed.phases!, observed);
     return none(violations.length, violations.join("; "));
   },
-  "each once": ({ missing: bound }, { target, runs, replies, planned }) => {
+  "each once": ({ missing: most, onlyOfKilled }, { target, runs, replies, planned, world }) => {
     if (target === null) return NOT_COUNTED;
+    const abandoned = world.agents.reduce((sum, { engine }) => sum + engine.abandoned, 0);
+    const bound = onlyOfKilled ? Math.min(most, abandoned / planned) : most;
     const { missing, faults } = eachOnce({ target, run: runs[0] ?? "", replies }, planned);
     return {
       held: missing <= bound && faults.length === 0,

@@ -66,13 +66,25 @@ export const RESTARTS: readonly Scenario[] = [
     { loadS: 22, seconds: 45, guarantees: [{ name: "one view", withinMs: 30_000 }] },
   ),
   // An agent that is killed together with its backup loses all its remaining iterations, and the killed agents may have had
-  // nearly all VUs. So only the first 3 s of the 24 s of work are certain to be done.
+  // nearly all VUs. So only the first 3 s of the 24 s of work are certain to be done, and all the work of the survivors.
   resume("fixed", "during fixed iterations, 70 % are killed and restart", [most([3, 4])], {
     executor: "per-vu-iterations",
     loadS: 24,
     seconds: 55,
-    guarantees: [{ name: "each once", missing: 1 - 3 / 24 }],
+    guarantees: [{ name: "each once", missing: 1 - 3 / 24, onlyOfKilled: true }],
   }),
+  // Its backup lives, so an agent loses only what it had reserved: about 2.5 s of the 24, for at most half of the VUs.
+  resume(
+    "fixed-one",
+    "during fixed iterations, one agent is killed and restarts",
+    [most([3, 4], { who: { count: 1 } })],
+    {
+      executor: "per-vu-iterations",
+      loadS: 24,
+      seconds: 55,
+      guarantees: [{ name: "each once", missing: 0.06, onlyOfKilled: true }],
+    },
+  ),
   resume("numbers", "70 % are killed and restart while a script's VUs number their iterations", [most([3, 4])], {
     executor: "script-vus",
   }),
