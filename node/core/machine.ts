@@ -33,6 +33,7 @@ import { inBatches } from "./runs/batches.ts";
 import { isActive } from "./runs/run-record.ts";
 import { RunStates } from "./runs/run-states.ts";
 import { Runs } from "./runs/runs.ts";
+import type { ToolFields } from "./summary/tools.ts";
 import { firstIncarnation, levelOf } from "./view/levels.ts";
 import type { AgreedView } from "./view/view.ts";
 
@@ -68,7 +69,7 @@ export class SwarmMachine {
   #followed: AgreedView | null = null;
   #roundTripMs = 0;
 
-  constructor(self: SelfDescription, localMs: number, tables?: Tables) {
+  constructor(self: SelfDescription, localMs: number, tables?: Tables, toolFieldsOf?: ToolFields) {
     const { startLeadMs, startsCold = false, level = 0, inherited, node = "", ...description } = self;
     this.self = self.id;
     this.#nowMs = this.#time.swarmMs(localMs);
@@ -80,7 +81,8 @@ export class SwarmMachine {
     const isKnown = (run: RunId): boolean => this.runs.get(run) !== undefined;
     const isReady = (run: RunId): boolean =>
       run === THREADS_QUERY ? this.#warmUp.areThreadsStarting() : this.#phases.answer(run, this.#nowMs);
-    this.#results = new Results(self.id, this.#membership, this.#out, isKnown, () => this.#roundTripMs, isReady);
+    const roundTripMs = (): number => this.#roundTripMs;
+    this.#results = new Results(self.id, this.#membership, this.#out, isKnown, roundTripMs, isReady, toolFieldsOf);
     this.runs = new Runs((run) => {
       this.#results.forget(run);
       this.#runStates.forget(run);

@@ -1,8 +1,8 @@
 // Lists the tools (the kinds of test that loadswarm runs), and registers them with each layer. Only the entry point of
 // a process or a thread imports this file.
 
+import { SUMMARY_TOOLS } from "../agent/runtime/tools.ts";
 import { COMMAND_TOOLS } from "../cli/tools.ts";
-import { SUMMARY_TOOLS } from "../core/summary/tools.ts";
 import { ENGINE_TOOLS } from "../engine/threads/tools.ts";
 import { LOADER_TOOLS } from "../loader/tools.ts";
 import { PLAN_TOOLS } from "../plan/tools.ts";
@@ -15,5 +15,4 @@ import type { Tool } from "./tool.ts";
 
 export const TOOLS: readonly Tool[] = [flow, k6, locust, artillery, jmeter];
 
-for (const registry of [PLAN_TOOLS, ENGINE_TOOLS, LOADER_TOOLS, COMMAND_TOOLS]) registry.register(TOOLS);
-SUMMARY_TOOLS.push(...TOOLS);
+for (const registry of [PLAN_TOOLS, ENGINE_TOOLS, LOADER_TOOLS, COMMAND_TOOLS, SUMMARY_TOOLS]) registry.register(TOOLS);

@@ -13,6 +13,7 @@ import type { Logger } from "../../mesh/logger.ts";
 import type { Network, NetworkEvents } from "../../mesh/network.ts";
 import type { Assignment } from "../../plan/schedule/schedule.ts";
 import type { SwarmClock } from "./clock.ts";
+import { toolFieldsOf } from "./tools.ts";
 
 export type RunEffect = Extract<Effect, { kind: "preload" | "prepare" | "runPhase" | "cancelPhase" | "release" }>;
 
@@ -72,7 +73,7 @@ export class Shell implements NetworkEvents {
 
   constructor(options: ShellOptions) {
     this.#options = options;
-    this.machine = new SwarmMachine(options.self, options.clock.localMs());
+    this.machine = new SwarmMachine(options.self, options.clock.localMs(), undefined, toolFieldsOf);
   }
 
   /** Starts the core by giving it its first input. */

@@ -18,6 +18,7 @@ import type { MemberId, MemberRecord, RunControl, RunId, RunRecord } from "../re
 import { isActive } from "../runs/run-record.ts";
 import type { Summary } from "../summary-type.ts";
 import { summarise } from "../summary/summary.ts";
+import type { ToolFields } from "../summary/tools.ts";
 import { isWithin } from "../view/bitset.ts";
 import { canRun } from "../view/levels.ts";
 import { type Gather, Coordinator, type Deps } from "./coordinator.ts";
@@ -40,6 +41,7 @@ export class Results {
   readonly #series = new Series();
   readonly #replication: Replication;
   readonly #transfers: Transfers;
+  readonly #toolFieldsOf: ToolFields | undefined;
   /** For each run, the size of the series that were last collected from the members, and when that collection ended. */
   readonly #gathered = new Map<RunId, { readonly sizeBytes: number; readonly atMs: number }>();
   /** For each run, the size of the last results collected in full detail, and how many of their series could be merged. */
@@ -56,7 +58,9 @@ export class Results {
     isKnown: (run: RunId) => boolean,
     roundTripMs: () => number,
     isReady: (run: RunId) => boolean = () => false,
+    toolFieldsOf?: ToolFields,
   ) {
+    this.#toolFieldsOf = toolFieldsOf;
     this.#self = self;
     this.#membership = membership;
     this.#pendingQueries = new PendingQueries(out);
@@ -243,7 +247,7 @@ export class Results {
       living,
     };
     const single = this.#reports.of(run.spec.id, reported, params.isFolded);
-    return summarise(run, this.#membersFor(run), single, nowMs, others, askedAtMs);
+    return summarise(run, this.#membersFor(run), single, nowMs, others, askedAtMs, this.#toolFieldsOf);
   }
 
   /**

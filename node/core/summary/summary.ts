@@ -53,7 +53,7 @@ import { slowestOf } from "./slowest.ts";
 import { stepsOf } from "./steps.ts";
 import { sum } from "./sums.ts";
 import { evaluateThreshold } from "./thresholds.ts";
-import { SUMMARY_TOOLS } from "./tools.ts";
+import type { ToolFields } from "./tools.ts";
 import { unreportedOf } from "./unreported.ts";
 import { type VuLedger, vuLedgerOf } from "./vu-time.ts";
 import { zonesOf } from "./zones.ts";
@@ -87,6 +87,7 @@ export function summarise(
   nowMs: number,
   rest: AddedUp = NOTHING_ADDED_UP,
   askedAtMs = nowMs,
+  toolFieldsOf?: ToolFields,
 ): Summary {
   const plan = withRates(record.spec.plan, record.control.scaling?.factors);
   const reported = new Set([...rest.reported, ...snapshots.map(({ member }) => member)]);
@@ -144,7 +145,8 @@ export function summarise(
     ...outcomesOf(merged),
     ...slowestOf(plan, members, merged),
     ...overflowOf(merged),
-    ...toolFieldsOf(merged, plan),
+    ...(plan.hasCode && { hasCode: plan.hasCode }),
+    ...toolFieldsOf?.(merged, plan),
     thresholds,
     generator: generatorOf(merged, iterations, during(merged, clock), clock.elapsedMs),
     series,
@@ -574,10 +576,4 @@ function meanTarget(scenario: Scenario, fromMs: number, widthMs: number, clock: 
   const lastMs = Math.min(fromMs + widthMs, clock.endAtMs - clock.startAtMs);
   const due = curve.firstAtOrAfter(lastMs - scenario.startTimeMs) - curve.firstAtOrAfter(fromMs - scenario.startTimeMs);
   return round((due * 1000) / widthMs);
-}
-
-/** Collects the summary fields of every tool. All are asked, because a converted test still gets its tool's report. */
-function toolFieldsOf(merged: Merged, plan: Plan): Partial<Summary> {
-  const { hasCode } = plan;
-  return Object.assign(hasCode ? { hasCode } : {}, ...SUMMARY_TOOLS.map((tool) => tool.summary?.()(merged, plan)));
 }
