@@ -593,7 +593,7 @@ export class Agent {
         factor: factorNow(run, now),
         ...ownerOf(run.control),
         ...targetOf(run.spec.plan.targets.map(maskUrl)),
-        ...(!this.#shell.machine.runs.isOurs(run) && isActive(run, now) && { otherSwarm: true as const }),
+        ...(this.#shell.machine.runsInOtherSwarm(run) && isActive(run, now) && { otherSwarm: true as const }),
       },
       run.spec.publishedAtMs,
     ]);

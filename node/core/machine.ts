@@ -68,6 +68,7 @@ export class SwarmMachine {
   #window = Number.NEGATIVE_INFINITY;
   #followed: AgreedView | null = null;
   #roundTripMs = 0;
+  #hasHeardState = false;
 
   constructor(self: SelfDescription, localMs: number, tables?: Tables, toolFieldsOf?: ToolFields) {
     const { startLeadMs, startsCold = false, level = 0, inherited, node = "", ...description } = self;
@@ -181,6 +182,11 @@ export class SwarmMachine {
 
   slowdown(): TimeoutScale {
     return this.#membership.agreement.slowdown;
+  }
+
+  /** A newcomer may hear of a run just before the state that lets it join, which does not make two swarms. */
+  runsInOtherSwarm(run: RunRecord): boolean {
+    return !this.runs.isOurs(run) && (this.#hasHeardState || !this.#membership.agreement.isAlone());
   }
 
   /** Returns false while this agent misses the heartbeats of a quorum of its view. */
@@ -318,6 +324,7 @@ export class SwarmMachine {
   }
 
   #frame(from: MemberId, frame: Frame, localMs: number): Heard {
+    this.#hasHeardState ||= frame.hello === true;
     // A gossipsub message may come from an agent that is not a linked peer.
     const peer = this.#gossip.peer(from);
     if (peer !== undefined && this.#originOf(peer, frame, localMs) === "ownLineage" && frame.peerStatus !== undefined) {

@@ -82,6 +82,22 @@ describe("linked agents", () => {
     }
   });
 
+  it("report another swarm's run only if they could not join that swarm", () => {
+    for (const crashed of ["", "bc"]) {
+      const swarm = busy("abc");
+      for (const id of crashed) swarm.crash(id);
+      swarm.pass(15_000);
+      const runs = swarm.of("a").machine.runs.all();
+      const newcomer = swarm.start("d").machine;
+      swarm.input("d", { kind: "frame", from: "a", frame: { runs } });
+      const reported = () => newcomer.runs.all().map((run) => newcomer.runsInOtherSwarm(run));
+      assert.deepEqual(reported(), [false]);
+      swarm.link("a", "d");
+      swarm.pass(100);
+      swarm.pass(3000, () => assert.deepEqual(reported(), [crashed !== ""]));
+    }
+  });
+
   it("know a swarm's runs as soon as they follow its lineage", () => {
     const swarm = busy("ab");
     const [run] = swarm.of("a").machine.runs.all();

@@ -69,12 +69,8 @@ describe("a run whose agents are killed", () => {
     const { survivor, others, command } = await begin(t, "replaced", "plan arrivals");
     for (const agent of others) swarm.signal(agent, "SIGKILL");
     const newcomer = await swarm.join();
-    // A newcomer also shows two swarms for a moment at its start, when it knows of the run but has not yet tried to join.
-    let apartSinceMs = performance.now();
-    await until("the newcomer has had a swarm of its own for 5 s", async () => {
-      if (!(await get(newcomer, "/")).includes("two swarms")) apartSinceMs = performance.now();
-      return performance.now() > apartSinceMs + 5000;
-    });
+    await until("the newcomer shows two swarms", async () => (await get(newcomer, "/")).includes("two swarms"));
+    await until("the survivor misses the others", async () => (await get(survivor, "/")).includes("no quorum"));
     const [first, second] = await Promise.all([survivor, newcomer].map(({ api }) => loadswarm("status", "--to", api)));
     assert.match(first.stdout, /^no quorum: 3 of 4 members[^]*stop the run[^]* running, no quorum /m);
     assert.match(second.stdout, /^two swarms: [^]*stop it on any agent[^]* running in the other swarm /m);
