@@ -119,9 +119,7 @@ export function summarise(
     state,
     ...(plan.countsAsK6 && { script: true }),
     verdict: marked.markedFailed === undefined ? verdictOfThresholds(thresholds) : "fail",
-    startedAt: clock.elapsedMs > 0 ? timeText(clock.startAtMs) : null,
-    endedAt: clock.isFinal && state === clock.state ? timeText(clock.endAtMs) : null,
-    durationSeconds: round(seconds),
+    ...timesOf(clock, state),
     ...plannedOf(plan, merged),
     ...unsetVariablesOf(merged),
     ...((!clock.isFinal || state !== clock.state) && endsWithinOf(run, nowMs)),
@@ -151,6 +149,14 @@ export function summarise(
     generator: generatorOf(merged, iterations, during(merged, clock), clock.elapsedMs),
     series,
     ...(clock.state === "running" && liveFiguresOf(run, members, merged, clock, series, askedAtMs)),
+  };
+}
+
+function timesOf(clock: Clock, state: Summary["state"]): Pick<Summary, "startedAt" | "endedAt" | "durationSeconds"> {
+  return {
+    startedAt: clock.elapsedMs > 0 ? timeText(clock.startAtMs) : null,
+    endedAt: clock.isFinal && state === clock.state ? timeText(clock.endAtMs) : null,
+    durationSeconds: round(clock.elapsedMs / 1000),
   };
 }
 
