@@ -17,7 +17,8 @@ import { ARTILLERY_REQUESTS, K6_REQUESTS, writeFiles } from "./files.ts";
 
 const WINE = join(import.meta.dirname, "wine.sh");
 const LAUNCHER = "../node_modules/loadswarm/node/package/launcher.mjs";
-const TIMEOUT_MS = 300_000;
+/** The first command makes the bundles, which takes minutes under Wine on a busy machine. */
+const TIMEOUT_MS = 900_000;
 
 const { wine } = parseArgs({ options: { wine: { type: "boolean" } } }).values;
 const loud = { encoding: "utf8", stdio: ["ignore", "pipe", "inherit"] } as const;
