@@ -121,11 +121,11 @@ for (const agents of process.env.K6 ? [1] : [1, 3]) {
         }`;
       const { stdout, stderr } = await run(
         `NODE_OPTIONS="--require ./macos.cjs" ${COMMAND} run https://localhost:${tlsPort} ${ours()} ` +
-          `--vus 3 --iterations 3 --json summary.json >&2; echo "[$(sort read-at | tail -1), $(cat summary.json)]"`,
+          `--rate 6 --duration 3s --json summary.json >&2; echo "[$(sort read-at | tail -1), $(cat summary.json)]"`,
         "",
         { "macos.cjs": macos },
       );
-      assert.equal(seen.length, 3, stderr);
+      assert.ok(seen.length > 0, stderr);
       const [readAtMs, { startedAt }] = JSON.parse(stdout);
       assert.ok(readAtMs < Date.parse(startedAt) + 1000, "the run began while the keychain was read");
     });
