@@ -4,17 +4,17 @@ import type { Summary } from "../core/summary-type.ts";
 import { counted } from "./format.ts";
 
 /** Agents are sized to use this part of their CPU. With more, iterations wait for each other and start late. */
-export const MAX_CPU_FRACTION = 0.8;
+const MAX_CPU_FRACTION = 0.7;
 /** A shorter run measures mostly its own start, so only its JSON has the cost. */
 export const MIN_MEASURED_SECONDS = 15;
 /** The cost at a low rate says little about a load that is more than this many times as high. */
-const MAX_ROOM = 10;
+export const MAX_ROOM = 10;
 
 type Cores = NonNullable<Summary["generator"]["cores"]>;
 
 /** Returns the cores that one agent has for load. A main thread that is busy for a while takes at most half. */
 export function loadCoresOf({ base, available }: Cores): number {
-  return Math.max(MAX_CPU_FRACTION * available - base, (MAX_CPU_FRACTION * available) / 2);
+  return MAX_CPU_FRACTION * Math.max(available - base, available / 2);
 }
 
 export function isSaturated(cores: Cores): boolean {
@@ -27,13 +27,19 @@ export function costTexts({ generator, series, durationSeconds }: Summary): stri
   if (cores === undefined || durationSeconds < MIN_MEASURED_SECONDS) return [];
   const short = (value: number): number => Number(value.toPrecision(2));
   const agents = Math.max(1, ...series.map((point) => point.agents));
-  const plannedCores = ((cpuMsPerIteration ?? 0) * Math.max(0, ...series.map(({ target }) => target))) / 1000;
+  const isBusy = isSaturated(cores) || generator.verdict === "bottleneck";
+  // Load that agents with CPU to spare did not start was held back by the target, and needs no more of them.
+  const rates = series.map(({ target, started }) => (isBusy ? target : Math.min(target, started)));
+  const plannedCores = ((cpuMsPerIteration ?? 0) * Math.max(0, ...rates)) / 1000;
   // VUs have no planned rate, and they send less when they wait for a core, so their need is only a lower bound.
   const needed = Math.max(plannedCores, cores.load * agents) / loadCoresOf(cores);
   const room = agents / needed > MAX_ROOM ? `over ${MAX_ROOM}` : `about ${short(agents / needed)}`;
   const cpu = cpuMsPerIteration === undefined ? "" : `${short(cpuMsPerIteration)}ms of CPU per iteration, `;
+  const cost = `${cpu}${memoryMb} MB per agent`;
+  // Agents that were the limit had no room, even if other work on their machines kept their own use low.
+  if (needed <= agents && generator.verdict === "bottleneck") return [cost];
   return [
-    `${cpu}${memoryMb} MB per agent`,
+    cost,
     needed <= agents
       ? `there was CPU for ${room} times this load`
       : `the test needs ${plannedCores > 0 ? "about" : "at least"} ${counted(Math.ceil(needed), "agent")} of this size`,

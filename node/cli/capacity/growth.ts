@@ -2,15 +2,19 @@
 
 import type { Summary } from "../../core/summary-type.ts";
 import type { Plan } from "../../plan/types.ts";
-import { isSaturated, loadCoresOf } from "../../summary/cost.ts";
+import { isSaturated, loadCoresOf, MAX_ROOM } from "../../summary/cost.ts";
 import { completePoints } from "../../summary/timeline.ts";
 import { peakRate } from "./demand.ts";
 import { maxVusPerAgent, MIN_MEASURED_VUS } from "./measured.ts";
 
 /** The present load is the mean of this many seconds. */
 const WINDOW_SECONDS = 5;
+/** Joining and compiling raise the cost for this long, so each new agent would call for another. */
+const SETTLING_SECONDS = 25;
 /** A test that starts less of its planned iterations is held back by its agents or by its target. */
 const MIN_STARTED_FRACTION = 0.9;
+/** A load thread uses this much at any rate. If it were taken to rise with the load, each new agent would call for more. */
+const IDLE_CORES = 0.03;
 /** Agents are added above this part of their memory. A script's sandbox is ended at 0.7. */
 const MAX_MEMORY_FRACTION = 0.55;
 /** Growing for memory makes room for this many times the present VUs. */
@@ -21,7 +25,7 @@ export interface Wanted {
   readonly resource: "CPU" | "memory";
 }
 
-/** Returns the agents of this size that the load of the next `leadMs` needs, or 0 while nothing is measured. */
+/** Returns the agents of this size that the load of the next `leadMs` needs, or 0 while the cost is unknown. */
 export function agentsWanted(
   plan: Plan,
   summary: Summary,
@@ -37,18 +41,21 @@ export function agentsWanted(
   const due = mean(points.map((point) => point.target));
   // A pod may use more than it has reserved, but only while its node has CPU to spare.
   const cores = { ...generator.cores, available: Math.min(generator.cores.available, size.millicores / 1000) };
+  const isSettling = summary.series.some(({ t, joined }) => joined && durationSeconds - t < SETTLING_SECONDS);
+  if (isSettling && !isSaturated(cores)) return { agents: 0, resource: "CPU" };
   const iterationMs = (name: string): number => scenarios[name]?.iteration_duration.avg || 1000;
   const planned = mean(points.map(({ t }) => peakRate(plan, iterationMs, 1000 * t + 500, 0)));
   const rise = planned === 0 ? 1 : peakRate(plan, iterationMs, 1000 * durationSeconds, leadMs) / planned;
-  // If the agents have CPU left, it is the target that holds the load back, and more agents would send no more.
-  const isHeldBack = started < MIN_STARTED_FRACTION * due && !isSaturated(cores);
+  // A CPU limit makes agents late before they use all of it.
+  const isBusy = isSaturated(cores) || points.some((point) => point.generator === "bottleneck");
+  // If it is the target that holds the load back, more agents would send no more.
+  const isHeldBack = started < MIN_STARTED_FRACTION * due && !isBusy;
   const hasOnlyRates = plan.scenarios.every(({ executor }) => "curve" in executor);
-  const rate = isHeldBack ? started : rise * (hasOnlyRates ? due : Math.max(started, due));
+  const rate = isHeldBack ? started : hasOnlyRates ? due : Math.max(started, due);
   const { cpuMsPerIteration, memoryMb = 0 } = generator;
-  const neededCores =
-    cpuMsPerIteration === undefined
-      ? cores.load * current.agents * (isHeldBack ? 1 : rise)
-      : (cpuMsPerIteration * rate) / 1000;
+  const nowCores = cpuMsPerIteration === undefined ? cores.load * current.agents : (cpuMsPerIteration * rate) / 1000;
+  const risingCores = Math.max(0, nowCores - IDLE_CORES * Math.ceil(cores.available) * current.agents);
+  const neededCores = nowCores + (isHeldBack ? 0 : risingCores * (Math.min(rise, MAX_ROOM) - 1));
   // An agent without a VU sends nothing.
   const vus = mean(points.map((point) => point.vus ?? 0));
   const forCpu = Math.ceil(Math.min(neededCores / loadCoresOf(cores), due > 0 ? Infinity : vus * rise));

@@ -33,8 +33,10 @@ export const IDLE_MS = 120_000;
 const RENEW_MS = 60_000;
 /** The size is decided at this interval. A shorter one would add agents one by one, each with a change of the view. */
 const DECIDE_MS = 5000;
+/** This many decisions in a row must want an agent, because a new agent costs more CPU for some seconds. */
+const MIN_DECISIONS = 3;
 /** Agents are added this long before their load, plus twice the time that the first ones took to start. */
-export const MIN_LEAD_MS = 20_000;
+export const MIN_LEAD_MS = 30_000;
 
 export class TestSwarm {
   readonly name = newTestSwarmName();
@@ -48,6 +50,7 @@ export class TestSwarm {
   #deadlineSeconds = DEADLINE_MARGIN_SECONDS;
   #runLeftSeconds = 0;
   #agents = 0;
+  #decisions: number[] = Array(MIN_DECISIONS).fill(0);
   #leadMs = MIN_LEAD_MS;
   #summary: Summary | null = null;
 
@@ -137,8 +140,9 @@ export class TestSwarm {
     if (problem !== null) this.#warnOnce(problem.hint, `the swarm lacks agents: ${problem.text}`);
     if (problem !== null && problem.limitMs < Infinity) return;
     const wanted = agentsWanted(plan, summary, settings, this.#leadMs);
-    const agents = Math.min(maxAgents, wanted.agents);
-    if (wanted.agents > maxAgents)
+    this.#decisions = [...this.#decisions.slice(1), wanted.agents];
+    const agents = Math.min(maxAgents, ...this.#decisions);
+    if (Math.min(...this.#decisions) > maxAgents)
       this.#warnOnce("limit", `the test may need ${wanted.agents} agents or more, but --max-agents is ${maxAgents}`);
     if (agents <= this.#agents) return;
     this.#note(`growing from ${this.#agents} to ${agents} agents, because the load needs their ${wanted.resource}`);

@@ -23,10 +23,10 @@ const stages = [
 const SPIKE = planOf({ executor: "ramping-arrival-rate", startRate: 100, stages });
 const FLAT = planOf(constant(100));
 
-/** Three agents of one core have run for 30 s. An iteration costs 10 ms, so each has room for 75 a second. */
+/** Three agents of one core have run for 30 s. An iteration costs 10 ms, so each has room for 70 a second. */
 function live({ started = 100, target = 100, vus = 10, memoryMb = 200, cpuMs = 10, last = {} } = {}) {
   const series = Array.from({ length: 30 }, (_, t) => ({ t, started, target, vus, agents: 3, ...(t > 20 && last) }));
-  const cores = { load: (started * cpuMs) / 3000, base: 0.05, available: 1 };
+  const cores = { load: (started * cpuMs) / 3000, base: 0, available: 1 };
   return {
     durationSeconds: 30,
     series,
@@ -39,13 +39,27 @@ const wanted = (plan, summary, leadMs = 60_000, millicores = 1000) =>
   agentsWanted(plan, summary, { millicores, memoryMiB: 1024 }, leadMs).agents;
 
 it("sizes for the highest load within the lead time, by the CPU that is reserved", () => {
-  assert.deepEqual([wanted(SPIKE, live(), 20_000), wanted(SPIKE, live()), wanted(FLAT, live(), 0, 250)], [2, 10, 7]);
+  assert.deepEqual([wanted(SPIKE, live(), 20_000), wanted(SPIKE, live()), wanted(FLAT, live(), 0, 250)], [2, 10, 6]);
   assert.equal(wanted(planOf({ executor: "ramping-vus", startVUs: 100, stages }), live({ target: 0, vus: 100 })), 10);
   assert.equal(wanted(SPIKE, { ...live(), generator: {} }), 0);
+  assert.equal(wanted(SPIKE, live({ last: { joined: 1 } })), 0);
+});
+
+it("does not multiply what idle agents cost by a coming spike", () => {
+  const plan = planOf({
+    executor: "ramping-arrival-rate",
+    startRate: 2,
+    stages: [
+      { duration: "60s", target: 2 },
+      { duration: "1s", target: 5000 },
+    ],
+  });
+  assert.equal(wanted(plan, live({ started: 2, target: 2, cpuMs: 60 }), 60_000, 250), 3);
 });
 
 it("grows for load that busy agents drop, but not for load that a slow target holds back", () => {
-  assert.equal(wanted(FLAT, live({ started: 28, cpuMs: 100 })), 14);
+  assert.equal(wanted(FLAT, live({ started: 28, cpuMs: 100 })), 15);
+  assert.equal(wanted(SPIKE, live({ started: 80, last: { generator: "bottleneck" } })), 10);
   assert.equal(wanted(SPIKE, live({ started: 2, cpuMs: 100, vus: 3000 })), 1);
 });
 
@@ -63,11 +77,11 @@ it("wants no more agents than VUs, and knows a test that starts at its peak", ()
 });
 
 it("says how much room was left, or how many agents the test needs", () => {
-  assert.deepEqual(costTexts(live({ started: 75, target: 75 })), [
+  assert.deepEqual(costTexts(live({ started: 70, target: 70 })), [
     "10ms of CPU per iteration, 200 MB per agent",
     "there was CPU for about 3 times this load",
   ]);
-  assert.equal(costTexts(live({ started: 280, target: 700 }))[1], "the test needs about 10 agents of this size");
+  assert.equal(costTexts(live({ started: 280, target: 690 }))[1], "the test needs about 10 agents of this size");
 });
 
 it("plans with the cost of --measured, and refuses a run that has none", async () => {

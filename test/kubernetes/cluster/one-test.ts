@@ -18,25 +18,25 @@ const leftovers = async () =>
     .split("\n")
     .filter((name) => name.includes("loadswarm"));
 
-/** An iteration computes for about 15 ms. */
+/** An iteration computes for about 3 ms, so the peak needs most of a core. */
 const RAMP = `
 import exec from "k6/execution";
 import http from "k6/http";
 
-const stages = [{ duration: "200s", target: 40 }, { duration: "40s", target: 40 }];
-export const options = { scenarios: { ramp: { executor: "ramping-arrival-rate", startRate: 2, stages, preAllocatedVUs: 300 } } };
+const stages = [{ duration: "150s", target: 260 }, { duration: "20s", target: 260 }];
+export const options = { scenarios: { ramp: { executor: "ramping-arrival-rate", startRate: 20, stages, preAllocatedVUs: 300 } } };
 
 export default function () {
   let hash = 0;
-  for (let i = 0; i < 1e7; i++) hash = Math.imul(hash, 31) ^ i;
+  for (let i = 0; i < 1e6; i++) hash = Math.imul(hash, 31) ^ i;
   http.get(\`${TARGET}/hit?run=ramp&k=\${exec.scenario.iterationInTest}\`, { headers: { hash: String(hash) } });
 }`;
-const RAMP_ITERATIONS = 200 * 21 + 40 * 40;
+const RAMP_ITERATIONS = 150 * 140 + 20 * 260;
 /** `up` rounds a CPU limit up to whole cores, so this kubectl lowers it to what the agents reserve. */
 const LIMITING_KUBECTL = `#!/bin/bash
 PATH=\${PATH#*:}
 [[ $* = *--filename=-* ]] || exec kubectl "$@"
-sed 's/"limits":{"cpu":"1"/"limits":{"cpu":"200m"/' | kubectl "$@"`;
+sed 's/"limits":{"cpu":"1"/"limits":{"cpu":"300m"/' | kubectl "$@"`;
 
 export function oneTest(): void {
   step("runs the README's command, exits with the test's code and leaves nothing", async (t) => {
@@ -56,12 +56,12 @@ export function oneTest(): void {
   step("grows ahead of a ramp that three agents cannot send", async (t) => {
     bed.write("ramp.js", RAMP);
     bed.write("limiting/kubectl", LIMITING_KUBECTL);
-    const command = `chmod +x limiting/kubectl; PATH=$PWD/limiting:$PATH ${up(SMALL, "ramp.js")} --json -`;
+    const command = `chmod +x limiting/kubectl; PATH=$PWD/limiting:$PATH ${up("--cpu 300m", "ramp.js")} --json - 2> >(tee ../logs/ramp.log >&2)`;
     const { code, stdout, stderr } = await bed.cluster.attempt(command, 480_000);
     t.diagnostic(stderr);
     const { generator, agents } = JSON.parse(stdout);
     const hits = bed.target.hits("ramp");
-    const needed = Math.ceil((40 * generator.cpuMsPerIteration) / 1000 / (0.2 - generator.cores.base));
+    const needed = Math.ceil((260 * generator.cpuMsPerIteration) / 1000 / (0.3 - generator.cores.base));
     t.diagnostic(
       `${hits.length} of ${RAMP_ITERATIONS} requests, from ${agents.planned} agents where ${needed} were needed`,
     );
