@@ -56,9 +56,9 @@ async function loadswarm(...args: string[]) {
   return { stdout, requests: received.toSorted() };
 }
 
-function sendsEachTest(flagsOf: () => string[]): void {
+function sendsEachTest(flagsOf: () => string[], command = "run"): void {
   const tests = {
-    "a URL": [["run", url, "--rate", "5", "--duration", "4s"], Array(20).fill("GET /")],
+    "a URL": [[command, url, "--rate", "5", "--duration", "4s"], Array(20).fill("GET /")],
     "a k6 script with its imports and data": [["k6", "run", "script.js"], K6_REQUESTS],
     "an Artillery file with its processor and data": [["artillery", "run", "test.yml"], ARTILLERY_REQUESTS],
   };
@@ -80,7 +80,7 @@ describe("--to", () => {
     await untilMembers(first.apiUrl, 2, TIMEOUT_MS);
   });
   after(() => agents.end());
-  sendsEachTest(() => ["--to", first.apiUrl]);
+  sendsEachTest(() => ["--to", first.apiUrl], "publish");
 });
 
 // The demo judges itself by what its own target received.
