@@ -1,7 +1,7 @@
 // Formats a comparison as text for the terminal, and as Markdown for docs/benchmarks.md.
 
 import { type Comparison, type Figure, figuresOf, OURS } from "./results.ts";
-import { DESCRIPTIONS, type Workload, WORKLOADS } from "./workloads.ts";
+import { DESCRIPTIONS, type Workload } from "./workloads.ts";
 
 export function textTable(workload: Workload, figures: readonly Figure[]): string {
   const header = [
@@ -46,10 +46,13 @@ function cells(workload: Workload, figure: Figure): string[] {
   ];
 }
 
+/** The page has tables for these, on which docs/sizing.md rests. Its chart has all workloads. */
+const ON_PAGE: readonly Workload[] = ["bare", "open", "script-given", "locustfile", "artillery-file"];
+
 /** Returns the generated part of docs/benchmarks.md. */
 export function documentOf(comparison: Comparison): string {
   const { machine, settings, startedAt, missing, tools } = comparison;
-  const workloads = WORKLOADS.filter((workload) => figuresOf(comparison, workload).length > 0);
+  const workloads = ON_PAGE.filter((workload) => figuresOf(comparison, workload).length > 0);
   const absent = missing.length === 0 ? "" : ` These were not installed: ${missing.join(", ")}.`;
   const versions = tools.filter(({ name }) => name !== OURS).map(({ name, version }) => `${name} ${version}`.trim());
   const rounds = settings.rounds === 1 ? "one round" : `${settings.rounds} rounds`;

@@ -64,9 +64,9 @@ class User(HttpUser):
   const { launcher, env } = await installedPackage();
   symlinkSync(launcher, join(folder, "loadswarm"));
   const setUp = `cd ${folder}; export PATH=${folder}:${dirname(LOCUST_2.python)}:$PATH XDG_CACHE_HOME=${env.XDG_CACHE_HOME}`;
-  const [, [, block]] = read("README.md").matchAll(/^```sh\n(.*?)^```/gms);
+  const [[, ofK6], , [, ofOthers]] = read("README.md").matchAll(/^```sh\n(.*?)^```/gms);
   // A minute of Locust would show no more than two seconds do.
-  for (const command of block.replace("-t 1m", "-t 2s").trim().split("\n")) {
+  for (const command of (ofK6 + ofOthers).replace("-t 1m", "-t 2s").trim().split("\n")) {
     await fetch(`${target.url}/reset`, { method: "POST" });
     const { code, stdout, stderr } = await shell(`${setUp}; ${command}`);
     assert.equal(code, 0, stdout + stderr);
