@@ -104,16 +104,17 @@ it("a test or CI runs every command of the README", () => {
   const blocks = [...read("README.md").matchAll(/^```sh\n(.*?)^```/gms)].map(([, block]) =>
     block.replace(/ +#.*/g, "").trim().split("\n"),
   );
-  // A new block needs a test. examples.system.test.ts runs the second, and test/kubernetes/cluster/one-test.ts the third.
-  const [[install, ...ofClone], , ofCluster, ...others] = blocks;
+  // A new block needs a test. examples.system.test.ts runs the tools', and test/kubernetes/cluster/one-test.ts the last.
+  const [, [install, demo, ...ofClone], , ofCluster, ...others] = blocks;
   assert.deepEqual([ofCluster.length, others], [2, []]);
   // test/package/install.system.test.ts does this in two steps, so as to leave no file in the checkout.
   assert.equal(install, 'npm install -g "./$(npm pack --silent)"');
   const ofCi = read(".ci/run")
     .replace(/ \|\| status=\$\?$/gm, "")
     .split("\n");
+  assert.equal(demo, "loadswarm demo");
   assert.deepEqual(
-    ofClone.filter((command) => !ofCi.includes(command)),
+    ["npm run demo", ...ofClone].filter((command) => !ofCi.includes(command)),
     [],
   );
 });
