@@ -36,6 +36,10 @@ export function restrictionsOf(hasNetwork: boolean): Restrictions {
       "--allow-worker",
       // Give the young generation the same limit as a load thread's (threads/spawn.ts). V8 would let it grow to 64 MB.
       "--max-semi-space-size=4",
+      // V8 takes requests in flight for long-lived objects, and would then allocate later ones in the old generation.
+      "--no-allocation-site-pretenuring",
+      // So little survives a collection of the young generation that waking helper threads costs more than it saves.
+      "--no-parallel-scavenge",
       ...(hasNetwork && process.allowedNodeEnvironmentFlags.has("--allow-net") ? ["--allow-net"] : []),
       ...(hasNetwork && canDropRights() && needsFfi ? ["--allow-ffi"] : []),
       ...[...new Set(readable)].map((path) => `--allow-fs-read=${path}`),
