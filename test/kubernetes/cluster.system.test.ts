@@ -97,7 +97,7 @@ function upgrade(installer: Installer): void {
   step("starts the last release on the labelled nodes", async () => {
     const archive = ["archive", "--prefix=released/", `--output=${bed.cluster.home}/released.tar`];
     execFileSync("git", [...archive, RELEASED_COMMIT, "k8s"], { cwd: ROOT });
-    await bed.cluster.run(`tar -xf released.tar\n${blockBelow("The chart and the manifests")}`);
+    await bed.cluster.run(`tar -xf released.tar\n${blockBelow("Helm and Kustomize")}`);
     await installer.installRelease();
     await bed.type("kubectl label node NODE… loadswarm.io/pool=true", { "NODE…": "node1 node2" });
     await bed.type(ROLLOUT);
