@@ -18,20 +18,23 @@ const leftovers = async () =>
     .split("\n")
     .filter((name) => name.includes("loadswarm"));
 
-/** An iteration computes for about 3 ms, so the peak needs most of a core. */
+/** At this rate, the iterations and the agents together need about one core. */
+const PEAK = 170;
+/** An iteration computes by the clock, for 4.5 ms on average, so that a fast machine needs as many agents as a slow one. */
 const RAMP = `
 import exec from "k6/execution";
 import http from "k6/http";
 
-const stages = [{ duration: "150s", target: 260 }, { duration: "20s", target: 260 }];
+const stages = [{ duration: "150s", target: ${PEAK} }, { duration: "20s", target: ${PEAK} }];
 export const options = { scenarios: { ramp: { executor: "ramping-arrival-rate", startRate: 20, stages, preAllocatedVUs: 300 } } };
 
 export default function () {
   let hash = 0;
-  for (let i = 0; i < 1e6; i++) hash = Math.imul(hash, 31) ^ i;
+  for (const endMs = Date.now() + 5; Date.now() < endMs; )
+    for (let i = 0; i < 1e4; i++) hash = Math.imul(hash, 31) ^ i;
   http.get(\`${TARGET}/hit?run=ramp&k=\${exec.scenario.iterationInTest}\`, { headers: { hash: String(hash) } });
 }`;
-const RAMP_ITERATIONS = 150 * 140 + 20 * 260;
+const RAMP_ITERATIONS = (150 * (20 + PEAK)) / 2 + 20 * PEAK;
 /** `up` rounds a CPU limit up to whole cores, so this kubectl lowers it to what the agents reserve. */
 const LIMITING_KUBECTL = `#!/bin/bash
 PATH=\${PATH#*:}
@@ -60,8 +63,9 @@ export function oneTest(): void {
     const { code, stdout, stderr } = await bed.cluster.attempt(command, 480_000);
     t.diagnostic(stderr);
     const { generator, agents } = JSON.parse(stdout);
+    t.diagnostic(JSON.stringify(generator));
     const hits = bed.target.hits("ramp");
-    const needed = Math.ceil((260 * generator.cpuMsPerIteration) / 1000 / (0.3 - generator.cores.base));
+    const needed = Math.ceil((PEAK * generator.cpuMsPerIteration) / 1000 / (0.3 - generator.cores.base));
     t.diagnostic(
       `${hits.length} of ${RAMP_ITERATIONS} requests, from ${agents.planned} agents where ${needed} were needed`,
     );
