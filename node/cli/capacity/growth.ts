@@ -34,7 +34,9 @@ export function agentsWanted(
 ): Wanted {
   const { current, generator, scenarios, durationSeconds, plannedSeconds = Infinity } = summary;
   const points = completePoints(summary).slice(-WINDOW_SECONDS);
-  if (current === undefined || generator.cores === undefined || durationSeconds >= plannedSeconds)
+  // An agent that joins in the last seconds would take its share with cold code, and leave no time to make up for that.
+  const isEnding = plannedSeconds - durationSeconds < SETTLING_SECONDS;
+  if (current === undefined || generator.cores === undefined || points.length === 0 || isEnding)
     return { agents: 0, resource: "CPU" };
   const mean = (values: number[]): number => values.reduce((sum, value) => sum + value, 0) / values.length;
   const started = mean(points.map((point) => point.started));

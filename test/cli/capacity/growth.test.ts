@@ -45,6 +45,14 @@ it("sizes for the highest load within the lead time, by the CPU that is reserved
   assert.equal(wanted(SPIKE, live({ last: { joined: 1 } })), 0);
 });
 
+it("adds no agent in the last seconds of a run, or without a complete second", () => {
+  const changes = [{ plannedSeconds: 60 }, { plannedSeconds: 50 }, { series: [] }];
+  assert.deepEqual(
+    changes.map((change) => wanted(FLAT, { ...live(), ...change })),
+    [2, 0, 0],
+  );
+});
+
 it("does not multiply what idle agents cost by a coming spike", () => {
   const plan = planOf({
     executor: "ramping-arrival-rate",
