@@ -18,7 +18,8 @@ import { filesInTexts, filesOfElements, type Folders, foldersIn, isInside } from
 import { isScript, jarsOf, pathProperties } from "./data-files.ts";
 import { type Element, propertyOf, readElements } from "./elements.ts";
 import { FILE_FLAGS, type Flag, propertiesOf } from "./properties.ts";
-import { absoluteWritesOf, lateGroupsOf, refuseSharedState, sharedStateOf } from "./shared-state.ts";
+import { absoluteWritesOf, lateGroupsOf, outsideWritesOf, readsOfListeners } from "./shared-state.ts";
+import { refuseSharedState, sharedStateOf } from "./shared-state.ts";
 
 export interface Options extends SourceValues {
   /** `agents` is set by commands that start agents, and `to` by commands that connect to a swarm. */
@@ -158,14 +159,18 @@ async function projectOf(file: string, context: Context) {
 }
 
 /** Finds what the agents must do for the plan. @throws LoadswarmError PLAN_INVALID if it cannot be divided */
-function needsOf({ elements, inspection, scriptOf, local, isDivided, isRemote }: Project, { options, warn }: Context) {
+function needsOf(project: Project, { options, warn }: Context) {
+  const { elements, inspection, scriptOf, local, folders, properties, isDivided, isRemote } = project;
   const codeIn = (element: Element): string => codeOf(element, scriptOf(element));
   const { refused, usesValues } = sharedStateOf(elements, inspection.layout, scriptOf);
   const mayWrite = local.jars.length > 0 || elements.some((element) => mayWriteFiles(element, codeIn(element)));
   const features = new Set(inspection.features);
   if (!isDivided) return { usesValues, features };
-  if (!options["per-process-locks"])
-    refuseSharedState([...refused, ...inspection.local, ...(isRemote ? absoluteWritesOf(elements, codeIn) : [])]);
+  const values = [...properties.values, ...Object.entries(inspection.variables)];
+  const ofFiles = isRemote
+    ? [...absoluteWritesOf(elements, codeIn), ...outsideWritesOf(elements, codeIn, inspection.files, folders)]
+    : readsOfListeners(elements, codeIn, inspection.outputs, values);
+  if (!options["per-process-locks"]) refuseSharedState([...refused, ...inspection.local, ...ofFiles]);
   if (elements.some((each) => /hreadGroup\b[^]*umberOfThreads/.test(codeIn(each)))) features.add("groupCounts");
   if (local.features.includes("files") && (mayWrite || inspection.outputs.length > 0)) features.add("files");
   if (local.features.includes("files")) return { usesValues, features };

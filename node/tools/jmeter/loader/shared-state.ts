@@ -1,10 +1,11 @@
 // Finds state that a JMeter plan's threads share within one JVM, such as locks, which does not work across agents.
 
-import { basename } from "node:path";
+import { basename, isAbsolute, resolve } from "node:path";
 import { LoadswarmError } from "../../../common/errors.ts";
 import type { Layout } from "../plan/types.ts";
+import type { Inspection } from "../runtime/inspect.ts";
 import { buildsOnProperty, codeOf, propertiesReadBy, propertiesWrittenBy, writesFiles } from "./code.ts";
-import { namesIn } from "./data-files.ts";
+import { type Folders, isInside, namesIn } from "./data-files.ts";
 import { type Element, propertyOf } from "./elements.ts";
 
 const MAX_LISTED = 5;
@@ -125,6 +126,49 @@ export function absoluteWritesOf(elements: readonly Element[], codeIn: (element:
         code,
       )?.[1];
     return path !== undefined && writesFiles(code) ? [sentenceOf(element, `writes to the absolute path ${path}`)] : [];
+  });
+}
+
+/** Describes the savers and scripts that write outside the project's folders, from where no file comes back. */
+export function outsideWritesOf(
+  elements: readonly Element[],
+  codeIn: (element: Element) => string,
+  files: Inspection["files"],
+  { plan, cwd }: Folders,
+): string[] {
+  const isOutside = (path: string): boolean => ![plan, cwd].some((root) => isInside(root, resolve(cwd, path)));
+  return elements.flatMap((element) => {
+    const prefix = propertyOf(element, "FileSaver.filename");
+    const saved = files.filter((file) => file.kind === "ResultSaver" && file.element === element.name);
+    const written = codeIn(element).matchAll(/(?:Writer|OutputStream|__StringToFile)\(\s*["']?(\.\.\/[^"',\n]+)/g);
+    const paths = [...saved.map(({ value }) => value), ...written.map((match) => match[1]!)];
+    const path = isAbsolute(prefix) ? prefix : paths.find(isOutside);
+    return path === undefined ? [] : [sentenceOf(element, `writes to ${path}, which would stay on each agent`)];
+  });
+}
+
+/**
+ * Describes the elements of tearDown that name the file of a listener, directly or by one of `values`. Local agents work
+ * in the command's folder, where that file is written only after the run.
+ */
+export function readsOfListeners(
+  elements: readonly Element[],
+  codeIn: (element: Element) => string,
+  outputs: Inspection["outputs"],
+  values: readonly (readonly [name: string, value: string])[],
+): string[] {
+  const readers = elements.filter(({ group, kind }) => group?.kind === "PostThreadGroup" && kind !== "ResultCollector");
+  return outputs.flatMap(({ path }) => {
+    const file = basename(path);
+    const keys = values.filter(([, value]) => basename(value) === file).map(([name]) => RegExp.escape(name));
+    const names = [
+      String.raw`(?<![\w.-])${RegExp.escape(file)}(?![\w.-])`,
+      ...keys.map((key) => `["'({]${key}["',)}]`),
+    ];
+    const named = new RegExp(names.join("|"));
+    return readers
+      .filter((each) => named.test([codeIn(each), ...each.properties.map(([, value]) => value)].join("\n")))
+      .map((each) => sentenceOf(each, `reads the listener's file ${file}, which tearDown gets only with --to`));
   });
 }
 

@@ -5,9 +5,10 @@ import { mkdirSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join, relative } from "node:path";
 import { after, describe, it } from "node:test";
 import { LoadswarmError } from "../../../../node/common/errors.ts";
+import { codeOf } from "../../../../node/tools/jmeter/loader/code.ts";
 import { filesInTexts, filesOfElements } from "../../../../node/tools/jmeter/loader/data-files.ts";
 import { readElements } from "../../../../node/tools/jmeter/loader/elements.ts";
-import { sharedStateOf } from "../../../../node/tools/jmeter/loader/shared-state.ts";
+import { outsideWritesOf, readsOfListeners, sharedStateOf } from "../../../../node/tools/jmeter/loader/shared-state.ts";
 import { temporaryFolder } from "../../../support/cli.ts";
 import { csv, element, group, http, jmx, script } from "../../../support/jmx.ts";
 
@@ -105,6 +106,33 @@ it("the body of a request is no script, and a file that the load writes for itse
   const { refused, usesValues } = sharedStateOf(elements, { serial: false, groups: [] }, () => "");
   assert.deepEqual([refused.length, usesValues], [1, false]);
   assert.match(refused[0], /"code" .* writes ids\.csv/);
+});
+
+const codeIn = (each) => codeOf(each, "");
+
+it("savers and scripts are found if their files would stay on the agents", () => {
+  const saver = (name, prefix) => element("ResultSaver", name, { "FileSaver.filename": prefix });
+  const savers = [saver("fixed", `${cwd}/a`), saver("outside", "${__P(b)}"), saver("inside", "${__P(c)}")];
+  const code = script('new FileReader("../in.txt"); new FileWriter("own.txt"); new FileWriter("../out.txt")');
+  const files = [
+    { kind: "ResultSaver", element: "outside", value: "/elsewhere/b" },
+    { kind: "ResultSaver", element: "inside", value: `${cwd}/c` },
+  ];
+  const found = outsideWritesOf(read(jmx(group({}, ...savers, code))).elements, codeIn, files, { plan: cwd, cwd });
+  assert.deepEqual(
+    found.map((sentence) => /writes to (.*),/.exec(sentence)[1]),
+    [`${cwd}/a`, "/elsewhere/b", "../out.txt"],
+  );
+});
+
+it("a tearDown group is found if it reads the file of a listener", () => {
+  const countIn = (code) => {
+    const listener = element("ResultCollector", "all", { filename: "out/all.jtl" });
+    const { elements } = read(jmx(group({ kind: "PostThreadGroup" }, listener, script(code))));
+    return readsOfListeners(elements, codeIn, [{ path: "out/all.jtl" }], [["log", "out/all.jtl"]]).length;
+  };
+  const codes = ['new File("out/all.jtl")', 'new File(props.get("log"))', 'log.info("small.jtl")'];
+  assert.deepEqual(codes.map(countIn), [1, 1, 0]);
 });
 
 describe("the files of a plan", () => {
