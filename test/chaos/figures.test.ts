@@ -102,6 +102,11 @@ describe("recovery", () => {
     });
   }
 
+  it("finds a place for every older request, also if all come 30 ms after their places", () => {
+    const hits = log((_, atMs) => [atMs + (due(2000, 2500, atMs) || due(3000, 3500, atMs) ? 1030 : 0)]);
+    assert.equal(recovery(hits, 3000, 9000, SCHEDULE, calm).lowest, 1);
+  });
+
   it("lets an older request stand for one arrival only", () => {
     // For a second only every fifth place is used, by an older request, and all that were due then come 3 s later.
     const hits = log((k, atMs) => [

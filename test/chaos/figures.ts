@@ -77,7 +77,7 @@ export function twice(hits: readonly Hit[], fromMs: number, toMs: number): numbe
 
 /**
  * Returns the requests that came on time, or in whose place their agent sent an older one
- * (node/plan/schedule/late-backlog.ts). Each older one takes a single place, and `spare` has those that took none.
+ * (node/plan/schedule/late-backlog.ts). Each older one takes a single place, and `spare` has those whose place is unknown.
  */
 export function onTime(hits: readonly Hit[], startMs: number, rate: number): { counted: Hit[]; spare: Hit[] } {
   const dueMs = ({ k }: Hit): number => startMs + (k * 1000) / rate;
@@ -87,12 +87,14 @@ export function onTime(hits: readonly Hit[], startMs: number, rate: number): { c
   const late = hits.filter((hit) => lateMs(hit) > ON_TIME_MS - CLOCK_ERROR_MS);
   for (const ofAgent of Map.groupBy(late, ({ from }) => from).values()) {
     const waiting = ofAgent.filter((hit) => lateMs(hit) >= ON_TIME_MS).sort((a, b) => a.k - b.k);
+    // A request after this time may have taken the place of an arrival that the log does not have yet.
+    const lastPlaceMs = waiting.length === 0 ? 0 : dueMs(waiting.at(-1)!) + LOG_ERROR_MS;
     for (const older of ofAgent) {
-      const dueIn = (fromMs: number, toMs: number) => (hit: Hit) => dueMs(hit) >= fromMs && dueMs(hit) <= toMs;
-      const before = waiting.findLastIndex(dueIn(older.atMs - IN_PLACE_MS, older.atMs + LOG_ERROR_MS));
-      const place = before >= 0 ? before : waiting.findIndex(dueIn(older.atMs, older.atMs + CLOCK_ERROR_MS));
-      if (place < 0) spare.push(older);
-      else counted.push(...waiting.splice(place, 1));
+      // Take the earliest place, because a later request can still take the later ones.
+      const [fromMs, toMs] = [older.atMs - IN_PLACE_MS, older.atMs + CLOCK_ERROR_MS];
+      const place = waiting.findIndex((hit) => dueMs(hit) >= fromMs && dueMs(hit) <= toMs);
+      if (place < 0 || older.atMs > lastPlaceMs) spare.push(older);
+      if (place >= 0) counted.push(...waiting.splice(place, 1));
     }
   }
   return { counted, spare: spare.sort((a, b) => a.atMs - b.atMs) };
