@@ -4,10 +4,11 @@ import { emptyTotals, intervalsOf, mergeIntervals, mergeTotals } from "../../met
 import { packedPoint } from "../../metrics/packed-sketch.ts";
 import { nonEmpty, type Point, type Snapshot, type Totals } from "../../metrics/results.ts";
 import { mergeSeries, sortSeries } from "../../metrics/series/merge.ts";
-import type { Series } from "../../metrics/series/series.ts";
+import { FAILURES, type Series, THREAD_CRASH } from "../../metrics/series/series.ts";
 import type { WithRanges } from "../../plan/schedule/pools.ts";
 import type { Assignment } from "../../plan/schedule/schedule.ts";
 import type { Measured } from "../recording/report.ts";
+import { reservedTags, seriesKey } from "../session/keys.ts";
 import { applyChanges } from "./list-changes.ts";
 import type { ReportMessage } from "./messages.ts";
 import { applySeriesChanges } from "./series-changes.ts";
@@ -20,6 +21,9 @@ interface Results {
   readonly all: readonly Series[];
   readonly points: Map<number, Point>;
 }
+
+/** The cause is only logged, because it may quote the stderr of the sandbox, in which no secret is masked. */
+const CRASH_TAGS = { name: "load thread", status: "0", kind: THREAD_CRASH, reason: "the script's process ended" };
 
 export class RunResults {
   readonly #run: string;
@@ -63,6 +67,14 @@ export class RunResults {
     this.#past = this.#sum();
     this.#current = this.#empty();
     return totals.scenarios.reduce((sum, one) => sum + one.started - one.completed - one.interrupted, 0);
+  }
+
+  /** Records that a sandbox has crashed. Its interrupted iterations count as started, so no ledger shows their loss. */
+  countCrash(): void {
+    const value = { type: "failures", count: 1, sample: "" } as const;
+    const crash = { ...seriesKey(FAILURES, reservedTags(CRASH_TAGS)), value };
+    const past = this.#past ?? this.#empty();
+    this.#past = { ...past, reported: mergeSeries(past.reported, [crash]), all: sortSeries([...past.all, crash]) };
   }
 
   /** Builds a snapshot with the intervals in `changed`, or with all of them if `changed` is omitted or the run is `done`. */

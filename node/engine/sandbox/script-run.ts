@@ -148,7 +148,9 @@ export class ScriptRun {
     if (load === null) return;
     const { clock, listener } = this.#host;
     listener.onHolds?.(this.#run, NOTHING_HELD);
-    const cost = interruptedText(load.results.abandon());
+    const interrupted = load.results.abandon();
+    if (interrupted > 0 && !this.#isClosed) load.results.countCrash();
+    const cost = interruptedText(interrupted);
     const text = `the process of the script has ended, which interrupted ${cost} and lost up to 1 s of results: ${why}`;
     listener.onLog?.(this.#run, [{ level: "error", text }]);
     listener.onError(new LoadswarmError("INTERNAL", text, "If this repeats, give the agent more memory."));

@@ -11,6 +11,7 @@ import { loadswarm } from "../../support/cli.ts";
 import { MAIN } from "../../support/program.ts";
 
 const IMPORTS = `import http from "k6/http"; import exec from "k6/execution"; import { check, sleep } from "k6";`;
+const ON_LINUX = { skip: process.platform !== "linux" && "it finds the process in /proc" };
 
 const range = (from, count) => Array.from({ length: count }, (_, i) => from + i);
 const onThreeAgents = (file, url, ...flags) => loadswarm("run", file, "--agents", "3", "-e", `URL=${url}`, ...flags);
@@ -82,6 +83,20 @@ it("a script that loops endlessly ends when its agent is killed", async (t) => {
   agent.kill("SIGKILL");
   await once(agent, "exit");
   await until(() => isClosed, "the script's process has ended", 10_000);
+});
+
+it("exits with 111 if the script's process dies after all iterations have started", ON_LINUX, async (t) => {
+  await using target = await startTarget();
+  // The first pause lets the process report that the iteration has started.
+  const file =
+    scriptFile(`${IMPORTS} export const options = { scenarios: { s: { executor: "shared-iterations", maxDuration: "5s" } } };
+    export default function () { sleep(5); http.get("${target.url}/"); sleep(60); }`);
+  const agent = spawn(process.execPath, [MAIN, "run", file, "--workers", "1"], { stdio: "ignore" });
+  t.after(() => agent.kill("SIGKILL"));
+  await until(() => target.seen.length > 0, "the script runs");
+  for (const pid of readFileSync(`/proc/${agent.pid}/task/${agent.pid}/children`, "utf8").match(/\d+/g))
+    process.kill(Number(pid), "SIGKILL");
+  assert.deepEqual(await once(agent, "exit"), [111, null]);
 });
 
 for (const [what, code, source] of [
