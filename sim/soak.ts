@@ -25,7 +25,7 @@ command that replays each failure. Exit code 1 if a guarantee was violated.
 --keep    Is another name for --resume.
 --table   Prints the table of existing resume files without running anything.
 --worst   Does the same with one row per scenario, which shows the worst values over all numbers of agents.
---summary Prints the table of docs/guarantees.md instead, with one row per guarantee and bound, after a soak or --table.
+--summary Prints the worst values instead, with one row per guarantee and bound, after a soak or --table.
 `;
 /** The old-generation heap limit of each thread. A partition of 1,500 agents needs more than 4 GB. */
 const OLD_MB = 8192;

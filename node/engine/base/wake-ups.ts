@@ -1,5 +1,5 @@
-// Decides when a waiting VU resumes. The thread first reads all responses that have arrived, then resumes VUs for about
-// a millisecond, and then reads again. So a response waits for the work of one VU at most, however many VUs are ready.
+// Decides when a waiting VU resumes. The thread first reads all responses that have arrived, then resumes VUs for
+// 1 to 3 ms, and then reads again. So a response waits for the work of one VU at most, however many VUs are ready.
 // Reading and resuming in batches also makes better use of the CPU's caches.
 
 import { MAX_WAKE_UPS_PER_TURN } from "../limits.ts";
