@@ -22,10 +22,12 @@ const LOOKS = [
   (x) => Object.create(x).body,
   keysIn,
   (x) => Object.keys({ ...x }),
+  // oxlint-disable-next-line unicorn/no-useless-fallback-in-spread
   (x) => ({ ...(x ?? {}), more: { ...null } }).body,
   ({ url: _url, ...rest }) => Object.keys(rest),
   (x) => {
     let rest;
+    // oxlint-disable-next-line loadswarm/no-tuple-assignment
     [{ ...rest }] = [x];
     return rest.body;
   },
