@@ -106,7 +106,7 @@ export const HANDOVERS: readonly Scenario[] = [
     name: "rows-crash",
     description: "an agent is killed, and later the swarm grows, while paced VUs of child processes fetch rows",
     minAgents: 3,
-    seconds: 26,
+    seconds: 30,
     executor: "child-vus",
     timeline: [
       { atS: [4, 6], fault: { kind: "crash", who: { count: 1 } } },
