@@ -261,6 +261,7 @@ export function runMutant({ scenario, agents = 20 }: Mutation, changes: string[]
   );
   const args = ["--import", hook, mutant, scenario, String(agents), String(seeds)];
   const env = { ...process.env, MUTATIONS: JSON.stringify(changes) };
-  const { stdout, stderr } = spawnSync(process.execPath, args, { encoding: "utf8", env, timeout: 120_000 });
+  // The timeout ends a mutant that loops. It is long because these tests get only the CPU time that others leave.
+  const { stdout, stderr } = spawnSync(process.execPath, args, { encoding: "utf8", env, timeout: 900_000 });
   return stdout + stderr;
 }
