@@ -180,7 +180,7 @@ function changesOfValues(): void {
 
   step("runs a k6 script from a ConfigMap once, and then a Job", async () => {
     await HELM.uninstall();
-    await bed.cluster.run(blockAfter("A swarm from .the chart"));
+    await bed.cluster.run(blockAfter("A swarm from the chart"));
     bed.write("script.js", scriptOf("script", "3s"));
     const script = `--set-file script.source=script.js --set script.env.TARGET=${TARGET}`;
     // A release has the chart as an archive.
