@@ -126,7 +126,7 @@ All of them have the labels \`run_id\` and \`scenario\`. In the name of a metric
 digits and \`_\` becomes \`_\`, and such a name ends in eight hexadecimal digits of its SHA-256, so that no two collide.
 
 Native and exponential histograms have buckets for a trend's negative values, which also lower its sum. The classic
-buckets of a trend end at 0, 1, 5, 10, 50, 100, 500, 1,000, 5,000, 10,000 and 100,000.
+buckets of a trend end at 0, 1, 5, 10, 50, 100, 500, 1,000, 2,500, 5,000, 10,000, 30,000, 60,000 and 100,000.
 
 ## Series and cost
 
