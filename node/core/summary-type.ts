@@ -330,7 +330,7 @@ export interface Summary {
    * does beyond 1,000 URLs with ids.
    */
   endpoints?: Summary["steps"];
-  /** The instances of each origin that has several, by address or by `backendHeader`. At most 50 are listed. */
+  /** At most 50 instances of the target: by `backendHeader`, or else by address for each origin that has several. */
   addresses?: (Part & { origin: string })[];
   /** The agents that stand out, at most ten. `durationWithout` is the run's duration without that agent's requests. */
   slowAgents?: (Part & { node?: string; zone?: string; durationWithout: Trend })[];

@@ -229,10 +229,7 @@ export function overrideSettings(document: Document, values: SourceValues): void
     needOwnClient(document, "--max-connection-age");
     document["maxConnectionAge"] = formatDuration(values["max-connection-age"]);
   }
-  if (typeof values["backend-header"] === "string") {
-    needOwnClient(document, "--backend-header");
-    document["backendHeader"] = values["backend-header"];
-  }
+  if (typeof values["backend-header"] === "string") document["backendHeader"] = values["backend-header"];
   overrideTrace(document, values);
 }
 

@@ -84,6 +84,39 @@ it("a plan names the address that fails and the one that cannot be reached, and 
   assert.deepEqual(Object.keys(summary.endpoints), ["third", "GET /orders/{id}"]);
 });
 
+it("both of Locust's clients name the slow pod and the one that fails", LOCUST_2, async () => {
+  const served = { slow: 0, broken: 0, a: 0, b: 0, c: 0 };
+  let turn = 0;
+  await using target = await startTarget((_, response) => {
+    const pod = Object.keys(served)[turn++ % 5];
+    served[pod]++;
+    setTimeout(() => response.writeHead(pod === "broken" ? 503 : 200, { "X-Pod": pod }).end(), pod === "slow" ? SLOW_MS : 0);
+  });
+  const file = `from locust import FastHttpUser, HttpUser, task
+from locust.exception import StopUser
+def visit(user):
+    for _ in range(25): user.client.get("/")
+    user.environment.events.request.fire(request_type="own", name="own", response_time=1, response_length=0, response=7)
+    raise StopUser
+class Usual(HttpUser):
+    host, tasks = "${target.url}", [visit]
+class Fast(FastHttpUser):
+    host, tasks = "${target.url}", [visit]
+`;
+  const folder = temporaryFolder();
+  writeFileSync(join(folder, "locustfile.py"), file);
+  const json = join(folder, "out.json");
+  const load = ["-f", join(folder, "locustfile.py"), "--headless", "-u", "12", "-r", "12", "-t", "6s"];
+  const flags = ["--python", LOCUST_2.python, "--backend-header", "x-pod", "--summary-json", json];
+  const { stderr } = await loadswarm("locust", ...load, ...flags);
+  const { addresses } = JSON.parse(readFileSync(json, "utf8"));
+  assert.deepEqual(Object.fromEntries(addresses.map(({ name, requests }) => [name, requests])), served, stderr);
+  assert.deepEqual(new Set(addresses.map(({ origin }) => origin)), new Set([target.url]));
+  assert.match(stderr, /uneven instance: slow has a /);
+  assert.match(stderr, /broken /);
+  assert.deepEqual(addresses.filter(({ problem }) => problem).map(({ name }) => name).sort(), ["broken", "slow"]);
+});
+
 it("Locust's entries without a name are grouped", LOCUST_2, async () => {
   await using target = await startTarget();
   const file = `import random

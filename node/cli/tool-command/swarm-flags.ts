@@ -2,7 +2,7 @@
 
 import { usageError } from "../../common/errors.ts";
 import type { Io } from "../../common/io.ts";
-import { DRY_RUN, MAX_FILES_SIZE, MIN_AGENTS, OWN_CLIENT, ZONES } from "../../loader/options/source-options.ts";
+import { BACKEND_HEADER, DRY_RUN, MAX_FILES_SIZE, MIN_AGENTS, OWN_CLIENT, ZONES } from "../../loader/options/source-options.ts";
 import type { OptionSpec } from "../../loader/options/spec.ts";
 import { COMMAND_SPECS, OPTION_NAMES } from "../args/command-specs.ts";
 import { AGENTS, BASELINE, CLIENT, ENGINE, OPERATOR_KEY } from "../args/common-options.ts";
@@ -24,6 +24,7 @@ export const SWARM_FLAGS: readonly OptionSpec[] = [
   MIN_AGENTS,
   ZONES,
   ...OWN_CLIENT,
+  BACKEND_HEADER,
   AGENTS,
   ...ENGINE,
   MAX_FILES_SIZE,

@@ -78,7 +78,8 @@ export function agentSeries(
   });
 }
 
-export function addressesOf({ readings, intervals }: Merged): Pick<Summary, "addresses"> {
+/** If the user has named a header, the list is never left out, so that a wrong name shows. */
+export function addressesOf({ readings, intervals }: Merged, isByHeader = false): Pick<Summary, "addresses"> {
   const samples = samplesOf(readings, BY_INSTANCE, "instance", "origin").filter(({ name }) => name !== OTHER);
   const contrasts = contrastsOf(samples, intervals, trendQuantile);
   const rows = [...Map.groupBy(samples, ({ among, name }) => `${among} ${name}`).values()].map((all) => ({
@@ -100,7 +101,8 @@ export function addressesOf({ readings, intervals }: Merged): Pick<Summary, "add
     });
   }
   const several = [...Map.groupBy(rows, ({ origin }) => origin).values()].filter(({ length }) => length > 1).flat();
-  return several.length === 0 ? {} : { addresses: several.sort(byGravity).slice(0, MAX_ADDRESSES) };
+  const listed = (isByHeader ? rows : several).sort(byGravity).slice(0, MAX_ADDRESSES);
+  return listed.length > 0 || isByHeader ? { addresses: listed } : {};
 }
 
 export function slowAgentsOf({ readings, intervals }: Merged): Pick<Summary, "slowAgents"> {

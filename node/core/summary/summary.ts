@@ -136,7 +136,7 @@ export function summarise(
     requests: requestsOf(merged, seconds),
     metrics: metricsOf(merged, plan, seconds),
     scenarios,
-    ...breakdownOf(merged),
+    ...breakdownOf(merged, plan),
     ...zonesOf(plan, merged.readings, takingPart(members, clock), clock.isFinal ? done : null),
     ...observedOf(merged, plan),
     ...failedCapturesOf(merged),
@@ -170,13 +170,14 @@ function outcomesOf(merged: Merged): Pick<Summary, "status" | "errors" | "failur
 
 function breakdownOf(
   merged: Merged,
+  { backendHeader }: Plan,
 ): Pick<
   Summary,
   "steps" | "endpoints" | "addresses" | "slowAgents" | "delivery" | "checks" | "checksByGroup" | "groups"
 > {
   return {
     ...stepsOf(merged),
-    ...addressesOf(merged),
+    ...addressesOf(merged, backendHeader !== undefined),
     ...slowAgentsOf(merged),
     ...(merged.delivery && { delivery: merged.delivery }),
     checks: checksOf(merged),

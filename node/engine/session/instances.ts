@@ -47,9 +47,20 @@ export class Instances {
     const instance =
       this.#header === undefined ? this.#ofPeer(origin, exchange.peer) : this.#ofHeader(origin, exchange);
     if (instance === null || exchange.error === "generator") return;
+    const hasDuration = exchange.error === null || exchange.error === "timeout";
+    this.#add(instance, isFailed, hasDuration ? durationMs : Number.NaN, interval);
+  }
+
+  /** Returns a function that records responses of a child process, whose header had this `value`. */
+  recorderOf(url: string, value: string, isFailed: boolean, interval: number): (durationMs: number) => void {
+    const instance = this.#ofValue(URL.parse(url)?.origin ?? "", value);
+    return (durationMs) => this.#add(instance, isFailed, durationMs, interval);
+  }
+
+  #add(instance: Instance, isFailed: boolean, durationMs: number, interval: number): void {
     const series = this.#series;
     series.hit(instance.failed, isFailed);
-    if (exchange.error === null || exchange.error === "timeout") series.observe(instance.durations, durationMs);
+    series.observe(instance.durations, durationMs);
     if (interval !== instance.interval) series.set(instance.intervals, (instance.interval = interval), interval);
   }
 
@@ -66,7 +77,11 @@ export class Instances {
 
   #ofHeader(origin: string, exchange: Exchange): Instance | null {
     const value = exchange.status === 0 ? null : exchange.header(this.#header!);
-    return value ? this.#named(origin, this.#series.mask(value).slice(0, MAX_NAME_LENGTH).toWellFormed()) : null;
+    return value ? this.#ofValue(origin, value) : null;
+  }
+
+  #ofValue(origin: string, value: string): Instance {
+    return this.#named(origin, this.#series.mask(value).slice(0, MAX_NAME_LENGTH).toWellFormed());
   }
 
   #keyOf(metric: string, origin: string, instance: string): SeriesKey {

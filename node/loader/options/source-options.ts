@@ -97,13 +97,14 @@ export const OWN_CLIENT = [
     "renew HTTP and gRPC connections within this time, so that new backends of a balancer get load",
     CONNECTION_AGE_MS,
   ),
-  flag(
-    "backend-header",
-    "string",
-    "NAME",
-    "list the results by this response header, which names the target's instance",
-  ),
 ] as const;
+
+export const BACKEND_HEADER = flag(
+  "backend-header",
+  "string",
+  "NAME",
+  "list the results by this response header, which names the target's instance",
+);
 
 export const INPUTS = [
   TARGET,
@@ -111,6 +112,7 @@ export const INPUTS = [
   ENV,
   ZONES,
   ...OWN_CLIENT,
+  BACKEND_HEADER,
   flag("tag", "repeated", "NAME=VALUE", `${K6_OPTIONS.tags!.help}; may be repeated`),
   toggle("insecure", "do not verify the certificates of the targets", { short: "k" }),
   flag("proxy", "string", "URL", "send all requests through this HTTP proxy"),

@@ -15,7 +15,8 @@ import type { Options } from "./flags.ts";
 /** @throws LoadswarmError USAGE without a host; PlanError */
 export function loadedOf(inspection: Inspection, locust: Written, values: SourceValues, shell?: Io["env"]): Loaded {
   const zones = typeof values.zones === "string" ? { zones: parseZones(values.zones) } : {};
-  const document = { name: planNameOf(inspection.locustfiles[0]!, "locustfile"), locust, ...zones };
+  const header = typeof values["backend-header"] === "string" ? { backendHeader: values["backend-header"] } : {};
+  const document = { name: planNameOf(inspection.locustfiles[0]!, "locustfile"), locust, ...zones, ...header };
   const minAgents = values["min-agents"] ?? null;
   const cwd = process.cwd();
   const loaded = planOf(inspection, {

@@ -7,11 +7,11 @@ import { readLocust } from "./normalise.ts";
 import { LOCUST } from "./schema.ts";
 import { settingsOf } from "./types.ts";
 
-const { name, target, start, onMinority, zones, observe, files, thresholds, env, $schema } = KEYS;
+const { name, target, start, onMinority, zones, observe, files, thresholds, env, backendHeader, $schema } = KEYS;
 const keys = { name, target, start, onMinority, zones, locust: LOCUST, observe, files, thresholds, env, $schema };
 
 export const format: Format = {
-  schema: struct("A plan that runs a locustfile.", keys),
+  schema: struct("A plan that runs a locustfile.", { ...keys, backendHeader }),
   target: "optional",
   own: {
     key: "locust",

@@ -2,6 +2,7 @@
 
 import type { Arena } from "../../../engine/recording/arena.ts";
 import { UrlNames } from "../../../engine/recording/url-names.ts";
+import { Instances } from "../../../engine/session/instances.ts";
 import { reservedTags, seriesKey } from "../../../engine/session/keys.ts";
 import { maskCredentials } from "../../../engine/session/masking.ts";
 import { ENDPOINT, MAX_URL_SERIES } from "../../../metrics/series/endpoints.ts";
@@ -43,6 +44,7 @@ const messageOf = (text: string): string => maskCredentials(text, null).slice(0,
 
 export class BatchRecorder {
   readonly #arena: Arena;
+  readonly #instances: Instances;
   readonly #urls = new UrlNames(MAX_URL_SERIES);
   /** The `tag=value` pairs that thresholds refer to. Their series are kept even if there are too many request names. */
   readonly #selected: ReadonlySet<string>;
@@ -58,6 +60,7 @@ export class BatchRecorder {
     this.#shown = shown;
     this.#resetAfter = settingsOf(plan).resetStats ? (lastRampOf(plan)?.atMs ?? null) : null;
     this.#arena = arena;
+    this.#instances = new Instances(arena.series, LOCUST_SCENARIO, plan.backendHeader);
     this.#selected = new Set(thresholds.flatMap(({ tags }) => Object.entries(tags).map((tag) => tag.join("="))));
   }
 
@@ -68,6 +71,10 @@ export class BatchRecorder {
     for (let i = 0; i < batch.interrupted; i++) arena.interrupted(0);
     for (const ms of floatsOf(batch.completedMs)) arena.completed(0, ms);
     for (const entry of batch.requests) this.#requests(entry, interval, this.#resetAfter === null);
+    for (const [origin, name, isFailed, timesMs] of this.#resetAfter === null ? batch.instances : []) {
+      const record = this.#instances.recorderOf(origin, name, isFailed, interval);
+      for (const ms of floatsOf(timesMs)) record(ms);
+    }
     if (batch.spawned !== null && batch.spawned >= this.#resetAfter!) this.#resetAfter = null;
     for (const [name, text, place, traceback, count] of batch.exceptions) {
       const reason = messageOf(text) + (place === "" ? "" : ` (${place})`);

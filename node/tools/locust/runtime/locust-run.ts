@@ -74,6 +74,7 @@ export class LocustRun implements ChildTest {
       withheld: index === 0 ? this.#workspace.withheld : [],
       index,
       zone: this.#zone,
+      backendHeader: this.#plan.backendHeader ?? null,
       guard: networksOf(this.#options.guard),
       kept: this.#kept.get(index) ?? null,
     };

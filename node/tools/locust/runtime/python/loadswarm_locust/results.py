@@ -8,16 +8,19 @@ import math
 import traceback
 from array import array
 from collections import Counter
+from contextlib import suppress
 from typing import Any
 from urllib.parse import unquote
 
-from .loading import describe, own_frames, shown_path
+from .loading import LoadError, describe, own_frames, shown_path
 from .stalls import Stalls
 from .unanswered import ERROR, Answers, request_of
 
 #: Each batch of results carries at most this many log lines, and only counts the rest. The agent shows even fewer.
 MAX_LOG_LINES = 500
 MAX_TEXT_LENGTH = 8192
+#: The agent shows even less of a header, but must first see all of a secret in it to mask that.
+MAX_HEADER_LENGTH = 512
 #: Limits the unset variables reported, as a task may invent any number of names. series.ts has the same limit.
 MAX_UNSET_VARIABLES = 100
 
@@ -46,6 +49,8 @@ class Results(logging.Handler):
     def _clear(self) -> None:
         #: Each method, name, status and error maps to the bytes received, the response times and `_is_unnamed`.
         self._requests: dict[tuple[Any, Any, int, str | None], list[Any]] = {}
+        #: Each origin, value of the backend header and outcome maps to the response times.
+        self._instances: dict[tuple[str, str, bool], array[float]] = {}
         self._exceptions: Counter[tuple[str, str, str, str]] = Counter()
         self._lines: list[dict[str, str]] = []
         self._left_out = 0
@@ -64,6 +69,21 @@ class Results(logging.Handler):
             entry = self._requests[key] = [0, array("d"), _is_unnamed(name, url)]
         entry[1].append(math.nan if ms is None else ms)
         entry[0] += size or 0
+
+    def watch_instances(self, events: Any, header: str) -> None:
+        """Also records each request by a header of its response, which names the target's instance."""
+        if not hasattr(events, "request"):
+            raise LoadError("this Locust passes no responses on, which --backend-header needs", "Install Locust 2.")
+
+        def on_request(response_time: Any, response: Any = None, exception: Any = None, **rest: Any) -> None:
+            # A user's own client may pass anything as its response.
+            with suppress(AttributeError):
+                if (value := response.headers.get(header)) and response_time is not None:
+                    origin = "/".join(str(rest.get("url")).split("/", 3)[:3])
+                    key = (origin, str(value)[:MAX_HEADER_LENGTH], bool(exception))
+                    self._instances.setdefault(key, array("d")).append(response_time)
+
+        events.request.add_listener(on_request)
 
     def note_unset(self, name: str, is_own: bool) -> None:
         if (
@@ -109,6 +129,7 @@ class Results(logging.Handler):
                 [str(method), str(name), status, error and error[:MAX_TEXT_LENGTH], size, _packed(times), is_url]
                 for (method, name, status, error), (size, times, is_url) in self._requests.items()
             ],
+            "instances": [[*key, _packed(times)] for key, times in self._instances.items()],
             "exceptions": [[*key, count] for key, count in self._exceptions.items()],
             "lines": self._lines,
             "leftOut": self._left_out,

@@ -42,6 +42,8 @@ def main(setup: dict[str, Any]) -> None:
     capture_log(loaded.environment.parsed_options, results)
     for name in setup["withheld"]:
         logging.warning("This agent's own %s may be a secret, so the file gets it only with --share-env.", name)
+    if setup["backendHeader"]:
+        results.watch_instances(loaded.environment.events, setup["backendHeader"])
     start_opentelemetry(loaded.environment.parsed_options)
     runner = AgentWorker(loaded, results, setup, link) if link else AgentRunner(loaded, results, setup)
     fire_init(loaded)
