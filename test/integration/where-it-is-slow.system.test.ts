@@ -90,7 +90,10 @@ it("both of Locust's clients name the slow pod and the one that fails", LOCUST_2
   await using target = await startTarget((_, response) => {
     const pod = Object.keys(served)[turn++ % 5];
     served[pod]++;
-    setTimeout(() => response.writeHead(pod === "broken" ? 503 : 200, { "X-Pod": pod }).end(), pod === "slow" ? SLOW_MS : 0);
+    setTimeout(
+      () => response.writeHead(pod === "broken" ? 503 : 200, { "X-Pod": pod }).end(),
+      pod === "slow" ? SLOW_MS : 0,
+    );
   });
   const file = `from locust import FastHttpUser, HttpUser, task
 from locust.exception import StopUser
@@ -114,7 +117,13 @@ class Fast(FastHttpUser):
   assert.deepEqual(new Set(addresses.map(({ origin }) => origin)), new Set([target.url]));
   assert.match(stderr, /uneven instance: slow has a /);
   assert.match(stderr, /broken /);
-  assert.deepEqual(addresses.filter(({ problem }) => problem).map(({ name }) => name).sort(), ["broken", "slow"]);
+  assert.deepEqual(
+    addresses
+      .filter(({ problem }) => problem)
+      .map(({ name }) => name)
+      .sort(),
+    ["broken", "slow"],
+  );
 });
 
 it("Locust's entries without a name are grouped", LOCUST_2, async () => {

@@ -20,7 +20,9 @@ import { standaloneContext } from "../../node/engine/threads/standalone-context.
 import { runtimeOf } from "../../node/engine/threads/tools.ts";
 import { load as loadSource } from "../../node/loader/load.ts";
 import { REQUESTS } from "../../node/metrics/series/series.ts";
+import { framed, MAX_DECODED_BYTES } from "../../node/protocols/grpc/framing.ts";
 import { KeptBody } from "../../node/protocols/http/body.ts";
+import { MAX_EVENT_CHARS } from "../../node/protocols/sse/event-parser.ts";
 import { rowsOf } from "../engine/session/support.ts";
 import { temporaryFolder } from "../support/cli.ts";
 import { delivered, holdClock } from "../support/held-clock.ts";
@@ -205,12 +207,37 @@ for (const [name, transport, testOf] of TABLE.filter(([name]) => /^(?:HTTP|a gRP
   });
 }
 
-it("a body that is too large to keep is no failed request", async (t) => {
-  const server = createServer((_, response) =>
-    response.writeHead(200, { "content-length": MAX_KEPT_BODY_BYTES + 1 }).write("x"),
-  );
-  using test = await script("http.get(`http://${at}`)")(await started(t, server));
-  await test.start().ended;
-  const [{ count, unanswered }] = test.rows(REQUESTS);
-  assert.deepEqual([verdictOf(test), count, unanswered], ["generator", 0, 1]);
-});
+const longMessage = (response) => {
+  response.writeHead(200, { "content-type": "application/grpc" }).addTrailers({ "grpc-status": "0" });
+  response.end(framed(Buffer.alloc(MAX_DECODED_BYTES)));
+};
+const checked = (method) =>
+  plan("http", [{ grpc: `test.Test/${method}`, expect: { json: { $: { exists: true } } } }], { protos });
+const TOO_LARGE = [
+  [
+    "a body",
+    createServer,
+    (response) => response.writeHead(200, { "content-length": MAX_KEPT_BODY_BYTES + 1 }).write("x"),
+    script("http.get(`http://${at}`)"),
+  ],
+  ["a gRPC response", createHttp2Server, longMessage, checked("Echo")],
+  ["a message of a gRPC stream", createHttp2Server, longMessage, checked("Count")],
+  [
+    "an event",
+    createServer,
+    (response) =>
+      response
+        .writeHead(200, { "content-type": "text/event-stream" })
+        .write(`data: ${"x".repeat(MAX_EVENT_CHARS + 1)}`),
+    plan("http", [{ sse: "/" }]),
+  ],
+];
+for (const [name, serverOf, respond, testOf] of TOO_LARGE) {
+  it(`${name} that is too large to keep is no failed request`, async (t) => {
+    const server = serverOf((_, response) => respond(response));
+    using test = await testOf(await started(t, server));
+    await test.start().ended;
+    const [{ count, unanswered }] = test.rows(REQUESTS);
+    assert.deepEqual([verdictOf(test), count, unanswered], ["generator", 0, 1]);
+  });
+}

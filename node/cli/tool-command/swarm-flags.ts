@@ -2,7 +2,14 @@
 
 import { usageError } from "../../common/errors.ts";
 import type { Io } from "../../common/io.ts";
-import { BACKEND_HEADER, DRY_RUN, MAX_FILES_SIZE, MIN_AGENTS, OWN_CLIENT, ZONES } from "../../loader/options/source-options.ts";
+import {
+  BACKEND_HEADER,
+  DRY_RUN,
+  MAX_FILES_SIZE,
+  MIN_AGENTS,
+  OWN_CLIENT,
+  ZONES,
+} from "../../loader/options/source-options.ts";
 import type { OptionSpec } from "../../loader/options/spec.ts";
 import { COMMAND_SPECS, OPTION_NAMES } from "../args/command-specs.ts";
 import { AGENTS, BASELINE, CLIENT, ENGINE, OPERATOR_KEY } from "../args/common-options.ts";

@@ -19,7 +19,11 @@ export const MAX_DECODED_BYTES = 1024 * 1024;
 
 export const NOT_ONE_MESSAGE = errorDetail("protocol", "malformed response: not exactly one gRPC message");
 export const CUT_SHORT = errorDetail("protocol", "malformed response: the stream ends within a gRPC message");
-export const TOO_LARGE_TO_DECODE = errorDetail("too_large", "the gRPC message is too large for checks and captures");
+const TOO_LARGE_TO_DECODE = errorDetail(
+  "generator",
+  "the gRPC message is too large for checks and captures",
+  "OVER_BUDGET",
+);
 export const WRONG_TYPE = errorDetail(
   "protocol",
   "malformed response: the message does not have the method's response type",

@@ -10,7 +10,11 @@ import { jsonOf, NOT_ONE_MESSAGE } from "./framing.ts";
 import { GrpcStream, type StreamUser } from "./stream.ts";
 
 const NO_BODY = Buffer.alloc(0);
-const TOO_MANY = errorDetail("too_large", "the messages of the gRPC stream are too large for checks and captures");
+const TOO_MANY = errorDetail(
+  "generator",
+  "the messages of the gRPC stream are too large for checks and captures",
+  "OVER_BUDGET",
+);
 
 export class PlannedStream implements StreamUser {
   readonly stream: GrpcStream;

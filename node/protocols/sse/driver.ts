@@ -14,7 +14,7 @@ const NO_CONTENT = 204;
 
 const NOT_A_STREAM = errorDetail("protocol", "the response is not text/event-stream");
 const COMPRESSED = errorDetail("protocol", "the event stream is compressed, although that was not accepted");
-const TOO_LARGE = errorDetail("too_large", `the data of events exceeds ${MAX_EVENT_CHARS / 2 ** 20} MiB`);
+const TOO_LARGE = errorDetail("generator", `the data of events exceeds ${MAX_EVENT_CHARS / 2 ** 20} MiB`);
 const ENDED_EARLY = errorDetail("reset", "the event stream ended before the step's bound");
 const NO_EVENT = timedOut("waiting for the first event");
 const NO_MORE_EVENTS = timedOut("waiting for further events");

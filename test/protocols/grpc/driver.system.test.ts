@@ -108,7 +108,7 @@ describe("a call to a server", () => {
     ["that sends no message", (stream) => whole(stream, Buffer.alloc(0), OK), "protocol", 200, ""],
     ["that sends a truncated message", (stream) => whole(stream, Buffer.of(0, 0, 0, 0, 9, 1), OK), "protocol", 200, ""],
     ["that sends an undecodable message", (stream) => whole(stream, prefixed(0x0a, 9), OK), "protocol", 200, ""],
-    ["that sends an oversized message", (stream) => whole(stream, longOf(1_048_576), OK), "too_large", 200, ""],
+    ["that sends an oversized message", (stream) => whole(stream, longOf(1_048_576), OK), "generator", 200, ""],
     ["that is a proxy without a backend", (stream) => whole(stream, Buffer.from("sorry"), {}, 502), null, 503, ""],
   ];
   for (const [name, act, error, status, body] of rows) {
