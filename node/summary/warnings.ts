@@ -34,7 +34,7 @@ const EXPLAINERS = {
   "uneven instance": (summary) => findingsOf(instanceRows(summary)),
   "sent in bursts": bursts,
   "timings inflated": inflatedTimings,
-  "not measured": unmeasuredSelectors,
+  "not measured": (summary) => [...unmeasuredSelectors(summary), ...absentHeader(summary)],
   "not observed": failedScrapes,
   "from another run": foreignMessages,
   "not followed": unobservedMessages,
@@ -110,6 +110,11 @@ function unmeasuredSelectors(summary: Summary): string[] {
     .filter(({ metric, noData }) => noData && metric.includes("{") && BY_SCENARIO_ONLY.includes(baseName(metric)))
     .map(({ metric }) => metric);
   return [...new Set(selectors)].map((selector) => `${selector} matched nothing, because no sample had these tags`);
+}
+
+function absentHeader(summary: Summary): string[] {
+  const isAbsent = summary.addresses?.length === 0 && hasEnded(summary) && summary.requests.total > 0;
+  return isAbsent ? ["no response had the header of --backend-header, so there are no results by instance"] : [];
 }
 
 function failedScrapes({ observed }: Summary): string[] {

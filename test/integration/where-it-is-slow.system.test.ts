@@ -84,6 +84,13 @@ it("a plan names the address that fails and the one that cannot be reached, and 
   assert.deepEqual(Object.keys(summary.endpoints), ["third", "GET /orders/{id}"]);
 });
 
+it("a backend header that no response has is reported", async () => {
+  await using target = await startTarget();
+  const scenarios = { s: { executor: "per-vu-iterations", vus: 1, iterations: 2, flow: [{ get: "/" }] } };
+  const { text } = await run("plan.json", { name: "typo", target: target.url, scenarios }, "--backend-header", "x-pdo");
+  assert.match(text, /not measured: no response had the header of --backend-header/);
+});
+
 it("both of Locust's clients name the slow pod and the one that fails", LOCUST_2, async () => {
   const served = { slow: 0, broken: 0, a: 0, b: 0, c: 0 };
   let turn = 0;

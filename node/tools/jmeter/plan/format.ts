@@ -99,8 +99,8 @@ function read(document: Readonly<Record<string, unknown>>, problems: Problem[]):
   };
 }
 
-const { name, start, onMinority, zones, observe, files, thresholds, $schema } = KEYS;
-const keys = { name, start, onMinority, zones, jmeter: JMETER, observe, files, thresholds, $schema };
+const { name, start, onMinority, zones, observe, files, thresholds, backendHeader, $schema } = KEYS;
+const keys = { name, start, onMinority, zones, jmeter: JMETER, observe, files, thresholds, backendHeader, $schema };
 
 export const format: Format = {
   schema: struct("A plan that runs a JMeter plan.", keys),

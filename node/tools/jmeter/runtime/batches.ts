@@ -3,6 +3,7 @@
 import type { Phase } from "../../../engine/base/resources.ts";
 import type { ChildBatch } from "../../../engine/child/contract.ts";
 import type { Arena } from "../../../engine/recording/arena.ts";
+import { Instances } from "../../../engine/session/instances.ts";
 import { reservedTags, seriesKey } from "../../../engine/session/keys.ts";
 import { maskCredentials } from "../../../engine/session/masking.ts";
 import { CHECKS, FAILURES, GROUP_DURATION, REFUSED_HOSTS, REQUESTS } from "../../../metrics/series/series.ts";
@@ -28,6 +29,7 @@ interface Tally {
     | SampleKey
     | readonly [kind: "started" | "completed" | "interrupted" | "ended" | "stoppedTest", scenario: number]
     | readonly [kind: "died", scenario: number, reason: string]
+    | readonly [kind: "instance", scenario: number, origin: string, name: string, isFailed: boolean]
     | readonly [kind: "assertion", scenario: number, label: string, name: string]
     | readonly [kind: "transaction", scenario: number, label: string, failure: string | null];
   /** How often each value occurred. A value is a time in ms, or 1 for a passed assertion. */
@@ -56,6 +58,8 @@ export class BatchRecorder {
   readonly #shown: (text: string) => string;
   /** The `tag=value` pairs that thresholds refer to. Their series are kept even if the plan has too many labels. */
   readonly #selected: ReadonlySet<string>;
+  /** The target's instances, for each scenario. */
+  readonly #instances: readonly Instances[];
   readonly #announced = new Set<number>();
 
   constructor(arena: Arena, plan: Plan, part: Phase | GroupStarts, shown: (text: string) => string) {
@@ -63,6 +67,7 @@ export class BatchRecorder {
     this.#plan = plan;
     this.#part = part;
     this.#shown = shown;
+    this.#instances = plan.scenarios.map(({ name }) => new Instances(arena.series, name, plan.backendHeader));
     this.#selected = new Set(plan.thresholds.flatMap(({ tags }) => Object.entries(tags).map((tag) => tag.join("="))));
   }
 
@@ -103,6 +108,8 @@ export class BatchRecorder {
     // Loops in setup and teardown do not count as iterations of the run.
     if (typeof part === "string" || scenario < 0) return () => {};
     switch (key[0]) {
+      case "instance":
+        return this.#instances[scenario]!.recorderOf(key[2], key[3], key[4], interval);
       case "started":
         return () => arena.started(scenario, interval, null);
       case "completed":

@@ -63,6 +63,7 @@ function testOf(run: string, plan: Plan, inputs: RunInputs, options: ToolEngineO
       layout,
       results,
       acceptsLocal,
+      backendHeader: plan.backendHeader,
       sharesValues: settings.sharesValues,
     }),
     usersAt: (elapsedMs) => starts.at(elapsedMs),

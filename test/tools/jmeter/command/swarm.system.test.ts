@@ -12,7 +12,9 @@ import { JMETER } from "../../../support/jmeter.ts";
 import { csv, element, group, http, jmx } from "../../../support/jmx.ts";
 
 it("files travel, and the samples of all agents make one JTL file, a report and a verdict", JMETER, async (t) => {
-  await using target = await startTarget();
+  await using target = await startTarget(({ url }, response) =>
+    response.setHeader("X-Pod", `pod ${url.at(-1) % 2}`).end(),
+  );
   const folder = temporaryFolder();
   const agents = new AgentProcesses();
   t.after(() => Promise.resolve(agents.killAll()).then(() => rmSync(folder, { recursive: true })));
@@ -35,6 +37,7 @@ it("files travel, and the samples of all agents make one JTL file, a report and 
   await untilMembers(first.apiUrl, 2, 60_000);
   const line = "jmeter -n -t @plan.jmx -Gthreads=8 -Jrows=@rows.csv -q @shop.properties -l @out/all.jtl -e -o @out";
   const ours = ["--to", first.apiUrl, "--jmeter", JMETER.home, "--threshold", "http_reqs=count<24"];
+  ours.push("--backend-header", "x-pod", "--json", path("summary.json"));
   const { code, stdout, stderr } = await loadswarm(...line.replaceAll("@", `${folder}/`).split(" "), ...ours);
 
   assert.equal(code, 99, stdout + stderr);
@@ -44,4 +47,9 @@ it("files travel, and the samples of all agents make one JTL file, a report and 
   assert.match(header, /^timeStamp,elapsed,label,/);
   assert.deepEqual(lines.map((each) => /\/north\/row\d+/.exec(each)[0]).sort(), paths);
   assert.equal(JSON.parse(readFileSync(path("out/statistics.json"), "utf8")).Total.sampleCount, 24);
+  const { addresses } = JSON.parse(readFileSync(path("summary.json"), "utf8"));
+  assert.deepEqual(addresses.map(({ origin, name, requests }) => `${origin} ${name}: ${requests}`).sort(), [
+    `${target.url} pod 0: 12`,
+    `${target.url} pod 1: 12`,
+  ]);
 });

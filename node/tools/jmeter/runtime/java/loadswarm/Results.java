@@ -5,6 +5,7 @@ package loadswarm;
 import java.io.*;
 import java.nio.charset.StandardCharsets;
 import java.util.*;
+import java.util.regex.*;
 import org.apache.commons.lang3.StringUtils;
 import org.apache.jmeter.assertions.AssertionResult;
 import org.apache.jmeter.control.TransactionController;
@@ -27,11 +28,15 @@ final class Results {
 
   final Stalls stalls = new Stalls();
   private final boolean writesFile;
+  /** Matches the response header that names the target's instance, if the plan has one. */
+  private final Pattern backendLine;
   private final StringWriter lines = new StringWriter();
   private Map<List<Object>, Tally> tallies = new HashMap<>();
 
-  Results(boolean writesFile) {
+  Results(boolean writesFile, String backendHeader) {
     this.writesFile = writesFile;
+    backendLine =
+        backendHeader == null ? null : Pattern.compile("(?im)^" + Pattern.quote(backendHeader) + ":[ \\t]*(\\S.*)");
   }
 
   static Map<String, Object> startAndEndOfFile(SampleSaveConfiguration format) {
@@ -107,6 +112,10 @@ final class Results {
         error, failure);
     tally.sent += result.getSentBytes();
     tally.received += result.getBytesAsLong();
+    if (backendLine == null || scenario < 0 || result.getURL() == null) return;
+    Matcher line = backendLine.matcher(result.getResponseHeaders());
+    String origin = result.getURL().getProtocol() + "://" + result.getURL().getAuthority();
+    if (line.find()) add(result.getTime(), "instance", scenario, origin, clipped(line.group(1)), error != null);
   }
 
   private void write(SampleEvent event) throws IOException {

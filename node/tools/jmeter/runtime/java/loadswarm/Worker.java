@@ -72,7 +72,7 @@ final class Worker {
     if (!Link.isSame(script.layout(), setup.get("layout")))
       throw new Main.Refusal("its JMeter finds other thread groups in the plan than the command's did: "
           + Link.JSON.valueToTree(script.layout()));
-    results = new Results(setup.get("results").asBoolean());
+    results = new Results(setup.get("results").asBoolean(), setup.path("backendHeader").textValue());
     seed = setup.get("seed").asLong();
     for (List<Group> groups : List.of(script.setup, script.leading, script.load, script.teardown))
       for (Group group : groups) group.worker = this;
