@@ -80,15 +80,12 @@ export function reasonsText(summary: Summary): string {
   return [...listed.shown.map(printable), ...leftOutLines(listed, "reason", style)].map((text) => `${text}\n`).join("");
 }
 
-/** Returns the cost, what stands out, the zones and the slowest requests, to follow another tool's summary. */
+/** Returns what another tool's summary lacks: who changed the run, its cost, outliers, zones and slowest requests. */
 export function supplementText(untrusted: Summary, { colour = false, listsAll = false }: TextOptions): string {
   const style = styleOf(colour, listsAll, false);
-  const cost = subject(
-    subjectOf(untrusted).filter(([label]) => label === "cost"),
-    style,
-  );
+  const facts = subjectOf(untrusted).filter(([label]) => label === "changes" || label === "cost");
   return textOf(
-    [cost, unevenLines(untrusted, style), zoneLines(untrusted, style), slowestLines(untrusted, style)],
+    [subject(facts, style), unevenLines(untrusted, style), zoneLines(untrusted, style), slowestLines(untrusted, style)],
     style,
   );
 }

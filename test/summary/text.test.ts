@@ -7,7 +7,7 @@ import { wantsColour } from "../../node/common/io.ts";
 import { exitCode } from "../../node/summary/exit-code.ts";
 import { bytes, duration, percent } from "../../node/summary/format.ts";
 import { junit } from "../../node/summary/junit.ts";
-import { summaryText } from "../../node/summary/text.ts";
+import { summaryText, supplementText } from "../../node/summary/text.ts";
 import { fullSummary } from "./summaries.ts";
 
 const fixture = (name: string): string => readFileSync(new URL(`fixtures/${name}`, import.meta.url), "utf8");
@@ -127,4 +127,9 @@ test("control characters in names do not reach the terminal", () => {
   });
   assert.match(text, /plan a\\u001b\[2J\\u009b /);
   assert.match(text, /\u001b\[32m✓\u001b\[0m b\\u0007/);
+});
+
+test("the supplement to another tool's summary says who has stopped the run", () => {
+  const actions = [{ kind: "stopped", by: "bob (stated)", atSeconds: 5 }];
+  assert.match(supplementText(fullSummary({ actions }), {}), /stopped after 5s by bob \(stated\)/);
 });

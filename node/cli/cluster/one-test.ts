@@ -22,6 +22,7 @@ import { checkClaim } from "./history-claim.ts";
 import { checkRights, readNamespace, type Right } from "./namespace.ts";
 import { programFor, type Settings, sizeFor } from "./settings.ts";
 import { MIN_LEAD_MS, TEST_RESOURCES, TestSwarm } from "./test-swarm.ts";
+import { originsInText } from "./written-origins.ts";
 
 export type Cli = (argv: readonly string[], io: IoWithSwarm) => Promise<number>;
 
@@ -34,10 +35,6 @@ const RIGHTS: readonly Right[] = [
   ["create", "pods/portforward"],
 ];
 const OF_LASTING_SWARMS = ["daemonset", "mesh", "mesh-from", "join", "keys-from", "force"] as const;
-/** Matches an origin whose host is written out in full. */
-const ORIGIN = /\b(?:http|ws)s?:\/\/[\w.-]*\w(?::\d+)?(?=[/?"'`\\])/g;
-/** A longer file is data, whose first rows show its hosts. */
-const MAX_SEARCHED_BYTES = 2 ** 22;
 const EXAMPLE =
   "For example: loadswarm up k8s://NAMESPACE --rm --allow-target HOST --max-agents 50 -- k6 run script.js";
 
@@ -164,12 +161,4 @@ function checkTest(test: LoadedPlan, flags: Parameters<OwnSwarm["expect"]>[1], s
   if (refused.length === 0 && allow.length > 0) return;
   const hint = `No pod was made. Before the --, give: --allow-target ${[...allow, ...refused].join(",") || "HOST"}`;
   throw new LoadswarmError("TARGET_REFUSED", `load may not be sent to ${refused.join(", ") || "any host"}`, hint);
-}
-
-/** Returns the origins in a test's files and variables, or none if it could also build a URL from an allowed host. */
-function originsInText({ document, blobs }: LoadedPlan, allow: readonly string[]): string[] {
-  const files = [document, ...blobs.values()].map((content) => Buffer.from(content));
-  if (files.some((file) => allow.some((host) => file.includes(host)))) return [];
-  const origins = files.flatMap((file) => file.toString("latin1", 0, MAX_SEARCHED_BYTES).match(ORIGIN) ?? []);
-  return [...new Set(origins)].filter((origin) => URL.canParse(origin));
 }

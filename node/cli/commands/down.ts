@@ -20,8 +20,9 @@ import {
   untilGone,
 } from "../cluster/namespace.ts";
 import { isDown, readNodes } from "../cluster/nodes.ts";
-import { isMadeByUp, type KubeObject, MANAGED_BY, nameOf, someOf } from "../cluster/objects.ts";
+import { isMadeByUp, JOB_LABELS, type KubeObject, MANAGED_BY, nameOf, someOf } from "../cluster/objects.ts";
 import { swarmClient } from "../cluster/rollout.ts";
+import { NAME_LABEL } from "../cluster/test-objects.ts";
 import type { Invocation } from "../invocation.ts";
 import { warn } from "../warnings.ts";
 
@@ -65,12 +66,20 @@ export async function command({ values, positionals, io }: Invocation<"down">): 
     await remove(kubectl, WORKLOADS.join(","), OWN);
     await untilPodsAreGone(kubectl, io, signal);
     await remove(kubectl, RESOURCES.join(","), OWN);
+    await warnOfSchedules(kubectl, io);
     const why = isMadeByUp(namespace) ? await whyInUse(kubectl) : "up did not make it";
     if (why !== null) return finish(`the swarm is removed, and ${place} stays, because ${why}`);
     await remove(kubectl, nameOf(namespace));
     await untilGone(kubectl, signal, async () => [(await readNamespace(kubectl)) ?? []].flat().filter(isMadeByUp));
     return finish(`the swarm and ${place} are removed`);
   });
+}
+
+/** The CronJobs of `loadswarm job` are the user's own objects, so they stay. A user who may not list them gets no warning. */
+async function warnOfSchedules(kubectl: Kubectl, io: Io): Promise<void> {
+  const selector = `--selector=${NAME_LABEL}=${JOB_LABELS[NAME_LABEL]}`;
+  const left = await list(kubectl, ["cronjobs.batch"], selector).catch(() => []);
+  if (left.length > 0) warn(`these scheduled tests stay, and send load again after the next up: ${someOf(left)}`, io);
 }
 
 function remove(kubectl: Kubectl, ...args: string[]): Promise<string> {

@@ -17,6 +17,7 @@ import { checkImage, checkObjectName, namespaceOf } from "../cluster/names.ts";
 import { list } from "../cluster/namespace.ts";
 import { API_SERVICE, checksumOf, type KubeObject, USER_IDS, yamlOf } from "../cluster/objects.ts";
 import { checkSchedule, checkTimeZone } from "../cluster/schedule.ts";
+import { originsInText } from "../cluster/written-origins.ts";
 import { baselineFiles } from "../follow/baselines.ts";
 import type { Invocation } from "../invocation.ts";
 import { checkOutputs } from "../output/outputs.ts";
@@ -54,9 +55,11 @@ export async function command({ values: given, positionals, io }: Invocation<"jo
   const files = filesOf(source, { ...loaded, files: [...loaded.files, ...(await baselineFiles(values))] });
   await checkCopy(source, options, env, files);
   const name = values.name ?? nameOf(loaded.plan.name);
+  const named = [...loaded.plan.targets, ...(loaded.origins ?? [])];
+  const targets = named.length > 0 ? named : originsInText(loaded).sort();
   // An edited file keeps its path, and another checkout has the same content.
   const hashes = [resolve(source), [...files.contents.values()].join() || source].map((mark) =>
-    checksumOf([loaded.plan.targets, loaded.origins, mark]).slice(0, 16),
+    checksumOf([targets, mark]).slice(0, 16),
   );
   const objects = jobObjects({
     name,

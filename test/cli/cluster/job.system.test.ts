@@ -212,3 +212,15 @@ it("does not take the name of another test's Job, unless it is given", async () 
   assert.match((await again("--target", "http://other.test")).err, /the Job my-plan .* has another test/);
   assert.equal((await again("--target", "http://other.test", "--name", "my-plan")).code, 0);
 });
+
+it("tells the Jobs of one script apart by the URL in its variables, and by nothing else in them", async () => {
+  const agent = pod("a", "");
+  agent.object.spec.containers[0].ports.push({ name: "api" });
+  writeFileSync("shop.js", 'import http from "k6/http";\nexport default () => http.get(__ENV.URL + __ENV.BUILD);');
+  const flags = (host, build) => ["shop.js", "-e", `URL=http://${host}/`, "-e", `BUILD=${build}`];
+  const { objects } = await printed(...flags("a.test", 1));
+  const { env } = new FakeCluster({ pods: [agent], objects });
+  const again = (...args) => runCli(["job", ...args, "--to", "k8s://load"], new FakeIo(env));
+  assert.equal((await again(...flags("a.test", 2))).code, 0);
+  assert.match((await again(...flags("b.test", 1))).err, /the Job shop .* has another test or target/);
+});

@@ -277,3 +277,15 @@ describe("up", { concurrency: 4 }, () => {
     assert.equal(find(objects, "Deployment/loadswarm").spec.replicas, agents);
   });
 });
+
+it("says that down leaves scheduled tests, which would run after the next up", async () => {
+  const cluster = new FakeCluster({
+    objects: [
+      { kind: "ConfigMap", metadata: { name: "loadswarm", labels: { "app.kubernetes.io/managed-by": "loadswarm" } } },
+      { kind: "CronJob", metadata: { name: "nightly" } },
+    ],
+  });
+  const { code, stderr } = await cluster.run(["down", "k8s://load"]);
+  assert.match(stderr, /scheduled tests stay.*: cronjob\/nightly/);
+  assert.equal(code, 0);
+});

@@ -37,7 +37,7 @@ function change() {
 }
 
 function get() {
-  if (kind.includes(",") || kind === "events" || kind === "nodes") {
+  if (kind.includes(",") || ["events", "nodes", "cronjobs.batch"].includes(kind)) {
     const isWanted = (object) => kind.includes(object.kind.toLowerCase().replace(/y$/, "ie"));
     return print({ items: cluster.objects.filter(isWanted) });
   }

@@ -1,0 +1,16 @@
+// Finds the origins that are written out in a test, because the plan of a script lists no targets.
+
+import type { LoadedPlan } from "../../loader/files/plan-file.ts";
+
+/** Matches an origin whose host is written out in full. */
+const ORIGIN = /\b(?:http|ws)s?:\/\/[\w.-]*\w(?::\d+)?(?=[/?"'`\\])/g;
+/** A longer file is data, whose first rows show its hosts. */
+const MAX_SEARCHED_BYTES = 2 ** 22;
+
+/** Returns the origins in a test's files and variables, or none if it could also build a URL from an allowed host. */
+export function originsInText({ document, blobs }: LoadedPlan, allow: readonly string[] = []): string[] {
+  const files = [document, ...blobs.values()].map((content) => Buffer.from(content));
+  if (files.some((file) => allow.some((host) => file.includes(host)))) return [];
+  const origins = files.flatMap((file) => file.toString("latin1", 0, MAX_SEARCHED_BYTES).match(ORIGIN) ?? []);
+  return [...new Set(origins)].filter((origin) => URL.canParse(origin));
+}
