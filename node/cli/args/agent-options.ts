@@ -10,30 +10,20 @@ import { PUSH } from "./push-options.ts";
 const LISTEN_DEFAULT = "127.0.0.1:7400";
 
 export const AGENT = [
-  {
-    name: "listen",
-    type: "string",
+  option("listen", "string", "HOST:PORT", "listen address for other agents; port 0 picks a free port", {
     default: LISTEN_DEFAULT,
-    value: "HOST:PORT",
-    help: "listen address for other agents; port 0 picks a free port",
-  },
-  {
-    name: "api",
-    type: "string",
-    default: API_DEFAULT,
-    value: "HOST:PORT",
-    help: "listen address of the HTTP API; beyond loopback it needs --api-token-file; port 0 picks a free port",
-  },
+  }),
+  option(
+    "api",
+    "string",
+    "HOST:PORT",
+    "listen address of the HTTP API; beyond loopback it needs --api-token-file; port 0 picks a free port",
+    { default: API_DEFAULT },
+  ),
   option("api-token-file", "string", "FILE", "require one of the tokens in this file from every client of the API"),
   option("api-cert", "string", "FILE", "serve the API over TLS with this certificate"),
   option("api-key", "string", "FILE", "private key of --api-cert"),
-  {
-    name: "api-host",
-    type: "list",
-    default: [],
-    value: "NAME,…",
-    help: "host names of the ingress that serves the API over TLS",
-  },
+  option("api-host", "list", "NAME,…", "host names of the ingress that serves the API over TLS", { default: [] }),
 
   option("health", "string", "HOST:PORT", "extra read-only listen address for health probes and /metrics"),
   option(
@@ -42,35 +32,11 @@ export const AGENT = [
     "HOST:PORT",
     "address at which agents of other networks reach this one, or none if it can only dial out",
   ),
-  { name: "join", type: "list", default: [], value: "HOST:PORT,…", help: "addresses of agents to join" },
-  {
-    name: "join-dns",
-    type: "list",
-    default: [],
-    value: "NAME:PORT,…",
-    help: "DNS names that resolve to agents to join",
-  },
-  {
-    name: "name",
-    type: "string",
-    default: "",
-    value: "NAME",
-    help: "name of this agent (default: host name and process id)",
-  },
-  {
-    name: "zone",
-    type: "string",
-    default: "",
-    value: "ZONE",
-    help: "zone of this agent, by which load and results are divided",
-  },
-  {
-    name: "node",
-    type: "string",
-    default: "",
-    value: "NODE",
-    help: "name of this agent's machine, shown in logs and metrics",
-  },
+  option("join", "list", "HOST:PORT,…", "addresses of agents to join", { default: [] }),
+  option("join-dns", "list", "NAME:PORT,…", "DNS names that resolve to agents to join", { default: [] }),
+  option("name", "string", "NAME", "name of this agent (default: host name and process id)", { default: "" }),
+  option("zone", "string", "ZONE", "zone of this agent, by which load and results are divided", { default: "" }),
+  option("node", "string", "NODE", "name of this agent's machine, shown in logs and metrics", { default: "" }),
   option(
     "publish",
     "string",
@@ -87,13 +53,13 @@ export const AGENT = [
   { ...TARGET, help: "send the load of the --publish plan here instead of to its target" },
   { ...TARGET_URL, help: "target for POST /tests and GET /stats, and for a --publish plan that does not set one" },
   ...ENGINE,
-  {
-    name: "operators",
-    type: "list",
-    default: [],
-    value: "KEY,…",
-    help: "run only plans signed by these public keys, from keygen --operator (default: run any plan)",
-  },
+  option(
+    "operators",
+    "list",
+    "KEY,…",
+    "run only plans signed by these public keys, from keygen --operator (default: run any plan)",
+    { default: [] },
+  ),
   {
     name: "allow-scripts",
     type: "boolean",
@@ -107,13 +73,9 @@ export const AGENT = [
     default: false,
     help: "let Python and Java use this agent's variables and working directory, as loadswarm run does",
   },
-  {
-    name: "share-env",
-    type: "list",
+  option("share-env", "list", "NAME,…", "give locustfiles these variables of this agent, even if they hold secrets", {
     default: [],
-    value: "NAME,…",
-    help: "give locustfiles these variables of this agent, even if they hold secrets",
-  },
+  }),
   MAX_FILES_SIZE,
   option(
     "state-dir",
@@ -121,15 +83,11 @@ export const AGENT = [
     "DIR",
     "store finished runs here, and the state for rejoining a run after a restart (default: $XDG_STATE_HOME/loadswarm)",
   ),
-  {
-    name: "history-runs",
-    type: "integer",
+  option("history-runs", "integer", "N", "keep at most this many stored runs; 0 stores none", {
     default: 500,
     min: 0,
     max: 5000,
-    value: "N",
-    help: "keep at most this many stored runs; 0 stores none",
-  },
+  }),
   option("history-size", "size", "SIZE", "keep at most this much of stored runs, such as 1GiB (default: 256MiB)"),
   option(
     "exit-when-idle",

@@ -81,10 +81,7 @@ export const UP = {
     flag("mesh-from", "list", "CIDR,…", "addresses that may connect with --mesh pod or node (default: all)"),
     flag("join", "list", "HOST:PORT,…", "form one swarm with these agents of other sites"),
     flag("keys-from", "string", "CONTEXT", "copy the swarm and operator keys from the same namespace in this context"),
-    {
-      ...flag("timeout", "duration", "TIME", "give up after this long without progress", { min: 1000 }),
-      default: 300_000,
-    },
+    flag("timeout", "duration", "TIME", "give up after this long without progress", { min: 1000, default: 300_000 }),
     toggle("force", "make a change although it would ruin an active run"),
     toggle("dry-run", "print the objects without their keys, and use no cluster"),
     CONTEXT,
@@ -109,7 +106,7 @@ export const JOB = {
   ],
   flagsOnly: LOAD,
   options: [
-    { ...flag("to", "string", "k8s://NAMESPACE", "namespace of the swarm and the Job"), default: "k8s://loadswarm" },
+    flag("to", "string", "k8s://NAMESPACE", "namespace of the swarm and the Job", { default: "k8s://loadswarm" }),
     CONTEXT,
     flag("image", "string", "IMAGE", "image of the Job (default: that of the agents, which kubectl looks up)"),
     flag("name", "string", "NAME", "name of the Job and its ConfigMap (default: that of the test)"),

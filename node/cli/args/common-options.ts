@@ -5,13 +5,13 @@ import { flag, option, type OptionSpec, toggle } from "../../loader/options/spec
 /** By default, agents serve their HTTP API at this address and clients connect to it. */
 export const API_DEFAULT = "127.0.0.1:7480";
 
-export const TO = {
-  name: "to",
-  type: "urls",
-  default: `http://${API_DEFAULT}`,
-  value: "URL",
-  help: "k8s://NAMESPACE, or the API URL of any agent; several comma-separated URLs are tried in order",
-} as const satisfies OptionSpec;
+export const TO = option(
+  "to",
+  "urls",
+  "URL",
+  "k8s://NAMESPACE, or the API URL of any agent; several comma-separated URLs are tried in order",
+  { default: `http://${API_DEFAULT}` },
+);
 export const TOKEN_FILE = option(
   "token-file",
   "string",
@@ -30,15 +30,11 @@ export const OPERATOR_KEY = option(
   "FILE",
   "sign the plan with this key from keygen --operator, for agents that use --operators",
 );
-export const AGENTS = {
-  name: "agents",
-  type: "integer",
+export const AGENTS = option("agents", "integer", "N", "number of agents to start, each in its own process", {
   default: 1,
   min: 1,
   max: 32,
-  value: "N",
-  help: "number of agents to start, each in its own process",
-} as const satisfies OptionSpec;
+});
 export const CLIENT = [TO, TOKEN_FILE, KUBE_CONTEXT] as const satisfies readonly OptionSpec[];
 export const SECRETS_DIR = option(
   "secrets-dir",
@@ -46,13 +42,13 @@ export const SECRETS_DIR = option(
   "DIR",
   "folder with one file for each secret of plans and scripts",
 );
-export const ALLOW_TARGET = {
-  name: "allow-target",
-  type: "list",
-  default: [],
-  value: "HOST,…",
-  help: "hosts, addresses and CIDR blocks that may receive load (default: loopback only)",
-} as const satisfies OptionSpec;
+export const ALLOW_TARGET = option(
+  "allow-target",
+  "list",
+  "HOST,…",
+  "hosts, addresses and CIDR blocks that may receive load (default: loopback only)",
+  { default: [] },
+);
 export const JSON_FLAG = toggle("json", "print JSON instead of text");
 export const OUTPUTS = [
   option("json", "string", "FILE", "write the summary as JSON; - means stdout"),
@@ -60,27 +56,23 @@ export const OUTPUTS = [
   option("html", "string", "FILE", "write the summary as an HTML page with charts; - means stdout"),
   option("csv", "string", "FILE", "write the figures of each step as CSV; - means stdout"),
   option("markdown", "string", "FILE", "write the summary as Markdown, for the summary of a CI job; - means stdout"),
-  {
-    name: "progress-interval",
-    type: "duration",
+  option("progress-interval", "duration", "TIME", "time between two progress lines where there is no terminal", {
     default: 5000,
     min: 1000,
-    value: "TIME",
-    help: "time between two progress lines where there is no terminal",
-  },
+  }),
   {
     name: "no-samples",
     type: "boolean",
     default: false,
     help: "leave response samples and the actual values of failed checks out of every output",
   },
-  {
-    name: "summary-mode",
-    type: "string",
-    default: "compact",
-    value: "MODE",
-    help: "text summary: compact (details only for what went wrong), full or disabled",
-  },
+  option(
+    "summary-mode",
+    "string",
+    "MODE",
+    "text summary: compact (details only for what went wrong), full or disabled",
+    { default: "compact" },
+  ),
   { name: "all-steps", type: "boolean", default: false, help: "list every step and failure in the text summary" },
 ] as const satisfies readonly OptionSpec[];
 /** These options are read only from flags, because `max-worse` in a variable or config file is meant for `compare`. */
@@ -114,14 +106,8 @@ export const ENGINE = [
     { min: 128 * 1024 * 1024 },
   ),
 ] as const satisfies readonly OptionSpec[];
-export const logLevel = <D extends string>(level: D) =>
-  ({
-    name: "log-level",
-    type: "string",
-    default: level,
-    value: "LEVEL",
-    help: "trace, debug, info, warn, error or silent",
-  }) as const;
+export const logLevel = (level: string) =>
+  option("log-level", "string", "LEVEL", "trace, debug, info, warn, error or silent", { default: level });
 
 /** Every command accepts these options. */
 export const COMMON = [

@@ -36,18 +36,16 @@ export interface OptionSpec {
   readonly flagOnly?: boolean;
 }
 
-type Details = Pick<OptionSpec, "short" | "min" | "flagOnly">;
+type Details = Pick<OptionSpec, "short" | "bare" | "min" | "max" | "flagOnly">;
 
-/** Defines an option that takes a value and has no default. */
-export function option<N extends string, T extends keyof Types>(
-  name: N,
-  type: T,
-  value: string,
-  help: string,
-  details?: Details,
-) {
-  const unset = (type === "repeated" ? [] : null) as T extends "repeated" ? readonly string[] : null;
-  return { name, type, default: unset, value, help, ...details };
+/** Defines an option that takes a value. Without a default, it is null or, if it may be repeated, empty. */
+export function option<
+  N extends string,
+  T extends keyof Types,
+  D extends OptionSpec["default"] = T extends "repeated" ? readonly string[] : null,
+>(name: N, type: T, value: string, help: string, details?: Details & { readonly default?: D }) {
+  const usual = (details?.default ?? (type === "repeated" ? [] : null)) as NoInfer<D>;
+  return { name, type, value, help, ...(details as Details), default: usual };
 }
 
 /** Defines an option that only a flag can set, so that a variable or a shared config file cannot change it unnoticed. */
