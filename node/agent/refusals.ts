@@ -5,6 +5,7 @@ import { LoadswarmError } from "../common/errors.ts";
 import type { Reply } from "../core/events.ts";
 import { MAX_ACTIVE_RUNS } from "../core/limits.ts";
 import { MAX_FACTORS } from "../plan/schedule/scaling.ts";
+import { firstNames } from "../summary/format.ts";
 
 export const TOO_MANY_RUNS = planDiagnostic(
   `too many active runs (limit ${MAX_ACTIVE_RUNS}), or their plans are too large in total; stop a run first`,
@@ -19,17 +20,12 @@ const MAX_NAMED = 10;
 /** Creates the error for a plan that uses `features` which the agents in `names` are too old for. */
 export function needsUpgrade(features: readonly string[], names: readonly string[]): PlanDiagnostic {
   const agents = names.length === 1 ? "1 agent is" : `${names.length} agents are`;
-  const upgrade = `upgrade ${firstOf(names.toSorted())} (\`loadswarm status\` marks outdated agents)`;
+  const upgrade = `upgrade ${firstNames(names.toSorted(), MAX_NAMED)} (\`loadswarm status\` marks outdated agents)`;
   return planDiagnostic(
     features.length === 0
       ? `${agents} too old to share a run with this release; ${upgrade}`
-      : `${agents} too old for this plan, which uses ${firstOf(features)}; ${upgrade}, or remove those features`,
+      : `${agents} too old for this plan, which uses ${firstNames(features, MAX_NAMED)}; ${upgrade}, or remove those features`,
   );
-}
-
-function firstOf(items: readonly string[]): string {
-  const more = items.length - MAX_NAMED;
-  return `${items.slice(0, MAX_NAMED).join(", ")}${more > 0 ? ` and ${more} more` : ""}`;
 }
 
 /** Creates a diagnostic that applies to the whole plan and not to a particular line. */

@@ -2,55 +2,33 @@
 
 import type { FastifyInstance } from "fastify";
 import type { Agent } from "../agent/agent.ts";
-import type { Summary } from "../core/summary-type.ts";
+import { RENDERERS } from "../summary/renderers.ts";
 import { RUN_PARAMS } from "./runs.ts";
 
-interface Format {
-  readonly ending: string;
-  readonly type: string;
-  render(summary: Summary): Promise<string>;
-}
-
-const FORMATS: Readonly<Record<string, Format>> = {
-  html: {
-    ending: ".html",
-    type: "text/html",
-    render: async (summary) => (await import("../summary/page.ts")).summaryPage(summary, null, true),
-  },
-  json: { ending: ".json", type: "application/json", render: async (summary) => `${JSON.stringify(summary)}\n` },
-  csv: csvFormat("-requests.csv", "csv"),
-  "series-csv": csvFormat("-series.csv", "seriesCsv"),
-  "failures-csv": csvFormat("-failures.csv", "failuresCsv"),
-  junit: {
-    ending: ".xml",
-    type: "application/xml",
-    render: async (summary) => (await import("../summary/junit.ts")).junit(summary),
-  },
-  markdown: {
-    ending: ".md",
-    type: "text/markdown",
-    render: async (summary) => (await import("../summary/markdown.ts")).markdown(summary),
-  },
+const FILES = {
+  html: { ending: ".html", type: "text/html" },
+  json: { ending: ".json", type: "application/json" },
+  csv: { ending: "-requests.csv", type: "text/csv" },
+  "series-csv": { ending: "-series.csv", type: "text/csv" },
+  "failures-csv": { ending: "-failures.csv", type: "text/csv" },
+  junit: { ending: ".xml", type: "application/xml" },
+  markdown: { ending: ".md", type: "text/markdown" },
 };
 
-function csvFormat(ending: string, name: "csv" | "seriesCsv" | "failuresCsv"): Format {
-  return { ending, type: "text/csv", render: async (summary) => (await import("../summary/csv.ts"))[name](summary) };
-}
-
 export function downloadRoute(server: FastifyInstance, agent: () => Agent): void {
-  const format = { type: "string", enum: Object.keys(FORMATS) };
+  const format = { type: "string", enum: Object.keys(FILES) };
   const querystring = { type: "object", properties: { format }, required: ["format"] };
-  server.get<{ Params: { run: string }; Querystring: { format: string } }>(
+  server.get<{ Params: { run: string }; Querystring: { format: keyof typeof FILES } }>(
     "/api/v1/runs/:run/download",
     { schema: { summary: "Get a run's summary as a file", params: RUN_PARAMS, querystring } },
     async ({ params, query }, reply) => {
-      const { ending, type, render } = FORMATS[query.format]!;
+      const { ending, type } = FILES[query.format];
       const summary = await agent().summary(params.run);
       const name = summary.run.replace(/[^\w.-]/g, "_") + ending;
       return reply
         .type(`${type}; charset=utf-8`)
         .headers({ "content-disposition": `attachment; filename="${name}"`, "x-content-type-options": "nosniff" })
-        .send(await render(summary));
+        .send(query.format === "json" ? `${JSON.stringify(summary)}\n` : await RENDERERS[query.format](summary, true));
     },
   );
 }

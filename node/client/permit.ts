@@ -1,11 +1,9 @@
 // Signs a permit, which authorises one run of a plan. This happens on the operator's machine, so no agent sees the key.
 
 import { randomBytes, type KeyObject } from "node:crypto";
-import { readFileSync } from "node:fs";
 import { keyHash } from "../agent/permission.ts";
-import { invalidConfig, LoadswarmError } from "../common/errors.ts";
-import { fileReason } from "../common/file-errors.ts";
-import { decodeText } from "../common/text-encoding.ts";
+import { invalidConfig } from "../common/errors.ts";
+import { readOptionFile } from "../common/option-file.ts";
 import { notAfterOf } from "../core/runs/run-record.ts";
 import type { LoadedPlan } from "../loader/files/plan-file.ts";
 import { makePermit, readOperatorKey } from "../wire/permit.ts";
@@ -24,17 +22,7 @@ const SLACK_MS = 10 * 60_000;
  */
 export function readKeyFile(file: string): KeyObject {
   const keygenHint = "create one with `loadswarm keygen --operator --out operator.key`";
-  let pem: string;
-  try {
-    pem = decodeText(readFileSync(file));
-  } catch (cause) {
-    throw new LoadswarmError(
-      "KEY_MISSING",
-      `the operator key ${file} cannot be read: ${fileReason(cause, "read")}`,
-      keygenHint,
-      cause,
-    );
-  }
+  const pem = readOptionFile("the operator key", file, keygenHint, "KEY_MISSING");
   try {
     return readOperatorKey(pem);
   } catch (cause) {

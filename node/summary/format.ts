@@ -50,3 +50,8 @@ export function trim(value: number): string {
 export function counted(count: number, noun: string): string {
   return `${count} ${noun}${count === 1 ? "" : "s"}`;
 }
+
+/** Joins the first `max` names, and counts the others. */
+export function firstNames(names: readonly string[], max: number): string {
+  return `${names.slice(0, max).join(", ")}${names.length > max ? ` and ${names.length - max} more` : ""}`;
+}

@@ -7,7 +7,7 @@ import { BY_SCENARIO_ONLY } from "../plan/syntax/thresholds.ts";
 import { changeText as worseText } from "./comparison.ts";
 import { hasEnded, isFailing } from "./exit-code.ts";
 import { failedIterationCounts, onOneLine, timesText, withoutPrefix } from "./failures.ts";
-import { counted, duration, percent } from "./format.ts";
+import { counted, duration, firstNames, percent } from "./format.ts";
 import { followsK6 } from "./k6-conventions.ts";
 import { baseName, measuredText, nounOf } from "./metrics.ts";
 import { MAX_MISSED_FRACTION, missingLoad, PLAN_LIMIT_REASONS } from "./missing-load.ts";
@@ -151,8 +151,7 @@ const MAX_NAMED = 10;
 
 function shortOfCpu({ agents: { shortOfCpu: names = [] } }: Summary): string[] {
   if (names.length === 0) return [];
-  const more = names.length > MAX_NAMED ? ` and ${names.length - MAX_NAMED} more` : "";
-  const who = `${names.length === 1 ? "agent" : "agents"} ${names.slice(0, MAX_NAMED).join(", ")}${more}`;
+  const who = `${names.length === 1 ? "agent" : "agents"} ${firstNames(names, MAX_NAMED)}`;
   return [`${who} had to wait for a core; taking over from a lost agent was slower meanwhile`];
 }
 

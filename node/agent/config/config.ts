@@ -1,10 +1,10 @@
 // Validates an agent's configuration, in particular where the agent may listen and which targets it may send load to.
 
-import { existsSync, readdirSync, readFileSync } from "node:fs";
+import { existsSync, readdirSync } from "node:fs";
 import { hostname } from "node:os";
 import { LoadswarmError, invalidConfig } from "../../common/errors.ts";
 import { fileReason } from "../../common/file-errors.ts";
-import { decodeText } from "../../common/text-encoding.ts";
+import { readOptionFile } from "../../common/option-file.ts";
 import { allowEntryError, type GuardPolicy } from "../../engine/base/guard.ts";
 import type { Programs } from "../../engine/base/program.ts";
 import { ENGINE_TOOLS } from "../../engine/threads/tools.ts";
@@ -295,13 +295,8 @@ export function checkAllowEntry(entry: string): void {
 function readSwarmKey(file: string): Uint8Array {
   const keygenHint = "create one with `loadswarm keygen --out swarm.key`";
   if (!existsSync(file)) throw new LoadswarmError("KEY_MISSING", `there is no swarm key at ${file}`, keygenHint);
-  let key: string;
-  try {
-    key = decodeText(readFileSync(file));
-  } catch (cause) {
-    const hint = "give the file that `loadswarm keygen --out FILE` created, and make sure that this user can read it";
-    throw invalidConfig(`the swarm key ${file} cannot be read: ${fileReason(cause, "read")}`, hint, cause);
-  }
+  const hint = "give the file that `loadswarm keygen --out FILE` created, and make sure that this user can read it";
+  const key = readOptionFile("the swarm key", file, hint);
   if (!/^\/key\/swarm\/psk\/1\.0\.0\/\r?\n\/base16\/\r?\n[0-9a-f]{64}\s*$/i.test(key)) {
     throw invalidConfig(`${file} is not a swarm key`, keygenHint);
   }

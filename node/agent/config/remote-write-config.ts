@@ -1,10 +1,9 @@
 // Validates the settings for pushing metrics by Prometheus remote write.
 
 import { X509Certificate } from "node:crypto";
-import { readFileSync } from "node:fs";
 import { readFile } from "node:fs/promises";
 import { invalidConfig } from "../../common/errors.ts";
-import { fileReason } from "../../common/file-errors.ts";
+import { readOptionFile } from "../../common/option-file.ts";
 import { proxyFor } from "../../common/push-proxy.ts";
 import { decodeText } from "../../common/text-encoding.ts";
 import type { Detail } from "../../metrics/catalogue/run-readings.ts";
@@ -223,15 +222,7 @@ function certificatesOf({
 }
 
 function readSecret(file: string, flag: string): string {
-  try {
-    return decodeText(readFileSync(file));
-  } catch (cause) {
-    throw invalidConfig(
-      `${flag} ${file} cannot be read: ${fileReason(cause, "read")}`,
-      "check the path and the file's permissions",
-      cause,
-    );
-  }
+  return readOptionFile(flag, file, "check the path and the file's permissions");
 }
 
 function oneOf<T extends string>(text: string, choices: readonly T[], flag: string): T {

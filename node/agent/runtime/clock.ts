@@ -7,12 +7,8 @@ const SLEPT_MS = 10_000;
 
 export class SwarmClock {
   /** Local time minus monotonic time. It is fixed at startup, so later jumps of the wall clock have no effect. */
-  readonly baseMs: number;
+  readonly baseMs: number = performance.timeOrigin + performance.now() - monotonicMs();
   #offsetMs = 0;
-
-  constructor() {
-    this.baseMs = performance.timeOrigin + performance.now() - monotonicMs();
-  }
 
   /** Returns this machine's local time in milliseconds since the epoch. */
   localMs(): number {

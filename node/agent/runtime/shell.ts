@@ -42,11 +42,7 @@ const JOIN_POSTPONED =
   "this agent keeps restarting during a run, so it waits before it takes load again; check its memory limit";
 
 /** An input that the core replies to. The shell adds a `token`, by which it finds the caller when the reply comes. */
-type Command =
-  | Omit<Extract<In, { kind: "publish" }>, "token">
-  | Omit<Extract<In, { kind: "stop" }>, "token">
-  | Omit<Extract<In, { kind: "scale" }>, "token">
-  | Omit<Extract<In, { kind: "summarise" }>, "token">;
+type Command<I = In> = I extends { token: number } ? Omit<I, "token"> : never;
 
 export class Shell implements NetworkEvents {
   readonly machine: SwarmMachine;

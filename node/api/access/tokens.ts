@@ -5,6 +5,7 @@ import { readFile } from "node:fs/promises";
 import type { Logger } from "../../agent/log.ts";
 import { invalidConfig } from "../../common/errors.ts";
 import { fileReason } from "../../common/file-errors.ts";
+import { readOptionFile } from "../../common/option-file.ts";
 import { decodeText } from "../../common/text-encoding.ts";
 
 /** A random token of this length cannot be guessed at any rate of attempts that a network allows. */
@@ -88,10 +89,7 @@ export class TokenFile {
   static async open(path: string, log: Logger): Promise<TokenFile> {
     const file = new TokenFile(path, log);
     const hint = `write one token on each line, as NAME TOKEN or NAME TOKEN ${READ_ONLY}; \`openssl rand -hex 32\` makes one`;
-    const text = await file.#read().catch((cause: unknown) => {
-      const message = `--api-token-file ${path} cannot be read: ${fileReason(cause, "read")}`;
-      throw invalidConfig(message, hint, cause);
-    });
+    const text = readOptionFile("--api-token-file", path, hint);
     const parsed = parseTokens(text);
     const problem = parsed.problems[0] ?? (parsed.tokens.length === 0 ? "there is no token" : null);
     if (problem !== null) throw invalidConfig(`--api-token-file ${path}: ${problem}`, hint);
@@ -106,17 +104,13 @@ export class TokenFile {
     return this.#tokens.filter((token) => timingSafeEqual(token.digest, digest))[0] ?? null;
   }
 
-  async #read(): Promise<string> {
-    return decodeText(await readFile(this.#path));
-  }
-
   /**
    * Rereads the file on every request, because a file watcher misses the symlink swaps of Kubernetes. If the file has
    * become unreadable, no token is accepted, since the operator may have removed the file to revoke the tokens.
    */
   async #refresh(): Promise<void> {
     try {
-      const text = await this.#read();
+      const text = decodeText(await readFile(this.#path));
       if (text === this.#text) return;
       this.#take(text, parseTokens(text));
       this.#log.info({ tokens: this.#tokens.length }, "the API's tokens were read again");

@@ -2,6 +2,7 @@
 
 import type { Summary } from "../../core/summary-type.ts";
 import type { Plan } from "../../plan/types.ts";
+import { mean } from "../../summary/comparison.ts";
 import { isSaturated, loadCoresOf, MAX_ROOM } from "../../summary/cost.ts";
 import { completePoints } from "../../summary/timeline.ts";
 import { peakRate } from "./demand.ts";
@@ -38,7 +39,6 @@ export function agentsWanted(
   const isEnding = plannedSeconds - durationSeconds < SETTLING_SECONDS;
   if (current === undefined || generator.cores === undefined || points.length === 0 || isEnding)
     return { agents: 0, resource: "CPU" };
-  const mean = (values: number[]): number => values.reduce((sum, value) => sum + value, 0) / values.length;
   const started = mean(points.map((point) => point.started));
   const due = mean(points.map((point) => point.target));
   // A pod may use more than it has reserved, but only while its node has CPU to spare.

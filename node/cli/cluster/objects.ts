@@ -4,6 +4,7 @@ import { createHash } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { parse, stringify } from "yaml";
+import { firstNames } from "../../summary/format.ts";
 
 /** Fields of a Kubernetes object. They are untyped because the API server and our schema tests validate them. */
 export type Fields = Record<string, any>;
@@ -65,6 +66,5 @@ export function withoutUserIds(context: Fields): Fields {
 
 /** Formats the names of the first three objects for use in a message. */
 export function someOf(objects: readonly KubeObject[]): string {
-  const named = objects.slice(0, 3).map(nameOf).join(", ");
-  return objects.length > 3 ? `${named} and ${objects.length - 3} more` : named;
+  return firstNames(objects.map(nameOf), 3);
 }

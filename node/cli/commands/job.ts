@@ -20,7 +20,7 @@ import { checkSchedule, checkTimeZone } from "../cluster/schedule.ts";
 import { originsInText } from "../cluster/written-origins.ts";
 import { baselineFiles } from "../follow/baselines.ts";
 import type { Invocation } from "../invocation.ts";
-import { checkOutputs } from "../output/outputs.ts";
+import { checkOutputs, REPORT_FLAGS } from "../output/outputs.ts";
 import { loadSource } from "../source/load-source.ts";
 import { warn } from "../warnings.ts";
 
@@ -108,9 +108,7 @@ function checkFlags(source: string, values: Values, io: Io): void {
     throw usageError(`--name ${values.name} is taken by the agents' ConfigMap`, "Choose another.");
   if (values.image !== null) checkImage(values.image);
   for (const secret of values["env-from"]) checkObjectName("--env-from", secret);
-  const outputs = (["json", "junit", "html", "csv", "markdown", "summary-export"] as const).filter(
-    (name) => (values[name] ?? "-") !== "-",
-  );
+  const outputs = REPORT_FLAGS.filter((name) => (values[name] ?? "-") !== "-");
   const [lost] = [...outputs, ...values.out.filter((each) => /^(json|csv)=(?!-$)/.test(each)).map(() => "out")];
   if (lost !== undefined) {
     const report = commandText("report", { to: values.to, context: values["kube-context"] }, "--html FILE");

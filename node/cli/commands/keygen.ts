@@ -8,31 +8,6 @@ import { newOperator } from "../../wire/permit.ts";
 import type { Invocation } from "../invocation.ts";
 import { newSwarmKey } from "../swarm-key.ts";
 
-/** The text of a new key, and the message to print after the key has been written to a file. */
-interface GeneratedKey {
-  readonly key: string;
-  readonly message: (file: string) => string;
-}
-
-function swarmKey(): GeneratedKey {
-  return {
-    key: newSwarmKey(),
-    message: (file) => `swarm key written to ${file}\nuse it: loadswarm agent --swarm-key ${file}\n`,
-  };
-}
-
-/** Generates an operator key. PEM parsers ignore leading text, so the file starts with the public key for reference. */
-function operatorKey(): GeneratedKey {
-  const { pem, operator } = newOperator();
-  return {
-    key: `Public key, for loadswarm agent --operators: ${operator}\n${pem}`,
-    message: (file) =>
-      `operator key written to ${file}\n` +
-      `start agents with: loadswarm agent --operators ${operator}\n` +
-      `sign plans with: loadswarm publish PLAN --operator-key ${file}\n`,
-  };
-}
-
 /**
  * Writes a key to a new file. Overwriting is refused, because it would lock out every agent that has the old key. A
  * partly written file, for example on a full disk, is removed.
@@ -50,7 +25,13 @@ function writeNew(file: string, text: string): void {
 }
 
 export async function command({ values, io }: Invocation<"keygen">): Promise<number> {
-  const { key, message } = values.operator ? operatorKey() : swarmKey();
+  const pair = values.operator ? newOperator() : null;
+  // PEM parsers ignore leading text, so an operator's file starts with the public key for reference.
+  const key =
+    pair === null
+      ? newSwarmKey()
+      : `Public key, for loadswarm agent --operators: ${pair.operator}
+${pair.pem}`;
   if (values.out === null) {
     io.stdout.write(key);
     return EXIT.pass;
@@ -72,6 +53,15 @@ export async function command({ values, io }: Invocation<"keygen">): Promise<num
       error,
     );
   }
-  io.stdout.write(message(values.out));
+  io.stdout.write(usageText(values.out, pair?.operator));
   return EXIT.pass;
+}
+
+function usageText(file: string, operator: string | undefined): string {
+  if (operator === undefined) return `swarm key written to ${file}\nuse it: loadswarm agent --swarm-key ${file}\n`;
+  return (
+    `operator key written to ${file}\n` +
+    `start agents with: loadswarm agent --operators ${operator}\n` +
+    `sign plans with: loadswarm publish PLAN --operator-key ${file}\n`
+  );
 }

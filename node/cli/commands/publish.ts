@@ -12,6 +12,7 @@ import { checkNotLate, publishOwnRun, untilReachable, withPrefixedVariables } fr
 import { type Published, publishPlan } from "../follow/publish-plan.ts";
 import { clientOf, swarmSource, watchingClient, fetchZones } from "../follow/swarm-source.ts";
 import type { Adaptation, Invocation } from "../invocation.ts";
+import { REPORT_FLAGS } from "../output/outputs.ts";
 import { followerOf, followOptionsOf, warnIfUnfollowed } from "../source/follower.ts";
 import { loadSource } from "../source/load-source.ts";
 
@@ -29,23 +30,12 @@ export async function command(
   const swarmZones = () => zonesOfSwarm(values, io);
   const plan = await (adaptation.load?.({ swarmZones }) ?? loadSource(source, { ...values, swarmZones }, io));
   io.ownSwarm?.expect(plan, values);
-  if (values.detach) checkDetached(values);
+  if (values.detach) checkDetached(values, io);
   const operator = values["operator-key"] === null ? null : readKeyFile(values["operator-key"]);
   const { key } = values;
   checkKey(key);
   const publication = { file, plan, key, operator };
   if (values.detach) {
-    if (
-      [values.junit, values.html, values.csv, values.markdown, values["summary-export"]].some(
-        (each) => each !== null,
-      ) ||
-      (values.json !== null && values.json !== "-")
-    ) {
-      throw usageError(
-        "--detach returns before there is a summary to write",
-        `Write it later: ${commandText("watch RUN", clientOf(values, io).address, "--json FILE")}`,
-      );
-    }
     warnIfUnfollowed(plan, io);
     const published = await publishPlan(clientOf(values, io), publication, io);
     const { response, joined } = published;
@@ -86,10 +76,14 @@ async function zonesOfSwarm(values: Invocation<"publish">["values"], io: Io): Pr
   return fetchZones(client, io);
 }
 
-function checkDetached(values: Invocation<"publish">["values"]): void {
+function checkDetached(values: Invocation<"publish">["values"], io: Io): void {
   if (values.out.length > 0) throw usageError("--out cannot be used with --detach", "Follow the run to write it.");
   if (values.baseline.length > 0 || values["max-worse"] !== null)
     throw usageError("--detach returns before there is a run to compare", "Follow the run instead.");
+  if (REPORT_FLAGS.some((name) => values[name] !== null && !(name === "json" && values.json === "-"))) {
+    const hint = `Write it later: ${commandText("watch RUN", clientOf(values, io).address, "--json FILE")}`;
+    throw usageError("--detach returns before there is a summary to write", hint);
+  }
 }
 
 function checkKey(key: string | null): void {

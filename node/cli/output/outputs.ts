@@ -5,6 +5,7 @@ import { type Io, wantsColour } from "../../common/io.ts";
 import { printableLines } from "../../common/printable.ts";
 import type { Summary } from "../../core/summary-type.ts";
 import { withoutSamples } from "../../summary/failures.ts";
+import { RENDERERS } from "../../summary/renderers.ts";
 import type { TextOptions } from "../../summary/text.ts";
 import { verdictOf, withOutcome } from "../../summary/verdict.ts";
 import { unguarded } from "./guarded-stream.ts";
@@ -34,17 +35,12 @@ export interface OutputOptions extends OutputFiles, Pick<TextOptions, "trendCell
   readonly keepsVerdict?: boolean;
 }
 
-const FORMATS = {
-  json: (summary) => printableLines(`${JSON.stringify(summary, null, 2)}\n`),
-  // The renderers are imported on demand, so that they do not delay the start of a run.
-  junit: async (summary) => (await import("../../summary/junit.ts")).junit(summary),
-  html: async (summary, listsAll) => (await import("../../summary/page.ts")).summaryPage(summary, null, listsAll),
-  csv: async (summary) => (await import("../../summary/csv.ts")).csv(summary),
-  markdown: async (summary) => (await import("../../summary/markdown.ts")).markdown(summary),
-} as const satisfies Record<keyof OutputFiles, (summary: Summary, listsAll: boolean) => string | Promise<string>>;
+const FORMATS = ["json", "junit", "html", "csv", "markdown"] as const;
+/** These flags name a file for the results. The last one is k6's. */
+export const REPORT_FLAGS = [...FORMATS, "summary-export"] as const;
 
 function requested(options: OutputOptions): (OutputFile & { format: keyof OutputFiles })[] {
-  return (Object.keys(FORMATS) as (keyof OutputFiles)[]).flatMap((format) => {
+  return FORMATS.flatMap((format) => {
     const file = options[format] ?? null;
     return file === null ? [] : [{ format, flag: `--${format}`, file }];
   });
@@ -90,9 +86,12 @@ export async function writeOutputs(whole: Summary, options: OutputOptions, io: I
   const { reasonsText, summaryText, supplementText } = await import("../../summary/text.ts");
   const listsAll = options["all-steps"] ?? false;
   const text = textStream(options, io);
-  const outputs = requested(options).map((output) => ({
+  const outputs = requested(options).map(({ format, ...output }) => ({
     ...output,
-    render: () => FORMATS[output.format](summary, listsAll),
+    render: () =>
+      format === "json"
+        ? printableLines(`${JSON.stringify(summary, null, 2)}\n`)
+        : RENDERERS[format](summary, listsAll),
   }));
   const mode = options["summary-mode"] ?? "compact";
   let isPrinted = false;

@@ -8,8 +8,8 @@ import { warn } from "../../cli/warnings.ts";
 import { invalidConfig, usageError } from "../../common/errors.ts";
 import type { Io } from "../../common/io.ts";
 import { truthOf } from "../../common/truth.ts";
-import { readDuration } from "../../plan/syntax/units.ts";
 import { K6_SIGV4_VARIABLES } from "../remote-write/receiver-settings.ts";
+import { intervalMsOf } from "./variables.ts";
 
 type PushValues = Parameters<typeof pushConfig>[0];
 
@@ -24,7 +24,7 @@ const DEFAULT_URL = "http://localhost:9090/api/v1/write";
 
 const VARIABLES: Readonly<Record<string, (value: string) => RemoteWriteValues>> = {
   SERVER_URL: (url) => ({ "remote-write-url": url }),
-  PUSH_INTERVAL: (text) => ({ "remote-write-interval": intervalMsOf(text) }),
+  PUSH_INTERVAL: (text) => ({ "remote-write-interval": intervalMsOf(text, `${PREFIX}PUSH_INTERVAL`) }),
   USERNAME: (user) => ({ "remote-write-user": user }),
   PASSWORD: (password) => ({ "remote-write-password-file": privateFile(password) }),
   BEARER_TOKEN: (token) => ({ "remote-write-token-file": privateFile(token) }),
@@ -85,12 +85,6 @@ export function remoteWriteVariables(io: Pick<Io, "env" | "stderr">): RemoteWrit
     throw invalidConfig(`${PREFIX}SIGV4_REGION is not a region`, "For example: eu-west-1");
   if (headers.length > 0) values["remote-write-header"] = [...(values["remote-write-header"] ?? []), ...headers];
   return values;
-}
-
-function intervalMsOf(text: string): number {
-  const read = readDuration(/^\d+$/.test(text) ? Number(text) : text);
-  if (read.ok) return read.value;
-  throw invalidConfig(`${PREFIX}PUSH_INTERVAL ${read.message}`, "For example: 5s");
 }
 
 /** Writes a secret to an owner-only file that is deleted at exit, because agents read credentials only from files. */

@@ -8,6 +8,7 @@ import {
   type RunSource,
 } from "../../cli/follow/follow.ts";
 import { checkFiles } from "../../cli/output/output-files.ts";
+import { REPORT_FLAGS } from "../../cli/output/outputs.ts";
 import { warn as warnAtOnce } from "../../cli/warnings.ts";
 import { EXIT, LoadswarmError, usageError } from "../../common/errors.ts";
 import type { Io } from "../../common/io.ts";
@@ -35,8 +36,6 @@ export const MODULES: Record<
   "experimental-prometheus-rw": () => import("./prometheus.ts"),
 };
 
-const REPORTS = ["json", "junit", "html", "csv", "markdown", "summary-export"];
-
 /**
  * Checks the outputs, and returns a plan that asks the agents for samples. Output files are created only after the run
  * is published, so a refused run does not overwrite old files. @throws LoadswarmError USAGE or CONFIG_INVALID
@@ -54,7 +53,7 @@ export async function followSamples<L extends LoadedPlan>(
   for (const { name, argument } of named) planned.push((await MODULES[name]()).planOutput(argument, context));
   const files = [
     ...Object.entries(options).flatMap(([flag, file]) =>
-      REPORTS.includes(flag) && file ? [{ flag: `--${flag}`, file }] : [],
+      REPORT_FLAGS.some((name) => name === flag) && file ? [{ flag: `--${flag}`, file }] : [],
     ),
     ...planned.flatMap(({ file }) => (file === undefined ? [] : [{ flag: "--out", file, toStdout: "json=-" }])),
   ];
