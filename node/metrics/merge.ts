@@ -154,7 +154,6 @@ function mergeScenario(a: ScenarioTotals, b: ScenarioTotals): ScenarioTotals {
     iterationDuration: mergeSketch(a.iterationDuration, b.iterationDuration),
     pacing: mergeSketch(a.pacing, b.pacing),
     phases: pairwise(a.phases, b.phases, EMPTY_SKETCH, mergeSketch),
-    ...nonZero({ meteredStarts: (a.meteredStarts ?? 0) + (b.meteredStarts ?? 0) }),
     ...nonZero({ madeUp: (a.madeUp ?? 0) + (b.madeUp ?? 0) }),
   };
 }

@@ -60,11 +60,6 @@ export interface ScenarioTotals {
   readonly pacing: SketchData;
   /** The phase durations of all requests that were written, indexed like PHASES. */
   readonly phases: readonly SketchData[];
-  /**
-   * Equals `started` for constant-vus and ramping-vus, and is absent if 0. It exists only for agents of the previous
-   * release, which need it to report lost VU time.
-   */
-  readonly meteredStarts?: number;
   /** The number of iterations that missed their scheduled time but were started later. Absent if 0. */
   readonly madeUp?: number;
 }

@@ -133,7 +133,7 @@ function scenarioFromWire(wire: Loose): ScenarioTotals {
     iterationDuration: sketchFromWire(message(wire, "iterationDuration")),
     pacing: sketchFromWire(message(wire, "pacing")),
     phases: messages(wire, "phases").map(sketchFromWire),
-    ...nonZero({ meteredStarts: count(wire, "meteredStarts"), madeUp: count(wire, "madeUp") }),
+    ...nonZero({ madeUp: count(wire, "madeUp") }),
   };
 }
 

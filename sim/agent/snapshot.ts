@@ -30,7 +30,7 @@ export function snapshotOf(counts: Counts, recorded: Recorded): Snapshot {
   const { started, late, madeUp = 0, stopped = 0, vuPoints, ...head } = counts;
   const sketches = { iterationDuration: NO_SKETCH, pacing: NO_SKETCH, phases: [] };
   const iterations = { scheduled: started + late + stopped, started, completed: started, interrupted: 0 };
-  const optional = nonZero({ meteredStarts: vuPoints === undefined ? 0 : started, madeUp });
+  const optional = nonZero({ madeUp });
   const healthy = { dropped: 0, failed: 0, duration: NO_SKETCH, judged: 0, strained: 0, bottleneck: 0 };
   return {
     ...head,

@@ -22,7 +22,6 @@ function totals(n: number, sketch: SketchData): Totals {
         completed: 7 * n,
         interrupted: n,
         dropped: [n, n, 0, 0, 0, 0, 0],
-        meteredStarts: 8 * n,
         iterationDuration: sketch,
         pacing: sketch,
         phases: [sketch, sketch, sketch, sketch, sketch],

@@ -12,7 +12,7 @@ const REPORT = {
   since: 0,
   snapshot: snapshot("a", 1, {
     totals: totals({
-      scenarios: [scenarioTotals({ scheduled: 10, started: 7, meteredStarts: 7, dropped })],
+      scenarios: [scenarioTotals({ scheduled: 10, started: 7, dropped })],
       refusals: [{ member: "a", target: 0 }],
     }),
     points: [{ ...point(0, 7), vuMs: 1500, missedVuMs: 500 }],

@@ -8,7 +8,6 @@ import type { Series } from "../../metrics/series/series.ts";
 import { differenceOf, EMPTY_SKETCH, mergeSketch, type SketchData } from "../../metrics/sketch.ts";
 import { durationMs } from "../../plan/schedule/duration.ts";
 import type { Assignment } from "../../plan/schedule/schedule.ts";
-import { hasVuTime } from "../../plan/schedule/vu-time.ts";
 import type { Plan } from "../../plan/types.ts";
 import type { ArenaShape } from "./arena-layout.ts";
 import { allocateArena, Arena, type ArenaMemory, sumCounts } from "./arena.ts";
@@ -163,15 +162,12 @@ export class RunReport {
   #totals(): Totals {
     const none = emptyTotals(this.shape.scenarios);
     const totals = this.#arenas.reduce((sum, arena) => mergeTotals(sum, arena.totals()), none);
-    const scenarios = totals.scenarios.map((one, i) =>
-      hasVuTime(this.#plan.scenarios[i]!.executor) ? { ...one, ...nonZero({ meteredStarts: one.started }) } : one,
-    );
     const refused = this.#arenas.flatMap((arena) => arena.refusedTargets());
     const refusals = mergeRefusals(
       refused.map((target) => ({ member: this.#member, target })),
       [],
     );
-    return { ...totals, scenarios, ...nonEmpty({ refusals }) };
+    return { ...totals, ...nonEmpty({ refusals }) };
   }
 
   #point(index: number): Point {

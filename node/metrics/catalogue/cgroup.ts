@@ -12,12 +12,6 @@ export interface CpuQuota {
   readonly stat: string | null;
 }
 
-export interface Throttling {
-  /** The number of scheduler periods (usually 100 ms) in which the CPU quota was exhausted. */
-  readonly periods: number;
-  readonly seconds: number;
-}
-
 const NO_QUOTA: CpuQuota = { cores: Number.POSITIVE_INFINITY, stat: null };
 
 const V2_ROOT = "/sys/fs/cgroup";
@@ -48,16 +42,13 @@ export function cpuQuota(read: ReadText = readText): CpuQuota {
   return quotas.reduce((min, one) => (one.cores < min.cores ? one : min), NO_QUOTA);
 }
 
-/** Returns how often and for how long the process was throttled, or null if the kernel does not report it. */
-export function throttling({ stat }: CpuQuota, read: ReadText = readText): Throttling | null {
-  if (stat === null) return null;
-  const text = read(stat);
-  const periods = /^nr_throttled (\d+)$/m.exec(text);
-  if (periods === null) return null;
+/** Returns for how long the process was throttled, or null if the kernel does not report it. */
+export function throttledSeconds({ stat }: CpuQuota, read: ReadText = readText): number | null {
+  const text = stat === null ? "" : read(stat);
+  if (!/^nr_throttled \d+$/m.test(text)) return null;
   const micros = /^throttled_usec (\d+)$/m.exec(text);
   const nanos = /^throttled_time (\d+)$/m.exec(text);
-  const seconds = micros !== null ? Number(micros[1]) / 1e6 : Number(nanos?.[1] ?? 0) / 1e9;
-  return { periods: Number(periods[1]), seconds };
+  return micros !== null ? Number(micros[1]) / 1e6 : Number(nanos?.[1] ?? 0) / 1e9;
 }
 
 /**

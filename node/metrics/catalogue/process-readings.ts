@@ -2,7 +2,7 @@
 
 import { type EventLoopUtilization, performance } from "node:perf_hooks";
 import { Sketch } from "../sketch.ts";
-import { cpuQuota, throttling } from "./cgroup.ts";
+import { cpuQuota, throttledSeconds } from "./cgroup.ts";
 import { HEALTH_METERS as M } from "./meters.ts";
 import type { Reading } from "./reading.ts";
 
@@ -41,7 +41,7 @@ export class ProcessReadings {
   read(): Reading[] {
     const { user, system } = process.cpuUsage();
     const memory = process.memoryUsage();
-    const throttled = throttling(this.#quota);
+    const throttled = throttledSeconds(this.#quota);
     const reading = (meter: Reading["meter"], value: Reading["value"]): Reading => ({
       meter,
       labels: [],
@@ -51,7 +51,7 @@ export class ProcessReadings {
     return [
       reading(M.eventLoopDelay, this.#delay.extract()),
       reading(M.eventLoopUtilization, this.#busy()),
-      ...(throttled === null ? [] : [reading(M.cpuThrottled, throttled.seconds)]),
+      ...(throttled === null ? [] : [reading(M.cpuThrottled, throttled)]),
       reading(M.cpu, (user + system) / 1e6),
       reading(M.residentMemory, memory.rss),
       reading(M.startTime, this.#startMs / 1000),

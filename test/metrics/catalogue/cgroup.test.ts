@@ -3,7 +3,7 @@
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { cpuQuota, quotaCores, throttling } from "../../../node/metrics/catalogue/cgroup.ts";
+import { cpuQuota, quotaCores, throttledSeconds } from "../../../node/metrics/catalogue/cgroup.ts";
 
 type Files = Readonly<Record<string, string>>;
 const reader = (files: Files) => (path: string) => files[path] ?? "";
@@ -130,16 +130,16 @@ describe("cpuQuota", () => {
 describe("throttling", () => {
   const quota = { cores: 1, stat: "/stat" };
   for (const [name, text, expected] of [
-    ["v2", "usage_usec 5\nnr_periods 9\nnr_throttled 3\nthrottled_usec 1500000\n", { periods: 3, seconds: 1.5 }],
-    ["v1", "nr_periods 9\nnr_throttled 4\nthrottled_time 2500000000\n", { periods: 4, seconds: 2.5 }],
-    ["a missing throttled time counts as 0", "nr_throttled 4\n", { periods: 4, seconds: 0 }],
+    ["v2", "usage_usec 5\nnr_periods 9\nnr_throttled 3\nthrottled_usec 1500000\n", 1.5],
+    ["v1", "nr_periods 9\nnr_throttled 4\nthrottled_time 2500000000\n", 2.5],
+    ["a missing throttled time counts as 0", "nr_throttled 4\n", 0],
     ["a file without throttling counters gives null", "usage_usec 5\n", null],
     ["a missing file gives null", "", null],
   ] as const) {
-    it(name, () => assert.deepEqual(throttling(quota, reader({ "/stat": text })), expected));
+    it(name, () => assert.deepEqual(throttledSeconds(quota, reader({ "/stat": text })), expected));
   }
 
   it("there is no throttling without a quota", () => {
-    assert.equal(throttling({ cores: Infinity, stat: null }, reader({ "/stat": "nr_throttled 4\n" })), null);
+    assert.equal(throttledSeconds({ cores: Infinity, stat: null }, reader({ "/stat": "nr_throttled 4\n" })), null);
   });
 });
