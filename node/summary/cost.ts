@@ -10,11 +10,28 @@ export const MIN_MEASURED_SECONDS = 15;
 /** The cost at a low rate says little about a load that is more than this many times as high. */
 export const MAX_ROOM = 10;
 
+/**
+ * A load thread uses `IDLE_CORES` at any rate. Waking it for an iteration costs up to `WAKE_UP_MS`, until the iterations
+ * are so many that they share their wake-ups. Then both together take `MAX_OVERHEAD_CORES`, and no longer rise.
+ */
+export const IDLE_CORES = 0.03;
+const WAKE_UP_MS = 0.1;
+const MAX_OVERHEAD_CORES = 0.12;
+/** At most this part of a measured cost is taken for overhead, because a faster machine has less of it. */
+const MAX_OVERHEAD_FRACTION = 0.5;
+
 type Cores = NonNullable<Summary["generator"]["cores"]>;
 
 /** Returns the cores that one agent has for load. A main thread that is busy for a while takes at most half. */
 export function loadCoresOf({ base, available }: Cores): number {
   return MAX_CPU_FRACTION * Math.max(available - base, available / 2);
+}
+
+/** Estimates the part of an agent's `load` cores that would not rise with more iterations. */
+export function overheadCoresOf({ load, available }: Cores, cpuMsPerIteration = Infinity): number {
+  const threads = Math.ceil(available);
+  const wakingCores = (load * WAKE_UP_MS) / cpuMsPerIteration;
+  return Math.min(IDLE_CORES * threads + wakingCores, MAX_OVERHEAD_CORES * threads, MAX_OVERHEAD_FRACTION * load);
 }
 
 export function isSaturated(cores: Cores): boolean {
@@ -33,7 +50,9 @@ export function costTexts({ generator, series, durationSeconds }: Summary): stri
   const plannedCores = ((cpuMsPerIteration ?? 0) * Math.max(0, ...rates)) / 1000;
   // VUs have no planned rate, and they send less when they wait for a core, so their need is only a lower bound.
   const needed = Math.max(plannedCores, cores.load * agents) / loadCoresOf(cores);
-  const room = agents / needed > MAX_ROOM ? `over ${MAX_ROOM}` : `about ${short(agents / needed)}`;
+  const overhead = overheadCoresOf(cores, cpuMsPerIteration) / loadCoresOf(cores);
+  const factor = (1 - overhead) / (needed / agents - overhead);
+  const room = factor > MAX_ROOM ? `over ${MAX_ROOM}` : `about ${short(factor)}`;
   const cpu = cpuMsPerIteration === undefined ? "" : `${short(cpuMsPerIteration)}ms of CPU per iteration, `;
   const cost = `${cpu}${memoryMb} MB per agent`;
   // Agents that were the limit had no room, even if other work on their machines kept their own use low.

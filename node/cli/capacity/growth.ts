@@ -3,7 +3,7 @@
 import type { Summary } from "../../core/summary-type.ts";
 import type { Plan } from "../../plan/types.ts";
 import { mean } from "../../summary/comparison.ts";
-import { isSaturated, loadCoresOf, MAX_ROOM } from "../../summary/cost.ts";
+import { IDLE_CORES, isSaturated, loadCoresOf, MAX_ROOM } from "../../summary/cost.ts";
 import { completePoints } from "../../summary/timeline.ts";
 import { peakRate } from "./demand.ts";
 import { maxVusPerAgent, MIN_MEASURED_VUS } from "./measured.ts";
@@ -14,8 +14,6 @@ const WINDOW_SECONDS = 5;
 const SETTLING_SECONDS = 25;
 /** A test that starts less of its planned iterations is held back by its agents or by its target. */
 const MIN_STARTED_FRACTION = 0.9;
-/** A load thread uses this much at any rate. If it were taken to rise with the load, each new agent would call for more. */
-const IDLE_CORES = 0.03;
 /** Agents are added above this part of their memory. A script's sandbox is ended at 0.7. */
 const MAX_MEMORY_FRACTION = 0.55;
 /** Growing for memory makes room for this many times the present VUs. */
@@ -56,6 +54,7 @@ export function agentsWanted(
   const rate = isHeldBack ? started : hasOnlyRates ? due : Math.max(started, due);
   const { cpuMsPerIteration, memoryMb = 0 } = generator;
   const nowCores = cpuMsPerIteration === undefined ? cores.load * current.agents : (cpuMsPerIteration * rate) / 1000;
+  // If the idle cost were taken to rise with the load, each new agent would call for more.
   const risingCores = Math.max(0, nowCores - IDLE_CORES * Math.ceil(cores.available) * current.agents);
   const neededCores = nowCores + (isHeldBack ? 0 : risingCores * (Math.min(rise, MAX_ROOM) - 1));
   // An agent without a VU sends nothing.

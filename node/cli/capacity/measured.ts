@@ -3,7 +3,7 @@
 import type { FailoverClient } from "../../client/failover.ts";
 import { usageError } from "../../common/errors.ts";
 import type { Summary } from "../../core/summary-type.ts";
-import { MIN_MEASURED_SECONDS } from "../../summary/cost.ts";
+import { MIN_MEASURED_SECONDS, overheadCoresOf } from "../../summary/cost.ts";
 import { trendOf } from "../../summary/metrics.ts";
 import { summaryOf } from "../follow/summary-source.ts";
 import { AGENT_MIB } from "./capacity.ts";
@@ -41,6 +41,9 @@ export function figuresOf(run: Summary, usual: Cost): Given & { cost: Cost; late
   const moreMiB = Math.max(0, (memoryMb * 1e6) / 2 ** 20 - usualMiB);
   const memory =
     vus < MIN_MEASURED_VUS ? { runMiB: usual.runMiB + moreMiB } : { vuKiB: usual.vuKiB + (1024 * moreMiB) / vus };
-  const cost = { ...usual, ...memory, requestsPerCore: (1000 * requests) / cpuMsPerIteration!, isMeasured: true };
+  const overhead = overheadCoresOf(cores!, cpuMsPerIteration);
+  const furtherMs = cpuMsPerIteration! * (1 - (overhead / cores!.load || 0));
+  const requestsPerCore = (1000 * requests * (1 - overhead / Math.ceil(cores!.available))) / furtherMs;
+  const cost = { ...usual, ...memory, requestsPerCore, isMeasured: true };
   return { cost, requests, latencyMs, thinkMs: Math.max(0, iterationMs - requests * latencyMs) };
 }

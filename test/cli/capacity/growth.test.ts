@@ -5,7 +5,7 @@ import { writeFileSync } from "node:fs";
 import { it } from "node:test";
 import { agentsWanted, startsNearPeak } from "../../../node/cli/capacity/growth.ts";
 import { parsePlan } from "../../../node/plan/parse.ts";
-import { costTexts } from "../../../node/summary/cost.ts";
+import { costTexts, overheadCoresOf } from "../../../node/summary/cost.ts";
 import "../../../node/tools/table.ts";
 import { runMaker } from "../../summary/noisy-runs.ts";
 import { temporaryFolder } from "../../support/cli.ts";
@@ -87,9 +87,21 @@ it("wants no more agents than VUs, and knows a test that starts at its peak", ()
 it("says how much room was left, or how many agents the test needs", () => {
   assert.deepEqual(costTexts(live({ started: 70, target: 70 })), [
     "10ms of CPU per iteration, 200 MB per agent",
-    "there was CPU for about 3 times this load",
+    "there was CPU for about 3.3 times this load",
   ]);
   assert.equal(costTexts(live({ started: 280, target: 690 }))[1], "the test needs about 10 agents of this size");
+});
+
+it("takes at most half of a cost for overhead, and no more than two threads have", () => {
+  const overheads = [
+    [0.04, 0.5],
+    [0.4, 5],
+    [0.8, 0.05],
+  ].map(([load, cpuMs]) => overheadCoresOf({ load, available: 2 }, cpuMs));
+  assert.deepEqual(
+    overheads.map((cores) => cores.toFixed(3)),
+    ["0.020", "0.068", "0.240"],
+  );
 });
 
 it("plans with the cost of --measured, and refuses a run that has none", async () => {
@@ -103,8 +115,8 @@ it("plans with the cost of --measured, and refuses a run that has none", async (
   const { generator } = live();
   assert.match(
     (await planned(generator, "plan-capacity", "--node-cores", "2")).out,
-    /15 agents of 1 .*measured in run/s,
+    /14 agents of 1 .*measured in run/s,
   );
-  assert.match((await planned(generator, "up", "k8s://a", "--dry-run", "--cpu", "1", "--for")).out, /replicas: 15\n/);
+  assert.match((await planned(generator, "up", "k8s://a", "--dry-run", "--cpu", "1", "--for")).out, /replicas: 14\n/);
   assert.match((await planned({}, "plan-capacity")).err, /has not measured its cost/);
 });
