@@ -123,7 +123,8 @@ export class RunFiles {
     // A write changes the time of a file just before its size, so an append that is under way looks like a rewrite.
     const isUnclear = before?.size === first?.size && before?.mtimeMs !== first?.mtimeMs;
     const now = isUnclear ? await sleep(50).then(() => lstatSync(path)) : first;
-    if (this.#known.get(name) !== before) return;
+    // The agent removes the folder after `close`, which must not look as if the plan had deleted its files.
+    if (this.#isClosed || this.#known.get(name) !== before) return;
     if (before?.size === now?.size && before?.mtimeMs === now?.mtimeMs) return;
     if (this.#mailbox === null && this.#changed.size === 0)
       this.#warn(`The plan writes files, such as ${name}. They do not come back, and are deleted after the run.`);

@@ -77,3 +77,17 @@ it("a path that leads upwards and a file beyond the limit fail the command", (t)
     );
   }
 });
+
+it("a search that is under way when an agent removes the run's folder deletes nothing", async (t) => {
+  const { top, write, read, command, a } = setUp(t);
+  for (const file of ["all.xml", "new.txt"]) write(`a/${file}`, "a\n");
+  await a.exchange("flush");
+  const search = a.exchange(null);
+  // This lets the search list the folder.
+  await Promise.resolve();
+  a.close();
+  rmSync(join(top, "a"), { recursive: true });
+  await search;
+  command.write();
+  assert.deepEqual(read("user"), { "in.txt": "old\n", "new.txt": "a\n", "all.xml": "<all>a\n</all>" });
+});
