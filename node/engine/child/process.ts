@@ -1,6 +1,6 @@
 // Starts a program that exchanges lines of JSON with this process, and makes sure that nothing of it is left behind.
 
-import { type ChildProcess, spawn } from "node:child_process";
+import { spawn } from "node:child_process";
 import { hash } from "node:crypto";
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -9,6 +9,7 @@ import type { Readable, Writable } from "node:stream";
 import type { Plan } from "../../plan/types.ts";
 import type { RunInputs } from "../base/resources.ts";
 import { readLines } from "./output.ts";
+import { SupervisedProcess } from "./supervision.ts";
 
 /** A process is killed if it sends a message larger than this, or leaves this much unread. Normal messages are far smaller. */
 const MAX_MESSAGE_MIB = 128;
@@ -83,17 +84,11 @@ export interface Command {
 export type OnOutput = (line: string, stream: "stdout" | "stderr", end: "\n" | "") => void;
 
 /** A child process that is killed, with its children, when we exit. It reads messages on fd 3 and writes on fd 4. */
-export class MessageProcess<From = unknown> {
-  /** Resolves to a phrase such as "it ended with exit code 1" when the process has ended and its output is read. */
-  readonly ended: Promise<string>;
-  /** Why the process has ended, such as "exit code 1", without what it printed. */
-  cause = "it could not be started";
-  readonly #child: ChildProcess;
+export class MessageProcess<From = unknown> extends SupervisedProcess {
   readonly #input: Writable | undefined;
   /** These lines wait for room in the pipe. */
   readonly #waiting = new Map<string | symbol, string>();
   #waitingLength = 0;
-  #why: string | null = null;
   #errors: string[] = [];
 
   constructor(
@@ -103,7 +98,7 @@ export class MessageProcess<From = unknown> {
   ) {
     // `detached` gives the program its own process group, so Ctrl-C does not reach it and the agent stops it cleanly.
     const child = spawn(program, args, { cwd, env, stdio: ["ignore", "pipe", "pipe", "pipe", "pipe"], detached: true });
-    this.#child = child;
+    super(child);
     const cancel = child.pid === undefined ? () => {} : afterOwnExit('kill -s KILL -- "-$1"', String(child.pid));
     const lines = (fd: number, maxLength: number, take: Parameters<typeof readLines>[2]): void => {
       if (child.stdio?.[fd]) readLines(child.stdio[fd] as Readable, maxLength, take);
@@ -115,6 +110,7 @@ export class MessageProcess<From = unknown> {
     });
     lines(4, MAX_MESSAGE_MIB * 2 ** 20, (line, end) => {
       if (end === "") return void this.kill(`it sent a message of more than ${MAX_MESSAGE_MIB} MiB`);
+      this.silentSeconds = 0;
       try {
         onMessage(JSON.parse(line) as From);
       } catch (error) {
@@ -123,24 +119,11 @@ export class MessageProcess<From = unknown> {
     });
     this.#input = child.stdio?.[3] as Writable | undefined;
     this.#input?.on("error", () => {}).on("drain", () => this.#write());
-    this.ended = new Promise<string>((done) => {
-      child.on("error", (error) => done(`${program} could not be started: ${error.message}`));
-      child.on("exit", (status, signal) => {
-        const why = this.#why;
-        this.cause = why ?? signal ?? `exit code ${status}`;
-        this.#killGroup();
-        const finish = (): void => {
-          clearTimeout(timer);
-          for (const stream of child.stdio) stream?.destroy();
-          done(
-            why ??
-              `it ended with ${this.cause}${this.#errors.length === 0 ? "" : ` after printing: ${this.#errors.join("; ")}`}`,
-          );
-        };
-        const timer = setTimeout(finish, DRAIN_MS);
-        child.on("close", finish);
-      });
-    }).finally(cancel);
+    child.on("exit", () => {
+      this.sendKill();
+      setTimeout(() => child.stdio.forEach((stream) => stream?.destroy()), DRAIN_MS).unref();
+    });
+    void this.ended.then(cancel);
   }
 
   /** Sends a message unless the process has ended. It replaces any queued message with the same `topic`. */
@@ -151,12 +134,6 @@ export class MessageProcess<From = unknown> {
     this.#waiting.set(topic, line);
     this.#write();
     if (this.#waitingLength > MAX_MESSAGE_MIB * 2 ** 20) void this.kill("it did not read its messages");
-  }
-
-  kill(why: string): Promise<string> {
-    this.#why ??= why;
-    if (this.#child.exitCode === null && this.#child.signalCode === null) this.#killGroup();
-    return this.ended;
   }
 
   #write(): void {
@@ -171,9 +148,14 @@ export class MessageProcess<From = unknown> {
     }
   }
 
-  #killGroup(): void {
+  protected explainEnd(): string {
+    const printed = this.#errors.length === 0 ? "" : ` after printing: ${this.#errors.join("; ")}`;
+    return `it ended with ${this.cause}${printed}`;
+  }
+
+  protected sendKill(): void {
     try {
-      if (this.#child.pid !== undefined) process.kill(-this.#child.pid, "SIGKILL");
+      if (this.child.pid !== undefined) process.kill(-this.child.pid, "SIGKILL");
     } catch {
       // The group has no process left.
     }

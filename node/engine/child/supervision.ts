@@ -1,5 +1,7 @@
-// Detects that a child process hangs, and decides when to restart a child process that has ended.
+// Supervises sandboxes and the processes of other tools: it kills one that hangs, says why one has ended, and decides
+// when to restart it.
 
+import type { ChildProcess } from "node:child_process";
 import { monotonicMs } from "../base/clock.ts";
 
 /** The delay before the first restart. It doubles with each consecutive restart. */
@@ -9,16 +11,46 @@ const MAX_ENDINGS = 5;
 /** A process that lasts this long resets the count of crashes, so rare crashes never add up in a long run. */
 const STABLE_MS = 30_000;
 
-/**
- * Calls `onCheck` every second until `ended` resolves. The argument is the number of seconds since the returned
- * function was last called. The seconds are counted in timer ticks, so that a stall of the whole machine is not
- * mistaken for a hang.
- */
-export function watchSilence(ended: Promise<unknown>, onCheck: (silentSeconds: number) => void): () => void {
-  let seconds = 0;
-  const checks = setInterval(() => onCheck(++seconds), 1000).unref();
-  void ended.then(() => clearInterval(checks));
-  return () => void (seconds = 0);
+export abstract class SupervisedProcess {
+  /** Resolves to a phrase such as "it ended with exit code 1" when the process has ended and its output is read. */
+  readonly ended: Promise<string>;
+  /** Why the process has ended, such as "exit code 1", without what it printed. */
+  cause = "it could not be started";
+  protected readonly child: ChildProcess;
+  /** The process's messages set this to 0. It counts timer ticks, so a stall of the whole machine is no hang. */
+  protected silentSeconds = 0;
+  #why: string | null = null;
+
+  constructor(child: ChildProcess) {
+    this.child = child;
+    this.ended = new Promise((done) => {
+      child.on("error", (error) => child.pid === undefined && done(`it could not be started: ${error.message}`));
+      child.on("exit", (code, signal) => {
+        const why = this.#why;
+        this.cause = why ?? signal ?? `exit code ${code}`;
+        child.on("close", () => done(why ?? this.explainEnd()));
+      });
+    });
+  }
+
+  kill(why: string): Promise<string> {
+    this.#why ??= why;
+    if (this.child.exitCode === null && this.child.signalCode === null) this.sendKill();
+    return this.ended;
+  }
+
+  killIfSilent(maxSeconds: () => number): void {
+    const check = (): void => {
+      if (++this.silentSeconds > maxSeconds())
+        void this.kill(`it did not respond for ${maxSeconds()} s, perhaps because a call blocked it`);
+    };
+    const checks = setInterval(check, 1000).unref();
+    void this.ended.then(() => clearInterval(checks));
+  }
+
+  protected abstract sendKill(): void;
+  /** Returns the phrase for a process that has ended without `kill`. */
+  protected abstract explainEnd(): string;
 }
 
 /** The exponential backoff for restarting one child process. */

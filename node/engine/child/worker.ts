@@ -5,7 +5,6 @@ import { monotonicMs } from "../base/clock.ts";
 import type { MonitoredThread } from "../recording/diagnosis.ts";
 import type { ChildBatch, FromChild } from "./contract.ts";
 import { type Command, MessageProcess, type OnOutput } from "./process.ts";
-import { watchSilence } from "./supervision.ts";
 
 /** A process that runs users counts as hung after this much silence. The limit allows for tasks that block briefly. */
 const MAX_SILENT_SECONDS = 10;
@@ -40,7 +39,6 @@ export class Worker implements MonitoredThread {
   constructor(command: Command, onOutput: OnOutput, onMessage: (message: FromChild) => void) {
     const ready = Promise.withResolvers<readonly string[]>();
     this.process = new MessageProcess(command, onOutput, (message: FromChild) => {
-      heard();
       if ("atMs" in message) this.#aheadMs = Math.max(this.#aheadMs, message.atMs - monotonicMs());
       if (message.kind === "failed") {
         const place = message.file === null ? "" : ` (${[message.file, message.line ?? []].flat().join(":")})`;
@@ -54,10 +52,7 @@ export class Worker implements MonitoredThread {
       if (message.kind === "starting") this.#isStarting = true;
       else if (message.kind !== "alive") onMessage(message);
     });
-    const heard = watchSilence(this.process.ended, (seconds) => {
-      const limit = this.#hasUsers() ? MAX_SILENT_SECONDS : MAX_SILENT_SECONDS_WITHOUT_USERS;
-      if (seconds > limit) void this.process.kill(`it did not respond for ${limit} s, since a call blocked it`);
-    });
+    this.process.killIfSilent(() => (this.#hasUsers() ? MAX_SILENT_SECONDS : MAX_SILENT_SECONDS_WITHOUT_USERS));
     void this.process.ended.then((why) => ready.reject(new Error(why)));
     this.ready = ready.promise;
   }

@@ -1,10 +1,10 @@
-// Starts a sandbox process, sends it messages and files, and notices when it has died or no longer responds.
+// Starts a sandbox process, and sends it messages and files.
 
-import { type ChildProcess, fork } from "node:child_process";
+import { fork } from "node:child_process";
 import { writeFileSync } from "node:fs";
 import { totalmem } from "node:os";
 import { keepText } from "../child/output.ts";
-import { watchSilence } from "../child/supervision.ts";
+import { SupervisedProcess } from "../child/supervision.ts";
 import { lowerHelperThreads } from "../threads/helper-threads.ts";
 import type { Usage } from "../threads/process-engine.ts";
 import type { FromSandbox, Purpose, ToSandbox } from "./messages.ts";
@@ -39,15 +39,14 @@ export function memoryLimitBytes(threads: number, othersBytes = 0): number {
   return Math.max(MIN_MEMORY_BYTES, Math.min(freeBytes, threads * MAX_MEMORY_PER_THREAD_BYTES));
 }
 
-export class Sandbox {
-  /** Resolves to the reason when the process has ended and all its messages have been delivered. */
-  readonly ended: Promise<string>;
+export class Sandbox extends SupervisedProcess {
   usage = NO_USAGE;
-  readonly #child: ChildProcess;
+  readonly #stderr: { readonly text: string };
   readonly #sentFiles = new Set<string>();
   #queue: Promise<unknown> = Promise.resolve();
   #queued = 0;
-  #why: string | null = null;
+  /** The reason that the sandbox itself has given for its end. */
+  #ownReason: string | null = null;
 
   constructor(purpose: Purpose, { hasNetwork, memoryBytes, onMessage }: SandboxOptions) {
     const { execArgv, env, cwd } = restrictionsOf(hasNetwork);
@@ -58,24 +57,18 @@ export class Sandbox {
       serialization: "advanced",
       stdio: ["ignore", "ignore", "pipe", "ipc"],
     });
-    this.#child = child;
-    const stderr = child.stderr ? keepText(child.stderr, "first", MAX_STDERR_LENGTH) : { text: "" };
+    super(child);
+    this.#stderr = child.stderr ? keepText(child.stderr, "first", MAX_STDERR_LENGTH) : { text: "" };
     child.on("message", (message: FromSandbox) => {
-      heard();
-      if (message.kind === "ending") this.#why = message.why;
+      this.silentSeconds = 0;
+      if (message.kind === "ending") this.#ownReason = message.why;
       else if (message.kind !== "usage") onMessage(message);
       else {
         if (this.usage === NO_USAGE) yieldToAgent(child.pid!);
         this.usage = message.usage;
       }
     });
-    this.ended = new Promise<string>((resolve) => {
-      child.on("error", (error) => child.pid === undefined && resolve(`it could not be started: ${error.message}`));
-      child.on("close", (code, signal) => resolve(this.#why ?? reasonOf(code, signal, stderr.text)));
-    });
-    const heard = watchSilence(this.ended, (seconds) => {
-      if (seconds > MAX_SILENT_SECONDS) void this.kill("it no longer responded");
-    });
+    this.killIfSilent(() => MAX_SILENT_SECONDS);
     void this.#sendNow({ ...purpose, memoryBytes });
   }
 
@@ -96,15 +89,22 @@ export class Sandbox {
     });
   }
 
-  kill(why: string): Promise<string> {
-    this.#why ??= why;
-    this.#child.kill("SIGKILL");
-    return this.ended;
+  protected sendKill(): void {
+    this.child.kill("SIGKILL");
+  }
+
+  protected explainEnd(): string {
+    const stderr = this.#stderr.text;
+    if (this.#ownReason !== null) return this.#ownReason;
+    if (stderr.includes("out of memory")) return "the script ran out of memory";
+    if (this.cause === "SIGKILL") return "it was killed, perhaps because the machine ran out of memory";
+    const error = /^\w*Error\b.*/m.exec(stderr)?.[0] ?? stderr.trim().split("\n", 1)[0]!;
+    return `it ended with ${this.cause}${error === "" ? "" : `: ${error}`}`;
   }
 
   /** A dead sandbox gets nothing. */
   #sendNow(message: ToSandbox): Promise<void> {
-    return new Promise((sent) => (this.#child.connected ? this.#child.send(message, () => sent()) : sent()));
+    return new Promise((sent) => (this.child.connected ? this.child.send(message, () => sent()) : sent()));
   }
 
   async #sendFile(name: string, file: Uint8Array): Promise<void> {
@@ -127,11 +127,4 @@ function yieldToAgent(pid: number): void {
   try {
     writeFileSync(`/proc/${pid}/oom_score_adj`, "1000");
   } catch {}
-}
-
-function reasonOf(code: number | null, signal: string | null, stderr: string): string {
-  if (stderr.includes("out of memory")) return "the script ran out of memory";
-  if (signal === "SIGKILL") return "it was killed, perhaps because the machine ran out of memory";
-  const error = /^\w*Error\b.*/m.exec(stderr)?.[0] ?? stderr.trim().split("\n", 1)[0]!;
-  return `it ended with ${signal ?? `exit code ${code}`}${error === "" ? "" : `: ${error}`}`;
 }
