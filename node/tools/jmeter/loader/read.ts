@@ -18,8 +18,7 @@ import { filesInTexts, filesOfElements, type Folders, foldersIn, isInside } from
 import { isScript, jarsOf, pathProperties } from "./data-files.ts";
 import { type Element, propertyOf, readElements } from "./elements.ts";
 import { FILE_FLAGS, type Flag, propertiesOf } from "./properties.ts";
-import { absoluteWritesOf, lateGroupsOf, outsideWritesOf, readsOfListeners } from "./shared-state.ts";
-import { refuseSharedState, sharedStateOf } from "./shared-state.ts";
+import { lateGroupsOf, readsOfListeners, refuseSharedState, remoteWritesOf, sharedStateOf } from "./shared-state.ts";
 
 export interface Options extends SourceValues {
   /** `agents` is set by commands that start agents, and `to` by commands that connect to a swarm. */
@@ -154,28 +153,27 @@ async function projectOf(file: string, context: Context) {
   const texts = elements
     .filter(({ kind }) => kind !== "ResultCollector")
     .flatMap((element) => [...element.properties.map(([, value]) => value), scriptOf(element)]);
-  const found = { elements, fragments, included, inspection, scriptOf, texts };
+  const codes = new Map(elements.map((element) => [element, codeOf(element, scriptOf(element))]));
+  const found = { elements, fragments, included, inspection, codeIn: (each: Element) => codes.get(each)!, texts };
   return { ...found, options, folders, env, given, properties, isRemote, isDivided, local };
 }
 
 /** Finds what the agents must do for the plan. @throws LoadswarmError PLAN_INVALID if it cannot be divided */
 function needsOf(project: Project, { options, warn }: Context) {
-  const { elements, inspection, scriptOf, local, folders, properties, isDivided, isRemote } = project;
-  const codeIn = (element: Element): string => codeOf(element, scriptOf(element));
-  const { refused, usesValues } = sharedStateOf(elements, inspection.layout, scriptOf);
-  const mayWrite = local.jars.length > 0 || elements.some((element) => mayWriteFiles(element, codeIn(element)));
+  const { elements, inspection, codeIn, local, folders, properties, isDivided, isRemote } = project;
+  const { refused, usesValues } = sharedStateOf(elements, inspection.layout, codeIn);
   const features = new Set(inspection.features);
   if (!isDivided) return { usesValues, features };
   const values = [...properties.values, ...Object.entries(inspection.variables)];
   const ofFiles = isRemote
-    ? [...absoluteWritesOf(elements, codeIn), ...outsideWritesOf(elements, codeIn, inspection.files, folders)]
+    ? remoteWritesOf(elements, codeIn, inspection.files, folders)
     : readsOfListeners(elements, codeIn, inspection.outputs, values);
   if (!options["per-process-locks"]) refuseSharedState([...refused, ...inspection.local, ...ofFiles]);
   if (elements.some((each) => /hreadGroup\b[^]*umberOfThreads/.test(codeIn(each)))) features.add("groupCounts");
-  if (local.features.includes("files") && (mayWrite || inspection.outputs.length > 0)) features.add("files");
-  if (local.features.includes("files")) return { usesValues, features };
-  if (mayWrite || inspection.outputs.length > 0)
-    warn("no command follows the run, so the files that it writes are lost");
+  const mayWrite =
+    local.jars.length + inspection.outputs.length > 0 || elements.some((each) => mayWriteFiles(each, codeIn(each)));
+  if (local.features.includes("files")) return { usesValues, features: mayWrite ? features.add("files") : features };
+  if (mayWrite) warn("no command follows the run, so the files that it writes are lost");
   for (const { name } of elements.filter(({ kind }) => kind === "BackendListener"))
     warn(`no command follows the run, so each agent reports only its own part to "${name}"`);
   return { usesValues, features };
@@ -183,10 +181,8 @@ function needsOf(project: Project, { options, warn }: Context) {
 
 /** Finds the files that travel. The properties in `absolute` must point into each agent's folder. */
 function filesOf(project: Project, { warn }: Context) {
-  const { inspection, folders, texts, properties, included, given, local, isRemote } = project;
-  const mayCreate = project.elements.some(
-    (each) => each.kind === "SystemSampler" || writesFiles(codeOf(each, project.scriptOf(each))),
-  );
+  const { elements, codeIn, inspection, folders, texts, properties, included, given, local, isRemote } = project;
+  const mayCreate = elements.some((each) => each.kind === "SystemSampler" || writesFiles(codeIn(each)));
   const { paths, open } = filesOfElements(inspection.files, folders, mayCreate);
   for (const { element, value } of isRemote && included.length === 0 ? open : [])
     if (value.includes("${"))

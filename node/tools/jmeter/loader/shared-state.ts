@@ -4,7 +4,7 @@ import { basename, isAbsolute, resolve } from "node:path";
 import { LoadswarmError } from "../../../common/errors.ts";
 import type { Layout } from "../plan/types.ts";
 import type { Inspection } from "../runtime/inspect.ts";
-import { buildsOnProperty, codeOf, propertiesReadBy, propertiesWrittenBy, writesFiles } from "./code.ts";
+import { buildsOnProperty, propertiesReadBy, propertiesWrittenBy, writesFiles } from "./code.ts";
 import { type Folders, isInside, namesIn } from "./data-files.ts";
 import { type Element, propertyOf } from "./elements.ts";
 
@@ -45,34 +45,39 @@ const UPDATES: readonly (readonly [RegExp, string])[] = [
 const CONCURRENT =
   /\b(Atomic(Integer|Long)|\w*Blocking(Queue|Deque)|ConcurrentLinked\w+|CountDownLatch|CyclicBarrier|Semaphore|ReentrantLock)\b/;
 
-/**
- * Finds the elements that cannot be divided among agents, and describes each in a sentence in `refused`. `scriptOf`
- * returns the text of an element's script file.
- */
+const ABSOLUTE_WRITE =
+  /(?:(?:File\w*|Writer|Paths?\.\w+)\(\s*["']?|=\s*["'](?=[^"'\n]*\.(?:csv|txt|log)["']))(\/(?!dev\/)[^"',\n]+)/;
+const WRITE_ABOVE = /(?:Writer|OutputStream|__StringToFile)\(\s*["']?(\.\.\/[^"',\n]+)/g;
+const APPENDS = /,\s*true\s*\)|<<|[aA]ppend|APPEND/;
+const CREATE = String.raw`[\w.()]+\.(mkdirs?|createNewFile)\(\)`;
+/** Matches a test of whether a file is new, unless that only leads to an empty file or folder. */
+const IS_NEW = new RegExp(String.raw`\.(exists\(\)|length\(\)\s*==\s*0)(?!\s*\)\s*(${CREATE}|\{\s*${CREATE};?\s*\}))`);
+
+const isOutsideLoad = (group: Element | null): boolean => /^(Setup|Post)ThreadGroup$/.test(group?.kind ?? "");
+
+/** Finds the elements that cannot be divided among agents, and describes each in a sentence in `refused`. */
 export function sharedStateOf(
   elements: readonly Element[],
   { serial, groups }: Layout,
-  scriptOf: (element: Element) => string,
+  codeIn: (element: Element) => string,
 ): { refused: string[]; usesValues: boolean } {
   let usesValues = false;
   const runsOnce = (group: Element | null): boolean =>
-    group !== null &&
-    (["SetupThreadGroup", "PostThreadGroup"].includes(group.kind) ||
-      (serial && !group.name.includes("${") && !groups.some(({ name }) => name === group.name)));
-  const codes = new Map(elements.map((element) => [element, codeOf(element, scriptOf(element))]));
+    isOutsideLoad(group) ||
+    (group !== null && serial && !group.name.includes("${") && !groups.some(({ name }) => name === group.name));
   const filesOf = (code: string): string[] =>
     namesIn(code)
       .map((name) => basename(name))
       .filter((name) => DATA_FILE.test(name));
   const read = new Set(
-    [...codes].flatMap(([element, code]) => {
-      if (runsOnce(element.group) || writesFiles(code)) return [];
-      return element.kind.endsWith("CSVDataSet") ? basename(propertyOf(element, "filename")) : filesOf(code);
+    elements.flatMap((element) => {
+      if (runsOnce(element.group) || writesFiles(codeIn(element))) return [];
+      return element.kind.endsWith("CSVDataSet") ? basename(propertyOf(element, "filename")) : filesOf(codeIn(element));
     }),
   );
   const reasonOf = (element: Element): string | undefined => {
     const { kind, group } = element;
-    const code = codes.get(element)!;
+    const code = codeIn(element);
     const concurrent = /JSR223|BeanShell/.test(kind) ? CONCURRENT.exec(code)?.[0] : undefined;
     if (concurrent !== undefined) return `uses ${concurrent}`;
     // Skip groups that run once, and user-defined variables, which every process evaluates with the same result.
@@ -117,20 +122,8 @@ export function lateGroupsOf(
   });
 }
 
-/** Describes the scripts that write to an absolute path, where the file would stay on one agent. */
-export function absoluteWritesOf(elements: readonly Element[], codeIn: (element: Element) => string): string[] {
-  return elements.flatMap((element) => {
-    const code = codeIn(element);
-    const path =
-      /(?:(?:File\w*|Writer|Paths?\.\w+)\(\s*["']?|=\s*["'](?=[^"'\n]*\.(?:csv|txt|log)["']))(\/(?!dev\/)[^"',\n]+)/.exec(
-        code,
-      )?.[1];
-    return path !== undefined && writesFiles(code) ? [sentenceOf(element, `writes to the absolute path ${path}`)] : [];
-  });
-}
-
-/** Describes the savers and scripts that write outside the project's folders, from where no file comes back. */
-export function outsideWritesOf(
+/** Describes the savers and scripts whose files would be wrong or missing if each agent has a folder of its own. */
+export function remoteWritesOf(
   elements: readonly Element[],
   codeIn: (element: Element) => string,
   files: Inspection["files"],
@@ -138,12 +131,15 @@ export function outsideWritesOf(
 ): string[] {
   const isOutside = (path: string): boolean => ![plan, cwd].some((root) => isInside(root, resolve(cwd, path)));
   return elements.flatMap((element) => {
+    const code = writesFiles(codeIn(element)) ? codeIn(element) : "";
     const prefix = propertyOf(element, "FileSaver.filename");
     const saved = files.filter((file) => file.kind === "ResultSaver" && file.element === element.name);
-    const written = codeIn(element).matchAll(/(?:Writer|OutputStream|__StringToFile)\(\s*["']?(\.\.\/[^"',\n]+)/g);
-    const paths = [...saved.map(({ value }) => value), ...written.map((match) => match[1]!)];
-    const path = isAbsolute(prefix) ? prefix : paths.find(isOutside);
-    return path === undefined ? [] : [sentenceOf(element, `writes to ${path}, which would stay on each agent`)];
+    const above = Array.from(codeIn(element).matchAll(WRITE_ABOVE), (match) => match[1]!);
+    const paths = [...saved.map(({ value }) => value), ...above];
+    const path = isAbsolute(prefix) ? prefix : (ABSOLUTE_WRITE.exec(code)?.[1] ?? paths.find(isOutside));
+    if (path !== undefined) return sentenceOf(element, `writes to ${path}, which would stay on each agent`);
+    if (isOutsideLoad(element.group) || !APPENDS.test(code) || !IS_NEW.test(code)) return [];
+    return sentenceOf(element, "asks whether its file is new, so each agent would write its own header");
   });
 }
 

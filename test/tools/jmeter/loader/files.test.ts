@@ -8,7 +8,7 @@ import { LoadswarmError } from "../../../../node/common/errors.ts";
 import { codeOf } from "../../../../node/tools/jmeter/loader/code.ts";
 import { filesInTexts, filesOfElements } from "../../../../node/tools/jmeter/loader/data-files.ts";
 import { readElements } from "../../../../node/tools/jmeter/loader/elements.ts";
-import { outsideWritesOf, readsOfListeners, sharedStateOf } from "../../../../node/tools/jmeter/loader/shared-state.ts";
+import { readsOfListeners, remoteWritesOf, sharedStateOf } from "../../../../node/tools/jmeter/loader/shared-state.ts";
 import { temporaryFolder } from "../../../support/cli.ts";
 import { csv, element, group, http, jmx, script } from "../../../support/jmx.ts";
 
@@ -23,6 +23,7 @@ function write(name, content = "") {
 
 const read = (text) => readElements(write("plans/plan.jmx", text), cwd, "");
 const include = (path) => element("IncludeController", "part", { "IncludeController.includepath": path });
+const codeIn = (each) => codeOf(each, "");
 const disabled = (xml) => xml.replace(" testname", ' enabled="false" testname');
 
 describe("the XML of a plan", () => {
@@ -63,8 +64,8 @@ it("what threads share is found in fragments and script files, but not in setUp 
       disabled(group({}, element("CriticalSectionController", "lock"))),
     ),
   );
-  const found = sharedStateOf(elements, { serial: false, groups: [] }, ({ name }) =>
-    name === "file" ? 'props["n"] += 1' : "",
+  const found = sharedStateOf(elements, { serial: false, groups: [] }, (each) =>
+    codeOf(each, each.name === "file" ? 'props["n"] += 1' : ""),
   );
   assert.deepEqual(
     found.refused.map((sentence) => sentence.replace(/ \(.*\)/, "")),
@@ -75,7 +76,7 @@ it("what threads share is found in fragments and script files, but not in setUp 
 it("values that are set are shared, and code that builds on the previous value is refused", () => {
   const judged = (code) => {
     const { elements } = read(jmx(group({}, script(code))));
-    const { refused, usesValues } = sharedStateOf(elements, { serial: false, groups: [] }, () => "");
+    const { refused, usesValues } = sharedStateOf(elements, { serial: false, groups: [] }, codeIn);
     return refused[0]?.replace(/.*\) /, "") ?? (usesValues ? "shared" : "local");
   };
   const cases = {
@@ -103,12 +104,10 @@ it("values that are set are shared, and code that builds on the previous value i
 it("the body of a request is no script, and a file that the load writes for itself is refused", () => {
   const body = element("HTTPSamplerProxy", "post", { body: '{"props":{"state":"synchronized (x)"}}' });
   const { elements } = read(jmx(group({}, body, script('new File("ids.csv") << id'), csv("ids.csv", "id"))));
-  const { refused, usesValues } = sharedStateOf(elements, { serial: false, groups: [] }, () => "");
+  const { refused, usesValues } = sharedStateOf(elements, { serial: false, groups: [] }, codeIn);
   assert.deepEqual([refused.length, usesValues], [1, false]);
   assert.match(refused[0], /"code" .* writes ids\.csv/);
 });
-
-const codeIn = (each) => codeOf(each, "");
 
 it("savers and scripts are found if their files would stay on the agents", () => {
   const saver = (name, prefix) => element("ResultSaver", name, { "FileSaver.filename": prefix });
@@ -118,11 +117,25 @@ it("savers and scripts are found if their files would stay on the agents", () =>
     { kind: "ResultSaver", element: "outside", value: "/elsewhere/b" },
     { kind: "ResultSaver", element: "inside", value: `${cwd}/c` },
   ];
-  const found = outsideWritesOf(read(jmx(group({}, ...savers, code))).elements, codeIn, files, { plan: cwd, cwd });
+  const found = remoteWritesOf(read(jmx(group({}, ...savers, code))).elements, codeIn, files, { plan: cwd, cwd });
   assert.deepEqual(
     found.map((sentence) => /writes to (.*),/.exec(sentence)[1]),
     [`${cwd}/a`, "/elsewhere/b", "../out.txt"],
   );
+});
+
+it("a script of the load is found if it writes to an absolute path, or adds a header to a new file", () => {
+  const isRefused = (code, kind) =>
+    remoteWritesOf(read(jmx(group({ kind }, script(code)))).elements, codeIn, [], { plan: cwd, cwd }).length > 0;
+  const appended = (start) => `f = new File(name); ${start}; new FileWriter(f, true).write(row)`;
+  const header = appended("if (!f.exists()) { f.createNewFile(); f << head }");
+  const refused = [header, appended("isNew = f.length() == 0"), 'new FileWriter("/var/a")'];
+  const harmless = ["if (!f.exists()) { f.createNewFile(); }", "if (!dir.exists()) dir.mkdirs()"].map(appended);
+  assert.deepEqual(
+    [...refused, ...harmless].filter((code) => isRefused(code)),
+    refused,
+  );
+  assert.ok(!isRefused(header, "SetupThreadGroup"));
 });
 
 it("a tearDown group is found if it reads the file of a listener", () => {
