@@ -164,7 +164,7 @@ public final class Elements {
     private void open() {
       TestBeanHelper.prepare(csv);
       String file = csv.getFilename().trim();
-      sequence.checkFile(file);
+      sequence.checkFile(file, user);
       String delimiter = csv.getDelimiter().isEmpty() ? ","
           : csv.getDelimiter().equals("\\t")          ? "\t"
                                                       : csv.getDelimiter();

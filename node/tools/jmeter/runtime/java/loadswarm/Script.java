@@ -113,11 +113,11 @@ final class Script {
     for (String language : languages) {
       try {
         var engine = JSR223TestElement.getInstance().getEngineByName(language);
-        if (engine == null) throw new Main.Refusal("there is no engine of that name");
+        if (engine == null) throw new Main.Refusal("it has no engine of that name");
         if (language.equals("groovy")) engine.eval("new StringBuilder().append(1).toString().each { it }");
       } catch (Exception | Error error) {
-        throw new Main.Refusal("scripts in " + language + " cannot run on this Java " + Runtime.version().feature()
-            + ", and JMeter 5.6 works with Java 17: " + Main.reasonOf(error));
+        throw new Main.Refusal("this JMeter cannot run scripts in " + language + " on Java "
+            + Runtime.version().feature() + ": " + Main.reasonOf(error));
       }
     }
   }
@@ -266,13 +266,20 @@ final class Script {
   private Sequence rowsOf(Group group, TestElement csv) {
     String text = written(csv.getProperty("filename"));
     String mode = csv.getPropertyAsString("shareMode");
-    boolean isPerThread = mode.equals("shareMode.thread") || OF_THREAD.matcher(text).find();
+    // A user-defined variable is the same for all threads, even if it is called threadNumber.
+    boolean isFixed = !VARYING.matcher(text).find() && !csv.getPropertyAsString("filename").contains("${");
+    boolean isNamedByThread = !mode.equals("shareMode.thread") && !isFixed && OF_THREAD.matcher(text).find();
+    boolean isPerThread = mode.equals("shareMode.thread") || isNamedByThread;
     boolean isPerGroup = mode.equals("shareMode.group") || text.contains("${__threadGroupName");
     String name = isPerThread && VARYING.matcher(text).find() ? text : csv.getPropertyAsString("filename").trim();
     boolean exists = new File(name).exists() || new File(FileServer.getFileServer().getBaseDir(), name).exists();
     Object scope = isPerGroup ? group : mode.isEmpty() ? "shareMode.all" : mode;
     Sequence rows = sequence(List.of(exists ? name : text, scope, isPerThread), isPerThread);
+    rows.isNamedByThread = isNamedByThread;
     if (csv.getPropertyAsBoolean("recycle", true)) return rows;
+    if (isNamedByThread && rows.uses.keySet().stream().anyMatch(other -> other != group))
+      throw new Main.Refusal("several thread groups use up " + text + ", and each would begin at its first row; "
+          + "set the sharing mode to the current thread group if that is intended");
     rows.singleUseFile = name;
     group.endsEarly |= csv.getPropertyAsBoolean("stopThread");
     return rows;

@@ -17,6 +17,9 @@ final class Sequence {
   final Map<Group, Integer> uses = new LinkedHashMap<>();
   /** The CSV file's name, if this sequence numbers the rows of a file that is not recycled. */
   String singleUseFile;
+  /** True if the file's name suggests that each thread has its own file. `checkFile` tests that guess. */
+  boolean isNamedByThread;
+  private final Map<Object, Integer> readers = new HashMap<>();
   /** For each group with an unknown number of uses, the index of its pool among the pools of that group. */
   private final Map<Group, Integer> parts = new LinkedHashMap<>();
   private final Map<Object, Numbers> fetchers = new ConcurrentHashMap<>();
@@ -65,8 +68,10 @@ final class Sequence {
     next = Math.max(next, first + knownTotal);
   }
 
-  /** Rejects a shared sequence that is used with different files, because rows of each file would be skipped. */
-  synchronized void checkFile(String name) {
+  /** Rejects a shared sequence with several files, which would skip rows, and the reverse, which would repeat them. */
+  synchronized void checkFile(String name, User user) {
+    if (isNamedByThread && readers.computeIfAbsent(List.of(user.group, name), unused -> user.id) != user.id)
+      throw new Main.Refusal("several threads read " + name + ", although its name is built from the thread's");
     if (!isPerThread && file != null && !file.equals(name))
       throw new Main.Refusal(
           "one CSV Data Set Config names both " + file + " and " + name + ", which cannot be divided");
