@@ -21,7 +21,7 @@ export function jmx(...children: string[]): string {
 }
 
 export function group(
-  { threads = 1, loops = -1, seconds = 0, kind = "ThreadGroup", name = "", onError = "continue" },
+  { threads = 1, loops = -1, seconds = 0, kind = "ThreadGroup", name = "", onError = "continue", own = {}, more = "" },
   ...children: string[]
 ): string {
   const values = {
@@ -30,10 +30,11 @@ export function group(
     "ThreadGroup.ramp_time": 0,
     "ThreadGroup.scheduler": seconds > 0,
     "ThreadGroup.duration": seconds,
+    ...own,
   };
   const loop = properties({ "LoopController.continue_forever": false, "LoopController.loops": loops });
   const controller = `<elementProp name="ThreadGroup.main_controller" elementType="LoopController">${loop}</elementProp>`;
-  return element(kind, name || kind, values, children.join(""), controller);
+  return element(kind, name || kind, values, children.join(""), controller + more);
 }
 
 export function http(origin: string, path: string, { timeoutMs = 0, ...more } = {}): string {

@@ -13,7 +13,7 @@ import { AgentProcesses } from "../../support/agents.ts";
 import { loadswarmWith, PRIVATE_FOLDERS, temporaryFolder } from "../../support/cli.ts";
 import { freePort } from "../../support/free-port.ts";
 import { JMETER } from "../../support/jmeter.ts";
-import { element, http, jmx, script, timer } from "../../support/jmx.ts";
+import { csv, element, group, http, jmx, script, timer } from "../../support/jmx.ts";
 import { until } from "../../support/until.ts";
 
 const folder = temporaryFolder();
@@ -52,19 +52,8 @@ async function startTarget(host = "127.0.0.1") {
   };
 }
 
-function threads(name, { count, loops = -1, seconds = 0, kind = "ThreadGroup", values = {}, more = "" }, ...children) {
-  const own = { num_threads: count, scheduler: seconds > 0, duration: seconds };
-  const named = Object.fromEntries(Object.entries(own).map(([key, value]) => [`ThreadGroup.${key}`, value]));
-  const controller = `<elementProp name="ThreadGroup.main_controller" elementType="LoopController">
-    <boolProp name="LoopController.continue_forever">false</boolProp>
-    <stringProp name="LoopController.loops">${loops}</stringProp></elementProp>`;
-  return element(kind, name, { ...named, ...values }, children.join(""), controller + more);
-}
-
-function rows(variableNames, mode, stopThread = false) {
-  const values = { filename: "rows.csv", variableNames, delimiter: ",", recycle: false, stopThread };
-  return element("CSVDataSet", variableNames, { ...values, shareMode: mode });
-}
+const rows = (names, shareMode, stopThread = false) =>
+  csv("rows.csv", names, { recycle: false, shareMode, stopThread });
 
 function quota(style, amount, child) {
   const values = { style, perThread: false, maxThroughput: amount, percentThroughput: amount };
@@ -121,16 +110,14 @@ describe("a JMeter plan on three agents", { skip: JMETER.skip }, () => {
     const shared = '${__BeanShell(bsh.shared.word + props.get("map").size())}';
     const plan = jmx(
       rows("row", "shareMode.all"),
-      threads(
-        "prepare",
-        { count: 1, loops: 1, kind: "SetupThreadGroup" },
+      group(
+        { name: "prepare", threads: 1, loops: 1, kind: "SetupThreadGroup" },
         get("/setup/${row}"),
         script('props.put("token", "t"); props.put("map", new java.util.concurrent.ConcurrentHashMap());'),
       ),
-      threads("log in", { count: 1, loops: 1 }, get("/login/${row}/${__setProperty(session,s)}")),
-      threads(
-        "first",
-        { count: 7, loops: 4 },
+      group({ name: "log in", threads: 1, loops: 1 }, get("/login/${row}/${__setProperty(session,s)}")),
+      group(
+        { name: "first", threads: 7, loops: 4 },
         element("CounterConfig", "count", counter),
         rows("own", "shareMode.thread"),
         get("/first/${row}/${count}/${__counter(FALSE)}/${__threadNum}-${own}/${__P(token)}${__P(session)}"),
@@ -147,15 +134,13 @@ describe("a JMeter plan on three agents", { skip: JMETER.skip }, () => {
           ),
         ),
       ),
-      threads(
-        "second",
-        { count: 5, loops: 3 },
+      group(
+        { name: "second", threads: 5, loops: 3 },
         rows("again", "shareMode.group"),
         get("/second/${row}/${again}/" + shared),
       ),
-      threads(
-        "clean up",
-        { count: 1, loops: 1, kind: "PostThreadGroup" },
+      group(
+        { name: "clean up", threads: 1, loops: 1, kind: "PostThreadGroup" },
         get("/teardown/${row}/${__P(token)}/" + shared),
       ),
     ).replace("</TestPlan>", '<boolProp name="TestPlan.serialize_threadgroups">true</boolProp></TestPlan>');
@@ -225,34 +210,42 @@ describe("a JMeter plan on three agents", { skip: JMETER.skip }, () => {
         { "OpenModelThreadGroup.schedule": schedule },
         rows("own", "shareMode.group") + get("/open/${__threadNum}/${own}"),
       ),
-      threads("watcher", { count: 1, loops: 1, seconds: 60 }, groovy(watcher)),
+      group({ name: "watcher", threads: 1, loops: 1, seconds: 60 }, groovy(watcher)),
       // These threads stay until the watcher has counted them, however late it starts.
-      threads(
-        "crowd",
-        { count: 30, loops: 1 },
+      group(
+        { name: "crowd", threads: 30, loops: 1 },
         element("WhileController", "wait", unseen, element("DebugSampler", "idle") + timer(1000)),
       ),
-      threads("clean up", { count: 1, loops: 1, kind: "PostThreadGroup" }, get("/teardown")),
-      threads("ultimate", { count: 0, kind: "kg.apc.jmeter.threads.UltimateThreadGroup", more }, ...beat("ultimate")),
-      threads(
-        "stepping",
-        { count: 4, kind: "kg.apc.jmeter.threads.SteppingThreadGroup", values: steps },
+      group({ name: "clean up", threads: 1, loops: 1, kind: "PostThreadGroup" }, get("/teardown")),
+      group(
+        { name: "ultimate", threads: 0, kind: "kg.apc.jmeter.threads.UltimateThreadGroup", more },
+        ...beat("ultimate"),
+      ),
+      group(
+        { name: "stepping", threads: 4, kind: "kg.apc.jmeter.threads.SteppingThreadGroup", own: steps },
         ...beat("stepping"),
       ),
-      threads(
-        "levels",
-        { count: 0, kind: "com.blazemeter.jmeter.threads.concurrency.ConcurrencyThreadGroup", values: levels },
+      group(
+        {
+          name: "levels",
+          threads: 0,
+          kind: "com.blazemeter.jmeter.threads.concurrency.ConcurrencyThreadGroup",
+          own: levels,
+        },
         ...beat("levels"),
       ),
-      threads("precise", { count: 6, seconds: 6 }, get("/precise"), element("PreciseThroughputTimer", "rate", precise)),
-      threads("all rows", { count: 5 }, rows("row", "shareMode.all", true), get("/rows/${row}")),
-      threads(
-        "stray",
-        { count: 1, loops: 1 },
+      group(
+        { name: "precise", threads: 6, seconds: 6 },
+        get("/precise"),
+        element("PreciseThroughputTimer", "rate", precise),
+      ),
+      group({ name: "all rows", threads: 5 }, rows("row", "shareMode.all", true), get("/rows/${row}")),
+      group(
+        { name: "stray", threads: 1, loops: 1 },
         http(other.url, "/stray").replace("127.0.0.2", "127.0.0.${__intSum(1,1)}"),
         ...strays.map(groovy),
       ),
-      threads("doomed", { count: 1, loops: 1 }, groovy('throw new Error("broken")')),
+      group({ name: "doomed", threads: 1, loops: 1 }, groovy('throw new Error("broken")')),
     );
     const { code, summary, stderr } = await publish("together", plan, 200);
 
@@ -298,8 +291,8 @@ describe("a JMeter plan on three agents", { skip: JMETER.skip }, () => {
     const steps = ["begin", "middle/${__counter(TRUE)}", "end"].map((step) =>
       target.get(`/step/\${__threadNum}/${step}`),
     );
-    const timed = threads("timed", { count: 12, seconds: 8 }, ...steps, timer(200));
-    const run = publish("leave", jmx(threads("users", { count: 12, loops: 30 }, ...loop), timed), 360);
+    const timed = group({ name: "timed", threads: 12, seconds: 8 }, ...steps, timer(200));
+    const run = publish("leave", jmx(group({ name: "users", threads: 12, loops: 30 }, ...loop), timed), 360);
     await untilWhile(run, () => target.requests.length > 12);
     await agents.pop().leave();
     const { code, stderr } = await run;
@@ -324,16 +317,14 @@ describe("a JMeter plan on three agents", { skip: JMETER.skip }, () => {
     await addAgent();
     using target = await startTarget();
     const pace = element("ConstantThroughputTimer", "rate", { throughput: 60 * 100, calcMode: 4 });
-    const paced = threads(
-      "paced",
-      { count: 30, seconds: 15 },
+    const paced = group(
+      { name: "paced", threads: 30, seconds: 15 },
       rows("row", "shareMode.all", true),
       target.get("/row/${row}"),
       pace,
     );
-    const counted = threads(
-      "counted",
-      { count: 9, loops: 60 },
+    const counted = group(
+      { name: "counted", threads: 9, loops: 60 },
       target.get("/loop/${__threadNum}-${__counter(TRUE)}"),
       timer(200),
     );
@@ -363,7 +354,11 @@ describe("a JMeter plan on three agents", { skip: JMETER.skip }, () => {
     await addAgent();
     using target = await startTarget();
     const loop = [rows("row", "shareMode.all", true), target.get("/row/${row}/${__threadNum}/${__P(agent)}")];
-    const run = publish("restart", jmx(threads("users", { count: 24, seconds: 600 }, ...loop, timer(500))), 100_000);
+    const run = publish(
+      "restart",
+      jmx(group({ name: "users", threads: 24, seconds: 600 }, ...loop, timer(500))),
+      100_000,
+    );
     const isWhole = () => {
       const [senders, jvms] = [1, 2].map((i) => new Set(target.column("row", i).slice(-100)));
       return senders.size === 24 && agents.every(({ name }) => jvms.has(`${process.pid}-${name}`));
