@@ -23,6 +23,9 @@ export type AboutNumbers =
   | { readonly kind: "unused"; readonly numbers: readonly Taken[]; readonly running?: VuLists }
   | { readonly kind: "drop"; readonly pool: number; readonly vu: number; readonly reason: DropReason };
 
+export const isAboutNumbers = (message: { readonly kind: string }): message is AboutNumbers =>
+  ["want", "upcoming", "unused", "drop"].includes(message.kind);
+
 interface Worker {
   readonly process: Pick<MessageProcess, "send">;
   readonly isEnding: boolean;

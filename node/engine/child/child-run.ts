@@ -13,6 +13,7 @@ import type { PhaseJob } from "../threads/phase.ts";
 import type { ToolEngineOptions } from "../threads/process-engine.ts";
 import { ChildLoad } from "./child-load.ts";
 import { ChildPhase, setupDataOf } from "./child-phase.ts";
+import { isAboutNumbers } from "./child-ranges.ts";
 import type { ChildBatch, ChildTest, RunControl } from "./contract.ts";
 import { Restarts } from "./supervision.ts";
 import { Worker } from "./worker.ts";
@@ -141,7 +142,10 @@ export class ChildRun implements RunControl {
 
   #connect(mailbox: Mailbox): void {
     mailbox.onLetter = ({ process, data }) =>
-      this.#test.onLetter ? this.#test.onLetter(data) : this.#workers[process]?.process.send({ kind: "letter", data });
+      this.#test.onLetter
+        ? this.#test.onLetter(data, this)
+        : this.#workers[process]?.process.send({ kind: "letter", data });
+    if (this.#test.needsNoCommand) return;
     const timer = setInterval(() => {
       const isPresent = mailbox.isFollowed;
       if (isPresent === this.#isFollowed) return;
@@ -160,13 +164,7 @@ export class ChildRun implements RunControl {
       if (message.kind === "batch") this.#take(index, worker, message);
       else if (message.kind === "holds")
         this.#load?.hold(index, { sinceMs: message.sinceMs ?? Number.POSITIVE_INFINITY, vus: message.vus });
-      else if (
-        message.kind === "want" ||
-        message.kind === "upcoming" ||
-        message.kind === "unused" ||
-        message.kind === "drop"
-      )
-        this.#load?.takeNumbers(message);
+      else if (isAboutNumbers(message)) this.#load?.takeNumbers(message);
       else if (message.kind === "quit") this.#quit();
       else if (message.kind === "abort") this.#abort(message.reason);
       else if (message.kind === "phaseEnded") this.#phase?.take(message);

@@ -84,7 +84,9 @@ export interface ChildTest {
   /** `pack` adds to the result of setup what the agent knows. `unpack` takes that out before a process gets the result. */
   readonly setupResult?: Record<"pack" | "unpack", (data: string) => string>;
   /** Receives the messages of the command that follows the run. By default, they go to the processes. */
-  onLetter?(data: string): void;
+  onLetter?(data: string, run: RunControl): void;
+  /** If true, the test only receives messages, so it loses nothing if no command follows the run. */
+  readonly needsNoCommand?: boolean;
   setup(index: number): object;
   /** Returns the users that the whole swarm should be running at `elapsedMs`, which never decreases between calls. */
   usersAt(elapsedMs: number, factors: readonly Factor[]): object;

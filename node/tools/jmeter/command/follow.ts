@@ -12,7 +12,7 @@ import type { Letter } from "../../../engine/base/mail-schema.ts";
 import { MessageProcess } from "../../../engine/child/process.ts";
 import { exitCode } from "../../../summary/exit-code.ts";
 import type { LoadedJmx } from "../loader/read.ts";
-import { CHANNELS, settingsOf } from "../plan/types.ts";
+import { CHANNELS, sendsToCommand, settingsOf, STOP_NOW } from "../plan/types.ts";
 import type { LocalPlan } from "../runtime/inspect.ts";
 import { javaCommand } from "../runtime/java.ts";
 import { lineOf } from "../runtime/log.ts";
@@ -24,6 +24,7 @@ import { ReturnedFiles } from "./returned-files.ts";
 const LAST_REPORT_MS = 120_000;
 
 type Note = (text: string) => void;
+type Receiver = Companion & { readonly messages?: RunMessages };
 
 export const follow: NonNullable<CommandHooks["follow"]> = async (loaded, _, options, io) => {
   const { project }: LoadedJmx = loaded;
@@ -31,17 +32,16 @@ export const follow: NonNullable<CommandHooks["follow"]> = async (loaded, _, opt
   let isStoppedByPort = false;
   const note = (text: string): void => text.split("\n").forEach((line) => following.note(printable(line)));
   const beside = (source: RunSource): Companion => {
-    const stop = (): void => {
+    const receiver = sendsToCommand(settingsOf(loaded.plan)) ? receive(loaded, source, note) : {};
+    const stop = (isNow: boolean): void => {
       isStoppedByPort = true;
-      source.stop().catch((error: Error) => note(`warning: the run was not stopped: ${error.message}`));
+      Promise.all([source.stop(), isNow && interruptSamples(source, receiver.messages)]).catch((error: Error) =>
+        note(`warning: the run may not have stopped: ${error.message}`),
+      );
     };
     // The JVM of a local agent has the port itself.
     const port = project.isRemote ? listenForStop(project.properties.values, stop) : {};
-    return together([
-      port,
-      loaded.plan.hasMessages ? receive(loaded, source, note) : {},
-      options.beside?.(source) ?? {},
-    ]);
+    return together([port, receiver, options.beside?.(source) ?? {}]);
   };
   const exitCodeOf = (summary: Summary, usual: number): number =>
     isStoppedByPort && summary.state === "stopped"
@@ -62,7 +62,7 @@ export function together(companions: readonly Companion[]): Companion {
   };
 }
 
-function receive({ project, plan, files: inputs }: LoadedJmx, source: RunSource, note: Note): Companion {
+function receive({ project, plan, files: inputs }: LoadedJmx, source: RunSource, note: Note): Receiver {
   const { options, inspection, local, root } = project!;
   const { resultsFile: path, replaces = false } = options;
   if (source.messages === undefined) {
@@ -87,6 +87,7 @@ function receive({ project, plan, files: inputs }: LoadedJmx, source: RunSource,
   };
   const messages = new RunMessages(source.messages, onLetter, note);
   return {
+    messages,
     async end(summary) {
       await messages.close(summary !== null);
       results?.write(inspection.results.footer);
@@ -117,12 +118,23 @@ function startBackends(plan: LocalPlan, note: Note): Companion & { send(data: st
   };
 }
 
+/** An agent serves only one exchange of messages for a run, so this uses the `open` one if there is one. */
+async function interruptSamples({ messages }: RunSource, open: RunMessages | undefined): Promise<void> {
+  const request = { follower: "stop port", first: 0, letters: [STOP_NOW] };
+  const members = (await messages?.members()) ?? [];
+  // An agent without a part in the run refuses the message, and has no samples to interrupt.
+  await Promise.allSettled(members.map(({ id }) => (open ? open.send(id, STOP_NOW) : messages!.exchange(id, request))));
+}
+
 /** Takes the first free one of JMeter's ports, as runtime/java/loadswarm/StopPort.java does on an agent. */
-function listenForStop(properties: ReadonlyMap<string, string>, stop: () => void): Companion {
+function listenForStop(properties: ReadonlyMap<string, string>, stop: (isNow: boolean) => void): Companion {
   let port = Number(properties.get("jmeterengine.nongui.port") ?? 4445);
   const last = Math.min(65_535, Number(properties.get("jmeterengine.nongui.maxport") ?? 4455));
   if (!(Number.isInteger(port) && port > 1000 && port <= 65_535)) return {};
-  const socket = createSocket("udp4", (command) => /^(StopTestNow|Shutdown)$/.test(command.toString()) && stop());
+  const socket = createSocket("udp4", (bytes) => {
+    const command = bytes.toString();
+    if (command === "StopTestNow" || command === "Shutdown") stop(command === "StopTestNow");
+  });
   socket.on("error", () => port < last && socket.bind(++port, "127.0.0.1"));
   socket.bind(port, "127.0.0.1").unref();
   return { end: () => void socket.close() };

@@ -88,7 +88,7 @@ function read(document: Readonly<Record<string, unknown>>, problems: Problem[]):
   return {
     jmeter,
     scenarios: scenariosOf(layout),
-    hasMessages: jmeter.results || jmeter.features.includes("files") || jmeter.features.includes("backends"),
+    hasMessages: true,
     hasNewSettings: ["features", "jvm", "outputs", "folders"].some((key) => key in written),
     hasLiveVus: isOpenEnded,
     mayEndEarly: isOpenEnded,

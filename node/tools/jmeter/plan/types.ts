@@ -30,6 +30,12 @@ export const ROOT = "${loadswarm.root}";
 
 /** An agent's messages to the command have one of these in place of the number of a process. */
 export const CHANNELS = { results: 0, files: 1, backends: 2 } as const;
+/** The command sends this to the agents when it gets "StopTestNow" from stoptest.sh. */
+export const STOP_NOW = { process: CHANNELS.files, data: btoa("StopTestNow") };
+
+export function sendsToCommand({ results, features }: JmeterSettings): boolean {
+  return results || features.includes("files") || features.includes("backends");
+}
 
 /** Each path is a key of `Plan.files`, or a folder that contains such files. */
 export interface JmeterSettings {

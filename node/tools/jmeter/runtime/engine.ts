@@ -10,7 +10,7 @@ import type { ChildTest } from "../../../engine/child/contract.ts";
 import { copyOf, rootOfOriginals } from "../../../engine/child/process.ts";
 import type { EngineFactory, ToolEngineOptions } from "../../../engine/threads/process-engine.ts";
 import type { Plan } from "../../../plan/types.ts";
-import { CHANNELS, ROOT, settingsOf } from "../plan/types.ts";
+import { CHANNELS, ROOT, sendsToCommand, settingsOf, STOP_NOW } from "../plan/types.ts";
 import { BatchRecorder } from "./batches.ts";
 import { GroupStarts } from "./group-starts.ts";
 import { javaCommand, JVM_VARIABLES } from "./java.ts";
@@ -73,7 +73,9 @@ function testOf(run: string, plan: Plan, inputs: RunInputs, options: ToolEngineO
       if (kind === "flush" || kind === "gather")
         void files.exchange(kind).then(() => control.broadcast({ kind: "exchanged" }));
     },
-    onLetter: (data) => files.take(data),
+    onLetter: (data, control) =>
+      data === STOP_NOW.data ? control.broadcast({ kind: "stopTest", now: true }) : files.take(data),
+    needsNoCommand: !sendsToCommand(settingsOf(plan)),
     setupResult: files,
     lineOf,
     shown,

@@ -1,25 +1,31 @@
 // Tests what one JMeter does around its threads, where the result depends on timing and so cannot be generated.
 
 import assert from "node:assert/strict";
+import { createSocket } from "node:dgram";
 import { after, describe, it } from "node:test";
 import { startTarget } from "../../../engine/support.ts";
 import { freePort } from "../../../support/free-port.ts";
 import { JMETER } from "../../../support/jmeter.ts";
 import { csv, element, group, http, jmx, script, timer } from "../../../support/jmx.ts";
+import { until } from "../../../support/until.ts";
 import { get } from "./plans.ts";
 import { Runs } from "./runs.ts";
 
 const runs = new Runs();
 after(() => runs.close());
 
-function influxListener(influxdbUrl) {
-  const classes = "org.apache.jmeter.visualizers.backend.influxdb";
-  const settings = { influxdbMetricsSender: `${classes}.HttpMetricsSender`, influxdbUrl, summaryOnly: true };
-  const all = Object.entries(settings).map(
+function argumentsOf(values) {
+  const all = Object.entries(values).map(
     ([name, value]) => `<elementProp name="${name}" elementType="Argument">
       <stringProp name="Argument.name">${name}</stringProp><stringProp name="Argument.value">${value}</stringProp></elementProp>`,
   );
-  const more = `<elementProp name="arguments" elementType="Arguments"><collectionProp name="Arguments.arguments">${all.join("")}</collectionProp></elementProp>`;
+  return `<collectionProp name="Arguments.arguments">${all.join("")}</collectionProp>`;
+}
+
+function influxListener(influxdbUrl) {
+  const classes = "org.apache.jmeter.visualizers.backend.influxdb";
+  const settings = { influxdbMetricsSender: `${classes}.HttpMetricsSender`, influxdbUrl, summaryOnly: true };
+  const more = `<elementProp name="arguments" elementType="Arguments">${argumentsOf(settings)}</elementProp>`;
   return element("BackendListener", "influx", { classname: `${classes}.InfluxdbBackendListenerClient` }, "", more);
 }
 
@@ -67,17 +73,32 @@ describe("as in one JMeter", { skip: JMETER.skip }, () => {
     );
   });
 
+  it("stoptest.sh interrupts the samples of a swarm, which would otherwise fail after their timeout", async () => {
+    await using silent = await startTarget(() => {});
+    await using socket = createSocket("udp4");
+    const port = await freePort();
+    const plan = jmx(group({ threads: 6 }, http(silent.url, "/", { timeoutMs: 40_000 })));
+    const flags = [`-Jjmeterengine.nongui.port=${port}`, "--threshold", "http_req_duration=max<39000"];
+    const run = runs.run("swarm", { "plan.jmx": plan }, flags);
+    await until("a request of each thread", () => silent.seen.length >= 6, 120_000);
+    socket.send("StopTestNow", port, "127.0.0.1");
+    const { code, output } = await run;
+
+    assert.deepEqual([code, silent.seen.length], [0, 6], output);
+  });
+
   it("setUp creates the data and sets the threads, errors are errors, and the UDP port stops the test", async () => {
     const port = await freePort();
     const prepare = script(
-      'w = new FileWriter("ids.csv"); w.write("a\\nb\\nc\\n"); w.close(); props.put("users", "3");',
+      'w = new FileWriter("ids3.csv"); w.write("a\\nb\\nc\\n"); w.close(); props.put("users", "3");',
     );
     const send = script(
       `new DatagramSocket().send(new DatagramPacket("Shutdown".getBytes(), 8, InetAddress.getLoopbackAddress(), ${port}));`,
     );
     const plan = jmx(
+      element("Arguments", "variables", {}, "", argumentsOf({ threadNumber: 3 })),
       group({ kind: "SetupThreadGroup", loops: 1 }, prepare, script("missing();")),
-      group({ threads: "${__P(users,1)}", loops: 1 }, csv("ids.csv", "id"), get("${id}")),
+      group({ threads: "${__P(users,1)}", loops: 1 }, csv("ids${threadNumber}.csv", "id"), get("${id}")),
       group({}, send, timer(200)),
     ).replace("</TestPlan>", '<boolProp name="TestPlan.serialize_threadgroups">true</boolProp></TestPlan>');
     const { code, requests, output } = await runs.run("alone", { "plan.jmx": plan }, [
