@@ -163,6 +163,9 @@ function needsOf(project: Project, { options, warn }: Context) {
   const { elements, inspection, codeIn, local, folders, properties, isDivided, isRemote } = project;
   const { refused, usesValues } = sharedStateOf(elements, inspection.layout, codeIn);
   const features = new Set(inspection.features);
+  for (const group of elements.filter(({ kind }) => kind === "OpenModelThreadGroup"))
+    if (propertyOf(group, "ThreadGroup.on_sample_error") === "startnextloop")
+      warn(`a failed sample ends its thread of "${group.name}", where JMeter 5.6 would repeat that sample without end`);
   if (!isDivided) return { usesValues, features };
   const values = [...properties.values, ...Object.entries(inspection.variables)];
   const ofFiles = isRemote
