@@ -52,13 +52,18 @@ describe("as in one JMeter", { skip: JMETER.skip }, () => {
       ...["a", "b"].map((name) => group({ threads: 3, loops: 50 }, rows, get(`${name}/\${row}`), timer(50))),
       group({ threads: 6, loops: 9 }, meet, reported, http(silent.url, "/${__setProperty(met${__threadNum},1)}")),
       group({ loops: 1 }, stop),
+      group({ threads: 2, loops: 1 }, csv("${__P(none,own)}${__threadNum}.csv", "own"), get("own/${own}")),
     );
     const files = { "plan.jmx": plan, "rows.csv": [..."0123456789XY"].join("\n"), "data/text": "hello" };
+    Object.assign(files, { "own1.csv": "p\nx", "own2.csv": "q\nx" });
     const flags = ["-Jtext=@/data/text", `-Jjmeterengine.nongui.port=${port}`, "-l", "all.jtl"];
     const { code, requests, output, files: left } = await runs.run("swarm", files, flags);
 
     assert.equal(code, 0, output);
-    assert.equal(requests.join(""), `/a/0/a/1/a/2/a/6/a/7/a/8/b/3/b/4/b/5/b/9/b/X/b/Y${"/hello".repeat(6)}`);
+    assert.equal(
+      requests.join(""),
+      `/a/0/a/1/a/2/a/6/a/7/a/8/b/3/b/4/b/5/b/9/b/X/b/Y${"/hello".repeat(6)}/own/p/own/q`,
+    );
     const valuesOf = (text, pattern) => Array.from(text.matchAll(pattern), ([, value]) => Number(value));
     assert.equal(
       valuesOf(lines, /statut=all count=(\d+)/g).reduce((a, b) => a + b, 0),

@@ -296,7 +296,18 @@ final class Script {
       else if (FILE_PROPERTY.matcher(property.getName()).matches() && !(property instanceof BooleanProperty)
           && !written(property).isBlank())
         files.add(Link.object("element", element.getName(), "kind", element.getClass().getSimpleName(),
-            "property", property.getName(), "value", property.getStringValue()));
+            "property", property.getName(), "value", fileNameOf(property)));
     }
+  }
+
+  /** Evaluates a file's name, but keeps the parts that only a thread knows. The loader takes those for wildcards. */
+  private static String fileNameOf(JMeterProperty property) {
+    // The function __threadNum returns the end of the thread's name.
+    Thread.currentThread().setName("${__threadNum}");
+    String value = property.getStringValue();
+    Thread.currentThread().setName("main");
+    String text = written(property);
+    boolean isOfThread = VARYING.matcher(text).find() && OF_THREAD.matcher(text).find() && !value.contains("${");
+    return isOfThread || text.contains("${__threadGroupName") ? text : value;
   }
 }
