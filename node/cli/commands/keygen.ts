@@ -28,10 +28,7 @@ export async function command({ values, io }: Invocation<"keygen">): Promise<num
   const pair = values.operator ? newOperator() : null;
   // PEM parsers ignore leading text, so an operator's file starts with the public key for reference.
   const key =
-    pair === null
-      ? newSwarmKey()
-      : `Public key, for loadswarm agent --operators: ${pair.operator}
-${pair.pem}`;
+    pair === null ? newSwarmKey() : `Public key, for loadswarm agent --operators: ${pair.operator}\n${pair.pem}`;
   if (values.out === null) {
     io.stdout.write(key);
     return EXIT.pass;
