@@ -52,7 +52,8 @@ const CLAUSES: Partial<Record<Warning["topic"], (summary: Summary) => string>> =
   "uneven instance": () => "an instance of the target stands out",
   "sent in bursts": () => "the generator was paused and sent in bursts",
   "timings inflated": () => "the generator inflated the timings",
-  "not measured": () => "a threshold matched no sample",
+  "not measured": ({ addresses }) =>
+    addresses?.length === 0 ? "no response had the backend header" : "a threshold matched no sample",
   "not observed": () => "scrapes of the target's metrics failed",
   "from another run": () => "messages of another run arrived",
   "not followed": () => "a subscriber joined late or left early",

@@ -8,6 +8,7 @@ import { exitCode } from "../../node/summary/exit-code.ts";
 import { bytes, duration, percent } from "../../node/summary/format.ts";
 import { junit } from "../../node/summary/junit.ts";
 import { summaryText, supplementText } from "../../node/summary/text.ts";
+import { runMaker } from "./noisy-runs.ts";
 import { fullSummary } from "./summaries.ts";
 
 const fixture = (name: string): string => readFileSync(new URL(`fixtures/${name}`, import.meta.url), "utf8");
@@ -132,4 +133,9 @@ test("control characters in names do not reach the terminal", () => {
 test("the supplement to another tool's summary says who has stopped the run", () => {
   const actions = [{ kind: "stopped", by: "bob (stated)", atSeconds: 5 }];
   assert.match(supplementText(fullSummary({ actions }), {}), /stopped after 5s by bob \(stated\)/);
+});
+
+test("the verdict blames no threshold for a backend header that never came", () => {
+  const [headline] = summaryText({ ...runMaker(0)(), addresses: [] }).split("\n");
+  assert.match(headline, /^PASSED: .*no response had the backend header/);
 });
