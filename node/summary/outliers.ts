@@ -9,7 +9,7 @@ const MAX_NAMED = 3;
 export interface PartRow extends Part {
   /** The name, with the node of an agent, or with the origin if instances of several origins are listed. */
   readonly label: string;
-  /** Says how it stands out, as in "is slower: med 210ms, where the others have 4ms". It is null if it does not. */
+  /** Says how it stands out, as in "has a med of 210ms, where the others have 4ms". It is null if it does not. */
   readonly finding: string | null;
 }
 

@@ -29,7 +29,7 @@ import {
 } from "./text-lists.ts";
 import { leftOutLines, line, metricLines, type NamedMetric, shareOf, type Style, styleOf } from "./text-parts.ts";
 import { crossedReasons, verdictOf } from "./verdict.ts";
-import { warningsOf, warningText } from "./warnings.ts";
+import { absentHeader, warningsOf, warningText } from "./warnings.ts";
 
 export interface TextOptions extends Pick<Style, "trendCells"> {
   /** Enables ANSI colours. */
@@ -80,12 +80,18 @@ export function reasonsText(summary: Summary): string {
   return [...listed.shown.map(printable), ...leftOutLines(listed, "reason", style)].map((text) => `${text}\n`).join("");
 }
 
-/** Returns what another tool's summary lacks: who changed the run, its cost, outliers, zones and slowest requests. */
+/** Returns what another tool's summary lacks: who changed the run, its cost, instances, agents, zones and slowest requests. */
 export function supplementText(untrusted: Summary, { colour = false, listsAll = false }: TextOptions): string {
   const style = styleOf(colour, listsAll, false);
   const facts = subjectOf(untrusted).filter(([label]) => label === "changes" || label === "cost");
   return textOf(
-    [subject(facts, style), unevenLines(untrusted, style), zoneLines(untrusted, style), slowestLines(untrusted, style)],
+    [
+      subject(facts, style),
+      [...unevenLines(untrusted, style), ...absentHeader(untrusted).map((text) => style.warn(`  ! ${text}`))],
+      ...partLines(untrusted, style),
+      zoneLines(untrusted, style),
+      slowestLines(untrusted, style),
+    ],
     style,
   );
 }

@@ -112,7 +112,7 @@ function unmeasuredSelectors(summary: Summary): string[] {
   return [...new Set(selectors)].map((selector) => `${selector} matched nothing, because no sample had these tags`);
 }
 
-function absentHeader(summary: Summary): string[] {
+export function absentHeader(summary: Summary): string[] {
   const isAbsent = summary.addresses?.length === 0 && hasEnded(summary) && summary.requests.total > 0;
   return isAbsent ? ["no response had the header of --backend-header, so there are no results by instance"] : [];
 }

@@ -139,3 +139,10 @@ test("the verdict blames no threshold for a backend header that never came", () 
   const [headline] = summaryText({ ...runMaker(0)(), addresses: [] }).split("\n");
   assert.match(headline, /^PASSED: .*no response had the backend header/);
 });
+
+test("the supplement to another tool's summary lists the instances, or says that their header never came", () => {
+  const { duration: times } = Object.values(fullSummary().steps)[0];
+  const addresses = [{ name: "pod\u0007", origin: "http://shop", requests: 12, failed: 0, duration: times }];
+  assert.match(supplementText(fullSummary({ addresses }), {}), /INSTANCES.*\n\s*pod\\u0007 +12 /);
+  assert.match(supplementText(fullSummary({ addresses: [] }), {}), /no response had the header/);
+});
