@@ -52,6 +52,8 @@ export class ArrivalRateLoad implements ScenarioLoad, ArrivalSink {
   #curve: RateCurve;
   /** This worker's part of the scenario's maxVUs, unless `#vus` itself limits the VUs. */
   #slots = Number.POSITIVE_INFINITY;
+  /** A thread without load has only VUs that belong to others by now, so it must be passed no arrivals. */
+  #hasLoad = true;
   readonly #vus: VuNumbers | VuRoundRobin;
   readonly #backlog: VuBacklog;
   readonly #late: LateBacklog;
@@ -142,9 +144,10 @@ export class ArrivalRateLoad implements ScenarioLoad, ArrivalSink {
       this.#passed.clear();
     }
     if (this.#released.length > 0) this.#options.onReleased(this.#released.splice(0));
-    // Close connections that moved to another thread only when nothing is due, because earlier iterations still need
-    // them.
-    if (!more && this.#vus instanceof VuRoundRobin && nowMs >= this.#stripeUntilMs) this.#followStripe();
+    // Give up the VUs that moved to another thread only when nothing is due, because earlier iterations still need them.
+    // The next arrival would be too late for that, as the VUs may have come back by then and still run elsewhere.
+    const follows = this.#vus instanceof VuRoundRobin || nowMs < this.#endMs;
+    if (!more && follows && nowMs >= this.#stripeUntilMs) this.#followStripe();
     return more;
   }
 
@@ -274,7 +277,7 @@ export class ArrivalRateLoad implements ScenarioLoad, ArrivalSink {
   }
 
   #showFree(): void {
-    this.#options.free?.set(this.#ownVus() - this.#options.inFlight.size);
+    this.#options.free?.set(this.#hasLoad ? this.#ownVus() - this.#options.inFlight.size : 0);
   }
 
   #startReceived(): void {
@@ -422,6 +425,7 @@ export class ArrivalRateLoad implements ScenarioLoad, ArrivalSink {
     const maxVUs = Math.min(executor.maxVUs ?? Infinity, (stage ?? executor.stageVUs?.at(-1))?.maxVUs ?? Infinity);
     const isUnbounded = maxVUs === Infinity || Boolean(turns) || this.#vus instanceof VuRoundRobin;
     this.#slots = isUnbounded ? Number.POSITIVE_INFINITY : Math.max(1, ownedBelow(stripe, maxVUs));
+    this.#hasLoad = stripe.width > 0;
     this.#vus.follow(stripe, () => inFlight.vus());
     if (turns) this.#agentVus = vusIn(stripe.within ?? stripe, turns).length;
     else if (this.#cause !== null) this.#agentVus = ownedBelow(stripe.within ?? stripe, maxVUs);

@@ -26,6 +26,8 @@ export interface VuNumbersOptions {
 export class VuNumbers {
   readonly #options: VuNumbersOptions;
   #stripe: Stripe | null = null;
+  /** The latest stripe, even if it was ignored. After an empty one, the idle VUs may be running elsewhere. */
+  #latest: Stripe | null = null;
   /** Yields the thread's numbers in ascending order, and then Infinity. */
   #following: () => number = () => Number.POSITIVE_INFINITY;
   /** The lowest number that has not been allocated since `#stripe` changed. */
@@ -65,7 +67,8 @@ export class VuNumbers {
    */
   follow(stripe: Stripe, inUse: () => readonly number[]): void {
     const { turns } = this.#options;
-    const isSame = stripe.low === this.#stripe?.low && stripe.width === this.#stripe.width;
+    const isSame = stripe.low === this.#latest?.low && stripe.width === this.#latest.width;
+    this.#latest = stripe;
     if (isSame || (stripe.width === 0 && !turns)) return;
     this.#stripe = stripe;
     if (turns) {

@@ -3,7 +3,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Gate } from "../../../node/engine/base/gate.ts";
-import { ArrivalRateLoad } from "../../../node/engine/executors/arrival-rate.ts";
+import { ArrivalRateLoad, type ArrivalRateLoadOptions } from "../../../node/engine/executors/arrival-rate.ts";
+import { allocateFreeVus, FreeVus } from "../../../node/engine/executors/free-vus.ts";
 import type { InFlight } from "../../../node/engine/executors/scenario.ts";
 import { MAX_IN_FLIGHT_PER_WORKER } from "../../../node/engine/limits.ts";
 import { allocateArena, Arena } from "../../../node/engine/recording/arena.ts";
@@ -12,7 +13,7 @@ import type { Iteration } from "../../../node/engine/session/runner.ts";
 import { DROP_REASONS } from "../../../node/metrics/results.ts";
 import { sketchCount } from "../../../node/metrics/sketch.ts";
 import { type Lease, UNBOUNDED } from "../../../node/plan/schedule/lease.ts";
-import { cut, owns, type Stripe } from "../../../node/plan/schedule/stripe.ts";
+import { cut, EMPTY_STRIPE, owns, type Stripe } from "../../../node/plan/schedule/stripe.ts";
 import type { ArrivalRateExecutor } from "../../../node/plan/types.ts";
 import { ALL, gateOf, planOf, rate, scenario, step } from "../support.ts";
 
@@ -37,6 +38,7 @@ type Ended = Parameters<InFlight["start"]>[3];
 function setUp(
   executor: ArrivalRateExecutor,
   more: { size?: number; inFlight?: number; gate?: Gate; nowMs?: () => number; diesAt?: number; stripe?: Stripe } = {},
+  shared: Pick<ArrivalRateLoadOptions, "moves" | "free"> = {},
 ) {
   const endMs = START + executor.curve.stages[0].durationMs;
   const shape = shapeOf(planOf("http://127.0.0.1", scenario(executor, [step("/")])));
@@ -77,6 +79,7 @@ function setUp(
     intervalAt: () => 0,
     gracefulStopMs: 10_000,
     onReleased: (some) => released.push(...some),
+    ...shared,
   });
   const drops = () => {
     const { dropped } = arena.totals().scenarios[0]!;
@@ -547,4 +550,32 @@ test("a thread that is behind from its first arrival keeps its connections", () 
   assert.equal(load.turn(START + 3, 1, UNBOUNDED), true);
   ends[0]!({ vu: vus[0] } as Iteration, START + 3);
   assert.deepEqual([vus, gone], [[0], []]);
+});
+
+test("a VU that leaves and comes back between two arrivals does not start while it runs elsewhere", () => {
+  for (const stripe of [cut([1, 1]).find((half) => !owns(half, 0))!, EMPTY_STRIPE]) {
+    let nowMs = START;
+    const isHeld = (_: number, vu: number): boolean => vu === 0 && nowMs > START;
+    const moves = { isHeld, mayStart: (index: number, vu: number) => !isHeld(index, vu) };
+    const { load, vus, ends } = setUp(rate(1, 1, 2_000, 5) as ArrivalRateExecutor, { nowMs: () => nowMs }, { moves });
+    load.turn(nowMs, 64, UNBOUNDED);
+    ends[0]!({ vu: vus.pop() } as Iteration, nowMs);
+    const segments = [...WHOLE, { fromMs: START + 100, stripe }, { fromMs: START + 200, stripe: ALL }];
+    const end = { endAtMs: START + 2_000, hardEndMs: START + 3_000 };
+    load.retarget({ factors: [], segments, assigned: ALL, ...end }, nowMs, UNBOUNDED);
+    for (nowMs += 100; nowMs <= START + 1_000; nowMs += 100) load.turn(nowMs, 64, UNBOUNDED);
+    assert.deepEqual(vus, [1]);
+  }
+});
+
+test("a thread that has lost its load offers no VU to the other threads", () => {
+  const [memory] = allocateFreeVus(1, 2);
+  const other = new FreeVus(memory!, 1);
+  const { load } = setUp(rate(1, 1, 1_000, 5) as ArrivalRateExecutor, {}, { free: new FreeVus(memory!, 0) });
+  load.turn(START, 64, UNBOUNDED);
+  assert.equal(other.claim(), 0);
+  const segments = [...WHOLE, { fromMs: START + 100, stripe: EMPTY_STRIPE }];
+  load.retarget({ factors: [], segments, assigned: ALL, ...END }, START, UNBOUNDED);
+  load.turn(START + 100, 64, UNBOUNDED);
+  assert.equal(other.claim(), -1);
 });
