@@ -47,6 +47,7 @@ class CachedName {
   #isAsking = false;
   /** True once the resolver has been seen to return changing subsets of the addresses, as Route 53 and S3 do. */
   #givesSubsets = false;
+  #largestAnswer = 0;
   /** The number of replies in a row which said that the name does not exist. */
   #denials = 0;
   /** The number of refreshes at which the name had no connections, since a connection last asked for it. */
@@ -116,6 +117,9 @@ class CachedName {
     const before = this.#found?.length ?? 0;
     // A pod that was briefly not ready comes back too, but it changes the size of the answer.
     this.#givesSubsets ||= found.length === before && found.some(({ address }) => absences.get(address)! > 0);
+    // Two pods that become ready and unready together look like subsets, but subsets do not grow.
+    if (found.length > this.#largestAnswer) this.#givesSubsets = false;
+    this.#largestAnswer = Math.max(this.#largestAnswer, found.length);
     this.#found = found;
     this.#denials = 0;
     for (const [address, count] of absences) absences.set(address, count + 1);

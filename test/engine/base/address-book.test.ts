@@ -193,6 +193,20 @@ test("answers that are changing subsets soon move no connection", async (t) => {
   assert.ok(pool.opened <= 100, `${pool.opened} connections`);
 });
 
+test("new pods get their share although two pods have taken turns before", async (t) => {
+  const pool = poolOf(t, 60, [A, B]);
+  for (const answer of [
+    [A, B],
+    [A, C],
+    [A, B],
+    [A, B, C, "127.0.1.9"],
+  ]) {
+    pool.answer = answer;
+    await pool.pass(3 * DNS_REFRESH_MS);
+  }
+  assert.deepEqual([A, B, C, "127.0.1.9"].map(pool.at), [15, 15, 15, 15]);
+});
+
 test("an answer outlives an outage of the resolver, but not by long the name", async (t) => {
   const pool = poolOf(t, 1, [A]);
   await pool.pass(0);
