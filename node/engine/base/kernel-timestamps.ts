@@ -107,6 +107,8 @@ class Timestamps implements KernelTimestamps {
   readonly #epoll: number;
   /** For each socket, the number of packets that it had received out of order when it was last asked. */
   readonly #outOfOrder: number[] = [];
+  /** For each socket, the time by which all of those had arrived. One of them can be peeked at more than once. */
+  readonly #reorderedUntilMs: number[] = [];
   /** Wall-clock time minus monotonic time lies between these. The lower one is used, which errs towards later arrivals. */
   #minOffsetMs = Number.NEGATIVE_INFINITY;
   #maxOffsetMs = Number.POSITIVE_INFINITY;
@@ -140,7 +142,7 @@ class Timestamps implements KernelTimestamps {
   }
 
   watch(fd: number): boolean {
-    this.#outOfOrder[fd] = 0;
+    this.#outOfOrder[fd] = this.#reorderedUntilMs[fd] = 0;
     return this.#askForTimestamps(fd) && this.#control(EPOLL_CTL_ADD, fd);
   }
 
@@ -186,8 +188,9 @@ class Timestamps implements KernelTimestamps {
     // A thread at full speed finds most responses at this age. Taking out only the safe part saves the system call.
     if (ageMs <= 2 * MAX_UNCHECKED_AGE_MS) return arrivedMs + ageMs - MAX_UNCHECKED_AGE_MS;
     if (!this.#readInfo(fd)) return Number.NaN;
-    const wasInOrder = this.#outOfOrder[fd] === memory[RCV_OOOPACK];
+    if (this.#outOfOrder[fd] !== memory[RCV_OOOPACK]) this.#reorderedUntilMs[fd] = monotonicMs();
     this.#outOfOrder[fd] = memory[RCV_OOOPACK]!;
+    const wasInOrder = arrivedMs > this.#reorderedUntilMs[fd]!;
     return wasInOrder && ageMs <= memory[LAST_DATA_RECV]! + MAX_TICK_MS ? arrivedMs : Number.NaN;
   }
 

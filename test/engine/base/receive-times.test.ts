@@ -7,7 +7,7 @@ import { describe, it } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 import { connect as connectTls, createServer as createTlsServer } from "node:tls";
 import { monotonicMs } from "../../../node/engine/base/clock.ts";
-import { mayHaveTimestamps } from "../../../node/engine/base/kernel-timestamps.ts";
+import { mayHaveTimestamps, openKernelTimestamps } from "../../../node/engine/base/kernel-timestamps.ts";
 import {
   lastRead,
   receivedMs,
@@ -105,6 +105,38 @@ describe("the kernel's timestamps", { skip: !mayHaveTimestamps() && "they need L
       await until("the read", () => reads.length > 0);
       assert.equal(reads[0].isStamped, false);
     });
+
+  it("are not used for a packet that came out of order, however often it is peeked at", async (t) => {
+    const { client, send } = await pair(t);
+    // Loopback reorders nothing, so the count in the kernel's TCP_INFO is replaced.
+    const RCV_OOOPACK = 96;
+    const ffi = process.getBuiltinModule("node:ffi");
+    let memory;
+    const dlopen = (...args) => {
+      const { functions } = ffi.dlopen(...args);
+      const getsockopt = (...values) => {
+        const result = functions.getsockopt(...values);
+        memory[RCV_OOOPACK] = 1;
+        return result;
+      };
+      return { functions: Object.create(functions, { getsockopt: { value: getsockopt } }) };
+    };
+    const getRawPointer = (array) => ffi.getRawPointer((memory = array));
+    const { mock } = t.mock.method(process, "getBuiltinModule", () => ({ dlopen, getRawPointer }));
+    const kernel = openKernelTimestamps(() => kernel.peekAll(() => {}, false));
+    mock.restore();
+    assert.ok(kernel.watch(client._handle.fd));
+    const areUsed = [];
+    const peek = () => kernel.peekAll((_fd, _sizeBytes, arrivedMs) => areUsed.push(!Number.isNaN(arrivedMs)), true);
+    send();
+    block(20);
+    peek();
+    peek();
+    send();
+    block(20);
+    peek();
+    assert.deepEqual(areUsed, [false, false, true]);
+  });
 
   it("tell a stall before a write from one after it", async (t) => {
     const { client } = await pair(t);
