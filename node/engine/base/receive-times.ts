@@ -169,6 +169,7 @@ export class SocketReads {
     const { fd } = handle;
     if (byFd.get(fd)?.handle === handle) this.#unread = byFd.get(fd)!;
     else if (kernel!.watch(fd)) byFd.set(fd, (this.#unread = new Unread(handle)));
+    else this.#unread = null;
     // By the time of this event, a new socket may have the same number.
     socket.once("close", () => byFd.get(fd) === this.#unread && byFd.delete(fd));
   }

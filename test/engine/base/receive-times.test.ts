@@ -50,7 +50,7 @@ async function pair(t, { isTls = false, hasOwnBuffer = true, onRead = () => {} }
     await sleep(5);
     return reads.splice(0).at(-1)?.isStamped;
   });
-  return { client, reads, send };
+  return { client, reads, send, timer };
 }
 
 function assertArrived({ atMs }, { fromMs, toMs }) {
@@ -154,6 +154,15 @@ describe("the kernel's timestamps", { skip: !mayHaveTimestamps() && "they need L
     assert.ok(stalledMs(100, 0) > 60);
     await sleep(50);
     stalledMs(0, 100);
+  });
+
+  it("of a closed socket do not pass to the next one if the kernel refuses to watch that", async (t) => {
+    const { client, timer } = await pair(t);
+    await once(client.destroy(), "close");
+    timer.attach({ _handle: { fd: -1 }, once() {} }, true);
+    const nowMs = monotonicMs();
+    timer.around({ buffer: Buffer.alloc(1), callback: () => true }).callback(1, Buffer.alloc(1));
+    assert.ok(timer.receivedMs >= nowMs);
   });
 
   it("apply only during the read", async (t) => {
