@@ -149,7 +149,8 @@ class RequestStep {
 
   /** Returns the parts of Node's IncomingMessage that hooks read. */
   #responseOf({ request, exchange }: Result, params: Loose): Loose {
-    const rawHeaders = exchange.headers!();
+    // Responses with the same headers share the list, and a hook may change it.
+    const rawHeaders = [...exchange.headers!()];
     const headers: Loose = {};
     for (let i = 0; i < rawHeaders.length; i += 2) {
       const [name, value] = [rawHeaders[i]!.toLowerCase(), rawHeaders[i + 1]!];

@@ -73,6 +73,17 @@ describe("a processor", { concurrency: 2 }, () => {
     assert.deepEqual(test.urls.map(decodeURIComponent), ["/31/01/2026|13.05.00|31.1.2026, 13:05:00|1.234,5|1.234"]);
   });
 
+  it("changes no later response by changing the raw headers of one", async () => {
+    const code = `exports.take = async (params, { headers, rawHeaders }, { vars }) => {
+      vars.size = headers["content-length"];
+      rawHeaders.length = 0;
+    };`;
+    const flow = ["/", ...Array(3).fill("/{{ size }}")].map((url) => ({ get: { url, afterResponse: "take" } }));
+    const test = await prepare({ "hooks.js": code }, [{ flow }], { phases: [{ duration: 1, arrivalCount: 1 }] });
+    await test.run("--workers", "1");
+    assert.deepEqual(test.urls, ["/", "/1", "/1", "/1"]);
+  });
+
   it("runs without a function that it lacks, which is named with its line", async () => {
     const loop = { loop: [{ get: { url: "/round", beforeRequest: "sign" } }], count: 2, whileTrue: "more" };
     const scenarios = [{ flow: [{ function: "sign" }, loop] }];
