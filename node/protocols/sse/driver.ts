@@ -154,7 +154,8 @@ class Stream extends LastExchange implements Call, Sink {
     const all = this.#all;
     this.#series.add("sse_events", 1);
     if (this.#event === null) this.#series.observe("sse_time_to_first_event", nowMs - this.startMs);
-    else this.#series.observe("sse_time_between_events", nowMs - this.#eventMs);
+    // The event before may have been timed by its read, which can be later than the arrival of this one.
+    else this.#series.observe("sse_time_between_events", Math.max(0, nowMs - this.#eventMs));
     this.#event = event;
     this.#eventMs = nowMs;
     // Clear `#all` for now, so that `matches` sees only this event as the body.

@@ -2,6 +2,7 @@
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
+import { SseDriver } from "../../../node/protocols/sse/driver.ts";
 import { startEventServer } from "../../support/servers/event-stream.ts";
 import { runFlow } from "../ws/support.ts";
 
@@ -58,3 +59,19 @@ for (const version of [1.1, 2]) {
     }
   });
 }
+
+it("the time between events is not negative if one is timed earlier than the one before it", (t) => {
+  const times = {};
+  const series = { add() {}, observe: (name, ms) => (times[name] = ms) };
+  const settings = { durationMs: null, readsLines: true, events: null };
+  let onBody;
+  const http = { send: (request) => void ({ onBody } = request) };
+  new SseDriver(http).send({ timeoutMs: 1000, message: { settings } }, { series });
+  const { now } = performance;
+  t.after(() => delete performance.now);
+  for (const lateMs of [1000, 0]) {
+    performance.now = () => now.call(performance) + lateMs;
+    onBody({ header: () => null }, Buffer.from("a\n"), 0, 2);
+  }
+  assert.equal(times.sse_time_between_events, 0);
+});
