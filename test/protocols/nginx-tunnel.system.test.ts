@@ -4,6 +4,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { CERTIFICATE, KEY } from "../engine/certificate.ts";
 import { Nginx, nginxMissing } from "../support/nginx.ts";
+import { until } from "../support/until.ts";
 import { driversOf, network, startProxy } from "./support.ts";
 
 test(
@@ -29,6 +30,8 @@ test(
         assert.match(`${tlsVersion} ${cipherSuite}`, /^TLSv1\.[23] TLS_/);
       }
     }
+    // nginx logs a request after it has sent the response.
+    await until("nginx has logged all requests", () => nginx.log().length >= 6);
     assert.deepEqual(
       nginx.log().map(({ protocol }) => protocol),
       [...Array(3).fill("HTTP/2.0"), ...Array(3).fill("HTTP/1.1")],
