@@ -4,6 +4,7 @@ import type { SessionContext } from "../../../engine/session/context.ts";
 import { Session } from "../../../engine/session/session.ts";
 import { endOf } from "../../../plan/schedule/vu-ids.ts";
 import { BY_NUMBER, VuPlacement } from "../../../plan/schedule/vu-placement.ts";
+import { placeOf, turnsOf } from "../../../plan/schedule/vu-turns.ts";
 import type { Plan } from "../../../plan/types.ts";
 import { BUILTINS } from "./builtins.ts";
 import { IterationCounter } from "./iteration-counter.ts";
@@ -92,7 +93,8 @@ export class VuPool {
     const planned = this.#plan.scenarios[scenario]!;
     const toMs = Math.min(timing.clock.nowMs(), timing.startAtMs + endOf(planned));
     const stripes = timing.stripesBetween(timing.startAtMs + planned.startTimeMs, toMs);
-    return stripes.every((stripe) => this.placements[scenario]!.owns(stripe, vu));
+    const place = placeOf(vu, turnsOf(this.#plan, scenario, timing.level));
+    return stripes.every((stripe) => this.placements[scenario]!.owns(stripe, place));
   }
 }
 

@@ -3,8 +3,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { monotonicMs } from "../../../../node/engine/base/clock.ts";
-import { cut } from "../../../../node/plan/schedule/stripe.ts";
+import { cut, owns } from "../../../../node/plan/schedule/stripe.ts";
 import { overlap, vuIdsOf } from "../../../../node/plan/schedule/vu-ids.ts";
+import { VU_LEVEL } from "../../../../node/plan/schedule/vu-turns.ts";
 import { runtime } from "../../../../node/tools/k6/runtime/runtime.ts";
 import { VuPool } from "../../../../node/tools/k6/runtime/vu-pool.ts";
 import { VuIds } from "../../../../node/tools/k6/runtime/vu/ids.ts";
@@ -127,4 +128,17 @@ test("a VU that may have run elsewhere skips numbers, and passes the usual tests
   );
   for (let i = 0; i < 2; i++) await script.iterate(1);
   assert.deepEqual(script.logs, ["5000000 4000000 true", "5000001 4000001 false"]);
+});
+
+test("a VU beyond the preallocated ones counts from 0 in the thread that owns its group", async () => {
+  const curve = { startPerSecond: 1, stages: [{ durationMs: 1000, targetPerSecond: 1 }] };
+  const executor = { kind: "constant-arrival-rate", curve, preAllocatedVUs: 1, maxVUs: 8 };
+  const planned = { scenarios: [{ ...scenarioOf("rate", 1, 0), executor }] };
+  using script = await load("export default () => console.log(__ITER, exec.vu.iterationInScenario);", { planned });
+  const stripe = cut([1, 1]).find((half) => owns(half, 0));
+  const vu = [1, 2, 3].find((each) => !owns(stripe, each));
+  const timing = { startAtMs: 0, level: VU_LEVEL, clock: { nowMs: () => 500 }, stripesBetween: () => [stripe] };
+  const runner = runtime.runnersOf(script.plan)({ ...script.context, timing });
+  await new Promise((ended) => runner.iterationOf(0, vu, 0, ended).begin(null, monotonicMs()));
+  assert.deepEqual(script.logs, ["0 0"]);
 });
