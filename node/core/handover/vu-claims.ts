@@ -131,7 +131,8 @@ export class VuClaims {
     const { sinceMs, vus } = this.#holds;
     const atMs = Math.min(nowMs, (this.#changes?.nextMs(sinceMs) ?? NEVER) - 1);
     const turns = run.spec.plan.scenarios.map((_, scenario) => turnsOf(run.spec.plan, scenario, run.spec.level));
-    const instants = hasAny(vus) ? [nowMs, nowMs + CLAIMS.pastMs] : [];
+    // The last owner of a VU still gets the claim for a moment, because its clock or its threads may be behind.
+    const instants = hasAny(vus) ? [nowMs - CLAIMS.repeatMs, nowMs, nowMs + CLAIMS.pastMs] : [];
     const owners = instants.map((ms) => new Owners(this.#membership, run, false, ms));
     const ids = owners.flatMap((at) =>
       vus.flatMap((list, i) => list.flatMap((vu) => at.ownerOf(placeOf(vu, turns[i])) ?? [])),

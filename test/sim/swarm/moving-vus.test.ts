@@ -9,12 +9,14 @@ import { scenarioNamed } from "../../../sim/scenarios/all.ts";
 import { withVus } from "../../../sim/world/plan.ts";
 import { World } from "../../../sim/world/world.ts";
 
-for (const [name, agents] of [
-  ["few-vus", 10],
-  ["long-vus-crash", 5],
+for (const [name, agents, seed] of [
+  ["few-vus", 10, 1],
+  ["long-vus-crash", 5, 1],
+  // A VU returns to the agent that still runs it, and the clock of its owner until then is behind.
+  ["long-vus-crash", 20, 4],
 ])
-  it(`the scenario ${name} keeps its guarantees`, () => {
-    const { findings } = runScenario({ scenario: scenarioNamed(name), agents, seed: 1 });
+  it(`the scenario ${name} with ${agents} agents keeps its guarantees`, () => {
+    const { findings } = runScenario({ scenario: scenarioNamed(name), agents, seed });
     assert.deepEqual(
       findings.filter(({ held }) => !held),
       [],
