@@ -4,7 +4,7 @@
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { readFileSync, writeFileSync } from "node:fs";
+import { writeFileSync } from "node:fs";
 import { createServer } from "node:http";
 import { createSecureServer } from "node:http2";
 import { createServer as createTcpServer } from "node:net";
@@ -20,6 +20,7 @@ import { JMETER } from "../support/jmeter.ts";
 import { group, http, jmx, timer } from "../support/jmx.ts";
 import { MAIN } from "../support/program.ts";
 import { LOCUST_2 } from "../support/python.ts";
+import { signalFamily } from "../support/process-family.ts";
 
 const HOLD_MS = 30;
 const PAUSE_MS = 400;
@@ -79,16 +80,6 @@ async function startTarget(t) {
   return target;
 }
 
-function signalAll(pid, name) {
-  try {
-    process.kill(pid, name);
-    for (const child of readFileSync(`/proc/${pid}/task/${pid}/children`, "utf8").match(/\d+/g) ?? [])
-      signalAll(Number(child), name);
-  } catch {
-    // The process has ended.
-  }
-}
-
 async function run(target, files, { env = {}, flags = [] } = {}) {
   const cwd = temporaryFolder();
   for (const [name, content] of Object.entries(files))
@@ -98,7 +89,7 @@ async function run(target, files, { env = {}, flags = [] } = {}) {
     cwd,
     env: { ...process.env, ...PRIVATE_FOLDERS, ...env },
   });
-  target.signal = (name) => child.exitCode === null && signalAll(child.pid, name);
+  target.signal = (name) => child.exitCode === null && signalFamily(child.pid, name);
   const [json, log, [code]] = await Promise.all([text(child.stdout), text(child.stderr), once(child, "close")]);
   assert.ok(json !== "", log);
   return { summary: JSON.parse(json), log, code };

@@ -16,6 +16,7 @@ import { until } from "../support/until.ts";
 import { trueTimes } from "./capture.ts";
 import { caseOf, filesOf, PORTS } from "./cases.ts";
 import { judge } from "./judge.ts";
+import { isFamilyStopped } from "../support/process-family.ts";
 
 const [FIRST, LAST = FIRST] = (process.env["TIMING_SEEDS"] ?? "1-6").split("-").map(Number);
 const SLOW_ADDRESSES = ["10.250.0.1", "10.250.0.2"];
@@ -61,6 +62,8 @@ async function pauseRegularly(child, pauseMs, hasBegun) {
     await sleep(RUNNING_MS);
     if (!isRunning() || !hasBegun()) continue;
     process.kill(-child.pid, "SIGSTOP");
+    // A process stops only once it gets a core, which would leave less than the 50 ms that the guarantee begins at.
+    while (isRunning() && !isFamilyStopped(child.pid)) await sleep(1);
     await sleep(pauseMs);
     if (isRunning()) process.kill(-child.pid, "SIGCONT");
   }

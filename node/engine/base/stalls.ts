@@ -28,7 +28,9 @@ let beforeSleepMs = Number.NEGATIVE_INFINITY;
 let afterSleepMs = Number.NEGATIVE_INFINITY;
 let notedMs = Number.POSITIVE_INFINITY;
 let notedIdleMs = 0;
+/** The thread's total wait for a core, and the time at which that was read. */
 let notedRunQueueMs = 0;
+let runQueueReadMs = 0;
 let scheduler: { runQueueMs(): number } | null = null;
 /** The time at which the timer of `watchPauses` is due. If it is overdue and the thread has slept, it was paused. */
 let sampleDueMs = Number.POSITIVE_INFINITY;
@@ -45,7 +47,7 @@ export function noteWork(nowMs: number): void {
   else if (nowMs - notedMs >= MIN_STALL_MS) {
     addStall(notedMs, nowMs);
     // This wait for a core is part of the stall, and must not be taken for a part of the next sleep.
-    takeRunQueueMs();
+    takeRunQueueMs(nowMs);
   }
   notedMs = nowMs;
   notedIdleMs = idleMs;
@@ -62,8 +64,14 @@ export function notedNowMs(): number {
 function noteSleep(nowMs: number, sleptMs: number): void {
   beforeSleepMs = notedMs;
   afterSleepMs = nowMs;
-  asleepUntilMs = notedMs + Math.max(0, sleptMs - takeRunQueueMs());
-  if (asleepUntilMs > Math.max(notedMs, sampleDueMs) + MAX_TIMER_SLACK_MS) asleepUntilMs = notedMs;
+  const sinceReadMs = nowMs - runQueueReadMs;
+  const waitedMs = takeRunQueueMs(nowMs);
+  // The thread may have waited for its core while Node counted it as asleep, or while it was awake. Only the shortest
+  // possible sleep is certain, but the longest decides on a pause, which a wait before the sleep would otherwise hide.
+  const shortestMs = Math.max(0, sleptMs - waitedMs);
+  const longestMs = Math.min(sleptMs, sinceReadMs - waitedMs);
+  const wasPaused = notedMs + longestMs > Math.max(notedMs, sampleDueMs) + MAX_TIMER_SLACK_MS;
+  asleepUntilMs = wasPaused ? notedMs : notedMs + shortestMs;
   if (nowMs - asleepUntilMs >= MIN_STALL_MS) addStall(asleepUntilMs, nowMs);
 }
 
@@ -74,7 +82,8 @@ export function noteArrival(arrivedMs: number): void {
   addStall(beforeSleepMs, Math.max(afterSleepMs, stalledUntilMs));
 }
 
-function takeRunQueueMs(): number {
+function takeRunQueueMs(nowMs: number): number {
+  runQueueReadMs = nowMs;
   const beforeMs = notedRunQueueMs;
   notedRunQueueMs = scheduler?.runQueueMs() ?? 0;
   return Math.max(0, notedRunQueueMs - beforeMs);

@@ -1,35 +1,11 @@
-// Signals an agent together with its sandboxes, and measures how long the machine keeps them waiting. It needs Linux.
+// Measures how long the machine keeps agents and their sandboxes waiting. It needs Linux.
 
-import { readdirSync, readFileSync } from "node:fs";
 import { getPriority } from "node:os";
+import { family, ofThreads } from "../../support/process-family.ts";
 
 const SAMPLE_MS = 500;
 /** A thread that has waited for this long between two samples is starved, and its wait goes on into the next. */
 const STARVED_MS = 0.7 * SAMPLE_MS;
-
-/** Returns one file of each of a process's threads, by thread id. A process or thread may end at any moment. */
-function ofThreads(pid: number, file: string): [string, string][] {
-  try {
-    return readdirSync(`/proc/${pid}/task`).map((id) => [id, readFileSync(`/proc/${pid}/task/${id}/${file}`, "utf8")]);
-  } catch {
-    return [];
-  }
-}
-
-function family(pid: number): number[] {
-  const children = ofThreads(pid, "children").flatMap(([, text]) => text.split(" ").filter(Boolean).map(Number));
-  return [pid, ...children.flatMap(family)];
-}
-
-export function signalFamily(pid: number, signal: NodeJS.Signals): void {
-  for (const each of family(pid)) {
-    try {
-      process.kill(each, signal);
-    } catch {
-      // It has ended meanwhile.
-    }
-  }
-}
 
 /** Agents lower the priority of their helper threads, which may wait without harm. */
 function isHelper(thread: string): boolean {

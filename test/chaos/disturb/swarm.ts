@@ -9,7 +9,7 @@ import { withoutSettings } from "../../../node/cli/local/spawn-agents.ts";
 import { PRIVATE_FOLDERS, temporaryFolder } from "../../support/cli.ts";
 import { freePort } from "../../support/free-port.ts";
 import { until } from "../../support/until.ts";
-import { signalFamily } from "./processes.ts";
+import { signalFamily } from "../../support/process-family.ts";
 import { AGENTS } from "./schedule.ts";
 
 export interface Agent {

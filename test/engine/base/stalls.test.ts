@@ -3,6 +3,7 @@ import { it } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 import { monotonicMs } from "../../../node/engine/base/clock.ts";
 import {
+  asleepUntilMs,
   mayHaveWaitedMs,
   noteArrival,
   notedNowMs,
@@ -83,4 +84,24 @@ it("time without the CPU is a pause, and computing is none", async () => {
   await sleep(1);
   stop();
   assert.ok(pausedMs >= 140, `${pausedMs} ms`);
+});
+
+// This test comes last, because it leaves notes in the future.
+it("a sleep that outlasts the timer is a pause, unless a wait for a core must have been part of it", (t) => {
+  let [nowMs, idleMs, runQueueMs] = [Math.ceil(monotonicMs()), 0, 0];
+  Object.defineProperty(performance.nodeTiming, "idleTime", { get: () => idleMs });
+  useScheduler({ runQueueMs: () => runQueueMs });
+  t.mock.method(performance, "now", () => nowMs);
+  const certainSleepMs = (awakeMs) => {
+    nowMs += 1000;
+    const fromMs = notedNowMs();
+    const stop = watchPauses(() => {});
+    nowMs += awakeMs + 60;
+    idleMs += 60;
+    runQueueMs += 25;
+    notedNowMs();
+    stop();
+    return Math.round(asleepUntilMs - fromMs);
+  };
+  assert.deepEqual([certainSleepMs(0), certainSleepMs(25)], [35, 0]);
 });
