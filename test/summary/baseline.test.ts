@@ -203,7 +203,7 @@ test("a slower run gives 111 and is no baseline if its target shared pauses that
   assert.match(whySpoiled(all[0]), /busy machine/);
 });
 
-test("short waits for a core cast doubt on a small rise, but not on a large one", () => {
+test("short waits for a core cast doubt on a small rise, but not on a large one or on a remote target", () => {
   const run = runMaker(0.002);
   const waiting = (ms, level) => {
     const summary = { ...run({ level }), targets: ["http://localhost"] };
@@ -212,6 +212,8 @@ test("short waits for a core cast doubt on a small rise, but not on a large one"
   };
   const resultOf = (ms, level) => judge(waiting(ms, level), [waiting(0.2, 0.03)], 10).result;
   assert.deepEqual([resultOf(1, 0.08), resultOf(1, 1), resultOf(0.2, 0.08)], ["incomplete", "failed", "failed"]);
+  const remote = (summary) => ({ ...summary, targets: ["http://shop.test"] });
+  assert.equal(judge(remote(waiting(1, 0.08)), [remote(waiting(0.2, 0.03))], 10).result, "failed");
   const mixed = [waiting(1, 0.08), ...many(4, () => waiting(0.2, 0.03))];
   assert.deepEqual(
     [0.08, 0.12].map((level) => judge(waiting(1, level), mixed, 10).result),

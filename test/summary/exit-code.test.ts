@@ -30,6 +30,8 @@ const CASES: [name: string, change: Partial<Summary>, code: number][] = [
   ["dropping more than 1 % as late is not tolerated", { iterations: dropped({ late: 11 }) }, 111],
   ["no_connection drops also count against the generator", { iterations: dropped({ late: 5, no_connection: 6 }) }, 111],
   ["an unknown drop reason counts against the generator", { iterations: dropped({ new_reason: 11 }) }, 111],
+  ["free VUs on other agents are the generator's fault", { iterations: dropped({ vus_elsewhere: 11 }) }, 111],
+  ["max_duration drops do not count against the generator", { iterations: dropped({ max_duration: 500 }) }, 0],
   ["max_vus drops do not count against the generator", { iterations: dropped({ max_vus: 500 }) }, 0],
   [
     "a manually stopped run dropped its remaining iterations",

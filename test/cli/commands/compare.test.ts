@@ -7,6 +7,7 @@ import { test } from "node:test";
 import { fullSummary } from "../../summary/summaries.ts";
 import { temporaryFolder } from "../../support/cli.ts";
 import { runCli } from "../fake-io.ts";
+import { runMaker } from "../../summary/noisy-runs.ts";
 
 const FOLDER = temporaryFolder();
 
@@ -53,6 +54,19 @@ test("only the statistics that exceed --max-worse are listed", async () => {
 
 test("short runs are judged as --baseline judges them", async () => {
   assert.equal((await runCli(["compare", file(10, 5), file(12, 5), "--max-worse", "15"])).code, 99);
+});
+
+test("a slower run whose target shared the generator's pauses exits with 111, and with 99 if it was remote", async () => {
+  const run = runMaker(0.002);
+  const generator = { verdict: "strained", pauses: { fraction: 0.6, avgWaitMs: 20, maxMs: 60 } };
+  for (const [host, code] of Object.entries({ localhost: 111, "shop.test": 99 })) {
+    const files = [run(), { ...run({ level: 1.5 }), generator }].map((summary) => {
+      const path = join(FOLDER, `${summary.run}-${host}.json`);
+      writeFileSync(path, JSON.stringify({ ...summary, targets: [`http://${host}`] }));
+      return path;
+    });
+    assert.equal((await runCli(["compare", ...files, "--max-worse", "10"])).code, code, host);
+  }
 });
 
 test("a run without requests cannot be compared", async () => {

@@ -89,6 +89,23 @@ it("names that a test invents become one pattern, and leave room for others", ()
   assert.deepEqual(names.slice(20), ["cache/*.json", "users.csv"]);
 });
 
+it("a file or variable that was missed while the test was loading gives 111", () => {
+  const misses = new Misses(() => 1);
+  misses.noteFile("my key.pem");
+  misses.noteListing("data/*.json");
+  misses.noteVariable("TENANT");
+  const recorded = [];
+  const intern = ({ tags }) => Object.fromEntries(tags.map(({ name, value }) => [name, value]));
+  misses.recordIn({ mask: String, intern, add: (tags) => recorded.push(tags) });
+  const [variable, ...files] = recorded;
+  const { exitCode, reasons } = outcomeOf({
+    unsetVariables: [variable.name],
+    ...missed(...files.map(({ name, found }) => [name, Number(found)])),
+  });
+  assert.equal(exitCode, 111);
+  for (const flag of [/--include 'my key.pem'/, /--include '?data/, /--include-env TENANT/]) assert.match(reasons.join(), flag);
+});
+
 it("packed files come out as they went in, or not at all", () => {
   const random = new Random(1);
   for (let round = 0; round < 200; round++) {

@@ -2,6 +2,7 @@
 
 import assert from "node:assert/strict";
 import { it } from "node:test";
+import { setImmediate as nextTurn } from "node:timers/promises";
 import { pollIntervalMs, follower, type RunSource } from "../../../node/cli/follow/follow.ts";
 import type { Summary } from "../../../node/core/summary-type.ts";
 import { fullSummary } from "../../summary/summaries.ts";
@@ -56,6 +57,20 @@ it(
     assert.equal(followed.counted.polls, 4);
   },
 );
+
+it("Ctrl-C between two polls stops the run without waiting for the next", async (t) => {
+  const io = new FakeIo();
+  const { finish } = await follower(OPTIONS, io);
+  t.mock.timers.enable({ apis: ["setTimeout"] });
+  const followed = { ...source(2), stop: t.mock.fn(async () => {}) };
+  const ended = finish(followed);
+  while (followed.counted.polls === 0) await nextTurn();
+  await nextTurn();
+  io.interrupt();
+  await nextTurn();
+  assert.equal(followed.stop.mock.callCount(), 1);
+  await ended;
+});
 
 const NEVER = new Promise<never>(() => undefined);
 

@@ -104,6 +104,25 @@ describe("the kernel's timestamps", { skip: !mayHaveTimestamps() && "they need L
     assert.ok(reads[1].atMs >= second.fromMs - 0.1);
   });
 
+  it("are not used for a read that ends with bytes which came after them", async (t) => {
+    let second = null;
+    let isArmed = false;
+    const { reads, send } = await pair(t, { onRead: () => void (isArmed && (second ??= send("late"))) });
+    isArmed = true;
+    // After a slow first read the thread takes a new timestamp, and the case does not arise.
+    await until("a read without a timestamp", async () => {
+      second = null;
+      reads.length = 0;
+      // The second read gets the rest of these bytes together with the late ones.
+      send("x".repeat(1030));
+      block(20);
+      await until("the reads", () => reads.length >= 2);
+      assert.equal(reads[1].count, 10);
+      assert.ok(reads[1].atMs >= second.fromMs - 0.1, `${second.fromMs - reads[1].atMs} ms before its last byte`);
+      return !reads[1].isStamped;
+    });
+  });
+
   it("do not keep the thread awake for a socket that is paused", async (t) => {
     const { client, reads, send } = await pair(t);
     client.pause();
