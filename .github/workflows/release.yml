@@ -18,9 +18,11 @@ jobs:
   test:
     needs: runner
     uses: ./.github/workflows/test.yml
-    with: { full: true }
+  nightly:
+    needs: runner
+    uses: ./.github/workflows/nightly.yml
   release:
-    needs: test
+    needs: [test, nightly]
     runs-on: ubuntu-latest
     timeout-minutes: 60
     permissions:

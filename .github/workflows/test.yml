@@ -4,11 +4,6 @@ on:
     branches: [main]
   pull_request:
   workflow_call:
-    inputs:
-      full:
-        description: Also run the cluster's long steps, and build and test the image with JMeter.
-        type: boolean
-        default: false
 permissions:
   contents: read
 jobs:
@@ -26,19 +21,15 @@ jobs:
       - run: npm run demo
       - run: npm run docs:build
   node-only:
-    # These are the system tests that need no other program, so a hosted runner can run them for every pull request.
+    # These system tests need no other program and judge no time, so a hosted runner can run them for every pull request.
     runs-on: ubuntu-latest
     timeout-minutes: 40
-    strategy:
-      fail-fast: false
-      matrix:
-        shard: [1, 2, 3]
     steps:
       - uses: actions/checkout@v6
         with: { fetch-depth: 0 }
       - uses: actions/setup-node@v6
         with: { node-version: 22, cache: npm }
-      - run: npm run test:system -- node-only --test-shard=${{ matrix.shard }}/3
+      - run: npm run test:system -- node-only
   laptop:
     runs-on: ${{ matrix.os }}
     timeout-minutes: 20
@@ -60,10 +51,7 @@ jobs:
     # of that, so they run once the repository's variable SYSTEM_RUNNER names the label of one that does. A release needs them.
     if: vars.SYSTEM_RUNNER != '' && github.event_name != 'pull_request'
     runs-on: ${{ vars.SYSTEM_RUNNER }}
-    timeout-minutes: 150
-    env:
-      CLUSTER_FULL: ${{ inputs.full && '1' || '' }}
-      JMETER_IMAGE: ${{ inputs.full && '1' || '' }}
+    timeout-minutes: 60
     steps:
       - uses: actions/checkout@v6
         with: { fetch-depth: 0 }

@@ -6,6 +6,7 @@ import { it, type TestContext } from "node:test";
 import { type AgentConfig, startAgent } from "../../node/api/start.ts";
 import { configOf } from "../agent/support.ts";
 import { startTarget } from "../engine/support.ts";
+import { measure } from "../support/measure.ts";
 import { until } from "../support/until.ts";
 
 async function agentOf(t: TestContext, config: Partial<AgentConfig>) {
@@ -19,23 +20,22 @@ async function agentOf(t: TestContext, config: Partial<AgentConfig>) {
   return { agent: served.agent, call };
 }
 
-it("workers is echoed and never lowers the rate, however slow the target is", async (t) => {
-  // The target holds every response, so a limit on the requests in flight would let only that many through.
-  const held: ServerResponse[] = [];
-  await using target = await startTarget((_, response) => held.push(response));
-  const { agent, call } = await agentOf(t, { targetUrl: `${target.url}/hit` });
-  const parameters = { hits_per_sec: 20, duration_sec: 1, workers: 2 };
-  const { status, json } = await call("/tests", { method: "POST", body: JSON.stringify(parameters) });
-  assert.deepEqual([status, json.parameters], [202, parameters]);
-  const dropped = async () => (await agent.summary(json.test_id)).iterations.dropped;
-  const due = async () => Object.values(await dropped()).reduce((sum, count) => sum + count, target.seen.length);
-  await until("all arrivals are due", async () => (await due()) >= 20);
-  for (const response of held) response.end();
-  // A busy machine may start an arrival too late, which is the only permitted reason for a missing hit.
-  const reasons = await dropped();
-  assert.equal(target.seen.length, 20 - (reasons["late"] ?? 0), JSON.stringify(reasons));
-  assert.ok(target.seen.length > parameters.workers);
-});
+it("workers is echoed and never lowers the rate, however slow the target is", (t) =>
+  measure(async (timed) => {
+    // The target holds every response, so a limit on the requests in flight would let only that many through.
+    const held: ServerResponse[] = [];
+    await using target = await startTarget((_, response) => held.push(response));
+    const { agent, call } = await agentOf(t, { targetUrl: `${target.url}/hit` });
+    const parameters = { hits_per_sec: 20, duration_sec: 1, workers: 2 };
+    const { status, json } = await call("/tests", { method: "POST", body: JSON.stringify(parameters) });
+    assert.deepEqual([status, json.parameters], [202, parameters]);
+    const dropped = async () => (await agent.summary(json.test_id)).iterations.dropped;
+    const due = async () => Object.values(await dropped()).reduce((sum, count) => sum + count, target.seen.length);
+    await until("all arrivals are due", async () => (await due()) >= 20);
+    for (const response of held) response.end();
+    const reasons = await dropped();
+    timed(() => assert.equal(target.seen.length, 20, JSON.stringify(reasons)));
+  }));
 
 it("GET /stats relays the target's JSON, and explains every other response", async (t) => {
   await using other = await startTarget();

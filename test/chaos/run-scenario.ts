@@ -3,7 +3,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Netns } from "../support/netns.ts";
 import { Firewall } from "../support/nftables.ts";
-import type { StallDetector } from "../support/stall-detector.ts";
+import { longestStallMs } from "../support/stall-detector.ts";
 import type { AgentProcess } from "./agent-process.ts";
 import { lastAfter, type Recovery, recovery, twice, type Worst, worstSecond } from "./figures.ts";
 import { untilFullPace } from "./full-pace.ts";
@@ -27,7 +27,6 @@ const DRAIN_MS = 3000;
 export interface Testbed {
   readonly net: Netns;
   readonly target: NginxTarget;
-  readonly metronome: StallDetector;
   /** The swarm's total rate in requests per second. */
   readonly rate: number;
 }
@@ -55,6 +54,7 @@ export interface Row {
   readonly stop: { readonly connectedMs: number; readonly anyMs: number } | undefined;
   /** The number of packets that the firewall dropped, or undefined if the phase did not use the firewall. */
   readonly lostPackets: number | undefined;
+  readonly period: { readonly fromMs: number; readonly toMs: number };
   /** The longest stall of the host during the phase. */
   readonly stallMs: number;
   /** The fraction of the time that an agent waited for a core, on average. */
@@ -192,10 +192,9 @@ class ScenarioRunner {
   }
 
   #measure(scenario: string, records: readonly PhaseRecord[], run: Run): Row[] {
-    const { target, metronome, rate, net } = this.#testbed;
+    const { target, rate, net } = this.#testbed;
     const hits = target.hits(run.id);
     const schedule = { startMs: run.startMs, rate, agents: net.hosts.length };
-    const stall = (fromMs: number, toMs: number): number => longestStall(metronome, fromMs, toMs);
     const waited = (fromMs: number, toMs: number): number => this.#starvation.waitedMs(fromMs, toMs);
     const stop = this.#stop!;
     const connectedHits = hits.filter(({ from }) => stop.connected.has(from));
@@ -207,7 +206,7 @@ class ScenarioRunner {
         scenario,
         phase,
         agents,
-        worst: worstSecond(hits, beginMs, nextMs, rate, stall),
+        worst: worstSecond(hits, beginMs, nextMs, rate, longestStallMs),
         twice: twice(hits, beginMs, nextMs),
         full: kept(beginMs, endMs ?? nextMs),
         fullAgain: endMs === null ? undefined : kept(endMs, nextMs),
@@ -215,7 +214,8 @@ class ScenarioRunner {
         usefulMs: longestUntilUseful(hits, started),
         stop: phase === records.at(-1)!.phase ? stopped : undefined,
         lostPackets,
-        stallMs: stall(beginMs, nextMs),
+        period: { fromMs: beginMs, toMs: nextMs },
+        stallMs: longestStallMs(beginMs, nextMs),
         waited: waited(beginMs, nextMs) / (nextMs - beginMs),
       };
     });
@@ -223,7 +223,7 @@ class ScenarioRunner {
 }
 
 /** Resolves when the swarm offers the full rate. @throws if that does not happen within `WARM_UP_MS` */
-export async function untilFull({ target, rate, net }: Omit<Testbed, "metronome">, run: Run): Promise<void> {
+export async function untilFull({ target, rate, net }: Testbed, run: Run): Promise<void> {
   for (const untilMs = run.startMs + WARM_UP_MS; Date.now() < untilMs; await sleep(POLL_MS)) {
     const toMs = Date.now() - POLL_MS;
     if (toMs - WARM_MS < run.startMs) continue;
@@ -265,10 +265,4 @@ export function longestUntilUseful(hits: readonly Hit[], started: readonly Agent
   });
   if (waits.length === 0) return undefined;
   return waits.includes(null) ? null : Math.max(...(waits as number[]));
-}
-
-export function longestStall(metronome: StallDetector, fromMs: number, toMs: number): number {
-  let longest = 0;
-  for (let s = Math.floor(fromMs / 1000); s <= toMs / 1000; s++) longest = Math.max(longest, metronome.worstMs(s));
-  return longest;
 }

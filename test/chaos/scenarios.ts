@@ -160,15 +160,14 @@ export const FULL: readonly Scenario[] = [
   },
 ];
 
-/** The scenario of short.system.test.ts. It injects several faults in turn into one run and takes about 75 s. */
+/** The scenario of short.system.test.ts. It injects several faults in turn into one run and takes about a minute. */
 export const SHORT: Scenario = {
   name: "short",
   agents: all,
   phases: [
-    { ...steady, settleS: 3 },
-    kill("kill -9 of 1", one, 5),
     kill("kill -9 of a quarter", quarter, 6),
     { ...partition("60/40", { parts: [0.6, 0.4], forS: 11 }), settleS: 7 },
-    pause(17, quarter, 6),
+    pause(11, quarter, 6),
+    { ...partition("60/40, with a stop", { parts: [0.6, 0.4], forS: 11, stopAfterS: 0 }, { stopS: 10 }), settleS: 0 },
   ],
 };

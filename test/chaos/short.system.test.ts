@@ -1,42 +1,29 @@
 // Injects several faults in turn into a dozen real agents, each in its own network namespace, and checks the guarantees
 // against nginx's log. `npm run chaos` is the longer version.
-// Schedule: idle, because it holds guarantees to their times while its agents need most of both cores.
+// Kind: real-time, because it holds guarantees to their times while its agents need most of both cores.
 
 import assert from "node:assert/strict";
-import { after, before, describe, it } from "node:test";
-import { runScenario, type Row } from "./run-scenario.ts";
+import { it } from "node:test";
+import { measure } from "../support/measure.ts";
+import { runScenario } from "./run-scenario.ts";
 import { SHORT } from "./scenarios.ts";
-import { agentsWanted, chaosMissing, type OpenTestbed, openTestbed } from "./testbed.ts";
+import { agentsWanted, chaosMissing, openTestbed } from "./testbed.ts";
 import { violations, TABLE_HEAD, tableLine } from "./verdict.ts";
-
-/** A failed attempt is repeated only if a timer thread saw the host stall for longer than `STALL_MS`. */
-const ATTEMPTS = 2;
-const STALL_MS = 30;
 
 const missing = chaosMissing();
 const skip = process.env["CI"] === undefined && missing !== null ? missing : false;
 
-describe("a swarm of real agents under injected faults", { skip }, () => {
-  let testbed: OpenTestbed | undefined;
-  let rows: readonly Row[];
-
-  before(async () => {
-    assert.equal(missing, null, "CI must have namespaces, nftables and nginx");
-    testbed = await openTestbed(agentsWanted(12));
-    for (let attempt = 1; ; attempt++) {
-      rows = await runScenario(SHORT, testbed);
-      const stalls = rows.filter((row) => violations(row).length > 0).map(({ stallMs }) => stallMs);
-      if (attempt === ATTEMPTS || stalls.length === 0 || Math.max(...stalls) <= STALL_MS) break;
-      console.log(`# guarantees were violated, but the host stalled for ${Math.max(...stalls)} ms: retrying`);
-    }
+it("a swarm of real agents keeps its guarantees under injected faults", { skip }, async (t) => {
+  assert.equal(missing, null, "CI must have namespaces, nftables and nginx");
+  const testbed = await openTestbed(agentsWanted(12));
+  t.after(() => testbed.close());
+  await measure(async (timed) => {
+    const rows = await runScenario(SHORT, testbed);
     console.log([TABLE_HEAD, ...rows.map(tableLine)].join("\n"));
+    for (const { twice, phase } of rows) assert.equal(twice, 0, `${phase.name}: ${twice} arrivals were sent twice`);
+    for (const row of rows) {
+      const found = violations(row);
+      timed(() => assert.ok(found.length === 0, `${row.phase.name}: ${found.join("; ")}`), row.period);
+    }
   });
-
-  after(() => testbed?.close());
-
-  for (const [index, { name }] of SHORT.phases.entries()) {
-    it(`keeps its guarantees: ${name}`, () => {
-      assert.deepEqual(violations(rows[index]!), []);
-    });
-  }
 });

@@ -4,7 +4,7 @@ import { freemem } from "node:os";
 import { slower } from "../support/dilation.ts";
 import { Netns, netnsMissing } from "../support/netns.ts";
 import { nftMissing } from "../support/nftables.ts";
-import { StallDetector } from "../support/stall-detector.ts";
+import { detectStalls } from "../support/stall-detector.ts";
 import { NginxTarget, nginxMissing } from "./nginx-log.ts";
 import type { Testbed } from "./run-scenario.ts";
 
@@ -34,10 +34,10 @@ export interface OpenTestbed extends Testbed {
 export async function openTestbed(agents: number): Promise<OpenTestbed> {
   const net = new Netns(agents, slower());
   const target = await NginxTarget.start(net.outside);
-  const metronome = new StallDetector();
+  await detectStalls();
   const close = async (): Promise<void> => {
-    await Promise.all([target.stop(), metronome.stop()]);
+    await target.stop();
     net.close();
   };
-  return { net, target, metronome, rate: RATE, close };
+  return { net, target, rate: RATE, close };
 }

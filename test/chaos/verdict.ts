@@ -18,6 +18,7 @@ export function violations(row: Row): string[] {
   };
   if (worst.excused > MAX_RATIO)
     found.push(`${worst.excused.toFixed(3)} of the rate in a second, but the bound is ${MAX_RATIO}`);
+  if (row.twice > 0) found.push(`${row.twice} arrivals were sent twice`);
   if (lostPackets === 0) found.push("the firewall dropped no packets, so the fault had no effect");
   within("99 % of the rate after the start of the fault", full?.ms, bounds.fullS);
   within("99 % of the rate after the end of the fault", fullAgain?.ms, bounds.fullAgainS);

@@ -1,5 +1,5 @@
 // Tests how the process handles signals from a terminal, from `kill` and through npm.
-// Schedule: shared, because a duplicate signal is recognised by its time.
+// Kind: functional, because a duplicate signal is recognised by its time.
 
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";

@@ -1,5 +1,5 @@
 // Evaluates every histogram query with promtool against the classic histograms that an agent would push.
-// Schedule: background, because it uses no clock.
+// Kind: simulated, because it uses no clock.
 
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";

@@ -1,5 +1,5 @@
 // Tests that the dashboards' JSON is up to date and well formed, and that it queries only metrics that agents push.
-// Schedule: background, because it uses no clock.
+// Kind: simulated, because it uses no clock.
 
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";

@@ -1,5 +1,5 @@
 // Evaluates queries with promtool against synthetic runs, for cases that a short real run does not reach.
-// Schedule: background, because it uses no clock.
+// Kind: simulated, because it uses no clock.
 
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";

@@ -1,5 +1,5 @@
 // Opens the dashboards as Grafana does, on a real Prometheus that holds synthetic runs.
-// Schedule: background, because it uses no clock.
+// Kind: simulated, because it uses no clock.
 
 import assert from "node:assert/strict";
 import { after, before, describe, it } from "node:test";

@@ -1,5 +1,5 @@
 // Tests the formatting, stacking and annotation code of the dashboard previews, and the size of the committed pictures.
-// Schedule: background, because it uses no clock.
+// Kind: simulated, because it uses no clock.
 
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";

@@ -104,7 +104,7 @@ it("a test or CI runs every command of the README", () => {
   const blocks = [...read("README.md").matchAll(/^```sh\n(.*?)^```/gms)].map(([, block]) =>
     block.replace(/ +#.*/g, "").trim().split("\n"),
   );
-  // A new block needs a test. The system tests here run the tools', and test/kubernetes/cluster/one-test.ts the last.
+  // A new block needs a test. The system tests here run the tools', and test/kubernetes/cluster.system.test.ts the last.
   const [, [install, demo, ...ofClone], , ofCluster, ...others] = blocks;
   assert.deepEqual([ofCluster.length, others], [2, []]);
   // test/package/install.system.test.ts does this in two steps, so as to leave no file in the checkout.

@@ -20,16 +20,16 @@ import { shell, temporaryFolder } from "../support/cli.ts";
 import { freePort } from "../support/free-port.ts";
 import { installedPackage } from "../support/installed-package.ts";
 import { JMETER } from "../support/jmeter.ts";
+import { measure } from "../support/measure.ts";
+import { IS_NIGHTLY } from "../support/nightly.ts";
 import { Prometheus, prometheusMissing } from "../support/prometheus.ts";
 import { LOCUST_2 } from "../support/python.ts";
 import { until } from "../support/until.ts";
 import { blocksOf, missingLines } from "./samples.ts";
 
 const SEPARATOR = "=== next block ===";
-/** With these words a run reports that its machine held it up, which can change its verdict. */
-const HELD_UP =
-  /machine was busy|cannot be judged|generator was (paused|overloaded|kept from running)|short of CPU|sent in bursts|timings inflated|bottleneck|machines stalled|no quorum|\blate\b/;
-const VERDICTS = /^(PASSED|FAILED|INCOMPLETE|exit code|The highest|The first| +agents).*/gm;
+/** A stall changes what these pages print, so they are followed only in the nightly suite, where this file runs alone. */
+const TIMED_PAGES = ["artillery", "first-test", "gate", "limit", "locust", "results", "swarm"];
 const { launcher, env } = await installedPackage();
 
 /** Runs commands in `folder`, and ends whatever they leave in the background. */
@@ -43,12 +43,7 @@ async function runIn(folder, commands) {
   return (await shell(`timeout 300 bash ${folder}/page.sh 2>&1`)).stdout;
 }
 
-function assertPrinted(t, shown, printed) {
-  if (missingLines(shown, printed).length === 0) return;
-  const wasHeldUp = HELD_UP.test(printed.replace(/\s+/g, " "));
-  assert.deepEqual(missingLines(wasHeldUp ? shown.replace(VERDICTS, "") : shown, printed), [], printed);
-  t.diagnostic("The machine held up a run, so its verdict was not compared.");
-}
+const assertPrinted = (shown, printed) => assert.deepEqual(missingLines(shown, printed), [], printed);
 
 async function portOf(t, server) {
   await once(server.listen(0, "127.0.0.1"), "listening");
@@ -60,7 +55,12 @@ async function portOf(t, server) {
  * Follows a page in a copy of the demo's folder. Free ports replace the page's, and the demo shop stands in for
  * shop.example.com. Resolves to the output and to what the shop has counted.
  */
-async function follow(t, name, ownPorts = {}) {
+function follow(t, name, ownPorts = {}) {
+  if (TIMED_PAGES.includes(name)) return measure((timed) => followOnce(t, name, ownPorts, timed));
+  return followOnce(t, name, ownPorts, (check) => check());
+}
+
+async function followOnce(t, name, ownPorts, judge) {
   const target = await startTarget({ ...DEFAULT_OPTIONS, port: 0, latencyMs: 20 });
   t.after(() => target.close());
   const { port } = new URL(target.url);
@@ -93,7 +93,8 @@ async function follow(t, name, ownPorts = {}) {
   const output = await runIn(folder, script);
   const parts = output.split(SEPARATOR);
   assert.equal(parts.length, steps.length + 1, output);
-  for (const [i, { shown = "" }] of steps.entries()) assertPrinted(t, `${shown}exit code 0 of the block`, parts[i]);
+  for (const [i, { shown = "" }] of steps.entries())
+    judge(() => assertPrinted(`${shown}exit code 0 of the block`, parts[i]));
   const { shop } = await (await fetch(`${target.url}/stats`)).json();
   return { output, shop };
 }
@@ -136,10 +137,10 @@ const NEEDS = {
   grafana: { skip: !process.env["CI"] && (prometheusMissing ?? false) },
 };
 
-// Most of the time goes into waiting, so two pages are followed at once.
-describe("the guide", { concurrency: 2 }, () => {
-  for (const file of FILES.filter((file) => file.startsWith("docs/guide/")).reverse()) {
+describe("the guide", () => {
+  for (const file of FILES.filter((file) => file.startsWith("docs/guide/"))) {
     const name = basename(file, ".md");
+    if (TIMED_PAGES.includes(name) && !IS_NIGHTLY) continue;
     it(`${file} works as it is written`, NEEDS[name] ?? {}, (t) => (CHECKS[name] ?? follow)(t, name));
   }
 });
@@ -181,5 +182,5 @@ it("the README's first command prints what it shows, for a shop with slow invoic
   writeFileSync(join(folder, "script.js"), script);
   const [command, shown] = blocksOf(read("README.md"));
   const output = await runIn(folder, command.text);
-  assertPrinted(t, shown.text, output);
+  assertPrinted(shown.text, output);
 });

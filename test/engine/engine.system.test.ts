@@ -1,5 +1,4 @@
 // Tests the whole load engine by comparing its reports with what the target received.
-// Schedule: alone, because it holds guarantees to their times.
 
 import assert from "node:assert/strict";
 import { suite, test } from "node:test";
@@ -10,7 +9,20 @@ import { WARMUP_LEAD_MS } from "../../node/engine/threads/warmup/warmup-plan.ts"
 import type { ScenarioTotals, Snapshot } from "../../node/metrics/results.ts";
 import { sketchCount } from "../../node/metrics/sketch.ts";
 import { cut } from "../../node/plan/schedule/stripe.ts";
-import { ALL, assignmentOf, planOf, rate, run, scenario, startEngine, startTarget, step, swarmNow } from "./support.ts";
+import { itNightly } from "../support/nightly.ts";
+import {
+  ALL,
+  assignmentOf,
+  planOf,
+  rate,
+  run,
+  scenario,
+  startEngine,
+  startTarget,
+  step,
+  swarmNow,
+  withSteps,
+} from "./support.ts";
 
 const COUNTED = step("/k/{{ iterationInTest }}");
 
@@ -68,7 +80,7 @@ suite("load engine", { concurrency: 3 }, () => {
     assert.deepEqual(engineErrors, []);
   });
 
-  test("a thread that hangs in a regular expression is replaced, and the run ends", async () => {
+  itNightly("a thread that hangs in a regular expression is replaced, and the run ends", async () => {
     const hanging = `${"a".repeat(40)}!`;
     await using target = await startTarget((_, response) => response.end(hanging));
     const captures = [{ variable: "x", source: { kind: "regex" as const, pattern: "(a+)+$" } }];
@@ -275,7 +287,13 @@ suite("load engine", { concurrency: 3 }, () => {
   });
 
   test("each scenario begins at its own start time", async () => {
-    await using target = await startTarget();
+    let firstOfSecondMs;
+    await using target = await startTarget(({ url }, response) => {
+      if (url.startsWith("/b/")) firstOfSecondMs ??= swarmNow();
+      response.end();
+    });
+    await using harness = startEngine();
+    await harness.warmUp();
     const plan = planOf(
       target.url,
       scenario(rate(50, 50, 1_000), [step("/a/{{ iterationInTest }}")]),
@@ -284,7 +302,9 @@ suite("load engine", { concurrency: 3 }, () => {
         startTimeMs: 1_000,
       }),
     );
-    const { last } = await run(plan);
+    const assignment = assignmentOf(plan, 100);
+    harness.engine.assign(assignment);
+    const last = withSteps(plan, await harness.done);
     assert.deepEqual(
       last.totals.scenarios.map(({ scheduled }) => scheduled),
       [50, 20],
@@ -293,7 +313,10 @@ suite("load engine", { concurrency: 3 }, () => {
       last.byStep.steps.map(({ requests }) => requests),
       ["/a/", "/b/"].map((prefix) => target.seen.filter((url) => url.startsWith(prefix)).length),
     );
-    assert.equal(last.points[0]!.started + last.points[0]!.dropped, 50);
+    assert.ok(
+      firstOfSecondMs >= assignment.startAtMs + 999,
+      `${firstOfSecondMs - assignment.startAtMs} ms after the start`,
+    );
   });
 
   test("the engine never connects to a target that the agent does not allow", async () => {

@@ -1,5 +1,5 @@
 // Tests leases and steps in swarm time with real threads, checked against what the target receives.
-// Schedule: alone, because it holds guarantees to their times.
+// Kind: real-time, because it holds guarantees to their times.
 
 import assert from "node:assert/strict";
 import { suite, test } from "node:test";

@@ -1,9 +1,9 @@
 // Tests that a process that was suspended for seconds under a valid lease does not catch up with a burst.
-// Schedule: alone, because it holds guarantees to their times.
+// Kind: real-time, because it holds guarantees to their times.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { Plan } from "../../node/plan/types.ts";
+import { IS_NIGHTLY } from "../support/nightly.ts";
 import { forkStoppable } from "./stoppable-process.ts";
 import { assignmentOf, planOf, rate, scenario, startTarget, step, swarmNow } from "./support.ts";
 
@@ -13,7 +13,7 @@ const STALL_MS = 5_000;
 const KEPT_MS = 2_100;
 const later = (ms: number) => new Promise((resolve) => setTimeout(resolve, ms));
 
-for (const precision of [{}, { precision: "high" }] as const satisfies readonly Partial<Plan>[]) {
+for (const precision of IS_NIGHTLY ? [{}, { precision: "high" }] : [{}]) {
   const name = "precision" in precision ? "high" : "normal";
   test(`after a five-second suspension, overdue arrivals add at most 5 % to the rate (precision ${name})`, async () => {
     const { promise: busy, resolve: isBusy } = Promise.withResolvers<void>();

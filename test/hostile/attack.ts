@@ -5,8 +5,8 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { HostilePeer } from "./peer.ts";
 import { type Metrics, RATE, VictimSwarm } from "./swarm.ts";
 
-/** The total number of frames in all attacks. Set HOSTILE_FRAMES lower for a quick run. */
-export const FRAMES = Number(process.env["HOSTILE_FRAMES"] ?? 1_000_000);
+/** The total number of frames in all attacks. */
+export const FRAMES = 1_000_000;
 /** The minimum fraction of an agent's main-thread timers that must fire less than 100 ms late. */
 const MIN_IN_TIME = 0.99;
 const MAX_GROWTH_BYTES = 64 * 1024 * 1024;

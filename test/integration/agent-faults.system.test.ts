@@ -1,6 +1,5 @@
 // Tests how an agent process copes with an uncaught exception, a log that cannot be written, and the loss of its
 // quorum.
-// Schedule: alone, because it holds guarantees to their times.
 
 import assert from "node:assert/strict";
 import { type ChildProcess, spawn } from "node:child_process";

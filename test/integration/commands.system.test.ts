@@ -1,5 +1,4 @@
 // Tests the exit code and the counts of `run`, `publish` and `scale` with a real agent and target.
-// Schedule: alone, because it uses the default ports.
 
 import assert from "node:assert/strict";
 import { readFileSync, writeFileSync } from "node:fs";

@@ -1,6 +1,6 @@
 // Tests against nginx's log that real agents send the planned load once, although they stall, join and leave, and beside
-// an agent of the last release. `STALL_SECONDS=60` gives the stalls their full length.
-// Schedule: alone, because it holds the busiest second to its bound.
+// an agent of the last release.
+// Kind: real-time, because it holds the busiest second to its bound.
 
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
@@ -11,14 +11,16 @@ import { join } from "node:path";
 import { after, before, describe, it } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 import { untilMembers } from "../../node/cli/local/spawn-agents.ts";
-import { longestStall } from "../chaos/run-scenario.ts";
 import { loadswarm, PRIVATE_FOLDERS, temporaryFolder } from "../support/cli.ts";
+import { measure } from "../support/measure.ts";
 import { Nginx, nginxMissing } from "../support/nginx.ts";
+import { IS_NIGHTLY, itNightly } from "../support/nightly.ts";
 import { MAIN } from "../support/program.ts";
 import { checkOutRelease, hasReleasedCommit } from "../support/released-version.ts";
-import { StallDetector } from "../support/stall-detector.ts";
+import { longestStallMs } from "../support/stall-detector.ts";
+import { until } from "../support/until.ts";
 
-const SECONDS = Number(process.env["STALL_SECONDS"] ?? 10);
+const SECONDS = IS_NIGHTLY ? 60 : 10;
 const isCi = process.env["CI"] !== undefined;
 const upTo = (count) => Array.from({ length: count }, (_, i) => i);
 
@@ -26,6 +28,7 @@ describe("real agents", { skip: !isCi && (nginxMissing ?? false) }, () => {
   const folder = temporaryFolder();
   const agents = [];
   let nginx;
+  let runs = 0;
 
   /** The agent has an IPC channel so that it leaves if the test dies. */
   async function start(main = MAIN) {
@@ -53,34 +56,34 @@ describe("real agents", { skip: !isCi && (nginxMissing ?? false) }, () => {
 
   const linesOf = (name) => nginx.log().filter(({ uri }) => uri.startsWith(`/?${name}=`));
 
-  /** Publishes a scenario, calls `during` once its load arrives, and checks that each `value` arrived once. */
-  async function run(
-    name,
-    scenario,
-    count,
-    during,
-    { value = "iterationInTest", data, flags = [], exitCode = 0 } = {},
-  ) {
-    const file = join(folder, `${name}.json`);
-    const flow = [{ get: `/?${name}={{ ${value} }}`, name }, ...(scenario.flow ?? [])];
-    writeFileSync(file, JSON.stringify({ name, target: nginx.url, data, scenarios: { s: { ...scenario, flow } } }));
-    let hasEnded = false;
-    const published = loadswarm("publish", file, "--to", agents[0].api, "--json", "-", ...flags).finally(
-      () => (hasEnded = true),
-    );
-    while (linesOf(name).length === 0) {
-      if (hasEnded) break;
-      await sleep(100);
-    }
-    await during();
-    const { code, stdout, stderr } = await published;
-    assert.equal(code, exitCode, stderr);
-    const numbers = linesOf(name).map(({ uri }) => Number(uri.split("=")[1]));
-    assert.deepEqual(
-      numbers.sort((a, b) => a - b),
-      upTo(count),
-    );
-    return JSON.parse(stdout);
+  /**
+   * Publishes a scenario, calls `during` once its load arrives, and checks that each `value` arrived once. `during` gets
+   * the result of `prepare`.
+   */
+  function run(kind, scenario, count, during, options = {}) {
+    const { value = "iterationInTest", data, flags = [], exitCode = 0, prepare } = options;
+    return measure(async (timed) => {
+      const prepared = await prepare?.();
+      const name = `${kind}-${++runs}`;
+      const file = join(folder, `${name}.json`);
+      const flow = [{ get: `/?${name}={{ ${value} }}`, name }, ...(scenario.flow ?? [])];
+      writeFileSync(file, JSON.stringify({ name, target: nginx.url, data, scenarios: { s: { ...scenario, flow } } }));
+      let hasEnded = false;
+      const published = loadswarm("publish", file, "--to", agents[0].api, "--json", "-", ...flags).finally(
+        () => (hasEnded = true),
+      );
+      await until("the load arrives", () => hasEnded || linesOf(name).length > 0);
+      await during(prepared);
+      const { code, stdout, stderr } = await published;
+      const lines = linesOf(name);
+      const numbers = new Set(lines.map(({ uri }) => Number(uri.split("=")[1])));
+      assert.equal(numbers.size, lines.length, "a number was sent twice");
+      timed(() => {
+        assert.equal(code, exitCode, stderr);
+        assert.deepEqual([...numbers.symmetricDifference(new Set(upTo(count)))], []);
+      });
+      return { ...JSON.parse(stdout), lines };
+    });
   }
 
   async function stall(children, forMs) {
@@ -110,21 +113,19 @@ describe("real agents", { skip: !isCi && (nginxMissing ?? false) }, () => {
 
   it("make up the arrivals of five stalls each, and no second exceeds 1.05 times the rate", async (t) => {
     const scenario = { executor: "constant-arrival-rate", rate: 600, duration: `${SECONDS}s` };
-    const detector = new StallDetector();
-    t.after(() => detector.stop());
-    const { iterations } = await run("stalled", scenario, 600 * SECONDS, async () => {
+    const { iterations, lines } = await run("stalled", scenario, 600 * SECONDS, async () => {
       for (let i = 0; i < 15; i++) {
         await sleep((1000 * SECONDS) / 16 - 200);
         await stall([agents[i % 3].child], 200);
       }
     });
-    const perSecond = Map.groupBy(linesOf("stalled"), ({ at }) => Math.floor(at));
+    const perSecond = Map.groupBy(lines, ({ at }) => Math.floor(at));
     const busiest = Math.max(...perSecond.values().map(({ length }) => length));
     t.diagnostic(`${iterations.madeUp} made up, and ${busiest} in the busiest second`);
     assert.ok(iterations.madeUp > 0);
     for (const [second, { length }] of perSecond) {
       // A stall of the machine makes nginx log requests of the second before.
-      const stallMs = longestStall(detector, 1000 * (second - 1), 1000 * second);
+      const stallMs = longestStallMs(1000 * (second - 1), 1000 * second);
       assert.ok(length <= 600 * (1.05 + stallMs / 1000), `${length} after a stall of ${stallMs} ms`);
     }
   });
@@ -145,12 +146,11 @@ describe("real agents", { skip: !isCi && (nginxMissing ?? false) }, () => {
   const busy = { executor: "constant-arrival-rate", rate: 400, duration: "10s" };
 
   it("make up the late arrivals of one that leaves", async () => {
-    const leaver = await startLeaver();
-    const { iterations } = await run("backlog", busy, 4000, () => stallAndLeave(leaver));
+    const { iterations } = await run("backlog", busy, 4000, stallAndLeave, { prepare: startLeaver });
     assert.deepEqual([iterations.started, iterations.lost, iterations.madeUp > 40], [4000, 0, true]);
   });
 
-  it("make up late arrivals on their connections, wherever a leave moves those", async (t) => {
+  itNightly("make up late arrivals on their connections, wherever a leave moves those", async (t) => {
     const leaver = await startLeaver();
     let text = "";
     const server = createServer((socket) => socket.on("error", () => {}).on("data", (data) => (text += data)));
@@ -175,12 +175,16 @@ describe("real agents", { skip: !isCi && (nginxMissing ?? false) }, () => {
     assert.deepEqual([lines.length, new Set(lines).size], [started, started]);
   });
 
-  it("use each unique row of constant VUs once, and those of one that leaves too", async () => {
-    const leaver = await startLeaver();
+  itNightly("use each unique row of constant VUs once, and those of one that leaves too", async () => {
     // A table of this size is dealt at once. It lasts 8 s, and the run ends with code 111 because the VUs want more.
     const data = { rows: { order: "unique", fields: ["n"], rows: upTo(96).map((n) => [n]) } };
     const scenario = { executor: "constant-vus", vus: 12, duration: "13s", flow: [{ think: "1s" }] };
-    await run("rows", scenario, 96, () => leaver.kill("SIGTERM"), { value: "n", data, exitCode: 111 });
+    await run("rows", scenario, 96, (leaver) => leaver.kill("SIGTERM"), {
+      prepare: startLeaver,
+      value: "n",
+      data,
+      exitCode: 111,
+    });
   });
 
   it("start one run for POST /tests with one key, on two agents at once and again after its end", async () => {
@@ -200,7 +204,7 @@ describe("real agents", { skip: !isCi && (nginxMissing ?? false) }, () => {
 
   const fixed = { executor: "per-vu-iterations", vus: 12, iterations: 40, flow: [{ think: "250ms" }] };
 
-  it("do each fixed iteration once while one is replaced", async () => {
+  itNightly("do each fixed iteration once while one is replaced", async () => {
     const summary = await run("replaced", fixed, 480, async () => {
       await start();
       agents[1].child.kill("SIGTERM");
@@ -209,7 +213,7 @@ describe("real agents", { skip: !isCi && (nginxMissing ?? false) }, () => {
   });
 
   const skip = !isCi && !hasReleasedCommit() && "the last release is not in this clone";
-  it("share fixed iterations with an agent of the last release", { skip }, async () => {
+  itNightly("share fixed iterations with an agent of the last release", { skip }, async () => {
     const old = await start(checkOutRelease(join(folder, "release")));
     for (const { api } of [agents[0], old]) await untilMembers(api, 4, 60_000);
     await run("mixed", { ...fixed, iterations: 20 }, 240, () => agents[2].child.kill("SIGTERM"));

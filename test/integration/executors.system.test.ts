@@ -1,5 +1,4 @@
 // Runs each of the six executors from the command line against a server that counts its requests.
-// Schedule: alone, because it expects a saturated thread to fill its backlog within the first second.
 
 import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
@@ -9,6 +8,7 @@ import { join } from "node:path";
 import { after, before, describe, it } from "node:test";
 import type { Summary } from "../../node/core/summary-type.ts";
 import { loadswarm, temporaryFolder } from "../support/cli.ts";
+import { itNightly } from "../support/nightly.ts";
 
 const folder = temporaryFolder();
 const RESPONSE_DELAY_MS = 20;
@@ -121,7 +121,7 @@ describe("executors", { concurrency: 2 }, () => {
     });
   }
 
-  it("a rate that the generator cannot reach exits with 111, and the series shows why", async () => {
+  itNightly("a rate that the generator cannot reach exits with 111, and the series shows why", async () => {
     // This rate leaves each thread 5 ns per arrival, which no machine can even count.
     const options = "executor: constant-arrival-rate, rate: 400000000, duration: 50ms, maxVUs: 20";
     const outcome = await runScenario("too-fast", options);

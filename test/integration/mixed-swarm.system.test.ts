@@ -10,6 +10,8 @@ import { after, before, describe, it } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 import { untilMembers } from "../../node/cli/local/spawn-agents.ts";
 import { temporaryFolder } from "../support/cli.ts";
+import { measure } from "../support/measure.ts";
+import { IS_NIGHTLY } from "../support/nightly.ts";
 import { MAIN } from "../support/program.ts";
 import { checkOutRelease, hasReleasedCommit, OLDER_COMMITS } from "../support/released-version.ts";
 
@@ -75,43 +77,43 @@ describe("a swarm with an agent of the last release", { skip: skipWithout() }, (
   });
 
   it("adds up the results of both releases, whichever publishes the plan and whichever makes the summary", async () => {
-    for (const [name, publisher] of Object.entries({ fresh, last })) {
-      const flow = [{ get: `/${name}`, expect: { status: 200 } }];
-      const scenarios = { s: { executor: "per-vu-iterations", vus: 10, iterations: 3, flow } };
-      const plan = { name, target: `http://127.0.0.1:${server.address().port}`, scenarios };
-      const { run } = (await call(publisher, "/runs", JSON.stringify(plan))).json;
-      for (const agent of [fresh, last]) {
-        const { requests, agents, checks, failures } = await until(`${run} has ended`, async () => {
-          const { json } = await call(agent, `/runs/${run}`);
-          return json.endedAt && json.agents.coverage === 1 && json;
-        });
-        assert.deepEqual([received[`/${name}`], requests.total, requests.failed, agents.reported], [30, 30, 30, 2]);
-        assert.deepEqual(
-          Object.values(checks).map(({ fails }) => fails),
-          [30],
-        );
-        assert.equal(
-          failures.reduce((sum, { count }) => sum + count, 0),
-          30,
-          JSON.stringify(failures),
-        );
-        const metrics = await (await fetch(`${agent.apiUrl}/metrics`)).text();
-        assert.match(metrics, new RegExp(`^loadswarm_requests_total.*${run}.* [1-9]\\d*$`, "m"));
-      }
-      // A run cannot be a baseline if it has measured that the machine held it up.
-      const { verdict, readDelay } = (await call(fresh, `/runs/${run}`)).json.generator;
-      const wasHeldUp = verdict === "bottleneck" || (readDelay !== undefined && !readDelay.sparesDurations);
-      const { status, json } = await call(fresh, `/runs/${run}/accept`, "");
-      assert.equal(status, wasHeldUp ? 409 : 200, JSON.stringify(json));
-      assert.equal((await call(fresh, `/runs/${run}`)).json.accepted ?? false, !wasHeldUp);
-      assert.equal((await call(last, "/runs")).json.runs[0].run, run);
-    }
+    for (const [name, publisher] of Object.entries({ fresh, last }))
+      await measure(async (timed) => {
+        received[`/${name}`] = 0;
+        const flow = [{ get: `/${name}`, expect: { status: 200 } }];
+        const scenarios = { s: { executor: "per-vu-iterations", vus: 10, iterations: 3, flow } };
+        const plan = { name, target: `http://127.0.0.1:${server.address().port}`, scenarios };
+        const { run } = (await call(publisher, "/runs", JSON.stringify(plan))).json;
+        for (const agent of [fresh, last]) {
+          const { requests, agents, checks, failures } = await until(`${run} has ended`, async () => {
+            const { json } = await call(agent, `/runs/${run}`);
+            return json.endedAt && json.agents.coverage === 1 && json;
+          });
+          assert.deepEqual([received[`/${name}`], requests.total, requests.failed, agents.reported], [30, 30, 30, 2]);
+          assert.deepEqual(
+            Object.values(checks).map(({ fails }) => fails),
+            [30],
+          );
+          assert.equal(
+            failures.reduce((sum, { count }) => sum + count, 0),
+            30,
+            JSON.stringify(failures),
+          );
+          const metrics = await (await fetch(`${agent.apiUrl}/metrics`)).text();
+          assert.match(metrics, new RegExp(`^loadswarm_requests_total.*${run}.* [1-9]\\d*$`, "m"));
+        }
+        const { status, json } = await call(fresh, `/runs/${run}/accept`, "");
+        // A run that the machine has held up cannot be a baseline.
+        timed(() => assert.equal(status, 200, JSON.stringify(json)));
+        assert.equal((await call(fresh, `/runs/${run}`)).json.accepted, true);
+        assert.equal((await call(last, "/runs")).json.runs[0].run, run);
+      });
     assert.doesNotMatch(fresh.log + last.log, /refused|rejected/);
   });
 });
 
 // The agent that started later follows the other's swarm, so one release starts first and the other second.
-for (const [i, commit] of OLDER_COMMITS.entries())
+for (const [i, commit] of OLDER_COMMITS.slice(IS_NIGHTLY ? 0 : -1).entries())
   it(
     `an agent of ${commit.slice(0, 8)} is refused, and both sides log how to upgrade`,
     { skip: skipWithout(commit) },

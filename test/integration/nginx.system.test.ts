@@ -1,16 +1,17 @@
 // Runs five agents against nginx, kills the one that got the plan and adds a sixth. nginx's access log shows what
 // arrived.
-// Schedule: idle, because it holds guarantees to their times.
+// Kind: real-time, because it holds guarantees to their times.
 
 import assert from "node:assert/strict";
-import { after, before, describe, it } from "node:test";
+import { it } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 import { type AgentProcess, untilMembers } from "../../node/cli/local/spawn-agents.ts";
 import type { Summary } from "../../node/core/summary-type.ts";
-import { longestStall } from "../chaos/run-scenario.ts";
 import { AgentProcesses } from "../support/agents.ts";
-import { type LogLine, Nginx, nginxMissing } from "../support/nginx.ts";
-import { StallDetector } from "../support/stall-detector.ts";
+import { measure } from "../support/measure.ts";
+import { Nginx, nginxMissing } from "../support/nginx.ts";
+import { longestStallMs } from "../support/stall-detector.ts";
+import { until } from "../support/until.ts";
 
 const RATE = 600;
 const SECONDS = 30;
@@ -27,144 +28,82 @@ async function get<T>(url: string): Promise<T> {
   return (await response.json()) as T;
 }
 
-describe("five agents, one plan, nginx", { skip }, () => {
-  const processes = new AgentProcesses();
+/** Returns the log of the run, with its times in seconds since the start, and the summary of each survivor. */
+async function runTest() {
+  await using stack = new AsyncDisposableStack();
+  const nginx = stack.adopt(await Nginx.start(), (server) => server.stop());
+  const processes = stack.adopt(new AgentProcesses(), (all) => all.killAll());
   const agents: AgentProcess[] = [];
-  let nginx: Nginx;
-  let startS = 0;
-  let summary: Summary;
-  let log: LogLine[];
-  let stallDetector: StallDetector;
+  const add = async (seed?: AgentProcess) => {
+    const [name, join] = [`agent-${agents.length + 1}`, seed === undefined ? [] : [seed.listen]];
+    agents.push(await processes.start({ env: process.env, name, join, flags: ["--workers", "1"] }));
+  };
+  for (let i = 0; i < 5; i++) await add(agents[0]);
+  await untilMembers(agents[4]!.apiUrl, 5, 60_000);
+  const flow = [{ get: "/hit?k={{ iterationInTest }}", name: "hit", expect: { status: 200 } }];
+  const hits = { executor: "constant-arrival-rate", rate: RATE, duration: `${SECONDS}s`, flow };
+  const body = JSON.stringify({ name: "nginx", target: nginx.url, scenarios: { hits } });
+  const published = await fetch(`${agents[0]!.apiUrl}/api/v1/runs`, { method: "POST", body });
+  assert.equal(published.status, 201);
+  const { run, startsAt } = await published.json();
+  const startMs = Date.parse(startsAt);
+  const untilSecond = (second: number) => sleep(startMs + 1000 * second - Date.now());
+  await untilSecond(KILL_AT_S);
+  agents[0]!.kill();
+  await untilSecond(JOIN_AT_S);
+  await add(agents[1]);
+  await untilSecond(SECONDS);
+  const summaryAt = ({ apiUrl }) => get<Summary>(`${apiUrl}/api/v1/runs/${run}`);
+  await until("the run has ended", async () => (await summaryAt(agents[2])).state !== "running");
+  const log = nginx.log().map(({ uri, at }) => ({ k: Number(uri.split("=")[1]), atS: at - startMs / 1000 }));
+  return { startMs, log, summaries: await Array.fromAsync(agents.slice(1), summaryAt) };
+}
 
-  async function join(): Promise<AgentProcess> {
-    const name = `agent-${agents.length + 1}`;
-    const places = agents[0] === undefined ? [] : [agents[agents.length === 5 ? 1 : 0]!.listen];
-    const agent = await processes.start({ env: process.env, name, join: places, flags: ["--workers", "1"] });
-    agents.push(agent);
-    return agent;
-  }
+function perSecond(timesS: number[]): number[] {
+  const bySecond = Map.groupBy(timesS, Math.floor);
+  return Array.from({ length: SECONDS }, (_, second) => bySecond.get(second)?.length ?? 0);
+}
 
-  async function untilSecond(second: number): Promise<void> {
-    await sleep((startS + second) * 1000 - Date.now());
-  }
-
-  async function runTest(): Promise<void> {
-    nginx = await Nginx.start();
-    for (let i = 0; i < 5; i++) await join();
-    await untilMembers(agents[4]!.apiUrl, 5, 60_000);
-    const plan = {
-      name: "nginx",
-      target: nginx.url,
-      scenarios: {
-        hits: {
-          executor: "constant-arrival-rate",
-          rate: RATE,
-          duration: `${SECONDS}s`,
-          flow: [{ get: "/hit?k={{ iterationInTest }}", name: "hit", expect: { status: 200 } }],
-        },
-      },
-    };
-    const published = await fetch(`${agents[0]!.apiUrl}/api/v1/runs`, { method: "POST", body: JSON.stringify(plan) });
-    assert.equal(published.status, 201);
-    const { run, startsAt } = (await published.json()) as { run: string; startsAt: string };
-    startS = Date.parse(startsAt) / 1000;
-    await untilSecond(KILL_AT_S);
-    agents[0]!.kill();
-    await untilSecond(JOIN_AT_S);
-    await join();
-    await untilSecond(SECONDS);
-    const asked = agents[2]!.apiUrl;
-    for (;;) {
-      summary = await get<Summary>(`${asked}/api/v1/runs/${run}`);
-      if (summary.state !== "running") break;
-      await sleep(200);
-    }
-    log = nginx.log();
-  }
-
-  before(async () => {
+it("five agents keep the rate through a crash and a join, and account for every arrival", { skip }, (t) =>
+  measure(async (timed) => {
     assert.equal(nginxMissing, null, "CI must have nginx");
-    stallDetector = new StallDetector();
-    await runTest();
-  });
+    const { startMs, log, summaries } = await runTest();
+    // The machine's jitter cannot change the second for which an arrival was scheduled.
+    const bySchedule = perSecond(log.map(({ k }) => k / RATE));
+    const byLogTime = perSecond(log.map(({ atS }) => atS));
+    t.diagnostic(`per second by schedule: ${bySchedule.join(" ")}\nby log time: ${byLogTime.join(" ")}`);
 
-  after(async () => {
-    await stallDetector?.stop();
-    await processes.end();
-    await nginx?.stop();
-  });
+    assert.equal(new Set(log.map(({ k }) => k)).size, log.length, "never twice");
+    for (const other of summaries) assert.deepEqual(other, summaries[0]);
+    const [{ state, agents, iterations, requests, status }] = summaries;
+    const accounted = Object.values(iterations.dropped).reduce((a, b) => a + b, iterations.started + iterations.lost);
+    assert.deepEqual([state, iterations.scheduled, accounted], ["finished", RATE * SECONDS, RATE * SECONDS]);
+    assert.deepEqual([status["200"], requests.failed], [requests.total, 0]);
+    const unreported = log.length - requests.total;
+    assert.ok(unreported >= 0, `accounting: the summary has ${-unreported} requests that the log lacks`);
 
-  /**
-   * Counts the arrivals that nginx saw by the second for which they were scheduled, which the machine's jitter cannot
-   * change.
-   */
-  function bySchedule(): number[] {
-    const perSecond = new Array<number>(SECONDS).fill(0);
-    for (const k of arrivals()) perSecond[Math.floor(k / RATE)]!++;
-    return perSecond;
-  }
-
-  function byLogTime(): number[] {
-    const perSecond = new Array<number>(SECONDS + 1).fill(0);
-    for (const line of log) perSecond[Math.min(SECONDS, Math.floor(line.at - startS))]!++;
-    return perSecond;
-  }
-
-  function arrivals(): number[] {
-    return log.map((line) => Number(new URL(line.uri, nginx.url).searchParams.get("k")));
-  }
-
-  it("the run is finished, asked from agent 3, and every agent that took part is accounted for", (t) => {
-    t.diagnostic(`per second by log time: ${byLogTime().join(" ")}`);
-    t.diagnostic(`per second by schedule: ${bySchedule().join(" ")}`);
-    t.diagnostic(`summary: ${JSON.stringify(summary.iterations)}; nginx counted ${log.length}`);
-    assert.equal(summary.state, "finished");
-    assert.deepEqual(summary.agents, { planned: 6, reported: 6, lost: 1, coverage: 1 });
-  });
-
-  it("conservation: no arrival was sent twice", () => {
-    const seen = arrivals();
-    assert.equal(new Set(seen).size, seen.length);
-  });
-
-  const settled = (second: number) => second < KILL_AT_S || second >= KILL_AT_S + 3;
-
-  it("takeover and seamless scaling: every due arrival reached nginx, except in the three seconds after the kill", () => {
-    bySchedule().forEach((due, second) => {
-      assert.ok(due <= RATE, `second ${second}: ${due}`);
-      if (settled(second)) assert.ok(due >= 0.99 * RATE, `second ${second}: ${due}`);
-    });
-  });
-
-  it("never more: nginx logs 600 +- 5 % in every second, or less just after the kill", () => {
-    for (const [second, count] of byLogTime().slice(0, SECONDS).entries()) {
-      const atMs = 1000 * (startS + second);
-      const stallMs = longestStall(stallDetector, atMs - 1000, atMs + 1000);
-      const error = settled(second) ? Math.abs(count - RATE) : count - RATE;
-      assert.ok(error <= RATE * (0.05 + stallMs / 1000), `second ${second}: ${count} after a stall of ${stallMs} ms`);
+    for (const [second, count] of byLogTime.entries()) {
+      const atMs = startMs + 1000 * second;
+      const isSettled = second < KILL_AT_S || second >= KILL_AT_S + 3;
+      const stallMs = longestStallMs(atMs - 1000, atMs + 1000);
+      const error = isSettled ? Math.abs(count - RATE) : count - RATE;
+      const check = () => {
+        const sent = bySchedule[second];
+        assert.ok(!isSettled || sent >= 0.99 * RATE, `takeover and seamless scaling: ${sent} of second ${second} came`);
+        assert.ok(
+          error <= RATE * (0.05 + stallMs / 1000),
+          `${count} in second ${second}, after a stall of ${stallMs} ms`,
+        );
+      };
+      timed(check, { fromMs: startMs, toMs: atMs + 1000 });
     }
-  });
-
-  // Five agents on two cores sometimes wait 10 ms for a core, which moves 1 % of a second's requests into the next.
-  it("pacing: nginx logs 600 +- 1 % in most seconds", () => {
-    const even = byLogTime().filter((count) => Math.abs(count - RATE) <= 0.01 * RATE);
-    assert.ok(even.length > SECONDS / 2, byLogTime().join(" "));
-  });
-
-  it("accounting: the log's total is the summary's, except for at most one second of the killed agent's share", () => {
-    const { scheduled, started, dropped, lost } = summary.iterations;
-    const droppedSum = Object.values(dropped).reduce((sum, count) => sum + count, 0);
-    assert.equal(scheduled, RATE * SECONDS);
-    assert.equal(scheduled, started + droppedSum + lost);
-    const unreported = log.length - summary.requests.total;
-    assert.ok(unreported >= 0 && unreported <= RATE / 5, `${unreported} requests in the log but not in the summary`);
-    assert.equal(summary.requests.total, summary.status["200"]);
-    assert.equal(summary.requests.failed, 0);
-  });
-
-  it("any peer: every survivor gives the same summary", async () => {
-    for (const agent of agents.slice(1)) {
-      assert.deepEqual(await get<Summary>(`${agent.apiUrl}/api/v1/runs/${summary.run}`), summary, agent.name);
-    }
-  });
-});
+    const checkWholeRun = () => {
+      assert.deepEqual(agents, { planned: 6, reported: 6, lost: 1, coverage: 1 });
+      assert.ok(unreported <= RATE / 5, `${unreported} requests are more than a second of the killed agent's share`);
+      // Five agents on two cores sometimes wait 10 ms for a core, which moves 1 % of a second's requests into the next.
+      const even = byLogTime.filter((count) => Math.abs(count - RATE) <= 0.01 * RATE);
+      assert.ok(even.length > SECONDS / 2, `only ${even.length} seconds are within 1 % of the rate`);
+    };
+    timed(checkWholeRun, { fromMs: startMs, toMs: startMs + 1000 * SECONDS });
+  }),
+);

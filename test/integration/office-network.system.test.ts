@@ -1,7 +1,8 @@
 // Runs k6 scripts and Artillery files behind proxies and against private authorities, alone and on three agents. The
-// expectations for scripts are what k6 1.2.3 does. With K6=PROGRAM, that program runs them in place of loadswarm.
+// expectations for scripts are what k6 1.2.3 does. The nightly suite also runs them with real k6.
 
 import assert from "node:assert/strict";
+import { spawnSync } from "node:child_process";
 import { writeFileSync } from "node:fs";
 import { createServer } from "node:http";
 import { constants, createSecureServer } from "node:http2";
@@ -11,6 +12,7 @@ import { CERTIFICATE, KEY, PKCS12 } from "../engine/certificate.ts";
 import { scriptFile } from "../engine/sandbox/support.ts";
 import { started, startProxy } from "../protocols/support.ts";
 import { shell } from "../support/cli.ts";
+import { IS_NIGHTLY } from "../support/nightly.ts";
 import { COMMAND } from "../support/program.ts";
 import { acceptWebSockets } from "../support/servers/websocket.ts";
 
@@ -38,16 +40,22 @@ const artilleryFile = (config, more = {}) =>
     scenarios: [{ flow: [{ get: { url: "/cart" } }] }],
   });
 
-for (const agents of process.env.K6 ? [1] : [1, 3]) {
-  const k6 = process.env.K6 ? `${process.env.K6} run --no-usage-report --address=` : `${COMMAND} k6 run`;
-  const ours = (flags = "") => (process.env.K6 ? "" : `--agents ${agents} --workers 1 ${flags}`);
+const k6Missing = !process.env.CI && spawnSync("k6", ["version"]).status !== 0 && "k6 is not on PATH";
+const PLACES = {
+  alone: { agents: 1 },
+  ...(IS_NIGHTLY && { "on three agents": { agents: 3 }, "under k6": { agents: 1, isK6: true } }),
+};
+
+for (const [place, { agents, isK6 = false }] of Object.entries(PLACES)) {
+  const k6 = isK6 ? "k6 run --no-usage-report --address=" : `${COMMAND} k6 run`;
+  const ours = (flags = "") => (isK6 ? "" : `--agents ${agents} --workers 1 ${flags}`);
   const run = (line, script, files = {}) => {
     const folder = dirname(scriptFile(`import http from "k6/http"; import ws from "k6/ws"; ${script}`, files));
     writeFileSync(join(folder, "client.p12"), PKCS12);
     return shell(`cd "${folder}"; unset NODE_EXTRA_CA_CERTS SSL_CERT_FILE SSL_CERT_DIR; ${line}`);
   };
 
-  describe(`on ${agents} agents`, () => {
+  describe(place, { skip: isK6 && k6Missing }, () => {
     it("a script follows Go's rules for the proxy variables", async (t) => {
       const [{ port, tlsPort, seen }, proxy] = [await startTargets(t), await startProxy(t, "ann:p@ssw0rd")];
       const login = `ann:p%40ssw0rd@127.0.0.1:${proxy.port}`;
@@ -104,7 +112,7 @@ for (const agents of process.env.K6 ? [1] : [1, 3]) {
         assert.equal(proxy.seen[0], `CONNECT modules.test:${port}`);
       });
 
-    if (process.env.K6) return;
+    if (isK6) return;
     it("a slow keychain is read before the load", async (t) => {
       const { tlsPort, seen } = await startTargets(t);
       const macos = `

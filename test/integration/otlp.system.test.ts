@@ -26,24 +26,11 @@ after(() => {
 });
 
 /** Runs a URL while exporting to the collector every second, and returns the summary. */
-async function runTest(collector: Collector, seconds: number, ...more: string[]): Promise<Summary> {
+async function runTest(collector: Collector, requests: number, ...more: string[]): Promise<Summary> {
   const otlp = ["--otlp-url", new URL(collector.url).origin, "--otlp-interval", "1s"];
-  const { stdout, stderr, code } = await loadswarm(
-    "run",
-    url,
-    "--rate",
-    "100",
-    "--duration",
-    `${seconds}s`,
-    "--json",
-    "-",
-    "--late-limit",
-    "10s",
-    ...otlp,
-    ...more,
-  );
-  // Exit code 111 means that a busy machine made arrivals late, and those appear in neither count.
-  assert.ok(code === 0 || code === 111, stderr);
+  const load = ["-n", String(requests), "-c", "2"];
+  const { stdout, stderr, code } = await loadswarm("run", url, ...load, "--json", "-", ...otlp, ...more);
+  assert.equal(code, 0, stderr);
   return JSON.parse(stdout);
 }
 
@@ -52,8 +39,8 @@ const pointsOf = (collector: Collector, name: string): readonly OtlpPoint[] =>
 
 it("a run with --otlp-url: totals are the summary's exactly, quantiles within 2 %", async () => {
   await using collector = await Collector.start();
-  const { requests, iterations, metrics } = await runTest(collector, 3);
-  assert.ok(requests.total > 150);
+  const { requests, iterations, metrics } = await runTest(collector, 300);
+  assert.equal(requests.total, 300);
   assert.equal(collector.exported.at(-1)!.url, "/v1/metrics");
   assert.equal(collector.total("loadswarm_requests_total"), requests.total);
   assert.equal(collector.total("loadswarm_iterations_total"), iterations.started);
@@ -77,8 +64,8 @@ it("a run with --otlp-url: totals are the summary's exactly, quantiles within 2 
 
 it("in lean mode the agents' own series have no request names, and one agent exports the names for the swarm", async () => {
   await using collector = await Collector.start();
-  // The counts by name are up to 4.5 s old, and older on a busy machine.
-  const { requests, steps } = await runTest(collector, 12, "--metrics-detail", "lean");
+  // The counts by name are up to 4.5 s old, and these requests take at least 12 s.
+  const { requests, steps } = await runTest(collector, 1000, "--metrics-detail", "lean");
   assert.equal(collector.total("loadswarm_requests_total"), requests.total);
   for (const { attributes } of pointsOf(collector, "loadswarm_requests_total")) assert.ok(!("request" in attributes));
   const named = pointsOf(collector, "loadswarm_swarm_requests_total");

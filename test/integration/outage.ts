@@ -1,6 +1,5 @@
 // Implements `npm run outage -- --seconds 60`. Three agents under load push to a real Prometheus, which is killed and
-// restarted after that time. The program prints each guarantee and exits with 1 if one was violated. It is not part of
-// the system tests, because it lasts a minute longer than the outage.
+// restarted after that time. The program prints each guarantee and exits with 1 if one was violated.
 
 import { createServer, type Server } from "node:http";
 import type { AddressInfo } from "node:net";

@@ -78,13 +78,12 @@ describe("run", { concurrency: true }, () => {
     ["closed", "2>&1 | true; exit ${PIPESTATUS[0]}", 0],
   ] as const) {
     it(`writes its files although stdout is ${name}`, async () => {
+      const url = `http://127.0.0.1:${target.address().port}/${name}`;
       const outputs = `--json ${at(`${name}.json`)} --html ${at(`${name}.html`)}`;
-      const ran = await shell(`${COMMAND} run ${plan(name, "1s")} --workers 1 ${outputs} ${redirect}`);
-      assert.ok(hitsOf(name) > 0);
+      const ran = await shell(`${COMMAND} run ${url} -n 20 --workers 1 ${outputs} ${redirect}`);
+      assert.deepEqual([ran.code, hitsOf(name)], [code, 20], ran.stderr);
       assert.equal(JSON.parse(read(`${name}.json`)).requests.total, hitsOf(name));
       assert.match(read(`${name}.html`), /<\/html>/);
-      // A busy machine may drop iterations, which changes a pass to 111.
-      assert.ok(ran.code === code || (code === 0 && ran.code === 111), `${ran.code}: ${ran.stderr}`);
     });
   }
 

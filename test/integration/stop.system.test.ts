@@ -1,24 +1,33 @@
 // Crosses each way to stop with each kind of test, whose iterations last a minute, and judges by the target's log.
-// Each way runs either alone or on three agents, and most ways with only some `kinds`. STOP_TABLE=all runs all.
-// Schedule: alone, because it times a guarantee.
+// Each way runs either alone or on three agents, and most ways with only some `kinds`. The nightly suite runs all.
+// Kind: real-time, because it times a guarantee.
 
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { createServer } from "node:http";
+import { connect, createServer as createTcpServer } from "node:net";
 import { join } from "node:path";
+import { pipeline } from "node:stream";
 import { after, describe, it } from "node:test";
 import { AgentProcesses } from "../support/agents.ts";
 import { loadswarm, PRIVATE_FOLDERS, temporaryFolder } from "../support/cli.ts";
 import { JMETER } from "../support/jmeter.ts";
 import { group, http, jmx, timer } from "../support/jmx.ts";
+import { measure } from "../support/measure.ts";
+import { IS_NIGHTLY } from "../support/nightly.ts";
 import { MAIN } from "../support/program.ts";
 import { LOCUST_2 } from "../support/python.ts";
 import { acceptWebSockets } from "../support/servers/websocket.ts";
 import { until } from "../support/until.ts";
 
-const IS_ALL = process.env["STOP_TABLE"] === "all";
+/** The guarantee allows this long from a stop to the last request. */
+const STOP_MS = 1000;
+/** A failure is reported within a second, and thresholds are evaluated every two. */
+const THRESHOLD_MS = 3000;
+/** `loadswarm stop` must send its request within this time of its start. */
+const COMMAND_START_MS = 3000;
 const PROGRAMS = [
   ...(LOCUST_2.skip ? [] : ["--python", LOCUST_2.python]),
   ...(JMETER.skip ? [] : ["--jmeter", JMETER.home]),
@@ -143,19 +152,26 @@ class Waits(HttpUser):
   },
 };
 
-const signal = (name) => (cell) => cell.child.kill(name);
+/** Runs `loadswarm stop` through a proxy, and returns the time at which its request passed. */
+async function stopByCommand({ run, api }) {
+  let sentAtMs;
+  await using proxy = createTcpServer((socket) => {
+    socket.on("data", (bytes) => /^POST \S*\/stop/.test(bytes) && (sentAtMs ??= Date.now()));
+    pipeline(socket, connect(new URL(api).port, "127.0.0.1"), socket, () => {});
+  });
+  await once(proxy.listen(0, "127.0.0.1"), "listening");
+  const result = await loadswarm("stop", run, "--to", `http://127.0.0.1:${proxy.address().port}`);
+  assert.deepEqual(result, { code: 0, stdout: `stopped ${run}\n`, stderr: "" });
+  return sentAtMs;
+}
+
+const signal = (name) => (cell) => void cell.child.kill(name);
 /** Kubernetes sends SIGTERM to the command of a deleted Job. The console's button sends the request of "the API". */
 const WAYS = {
   SIGTERM: { agents: 1, isLocal: true, stop: signal("SIGTERM") },
   "Ctrl-C": { agents: 3, kinds: /^plan$/, isLocal: true, stop: signal("SIGINT") },
   "a deleted Job": { agents: 3, kinds: /^k6 script$/, flags: ["--own-run"], stop: signal("SIGTERM") },
-  stop: {
-    agents: 3,
-    kinds: /^(plan|k6|Artillery file after|locustfile)/,
-    async stop({ run, api }) {
-      assert.deepEqual(await loadswarm("stop", run, "--to", api), { code: 0, stdout: `stopped ${run}\n`, stderr: "" });
-    },
-  },
+  stop: { agents: 3, kinds: /^(plan|k6 script that|locustfile)/, stop: stopByCommand },
   "the API": {
     agents: 1,
     kinds: /^Artillery file after/,
@@ -237,57 +253,59 @@ async function begin(t, kind, agents, { isLocal = false, flags = [] } = {}) {
   return Object.assign(cell, { child, ended, count, api, run, summary });
 }
 
-async function check(t, way, kind, agents) {
+async function check(t, timed, way, kind, agents) {
   const cell = await begin(t, kind, agents, way);
   const steps = cell.count("/step");
   if (way.isThreshold) cell.status = 500;
   cell.body = "compute";
   await until("a VU has seen the target's change", () => cell.count("/step") > steps);
   const askedAtMs = Date.now();
-  await way.stop(cell);
+  const stoppedAtMs = (await way.stop(cell)) ?? askedAtMs;
   const { code, atMs: endedAtMs } = await cell.ended;
-  const { state, endedAt, startedAt, actions, requests, iterations, errors, failures = [] } = cell.summary();
+  const { state, requests, iterations, errors, failures = [] } = cell.summary();
   assert.deepEqual([code, state], way.isThreshold ? [108, "aborted"] : [105, "stopped"], cell.output);
 
-  // The guarantee counts from when an agent gets the stop, which for `stop` is after that command's start-up.
-  const actedAtMs = Date.parse(startedAt) + 1000 * (actions?.[0].atSeconds ?? 0);
-  const stoppedAtMs = Math.max(askedAtMs, Date.parse(endedAt), actedAtMs);
-  const lastMs = Math.round(cell.log.findLast(({ path }) => path !== "/teardown").atMs - stoppedAtMs);
-  const tookMs = Math.round(endedAtMs - stoppedAtMs);
-  t.diagnostic(
-    `stop ${Math.round(stoppedAtMs - askedAtMs)} ms after asking, last request ${lastMs} ms and exit ${tookMs} ms after it`,
-  );
-  assert.ok(lastMs <= 1000, `a request came ${lastMs} ms after the stop`);
-  assert.ok(stoppedAtMs - askedAtMs < 15_000 && tookMs < 15_000, "nothing waits for gracefulStop");
   if (kind.hasTeardown) assert.deepEqual([cell.count("/teardown"), cell.log.at(-1).path], [1, "/teardown"]);
   assert.ok(iterations.started > iterations.completed, "iterations were interrupted");
   const unexpected = [...errors, ...failures].filter(({ status }) => Number(status) !== 500);
   assert.deepEqual([unexpected, way.isThreshold ? 0 : requests.failed], [[], 0], cell.output);
+
+  const lastMs = cell.log.findLast(({ path }) => path !== "/teardown").atMs - stoppedAtMs;
+  const tookMs = endedAtMs - stoppedAtMs;
+  t.diagnostic(`The last request came ${lastMs} ms after the stop, and the exit ${tookMs} ms after it.`);
+  const checkTimes = () => {
+    assert.ok(stoppedAtMs - askedAtMs <= COMMAND_START_MS, `the stop was sent after ${stoppedAtMs - askedAtMs} ms`);
+    assert.ok(lastMs <= STOP_MS + (way.isThreshold ? THRESHOLD_MS : 0), `a request came ${lastMs} ms after the stop`);
+    assert.ok(tookMs < 15_000, "nothing waits for gracefulStop");
+  };
+  timed(checkTimes, { fromMs: askedAtMs, toMs: endedAtMs });
 }
 
 for (const [how, way] of Object.entries(WAYS))
-  for (const agents of IS_ALL ? [1, 3] : [way.agents])
+  for (const agents of IS_NIGHTLY ? [1, 3] : [way.agents])
     describe(`${how} ${agents === 1 ? "alone" : "on three agents"}`, { concurrency: 4 }, () => {
       for (const [name, kind] of Object.entries(KINDS))
-        if ((kind.hasThreshold || !way.isThreshold) && (IS_ALL || (way.kinds?.test(name) ?? true)))
-          it(name, { skip: kind.skip }, (t) => check(t, way, kind, agents));
+        if ((kind.hasThreshold || !way.isThreshold) && (IS_NIGHTLY || (way.kinds?.test(name) ?? true)))
+          it(name, { skip: kind.skip }, (t) => measure((timed) => check(t, timed, way, kind, agents)));
     });
 
 describe("iterations that outlast the end of their run", { concurrency: 2 }, () => {
-  it("go on after stop --graceful, until a stop without that flag", async (t) => {
-    // A run with a teardown would be listed as running for that reason alone.
-    const files = (url) => ({ "steps.yml": artillery(url, 600, {}, [STEPS]) });
-    const cell = await begin(t, { paths: [], files }, 3);
-    assert.equal((await loadswarm("stop", cell.run, "--graceful", "--to", cell.api)).stdout, `stopped ${cell.run}\n`);
-    const sinceMs = Date.now();
-    await until("the iterations have gone on", () => cell.log.at(-1).atMs > sinceMs + 1500);
-    const { runs } = await (await fetch(`${cell.api}/api/v1/runs`)).json();
-    assert.equal(runs.find(({ run }) => run === cell.run).state, "running");
-    await WAYS["the API"].stop(cell);
-    const stoppedAtMs = Date.now();
-    assert.equal((await cell.ended).code, 105);
-    assert.ok(cell.log.findLast(({ path }) => path === "/step").atMs <= stoppedAtMs + 1000);
-  });
+  it("go on after stop --graceful, until a stop without that flag", (t) =>
+    measure(async (timed) => {
+      // A run with a teardown would be listed as running for that reason alone.
+      const files = (url) => ({ "steps.yml": artillery(url, 600, {}, [STEPS]) });
+      const cell = await begin(t, { paths: [], files }, 3);
+      assert.equal((await loadswarm("stop", cell.run, "--graceful", "--to", cell.api)).stdout, `stopped ${cell.run}\n`);
+      const sinceMs = Date.now();
+      await until("the iterations have gone on", () => cell.log.at(-1).atMs > sinceMs + 1500);
+      const { runs } = await (await fetch(`${cell.api}/api/v1/runs`)).json();
+      assert.equal(runs.find(({ run }) => run === cell.run).state, "running");
+      const stoppedAtMs = Date.now();
+      await WAYS["the API"].stop(cell);
+      assert.equal((await cell.ended).code, 105);
+      const lastMs = cell.log.findLast(({ path }) => path === "/step").atMs - stoppedAtMs;
+      timed(() => assert.ok(lastMs <= STOP_MS, `a request came ${lastMs} ms after the stop`));
+    }));
 
   it("are aborted by a threshold", async (t) => {
     const steps = (url) => `export default function () { for (;;) { http.get("${url}/step"); sleep(0.1); } }`;
@@ -308,10 +326,11 @@ it("says which agent a stop has not reached", async (t) => {
   assert.deepEqual(await response.json(), { stopped: [cell.run], unreached: ["b"], outdated: [] });
 });
 
-it("stops the run when all agents of one test get SIGTERM, as those of a deleted Job do", async (t) => {
-  // The previous test may have cost its swarm a member.
-  for (const agent of (await swarms.get(3)) ?? []) agent.kill();
-  swarms.delete(3);
-  const agents = await swarmOf(3);
-  await check(t, { stop: () => agents.forEach((agent) => agent.kill("SIGTERM")) }, KINDS.plan, 3);
-});
+it("stops the run when all agents of one test get SIGTERM, as those of a deleted Job do", (t) =>
+  measure(async (timed) => {
+    // The previous test may have cost its swarm a member.
+    for (const agent of (await swarms.get(3)) ?? []) agent.kill();
+    swarms.delete(3);
+    const agents = await swarmOf(3);
+    await check(t, timed, { stop: () => agents.forEach((agent) => agent.kill("SIGTERM")) }, KINDS.plan, 3);
+  }));

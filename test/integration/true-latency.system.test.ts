@@ -18,9 +18,10 @@ import { CERTIFICATE, KEY } from "../engine/certificate.ts";
 import { PRIVATE_FOLDERS, temporaryFolder } from "../support/cli.ts";
 import { JMETER } from "../support/jmeter.ts";
 import { group, http, jmx, timer } from "../support/jmx.ts";
+import { itNightly } from "../support/nightly.ts";
+import { signalFamily } from "../support/process-family.ts";
 import { MAIN } from "../support/program.ts";
 import { LOCUST_2 } from "../support/python.ts";
-import { signalFamily } from "../support/process-family.ts";
 
 const HOLD_MS = 30;
 const PAUSE_MS = 400;
@@ -205,7 +206,7 @@ describe("a process that times its own requests and runs a fifth of the time", {
     assert.match(summary.outcome.reasons.join(), /the generator was kept from running/);
   }
 
-  it("is reported for JMeter, and gives 111", JMETER, (t) =>
+  itNightly("is reported for JMeter, and gives 111", JMETER, (t) =>
     starved(t, (url) => ({ "plan.jmx": jmx(group({ threads: 10, seconds: 20 }, http(url, "/"), timer(10))) }), {
       env: { JMETER_HOME: JMETER.home },
     }),

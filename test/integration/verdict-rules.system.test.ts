@@ -1,5 +1,6 @@
 // Tests that the rules of the verdict hold for every kind of test: each way in which a run can be wrong, with the
-// command of each tool, gives the documented exit code and a last line that says what happened.
+// command of each tool, gives the documented exit code and a last line that says what happened. The nightly suite
+// has the whole table, and the system suite the `usual` columns of each row.
 
 import assert from "node:assert/strict";
 import { once } from "node:events";
@@ -14,6 +15,7 @@ import { loadswarm, PRIVATE_FOLDERS, temporaryFolder } from "../support/cli.ts";
 import { freePort } from "../support/free-port.ts";
 import { JMETER } from "../support/jmeter.ts";
 import { group, http, jmx, script, timer } from "../support/jmx.ts";
+import { describeNightly, IS_NIGHTLY } from "../support/nightly.ts";
 import { LOCUST_2 } from "../support/python.ts";
 import { until } from "../support/until.ts";
 
@@ -101,26 +103,31 @@ const OVERLOADED = /^INCOMPLETE: .*(lost by the generator|generator did not send
 /** A cell has the exit code and the last line. `all` stands for the columns that are not named, and null for no test. */
 const ROWS = {
   "a target that hangs": {
+    usual: ["k6"],
     test: { path: "hung", seconds: 7 },
     all: [0, /^INCOMPLETE: the target did not answer/],
     Locust: [1, /^FAILED: .*the target did not answer 9 of 9 requests/],
   },
   "a target that hangs for a run too short to call it a timeout": {
+    usual: ["plan"],
     test: { path: "hung", seconds: 2 },
     all: [0, /^INCOMPLETE: the target did not answer/],
     Locust: [0, /^INCOMPLETE: no request or iteration ever ended/],
   },
   "a target that is down": {
+    usual: ["plan", "Artillery"],
     test: { path: "down" },
     all: [0, /^INCOMPLETE: (\d+) of \1 requests? failed/],
     Locust: [1, /^FAILED: .*; (\d+) of \1 requests failed/],
   },
   "no request sent": {
+    usual: ["plan", "k6"],
     test: { does: "idle" },
     all: [0, /^INCOMPLETE: no request was sent/],
     plan: REFUSED,
   },
   "code that always throws": {
+    usual: ["k6", "Locust"],
     test: { does: "throw" },
     plan: null,
     all: [0, /^INCOMPLETE: every iteration ended with an exception/],
@@ -129,6 +136,7 @@ const ROWS = {
     JMeter: [0, /^INCOMPLETE: (\d+) of \1 requests failed/],
   },
   "a saturated generator": {
+    usual: ["k6"],
     test: { does: "busy", seconds: 6 },
     all: [111, OVERLOADED],
     Locust: [0, OVERLOADED],
@@ -173,12 +181,12 @@ const optionsOf = (column) => ({ skip: { Locust: LOCUST_2.skip, JMeter: JMETER.s
 
 for (const [row, cells] of Object.entries(ROWS)) {
   describe(row, { concurrency: 3 }, () => {
-    for (const column of Object.keys(COLUMNS).filter((each) => cells[each] !== null))
+    for (const column of IS_NIGHTLY ? Object.keys(COLUMNS).filter((each) => cells[each] !== null) : cells.usual)
       it(column, optionsOf(column), () => check(column, cells.test, cells[column] ?? cells.all, ["--workers", "1"]));
   });
 }
 
-describe("an agent that is killed", () => {
+describeNightly("an agent that is killed", () => {
   const processes = new AgentProcesses();
   const flags = ["--workers", "1", "--allow-scripts", ...(LOCUST_2.skip ? [] : ["--python", LOCUST_2.python])];
   if (!JMETER.skip) flags.push("--jmeter", JMETER.home);

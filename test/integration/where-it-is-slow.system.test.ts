@@ -12,7 +12,7 @@ import { LOCUST_2 } from "../support/python.ts";
 
 const SLOW_MS = 250;
 
-async function run(name, content, ...flags) {
+async function run(name, content, flags, expectedCode = 0) {
   const folder = temporaryFolder();
   writeFileSync(join(folder, name), typeof content === "string" ? content : JSON.stringify(content));
   const { code, stdout, stderr } = await loadswarm(
@@ -22,9 +22,8 @@ async function run(name, content, ...flags) {
     join(folder, "out.json"),
     ...flags,
   );
-  // A stall can cost a short run enough of its load for 111.
-  assert.ok([0, 99, 111].includes(code), stdout + stderr);
-  return { code, text: stdout, summary: JSON.parse(readFileSync(join(folder, "out.json"), "utf8")) };
+  assert.equal(code, expectedCode, stdout + stderr);
+  return { text: stdout, summary: JSON.parse(readFileSync(join(folder, "out.json"), "utf8")) };
 }
 
 it("three agents name the slow pod behind a balancer, and a threshold keeps its one URL", async () => {
@@ -38,8 +37,12 @@ it("three agents name the slow pod behind a balancer, and a threshold keeps its 
     export const options = { vus: 15, iterations: 1200, thresholds: {
       "http_req_duration{url:${target.url}/orders/7}": ["max<200"], "http_reqs{name:${target.url}/orders/9}": ["count==1"] } };
     export default () => { http.get("${target.url}/orders/" + exec.scenario.iterationInTest); };`;
-  const { code, text, summary } = await run("s.js", script, "--agents", "3", "--backend-header", "X-Pod");
-  assert.deepEqual([code, summary.thresholds.map(({ ok }) => ok)], [99, [false, true]], text);
+  const { text, summary } = await run("s.js", script, ["--agents", "3", "--backend-header", "X-Pod"], 99);
+  assert.deepEqual(
+    summary.thresholds.map(({ ok }) => ok),
+    [false, true],
+    text,
+  );
   assert.deepEqual(
     Object.entries(summary.steps).map(([name, { requests }]) => [name, requests]),
     [[`${target.url}/orders/{id}`, 1200]],
@@ -73,7 +76,7 @@ it("a plan names the address that fails and the one that cannot be reached, and 
   );
   process.env.NODE_OPTIONS = `--require ${dns}`;
   t.after(() => delete process.env.NODE_OPTIONS);
-  const { summary, text } = await run("plan.json", plan, "--workers", "1", "--all-steps");
+  const { summary, text } = await run("plan.json", plan, ["--workers", "1", "--all-steps"]);
   assert.match(text, /GET \/orders\/2 +160 /);
   const problems = summary.addresses.map(({ name, problem }) => `${name.split(":")[0]} ${problem?.kind}`).sort();
   assert.deepEqual(
@@ -88,7 +91,10 @@ it("a plan names the address that fails and the one that cannot be reached, and 
 it("a backend header that no response has is reported", async () => {
   await using target = await startTarget();
   const scenarios = { s: { executor: "per-vu-iterations", vus: 1, iterations: 2, flow: [{ get: "/" }] } };
-  const { text } = await run("plan.json", { name: "typo", target: target.url, scenarios }, "--backend-header", "x-pdo");
+  const { text } = await run("plan.json", { name: "typo", target: target.url, scenarios }, [
+    "--backend-header",
+    "x-pdo",
+  ]);
   assert.match(text, /not measured: no response had the header of --backend-header/);
 });
 
@@ -148,16 +154,24 @@ class Fast(FastHttpUser):
 
 it("Locust's entries without a name are grouped", LOCUST_2, async () => {
   await using target = await startTarget();
-  const file = `import random
-from locust import HttpUser, constant, task
+  const file = `from locust import HttpUser, constant, task
 class Visitor(HttpUser):
     host = "${target.url}"
-    wait_time = constant(0.05)
+    wait_time = constant(60)
     @task
     def get(self):
-        self.client.get(f"/orders/{random.randint(1, 99)}?full=1")
-        self.client.get("/orders/5", name="/named/5")
+        for order in range(40):
+            self.client.get(f"/orders/{order}?full=1")
+            self.client.get("/orders/5", name="/named/5")
+        self.environment.runner.quit()
 `;
-  const { summary } = await run("locustfile.py", file, "--python", LOCUST_2.python, "--vus", "2", "--duration", "4s");
+  const { summary } = await run("locustfile.py", file, [
+    "--python",
+    LOCUST_2.python,
+    "--vus",
+    "1",
+    "--duration",
+    "10m",
+  ]);
   assert.deepEqual(Object.keys(summary.endpoints), ["/named/5", "/orders/{id}?full"]);
 });

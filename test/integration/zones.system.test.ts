@@ -9,6 +9,7 @@ import { after, before, beforeEach, it } from "node:test";
 import { untilMembers } from "../../node/cli/local/spawn-agents.ts";
 import { AgentProcesses } from "../support/agents.ts";
 import { loadswarm, temporaryFolder } from "../support/cli.ts";
+import { itNightly } from "../support/nightly.ts";
 import { LOCUST_2 } from "../support/python.ts";
 
 const folder = temporaryFolder();
@@ -113,7 +114,7 @@ it("divides an Artillery file, whose users read their own zone and not that of `
   assert.deepEqual(received, { eu: 7, office: 3 }, stderr);
 });
 
-it("divides the users of a locustfile", LOCUST_2, async () => {
+itNightly("divides the users of a locustfile", LOCUST_2, async () => {
   const test = file(
     "locustfile.py",
     `import os
@@ -130,7 +131,7 @@ class Visitor(HttpUser):
   assert.deepEqual(received, { eu: 8, office: 2 }, stderr);
 });
 
-it("lets agents on this machine stand in for the zones, if there are enough", async () => {
+itNightly("lets agents on this machine stand in for the zones, if there are enough", async () => {
   const run = (...more) => loadswarm("run", script({}), "--zones", "a=9,b=1", ...more);
   assert.match((await run()).stderr, /needs an agent in each of the zones a, b.*--agents 2/s);
   const { stderr } = await run("--agents", "2");

@@ -1,6 +1,5 @@
 // Tests that the Helm chart renders the same objects as Kustomize by default, and that its values have the documented
 // effect.
-// Schedule: background, because it only makes files and reads them.
 
 import assert from "node:assert/strict";
 import { readdirSync, readFileSync } from "node:fs";

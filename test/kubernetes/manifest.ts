@@ -8,7 +8,7 @@ import { fileURLToPath } from "node:url";
 import { parseAllDocuments } from "yaml";
 
 export const K8S = fileURLToPath(new URL("../../k8s", import.meta.url));
-/** .ci/run installs programs into the first three folders, and Debian has some in the last two. */
+/** .ci/install installs programs into the first three folders, and Debian has some in the last two. */
 export const PROGRAM_FOLDERS = [
   join(homedir(), ".cache/loadswarm-kubernetes/conda/bin"),
   join(homedir(), ".cache/loadswarm-kubernetes/bin"),

@@ -1,6 +1,5 @@
 // Tests that every overlay in k8s/ renders valid objects, and that the pods match docs/kubernetes.md. Without kustomize
 // or kubectl the tests are skipped, and in CI they fail.
-// Schedule: background, because it only makes files and reads them.
 
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";

@@ -1,5 +1,5 @@
 // Checks a pod against the "restricted" Pod Security Standard of Kubernetes 1.34
-// (kubernetes.io/docs/concepts/security/pod-security-standards). cluster.system.test.ts asks a real API server.
+// (kubernetes.io/docs/concepts/security/pod-security-standards). up.nightly.test.ts asks a real API server.
 
 import type { Fields } from "./manifest.ts";
 

@@ -1,5 +1,5 @@
 // Tests that merging totals and time series adds them field by field.
-// Schedule: background, because it uses no clock.
+// Kind: simulated, because it uses no clock.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

@@ -1,5 +1,5 @@
 // Tests that a packed sketch cannot be told from the plain one.
-// Schedule: background, because it uses no clock.
+// Kind: simulated, because it uses no clock.
 
 import assert from "node:assert/strict";
 import { it } from "node:test";

@@ -1,5 +1,5 @@
 // Compares the sketch's buckets with the logarithm, and its quantiles with exact ones.
-// Schedule: background, because it uses no clock.
+// Kind: simulated, because it uses no clock.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

@@ -3,7 +3,16 @@
 import assert from "node:assert/strict";
 import { execFile, spawn } from "node:child_process";
 import { once } from "node:events";
-import { existsSync, mkdirSync, readFileSync, readdirSync, rmSync, statSync, writeFileSync } from "node:fs";
+import {
+  existsSync,
+  mkdirSync,
+  readFileSync,
+  readdirSync,
+  rmSync,
+  statSync,
+  symlinkSync,
+  writeFileSync,
+} from "node:fs";
 import { createServer } from "node:http";
 import { delimiter, join } from "node:path";
 import { after, before, describe, it } from "node:test";
@@ -12,6 +21,7 @@ import { fileURLToPath, pathToFileURL } from "node:url";
 import { NODE_VERSION } from "../../node/package/runtime.mjs";
 import { ROOT } from "../conventions/repository.ts";
 import { temporaryFolder } from "../support/cli.ts";
+import { IS_NIGHTLY, itNightly } from "../support/nightly.ts";
 
 const home = temporaryFolder();
 const manifest = JSON.parse(readFileSync(join(ROOT, "package.json"), "utf8"));
@@ -47,8 +57,10 @@ async function succeed(file, args, options) {
 }
 
 const hits = new Map();
+let lastHitAtMs;
 const server = createServer((request, response) => {
   hits.set(request.url, (hits.get(request.url) ?? 0) + 1);
+  lastHitAtMs = performance.now();
   response.end("ok");
 });
 let target;
@@ -59,6 +71,7 @@ before(async () => {
   await once(server.listen(0, "127.0.0.1"), "listening");
   target = `http://127.0.0.1:${server.address().port}`;
   await succeed("npm", ["pack", "--pack-destination", home], { cwd: ROOT });
+  if (!IS_NIGHTLY) return;
   // npm clones a repository with all of its history, which takes longer than the installation. This one has one commit.
   await succeed("git", ["init", "--bare", "--initial-branch=main", repository]);
   await succeed("git", ["fetch", "--depth=1", pathToFileURL(ROOT).href, "HEAD:refs/heads/main"], { cwd: repository });
@@ -88,7 +101,7 @@ it("fetches the Node that the project is developed with, and has no script that 
 
 for (const [kind, source, flags] of [
   ["tarball", tarball, ["--ignore-scripts"]],
-  ["git", `git+${pathToFileURL(repository).href}`, ["--allow-git=root"]],
+  ...(IS_NIGHTLY ? [["git", `git+${pathToFileURL(repository).href}`, ["--allow-git=root"]]] : []),
 ]) {
   describe(`a global installation from ${kind}`, () => {
     const prefix = join(home, kind);
@@ -119,15 +132,9 @@ for (const [kind, source, flags] of [
     if (kind !== "tarball") return;
 
     it("runs a plan on three agents", async () => {
-      const load = {
-        executor: "constant-arrival-rate",
-        rate: 30,
-        lateLimit: "10s",
-        duration: "1s",
-        flow: [{ get: `/${kind}/plan` }],
-      };
+      const load = { executor: "per-vu-iterations", vus: 15, iterations: 2, flow: [{ get: `/${kind}/plan` }] };
       writeFileSync(join(home, "swarm.json"), JSON.stringify({ name: "swarm", target, scenarios: { load } }));
-      const { stdout } = await execute(command, [
+      const { stdout } = await succeed(command, [
         "run",
         "swarm.json",
         "--agents",
@@ -137,9 +144,8 @@ for (const [kind, source, flags] of [
         "--html",
         "r.html",
       ]);
-      const { agents, requests, iterations } = JSON.parse(stdout);
-      assert.deepEqual([agents.reported, iterations.scheduled, requests.total], [3, 30, hits.get(`/${kind}/plan`)]);
-      assert.ok(requests.total > 0);
+      const { agents, requests } = JSON.parse(stdout);
+      assert.deepEqual([agents.reported, requests.total, hits.get(`/${kind}/plan`)], [3, 30, 30]);
       assert.match(readFileSync(join(home, "r.html"), "utf8"), /<svg/);
     });
 
@@ -173,8 +179,9 @@ for (const [kind, source, flags] of [
       });
       while (!hits.has("/killed")) await sleep(20);
       child.kill("SIGKILL");
+      const killedAtMs = performance.now();
       await once(child.stdout.resume(), "end");
-      assert.ok(hits.get("/killed") < 3000, `${hits.get("/killed")} of 6000 requests`);
+      assert.ok(lastHitAtMs - killedAtMs < 10_000, `a request came ${lastHitAtMs - killedAtMs} ms after the kill`);
     });
 
     it("says in one line what to install if it can get no suitable Node", async (t) => {
@@ -193,10 +200,11 @@ describe("an installation in a project", () => {
   before(async () => {
     mkdirSync(cwd);
     writeFileSync(join(cwd, "package.json"), JSON.stringify({ type: "module" }));
-    await succeed("npm", ["install", "--save-dev", tarball], { cwd });
+    if (IS_NIGHTLY) await succeed("npm", ["install", "--save-dev", tarball], { cwd });
+    else symlinkSync(join(home, "tarball/lib/node_modules"), join(cwd, "node_modules"));
   });
 
-  it("works with npx, and leaves the project's Node alone", async () => {
+  itNightly("works with npx, and leaves the project's Node alone", async () => {
     await succeed("npx", ["--no-install", "loadswarm", "run", `${target}/npx`, "-n", "2"], { cwd });
     assert.equal(hits.get("/npx"), 2);
     assert.ok(!existsSync(join(cwd, "node_modules/.bin/node")));

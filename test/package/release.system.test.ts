@@ -1,5 +1,4 @@
 // Runs the script of the release workflow, and checks the workflows. install.system.test.ts installs such a package.
-// Schedule: background, because it only makes files and reads them.
 
 import assert from "node:assert/strict";
 import { execFileSync, spawnSync } from "node:child_process";
@@ -54,9 +53,9 @@ it("refuses a tag that is not the package's version", skipWithout(helmMissing), 
   assert.deepEqual([status, stderr], [2, `.ci/release: package.json has the version ${version}, and not 99.0.0.\n`]);
 });
 
-it("makes no release without the system tests", () => {
+it("makes no release without the system and nightly tests", () => {
   const { jobs } = parse(read(".github/workflows/release.yml"));
-  assert.deepEqual([jobs.release.needs, jobs.test.needs], ["test", "runner"]);
+  assert.deepEqual([jobs.release.needs, jobs.test.needs], [["test", "nightly"], "runner"]);
   const [{ if: condition, run: script }] = jobs.runner.steps;
   assert.deepEqual([condition, spawnSync("bash", ["-c", script]).status], ["vars.SYSTEM_RUNNER == ''", 1]);
 });

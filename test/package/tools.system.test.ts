@@ -15,6 +15,7 @@ import { PRIVATE_FOLDERS, temporaryFolder } from "../support/cli.ts";
 import { installedPackage } from "../support/installed-package.ts";
 import { JMETER } from "../support/jmeter.ts";
 import { group, http, jmx } from "../support/jmx.ts";
+import { itNightly } from "../support/nightly.ts";
 import { LOCUST_2 } from "../support/python.ts";
 import { checkOutRelease, hasReleasedCommit } from "../support/released-version.ts";
 
@@ -96,7 +97,7 @@ it("every kind of test and every file of the summary is tried here", () => {
 
 describe("the installed package alone", () => {
   for (const kind of Object.keys(KINDS))
-    it(`runs a test of the kind ${kind}`, needsOf(kind), () => summaryOf(kind, "run", "--workers", "1"));
+    itNightly(`runs a test of the kind ${kind}`, needsOf(kind), () => summaryOf(kind, "run", "--workers", "1"));
 
   it("writes every file of the summary", async () => {
     await using target = await startTarget();

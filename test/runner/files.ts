@@ -1,10 +1,7 @@
-// Decides from its path and its opening comment which suite and group a test file belongs to, and how it is scheduled.
+// Decides from its path and its opening comment the suite, the group and the kind of a test file.
 
 import { existsSync, globSync, readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
-
-/** `npm run hostile` runs these, because they take too long for CI. */
-const LEFT_OUT = ["test/hostile/{hostile,forgeries}.test.ts"];
 
 /** A system test's group is its folder directly below `test/`, unless it lies in one of these folders. */
 const NAMED_GROUPS = {
@@ -14,23 +11,54 @@ const NAMED_GROUPS = {
   packaging: ["test/package/"],
 };
 
+/** A nightly file belongs to the first group that matches its path. Divide a group before it takes 30 minutes. */
+export const NIGHTLY_GROUPS = {
+  "cluster-one-test": /^test\/kubernetes\/one-test/,
+  "cluster-installers": /^test\/kubernetes\/installers/,
+  cluster: /^test\/kubernetes\//,
+  "chaos-long": /^test\/chaos\/long/,
+  chaos: /^test\/(chaos|zones)\//,
+  hostile: /^test\/hostile\//,
+  soak: /^test\/sim\/many-seeds/,
+  simulator: /^test\/(sim|core)\//,
+  timing: /^test\/timing\//,
+  "k6-generated": /^test\/tools\/k6\/generated\//,
+  jmeter: /^test\/tools\/jmeter\//,
+  tools: /^test\/tools\//,
+  guarantees: /^test\/integration\/(stop|exact-load|verdict-rules|short-of-cpu)\./,
+  integration: /^test\/integration\//,
+  others: /^/,
+};
+
 /** The code under test in these folders uses no clock. */
 const PURE_FOLDERS = /^test\/(common|conventions|core|plan|sim|summary|wire|tools\/k6\/loader\/(compile|options))\//;
 
 /**
- * - `idle`: no other test runs meanwhile.
- * - `alone`: no other test with timers runs meanwhile.
- * - `shared`: a few files run at a time.
- * - `background`: the file runs beside all others at the lowest priority, so it must not depend on time.
+ * - `simulated`: time is virtual or plays no part, so the file runs at the lowest priority.
+ * - `functional`: the file uses real timers but judges no time, so it runs beside others.
+ * - `real-time`: the file judges a time or a rate, so no other test runs meanwhile.
  */
-export type Schedule = "idle" | "alone" | "shared" | "background";
+export const KINDS = ["simulated", "functional", "real-time"] as const;
+export type Kind = (typeof KINDS)[number];
+export type Suite = "quick" | "system" | "nightly";
 
-export function testFiles(suite: "quick" | "system"): string[] {
-  const files = globSync("test/**/*.test.ts", { exclude: LEFT_OUT });
-  return files.filter((file) => file.endsWith(".system.test.ts") === (suite === "system")).sort();
+export function suiteOf(file: string): Suite {
+  return /\.(system|nightly)\.test\.ts$/.exec(file)?.[1] ?? "quick";
 }
 
-export function groupOf(file: string): string {
+export function hasNightlyParts(file: string): boolean {
+  return /^(import|\}) .*\/support\/nightly\.ts";$/m.test(readFileSync(file, "utf8"));
+}
+
+/** Returns the files of a suite, or of all suites. */
+export function testFiles(suite?: Suite): string[] {
+  const files = globSync("test/**/*.test.ts").sort();
+  if (suite === undefined) return files;
+  return files.filter((file) => suiteOf(file) === suite || (suite === "nightly" && hasNightlyParts(file)));
+}
+
+export function groupOf(file: string, suite: Suite): string {
+  if (suite === "nightly") return Object.keys(NIGHTLY_GROUPS).find((name) => NIGHTLY_GROUPS[name].test(file));
   const named = Object.entries(NAMED_GROUPS).find(([, folders]) => folders.some((folder) => file.startsWith(folder)));
   return named?.[0] ?? file.split(/[/.]/)[1];
 }
@@ -52,10 +80,15 @@ export function needsOnlyNode(file: string): boolean {
   return true;
 }
 
-/** A file chooses its schedule with a comment such as `// Schedule: alone, because it uses the default ports.` */
-export function scheduleOf(file: string, source = readFileSync(file, "utf8")): Schedule {
-  const chosen = /^\/\/ Schedule: (\w*)/m.exec(source)?.[1];
-  if (chosen === undefined) return PURE_FOLDERS.test(file) ? "background" : "shared";
-  if (chosen === "idle" || chosen === "alone" || chosen === "shared" || chosen === "background") return chosen;
-  throw new Error(`${file}: The schedule must be idle, alone, shared or background, and not "${chosen}".`);
+/** A file states its kind with a comment such as `// Kind: real-time, because it times a takeover.` */
+export function kindOf(file: string, source = readFileSync(file, "utf8")): Kind {
+  const stated = /^\/\/ Kind: ([\w-]*)/m.exec(source)?.[1];
+  if (stated === undefined) return PURE_FOLDERS.test(file) ? "simulated" : "functional";
+  if (KINDS.includes(stated)) return stated;
+  throw new Error(`${file}: The kind must be one of ${KINDS.join(", ")}, and not "${stated}".`);
+}
+
+/** A quick test that changes global state says so in a comment that begins with `// Process: its own`. */
+export function needsOwnProcess(file: string): boolean {
+  return suiteOf(file) !== "quick" || /^\/\/ Process: its own/m.test(readFileSync(file, "utf8"));
 }

@@ -1,25 +1,26 @@
-// Implements `npm test` and, with `--system`, `npm run test:system`. Most tests wait for real timers and
-// leave the cores idle, so the tests that only compute run beside them at the lowest priority. No test is run twice.
-// Arguments name files, folders or groups. Other options, written as `--name=value`, are passed on to `node --test`.
+// Implements `npm test`, and with `--system` or `--nightly` the other two suites. The real-time tests run first, one by one.
+// Functional tests often wait and leave the cores idle, so the simulated ones run beside them at the lowest priority.
+// Arguments name files, folders, groups or kinds. Other options, written as `--name=value`, go to `node --test`.
 
 import { type ChildProcess, spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
 import { writeFileSync } from "node:fs";
 import { constants, setPriority } from "node:os";
-import { relative, resolve } from "node:path";
+import { dirname, relative, resolve } from "node:path";
 import { createInterface } from "node:readline";
 import { fileURLToPath } from "node:url";
 import { ROOT } from "../conventions/repository.ts";
 import { PRIVATE_FOLDERS } from "../support/cli.ts";
 import { installedPackage } from "../support/installed-package.ts";
-import { groupOf, needsOnlyNode, type Schedule, scheduleOf, testFiles } from "./files.ts";
+import { groupOf, type Kind, kindOf, KINDS, needsOnlyNode, needsOwnProcess, suiteOf, testFiles } from "./files.ts";
 import { REPORT_MARK } from "./reporter.ts";
 import { Results } from "./results.ts";
 
 /** How many files run at a time. A system test starts several processes, so more of them would starve two cores. */
 const CONCURRENCY = {
-  quick: { idle: 1, alone: 1, shared: 4, background: 2 },
-  system: { idle: 1, alone: 1, shared: 3, background: 2 },
+  quick: { "real-time": 1, functional: 4, simulated: 2 },
+  system: { "real-time": 1, functional: 3, simulated: 2 },
+  nightly: { "real-time": 1, simulated: 2 },
 };
 
 const REPORTER = fileURLToPath(new URL("reporter.ts", import.meta.url));
@@ -30,15 +31,19 @@ const ONE_PROCESS = "--test-isolation=none";
 const MIN_COMPILED_FILES = 20;
 
 const args = process.argv.slice(2);
-const suite = args.includes("--system") ? "system" : "quick";
-const options = args.filter((arg) => arg.startsWith("-") && arg !== "--system");
+const suite = ["system", "nightly"].find((name) => args.includes(`--${name}`)) ?? "quick";
+const options = args.filter((arg) => arg.startsWith("-") && arg !== `--${suite}`);
 const chosen = chosenFiles(args.filter((arg) => !arg.startsWith("-")));
-const bySchedule = Object.groupBy(chosen, (file) => scheduleOf(file));
+// The nightly tests of a functional file may judge time, so in that suite such a file runs alone too.
+const byKind = Object.groupBy(chosen, (file) =>
+  suite === "nightly" && kindOf(file) === "functional" ? "real-time" : kindOf(file),
+);
 
 // The compile cache saves each test process from stripping the types of the same modules again.
 const env = { ...process.env, ...PRIVATE_FOLDERS, NODE_COMPILE_CACHE: resolve(ROOT, "node_modules/.cache/node") };
 // Java's optimising compiler would cost more than it saves in the short runs of tests.
-if (suite === "system") env.JVM_ARGS ??= "-XX:TieredStopAtLevel=1";
+if (suite !== "quick") env.JVM_ARGS ??= "-XX:TieredStopAtLevel=1";
+env.NIGHTLY = suite === "nightly" ? "1" : "";
 const results = new Results();
 
 function chosenFiles(names: string[]): string[] {
@@ -46,18 +51,20 @@ function chosenFiles(names: string[]): string[] {
   return names.length === 0 ? files : [...new Set(names.flatMap((name) => filesNamed(name, files)))].sort();
 }
 
-/** A group or a folder stands for its files in this suite. A file runs whichever suite it belongs to. */
+/** A group, a kind or a folder stands for its files in this suite. A file runs whichever suite it belongs to. */
 function filesNamed(name: string, files: string[]): string[] {
-  if (name === "node-only") return files.filter(needsOnlyNode);
-  const ofGroup = suite === "system" ? files.filter((file) => groupOf(file) === name) : [];
+  if (name === "node-only") return files.filter((file) => needsOnlyNode(file) && kindOf(file) !== "real-time");
+  if (KINDS.includes(name)) return files.filter((file) => kindOf(file) === name);
+  const ofGroup = suite === "quick" ? [] : files.filter((file) => groupOf(file, suite) === name);
   if (ofGroup.length > 0) return ofGroup;
   // npm starts a script in the repository's root, and says in this variable where the user was.
   const path = relative(".", resolve(process.env.INIT_CWD ?? ".", name));
-  if ([...testFiles("quick"), ...testFiles("system")].includes(path)) return [path];
+  if (testFiles().includes(path)) return [path];
   const inFolder = files.filter((file) => path === "" || file.startsWith(`${path}/`));
   if (inFolder.length > 0) return inFolder;
   if (suite === "quick" || name.includes("/")) refuse(`"${name}" is no test file, and no folder with ${suite} tests.`);
-  refuse(`There is no group "${name}". The groups are: ${[...new Set(files.map(groupOf))].sort().join(", ")}.`);
+  const groups = new Set(files.map((file) => groupOf(file, suite)));
+  refuse(`There is no group "${name}". The groups are: ${[...groups].sort().join(", ")}.`);
 }
 
 function refuse(message: string): never {
@@ -65,23 +72,26 @@ function refuse(message: string): never {
   process.exit(2);
 }
 
-async function run(schedule: Schedule): Promise<void> {
-  const files = bySchedule[schedule];
+async function run(kind: Kind): Promise<void> {
+  const files = byKind[kind];
   if (files === undefined) return;
-  const concurrency = CONCURRENCY[suite][schedule];
-  if (suite === "system" && schedule === "shared") {
+  const concurrency = CONCURRENCY[suite][kind];
+  if (suite === "system" && kind === "functional") {
     // Each file gets a session, and so a share of the cores. In one session, the agents of one file would starve the others.
-    await forEachConcurrently(files, concurrency, (file) => runNode(schedule, "--test-concurrency=1", [file], file));
+    await forEachConcurrently(files, concurrency, (file) => runNode(kind, "--test-concurrency=1", [file], file));
     return;
   }
-  if (suite === "system" || schedule !== "background") {
-    await runNode(schedule, `--test-concurrency=${concurrency}`, files);
+  if (suite !== "quick") {
+    await runNode(kind, `--test-concurrency=${concurrency}`, files);
     return;
   }
   // Most of these files take less time than it takes to load and optimise their modules, so they share processes.
-  const folders = Map.groupBy(files, (file) => file.split("/", 2).join("/"));
-  const largestFirst = [...folders].sort(([, a], [, b]) => b.length - a.length);
-  await forEachConcurrently(largestFirst, concurrency, ([folder, inFolder]) => runTogether(folder, inFolder));
+  const folderOf = (file: string) => (kind === "simulated" ? file.split("/", 2).join("/") : dirname(file));
+  const batches = Map.groupBy(files, (file) => (needsOwnProcess(file) ? file : folderOf(file)));
+  const largestFirst = [...batches].sort(([, a], [, b]) => b.length - a.length);
+  await forEachConcurrently(largestFirst, concurrency, ([name, batch]) =>
+    batch.length === 1 ? runNode(kind, "--test-concurrency=1", batch, name) : runTogether(kind, name, batch),
+  );
 }
 
 async function forEachConcurrently<T>(
@@ -97,23 +107,23 @@ async function forEachConcurrently<T>(
 }
 
 /** Runs files in one process, and reports their folder in the place of a file. */
-async function runTogether(folder: string, files: string[]): Promise<void> {
+async function runTogether(kind: Kind, folder: string, files: string[]): Promise<void> {
   const startMs = performance.now();
   results.add({ type: "started", file: folder });
-  const hasPassed = await runNode("background", ONE_PROCESS, files, folder);
+  const hasPassed = await runNode(kind, ONE_PROCESS, files, folder);
   results.add({ type: "ended", file: folder, durationMs: performance.now() - startMs, hasPassed });
 }
 
 /** Runs `node --test`, and resolves to whether it has passed. */
-async function runNode(schedule: Schedule, flag: string, files: string[], name = "node --test"): Promise<boolean> {
+async function runNode(kind: Kind, flag: string, files: string[], name = "node --test"): Promise<boolean> {
   const flags = ["--test", flag, `--test-reporter=${REPORTER}`, ...(suite === "quick" ? [`--import=${PRELOAD}`] : [])];
-  const hasSession = suite === "system" && (schedule === "background" || schedule === "shared");
+  const hasSession = suite === "system" && kind !== "real-time";
   const child = spawn(process.execPath, [...flags, ...options, ...files], {
     stdio: ["ignore", "pipe", "inherit"],
     env,
     detached: hasSession,
   });
-  if (schedule === "background") lowerPriority(child.pid);
+  if (kind === "simulated") lowerPriority(child.pid);
   // A process that runs the tests itself would handle SIGTERM only after them.
   const signal = flag === ONE_PROCESS ? "SIGKILL" : "SIGTERM";
   const kill = () => (hasSession ? endGroup(child) : child.kill(signal));
@@ -128,7 +138,7 @@ async function runNode(schedule: Schedule, flag: string, files: string[], name =
   const [code] = await once(child, "close");
   process.off("exit", kill);
   if (!isComplete || (code !== 0 && !results.hasFailed))
-    results.add({ type: "failed", file: name, name: schedule, message: "It failed and named no test." });
+    results.add({ type: "failed", file: name, name: kind, message: "It failed and named no test." });
   return isComplete && code === 0;
 }
 
@@ -165,11 +175,11 @@ for (const signal of ["SIGINT", "SIGTERM"] as const)
   });
 
 // The tests would each install the package if they started before it is there.
-if (chosen.some((file) => file.endsWith(".system.test.ts")) && resolve(".") === resolve(ROOT)) await installedPackage();
+if (chosen.some((file) => suiteOf(file) !== "quick") && resolve(".") === resolve(ROOT)) await installedPackage();
 if (chosen.length >= MIN_COMPILED_FILES) spawnSync(process.execPath, [COMPILE, ...chosen], { env });
 console.log(`Running ${chosen.length} test files. Each dot is a process that has passed.`);
-await run("idle");
-await Promise.all([run("background"), run("alone").then(() => run("shared"))]);
+await run("real-time");
+await Promise.all([run("simulated"), run("functional")]);
 results.storeTimes(`.cache/test-times/${suite}.tsv`);
 results.print();
 process.exitCode = results.hasFailed ? 1 : 0;

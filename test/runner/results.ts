@@ -2,6 +2,7 @@
 
 import { mkdirSync, writeFileSync } from "node:fs";
 import { dirname } from "node:path";
+import { VOID_MARK } from "../support/measure.ts";
 import type { Report } from "./reporter.ts";
 
 const MARKS_PER_LINE = 100;
@@ -16,6 +17,7 @@ export class Results {
   readonly #output = new Map<string, string>();
   readonly #running = new Set<string>();
   readonly #ended = [];
+  readonly #voids: string[] = [];
 
   get hasFailed(): boolean {
     return this.#tests.failed.length > 0;
@@ -25,16 +27,21 @@ export class Results {
   add(report: Report): void {
     const { type, file } = report;
     if (type === "started") this.#running.add(file);
-    else if (type === "output")
-      this.#output.set(file, ((this.#output.get(file) ?? "") + report.message).slice(-MAX_OUTPUT_LENGTH));
+    else if (type === "output") this.#addOutput(file, report.message);
     else if (type === "ended") {
       this.#running.delete(file);
       this.#ended.push(report);
       process.stdout.write(report.hasPassed ? "." : `\nFailed: ${file}\n`);
       if (this.#ended.length % MARKS_PER_LINE === 0) process.stdout.write(` ${this.#ended.length}\n`);
     } else this.#tests[type].push(report);
-    // The suite may go on for most of an hour, and the failure can be looked into meanwhile.
+    // The suite may go on for half an hour, and the failure can be looked into meanwhile.
     if (type === "failed") console.log(`\n${file}: ${report.name}\n${indented(report.message)}`);
+  }
+
+  #addOutput(file: string, text: string): void {
+    this.#output.set(file, ((this.#output.get(file) ?? "") + text).slice(-MAX_OUTPUT_LENGTH));
+    for (const line of text.split("\n"))
+      if (line.startsWith(VOID_MARK)) this.#voids.push(`- ${file}: ${line.slice(VOID_MARK.length)}`);
   }
 
   /** Writes the seconds of each file, the slowest first, so that a slow suite can be divided or shortened by measure. */
@@ -54,6 +61,7 @@ export class Results {
       .toSorted((a, b) => b.durationMs - a.durationMs)
       .slice(0, SLOWEST_FILES))
       console.log(`${(durationMs / 1000).toFixed(1).padStart(7)} s  ${file}`);
+    console.log([`\nVoid measurements, which were made again: ${this.#voids.length}`, ...this.#voids].join("\n"));
     if (skipped.length > 0) console.log("\nThese tests were skipped:");
     for (const [line, tests] of Map.groupBy(skipped, ({ file, message }) => `${file}: ${message}`))
       console.log(`- ${line} (${tests.length === 1 ? tests[0].name : `${tests.length} tests`})`);

@@ -6,19 +6,25 @@ import { mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { after, it } from "node:test";
 import { fileURLToPath } from "node:url";
+import { parse } from "yaml";
+import { CODE_FILES, read } from "../conventions/repository.ts";
 import { temporaryFolder } from "../support/cli.ts";
-import { needsOnlyNode, scheduleOf } from "./files.ts";
+import { VOID_MARK } from "../support/measure.ts";
+import { groupOf, hasNightlyParts, kindOf, needsOnlyNode, NIGHTLY_GROUPS, testFiles } from "./files.ts";
 
 const MAIN = fileURLToPath(new URL("main.ts", import.meta.url));
 const TREE = {
   "core/sums.test.ts": `describe("sums", () => { it("adds", () => console.log("noise")); it("later", { skip: "no" }, () => {}); });`,
   "api/bad.test.ts": `it("breaks", () => { fs.appendFileSync("attempts", "x"); throw new Error("on purpose"); });`,
-  "api/crash.test.ts": `console.error("last words"); process.exit(3);`,
+  "api/crash.test.ts": `// Process: its own\nconsole.error("last words"); process.exit(3);`,
   "plan/early.test.ts": `it("exits", () => process.exit(0));`,
+  "plan/later.test.ts": `it("is never reached", () => {});`,
   "wire/a.test.ts": `throw new Error("while loading");`,
   "wire/b.test.ts": `it("goes on", () => void process.stdout.write("half a line"));`,
-  "new/one.system.test.ts": `it("is new", () => {});`,
-  "integration/console/page.system.test.ts": `// Schedule: alone\nit("shows a page", () => {});`,
+  "new/one.system.test.ts": `import { itNightly } from "${new URL("../support/nightly.ts", import.meta.url)}";
+    it("is new", () => console.log("${VOID_MARK}it stalled")); itNightly("is long", () => {});`,
+  "new/two.nightly.test.ts": `it("is longer", () => {});`,
+  "integration/console/page.system.test.ts": `// Kind: real-time\nit("shows a page", () => {});`,
   "chaos/kill.system.test.ts": `it("kills", () => {});`,
 };
 
@@ -40,16 +46,29 @@ it("runs each quick test once, and ends with the failures and the counts", () =>
   const end = stdout.slice(stdout.indexOf("These tests failed:"));
   assert.match(end, /- test\/api\/bad\.test\.ts: breaks\n {4}on purpose\n {4}at .*bad\.test\.ts:3:/);
   assert.match(end, /- test\/api\/crash\.test\.ts[^]* {4}last words\n/);
-  assert.match(end, /- test\/plan: background\n/);
+  assert.match(end, /- test\/plan: simulated\n/);
   assert.match(end, /- test\/wire\/a\.test\.ts.*\n {4}while loading/);
   assert.match(end, /\n2 passed, 4 failed, 1 skipped\n$/);
   assert.deepEqual([status, readFileSync(join(cwd, "attempts"), "utf8")], [1, "x"]);
 });
 
-it("runs the system tests of the named groups, which their folders give", () => {
+it("runs the system tests of the named groups, and counts their void measurements", () => {
   const { status, stdout } = run("--system", "new", "browser");
   assert.match(stdout, /\n\.\.\n[^]*\n2 passed, 0 failed, 0 skipped\n$/);
-  assert.deepEqual([status, stdout.match(/\w+(?=\.system)/g).sort()], [0, ["one", "page"]]);
+  assert.deepEqual([status, stdout.match(/\w+(?=\.system)/g).sort()], [0, ["one", "one", "page"]]);
+  assert.match(stdout, /made again: 1\n- test\/new\/one\.system\.test\.ts: it stalled\n/);
+});
+
+it("runs the nightly files, and the nightly tests of other files", () => {
+  assert.match(run("--nightly", "others").stdout, /\n3 passed, 0 failed, 0 skipped\n$/);
+});
+
+it("leaves no nightly test without a job", () => {
+  const groups = Object.keys(NIGHTLY_GROUPS);
+  assert.deepEqual(parse(read(".github/workflows/nightly.yml")).jobs.nightly.strategy.matrix.group, groups);
+  assert.deepEqual(new Set(testFiles("nightly").map((file) => groupOf(file, "nightly"))), new Set(groups));
+  const helpers = CODE_FILES.filter((file) => file.startsWith("test/") && !file.endsWith(".test.ts"));
+  assert.deepEqual(helpers.filter(hasNightlyParts), []);
 });
 
 it("runs the named files and folders, and prints the skips but nothing about a test that passed", () => {
@@ -63,11 +82,11 @@ it("gives pull requests the tests of access, ballots and parsers, but none that 
   const chosen = (names) => names.filter((name) => needsOnlyNode(`test/${name}.system.test.ts`));
   const needed = ["api/access/access", "api/operators", "api/same-origin", "core/agreement/consensus/ballots-safety"];
   needed.push("wire/fuzz", "protocols/http/h1/fuzz", "protocols/http/h2/fuzz");
-  assert.deepEqual(chosen([...needed, "integration/nginx", "kubernetes/cluster", "tools/jmeter/swarm"]), needed);
+  assert.deepEqual(chosen([...needed, "integration/nginx", "kubernetes/cluster", "tools/jmeter/engine"]), needed);
 });
 
-it("refuses an unknown group or schedule", () => {
+it("refuses an unknown group or kind", () => {
   const { status, stderr } = run("--system", "chaso");
   assert.deepEqual([status, stderr], [2, 'There is no group "chaso". The groups are: browser, chaos, new.\n']);
-  assert.throws(() => scheduleOf("a.test.ts", "// Schedule: first"), /not "first"/);
+  assert.throws(() => kindOf("a.test.ts", "// Kind: first"), /not "first"/);
 });

@@ -1,5 +1,6 @@
 // Runs the command line as a user does, in a separate process, and returns its output and exit code.
 
+import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { mkdtempSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -39,6 +40,12 @@ export function loadswarmWith(env: NodeJS.ProcessEnv, ...args: string[]): Promis
 /** Runs a shell command in the repository's root. */
 export function shell(line: string): Promise<Finished> {
   return finished(spawn("bash", ["-c", line], { cwd: ROOT, env: environment(), stdio: ["ignore", "pipe", "pipe"] }));
+}
+
+/** Runs a script of package.json, which must succeed. */
+export async function npmRun(words: string): Promise<void> {
+  const { code, stdout, stderr } = await shell(`npm run -s ${words}`);
+  assert.equal(code, 0, stdout.slice(-1500) + stderr.slice(-1400));
 }
 
 export function temporaryFolder(): string {

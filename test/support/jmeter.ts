@@ -7,4 +7,4 @@ import { join } from "node:path";
 const home = join(homedir(), ".cache", "loadswarm-jmeter");
 
 /** This also serves as the options of a test: without JMeter it is skipped, and in CI it runs and fails. */
-export const JMETER = { home, skip: !existsSync(home) && !process.env["CI"] && `${home} is missing (see .ci/run)` };
+export const JMETER = { home, skip: !existsSync(home) && !process.env["CI"] && `${home} is missing (see .ci/install)` };

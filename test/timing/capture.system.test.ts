@@ -1,5 +1,5 @@
 // Runs generated tests between two network namespaces, and compares every time with a packet capture. Loopback would
-// hide pacing, windows and loss. TIMING_SEEDS=1-100 chooses the seeds, and LOADSWARM another build's main file.
+// hide pacing, windows and loss. The variable LOADSWARM chooses another build's main file.
 
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
@@ -11,14 +11,14 @@ import { describe, it } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 import { PRIVATE_FOLDERS, temporaryFolder } from "../support/cli.ts";
 import { Netns, netnsMissing } from "../support/netns.ts";
+import { seedsOf } from "../support/nightly.ts";
+import { isFamilyStopped } from "../support/process-family.ts";
 import { MAIN } from "../support/program.ts";
 import { until } from "../support/until.ts";
 import { trueTimes } from "./capture.ts";
 import { caseOf, filesOf, PORTS } from "./cases.ts";
 import { judge } from "./judge.ts";
-import { isFamilyStopped } from "../support/process-family.ts";
 
-const [FIRST, LAST = FIRST] = (process.env["TIMING_SEEDS"] ?? "1-6").split("-").map(Number);
 const SLOW_ADDRESSES = ["10.250.0.1", "10.250.0.2"];
 const RUNNING_MS = 40;
 const END_MARK = "end-of-the-capture";
@@ -80,6 +80,8 @@ async function runAndCapture(net, drawn, seed, cwd) {
   const tcpdump = net.spawn(near, "tcpdump", options.split(" "), { cwd, stdio: ["ignore", "ignore", "pipe"] });
   await once(tcpdump.stderr, "data");
   const flags = `--workers 1 --insecure --allow-target ${address} --json -`.split(" ");
+  // The pauses could otherwise cost the file one of its four users.
+  if (drawn.tool === "artillery") flags.push("--late-limit", "10s");
   if (drawn.tool === "k6") flags.push("--out", "json=samples");
   const args = [process.env["LOADSWARM"] ?? MAIN, "run", Object.keys(files)[0], ...flags];
   const child = net.spawn(near, process.execPath, args, { cwd, env: PRIVATE_FOLDERS, detached: true });
@@ -102,7 +104,7 @@ async function runAndCapture(net, drawn, seed, cwd) {
 }
 
 describe("the times of a run agree with a packet capture", { skip }, () => {
-  for (let seed = FIRST; seed <= LAST; seed++) {
+  for (const seed of seedsOf("1-6", "1-100")) {
     const { vus, ...conditions } = caseOf(seed);
     it(`with seed ${seed}: ${JSON.stringify(conditions)}`, async (t) => {
       const [net, cwd] = [new Netns(2), temporaryFolder()];

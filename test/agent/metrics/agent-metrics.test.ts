@@ -1,4 +1,5 @@
 // Tests which metrics an agent exports, and for how long.
+// Process: its own, because its hooks would apply to the tests of other files.
 
 import assert from "node:assert/strict";
 import { afterEach, beforeEach, describe, it } from "node:test";

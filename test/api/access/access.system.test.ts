@@ -135,9 +135,16 @@ describe("an agent with tokens behind an ingress", () => {
   it("limits wrong tokens, and then still admits a token that cannot be guessed", async () => {
     const statusOf = async (token: string) => (await send(`${api}/livez`, "GET", bearer(token))).status;
     for (let i = 0; i < 60; i++) assert.equal(await statusOf("short"), 200);
-    const statuses = await Promise.all(Array.from({ length: 120 }, (_, i) => statusOf(`guess${i}`)));
-    assert.deepEqual(new Set(statuses), new Set([401, 429]));
-    assert.ok((await Promise.all(Array.from({ length: 20 }, () => statusOf("short")))).includes(429));
+    const ofGuesses = new Set();
+    // The limit recovers within moments, so the short token comes among the guesses.
+    await until("the short token is refused", async () => {
+      const guess = async (_, i) => {
+        ofGuesses.add(await statusOf(`guess${i}`));
+        return statusOf("short");
+      };
+      return (await Promise.all(Array.from({ length: 120 }, guess))).includes(429) && ofGuesses.size > 1;
+    });
+    assert.deepEqual(ofGuesses, new Set([401, 429]));
     assert.equal(await statusOf(FULL), 200);
   });
 

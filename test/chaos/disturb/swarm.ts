@@ -8,8 +8,8 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { withoutSettings } from "../../../node/cli/local/spawn-agents.ts";
 import { PRIVATE_FOLDERS, temporaryFolder } from "../../support/cli.ts";
 import { freePort } from "../../support/free-port.ts";
-import { until } from "../../support/until.ts";
 import { signalFamily } from "../../support/process-family.ts";
+import { until } from "../../support/until.ts";
 import { AGENTS } from "./schedule.ts";
 
 export interface Agent {

@@ -7,6 +7,7 @@ import type { AddressInfo } from "node:net";
 import { text } from "node:stream/consumers";
 import { setTimeout as sleep } from "node:timers/promises";
 import { temporaryFolder } from "../../support/cli.ts";
+import { reportVoid } from "../../support/measure.ts";
 import { isSpoilt, type Seen } from "./judge.ts";
 import { MachineStalls } from "./processes.ts";
 import type { Disturbance, Schedule } from "./schedule.ts";
@@ -21,7 +22,7 @@ export async function runTrial(swarm: Swarm, schedule: Schedule): Promise<Seen> 
     // The run may still be active.
     if (seen.code !== 0 && seen.code !== 111) swarm.kill();
     if (!isSpoilt(seen) || attempts === MAX_ATTEMPTS) return seen;
-    console.log(`Seed ${schedule.seed} is run again, because the machine stalled for ${seen.machineStallMs} ms.`);
+    reportVoid(seen.machineStallMs, `seed ${schedule.seed} has no result`);
   }
 }
 

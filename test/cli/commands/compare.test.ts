@@ -4,10 +4,10 @@ import assert from "node:assert/strict";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
+import { runMaker } from "../../summary/noisy-runs.ts";
 import { fullSummary } from "../../summary/summaries.ts";
 import { temporaryFolder } from "../../support/cli.ts";
 import { runCli } from "../fake-io.ts";
-import { runMaker } from "../../summary/noisy-runs.ts";
 
 const FOLDER = temporaryFolder();
 

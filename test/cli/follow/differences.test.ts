@@ -1,4 +1,5 @@
 // Tests how the command compares what the agents have missed with its own machine.
+// Process: its own, because it changes the working directory.
 
 import assert from "node:assert/strict";
 import { once } from "node:events";
@@ -103,7 +104,8 @@ it("a file or variable that was missed while the test was loading gives 111", ()
     ...missed(...files.map(({ name, found }) => [name, Number(found)])),
   });
   assert.equal(exitCode, 111);
-  for (const flag of [/--include 'my key.pem'/, /--include '?data/, /--include-env TENANT/]) assert.match(reasons.join(), flag);
+  for (const flag of [/--include 'my key.pem'/, /--include '?data/, /--include-env TENANT/])
+    assert.match(reasons.join(), flag);
 });
 
 it("packed files come out as they went in, or not at all", () => {

@@ -1,4 +1,5 @@
 // The far end is a socket of this thread. On loopback its bytes arrive during its write, so each arrival is known exactly.
+// Process: its own, because it turns on the kernel's timestamps.
 
 import assert from "node:assert/strict";
 import { once } from "node:events";

@@ -1,3 +1,5 @@
+// Process: its own, because it changes the thread's record of stalls.
+
 import assert from "node:assert/strict";
 import { it } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";

@@ -1,5 +1,5 @@
 // Tests the series in a load thread's memory: their budgets, their bounds and how the main thread reads them.
-// Schedule: background, because it uses no clock.
+// Kind: simulated, because it uses no clock.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

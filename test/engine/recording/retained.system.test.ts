@@ -1,5 +1,5 @@
 // Counts the bytes that each holder of a run's time series retains, over four hours of reports.
-// Schedule: background, because it uses no clock.
+// Kind: simulated, because it uses no clock.
 
 import assert from "node:assert/strict";
 import { it } from "node:test";

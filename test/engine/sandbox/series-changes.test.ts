@@ -1,5 +1,5 @@
 // Tests that the series which a sandbox sends as changes arrive whole, and that little is sent.
-// Schedule: background, because it uses no clock.
+// Kind: simulated, because it uses no clock.
 
 import assert from "node:assert/strict";
 import { it } from "node:test";

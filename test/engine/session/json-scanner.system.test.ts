@@ -1,5 +1,5 @@
 // Compares the scanner with `JSON.parse` on random documents, whole and damaged, as plans and scripts use it.
-// Schedule: background, because it uses no clock.
+// Kind: simulated, because it uses no clock.
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
@@ -8,6 +8,7 @@ import { followPath, reachedText } from "../../../node/engine/session/json-scann
 import { jsonPathText } from "../../../node/plan/syntax/json-path.ts";
 import { compileSource, ParsedResponse } from "../../../node/tools/flow/runtime/checks/response.ts";
 import { plainStepsOf, select } from "../../../node/tools/k6/runtime/http/gjson.ts";
+import { IS_NIGHTLY } from "../../support/nightly.ts";
 import { forSeeds, type Random } from "../../support/random.ts";
 
 const NAMES = ["a", "ab", "length", "0", "é", "", "__proto__", "rawJSON", "\ufffd"];
@@ -75,7 +76,7 @@ function parsed(bytes: Buffer): unknown {
 }
 
 function forDocuments(property: (bytes: Buffer, path: (string | number)[]) => void): void {
-  forSeeds(Number(process.env["SEEDS"] ?? 2000), (random) => {
+  forSeeds(IS_NIGHTLY ? 20_000 : 2000, (random) => {
     const whole = Buffer.from(documentOf(random, 4));
     for (let i = 0; i < 8; i++) property(i < 2 ? whole : damaged(random, whole), pathInto(random, parsed(whole)));
   });

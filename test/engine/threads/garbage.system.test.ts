@@ -1,6 +1,5 @@
 // Tests that a thread which has stopped allocating still gets its memory back. Each case has a process of its own, in
 // which V8's own collections of an idle heap are turned off.
-// Schedule: background, because it waits for conditions and not for times.
 
 import assert from "node:assert/strict";
 import { execFile } from "node:child_process";

@@ -1,5 +1,4 @@
-// Runs the cases of every protocol, concurrently, on swarms of three agents. CASES=mqtt,socket selects some of them.
-// Schedule: alone, because it needs both cores.
+// Runs the cases of every protocol, concurrently, on swarms of three agents.
 
 import assert from "node:assert/strict";
 import { readdirSync } from "node:fs";
@@ -7,10 +6,8 @@ import { after, before, describe, it } from "node:test";
 import { ROWS } from "../../../node/protocols/table.ts";
 import { Swarm } from "./swarm.ts";
 
-const chosen = process.env["CASES"]?.split(",");
 const protocols = readdirSync(new URL("cases", import.meta.url)).map((file) => file.replace(/\.ts$/, ""));
-const names = protocols.filter((name) => chosen?.includes(name) ?? true);
-const cases = await Promise.all(names.map(async (name) => [name, (await import(`./cases/${name}.ts`)).default]));
+const cases = await Promise.all(protocols.map(async (name) => [name, (await import(`./cases/${name}.ts`)).default]));
 
 // Each swarm and each server has a listener that ends it when this process exits.
 process.setMaxListeners(50);

@@ -11,6 +11,7 @@ import { join } from "node:path";
 import { after, before, it } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 import { loadswarm, temporaryFolder } from "../../support/cli.ts";
+import { itNightly } from "../../support/nightly.ts";
 import { MAIN } from "../../support/program.ts";
 
 const folder = temporaryFolder();
@@ -120,60 +121,65 @@ export async function teardown({ token }) {
 const senderOf = ({ searchParams }: URL) => agents.find(({ name }) => searchParams.get("who") === `secret-of-${name}`);
 const metricsOf = async ({ api }) => (await fetch(`${api}/metrics`)).text();
 
-it("a script outlives the agents that took it and that ran its setup, and its file reaches a late joiner", async () => {
-  writeFileSync(join(folder, "data.bin"), DATA);
-  writeFileSync(join(folder, "test.js"), SCRIPT);
-  const flags = ["--to", agents[0].api, "-e", `ORIGIN=${origin}`, "--detach"];
-  const published = await loadswarm("publish", join(folder, "test.js"), ...flags);
-  assert.equal(published.code, 0, published.stderr);
-  agents[0].child.kill("SIGKILL");
-  const run = published.stdout.trim();
-  await untilAgreed();
-  await until("a survivor runs setup", () => alive().includes(to("/setup").map(senderOf).at(-1)));
-  senderOf(to("/setup").at(-1)).child.kill("SIGKILL");
-  const unanswered = to("/setup").length;
-  assert.equal(to("/hit").length, 0);
-  answersSetup = true;
-  await until("the load starts", () => to("/hit").length > 0);
-  const [late, unwilling] = await Promise.all([startAgent("late"), startAgent("unwilling", [])]);
-  await until("the late joiner sends", () => to("/hit").filter((url) => senderOf(url) === late).length >= 5);
-  await until("the other says why it does not", () => /no share of the run: .*--allow-scripts/.test(unwilling.log));
-  await untilAgreed();
-  const summary = await stopAndSummarise(run);
+itNightly(
+  "a script outlives the agents that took it and that ran its setup, and its file reaches a late joiner",
+  async () => {
+    writeFileSync(join(folder, "data.bin"), DATA);
+    writeFileSync(join(folder, "test.js"), SCRIPT);
+    const flags = ["--to", agents[0].api, "-e", `ORIGIN=${origin}`, "--detach"];
+    const published = await loadswarm("publish", join(folder, "test.js"), ...flags);
+    assert.equal(published.code, 0, published.stderr);
+    agents[0].child.kill("SIGKILL");
+    const run = published.stdout.trim();
+    await untilAgreed();
+    await until("a survivor runs setup", () => alive().includes(to("/setup").map(senderOf).at(-1)));
+    senderOf(to("/setup").at(-1)).child.kill("SIGKILL");
+    const unanswered = to("/setup").length;
+    assert.equal(to("/hit").length, 0);
+    answersSetup = true;
+    await until("the load starts", () => to("/hit").length > 0);
+    const [late, unwilling] = await Promise.all([startAgent("late"), startAgent("unwilling", [])]);
+    await until("the late joiner sends", () => to("/hit").filter((url) => senderOf(url) === late).length >= 5);
+    await until("the other says why it does not", () => /no share of the run: .*--allow-scripts/.test(unwilling.log));
+    await untilAgreed();
+    const summary = await stopAndSummarise(run);
 
-  assert.deepEqual([to("/setup").length - unanswered, to("/teardown").length], [1, 1]);
-  assert.equal(to("/teardown")[0].searchParams.get("token"), "from-setup");
-  const contents = to("/hit").map(({ searchParams }) => `${searchParams.get("token")} ${searchParams.get("hash")}`);
-  assert.deepEqual(new Set(contents), new Set([`from-setup ${sha256(DATA)}`]));
-  assert.ok(!to("/hit").map(senderOf).includes(unwilling));
-  await until("all requests are counted", async () => {
-    const { metrics } = await call(late, `runs/${run}`);
-    return metrics.http_reqs.count === to("/hit").length + 2;
-  });
-  assert.match(JSON.stringify(summary), /unwilling.*--allow-scripts/);
+    assert.deepEqual([to("/setup").length - unanswered, to("/teardown").length], [1, 1]);
+    assert.equal(to("/teardown")[0].searchParams.get("token"), "from-setup");
+    const contents = to("/hit").map(({ searchParams }) => `${searchParams.get("token")} ${searchParams.get("hash")}`);
+    assert.deepEqual(new Set(contents), new Set([`from-setup ${sha256(DATA)}`]));
+    assert.ok(!to("/hit").map(senderOf).includes(unwilling));
+    await until("all requests are counted", async () => {
+      const { metrics } = await call(late, `runs/${run}`);
+      return metrics.http_reqs.count === to("/hit").length + 2;
+    });
+    assert.match(JSON.stringify(summary), /unwilling.*--allow-scripts/);
 
-  const exported = (await Promise.all(alive().map(metricsOf))).join("");
-  const sumOf = (name: string) =>
-    exported.matchAll(new RegExp(`^${name}\\{.*\\} (\\S+)$`, "gm")).reduce((sum, [, value]) => sum + Number(value), 0);
-  assert.equal(sumOf("loadswarm_requests_total"), to("/hit").length + 2);
-  assert.ok(sumOf("loadswarm_counter_hits_total") > 0);
+    const exported = (await Promise.all(alive().map(metricsOf))).join("");
+    const sumOf = (name: string) =>
+      exported
+        .matchAll(new RegExp(`^${name}\\{.*\\} (\\S+)$`, "gm"))
+        .reduce((sum, [, value]) => sum + Number(value), 0);
+    assert.equal(sumOf("loadswarm_requests_total"), to("/hit").length + 2);
+    assert.ok(sumOf("loadswarm_counter_hits_total") > 0);
 
-  for (const agent of alive()) {
-    await until("the line arrives", async () => (await call(agent, `runs/${run}/logs`)).lines.length > 0);
-    const { lines, next } = await call(agent, `runs/${run}/logs`);
-    assert.deepEqual(
-      lines.map(({ agent }) => agent),
-      [senderOf(to("/teardown")[0]).name],
-    );
-    assert.match(lines[0].text, /^done with (?!secret)/);
-    assert.deepEqual((await call(late, `runs/${run}/logs?after=${next}`)).lines, []);
-  }
-  assert.doesNotMatch(JSON.stringify([summary, exported, agents.map(({ log }) => log)]), /secret-of/);
+    for (const agent of alive()) {
+      await until("the line arrives", async () => (await call(agent, `runs/${run}/logs`)).lines.length > 0);
+      const { lines, next } = await call(agent, `runs/${run}/logs`);
+      assert.deepEqual(
+        lines.map(({ agent }) => agent),
+        [senderOf(to("/teardown")[0]).name],
+      );
+      assert.match(lines[0].text, /^done with (?!secret)/);
+      assert.deepEqual((await call(late, `runs/${run}/logs?after=${next}`)).lines, []);
+    }
+    assert.doesNotMatch(JSON.stringify([summary, exported, agents.map(({ log }) => log)]), /secret-of/);
 
-  const refused = await loadswarm("publish", join(folder, "test.js"), ...flags.with(1, unwilling.api));
-  assert.equal(refused.code, 104);
-  assert.match(refused.stderr, /--allow-scripts/);
-});
+    const refused = await loadswarm("publish", join(folder, "test.js"), ...flags.with(1, unwilling.api));
+    assert.equal(refused.code, 104);
+    assert.match(refused.stderr, /--allow-scripts/);
+  },
+);
 
 it("an upload and its plan may reach different agents, and another agent takes the observer's place", async () => {
   const body = randomBytes(200_000);

@@ -1,4 +1,4 @@
-// Takes a k6 script through 3, 8 and 3 pods beside busy loops. A round takes minutes, so it runs only on request.
+// Takes a k6 script through 3, 8 and 3 pods beside busy loops.
 
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
@@ -7,35 +7,33 @@ import { bed, step } from "./steps.ts";
 import { assertExact, RATE } from "./testbed.ts";
 import { scriptOf } from "./users-files.ts";
 
-const ROUNDS = Number(process.env["CLUSTER_BUSY_ROUNDS"] ?? 0);
 const BUSY_LOOPS = 4;
 /** Both changes must be complete within the run, and the run within the 180 s that a command may take. */
 const SECONDS = 120;
 
 /** The swarm of `up` must have three agents, and has three again afterwards. */
 export function busyScaling(): void {
-  for (let round = 1; round <= ROUNDS; round++)
-    step(`loses no arrival of a script through 3, 8 and 3 pods beside busy loops, round ${round}`, async (t) => {
-      const run = `busy-${round}`;
-      const first = await bed.agents(3);
-      bed.write("busy.js", scriptOf(run, `${SECONDS}s`));
-      bed.target.clearLog();
-      const loops = Array.from({ length: BUSY_LOOPS }, () =>
-        spawn("setpriv", ["--pdeathsig", "KILL", "sh", "-c", "while :; do :; done"], { stdio: "ignore" }),
-      );
-      t.after(() => loops.forEach((loop) => loop.kill("SIGKILL")));
-      const change = async () => {
-        await bed.untilCarriedBy(run, first);
-        for (const replicas of [8, 3]) {
-          await bed.cluster.run(`kubectl -n loadswarm scale deployment/loadswarm --replicas=${replicas}`);
-          await bed.untilCarriedBy(run, await bed.agents(replicas));
-        }
-      };
-      const publish = documented("loadswarm publish plan.yaml --to k8s://loadswarm", { "plan.yaml": "busy.js" });
-      const [ended] = await Promise.all([bed.follow(publish, run), change()]);
-      const { iterations, metrics, unready } = ended.summary;
-      t.diagnostic(JSON.stringify({ iterations, latency: metrics["http_req_latency"] }));
-      assertExact(ended);
-      assert.deepEqual([ended.hits.length, unready], [SECONDS * RATE, undefined], ended.stdout);
-    });
+  step("loses no arrival of a script through 3, 8 and 3 pods beside busy loops", async (t) => {
+    const run = "busy";
+    const first = await bed.agents(3);
+    bed.write("busy.js", scriptOf(run, `${SECONDS}s`));
+    bed.target.clearLog();
+    const loops = Array.from({ length: BUSY_LOOPS }, () =>
+      spawn("setpriv", ["--pdeathsig", "KILL", "sh", "-c", "while :; do :; done"], { stdio: "ignore" }),
+    );
+    t.after(() => loops.forEach((loop) => loop.kill("SIGKILL")));
+    const change = async () => {
+      await bed.untilCarriedBy(run, first);
+      for (const replicas of [8, 3]) {
+        await bed.cluster.run(`kubectl -n loadswarm scale deployment/loadswarm --replicas=${replicas}`);
+        await bed.untilCarriedBy(run, await bed.agents(replicas));
+      }
+    };
+    const publish = documented("loadswarm publish plan.yaml --to k8s://loadswarm", { "plan.yaml": "busy.js" });
+    const [ended] = await Promise.all([bed.follow(publish, run), change()]);
+    const { iterations, metrics, unready } = ended.summary;
+    t.diagnostic(JSON.stringify({ iterations, latency: metrics["http_req_latency"] }));
+    assertExact(ended);
+    assert.deepEqual([ended.hits.length, unready], [SECONDS * RATE, undefined], ended.stdout);
+  });
 }

@@ -20,9 +20,11 @@ export const ADDRESS = "10.99.0.1";
 export const REGISTRY = `${ADDRESS}:5000`;
 
 const PROGRAMS = `etcd coredns kube-apiserver kube-controller-manager kube-scheduler kubelet kube-proxy kubectl helm
-  kube-router ipset containerd runc iptables conntrack docker-registry buildah mmdebstrap openssl curl nginx prometheus`.split(
+  ipset containerd runc iptables conntrack docker-registry buildah mmdebstrap openssl curl nginx prometheus`.split(
   /\s+/,
 );
+/** Only the nightly suite enforces NetworkPolicies, because kube-router takes minutes to build. */
+const NIGHTLY = process.env["NIGHTLY"] ?? "";
 const PATH = PROGRAM_FOLDERS.join(delimiter);
 const LOCUST = join(homedir(), ".cache/loadswarm-locust");
 /** These limits only end a test that would hang. */
@@ -36,7 +38,8 @@ export function clusterMissing(): string | null {
   const missing = PROGRAMS.filter((program) => tool(program) === null);
   if (!existsSync("/usr/lib/cni/bridge")) missing.push("the CNI plugins");
   if (!existsSync(join(LOCUST, "bin/locust"))) missing.push("Locust");
-  if (missing.length > 0) return `the cluster needs ${missing.join(", ")}, which .ci/run installs`;
+  if (missing.length > 0) return `the cluster needs ${missing.join(", ")}, which .ci/install installs`;
+  if (NIGHTLY !== "" && tool("kube-router") === null) return "the cluster needs kube-router, which .ci/nightly builds";
   if (!existsSync("/sys/fs/cgroup/memory/tasks")) return "the cluster needs cgroup v1";
   if (!hasReleasedCommit()) return "the last release is not in this clone (git fetch --unshallow)";
   return netnsMissing();
@@ -62,6 +65,7 @@ export class Cluster {
     HOME: this.home,
     KUBECONFIG: join(this.#folder, "kubeconfig"),
     VIRTUAL_ENV: LOCUST,
+    NIGHTLY,
   };
   readonly #process: ChildProcess;
   readonly #ended: Promise<unknown[]>;

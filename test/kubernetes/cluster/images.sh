@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Usage: images.sh [PID REGISTRY]
-# Builds both targets of the packed Dockerfile, and the image of the last release from its own. With arguments, it also
+# Builds both targets of the packed Dockerfile, and for the nightly suite the last release's image. With arguments, it also
 # pushes them to a registry in the network of the process PID. Layers are kept in ~/.cache/loadswarm-kubernetes/images.
 set -euo pipefail
 # The mounts of buildah and mmdebstrap must not outlive this script, so it gets a mount namespace of its own.
@@ -76,7 +76,8 @@ if ! exists pause; then
   build pause "$work/pause"
 fi
 
-if ! exists "$released_image"; then
+images=(pause "loadswarm:$version" "loadswarm-locust:$version" ${NIGHTLY:+"$released_image"})
+if [ -n "${NIGHTLY:-}" ] && ! exists "$released_image"; then
   mkdir "$work/released"
   git archive "$released" | tar -x -C "$work/released"
   build "$released_image" "$work/released"
@@ -91,7 +92,7 @@ build "loadswarm-locust:$version" "$work/package" --target locust
 "${buildah[@]}" rmi --prune
 
 [ $# -gt 0 ] || exit 0
-for image in pause "$released_image" "loadswarm:$version" "loadswarm-locust:$version"; do
+for image in "${images[@]}"; do
   echo "Pushing $image after $SECONDS s."
   # Nodes unpack zstd several times faster than gzip.
   nsenter --net --target "$1" "${buildah[@]}" push --quiet --tls-verify=false --format oci \

@@ -89,7 +89,9 @@ start kubelet --config kubelet.yaml --kubeconfig "$KUBECONFIG" --node-ip "$addre
 start kube-proxy --kubeconfig "$KUBECONFIG" --cluster-cidr 10.244.0.0/16 --conntrack-max-per-core 0 --oom-score-adj 0
 # This enforces NetworkPolicies, also between the pods of one bridge.
 echo 1 >/proc/sys/net/bridge/bridge-nf-call-iptables
-until kubectl get node "$name" &>/dev/null; do sleep 0.5; done
-start kube-router --kubeconfig "$KUBECONFIG" --hostname-override "$name" --service-cluster-ip-range 10.96.0.0/16 \
-  --run-firewall --run-router=false --run-service-proxy=false
+if [ -n "${NIGHTLY:-}" ]; then
+  until kubectl get node "$name" &>/dev/null; do sleep 0.5; done
+  start kube-router --kubeconfig "$KUBECONFIG" --hostname-override "$name" --service-cluster-ip-range 10.96.0.0/16 \
+    --run-firewall --run-router=false --run-service-proxy=false
+fi
 wait

@@ -5,9 +5,6 @@ import { after, before, describe, it, type TestContext } from "node:test";
 import { clusterMissing } from "./cluster.ts";
 import { Testbed } from "./testbed.ts";
 
-/** The release workflow sets this variable, which adds the steps that take long for what they show. */
-export const IS_FULL = Boolean(process.env["CLUSTER_FULL"]);
-
 export let bed: Testbed;
 let hasFailed = false;
 
@@ -37,10 +34,6 @@ export function step(name: string, test: (t: TestContext) => Promise<void>): voi
     }
   });
 }
-
-/** Defines a step that runs only with CLUSTER_FULL, so no other step may build on it. */
-export const fullStep: typeof step = (name, test) =>
-  IS_FULL ? step(name, test) : void it(name, { skip: "set CLUSTER_FULL=1" }, () => {});
 
 /** Defines a group of steps, which begins with an empty cluster. */
 export function group(name: string, steps: () => void): void {

@@ -6,7 +6,7 @@ import { VERSION } from "../../docs/version.ts";
 import { ADDRESS, REGISTRY } from "./cluster.ts";
 import { SECURE_TARGET, secureHits } from "./company.ts";
 import { blockBelow, documented } from "./manual.ts";
-import { bed, fullStep, step } from "./steps.ts";
+import { bed, step } from "./steps.ts";
 import { assertExact, RATE, TARGET } from "./testbed.ts";
 import { ARTILLERY_FILE, LOCUSTFILE, SCRIPT_WITH_FILES, scriptOf } from "./users-files.ts";
 
@@ -37,7 +37,7 @@ export function firstRuns(): void {
     assert.equal(bed.target.hits("locust").length, 300);
   });
 
-  fullStep("changes no object when up runs again without its flags", async () => {
+  step("changes no object when up runs again without its flags", async () => {
     const columns = "KIND:.kind,NAME:.metadata.name,VERSION:.metadata.resourceVersion";
     const versions = () => kubectl(`get pods,secrets,configmaps,services -o custom-columns=${columns}`);
     const before = await versions();
@@ -91,7 +91,7 @@ export function access(): void {
 }
 
 export function scaling(): void {
-  fullStep(`loses no request while kubectl scales from 3 agents to ${MOST_AGENTS} and back`, async (t) => {
+  step(`loses no request while kubectl scales from 3 agents to ${MOST_AGENTS} and back`, async (t) => {
     const scale = async (replicas: number) => {
       await bed.type("kubectl -n loadswarm scale deployment/loadswarm --replicas=200", { 200: String(replicas) });
       return bed.agents(replicas);
@@ -111,7 +111,7 @@ export function scaling(): void {
 }
 
 export function restarts(): void {
-  fullStep("resumes a run after two of three containers are killed", async () => {
+  step("resumes a run after two of three containers are killed", async () => {
     const agents = await bed.agents(3);
     const killed = agents.slice(1).map(({ name }) => name);
     const kill = async () => {
@@ -180,7 +180,7 @@ export function jobs(): void {
     assert.equal(await kubectl("get pods -l job-name=fails -o jsonpath={..exitCode}"), "99");
   });
 
-  fullStep("sends the load of a killed Job once, stops its run with the Job, and runs a CronJob twice", async () => {
+  step("sends the load of a killed Job once, stops its run with the Job, and runs a CronJob twice", async () => {
     bed.target.clearLog();
     await startJob("plan.yaml --name killed");
     const run = await bed.cluster.until("the run begins", async () => bed.target.runs()[0]);
@@ -214,33 +214,30 @@ export function jobs(): void {
 }
 
 export function otherSite(): void {
-  fullStep(
-    "shares a run by zone with an agent outside the cluster, which joins through a node's host port",
-    async () => {
-      const { cluster } = bed;
-      const flags = `--agents 1 --zone inside --mesh node --mesh-from ${ADDRESS}/32 --allow-target ${ADDRESS}`;
-      const printed = await cluster.run(`loadswarm up k8s://sites --image ${IMAGE} ${SMALL} ${flags}`);
-      const [, join] = /--join (10\.99\.0\.1\d:7400) --keys-from test\n/.exec(printed) ?? assert.fail(printed);
-      // The agent ends with the cluster.
-      await cluster.run(`umask 077
+  step("shares a run by zone with an agent outside the cluster, which joins through a node's host port", async () => {
+    const { cluster } = bed;
+    const flags = `--agents 1 --zone inside --mesh node --mesh-from ${ADDRESS}/32 --allow-target ${ADDRESS}`;
+    const printed = await cluster.run(`loadswarm up k8s://sites --image ${IMAGE} ${SMALL} ${flags}`);
+    const [, join] = /--join (10\.99\.0\.1\d:7400) --keys-from test\n/.exec(printed) ?? assert.fail(printed);
+    // The agent ends with the cluster.
+    await cluster.run(`umask 077
       kubectl -n sites get secret loadswarm-swarm-key -o 'jsonpath={.data.swarm\\.key}' | base64 -d >outside.key
       setsid --fork loadswarm agent --zone outside --listen ${ADDRESS}:7400 --advertise none --join ${join} \\
         --workers 1 --swarm-key outside.key --allow-target ${ADDRESS} &>../logs/outside.log`);
-      await cluster.until("both agents have a share", async () => {
-        const { stdout } = await cluster.attempt("loadswarm status");
-        return /inside +alive\D+[\d.]+ +[1-9]/.test(stdout) && /outside +alive\D+[\d.]+ +[1-9]/.test(stdout);
-      });
-      const load = `'${bed.target.url}/hit?run=sites&k=0' --rate 20 --duration 5s --zones inside=3,outside=1`;
-      const { code, stdout, summary, hits } = await bed.follow(`loadswarm publish ${load} --to k8s://sites`, "sites");
-      const outside = hits.filter(({ from }) => from === ADDRESS).length;
-      assert.deepEqual([code, hits.length, summary.zones?.["outside"]?.requests.total], [0, 100, outside], stdout);
-      assert.ok(Math.abs(outside - 25) <= 3, stdout);
-    },
-  );
+    await cluster.until("both agents have a share", async () => {
+      const { stdout } = await cluster.attempt("loadswarm status");
+      return /inside +alive\D+[\d.]+ +[1-9]/.test(stdout) && /outside +alive\D+[\d.]+ +[1-9]/.test(stdout);
+    });
+    const load = `'${bed.target.url}/hit?run=sites&k=0' --rate 20 --duration 5s --zones inside=3,outside=1`;
+    const { code, stdout, summary, hits } = await bed.follow(`loadswarm publish ${load} --to k8s://sites`, "sites");
+    const outside = hits.filter(({ from }) => from === ADDRESS).length;
+    assert.deepEqual([code, hits.length, summary.zones?.["outside"]?.requests.total], [0, 100, outside], stdout);
+    assert.ok(Math.abs(outside - 25) <= 3, stdout);
+  });
 }
 
 export function removal(): void {
-  fullStep("says why pods do not come up, and takes such swarms down without touching what others made", async () => {
+  step("says why pods do not come up, and takes such swarms down without touching what others made", async () => {
     await bed.cluster.run("kubectl create namespace quota; kubectl -n quota create quota none --hard=pods=0");
     const cases = {
       pull: [`--image ${REGISTRY}/missing:1 ${SMALL}`, /the image \S+missing:1 cannot be pulled: .*not found/],

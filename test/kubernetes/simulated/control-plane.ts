@@ -23,7 +23,7 @@ const PROGRAMS = [
 const CONTROLLERS = "daemonset,deployment,replicaset,garbagecollector,namespace,serviceaccount,nodelifecycle";
 
 /** This is the reason why no control plane can be started, or null if one can. */
-export const controlPlaneMissing = PROGRAMS.every(tool) ? null : `this needs ${PROGRAMS.join(", ")}, as in .ci/run`;
+export const controlPlaneMissing = PROGRAMS.every(tool) ? null : `this needs ${PROGRAMS.join(", ")}, as in .ci/install`;
 
 export class ControlPlane {
   #folder = mkdtempSync(join(tmpdir(), "loadswarm-control-plane-"));

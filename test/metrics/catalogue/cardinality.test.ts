@@ -1,5 +1,5 @@
 // Tests the series limit: the budget of an ordinary plan, the overflow into `__other__`, and that no count is lost.
-// Schedule: background, because it uses no clock.
+// Kind: simulated, because it uses no clock.
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";

@@ -1,4 +1,5 @@
 // Tests that the event loop delay is sampled often during a run and rarely while the agent is idle.
+// Process: its own, because its hooks would apply to the tests of other files.
 
 import assert from "node:assert/strict";
 import { afterEach, beforeEach, it, mock } from "node:test";

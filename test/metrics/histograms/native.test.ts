@@ -1,5 +1,5 @@
 // Compares native histograms with their source sketches for counts, resolution and bucket error.
-// Schedule: background, because it uses no clock.
+// Kind: simulated, because it uses no clock.
 
 import assert from "node:assert/strict";
 import { it } from "node:test";

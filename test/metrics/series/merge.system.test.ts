@@ -1,5 +1,5 @@
 // Tests that series add up to the same result in any order and grouping, and that overflow bounds them and loses no count.
-// Schedule: background, because it uses no clock.
+// Kind: simulated, because it uses no clock.
 
 import assert from "node:assert/strict";
 import { it } from "node:test";

@@ -1,5 +1,5 @@
 // Tests that a trend reads back any finite value with the relative error of a latency.
-// Schedule: background, because it uses no clock.
+// Kind: simulated, because it uses no clock.
 
 import assert from "node:assert/strict";
 import { it } from "node:test";

@@ -1,5 +1,6 @@
 // Tests the OTLP export against a collector that decodes it by the published schema. Counts and quantiles must match
 // the sketch, and failures of the collector must be reported.
+// Process: its own, because its hooks would apply to the tests of other files.
 
 import assert from "node:assert/strict";
 import type { ServerResponse } from "node:http";

@@ -1,6 +1,6 @@
 // Simulates a ten-minute outage of the receiver in virtual time. Nothing is lost within the queue's limits, and every
 // sample lost beyond them is counted.
-// Schedule: background, because it only computes.
+// Kind: simulated, because it only computes.
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";

@@ -1,5 +1,6 @@
 // Tests the sender against a misbehaving receiver. The cases follow the checks of prometheus/compliance for protocol,
 // retries, backoff, fallback, responses and errors, and its 1.0 suite for ordering and resending.
+// Process: its own, because its hooks would apply to the tests of other files.
 
 import assert from "node:assert/strict";
 import { afterEach, beforeEach, describe, it } from "node:test";

@@ -1,4 +1,5 @@
 // Checks the formats and settings of the outputs of --out. The expected lines have the form that k6 1.2.3 writes.
+// Process: its own, because it sets the time zone.
 
 import assert from "node:assert/strict";
 import { existsSync, readFileSync, rmSync, symlinkSync } from "node:fs";

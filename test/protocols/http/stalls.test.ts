@@ -1,4 +1,5 @@
 // Tests requests whose thread is stalled. On loopback, bytes arrive during their write.
+// Process: its own, because it turns on the kernel's timestamps.
 
 import assert from "node:assert/strict";
 import { createServer } from "node:http";

@@ -1,4 +1,5 @@
 // Tests what every HTTP client says about the site and about itself: the `host` header and the `user-agent`.
+// Process: its own, because it replaces the trusted authorities.
 
 import assert from "node:assert/strict";
 import { after, before, describe, it } from "node:test";

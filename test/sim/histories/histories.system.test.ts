@@ -12,8 +12,9 @@ import { drawHistory, KINDS } from "../../../sim/histories/history.ts";
 import { replay, runTrial } from "../../../sim/histories/trial.ts";
 import { constantRate } from "../../../sim/world/plan.ts";
 import { World } from "../../../sim/world/world.ts";
+import { seedsOf } from "../../support/nightly.ts";
 
-const SEEDS = Array.from({ length: 24 }, (_, i) => i + 1);
+const SEEDS = seedsOf("1-12", "1-100");
 
 describe("random histories violate no guarantee", () => {
   for (const kind of KINDS) {

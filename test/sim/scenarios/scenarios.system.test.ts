@@ -12,10 +12,11 @@ import { type Outcome, guaranteesOf, runScenario } from "../../../sim/run.ts";
 import { SCENARIOS, scenarioNamed, unsupportedReason } from "../../../sim/scenarios/all.ts";
 import { CLOSED_IN_CHURN_MS } from "../../../sim/scenarios/bounds.ts";
 import type { Scenario } from "../../../sim/scenarios/scenario.ts";
+import { describeNightly, seedsOf } from "../../support/nightly.ts";
 
 const SIZES: readonly { readonly agents: number; readonly seeds: readonly number[] }[] = [
-  { agents: 3, seeds: [1, 2, 3] },
-  { agents: 5, seeds: [1, 2] },
+  { agents: 3, seeds: seedsOf("1", "1-3") },
+  { agents: 5, seeds: seedsOf("1", "1-2") },
   { agents: 20, seeds: [1] },
 ];
 
@@ -34,7 +35,7 @@ for (const { agents, seeds } of SIZES) {
   });
 }
 
-describe("200 agents", () => {
+describeNightly("200 agents", () => {
   it("take over the shares of 80 silent agents within 7 s", () => {
     assertGuarantees(scenarioNamed("sigstop-20"), 200, 7);
   });
@@ -110,7 +111,7 @@ describe("agents with 1 to 64 threads keep every guarantee", () => {
 describe(`while agents join, leave and crash, the rate is never low for more than ${CLOSED_IN_CHURN_MS} ms in a row`, () => {
   for (const name of ["churn", "restart-quarter", "restart-storm", "restart-generations"]) {
     it(name, () => {
-      for (const seed of [2, 3, 4]) {
+      for (const seed of seedsOf("2", "2-4")) {
         const { series, fromMs, untilMs } = assertGuarantees(scenarioNamed(name), 20, seed).loads[0]!;
         let [gapMs, longestMs] = [0, 0];
         for (const offered of series.offered.slice(series.indexOf(fromMs), series.indexOf(untilMs))) {

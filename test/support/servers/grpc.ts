@@ -21,7 +21,9 @@ const isMissing =
   spawnSync("protoc", ["--version"]).status !== 0 ||
   !existsSync(join(REFLECTION, "grpc_reflection"));
 export const skip =
-  isMissing && process.env["CI"] === undefined && "gRPC for Python, its reflection or protoc is missing (see .ci/run)";
+  isMissing &&
+  process.env["CI"] === undefined &&
+  "gRPC for Python, its reflection or protoc is missing (see .ci/install)";
 
 /** Returns the `protos` of a published plan that calls these methods of `test.Test`. */
 export function protosFor(...methods: string[]) {

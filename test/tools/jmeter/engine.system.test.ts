@@ -17,6 +17,7 @@ import { parsePlan } from "../../../node/plan/parse.ts";
 import { startTarget } from "../../engine/support.ts";
 import { JMETER } from "../../support/jmeter.ts";
 import { element, group, http, jmx, script, timer } from "../../support/jmx.ts";
+import { itNightly } from "../../support/nightly.ts";
 import { until } from "../../support/until.ts";
 
 const RATE = 40;
@@ -147,25 +148,31 @@ describe("a JVM", { skip: JMETER.skip }, () => {
     }
   });
 
-  it("sends no burst and no arrival twice after that lapse, that crash and a stall, and counts the rest", async (t) => {
-    await moreArrivals(RATE);
-    process.kill(pid(), "SIGSTOP");
-    await sleep(700);
-    process.kill(pid(), "SIGCONT");
-    await moreArrivals(RATE * 1.5);
-    await engine.close();
+  itNightly(
+    "sends no burst and no arrival twice after that lapse, that crash and a stall, and counts the rest",
+    async (t) => {
+      await moreArrivals(RATE);
+      process.kill(pid(), "SIGSTOP");
+      await sleep(700);
+      process.kill(pid(), "SIGCONT");
+      await moreArrivals(RATE * 1.5);
+      await engine.close();
 
-    const all = arrivals();
-    const countFrom = ({ sentMs: fromMs }) => all.filter(({ sentMs }) => sentMs >= fromMs && sentMs < fromMs + 1000);
-    const busiest = Math.max(...all.map((first) => countFrom(first).length));
-    t.diagnostic(`the busiest second had ${busiest} arrivals at a rate of ${RATE}`);
-    // A busy machine also holds up threads that have started on time, which the bound must allow for.
-    assert.ok(busiest <= RATE * 1.25, `${busiest}`);
-    assert.equal(new Set(all.map(({ number }) => number)).size, all.length);
-    const skipped = Math.max(...all.map(({ number }) => number)) - all.length;
-    const { dropped } = latest.totals.scenarios[1];
-    const late = dropped[DROP_REASONS.indexOf("late")];
-    assert.ok(late > 0 && Math.abs(skipped - late) <= RATE / 2, `${skipped} were skipped, and ${late} counted as late`);
-    assert.deepEqual(aborts, []);
-  });
+      const all = arrivals();
+      const countFrom = ({ sentMs: fromMs }) => all.filter(({ sentMs }) => sentMs >= fromMs && sentMs < fromMs + 1000);
+      const busiest = Math.max(...all.map((first) => countFrom(first).length));
+      t.diagnostic(`the busiest second had ${busiest} arrivals at a rate of ${RATE}`);
+      // A busy machine also holds up threads that have started on time, which the bound must allow for.
+      assert.ok(busiest <= RATE * 1.25, `${busiest}`);
+      assert.equal(new Set(all.map(({ number }) => number)).size, all.length);
+      const skipped = Math.max(...all.map(({ number }) => number)) - all.length;
+      const { dropped } = latest.totals.scenarios[1];
+      const late = dropped[DROP_REASONS.indexOf("late")];
+      assert.ok(
+        late > 0 && Math.abs(skipped - late) <= RATE / 2,
+        `${skipped} were skipped, and ${late} counted as late`,
+      );
+      assert.deepEqual(aborts, []);
+    },
+  );
 });

@@ -57,7 +57,7 @@ it("refuses what an agent could not run or write", () => {
 
 it("the image has the Locust that CI tests", () => {
   const pinOf = (file) => /locust==[\d.]+/.exec(readFileSync(new URL(`../../../${file}`, import.meta.url), "utf8"))[0];
-  assert.equal(pinOf("Dockerfile"), pinOf(".ci/run"));
+  assert.equal(pinOf("Dockerfile"), pinOf(".ci/install"));
 });
 
 it("gives a file no secret of the agent that its operator has not shared, whatever the plan names", () => {

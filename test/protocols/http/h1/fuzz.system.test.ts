@@ -1,8 +1,9 @@
 // Compares the built-in HTTP/1.1 client with undici's parser on random input and on request smuggling patterns.
-// Schedule: background, because it uses no clock.
+// Kind: simulated, because it uses no clock.
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
+import { IS_NIGHTLY } from "../../../support/nightly.ts";
 import { Random } from "../../../support/random.ts";
 import { compare } from "./fuzz/compare.ts";
 import { CORPUS } from "./fuzz/corpus.ts";
@@ -10,8 +11,8 @@ import { conversation, cut } from "./fuzz/generate.ts";
 import { Oracle } from "./fuzz/oracle.ts";
 import { ours } from "./fuzz/ours.ts";
 
-/** This many cases take about 5 s on a slow machine. `npm run fuzz` runs a million. */
-const CASES = 5_000;
+/** A thousand cases take about a second on a slow machine. */
+const CASES = IS_NIGHTLY ? 200_000 : 5_000;
 const CUTS = 8;
 
 it(`${CASES} random responses in random pieces are parsed as undici parses them, or differ for a known reason`, () => {

@@ -1,4 +1,5 @@
 // Tests that a thread loads the HTTP/2 client only when a request needs it.
+// Process: its own, because no other test may have loaded that client.
 
 import assert from "node:assert/strict";
 import { registerHooks } from "node:module";

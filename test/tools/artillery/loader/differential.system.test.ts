@@ -15,10 +15,11 @@ import { standaloneContext } from "../../../../node/engine/threads/standalone-co
 import { runtimeOf } from "../../../../node/engine/threads/tools.ts";
 import { filesOf } from "../../../../node/loader/files/plan-files.ts";
 import { FakeIo } from "../../../cli/fake-io.ts";
+import { seedsOf } from "../../../support/nightly.ts";
 import { startTarget } from "./golden/target.ts";
 
 const SCENARIOS = 60;
-let state = Number(process.env.SEED ?? 1);
+let state;
 const below = (n) => Math.floor(((state = (Math.imul(state, 1_664_525) + 1_013_904_223) >>> 0) / 2 ** 32) * n);
 const pick = (list) => list[below(list.length)];
 
@@ -101,19 +102,21 @@ async function requestsOf(folder, name, more, flows) {
   return users;
 }
 
-it("a file sends the same requests with and without a processor", async () => {
-  using folder = mkdtempDisposableSync(join(tmpdir(), "loadswarm-differential-"));
-  writeFileSync(join(folder.path, "rows.csv"), "ada,007\n");
-  writeFileSync(join(folder.path, "empty.cjs"), "");
-  const flows = Array.from({ length: SCENARIOS }, (_, i) => flowOf(i));
-  const [plan, script] = await Promise.all([
-    requestsOf(folder.path, "plan.json", {}, flows),
-    requestsOf(folder.path, "script.json", { processor: "empty.cjs" }, flows),
-  ]);
-  const differences = flows.flatMap((flow, i) => {
-    const [own, wanted] = [plan.get(i), script.get(i)];
-    const at = [...own, ...wanted].findIndex((_, n) => own[n] !== wanted[n]);
-    return at < 0 ? [] : `${JSON.stringify(flow.slice(2, -1))}\n  plan:   ${own[at]}\n  script: ${wanted[at]}`;
+for (const seed of seedsOf("1", "1-5"))
+  it(`the file of seed ${seed} sends the same requests with and without a processor`, async () => {
+    state = seed;
+    using folder = mkdtempDisposableSync(join(tmpdir(), "loadswarm-differential-"));
+    writeFileSync(join(folder.path, "rows.csv"), "ada,007\n");
+    writeFileSync(join(folder.path, "empty.cjs"), "");
+    const flows = Array.from({ length: SCENARIOS }, (_, i) => flowOf(i));
+    const [plan, script] = await Promise.all([
+      requestsOf(folder.path, "plan.json", {}, flows),
+      requestsOf(folder.path, "script.json", { processor: "empty.cjs" }, flows),
+    ]);
+    const differences = flows.flatMap((flow, i) => {
+      const [own, wanted] = [plan.get(i), script.get(i)];
+      const at = [...own, ...wanted].findIndex((_, n) => own[n] !== wanted[n]);
+      return at < 0 ? [] : `${JSON.stringify(flow.slice(2, -1))}\n  plan:   ${own[at]}\n  script: ${wanted[at]}`;
+    });
+    assert.ok(differences.length === 0, differences.join("\n"));
   });
-  assert.ok(differences.length === 0, differences.join("\n"));
-});

@@ -7,6 +7,7 @@ import { after, before, describe, it } from "node:test";
 import { FakeIo, runCli } from "../../../cli/fake-io.ts";
 import { AgentProcesses } from "../../../support/agents.ts";
 import { loadswarmWith } from "../../../support/cli.ts";
+import { IS_NIGHTLY } from "../../../support/nightly.ts";
 import { CASES, RESULTS, observe } from "./golden/cases.ts";
 
 const { results } = JSON.parse(readFileSync(RESULTS, "utf8"));
@@ -39,7 +40,8 @@ async function compare(name, flags, differs = /downloaded_bytes/) {
 }
 
 describe("an Artillery file does what it does under Artillery", { concurrency: 3 }, () => {
-  for (const name of CASES)
+  // The other files run as plans below, which differential.system.test.ts compares with this way of running them.
+  for (const name of CASES.filter((each) => IS_NIGHTLY || NOT_AS_PLAN.test(each)))
     it(name, () => compare(name, ["--workers", "1"], COUNTS_BYTES.test(name) ? /^$/ : undefined));
 });
 

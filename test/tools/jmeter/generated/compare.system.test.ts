@@ -1,14 +1,15 @@
 // Compares generated plans with real JMeter: the target's requests, the JTL file, all other files and the exit code.
-// JMETER_SEEDS=1-60 runs more seeds.
+// Kind: real-time, because endless thread groups give exit code 111 if their JVM gets too little CPU.
 
 import assert from "node:assert/strict";
 import { after, before, describe, it } from "node:test";
 import { JMETER } from "../../../support/jmeter.ts";
+import { seedsOf } from "../../../support/nightly.ts";
 import { planOf } from "./plans.ts";
 import { Runs } from "./runs.ts";
 
 const SEEDS_PER_PLAN = 12;
-const [FIRST, LAST = FIRST] = (process.env["JMETER_SEEDS"] ?? "1-12").split("-").map(Number);
+const PLANS = Map.groupBy(seedsOf("1-12", "1-60"), (_, i) => Math.floor(i / SEEDS_PER_PLAN));
 
 /** The columns that depend on time or on the port are left out. So is the URL, as any thread may get any row. */
 const VARYING = ["time", "latency", "connect_time", "idle_time", "thread_counts", "url", "sent_bytes", "bytes"];
@@ -35,9 +36,8 @@ function partOf(seed, { code, requests, files }) {
 const runs = new Runs();
 after(() => runs.close());
 
-for (let first = FIRST; first <= LAST; first += SEEDS_PER_PLAN)
-  describe(`the plan that begins with seed ${first}`, { skip: JMETER.skip }, () => {
-    const seeds = Array.from({ length: Math.min(SEEDS_PER_PLAN, LAST - first + 1) }, (_, i) => first + i);
+for (const seeds of PLANS.values())
+  describe(`the plan that begins with seed ${seeds[0]}`, { skip: JMETER.skip }, () => {
     const results = {};
     before(async () => {
       for (const way of ["jmeter", "alone"]) results[way] = await runs.run(way, planOf(seeds), ARGS);

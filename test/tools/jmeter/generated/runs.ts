@@ -4,9 +4,7 @@ import { execFile } from "node:child_process";
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join, relative } from "node:path";
 import { untilMembers } from "../../../../node/cli/local/spawn-agents.ts";
-import { EXIT } from "../../../../node/common/errors.ts";
 import { filesIn } from "../../../../node/loader/files/project-files.ts";
-import { exitCode } from "../../../../node/summary/exit-code.ts";
 import { findJava } from "../../../../node/tools/jmeter/runtime/find-jmeter.ts";
 import { startTarget } from "../../../engine/support.ts";
 import { AgentProcesses } from "../../../support/agents.ts";
@@ -43,9 +41,8 @@ export class Runs {
       response.writeHead(url.endsWith("/fail") ? 500 : 200).end("body"),
     );
     const to = way === "swarm" ? ["--to", await (this.#url ??= this.#startSwarm()), "--min-agents", "3"] : [];
-    const json = `${cwd}.json`;
     const real = [findJava(env), ...QUICK, "-jar", join(JMETER.home, "bin/ApacheJMeter.jar"), "-j", "../jmeter.log"];
-    const [program, ...words] = way === "jmeter" ? real : [process.execPath, MAIN, "jmeter", ...to, "--json", json];
+    const [program, ...words] = way === "jmeter" ? real : [process.execPath, MAIN, "jmeter", ...to];
     words.push(
       "-n",
       "-t",
@@ -58,14 +55,6 @@ export class Runs {
         done({ code: error === null ? 0 : error.code, output: stderr + stdout }),
       ),
     );
-    // A JVM that has measured how the machine kept it from running rightly gives 111. Every other cause counts, such as
-    // lost VU time.
-    if (ended.code === EXIT.rateNotMet) {
-      const summary = JSON.parse(readFileSync(json, "utf8"));
-      const differences = summary.differences?.filter(({ kind }) => kind !== "load");
-      const generator = { ...summary.generator, starved: 0, pauses: undefined };
-      ended.code = exitCode({ ...summary, differences, generator });
-    }
     const left = filesIn(cwd).map((path) => [relative(cwd, path), readFileSync(path, "utf8")]);
     return { ...ended, requests: target.seen.toSorted(), files: Object.fromEntries(left) };
   }

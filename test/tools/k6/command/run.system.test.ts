@@ -12,6 +12,7 @@ import { CERTIFICATE, EXPIRED_CERTIFICATE, KEY } from "../../../engine/certifica
 import { scriptFile } from "../../../engine/sandbox/support.ts";
 import { startTarget } from "../../../engine/support.ts";
 import { shell } from "../../../support/cli.ts";
+import { itNightly } from "../../../support/nightly.ts";
 import { MAIN } from "../../../support/program.ts";
 import { until } from "../../../support/until.ts";
 
@@ -90,13 +91,13 @@ it("runs a script from a URL, and gives its summary the forms that the flags ask
   assert.deepEqual([version, failed.values], ["1.0.0", { matches: 0, rate: 0, total: 1 }]);
 });
 
-it("keeps the last VU of a ramp to 0 until the ramp ends", async () => {
+itNightly("keeps the last VU of a ramp to 0 until the ramp ends", async () => {
   const script = "export default () => { get(exec.scenario.progress); sleep(0.05); }";
   const { urls } = await run("k6 run -s 4s:0 test.js", script);
   assert.ok(Math.max(...urls.map((url) => Number(url.slice(1)))) > 0.55, String(urls));
 });
 
-it("holds several agents and threads to --rps, and exits with 99 if a threshold aborts the test", async () => {
+itNightly("holds several agents and threads to --rps, and exits with 99 if a threshold aborts the test", async () => {
   const script = `export const options = { thresholds: { http_reqs: [{ threshold: "count<60", abortOnFail: true }] } };
     export default () => get(exec.scenario.startTime);`;
   const { code, stderr } = await run("k6 run --rps 20 -u 3 -d 1m --agents 2 --workers 2 test.js", script);

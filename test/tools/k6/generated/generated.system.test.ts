@@ -1,24 +1,26 @@
 // Runs generated scripts with real k6, in one process and on three agents, and compares what the target receives.
-// `SCRIPT_SEEDS=1-200` or `SCRIPT_SEEDS=7,31` chooses other seeds. The last test takes the swarm apart.
+// The last test takes the swarm apart.
+// Kind: real-time, because its scenarios last a second and must send their load.
 
 import assert from "node:assert/strict";
 import { execFile, spawnSync } from "node:child_process";
-import { randomUUID } from "node:crypto";
-import { readFileSync, rmSync, writeFileSync } from "node:fs";
+import { rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, describe, it } from "node:test";
 import { promisify } from "node:util";
 import { untilMembers, withoutSettings } from "../../../../node/cli/local/spawn-agents.ts";
-import { EXIT } from "../../../../node/common/errors.ts";
 import { AgentProcesses } from "../../../support/agents.ts";
 import { loadswarm, temporaryFolder } from "../../../support/cli.ts";
+import { measure } from "../../../support/measure.ts";
+import { seedsOf } from "../../../support/nightly.ts";
 import { until } from "../../../support/until.ts";
 import { violationsOf } from "./properties.ts";
-import { generate, seedsOf } from "./script.ts";
+import { generate } from "./script.ts";
 import { startTarget } from "./target.ts";
 
-const SEEDS = seedsOf("1-3,51");
-const k6Missing = spawnSync("k6", ["version"]).status !== 0 && "k6 is not on PATH (.ci/run gets it from conda-forge)";
+const SEEDS = seedsOf("2,51", "1-60");
+const k6Missing =
+  spawnSync("k6", ["version"]).status !== 0 && "k6 is not on PATH (.ci/install gets it from conda-forge)";
 
 const folder = temporaryFolder();
 // The scripts make the names of these files and of this variable while they run.
@@ -52,21 +54,23 @@ function written(name: string, source: string): string {
   return join(folder, `${name}.js`);
 }
 
-/** Returns the number of the newest view. On a busy machine the swarm may remove an agent, which then joins again. */
+/** Returns the number of the newest view. Nothing in these runs gives the swarm a reason to change it. */
 async function newestView(): Promise<number> {
   const pages = await Promise.all(agents.map(async ({ apiUrl }) => (await fetch(`${apiUrl}/metrics`)).text()));
   return Math.max(...pages.map((page) => Number(/^loadswarm_swarm_view_id\b.* (\d+)$/m.exec(page)[1])));
 }
 
-async function receivedFrom(...args: string[]) {
-  const json = join(folder, `${randomUUID()}.json`);
-  const view = await newestView();
-  const { flags, received } = target.newRun();
-  const { code, stdout, stderr } = await loadswarm(...args, ...flags, "--json", json);
-  // A busy machine may fail to send some of the load in time, which only the count of iterations shows.
-  assert.ok(code === 0 || code === EXIT.rateNotMet, `exit code ${code}\n${stdout}${stderr}`);
-  const hasNewView = args.includes("--to") && (await newestView()) > view;
-  return { ...received, hasLostLoad: code !== 0, hasNewView, summary: JSON.parse(readFileSync(json, "utf8")) };
+function receivedFrom(...args: string[]) {
+  return measure(async (timed) => {
+    const view = await newestView();
+    const { flags, received } = target.newRun();
+    const { code, stdout, stderr } = await loadswarm(...args, ...flags);
+    const newViews = (await newestView()) - view;
+    timed(() =>
+      assert.deepEqual([code, newViews], [0, 0], `exit code ${code}, ${newViews} new views\n${stdout}${stderr}`),
+    );
+    return received;
+  });
 }
 
 describe("a generated script sends what it sends under k6", { skip: !process.env.CI && k6Missing }, () => {
@@ -91,14 +95,10 @@ describe("a generated script sends what it sends under k6", { skip: !process.env
       await Promise.allSettled(runs);
       const [, alone, shared] = await Promise.all(runs);
       t.diagnostic(`iterations: ${[ofK6, alone, shared].map(({ iteration }) => iteration.length).join(", ")}`);
-      if (shared.hasNewView) t.diagnostic("the swarm changed its view during the run");
       const violations = Object.entries({ k6: ofK6, "one process": alone, "three agents": shared }).flatMap(
         ([place, received]) => violationsOf(script, place, received, ofK6).map((property) => `${place}: ${property}`),
       );
-      assert.ok(
-        violations.length === 0,
-        `${violations.join("\n")}\n${JSON.stringify([script.options, shared.summary.iterations])}`,
-      );
+      assert.ok(violations.length === 0, `${violations.join("\n")}\n${JSON.stringify(script.options)}`);
     });
   }
 });
@@ -136,14 +136,14 @@ describe("every command", { concurrency: true }, () => {
     ["publish", true],
   ]) {
     it(`${words} ramps as k6 does, and keeps a VU through ramps and later scenarios`, async () => {
-      const { iteration, hasNewView } = await receivedFrom(
+      const { iteration } = await receivedFrom(
         ...words.split(" "),
         file,
         ...(isShared ? ["--to", agents[0].apiUrl] : []),
       );
       assert.deepEqual(new Set(iteration.map(({ vu, logins }) => `${vu} ${logins}`)), new Set(["1 1", "2 1", "3 1"]));
       const instances = countOf(iteration, ({ instance }) => instance);
-      assert.ok(instances === 3 || (hasNewView && instances > 3), `${instances} instances`);
+      assert.equal(instances, 3);
       assert.equal(
         countOf(iteration, ({ vu, iter }) => `${vu} ${iter}`),
         iteration.length,

@@ -1,25 +1,25 @@
 // Runs generated scripts against a slow target with real k6, in one process and on three agents, and compares how the VUs
-// are used. `SCRIPT_SEEDS=1-100` chooses other seeds. They run in fours, and during every other four an agent joins and
-// another leaves.
-// Schedule: alone, because a delay of the target or of k6 decides whether an arrival finds a free VU.
+// are used. The seeds run in fours, and during every other four an agent joins and another leaves.
+// Kind: real-time, because a delay of the target or of k6 decides whether an arrival finds a free VU.
 
 import assert from "node:assert/strict";
 import { execFile, spawnSync } from "node:child_process";
 import { rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { after, before, describe, it } from "node:test";
+import { after, before, it } from "node:test";
 import { promisify } from "node:util";
 import { untilMembers, withoutSettings } from "../../../../node/cli/local/spawn-agents.ts";
-import { EXIT } from "../../../../node/common/errors.ts";
 import { AgentProcesses } from "../../../support/agents.ts";
 import { loadswarm, temporaryFolder } from "../../../support/cli.ts";
+import { measure } from "../../../support/measure.ts";
+import { itNightly, seedsOf } from "../../../support/nightly.ts";
 import { checkOutRelease, hasReleasedCommit } from "../../../support/released-version.ts";
 import { until } from "../../../support/until.ts";
 import { figuresOf, generateLoad, loadViolationsOf, startSlowTarget } from "./load.ts";
-import { seedsOf } from "./script.ts";
 
-const BATCHES = Map.groupBy(seedsOf("2,4,30"), (seed) => Math.floor((seed - 1) / 4));
-const k6Missing = spawnSync("k6", ["version"]).status !== 0 && "k6 is not on PATH (.ci/run gets it from conda-forge)";
+const BATCHES = Map.groupBy(seedsOf("29,30", "1-48"), (seed) => Math.floor((seed - 1) / 4));
+const k6Missing =
+  spawnSync("k6", ["version"]).status !== 0 && "k6 is not on PATH (.ci/install gets it from conda-forge)";
 
 const folder = temporaryFolder();
 const target = await startSlowTarget();
@@ -54,49 +54,46 @@ async function runK6(seed: number, isLong: boolean) {
 
 function start({ seed, script, file, k6 }) {
   const [alone, shared] = [target.newRun(), target.newRun()];
-  const ended = Promise.allSettled([
+  const ended = Promise.all([
     loadswarm("run", file, "--json", "-", "--workers", String([1, 2, 8][seed % 3]), ...alone.flags),
     loadswarm("publish", file, "--json", "-", "--to", agents[0].apiUrl, ...shared.flags),
   ]);
-  return { script, ended, k6, alone: alone.seen, shared: shared.seen };
+  return { seed, script, ended, k6, alone: alone.seen, shared: shared.seen };
+}
+
+async function compare(t, timed, seeds: number[], hasMoves: boolean) {
+  assert.ok(!k6Missing, String(k6Missing));
+  for (const { apiUrl } of agents) await untilMembers(apiUrl, 3, 60_000);
+  const runs = (await Promise.all(seeds.map((seed) => runK6(seed, hasMoves)))).map(start);
+  if (hasMoves) {
+    await until("the swarm sends", () => runs.every(({ shared }) => shared.iterations > 0));
+    await startAgent();
+    await untilMembers(agents[0].apiUrl, 4, 60_000);
+    await agents.splice(1, 1)[0].leave();
+  }
+  await Promise.all(runs.map(({ ended }) => ended));
+  for (const { seed, alone, shared } of runs)
+    assert.equal(alone.twice + shared.twice, 0, `seed ${seed} ran a VU twice`);
+  for (const { seed, script, ended, k6, alone, shared } of runs) {
+    const ours = await ended;
+    for (const { code, stderr } of ours)
+      timed(() => assert.equal(code, 0, `seed ${seed} exits with ${code}\n${stderr}`));
+    for (const [i, seen] of [alone, shared].entries()) seen.ledger = JSON.parse(ours[i].stdout).iterations;
+    const figures = `k6: ${figuresOf(k6)}\none process: ${figuresOf(alone)}\nthree agents: ${figuresOf(shared)}`;
+    t.diagnostic(figures);
+    const violations = [
+      ...loadViolationsOf(script, alone, k6, false).map((property) => `one process: ${property}`),
+      ...loadViolationsOf(script, shared, k6, hasMoves).map((property) => `three agents: ${property}`),
+    ];
+    const what = `seed ${seed}: ${JSON.stringify(script.scenario)}, ${script.holdMs} ms each`;
+    timed(() => assert.ok(violations.length === 0, [...violations, what, figures].join("\n")));
+  }
 }
 
 for (const [batch, seeds] of BATCHES) {
   const hasMoves = batch % 2 === 0;
-  const name = `VUs are used as k6 uses them${hasMoves ? ", through a join and a leave" : ""}`;
-  describe(name, { skip: !process.env.CI && k6Missing }, () => {
-    let runs;
-    before(async () => {
-      assert.ok(!k6Missing, String(k6Missing));
-      for (const { apiUrl } of agents) await untilMembers(apiUrl, 3, 60_000);
-      const references = await Promise.all(seeds.map((seed) => runK6(seed, hasMoves)));
-      runs = new Map(references.map((reference) => [reference.seed, start(reference)]));
-      if (hasMoves) {
-        await until("the swarm sends", () => runs.values().every(({ shared }) => shared.iterations > 0));
-        await startAgent();
-        await untilMembers(agents[0].apiUrl, 4, 60_000);
-        await agents.splice(1, 1)[0].leave();
-      }
-      await Promise.all(runs.values().map(({ ended }) => ended));
-    });
-
-    for (const seed of seeds)
-      it(`seed ${seed}`, async (t) => {
-        const { script, ended, k6, alone, shared } = runs.get(seed);
-        const ours = await ended;
-        // The counts below show whether load was lost.
-        for (const { value } of ours) assert.ok([0, EXIT.rateNotMet].includes(value.code), value.stdout + value.stderr);
-        for (const [i, seen] of [alone, shared].entries()) seen.ledger = JSON.parse(ours[i].value.stdout).iterations;
-        const figures = `k6: ${figuresOf(k6)}\none process: ${figuresOf(alone)}\nthree agents: ${figuresOf(shared)}`;
-        t.diagnostic(figures);
-        const violations = [
-          ...loadViolationsOf(script, alone, k6, false).map((property) => `one process: ${property}`),
-          ...loadViolationsOf(script, shared, k6, hasMoves).map((property) => `three agents: ${property}`),
-        ];
-        const what = `${JSON.stringify(script.scenario)}, ${script.holdMs} ms each`;
-        assert.ok(violations.length === 0, [...violations, what, figures].join("\n"));
-      });
-  });
+  const name = `seeds ${seeds.join(", ")} use VUs as k6 does${hasMoves ? ", through a join and a leave" : ""}`;
+  it(name, { skip: !process.env.CI && k6Missing }, (t) => measure((timed) => compare(t, timed, seeds, hasMoves)));
 }
 
 /** Writes a script with an arrival rate. `holdMs` is an expression, in which `draw` is fixed for each arrival and below 1. */
@@ -123,15 +120,18 @@ it("four VUs that are 85 % busy send every arrival, on any threads, agents and z
     ["run", "--agents", "2", "--workers", "1", "--zones", "eu=3,us=1"],
     ["publish", "--to", agents[0].apiUrl],
   ];
-  const runs = commands.map(async (command) => {
-    const { flags, seen } = target.newRun();
-    const { stdout, stderr } = await loadswarm(...command, file, ...flags);
-    assert.deepEqual([seen.iterations, seen.vus.size, seen.twice], [9, 4, 0], `${command}\n${stdout}${stderr}`);
-  });
+  const runs = commands.map((command) =>
+    measure(async (timed) => {
+      const { flags, seen } = target.newRun();
+      const { stdout, stderr } = await loadswarm(...command, file, ...flags);
+      assert.equal(seen.twice, 0, `${command} ran a VU twice`);
+      timed(() => assert.deepEqual([seen.iterations, seen.vus.size], [9, 4], `${command}\n${stdout}${stderr}`));
+    }),
+  );
   await Promise.all(runs);
 });
 
-it("a script with one preallocated VU spreads when it computes too much for one thread", async () => {
+itNightly("a script with one preallocated VU spreads when it computes too much for one thread", async () => {
   await untilMembers(agents[0].apiUrl, 3, 60_000);
   // The loop waits for the clock, so an iteration takes about as long on a busy machine.
   const compute = "(() => { for (const end = Date.now() + 50; Date.now() < end; ); return 0; })()";
@@ -142,9 +142,8 @@ it("a script with one preallocated VU spreads when it computes too much for one 
   assert.ok(seen.iterations >= 180 && seen.twice === 0, `${figuresOf(seen)}\n${stdout}`);
 });
 
-const asked = { skip: !process.env.RANDOM_DURATIONS && "it needs an idle machine and RANDOM_DURATIONS=1" };
 for (const [name, holdMs] of Object.entries({ uniform: "840 * draw", exponential: "-420 * Math.log(1 - draw)" }))
-  it(`60 VUs that are 70 % busy with ${name} durations drop at most 1 % more than k6`, asked, async (t) => {
+  itNightly(`60 VUs that are 70 % busy with ${name} durations drop at most 1 % more than k6`, async (t) => {
     await untilMembers(agents[0].apiUrl, 3, 60_000);
     const file = arrivalScript(name, { rate: 100, duration: "40s", preAllocatedVUs: 60 }, holdMs);
     const [k6, shared] = [target.newRun(), target.newRun()];
@@ -175,7 +174,7 @@ it("an agent warns before the start if a script's VUs will not fit its memory", 
 
 const releaseMissing = !process.env.CI && !hasReleasedCommit() && "the last release is not in this clone";
 
-it(
+itNightly(
   "busy VUs that are shared with the last release run once each, and lose no arrival",
   { skip: releaseMissing },
   async (t) => {

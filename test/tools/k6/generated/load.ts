@@ -74,8 +74,8 @@ export const figuresOf = ({ iterations, vus, sockets, peak, twice, ledger }) =>
 export function loadViolationsOf({ scenario, hasTooFewVus }, seen, ofK6, hasMoved: boolean): string[] {
   const limit = scenario.maxVUs ?? scenario.vus;
   const missing = ofK6.iterations - seen.iterations;
-  // After a stall of the machine, late arrivals are made up when VUs are free again. k6 drops them.
-  const madeUp = seen.ledger.madeUp ?? 0;
+  // Arrivals that wait for a VU which the test has moved are made up when VUs are free again. k6 has no such wait.
+  const madeUp = hasMoved ? (seen.ledger.madeUp ?? 0) : 0;
   // The tools disagree on an arrival at the very end. With constant VUs, each may fit in one more iteration or not.
   const edge = scenario.executor === "constant-vus" ? limit : "timeUnit" in scenario ? 1 : 0;
   const allowed = hasTooFewVus ? Math.max(edge, 0.05 * ofK6.iterations) : edge;
@@ -84,7 +84,6 @@ export function loadViolationsOf({ scenario, hasTooFewVus }, seen, ofK6, hasMove
   // Until every VU has had an arrival, the one at the very end adds a VU.
   const slack = ofK6.iterations <= ofK6.vus.size ? 1 : 0;
   const properties = {
-    "no VU runs twice at once": seen.twice === 0,
     "no more iterations run at once than there are VUs": seen.peak <= limit && Math.max(...seen.vus) <= limit,
     "about as many iterations run at once as in k6": Math.abs(seen.peak - ofK6.peak) <= Math.max(1, ofK6.peak / 4),
     // While a VU is moving, an arrival may take one of those that k6 would not have needed.

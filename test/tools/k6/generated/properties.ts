@@ -23,11 +23,9 @@ function mayHaveMoved(script, place: string, name: string): boolean {
   return isLater && canMove && hasOverlap(script);
 }
 
-/** Any VU may move when the swarm changes its view. It then starts afresh, and repeats none of its numbers. */
-function vuProperties(script, place: string, { iteration: all, hasNewView }) {
+function vuProperties(script, place: string, { iteration: all }) {
   const byInstance = [...Map.groupBy(all, ({ instance }) => instance).values()];
-  const unmoved = hasNewView ? [] : all;
-  const settled = unmoved.filter(({ name }) => !mayHaveMoved(script, place, name));
+  const settled = all.filter(({ name }) => !mayHaveMoved(script, place, name));
   return {
     "__VU and __ITER are never sent twice": isUnique(all.map(({ vu, iter }) => `${vu} ${iter}`)),
     "__VU and iterationInScenario are never sent twice": isUnique(
@@ -42,7 +40,7 @@ function vuProperties(script, place: string, { iteration: all, hasNewView }) {
     "VUs share no variables": byInstance.every((own) => own.every(({ vu }) => vu === own[0].vu)),
     "__ITER counts the VU's iterations": settled.every(({ iter, runs }) => iter === runs),
     "iterationInInstance is __ITER": all.every(({ iter, iterationInInstance }) => iter === iterationInInstance),
-    "iterationInScenario counts from 0": unmoved.every((one) => one.iterationInScenario === one.runsInScenario),
+    "iterationInScenario counts from 0": all.every((one) => one.iterationInScenario === one.runsInScenario),
     "a VU logs in once": all.every(
       ({ login, instance, isLogin, runs }) => login === instance && isLogin === (runs === 0),
     ),
@@ -55,15 +53,10 @@ function vuProperties(script, place: string, { iteration: all, hasNewView }) {
   };
 }
 
-/** The swarm repeats the setup or teardown of an agent that it has removed, and keeps the result of one setup. */
-function dataProperties({ setup, teardown, iteration, hasNewView }) {
-  const kept = setup.find((one) => one.data.token === teardown[0]?.data?.token);
-  const { data, rows } = kept ?? { data: {}, rows: [] };
-  const isOnce = ({ length }) => length === 1 || (hasNewView && length > 1);
+function dataProperties({ setup, teardown, iteration }) {
+  const { data, rows } = setup[0] ?? { data: {}, rows: [] };
   return {
-    "setup and teardown run once, as VU 0": [setup, teardown].every(
-      (runs) => isOnce(runs) && runs.every(({ vu }) => vu === 0),
-    ),
+    "setup and teardown run once, as VU 0": [setup, teardown].every((runs) => runs.length === 1 && runs[0].vu === 0),
     "teardown gets setup's data": teardown.every((one) => isDeepStrictEqual(one.data, data)),
     "each VU has its own copy of setup's data": iteration.every(
       (one) => one.token === data.token && one.uses === one.runs,
@@ -74,14 +67,7 @@ function dataProperties({ setup, teardown, iteration, hasNewView }) {
   };
 }
 
-/** An agent that stalls for seconds at a scenario's start loses its iterations, and the summary must count them. */
-function mayBeMissing(name: string, place: string, { summary, hasNewView }): number {
-  if (place !== "three agents") return 0;
-  const { lost, started, completed } = summary.scenarios[name].iterations;
-  return lost + (hasNewView ? started - completed : 0);
-}
-
-function scenarioProperties({ name, isPatient, options: { executor, vus, iterations } }, place: string, received) {
+function scenarioProperties({ name, isPatient, options: { executor, vus, iterations } }, received) {
   const own = received.iteration.filter((one) => one.name === name);
   const byVu = [...Map.groupBy(own, ({ vu }) => vu).values()];
   const total = executor === "per-vu-iterations" ? vus * iterations : iterations;
@@ -89,8 +75,7 @@ function scenarioProperties({ name, isPatient, options: { executor, vus, iterati
   return {
     "a scenario has no more VUs than it asks for": vus === undefined || byVu.length <= vus,
     "fixed iterations are numbered from 0": total === undefined || numbers.isSubsetOf(new Set(range(total))),
-    "all fixed iterations run":
-      total === undefined || !isPatient || total - numbers.size <= mayBeMissing(name, place, received),
+    "all fixed iterations run": total === undefined || !isPatient || numbers.size === total,
     "each VU runs its own iterations":
       executor !== "per-vu-iterations" || byVu.every(({ length }) => length <= iterations),
     "a scenario sees the same constants in all iterations": own.every((one) =>
@@ -99,7 +84,7 @@ function scenarioProperties({ name, isPatient, options: { executor, vus, iterati
   };
 }
 
-/** These values must be those that k6 sent. A short scenario may have sent nothing on a busy machine. */
+/** These values must be those that k6 sent. A short scenario may have sent nothing. */
 function comparisons(script, received, ofK6) {
   const constantsOf = ({ iteration }, name: string) => iteration.find((one) => one.name === name)?.constants;
   const pairs = script.scenarios.map(({ name }) => [constantsOf(received, name), constantsOf(ofK6, name)]);
@@ -121,10 +106,10 @@ function comparisons(script, received, ofK6) {
 /** Returns the properties that do not hold. `place` is "k6", "one process" or "three agents". */
 export function violationsOf(script, place: string, received, ofK6): string[] {
   const groups = [
-    { "iterations run": received.iteration.length > 0 || received.hasLostLoad === true },
+    { "iterations run": received.iteration.length > 0 },
     vuProperties(script, place, received),
     dataProperties(received),
-    ...script.scenarios.map((scenario) => scenarioProperties(scenario, place, received)),
+    ...script.scenarios.map((scenario) => scenarioProperties(scenario, received)),
     comparisons(script, received, ofK6),
   ];
   return [...new Set(groups.flatMap((group) => Object.keys(group).filter((property) => !group[property])))];

@@ -15,14 +15,6 @@ const FIRST_ITERATION_TESTS = [
   "login === null",
 ];
 
-/** Returns the seeds that the variable `SCRIPT_SEEDS` names, as in `1-20,31`, or else the `usual` ones. */
-export function seedsOf(usual: string): number[] {
-  return (process.env.SCRIPT_SEEDS ?? usual).split(",").flatMap((part) => {
-    const [first, last = first] = part.split("-").map(Number);
-    return Array.from({ length: last - first + 1 }, (_, i) => first + i);
-  });
-}
-
 function stagesOf(random: Random, max: number) {
   const target = () => random.integer(1, max);
   const step = (to: number) => [

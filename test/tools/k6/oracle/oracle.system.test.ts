@@ -6,10 +6,11 @@ import { join } from "node:path";
 import { describe, it } from "node:test";
 import { EXIT } from "../../../../node/common/errors.ts";
 import { loadswarmWith } from "../../../support/cli.ts";
+import { measure } from "../../../support/measure.ts";
 import { goldenFile, NAMES, outcomeOf, SCRIPTS, SECRETS, type Tool } from "./outcome.ts";
 
-/** A busy machine can take enough from a run of seconds to give exit code 111, which k6 does not have. */
-const lastsSeconds = (name: string) => /\bduration: "\ds"/.test(readFileSync(join(SCRIPTS, name), "utf8"));
+/** A stall can take enough VU time from these scripts to give exit code 111, which k6 does not have. */
+const TIMED = ["options/graceful-stop.js", "options/stages.js", "options/timed-executors.js"];
 
 const loadswarm: Tool = async (name, flags, env) => {
   const args = [
@@ -24,7 +25,7 @@ const loadswarm: Tool = async (name, flags, env) => {
     ...flags,
   ];
   const { code, stdout, stderr } = await loadswarmWith(env, ...args);
-  return { code: code === EXIT.rateNotMet && lastsSeconds(name) ? EXIT.pass : code, output: stdout + stderr };
+  return { code, output: stdout + stderr };
 };
 
 /** Each function turns k6's outcome into ours. docs/from-k6.md lists these differences. */
@@ -34,9 +35,18 @@ const BY_DESIGN = {
 
 const SECRET = readFileSync(join(SECRETS, "api_key"), "utf8").trim();
 
+function run(name: string) {
+  if (!TIMED.includes(name)) return outcomeOf(name, loadswarm);
+  return measure(async (timed) => {
+    const ran = await outcomeOf(name, loadswarm);
+    timed(() => assert.notEqual(ran.outcome.exitCode, EXIT.rateNotMet, ran.output));
+    return ran;
+  });
+}
+
 function compare(name: string) {
-  it(name, { timeout: 120_000 }, async (t) => {
-    const { outcome, output } = await outcomeOf(name, loadswarm);
+  it(name, { timeout: 300_000 }, async (t) => {
+    const { outcome, output } = await run(name);
     const k6 = JSON.parse(readFileSync(goldenFile(name), "utf8"));
     try {
       assert.deepEqual(outcome, BY_DESIGN[name]?.(k6) ?? k6);

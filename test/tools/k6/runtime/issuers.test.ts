@@ -1,4 +1,5 @@
 // Tests that `tlsAIAFetch` completes a server's chain, and that nothing fetched becomes a root or bypasses the guard.
+// Process: its own, because it replaces the trusted authorities.
 
 import assert from "node:assert/strict";
 import { generateKeyPairSync, sign, X509Certificate } from "node:crypto";

@@ -7,6 +7,7 @@ import { join } from "node:path";
 import { after, before, describe, it } from "node:test";
 import { untilMembers } from "../../../../node/cli/local/spawn-agents.ts";
 import { AgentProcesses } from "../../../support/agents.ts";
+import { itNightly } from "../../../support/nightly.ts";
 import { LOCUST_2 } from "../../../support/python.ts";
 import { until } from "../../../support/until.ts";
 import { EXPECTED, locust, outcome, place } from "./distributed-files.ts";
@@ -57,7 +58,7 @@ describe("on three agents", { skip: LOCUST_2.skip }, () => {
       assert.deepEqual(result, expected, stderr);
     });
 
-  it("publish is a master too, and says that --detach is none", async () => {
+  itNightly("publish is a master too, and says that --detach is none", async () => {
     const line = `publish reports.py --vus 2 --duration 4s --target HOST ${to}`;
     const { result, stderr } = await outcome(ours, line);
     assert.deepEqual(result, EXPECTED["reports.py -u 2 -t 4"], stderr);
@@ -106,7 +107,7 @@ describe("on three agents", { skip: LOCUST_2.skip }, () => {
     await rm(cwd, { recursive: true });
   });
 
-  it("keeps the load when the command dies, and the index when a process does", async () => {
+  itNightly("keeps the load when the command dies, and the index when a process does", async () => {
     using target = await startTarget();
     using command = ours(locust(`lasting.py -u 3 ${to}`).replace("HOST", target.url), place);
     const workers = () => [...new Set(target.received)].map((line) => line.split("/").slice(2).map(Number));
@@ -127,7 +128,7 @@ describe("on three agents", { skip: LOCUST_2.skip }, () => {
     await stopAll();
   });
 
-  it("runs all users if a worker has quit and an agent then joins", async () => {
+  itNightly("runs all users if a worker has quit and an agent then joins", async () => {
     using target = await startTarget();
     using command = ours(locust(`one-quits.py -u 30 ${to}`).replace("HOST", target.url), place);
     // Each request names its worker and that worker's number of users. The count must hold for several rounds.

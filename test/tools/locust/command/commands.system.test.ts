@@ -8,6 +8,7 @@ import { DEFAULT_OPTIONS } from "../../../../examples/target/options.ts";
 import { startTarget as startShop } from "../../../../examples/target/target.ts";
 import { startAgent } from "../../../../node/api/start.ts";
 import { configOf } from "../../../agent/support.ts";
+import { itNightly } from "../../../support/nightly.ts";
 import { LOCUST_2 } from "../../../support/python.ts";
 import { until } from "../../../support/until.ts";
 import { folderWith, ours, startTarget } from "./support.ts";
@@ -125,7 +126,7 @@ thresholds: { http_reqs: ["count>2"] }`;
     }
   });
 
-  it("has its breaking point found in users", async () => {
+  itNightly("has its breaking point found in users", async () => {
     using target = await startTarget();
     const place = { python, cwd: folderWith({ "one.py": ONE_FILE }) };
     const line = `breakpoint one.py --target ${target.url} --vus 2 --max-vus 3 --step-duration 4s --recovery 0s --json`;

@@ -6,6 +6,7 @@ import { describe, it } from "node:test";
 import { EXIT } from "../../../../node/common/errors.ts";
 import { exitCode } from "../../../../node/summary/exit-code.ts";
 import { verdictOf } from "../../../../node/summary/verdict.ts";
+import { itNightly } from "../../../support/nightly.ts";
 import { LOCUST_2 } from "../../../support/python.ts";
 import { until } from "../../../support/until.ts";
 import { isRunning, publish, runOnAgent, startOwnAgent, startTarget } from "./support.ts";
@@ -109,14 +110,14 @@ describe("a locustfile that causes trouble", { concurrency: 2 }, () => {
     );
   });
 
-  it("survives a printed line of 600 MiB", LOCUST_2, async () => {
+  itNightly("survives a printed line of 600 MiB", LOCUST_2, async () => {
     using target = await startTarget();
     const { summary, log } = await runOnAgent(trouble(target, "Printing"));
     assert.deepEqual([summary.state, target.to("/printed").length], ["finished", 1]);
     assert.match(log, /^info x+…$/m);
   });
 
-  it("calls the generator the bottleneck if Python is saturated", LOCUST_2, async () => {
+  itNightly("calls the generator the bottleneck if Python is saturated", LOCUST_2, async () => {
     using target = await startTarget();
     // The first and the last second are not judged, and on a busy machine the users may start a second late.
     const { summary } = await runOnAgent(trouble(target, "Busy", { users: 5, spawnRate: 5, duration: "6s" }));

@@ -1,4 +1,4 @@
-// Schedule: background, because it only runs ruff and mypy, with the settings in pyproject.toml.
+// Runs ruff and mypy, with the settings in pyproject.toml.
 
 import assert from "node:assert/strict";
 import { it } from "node:test";

@@ -1,4 +1,4 @@
-// Schedule: alone, because it holds the takeover of users to its time.
+// Tests what becomes of Locust's users and processes when agents die, join and hang.
 
 import assert from "node:assert/strict";
 import { existsSync, rmSync, writeFileSync } from "node:fs";
@@ -8,6 +8,7 @@ import { untilMembers } from "../../../../node/cli/local/spawn-agents.ts";
 import { untilFullPace } from "../../../chaos/full-pace.ts";
 import { AgentProcesses } from "../../../support/agents.ts";
 import { loadswarm, PRIVATE_FOLDERS, temporaryFolder } from "../../../support/cli.ts";
+import { itNightly } from "../../../support/nightly.ts";
 import { LOCUST_2 } from "../../../support/python.ts";
 import { until } from "../../../support/until.ts";
 import { countsOf, FILES, finalSummary, isRunning, parentOf, publish, startOwnAgent, startTarget } from "./support.ts";
@@ -45,7 +46,7 @@ async function startSwarm(t, count) {
   return { own, agents, add };
 }
 
-it("keeps 60 users and their classes while agents die, join and hang", LOCUST_2, async (t) => {
+itNightly("keeps 60 users and their classes while agents die, join and hang", LOCUST_2, async (t) => {
   using target = await startTarget();
   const { own, agents, add } = await startSwarm(t, 3);
   const run = await publish(own, { file: "present.py", host: target.url, users: 60, spawnRate: 60 });

@@ -1,28 +1,29 @@
-// Compares random call shapes with a synchronous run. Set SHAPE_SEEDS to try more of them.
+// Compares random call shapes with a synchronous run.
 
 import assert from "node:assert/strict";
 import { it } from "node:test";
+import { seedsOf } from "../../../../support/nightly.ts";
 import { Random } from "../../../../support/random.ts";
 import { compile, run, runPlainly, scriptOf } from "./harness.ts";
 import { generateBody } from "./shape-generator.ts";
 
-const SEEDS = Number(process.env.SHAPE_SEEDS ?? 120);
+const SEEDS = seedsOf("1-120", "1-1000");
 
 it("gives generated scripts the effects of a synchronous run", async () => {
   let blocked = 0;
-  for (let seed = 1; seed <= SEEDS; seed++) {
+  for (const seed of SEEDS) {
     const body = generateBody(new Random(seed), false);
     const expected = await runPlainly(body);
     const { effects, unsupported } = await run(await compile({ "main.js": scriptOf(body) }));
     assert.deepEqual({ effects, unsupported }, { effects: expected, unsupported: [] }, `seed ${seed}:\n${body}`);
     if (expected.some((effect) => effect.startsWith("end"))) blocked++;
   }
-  assert.ok(blocked > SEEDS / 2);
+  assert.ok(blocked > SEEDS.length / 2);
 });
 
 it("never lets a generated script differ in silence where it cannot wait", async (t) => {
   const outcomes = { right: 0, refused: 0, reported: 0 };
-  for (let seed = 1; seed <= SEEDS; seed++) {
+  for (const seed of SEEDS) {
     const body = generateBody(new Random(-seed), true);
     const program = await compile({ "main.js": scriptOf(body) }).catch((error) => {
       assert.match(error.message, /^main\.js:\d+:\d+: a blocking call/, `seed ${seed}:\n${body}`);

@@ -1,12 +1,13 @@
-// Builds the image with JMeter, and runs the example plan in it. That takes minutes, so it needs JMETER_IMAGE=1.
+// Builds the image with JMeter, and runs the example plan in it. It needs root.
 
 import assert from "node:assert/strict";
 import { it } from "node:test";
 import { DEFAULT_OPTIONS } from "../../../examples/target/options.ts";
 import { startTarget } from "../../../examples/target/target.ts";
+import { clusterMissing } from "../../kubernetes/cluster/cluster.ts";
 import { shell } from "../../support/cli.ts";
 
-const skip = !process.env["JMETER_IMAGE"] && "set JMETER_IMAGE=1 to build the image, as root";
+const skip = !process.env["CI"] && (clusterMissing() ?? false);
 
 it("the image runs examples/shop/shop.jmx", { skip }, async (t) => {
   const target = await startTarget({ ...DEFAULT_OPTIONS, port: 0 });

@@ -1,6 +1,5 @@
-// Schedule: alone, because it holds the takeover of a throughput timer to its time.
-//
 // Runs JMeter plans on three agents, and judges the totals by what the target has received.
+// Kind: real-time, because it holds the takeover of a throughput timer to its time.
 
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";

@@ -1,15 +1,16 @@
 // Runs weighted zones on real agents at three sites, kills agents, and judges by the source addresses in nginx's log.
-// Schedule: alone, because it holds guarantees to their times.
+// Kind: real-time, because it holds guarantees to their times.
 
 import assert from "node:assert/strict";
-import { after, before, describe, it } from "node:test";
+import { it } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 import { onTime, twice } from "../chaos/figures.ts";
 import { untilFullPace } from "../chaos/full-pace.ts";
 import { NginxTarget } from "../chaos/nginx-log.ts";
-import { longestStall } from "../chaos/run-scenario.ts";
 import { Starvation } from "../chaos/starvation.ts";
 import { chaosMissing, type OpenTestbed, openTestbed } from "../chaos/testbed.ts";
+import { measure } from "../support/measure.ts";
+import { longestStallMs } from "../support/stall-detector.ts";
 import { until } from "../support/until.ts";
 import { DELAY_MS, JITTER_MS } from "./delay-relay.ts";
 import { Sites, ZONES } from "./sites.ts";
@@ -25,11 +26,8 @@ const [KILL_S, LOSS_S, END_S] = [6, 18, 24];
 const START_S = 2;
 /** The delaying proxy accepts connections for a dead agent, so the bound is that for a silent one. */
 const TAKEOVER_S = 8;
-/** The next three bounds are those of the chaos tests. */
 /** At most this much of the agents' measured wait for a core is excused in a second. */
 const MAX_EXCUSED_MS = 50;
-/** A failed attempt is repeated only if a timer thread saw the host stall for longer than `STALL_MS`. */
-const [ATTEMPTS, STALL_MS] = [2, 30];
 
 const missing = chaosMissing();
 const skip = process.env["CI"] === undefined && missing !== null ? missing : false;
@@ -46,13 +44,7 @@ async function run(name: string, seconds: number, thresholds = {}) {
     ZONES.map((zone) => [zone, hits.filter(({ from }) => from === sites.sourceOf(zone))]),
   );
   const startMs = Date.parse(ended.summary.startedAt!);
-  return {
-    ...ended,
-    hits,
-    byZone,
-    startMs,
-    stallMs: longestStall(testbed.metronome, startMs, startMs + 1000 * seconds),
-  };
+  return { ...ended, hits, byZone, startMs };
 }
 
 async function killDuringRun(): Promise<void> {
@@ -74,7 +66,7 @@ async function statesUntil(end: Promise<unknown>): Promise<Set<string>> {
   return seen;
 }
 
-async function measure(): Promise<void> {
+async function runBoth(): Promise<void> {
   await sites.start();
   const thresholds = ZONES.map((zone) => [`http_req_duration{zone:${zone}}`, [`med<${DELAY_MS - JITTER_MS}`]]);
   const running = run("calm", CALM_S, Object.fromEntries(thresholds));
@@ -118,7 +110,7 @@ const CHECKS = {
   "keeps those shares in each second between the start and the kill": () => assertShares(troubled, START_S, KILL_S - 1),
   "starts all zones within 100 ms"() {
     const startsMs = ZONES.map((zone) => troubled.byZone[zone][0].atMs - troubled.startMs);
-    const stallMs = longestStall(testbed.metronome, troubled.startMs, troubled.startMs + 100);
+    const stallMs = longestStallMs(troubled.startMs, troubled.startMs + 100);
     const measured = `The zones began after ${startsMs.join(", ")} ms, and the host stalled for ${stallMs} ms.`;
     assert.ok(Math.max(...startsMs) - Math.min(...startsMs) <= 100 + stallMs, measured);
     return measured;
@@ -137,8 +129,7 @@ const CHECKS = {
     assert.match(calm.output, /ZONES.*\n +eu +3 +70\.00%.*\n +us +2 +20\.00%.*\n +asia ✗ +2 +10\.00%/);
     assert.deepEqual(calm.page.match(/\w+(?=<p class="bad">✗)/g), ["asia"]);
   },
-  "keeps the shares once a killed agent of each zone is taken over, and sends nothing twice"() {
-    assert.equal(twice(troubled.hits, 0, Infinity), 0);
+  "keeps the shares once a killed agent of each zone is taken over"() {
     return assertShares(troubled, KILL_S + TAKEOVER_S, LOSS_S);
   },
   "exits with 111 and names a zone that lost all its agents, whose load no other zone sends"() {
@@ -149,31 +140,21 @@ const CHECKS = {
   },
 };
 
-describe("a swarm at three sites, of which one is far away and behind NAT", { skip }, () => {
-  before(async () => {
-    assert.equal(missing, null, "CI must have namespaces, nftables and nginx");
-    testbed = await openTestbed(ZONES.length);
-    sites = new Sites(testbed);
-    starvation = new Starvation(() => sites.agents.map(({ child }) => child.pid!));
-    await sites.connect();
-    for (let attempt = 1; ; attempt++) {
-      await measure();
-      const failure = await Promise.try(() => Object.values(CHECKS).forEach((check) => check())).catch(String);
-      const stallMs = Math.max(calm.stallMs, troubled.stallMs);
-      if (attempt === ATTEMPTS || failure === undefined || stallMs <= STALL_MS) break;
-      console.log(`# a check failed, but the host stalled for ${stallMs} ms: retrying\n${failure}`);
-    }
+it("a swarm at three sites, of which one is far away and behind NAT, keeps their shares", { skip }, async (t) => {
+  assert.equal(missing, null, "CI must have namespaces, nftables and nginx");
+  testbed = await openTestbed(ZONES.length);
+  sites = new Sites(testbed);
+  starvation = new Starvation(() => sites.agents.map(({ child }) => child.pid!));
+  t.after(() => {
+    starvation.stop();
+    return testbed.close();
   });
-
-  after(() => {
-    starvation?.stop();
-    return testbed?.close();
+  await sites.connect();
+  await measure(async (timed) => {
+    await runBoth();
+    assert.equal(twice(troubled.hits, 0, Infinity), 0);
+    const period = { fromMs: calm.startMs, toMs: Date.now() };
+    for (const [name, check] of Object.entries(CHECKS))
+      timed(() => t.diagnostic(`It ${name}. ${check() ?? ""}`), period);
   });
-
-  for (const [name, check] of Object.entries(CHECKS)) {
-    it(name, (t) => {
-      const measured = check();
-      if (measured !== undefined) t.diagnostic(measured);
-    });
-  }
 });

@@ -1,5 +1,5 @@
 // Tests that a real agent which joins a fast run takes its share in steps, and that nginx's log has no arrival twice.
-// Schedule: alone, because it holds guarantees to their times.
+// Kind: real-time, because the steps depend on how well the new agent keeps up.
 
 import assert from "node:assert/strict";
 import { it } from "node:test";

@@ -1,7 +1,7 @@
-// Tests real agents with a running load against floods and malformed data from peers that have the swarm key. Set
-// HOSTILE_FRAMES=40000 for a run of a few minutes.
+// Tests real agents with a running load against floods and malformed data from peers that have the swarm key.
 //
 // node/mesh/peer-limits.ts lists what a holder of the key can still do.
+// Kind: real-time, because it holds the agents' timers to a bound.
 
 import assert from "node:assert/strict";
 import { after, before, describe, it } from "node:test";

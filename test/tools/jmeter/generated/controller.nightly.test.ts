@@ -1,4 +1,5 @@
 // Tests what one JMeter does around its threads, where the result depends on timing and so cannot be generated.
+// Kind: real-time, because endless thread groups give exit code 111 if their JVM gets too little CPU.
 
 import assert from "node:assert/strict";
 import { createSocket } from "node:dgram";

@@ -1,20 +1,22 @@
 // Tests a rolling upgrade during a run. Agents of the last release are replaced one by one with the current code, as a
 // DaemonSet would do. Both versions must form one swarm and carry one run, which an old agent receives and a new agent
 // stops. The load is measured from nginx's log.
-// Schedule: alone, because it holds guarantees to their times.
+// Kind: real-time, because it holds guarantees to their times.
 
 import assert from "node:assert/strict";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { after, before, describe, it } from "node:test";
+import { after, describe, it } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Summary } from "../../node/core/summary-type.ts";
+import { measure } from "../support/measure.ts";
 import { checkOutRelease, hasReleasedCommit } from "../support/released-version.ts";
+import { longestStallMs } from "../support/stall-detector.ts";
 import type { AgentProcess } from "./agent-process.ts";
 import { type Recovery, recovery, twice, type Worst, worstSecond } from "./figures.ts";
 import type { Hit } from "./nginx-log.ts";
-import { longestStall, longestUntilUseful, untilFull } from "./run-scenario.ts";
+import { longestUntilUseful, untilFull } from "./run-scenario.ts";
 import { Starvation } from "./starvation.ts";
 import { type Run, Swarm } from "./swarm.ts";
 import { chaosMissing, type OpenTestbed, openTestbed } from "./testbed.ts";
@@ -31,9 +33,6 @@ const JOIN_MS = 60_000;
 const SETTLE_MS = 2000;
 const DRAIN_MS = 2000;
 const DONE_MS = 20_000;
-/** A failed attempt is repeated only if the host stalled for longer than `STALL_MS`. */
-const ATTEMPTS = 2;
-const STALL_MS = 30;
 
 interface UpgradeRecord {
   readonly hits: readonly Hit[];
@@ -46,7 +45,7 @@ interface UpgradeRecord {
   readonly twice: number;
   readonly kept: Recovery;
   readonly usefulMs: number | null | undefined;
-  readonly stallMs: number;
+  readonly period: { readonly fromMs: number; readonly toMs: number };
 }
 
 const missing =
@@ -59,16 +58,20 @@ describe("a rolling upgrade mid-run", { skip }, () => {
   let testbed: OpenTestbed | undefined;
   let record: UpgradeRecord;
 
-  before(async () => {
+  it("keeps the rate, sends no arrival twice, and lets a new agent carry load within 5 s", async () => {
     assert.equal(missing, null, `CI must be able to run the upgrade test: ${missing}`);
     testbed = await openTestbed(AGENTS);
     const older = checkOutRelease(join(folder, "older"));
-    for (let attempt = 1; ; attempt++) {
+    await measure(async (timed) => {
       record = await upgrade(testbed, older);
-      const { kept, worst, stallMs } = record;
-      if (attempt === ATTEMPTS || (kept.ms === 0 && worst.excused <= MAX_RATIO) || stallMs <= STALL_MS) break;
-      console.log(`# guarantees were violated, but the host stalled for ${stallMs} ms: retrying`);
-    }
+      const { kept, worst, usefulMs, period } = record;
+      assert.equal(record.twice, 0);
+      timed(() => {
+        assert.equal(kept.ms, 0, `${kept.lowest} of the rate in the emptiest second`);
+        assert.ok(worst.excused <= MAX_RATIO, `${worst.excused} of the rate in the busiest second`);
+        assert.ok(typeof usefulMs === "number" && usefulMs <= USEFUL_MS, `a new agent sent load after ${usefulMs} ms`);
+      }, period);
+    });
   });
 
   after(async () => {
@@ -79,20 +82,6 @@ describe("a rolling upgrade mid-run", { skip }, () => {
   it("replaces every agent, and the agents of both versions report results", () => {
     assert.equal(record.replaced.length, AGENTS);
     assert.equal(record.last[0]!.agents.reported, 2 * AGENTS);
-  });
-
-  it("keeps the planned rate in every second and sends no arrival twice", (t) => {
-    const { kept, worst } = record;
-    t.diagnostic(
-      `emptiest second ${kept.lowest.toFixed(3)}, busiest ${worst.ratio.toFixed(3)} of the rate, ${record.twice} sent twice`,
-    );
-    assert.equal(kept.ms, 0, `${kept.lowest} of the rate in the emptiest second`);
-    assert.ok(worst.excused <= MAX_RATIO, `${worst.excused} of the rate in the busiest second`);
-    assert.equal(record.twice, 0);
-  });
-
-  it("lets a new agent carry load within 5 s", () => {
-    assert.ok(typeof record.usefulMs === "number" && record.usefulMs <= USEFUL_MS, `${record.usefulMs}`);
   });
 
   it("lets an agent of either version return a summary that covers both versions", () => {
@@ -111,7 +100,7 @@ describe("a rolling upgrade mid-run", { skip }, () => {
 });
 
 async function upgrade(testbed: OpenTestbed, older: string): Promise<UpgradeRecord> {
-  const { net, target, metronome, rate } = testbed;
+  const { net, target, rate } = testbed;
   const swarm = new Swarm(net, target);
   const starvation = new Starvation(() => swarm.agents.map(({ pid }) => pid));
   try {
@@ -145,11 +134,11 @@ async function upgrade(testbed: OpenTestbed, older: string): Promise<UpgradeReco
       replaced: old.filter(({ member }) => !fresh.some((agent) => agent.member === member)).map(({ member }) => member),
       mixed,
       last,
-      worst: worstSecond(hits, fromMs, toMs, rate, (from, to) => longestStall(metronome, from, to)),
+      worst: worstSecond(hits, fromMs, toMs, rate, longestStallMs),
       twice: twice(hits, 0, Infinity),
       kept: recovery(hits, fromMs, toMs, { startMs: run.startMs, rate, agents: AGENTS }, waited),
       usefulMs: longestUntilUseful(hits, fresh),
-      stallMs: longestStall(metronome, fromMs, toMs),
+      period: { fromMs, toMs },
     };
   } finally {
     starvation.stop();

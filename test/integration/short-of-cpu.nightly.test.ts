@@ -1,5 +1,5 @@
 // Tests against nginx's log that real agents stay one swarm when they get too little CPU, or none for a while.
-// Schedule: alone, because it takes the CPU away from everything else.
+// Kind: real-time, because it takes the CPU away from everything else.
 
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";

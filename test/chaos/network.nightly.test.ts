@@ -1,5 +1,5 @@
 // Tests the network namespaces and the firewall of the chaos tests, which must block exactly the intended traffic.
-// Schedule: alone, because it measures time.
+// Kind: real-time, because it measures time.
 
 import assert from "node:assert/strict";
 import { createSocket } from "node:dgram";

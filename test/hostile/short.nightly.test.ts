@@ -1,6 +1,5 @@
-// The short version of `npm run hostile`: runs the attacks concurrently against real agents with a running load. Timing
+// Runs short forms of the nightly attacks concurrently against real agents with a running load. Timing
 // is not asserted, because it depends mostly on the test machine.
-// Schedule: alone, because it needs both cores.
 
 import assert from "node:assert/strict";
 import { after, before, describe, it } from "node:test";

@@ -1,5 +1,5 @@
 // Sets the wall clocks of real agents forward and back during a run, and checks the load in nginx's log.
-// Schedule: alone, because it holds guarantees to their times.
+// Kind: real-time, because it holds guarantees to their times.
 
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";

@@ -1,6 +1,6 @@
 // Tests time dilation, which slows the clocks of a process and its children by a common factor relative to the kernel's
 // clock.
-// Schedule: alone, because it measures time.
+// Kind: real-time, because it measures time.
 
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";

@@ -1,24 +1,16 @@
 // Follows the README with `loadswarm up --rm`, as a user who has only the role admin in a company's namespace.
+// Kind: real-time, because its runs must keep their rates while the cluster needs both cores.
 
 import assert from "node:assert/strict";
-import type { TestContext } from "node:test";
+import { before, type TestContext } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
-import { twice } from "../../chaos/figures.ts";
-import { read } from "../../conventions/repository.ts";
-import { duringOutage, SECURE_TARGET, secureHits } from "./company.ts";
-import { blockAfter } from "./manual.ts";
-import { bed, fullStep, IS_FULL, step } from "./steps.ts";
-import { RATE, TARGET } from "./testbed.ts";
-import { IMAGE, SMALL } from "./up-steps.ts";
-import { scriptOf } from "./users-files.ts";
-
-const [BUILD, UP] = blockAfter("## On a cluster", read("README.md"), { IMAGE }).trim().split("\n");
-const up = (flags: string, file: string) =>
-  `KUBECONFIG=team ${UP!.replace(" -- ", ` --patch pods.yaml ${flags} -- `).replace("script.js", file)}`;
-const leftovers = async () =>
-  (await bed.cluster.run("kubectl -n my-team get all,secrets,configmaps,serviceaccounts,networkpolicies,pdb -o name"))
-    .split("\n")
-    .filter((name) => name.includes("loadswarm"));
+import { twice } from "../chaos/figures.ts";
+import { duringOutage, SECURE_TARGET, secureHits, setUpCompany } from "./cluster/company.ts";
+import { leftovers, up } from "./cluster/readme.ts";
+import { bed, inCluster, step } from "./cluster/steps.ts";
+import { RATE, TARGET } from "./cluster/testbed.ts";
+import { IMAGE, SMALL } from "./cluster/up-steps.ts";
+import { scriptOf } from "./cluster/users-files.ts";
 
 /** These agents reserve so little that a light load makes the swarm grow, and their limit still lets them send it. */
 const TINY = "--cpu 30m --secret login";
@@ -56,10 +48,8 @@ export default async function () {
   return (riseSeconds * (20 + peak)) / 2 + holdSeconds * peak;
 }
 
-/** Even the short outage exceeds the 30 s for which one request is repeated. */
-const BAD_DAY = IS_FULL
-  ? { evictions: 4, outageSeconds: 90, holdSeconds: 160 }
-  : { evictions: 1, outageSeconds: 45, holdSeconds: 85 };
+/** The outage exceeds the 30 s for which one request is repeated. */
+const BAD_DAY = { evictions: 4, outageSeconds: 90, holdSeconds: 160 };
 
 /** Waits until four agents send load, and the PodDisruptionBudget lets one go. */
 function untilFourSend() {
@@ -75,17 +65,17 @@ function untilFourSend() {
 
 async function drainAndEvict(t: TestContext): Promise<void> {
   const byNode = [...Map.groupBy(await pods(), ({ spec }) => spec.nodeName)];
-  const [node] = byNode.sort((a, b) => a[1].length - b[1].length).at(IS_FULL ? -1 : 0)!;
+  const [node] = byNode.sort((a, b) => a[1].length - b[1].length).at(-1)!;
   await bed.cluster.run(`kubectl drain ${node} --delete-emptydir-data; kubectl uncordon ${node}`);
   for (let i = 0; i < BAD_DAY.evictions; i++) {
-    const before = await untilFourSend();
-    const { name } = before[i]!.metadata;
+    const earlier = await untilFourSend();
+    const { name } = earlier[i]!.metadata;
     const eviction = JSON.stringify({ apiVersion: "policy/v1", kind: "Eviction", metadata: { name } });
     await bed.cluster.run(
       `kubectl create --raw /api/v1/namespaces/my-team/pods/${name}/eviction -f - <<<'${eviction}'`,
     );
     const evictedAtMs = Date.now();
-    const isNew = ({ metadata }) => before.every((pod) => pod.metadata.name !== metadata.name);
+    const isNew = ({ metadata }) => earlier.every((pod) => pod.metadata.name !== metadata.name);
     const { metadata, status } = await bed.cluster.until("the successor starts", async () =>
       (await pods()).find((pod) => isNew(pod) && pod.status.podIP),
     );
@@ -124,10 +114,10 @@ async function badDay(t: TestContext): Promise<void> {
   assert.ok(hits.length >= 0.995 * planned);
 }
 
-export function oneTest(): void {
+inCluster(() => {
+  before(setUpCompany);
+
   step("refuses a bad patch and a missing Secret, and stops the run of a swarm that is deleted", async (t) => {
-    // The cluster's registry already has the image, which buildah has built from the package in Docker's place.
-    assert.equal(BUILD, `docker buildx build --target locust -t ${IMAGE} --push "$(npm root -g)/loadswarm"`);
     bed.write(
       "deleted.js",
       `${scriptOf("deleted", "10m")}export const teardown = () => void http.get("${TARGET}/teardown");`,
@@ -160,15 +150,7 @@ export function oneTest(): void {
 
   step("grows, and sends its load through a drain, evictions and an outage of the API server", badDay);
 
-  fullStep("runs the README's command, exits with the test's code and leaves nothing", async (t) => {
-    bed.write("once.js", scriptOf("once", "3s", { http_reqs: ["count<1"] }));
-    const { code, stderr, stdout, summary, hits } = await bed.follow(up(SMALL, "once.js"), "once");
-    t.diagnostic(stderr);
-    assert.deepEqual([code, hits.length, summary.requests.total], [99, 3 * RATE, 3 * RATE], stdout);
-    assert.deepEqual([new Set(hits.map(({ from }) => from)).size, await leftovers()], [3, []]);
-  });
-
-  fullStep("lets a user who knows only the namespace stop and remove a test whose command was killed", async (t) => {
+  step("lets a user who knows only the namespace stop and remove a test whose command was killed", async (t) => {
     bed.write("orphan.js", scriptOf("orphan", "10m"));
     const command = `echo $$ >orphan.pid; exec env LOADSWARM_USER=ana ${up(`${SMALL} --agents 1`, "orphan.js")}`;
     const killed = bed.cluster.attempt(command);
@@ -185,7 +167,7 @@ export function oneTest(): void {
     await untilNothingIsLeft();
   });
 
-  fullStep(
+  step(
     "leaves the swarm of a run that it has lost sight of, and prints the command that fetches the result",
     async (t) => {
       bed.write("unseen.js", scriptOf("unseen", "10s").replace("preAllocatedVUs", 'gracefulStop: "2s", $&'));
@@ -202,7 +184,7 @@ export function oneTest(): void {
     },
   );
 
-  fullStep("saves the logs of agents that refuse a script's target beside the report", async () => {
+  step("saves the logs of agents that refuse a script's target beside the report", async () => {
     bed.write("refused.js", scriptOf("refused", "3s"));
     const command = up(`${SMALL} --agents 1`, "refused.js").replace("shop.example.com", "other.example.com");
     const { code, stderr } = await bed.cluster.attempt(`mkdir out; ${command} --json out/summary.json`);
@@ -210,7 +192,7 @@ export function oneTest(): void {
     assert.match(await bed.cluster.run("cat out/loadswarm-test-*.log"), /^==> loadswarm-test-.*\n\{"level"/m);
   });
 
-  fullStep("grows after a node is lost", async (t) => {
+  step("grows after a node is lost", async (t) => {
     writeRamp("lost", 90);
     const command = up(TINY, "lost.js").replace("--max-agents 50", "--max-agents 6");
     const ended = bed.cluster.attempt(command, 480_000);
@@ -226,7 +208,7 @@ export function oneTest(): void {
     assert.deepEqual([twice(bed.target.hits("lost"), 0, Infinity), await leftovers()], [0, []]);
   });
 
-  fullStep("grows ahead of a ramp that three agents cannot send", async (t) => {
+  step("grows ahead of a ramp that three agents cannot send", async (t) => {
     // At this rate, the iterations and the agents together need about one core.
     const peak = 170;
     const planned = writeRamp("ramp", 20, { peak, riseSeconds: 150, busyMs: 5 });
@@ -244,7 +226,7 @@ export function oneTest(): void {
     assert.ok(hits.length >= 0.995 * planned && needed > 3 && agents.planned <= 1.5 * needed);
   });
 
-  fullStep("keeps two tests apart, and removes their swarms after Ctrl-C and after kill -9", async () => {
+  step("keeps two tests apart, and removes their swarms after Ctrl-C and after kill -9", async () => {
     const signalled = async (run: string, duration: string, signal: string) => {
       bed.write(`${run}.js`, scriptOf(run, duration));
       const ended = bed.cluster.attempt(`echo $$ >${run}.pid; exec env ${up(`${SMALL} --agents 1`, `${run}.js`)}`);
@@ -265,4 +247,4 @@ export function oneTest(): void {
     );
     await untilNothingIsLeft();
   });
-}
+});

@@ -1,4 +1,5 @@
 // Tests real agents with a running load against well-formed but false frames from peers that have the swarm key.
+// Kind: real-time, because it holds the agents' timers to a bound.
 
 import assert from "node:assert/strict";
 import { after, before, describe, it } from "node:test";

@@ -1,6 +1,6 @@
 // Builds the image without a Docker daemon and runs it under the pod's security settings. Three containers find each
 // other by DNS and run a plan, one is stopped during the run, and nginx's log shows what arrived.
-// Schedule: alone, because it holds guarantees to their times.
+// Kind: real-time, because it holds guarantees to their times.
 
 import assert from "node:assert/strict";
 import { execFileSync, spawnSync } from "node:child_process";
@@ -18,8 +18,9 @@ import { chaosMissing } from "../chaos/testbed.ts";
 import { Container, containersMissing, POD } from "../kubernetes/container.ts";
 import { loadswarm } from "../support/cli.ts";
 import { NameServer } from "../support/dns.ts";
+import { measure } from "../support/measure.ts";
 import { Netns } from "../support/netns.ts";
-import { StallDetector } from "../support/stall-detector.ts";
+import { longestStallMs } from "../support/stall-detector.ts";
 
 const MAX_BYTES = 250e6;
 const RATE = 200;
@@ -40,8 +41,6 @@ const CALM_MS = 25;
 /** At most this much of a second is excused by stalls, however slow the machine is. */
 const MAX_EXCUSED_MS = 100;
 const FIND = { encoding: "utf8", maxBuffer: 64 << 20 } as const;
-/** The run is repeated up to this often, and only if arrivals are missing in a second in which a stall was measured. */
-const ATTEMPTS = 3;
 
 const missing = chaosMissing() ?? containersMissing();
 const skip = process.env["CI"] === undefined && missing !== null ? missing : false;
@@ -133,7 +132,6 @@ describe("the image", { skip }, () => {
     let hits: readonly Hit[];
     let facts: string;
     let startMs: number;
-    let stallDetector: StallDetector;
     let starvation: Starvation;
     let probes: readonly string[];
 
@@ -151,42 +149,26 @@ describe("the image", { skip }, () => {
      * long enough stall.
      */
     function excusedIn(fromMs: number): number {
-      const stallMs = Math.max(...[-1, 0, 1].map((s) => stallDetector.worstMs(fromMs / 1000 + s)));
+      const stallMs = longestStallMs(fromMs - 1000, fromMs + 1000);
       // This wait is the mean over the agents, so a single agent may have had all of it.
       const waitedMs = starvation.waitedMs(fromMs - LATE_MS, fromMs + 1000);
       const tookMs = Math.max(stallMs, containers.length * waitedMs) < CALM_MS ? 0 : Math.max(stallMs, waitedMs);
       return Math.ceil((RATE * Math.min(tookMs, MAX_EXCUSED_MS)) / 1000);
     }
 
-    /** Describes each second in which more arrivals are missing than stalls excuse. */
-    const errors = () =>
-      missed().flatMap(({ due, excused }, second) =>
-        due.length <= excused
-          ? []
-          : [`second ${second}: ${due.length} missing, from ${due[0]! / RATE} s on, ${excused} excused`],
-      );
-
     before(async () => {
       net = new Netns(3);
       nginx = await NginxTarget.start(net.outside);
-      stallDetector = new StallDetector();
       dns = await NameServer.start("loadswarm.loadswarm.svc.cluster.local", net.outside, 53);
       dns.addresses = net.hosts.map(({ ip }) => ip);
       await loadswarm("keygen", "--out", join(folder, "swarm.key"));
       execFileSync("chmod", ["0444", join(folder, "swarm.key")]);
       writeFileSync(join(folder, "resolv.conf"), `nameserver ${net.outside}\n`);
-      for (let attempt = 1; ; attempt++) {
-        await runTest(attempt);
-        // Only a second with a measured stall has an excuse, so this repeats no run that failed in a calm second.
-        const failed = missed().filter(({ due, excused }) => due.length > excused);
-        if (attempt === ATTEMPTS || failed.length === 0 || failed.some(({ excused }) => excused === 0)) break;
-        console.log(`# ${errors().join("; ")}, but the machine stalled in those seconds: repeating the run`);
-      }
     });
 
     after(async () => {
       for (const container of containers) container.remove();
-      await Promise.all([nginx?.stop(), dns?.stop(), stallDetector?.stop()]);
+      await Promise.all([nginx?.stop(), dns?.stop()]);
       net?.close();
     });
 
@@ -271,6 +253,21 @@ describe("the image", { skip }, () => {
       return statuses;
     }
 
+    it("deliver every arrival once, before, during and after one of them leaves", async () => {
+      let attempts = 0;
+      await measure(async (timed) => {
+        await runTest(++attempts);
+        assert.equal(new Set(hits.map(({ k }) => k)).size, hits.length);
+        for (const [second, { due, excused }] of missed().entries()) {
+          const period = { fromMs: startMs + 1000 * (second - 1), toMs: startMs + 1000 * (second + 1) };
+          timed(
+            () => assert.ok(due.length <= excused, `second ${second}: ${due.length} missing, ${excused} excused`),
+            period,
+          );
+        }
+      });
+    });
+
     it("respond to their probes while their load threads are saturated", () => {
       assert.deepEqual(probes, ["200", "200", "200", "200"]);
     });
@@ -301,16 +298,7 @@ describe("the image", { skip }, () => {
       assert.equal(stopped.code, 0);
     });
 
-    it("deliver every arrival before, during and after one of them leaves", (t) => {
-      const all = missed();
-      const count = all.reduce((sum, { due }) => sum + due.length, 0);
-      const excuses = all.map(({ excused }) => excused).join(" ");
-      t.diagnostic(`missing ${count} of ${RATE * SECONDS}; the machine excuses ${excuses}, by second`);
-      assert.deepEqual(errors(), []);
-    });
-
-    it("send no arrival twice, lose no agent, and report what the target counted", (t) => {
-      assert.equal(new Set(hits.map(({ k }) => k)).size, hits.length);
+    it("lose no agent, and report what the target counted", (t) => {
       const { scheduled, started, dropped, lost } = summary.iterations;
       // An agent that stalled until its lease ended has neither started nor dropped the arrivals of that time.
       t.diagnostic(`dropped ${JSON.stringify(dropped)}, lost ${lost}`);

@@ -1,0 +1,37 @@
+name: Nightly
+on:
+  schedule:
+    - cron: "17 0 * * *"
+  workflow_dispatch:
+  workflow_call:
+permissions:
+  contents: read
+jobs:
+  nightly:
+    # These tests need the same runner as the system tests of test.yml.
+    if: vars.SYSTEM_RUNNER != ''
+    runs-on: ${{ vars.SYSTEM_RUNNER }}
+    timeout-minutes: 45
+    strategy:
+      fail-fast: false
+      matrix:
+        group:
+          - cluster-one-test
+          - cluster-installers
+          - cluster
+          - chaos-long
+          - chaos
+          - hostile
+          - soak
+          - simulator
+          - timing
+          - k6-generated
+          - jmeter
+          - tools
+          - guarantees
+          - integration
+          - others
+    steps:
+      - uses: actions/checkout@v6
+        with: { fetch-depth: 0 }
+      - run: .ci/nightly ${{ matrix.group }}
