@@ -45,7 +45,7 @@ export function annotationsOf(dashboard: Dashboard): PanelQuery[] {
   );
 }
 
-/** Matches the metrics that a plain HTTP plan does not have. test/integration/console/dashboards.system.test.ts queries them. */
+/** Matches the metrics that a plain HTTP plan does not have. test/integration/console/dashboards.nightly.test.ts queries them. */
 export const OF_FEATURES =
   /loadswarm_(counter_|gauge_|rate_|trend_|operation|delivery_|observed_|planned_vus|threshold_warning|iterations_failed)/;
 

@@ -79,7 +79,7 @@ it("the lock file, the changelog, the manifests and the manual have the version 
 it("every source file or page that is named by its path exists", () => {
   const path = /(?<![\w/.-])(?:node|sim|test|bench|docs)\/[\w./-]+\.(?:ts|md)\b/g;
   // The runner's test names files in a tree that it makes up.
-  const missing = TEXT_FILES.filter((file) => file !== "test/runner/runner.test.ts").flatMap((file) =>
+  const missing = TEXT_FILES.filter((file) => file !== "test/runner/runner.system.test.ts").flatMap((file) =>
     (read(file).match(path) ?? []).filter((named) => !FILES.includes(named)).map((named) => `${file}: ${named}`),
   );
   assert.deepEqual(missing, []);

@@ -12,11 +12,12 @@ import { type Outcome, guaranteesOf, runScenario } from "../../../sim/run.ts";
 import { SCENARIOS, scenarioNamed, unsupportedReason } from "../../../sim/scenarios/all.ts";
 import { CLOSED_IN_CHURN_MS } from "../../../sim/scenarios/bounds.ts";
 import type { Scenario } from "../../../sim/scenarios/scenario.ts";
-import { describeNightly, seedsOf } from "../../support/nightly.ts";
+import { describeNightly, IS_NIGHTLY, seedsOf } from "../../support/nightly.ts";
 
 const SIZES: readonly { readonly agents: number; readonly seeds: readonly number[] }[] = [
   { agents: 3, seeds: seedsOf("1", "1-3") },
-  { agents: 5, seeds: seedsOf("1", "1-2") },
+  // Five agents also run every scenario below, with different numbers of threads.
+  ...(IS_NIGHTLY ? [{ agents: 5, seeds: [1, 2] }] : []),
   { agents: 20, seeds: [1] },
 ];
 

@@ -2,6 +2,7 @@
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
+import { itNightly } from "../../../support/nightly.ts";
 import { LOCUST_1, LOCUST_2 } from "../../../support/python.ts";
 import { until } from "../../../support/until.ts";
 import { countsOf, recordShapes, runOnAgent, runUnderLocust, startTarget } from "./support.ts";
@@ -61,7 +62,7 @@ describe("an agent with a locustfile", { concurrency: 3 }, () => {
   }
 
   for (const name of ["stages", "live"]) {
-    it(`starts the users that Locust starts for the shape "${name}"`, LOCUST_2, async () => {
+    itNightly(`starts the users that Locust starts for the shape "${name}"`, LOCUST_2, async () => {
       using target = await startTarget();
       const env = { SHAPE: name };
       const real = await runUnderLocust(LOCUST_2.python, ["-f", "present.py", "-H", target.url], env);

@@ -1,5 +1,4 @@
 // Tests what code in a sandbox can reach. The probe has all of Node, as a script would if it broke out of its scope.
-// Process: its own, because it changes the working directory.
 
 import assert from "node:assert/strict";
 import { existsSync } from "node:fs";
