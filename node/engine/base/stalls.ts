@@ -44,11 +44,9 @@ export function useScheduler(kernel: typeof scheduler): void {
 export function noteWork(nowMs: number): void {
   const idleMs = nodeTiming.idleTime;
   if (idleMs !== notedIdleMs && nowMs > notedMs) noteSleep(nowMs, idleMs - notedIdleMs);
-  else if (nowMs - notedMs >= MIN_STALL_MS) {
-    addStall(notedMs, nowMs);
-    // This wait for a core is part of the stall, and must not be taken for a part of the next sleep.
-    takeRunQueueMs(nowMs);
-  }
+  else if (nowMs - notedMs >= MIN_STALL_MS) addStall(notedMs, nowMs);
+  // A wait for a core while the thread was awake must not be taken for a part of the next sleep.
+  if (nowMs - runQueueReadMs >= MIN_STALL_MS) takeRunQueueMs(nowMs);
   notedMs = nowMs;
   notedIdleMs = idleMs;
 }
@@ -64,12 +62,11 @@ export function notedNowMs(): number {
 function noteSleep(nowMs: number, sleptMs: number): void {
   beforeSleepMs = notedMs;
   afterSleepMs = nowMs;
-  const sinceReadMs = nowMs - runQueueReadMs;
   const waitedMs = takeRunQueueMs(nowMs);
   // The thread may have waited for its core while Node counted it as asleep, or while it was awake. Only the shortest
   // possible sleep is certain, but the longest decides on a pause, which a wait before the sleep would otherwise hide.
   const shortestMs = Math.max(0, sleptMs - waitedMs);
-  const longestMs = Math.min(sleptMs, sinceReadMs - waitedMs);
+  const longestMs = Math.min(sleptMs, nowMs - notedMs - waitedMs);
   const wasPaused = notedMs + longestMs > Math.max(notedMs, sampleDueMs) + MAX_TIMER_SLACK_MS;
   asleepUntilMs = wasPaused ? notedMs : notedMs + shortestMs;
   if (nowMs - asleepUntilMs >= MIN_STALL_MS) addStall(asleepUntilMs, nowMs);

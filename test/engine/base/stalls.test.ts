@@ -96,6 +96,12 @@ it("a sleep that outlasts the timer is a pause, unless a wait for a core must ha
   t.mock.method(performance, "now", () => nowMs);
   const certainSleepMs = (awakeMs) => {
     nowMs += 1000;
+    // Neither these short turns nor their waits for a core belong to the sleep.
+    for (let turn = 0; turn < 30; turn++) {
+      notedNowMs();
+      nowMs += 1.5;
+      runQueueMs += 0.5;
+    }
     const fromMs = notedNowMs();
     const stop = watchPauses(() => {});
     nowMs += awakeMs + 60;
