@@ -25,10 +25,12 @@ jobs:
           - soak
           - simulator
           - timing
+          - k6-load
           - k6-generated
           - jmeter
           - tools
           - guarantees
+          - console-and-scripts
           - integration
           - others
     steps:

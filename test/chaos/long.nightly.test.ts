@@ -1,9 +1,7 @@
-// Runs every chaos scenario, with as many agents as two cores carry.
+// Runs every chaos scenario.
 // Kind: real-time, because it holds guarantees to their times.
 
-import { it } from "node:test";
-import { npmRun } from "../support/cli.ts";
+import { checkScenario } from "./check-scenario.ts";
+import { FULL } from "./scenarios.ts";
 
-process.env["CHAOS_AGENTS"] ??= "12";
-
-it("a swarm keeps its guarantees in every chaos scenario", () => npmRun("chaos"));
+for (const scenario of FULL) checkScenario(scenario);

@@ -10,6 +10,7 @@ import { type AgentProcess } from "../../node/cli/local/spawn-agents.ts";
 import type { Summary } from "../../node/core/summary-type.ts";
 import { AgentProcesses } from "../support/agents.ts";
 import { loadswarm, shell, temporaryFolder } from "../support/cli.ts";
+import { COMMAND } from "../support/program.ts";
 
 describe("a threshold that fails", () => {
   const processes = new AgentProcesses();
@@ -26,7 +27,7 @@ describe("a threshold that fails", () => {
       `name: strict
 target: ${target.url}
 scenarios:
-  hits: { executor: constant-arrival-rate, rate: 50, duration: 2s, flow: [{ post: /hit, expect: { status: 200 } }] }
+  hits: { executor: constant-arrival-rate, rate: 50, lateLimit: 10s, duration: 2s, flow: [{ post: /hit, expect: { status: 200 } }] }
 thresholds:
   http_req_duration: ["p(95)<0.001"]
   http_req_failed: ["rate==0"]
@@ -80,12 +81,12 @@ thresholds:
 
 it("run starts a plan with the agents that it has, whatever minAgents says", async () => {
   const file = join(temporaryFolder(), "waits.yaml");
-  const scenario = "{ executor: constant-arrival-rate, rate: 10, duration: 200ms, flow: [{ get: / }] }";
+  const scenario = "{ executor: shared-iterations, vus: 1, iterations: 2, flow: [{ get: / }] }";
   writeFileSync(
     file,
     `{ name: waits, target: "http://127.0.0.1:9", start: { minAgents: 2 }, scenarios: { s: ${scenario} } }`,
   );
-  const { code, stdout, stderr } = await shell(`timeout 30 npm run -s loadswarm -- run ${file} --workers 1 --json -`);
+  const { code, stdout, stderr } = await shell(`timeout 120 ${COMMAND} run ${file} --workers 1 --json -`);
   assert.equal(code, 0, stderr);
   assert.equal((JSON.parse(stdout) as Summary).iterations.scheduled, 2);
 });

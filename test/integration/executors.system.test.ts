@@ -70,16 +70,22 @@ describe("executors", { concurrency: 2 }, () => {
   });
 
   it("constant-arrival-rate starts rate times duration", async () => {
-    const outcome = await runScenario("constant-rate", "executor: constant-arrival-rate, rate: 100, duration: 2s");
+    const outcome = await runScenario(
+      "constant-rate",
+      "executor: constant-arrival-rate, rate: 100, lateLimit: 10s, duration: 2s",
+    );
     assertHonest(outcome);
-    assert.equal(outcome.summary.iterations.scheduled, 200);
+    assert.deepEqual([outcome.code, outcome.summary.iterations.scheduled, outcome.hits], [0, 200, 200]);
   });
 
   it("ramping-arrival-rate starts the area under its stages", async () => {
     const stages = "[{ duration: 1s, target: 100 }, { duration: 1s, target: 100 }, { duration: 1s, target: 0 }]";
-    const outcome = await runScenario("ramping-rate", `executor: ramping-arrival-rate, stages: ${stages}`);
+    const outcome = await runScenario(
+      "ramping-rate",
+      `executor: ramping-arrival-rate, lateLimit: 10s, stages: ${stages}`,
+    );
     assertHonest(outcome);
-    assert.equal(outcome.summary.iterations.scheduled, 200);
+    assert.deepEqual([outcome.code, outcome.summary.iterations.scheduled, outcome.hits], [0, 200, 200]);
   });
 
   it("maxVUs bounds what is in flight over all threads", async () => {
@@ -101,7 +107,7 @@ describe("executors", { concurrency: 2 }, () => {
   });
 
   it("ramping-vus follows its stages", async () => {
-    const stages = "[{ duration: 1s, target: 6 }, { duration: 500ms, target: 6 }, { duration: 500ms, target: 0 }]";
+    const stages = "[{ duration: 1s, target: 6 }, { duration: 3s, target: 6 }, { duration: 500ms, target: 0 }]";
     const outcome = await runScenario("ramping-vus", `executor: ramping-vus, startVUs: 1, stages: ${stages}`);
     assertHonest(outcome);
     assert.equal(outcome.max, 6);

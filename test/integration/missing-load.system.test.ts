@@ -79,9 +79,17 @@ describe("missing load on three agents", () => {
         (await get(agents[1], "runs")).runs.find(({ plan }) => plan === "scaled"),
       );
       const request = { method: "PATCH", headers: { "content-type": "application/json" }, body: '{"factor":0.1}' };
+      const askedAtMs = Date.now();
       assert.equal((await fetch(`${agents[1].apiUrl}/api/v1/runs/${run}`, request)).status, 200);
+      const answeredAtMs = Date.now();
       const { summary } = await published;
       const [{ atSeconds }] = summary.changes;
+      // A change takes effect a little later, so that all agents know of it by then.
+      const changedAtMs = Date.parse(summary.startedAt) + 1000 * atSeconds;
+      assert.ok(
+        changedAtMs > askedAtMs && changedAtMs < answeredAtMs + 5000,
+        `${changedAtMs - askedAtMs} ms after asking`,
+      );
       assert.deepEqual(summary.changes, [{ atSeconds, factor: 0.1 }]);
       const { scheduled, started: sent } = summary.scenarios.s0.iterations;
       assert.ok(Math.abs(scheduled - (20 * atSeconds + 2 * (10 - atSeconds))) <= 1, `${scheduled} at ${atSeconds} s`);

@@ -112,7 +112,7 @@ describe("a swarm with an agent of the last release", { skip: skipWithout() }, (
   });
 });
 
-// The agent that started later follows the other's swarm, so one release starts first and the other second.
+// The agent that started later follows the other's swarm, so the older releases take turns in starting first.
 for (const [i, commit] of OLDER_COMMITS.slice(IS_NIGHTLY ? 0 : -1).entries())
   it(
     `an agent of ${commit.slice(0, 8)} is refused, and both sides log how to upgrade`,

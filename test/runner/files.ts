@@ -22,10 +22,12 @@ export const NIGHTLY_GROUPS = {
   soak: /^test\/sim\/many-seeds/,
   simulator: /^test\/(sim|core)\//,
   timing: /^test\/timing\//,
+  "k6-load": /^test\/tools\/k6\/generated\/load/,
   "k6-generated": /^test\/tools\/k6\/generated\//,
   jmeter: /^test\/tools\/jmeter\//,
   tools: /^test\/tools\//,
   guarantees: /^test\/integration\/(stop|exact-load|verdict-rules|short-of-cpu)\./,
+  "console-and-scripts": /^test\/integration\/(console|scripts)\//,
   integration: /^test\/integration\//,
   others: /^/,
 };

@@ -34,6 +34,7 @@ const args = process.argv.slice(2);
 const suite = ["system", "nightly"].find((name) => args.includes(`--${name}`)) ?? "quick";
 const options = args.filter((arg) => arg.startsWith("-") && arg !== `--${suite}`);
 const chosen = chosenFiles(args.filter((arg) => !arg.startsWith("-")));
+if (chosen.length === 0) refuse(`The ${suite} suite has no such tests.`);
 // The nightly tests of a functional file may judge time, so in that suite such a file runs alone too.
 const byKind = Object.groupBy(chosen, (file) =>
   suite === "nightly" && kindOf(file) === "functional" ? "real-time" : kindOf(file),

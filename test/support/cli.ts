@@ -44,7 +44,8 @@ export function shell(line: string): Promise<Finished> {
 
 /** Runs a script of package.json, which must succeed. */
 export async function npmRun(words: string): Promise<void> {
-  const { code, stdout, stderr } = await shell(`npm run -s ${words}`);
+  // With this variable, a script that uses node:test would report in a binary format.
+  const { code, stdout, stderr } = await shell(`env -u NODE_TEST_CONTEXT npm run -s ${words}`);
   assert.equal(code, 0, stdout.slice(-1500) + stderr.slice(-1400));
 }
 

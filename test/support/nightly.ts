@@ -12,7 +12,7 @@ export const describeNightly = IS_NIGHTLY ? describe : () => {};
 
 /** Returns the seeds of this suite, or those of the variable `SEEDS`. All three have the form `1-20,31`. */
 export function seedsOf(usual: string, nightly: string): number[] {
-  const chosen = process.env["SEEDS"] ?? (IS_NIGHTLY ? nightly : usual);
+  const chosen = process.env["SEEDS"] || (IS_NIGHTLY ? nightly : usual);
   return chosen.split(",").flatMap((part) => {
     const [first, last = first] = part.split("-").map(Number);
     if (!/^\d+(-\d+)?$/.test(part) || last < first) throw new Error(`SEEDS must look like 1-20,31, not "${chosen}".`);

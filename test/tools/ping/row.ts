@@ -1,4 +1,4 @@
-// A toy tool, which adding-a-tool.system.test.ts copies into node/tools. Its file is `USERS URL`, and each user sends
+// A toy tool, which adding-a-tool.nightly.test.ts copies into node/tools. Its file is `USERS URL`, and each user sends
 // one request from a child process.
 
 import { createRequire } from "node:module";

@@ -4,6 +4,7 @@
 import assert from "node:assert/strict";
 import { after, before, describe, it } from "node:test";
 import { JMETER } from "../../../support/jmeter.ts";
+import { measure } from "../../../support/measure.ts";
 import { seedsOf } from "../../../support/nightly.ts";
 import { planOf } from "./plans.ts";
 import { Runs } from "./runs.ts";
@@ -40,8 +41,12 @@ for (const seeds of PLANS.values())
   describe(`the plan that begins with seed ${seeds[0]}`, { skip: JMETER.skip }, () => {
     const results = {};
     before(async () => {
-      for (const way of ["jmeter", "alone"]) results[way] = await runs.run(way, planOf(seeds), ARGS);
-      results.swarm = await runs.run("swarm", planOf(seeds), [...ARGS, "--include", "late", "--include-env", "LATE"]);
+      results.jmeter = await runs.run("jmeter", planOf(seeds), ARGS);
+      for (const [way, flags] of Object.entries({ alone: [], swarm: ["--include", "late", "--include-env", "LATE"] }))
+        await measure(async (timed) => {
+          results[way] = await runs.run(way, planOf(seeds), [...ARGS, ...flags]);
+          timed(() => assert.notEqual(results[way].code, 111, results[way].output.slice(-1000)));
+        });
     });
     for (const seed of seeds)
       for (const way of ["alone", "swarm"])

@@ -17,7 +17,7 @@ import { checkOutRelease, hasReleasedCommit } from "../../../support/released-ve
 import { until } from "../../../support/until.ts";
 import { figuresOf, generateLoad, loadViolationsOf, startSlowTarget } from "./load.ts";
 
-const BATCHES = Map.groupBy(seedsOf("29,30", "1-48"), (seed) => Math.floor((seed - 1) / 4));
+const BATCHES = Map.groupBy(seedsOf("2,4,30", "1-48"), (seed) => Math.floor((seed - 1) / 4));
 const k6Missing =
   spawnSync("k6", ["version"]).status !== 0 && "k6 is not on PATH (.ci/install gets it from conda-forge)";
 

@@ -8,6 +8,8 @@ import { compile, run, runPlainly, scriptOf } from "./harness.ts";
 import { generateBody } from "./shape-generator.ts";
 
 const SEEDS = seedsOf("1-120", "1-1000");
+/** A few replayed seeds need not have every shape. */
+const IS_SAMPLE = SEEDS.length >= 100;
 
 it("gives generated scripts the effects of a synchronous run", async () => {
   let blocked = 0;
@@ -18,7 +20,7 @@ it("gives generated scripts the effects of a synchronous run", async () => {
     assert.deepEqual({ effects, unsupported }, { effects: expected, unsupported: [] }, `seed ${seed}:\n${body}`);
     if (expected.some((effect) => effect.startsWith("end"))) blocked++;
   }
-  assert.ok(blocked > SEEDS.length / 2);
+  if (IS_SAMPLE) assert.ok(blocked > SEEDS.length / 2);
 });
 
 it("never lets a generated script differ in silence where it cannot wait", async (t) => {
@@ -35,5 +37,5 @@ it("never lets a generated script differ in silence where it cannot wait", async
     if (outcome === "right") assert.deepEqual(result.effects, await runPlainly(body), `seed ${seed}:\n${body}`);
   }
   t.diagnostic(JSON.stringify(outcomes));
-  assert.ok(Object.values(outcomes).every((count) => count > 0));
+  if (IS_SAMPLE) assert.ok(Object.values(outcomes).every((count) => count > 0));
 });
