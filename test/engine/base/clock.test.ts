@@ -66,3 +66,26 @@ test("a step in swarm time shifts the lease's swarm time, but not the real momen
     assert.ok(Math.abs(thread.monotonicOf(thread.swarmOf(12_345.5)) - 12_345.5) < 0.01);
   }
 });
+
+test("a revoked lease ends at that moment, and a thread sees all times of the gap in swarm time", (t) => {
+  const { main, thread } = setUp();
+  let nowMs = 100;
+  t.mock.method(main, "localMs", () => nowMs);
+  main.setOffset(5);
+  main.setLease(900);
+  nowMs = 200;
+  main.setLease(-Infinity);
+  assert.deepEqual(
+    [thread.isLeased(200 - BASE), thread.isLeased(201 - BASE), thread.lease().shareKeptSinceMs],
+    [true, false, Infinity],
+  );
+  nowMs = 201;
+  main.setLease(1_000, 150);
+  assert.deepEqual(thread.lease(), {
+    generation: 2,
+    lapsedAtMs: 205,
+    renewedAtMs: 206,
+    shareKeptSinceMs: 155,
+    untilMs: 1_005,
+  });
+});

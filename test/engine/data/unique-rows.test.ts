@@ -153,3 +153,33 @@ test("a range never hands out a spare number, and both kinds still reach every r
   assert.deepEqual([new Set(lists.flat()).size, Math.max(...lists.flat())], [1000, 1e7 + 999]);
   for (const list of lists) assert.equal(new Set(list.map((number) => number % 10)).size, 10);
 });
+
+for (const key of ["tables", "vuTables"]) {
+  test(`a row of ${key} that was set aside for a VU is neither replaced nor given out twice`, () => {
+    const { rows } = threadOf(planWith(1_800, reading(constant(1), key)), { nowMs: 1_020 }, { fromMs: 1_001 });
+    assert.deepEqual([rows.mustWait(7, true), rows.mustWait(7, true)], [false, false]);
+    assert.deepEqual(
+      upTo(3).map((k) => rows.take("t", k, 7)),
+      [1_001, 1_002, -1],
+    );
+    assert.equal(rows.mustWait(7, false), key === "tables", "a VU needs its own row only for its first iteration");
+  });
+}
+
+test("a VU keeps its row with fixed iterations, and otherwise gets a new one each time that it starts afresh", () => {
+  const taken = [shared(9), constant(2), rate(5, 5, DURATION_MS, 2)].map((executor) => {
+    const { rows } = threadOf(planWith(10, reading(executor, "vuTables")), { nowMs: 0 });
+    return [rows.take("t", 5, 1), rows.take("t", 7, 1)].join();
+  });
+  assert.deepEqual(taken, ["1,1", "0,1", "0,1"]);
+});
+
+test("the rows of scenarios do not overlap, whether there are too few or some to spare", () => {
+  for (const count of [7, 500]) {
+    const plan = planWith(count, reading(constant(3)), reading(shared(6)), reading(rate(1, 1, DURATION_MS)));
+    assert.deepEqual(
+      rowRangesOf(plan, "t").flatMap((range) => upTo(range.count).map((i) => range.first + i)),
+      upTo(count),
+    );
+  }
+});

@@ -663,3 +663,52 @@ test("a saturated thread keeps its late arrivals while the run is about to sprea
     range(0, 98).filter((k) => !owns(stripe, k % 50)),
   );
 });
+
+test("a thread that has missed several lapses keeps no arrival since the last lease that it saw", () => {
+  const { load, ks, drops } = setUp(rate(100, 100, 1_000));
+  load.turn(START, 64, { ...UNBOUNDED, untilMs: START + 5 });
+  load.turn(START + 500, 64, { ...UNBOUNDED, generation: 2, lapsedAtMs: START + 400, renewedAtMs: START + 495 });
+  assert.deepEqual([ks, drops()], [[0, 50], {}]);
+});
+
+test("arrivals from before a jump of swarm time are dropped, because others may have sent them", () => {
+  let offsetMs = 0;
+  const clock = { monotonicOf: (swarmMs) => swarmMs - offsetMs, swarmOf: () => START + offsetMs };
+  const { load, ks, drops } = setUp(rate(100, 100, 1_000), {}, { clock });
+  load.adopt(99, START);
+  offsetMs = 500;
+  load.turn(START + 500, 64, UNBOUNDED);
+  assert.deepEqual([ks, drops()], [[48, 49, 50], { late: 49 }]);
+});
+
+test("a stop drops the arrivals whose VUs still run elsewhere", () => {
+  const moves = { mayStart: () => false, isHeld: () => true };
+  const { load, drops } = setUp(rate(1, 1, 1_000, 1), {}, { moves });
+  load.turn(START, 64, UNBOUNDED);
+  assert.equal(load.isOver(END.endAtMs), false);
+  load.retarget({ ...END, factors: [], segments: WHOLE, endAtMs: START + 5 }, START + 5, UNBOUNDED);
+  assert.deepEqual([drops(), load.isOver(START + 5)], [{ stopped: 1 }, true]);
+});
+
+for (const [what, more, starts] of [
+  ["starts if nothing prevents it", {}, 1],
+  ["waits while the gate is closed", { gate: gateOf(() => false) }, 0],
+  ["waits at maxVUs", { size: 5 }, 0],
+  ["waits at the in-flight limit", { inFlight: MAX_IN_FLIGHT_PER_WORKER }, 0],
+]) {
+  test(`an adopted arrival ${what}`, () => {
+    const nowMs = START + 100;
+    const { load, ks, arena } = setUp(rate(1, 1, 1_000, 5), { ...more, nowMs: () => nowMs }, { fromMs: nowMs });
+    load.adopt(0, nowMs);
+    load.turn(nowMs, 64, UNBOUNDED);
+    assert.deepEqual([ks.length, arena.backlog()], [starts, 1 - starts]);
+  });
+}
+
+test("an arrival that is adopted or passed too long after the end counts as dropped", () => {
+  const { load, ks, drops } = setUp(rate(2, 2, 1_000), {}, { fromMs: END.endAtMs });
+  load.takePassed([{ k: 1, passes: 0, busyVus: 0 }], true);
+  load.turn(END.endAtMs + 50, 64, UNBOUNDED);
+  load.adopt(0, END.endAtMs + 5_000);
+  assert.deepEqual([ks, drops()], [[], { late: 2 }]);
+});

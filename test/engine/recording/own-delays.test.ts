@@ -1,0 +1,94 @@
+// Tests that every time which the generator may have lengthened by 2 ms or more is reported.
+// Process: its own, because it changes the thread's record of stalls.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { lastRead } from "../../../node/engine/base/receive-times.ts";
+import { noteWork } from "../../../node/engine/base/stalls.ts";
+import { OwnDelays } from "../../../node/engine/recording/own-delays.ts";
+import { ADDED_DELAY, ADDED_TO_ARRIVAL, ADDED_TO_SETUP, PAUSE, STARVED } from "../../../node/metrics/series/series.ts";
+
+// The only stall lasts from 100 to 110 ms after a time that the real clock never reaches.
+const BASE_MS = 1e12;
+noteWork(BASE_MS + 100);
+noteWork(BASE_MS + 110);
+
+function setUp() {
+  const samples = [];
+  const observe = (metric, value) => samples.push({ metric, value });
+  const delays = OwnDelays.of({ intern: ({ metric }) => metric, observe, add: observe });
+  return { delays, valuesOf: (name) => samples.filter(({ metric }) => metric === name).map(({ value }) => value) };
+}
+
+/** Records an exchange whose times count from `BASE_MS`. If `read` is null, its end has no kernel timestamp. */
+function record({
+  start = 120,
+  written = start,
+  sentBy = written,
+  end = 150,
+  duration = end - start,
+  read = {},
+  ...more
+}) {
+  const { delays, valuesOf } = setUp();
+  const [startMs, writtenMs, sentByMs, endMs] = [start, written, sentBy, end].map((ms) => BASE_MS + ms);
+  const punctual = { readMs: endMs, lateMs: 0, doubtMs: 0, unread: null, ifFollowed: null };
+  Object.assign(lastRead, punctual, { receivedMs: read === null ? 0 : endMs }, read);
+  delays.onExchange({ startMs, writtenMs, sentByMs, firstByteMs: endMs, endMs, error: null, ...more }, duration);
+  return valuesOf;
+}
+
+const unread = (ms) => ({ endResponse: () => ms });
+const setup = { blockedMs: 12, connectingMs: 3, tlsMs: 15 };
+
+for (const [what, exchange, toDuration, toArrival = [], toSetup = []] of [
+  ["a read that is under 2 ms late", { read: { lateMs: 1.9 } }, []],
+  ["a read that is 2 ms late", { read: { lateMs: 2 } }, [2]],
+  ["a late read with a greater doubt", { read: { lateMs: 2, doubtMs: 7 } }, [7]],
+  ["two small delays", { read: { lateMs: 1, unread: unread(1.5) } }, [2.5]],
+  ["a delay beyond the whole duration", { read: { unread: unread(99) } }, [30]],
+  ["a read that was late since before the write", { written: 145, read: { lateMs: 20 } }, [5]],
+  ["a stall that a timestamp corrects", { start: 90, end: 110 }, []],
+  ["a stall before a read without a timestamp", { start: 90, end: 110, read: null }, [10]],
+  ["a stall before a failure", { start: 90, end: 110, read: null, error: {} }, []],
+  ["a stall before the write", { start: 90, written: 115 }, [10]],
+  ["a stall during the write", { start: 90, sentBy: 115 }, [10], [10]],
+  ["a stall while connecting", { start: 90, written: 120, duration: 30, setup }, [], [], [8]],
+  ["a doubtful first byte", { firstByteDoubtMs: 2 }, [], [2]],
+  ["a stall before a stream's request", { start: 90, written: 115, eventDoubtMs: 1 }, [10], [11]],
+]) {
+  test(`only the times that may be 2 ms too long are reported after ${what}`, () => {
+    assert.deepEqual([ADDED_DELAY, ADDED_TO_ARRIVAL, ADDED_TO_SETUP].map(record(exchange)), [
+      toDuration,
+      toArrival,
+      toSetup,
+    ]);
+  });
+}
+
+test("a doubtful end is reported once other bytes turn out to follow the response", () => {
+  const valuesOf = record({ read: { doubtMs: 6 } });
+  assert.deepEqual(valuesOf(ADDED_DELAY), []);
+  lastRead.ifFollowed();
+  assert.deepEqual(valuesOf(ADDED_DELAY), [6]);
+});
+
+test("a child's delays are reported, and its pauses are sampled evenly from the start of the run", () => {
+  for (const [runMs, pauses] of [
+    [1_000, [53, 6, 0, 0]],
+    [20, [6, 0]],
+  ]) {
+    const { delays, valuesOf } = setUp();
+    delays.onBatch({ elapsedMs: 200, busyMs: 0, cpuMs: 0, addedMs: [1, 2], pausesMs: [100] }, runMs);
+    assert.deepEqual([valuesOf(ADDED_DELAY), valuesOf(PAUSE)], [[2], pauses]);
+  }
+});
+
+test("a child is starved only if it is always busy, gets little CPU and sees pauses", () => {
+  const starved = [{}, { busyMs: 940 }, { cpuMs: 260 }, { pausesMs: [90] }].map((more) => {
+    const { delays, valuesOf } = setUp();
+    delays.onBatch({ elapsedMs: 1_000, busyMs: 960, cpuMs: 240, pausesMs: [60, 50], ...more }, 700);
+    return valuesOf(STARVED);
+  });
+  assert.deepEqual(starved, [[700], [], [], []]);
+});
