@@ -3,6 +3,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Summary } from "../../node/core/summary-type.ts";
+import { PROCESS_CRASH } from "../../node/metrics/series/series.ts";
 import { asPartial, exitCode, whyRateNotMet } from "../../node/summary/exit-code.ts";
 import { fullSummary } from "./summaries.ts";
 
@@ -19,6 +20,17 @@ const REFUSALS = [{ agent: "agent-2", target: "http://shop.test" }];
 const failing = (kind: string, count: number, bytesSent: number): Partial<Summary> => ({
   errors: [{ kind, count }],
   requests: { ...fullSummary().requests, total: 1000, failed: count, bytesSent },
+});
+const WHOLE = { ...dropped({}), started: 1000, completed: 1000 };
+const EMPTY_ZONE = { iterations: WHOLE, zones: { eu: {}, asia: { withoutAgents: true } } };
+const ONE_LOST = { iterations: { ...WHOLE, started: 999, lost: 1 } };
+const vusLost = (lostSeconds: number) => ({ vuTime: { plannedSeconds: 1000, lostSeconds } });
+const starved = (fraction: number) => ({ ...vusLost(0), generator: { verdict: "ok", starved: fraction } });
+/** Each of these pauses lasts a second. */
+const paused = (fraction: number, total: number) => ({
+  ...vusLost(0),
+  generator: { verdict: "strained", pauses: { fraction, avgWaitMs: 500 * fraction, maxMs: 1000 } },
+  requests: { ...fullSummary().requests, total },
 });
 
 const CASES: [name: string, change: Partial<Summary>, code: number][] = [
@@ -105,6 +117,43 @@ const CASES: [name: string, change: Partial<Summary>, code: number][] = [
   ["every request was blocked before it was sent", failing("blocked", 1000, 0), 111],
   ["every request was sent, and its redirect was blocked", failing("blocked", 1000, 50_000), 0],
   ["the target refused every connection, which no threshold forbids", failing("refused", 1000, 0), 0],
+  [
+    "every request was blocked or lacked a blocked one's capture",
+    { ...failing("blocked", 1000, 0), errors: ["blocked", "capture"].map((kind) => ({ kind, count: 500 })) },
+    111,
+  ],
+  ["only some requests were blocked", failing("blocked", 999, 0), 0],
+  ["an empty zone cost nothing", EMPTY_ZONE, 0],
+  ["an empty zone cost no VU time", { ...EMPTY_ZONE, ...vusLost(0) }, 0],
+  ["an empty zone cost under 1 % of the VU time", { ...EMPTY_ZONE, ...vusLost(1) }, 111],
+  ["an empty zone cost one iteration", { ...EMPTY_ZONE, ...ONE_LOST }, 111],
+  ["an empty zone cost one iteration, and no VU time", { ...EMPTY_ZONE, ...ONE_LOST, ...vusLost(0) }, 111],
+  ["one iteration was lost, and no zone was empty", { ...ONE_LOST, zones: { eu: {}, asia: {} } }, 0],
+  ["the unique rows ran out for one iteration", { iterations: WHOLE, failedIterations: { dataExhausted: 1 } }, 111],
+  [
+    "a crashed process cost VU time",
+    { ...vusLost(20), failures: [{ name: "locust", kind: PROCESS_CRASH, reason: "boom", count: 1 }] },
+    111,
+  ],
+  ["drops at a limit of the plan excuse no loss", { iterations: { ...dropped({ max_vus: 500 }), lost: 11 } }, 111],
+  ["the test stopped itself and dropped the rest", { stoppedByTest: true, iterations: dropped({ stopped: 300 }) }, 0],
+  ["the test stopped itself after late iterations", { stoppedByTest: true, iterations: dropped({ late: 11 }) }, 111],
+  ["the test stopped itself at once", { stoppedByTest: true, iterations: { ...dropped({}), started: 0 } }, 0],
+  ["VUs had no core for half of three seconds", { ...starved(0.5), durationSeconds: 3 }, 111],
+  ["VUs had no core for less than half of the time", starved(0.49), 0],
+  ["VUs had no core in a run too short to tell", { ...starved(1), durationSeconds: 2.9 }, 0],
+  ["an arrival rate was met with hardly a core", { ...starved(1), vuTime: undefined }, 0],
+  ["pauses took half of the VUs' time", paused(0.5, 500), 111],
+  ["pauses took less than half of the VUs' time", paused(0.49, 5000), 0],
+  ["pauses fell mostly into think time", paused(0.9, 499), 0],
+  ["what the test lacked takes precedence over a stop", { differences: [{}], state: "stopped" }, 111],
+  ["the teardown failed", { teardown: { outcome: "failed" } }, 107],
+  ["the teardown aborted the test", { teardown: { outcome: "aborted" } }, 108],
+  ["the script marked the run as failed without a message", { markedFailed: "" }, 110],
+  ["the run was worse than its baseline", { baseline: { result: "failed" } }, 99],
+  ["the run could not be compared with its baseline", { baseline: { result: "incomplete" } }, 111],
+  ["a passed comparison excuses no loss", { baseline: { result: "passed" }, ...vusLost(20) }, 111],
+  ["a threshold that only warns hides no loss", { thresholds: [{ ...BROKEN[0], level: "warn" }], ...vusLost(20) }, 111],
 ];
 
 for (const [name, change, code] of CASES) {

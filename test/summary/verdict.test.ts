@@ -225,3 +225,26 @@ test("a share of failures is the same figure in every place of every report", ()
       assert.deepEqual([...new Set(report.match(/[\d.]+%/g))], [shown]);
   }
 });
+
+test("a run that has not tested its target is incomplete, even with the exit code 0", () => {
+  const strained = saturatedFor(1);
+  for (const point of strained.series.slice(1, 6)) point.generator = "strained";
+  const unreached = ["timeout", "refused", "reset", "dns", "tls"].map((kind) => ({ kind, count: 100 }));
+  for (const [name, change, result] of [
+    ["no request got a response", { requests: requests(500), errors: unreached }, "incomplete"],
+    ["every request was interrupted", { requests: { ...NO_REQUESTS, unanswered: 5, bytesSent: 1 } }, "incomplete"],
+    ["a stream stayed open", { requests: { ...NO_REQUESTS, unanswered: 5, bytesReceived: 1 } }, "passed"],
+    ["every iteration threw", { failedIterations: { exception: 500 } }, "incomplete"],
+    ["one iteration did not throw", { failedIterations: { exception: 499 } }, "passed"],
+    ["overloaded VUs were mostly strained", strained, "incomplete"],
+    ["an overloaded generator met its arrival rate", { ...saturatedFor(10), vuTime: undefined }, "passed"],
+    ["the end is unknown", { state: "running", partial: true }, "incomplete"],
+  ])
+    assert.equal(withOutcome(healthy(change), 0).outcome.result, result, name);
+});
+
+test("a crossed threshold hides neither missing load nor the generator's own delay", () => {
+  const generator = { verdict: "strained", readDelay: { requests: 50, med: 9, max: 20 } };
+  const { reasons } = verdictOf(healthy({ thresholds: [SLOW], iterations: counts(50), generator }));
+  assert.match(reasons.join("\n"), /crossed.*inflated the timings.*50 of 500 iterations/s);
+});

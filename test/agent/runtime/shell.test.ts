@@ -15,7 +15,7 @@ const SELF = { id: "self", name: "self", zone: "", addresses: [], api: "", weigh
 const B = member("b");
 
 /** Creates a shell around a mock core that records its inputs and returns the effects given by `react`. */
-function setUp(t: TestContext, react: (input: In) => Effect[] = () => []) {
+function setUp(t: TestContext, react: (input: In) => Effect[] = () => [], more = {}) {
   t.mock.timers.enable({ apis: ["setTimeout"] });
   const calls: string[] = [];
   const record = (what: string) => (value: unknown) =>
@@ -40,6 +40,8 @@ function setUp(t: TestContext, react: (input: In) => Effect[] = () => []) {
     lease: (untilMs) => record("lease")(String(untilMs)),
     clockOffset: record("clockOffset"),
     event: record("event"),
+    store: record("store"),
+    ...more,
   });
   mock.method(shell.machine, "handle", (input: In, localMs: number) => {
     inputs.push({ input, localMs });
@@ -62,6 +64,8 @@ const EFFECTS: readonly (readonly [Effect, string])[] = [
   [{ kind: "lease", untilMs: 1234.5 }, 'lease "1234.5"'],
   [{ kind: "lease", untilMs: Number.POSITIVE_INFINITY }, 'lease "Infinity"'],
   [{ kind: "clock", offsetMs: -0.25 }, "clockOffset -0.25"],
+  [{ kind: "store", state: { view: 2 } }, 'store {"view":2}'],
+  [{ kind: "store", state: null }, "store null"],
   [
     { kind: "emit", event: { type: "left", member: "b", name: "b", atMs: 1 } },
     'event {"type":"left","member":"b","name":"b","atMs":1}',
@@ -212,4 +216,24 @@ it("frames wait in order while a sandbox may still use a share, and other effect
   released.resolve();
   await nextTurn();
   assert.deepEqual(calls, ['send {"to":"b","frame":{}}', 'send {"to":"c","frame":{}}']);
+});
+
+it("an agent neither closes a link nor leaves until the last hold on its frames has ended", async (t) => {
+  const { shell, calls } = setUp(t, () => [{ kind: "unlink", peer: "b" }, { kind: "left" }]);
+  const last = Promise.withResolvers();
+  void shell.left.then(() => calls.push("left"));
+  shell.holdFrames(Promise.resolve());
+  shell.holdFrames(last.promise);
+  shell.start();
+  await nextTurn();
+  assert.deepEqual(calls, []);
+  last.resolve();
+  await nextTurn();
+  assert.deepEqual(calls, ['unlink "b"', "left"]);
+});
+
+it("a lease tells the engine since when the share was kept, so that it makes up nothing that others have sent", (t) => {
+  const lease = t.mock.fn();
+  setUp(t, () => [{ kind: "lease", untilMs: 9, shareKeptSinceMs: 4 }], { lease }).shell.start();
+  assert.deepEqual(lease.mock.calls[0].arguments, [9, 4]);
 });

@@ -104,6 +104,37 @@ describe("the state file", { skip: process.platform !== "linux" && "needs Linux"
     await assertNew(start(path), /^warning: .*cannot be written: a part of its path is not a folder.*--state-dir/);
   });
 
+  it("proves the succession of every earlier agent after a second restart", async (t) => {
+    const { directory, dead } = await killed(t);
+    const second = await start(directory);
+    second.file.write(stateOf([dead.id, second.id]));
+    const { id, file } = await start(directory);
+    const predecessors = [dead, second].map((one) => ({ id: one.id, signature: signSuccessor(id, one.key) }));
+    assert.deepEqual(file.inherited.predecessors, predecessors);
+  });
+
+  it("is written anew after its removal, and outlasts an agent that ends with votes", async (t) => {
+    const { directory, dead, path } = await killed(t);
+    fs.rmSync(path);
+    dead.file.write(stateOf([dead.id], 2));
+    dead.file.close();
+    assert.deepEqual((await start(directory)).file.inherited.state, stateOf([dead.id], 2));
+  });
+
+  it("passes nothing on once the state has been cleared", async (t) => {
+    const { directory, dead } = await killed(t);
+    dead.file.write(null);
+    await assertNew(start(directory), /no state of a run/);
+  });
+
+  it("is not used if it can be read but not written, because later votes would be lost", async (t) => {
+    const { directory, path } = await killed(t);
+    // The file is never written through a link, and unlike a file mode that also binds root.
+    fs.renameSync(path, `${path}.moved`);
+    fs.symlinkSync(`${path}.moved`, path);
+    await assertNew(start(directory), /^warning: .*cannot be written/);
+  });
+
   it("is void after a failed write, because it lacks a vote", async (t) => {
     const { directory, dead } = await killed(t);
     const { syncBuiltinESMExports } = await import("node:module");

@@ -25,3 +25,12 @@ it("fails and names the agents that have not confirmed the stop", async (t) => {
     assert.match(err, /may still be sending load: b, c\n/);
   }
 });
+
+it("fails for one unconfirmed agent of a named run too, whatever the flags", async (t) => {
+  const agent = await new FakeAgent().start(t);
+  agent.override = { status: 200, body: { stopped: ["r1"], unreached: ["b"], outdated: ["c"] } };
+  const { code, out, err } = await runCli(["stop", "r1", "--json", "--to", agent.url]);
+  assert.deepEqual([code, JSON.parse(out)], [112, agent.override.body]);
+  assert.match(err, /earlier release: c/);
+  assert.equal((await runCli(["stop", "r1", "--graceful", "--to", agent.url])).code, 112);
+});

@@ -5,6 +5,7 @@ import { it } from "node:test";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { pollIntervalMs, follower, type RunSource } from "../../../node/cli/follow/follow.ts";
 import type { Summary } from "../../../node/core/summary-type.ts";
+import { withOutcome } from "../../../node/summary/verdict.ts";
 import { fullSummary } from "../../summary/summaries.ts";
 import { unwrapped } from "../../support/unwrapped.ts";
 import { FakeIo } from "../fake-io.ts";
@@ -167,4 +168,32 @@ it("a follower says from when its tables are, and a partial summary has them wit
   assert.deepEqual(asked, [undefined, 3, 3, 3]);
   const written = JSON.parse(io.stdout.text);
   assert.deepEqual([written.requests, written.steps, written.tablesAtSeconds], [requests, whole.steps, 3]);
+});
+
+it("Ctrl-C names the agents that have not confirmed the stop, and does not call the run stopped", async () => {
+  const io = new FakeIo();
+  const { finish } = await follower(OPTIONS, io);
+  const stop = async () => {
+    setImmediate(() => io.interrupt());
+    return { unreached: ["b"] };
+  };
+  const code = finish({ ...source(Number.POSITIVE_INFINITY), stop });
+  io.interrupt();
+  await code;
+  assert.match(unwrapped(io.stderr.text), /may still be sending load: b.*run r1 may still be running/s);
+});
+
+it("a verdict that the agents cannot know is stored with the run, and a stored one is followed", async () => {
+  for (const [stored, own, code, expected] of [
+    [0, 0, 0, []],
+    [0, 3, 3, [3]],
+    [3, 0, 3, []],
+    [111, 0, 111, []],
+  ]) {
+    const kept = [];
+    const end = withOutcome(fullSummary({ thresholds: [] }), stored);
+    const { finish } = await follower({ ...OPTIONS, exitCodeOf: () => own }, new FakeIo());
+    const keepVerdict = async ({ outcome }) => kept.push(outcome.exitCode);
+    assert.deepEqual([await finish({ ...source(1), summary: async () => end, keepVerdict }), kept], [code, expected]);
+  }
 });

@@ -1,0 +1,33 @@
+// Tests that the core learns only the result of the current attempt at a setup.
+
+import assert from "node:assert/strict";
+import { it } from "node:test";
+import { setImmediate as nextTurn } from "node:timers/promises";
+import { RunWork } from "../../../node/agent/runs/run-work.ts";
+
+it("a cancelled setup is interrupted, and its late result does not stand for the next attempt", async () => {
+  const [attempts, results] = [[], []];
+  const runPhase = (_phase, _run, _plan, _inputs, signal) => new Promise((end) => attempts.push({ signal, end }));
+  const work = new RunWork({
+    preparations: { inputsOf: () => ({}) },
+    setupResults: { runPhase },
+    shell: { input: ({ run, result }) => results.push([run, result.outcome]) },
+    metrics: { phaseEnded() {} },
+    log: { info() {}, warn() {} },
+    nowMs: () => 0,
+  });
+  for (const [kind, run] of [
+    ["runPhase", "r"],
+    ["runPhase", "other"],
+    ["cancelPhase", "r"],
+    ["runPhase", "r"],
+  ])
+    work.take({ kind, run, phase: "setup" });
+  for (const { signal, end } of attempts) end({ outcome: signal.aborted ? "failed" : "passed" });
+  await nextTurn();
+  assert.equal(attempts[0].signal.aborted, true);
+  assert.deepEqual(results, [
+    ["other", "passed"],
+    ["r", "passed"],
+  ]);
+});
