@@ -102,3 +102,15 @@ test("an arena fits every interval of the plan, and its size is bounded for long
   assert.deepEqual(of(10_000, 3_000), { scenarios: 1, intervals: 14 });
   assert.ok(of(7 * 86_400_000, 86_400_000).intervals <= 721);
 });
+
+test("after a crash, overdue arrivals count as dropped unless they were taken or handed over", () => {
+  const { writer, reader } = setUp();
+  for (let i = 0; i < 4; i++) writer.deferred(1);
+  writer.releaseDeferred(1);
+  writer.takeDeferred(1, true);
+  writer.take(0);
+  writer.deferred(0);
+  reader.abandon();
+  reader.abandon();
+  assert.deepEqual([reader.ledger(), reader.backlog()], [{ scheduled: 4, started: 1, missed: 3 }, 0]);
+});

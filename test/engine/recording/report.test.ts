@@ -67,3 +67,26 @@ test("the counts of all workers are added up, including those of a crashed worke
   assert.equal(sequence, 1);
   assert.equal(report.snapshot(START + 1_999, true).sequence, 2);
 });
+
+test("an earlier interval is sent again when its starts, its requests or its VU time alone have changed", () => {
+  const report = setUp();
+  const { arena } = report.addArena();
+  report.snapshot(START + 8_999, false);
+  arena.started(0, 0, null);
+  arena.requestEnded(1, false);
+  arena.vuTime(2, 5, 0);
+  arena.vuTime(3, 0, 5);
+  assert.deepEqual(indices(report.snapshot(START + 9_999, false)), [0, 1, 2, 3, 8, 9]);
+});
+
+test("a refused iteration is reported as dropped, while the exported count of starts never falls", () => {
+  const report = setUp();
+  const { arena } = report.addArena();
+  arena.started(0, 0, 0);
+  report.measure({});
+  arena.refused(0, 0, 0);
+  const { started, interrupted } = report.measure({}).totals.scenarios[0];
+  assert.deepEqual([started, interrupted], [1, 1]);
+  const { totals, points } = report.snapshot(START, true);
+  assert.deepEqual([totals.scenarios[0].started, points[0].started, points[0].dropped], [0, 0, 1]);
+});

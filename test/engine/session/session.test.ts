@@ -213,3 +213,48 @@ test("an interrupted request counts as a timeout only if it has waited far longe
   assert.equal(outcomeOf(null, 6000), "timeout");
   assert.equal(outcomeOf(10, 60_000, { message: { subscription: {} } }), "in flight");
 });
+
+/** Begins an iteration at 1000 ms that was due at 900 ms. */
+function beginLate(responses, gate) {
+  const protocols = new FakeProtocols(responses);
+  const context = contextOf(planWith(ORIGIN, [step("/")]), protocols, gate);
+  const operation = Object.assign(operationOf(context, protocols), { ifUnread: "resend" });
+  const session = new Session(context, 0);
+  session.begin(900, 1000);
+  const send = (nowMs = 1000) => session.send(operation, GET, { onDone() {} }, nowMs);
+  return { session, protocols, send, row: () => rowsOf(context.memory, "http_reqs")[0] };
+}
+
+test("only the first request, at the very start of its iteration, relies on the executor's check of the lease", () => {
+  for (const [times, response, sent] of [
+    [[1001], {}, 0],
+    [[1000, 1000], {}, 1],
+    [[1000], { error: "idle_close" }, 1],
+  ]) {
+    const gate = gateOf(() => false);
+    const { protocols, send } = beginLate({ "/": response }, gate);
+    for (const nowMs of times) send(nowMs);
+    assert.deepEqual([protocols.requests.length, gate.waiting], [sent, 1]);
+  }
+});
+
+test("latency counts from the intended start only for a request that nothing in its iteration precedes", () => {
+  const latencyAfter = (act, error) => {
+    const iteration = beginLate({ "/": { startMs: 1000, endMs: 1010, error } });
+    act(iteration);
+    iteration.send();
+    return iteration.row().latency.min;
+  };
+  assert.deepEqual([latencyAfter(() => {}), latencyAfter(() => {}, "timeout")], [110, 110]);
+  for (const act of [({ send }) => send(), ({ session }) => session.think(1), ({ session }) => session.noteWait()])
+    assert.equal(latencyAfter(act), 10);
+});
+
+test("a request that a stop interrupts fails nothing, however long it has waited", () => {
+  using clock = holdClock();
+  const { session, send, row } = beginLate({}, Object.assign(gateOf(), { isStopped: true }));
+  send();
+  clock.advance(60_000);
+  session.interrupt();
+  assert.deepEqual([row().count, row().unanswered], [0, 1]);
+});
