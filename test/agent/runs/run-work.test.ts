@@ -31,3 +31,20 @@ it("a cancelled setup is interrupted, and its late result does not stand for the
     ["r", "passed"],
   ]);
 });
+
+it("the core hears of warm load threads only once they have started or failed to", async () => {
+  for (const [plan, end] of [
+    [null, "resolve"],
+    [{}, "resolve"],
+    [{}, "reject"],
+  ]) {
+    const [threads, inputs] = [Promise.withResolvers(), []];
+    const engine = { [plan === null ? "prepare" : "preloadFlows"]: () => threads.promise };
+    new RunWork({ engine, shell: { input: (input) => inputs.push(input) } }).take({ kind: "preload", run: "r", plan });
+    await nextTurn();
+    assert.deepEqual(inputs, []);
+    threads[end]();
+    await nextTurn();
+    assert.deepEqual(inputs, [{ kind: "preloaded", run: "r" }]);
+  }
+});

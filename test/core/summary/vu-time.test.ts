@@ -102,3 +102,27 @@ it("each point has the VUs that ran and that were planned, and the members that 
     ],
   );
 });
+
+it("the planned VU time follows every scenario, a change of the load, and a stop within a second", () => {
+  const [first] = RUN.spec.plan.scenarios;
+  const scenarios = [first, { ...first, name: "late", startTimeMs: 2000 }, { ...BASE.scenarios[0], name: "rate" }];
+  for (const [run, control, seconds] of [
+    [runOf({ ...BASE, scenarios }, NOW), {}, 100],
+    [RUN, { scaling: { factors: [{ fromMs: 3000, factor: 2 }] } }, 70],
+    [RUN, { stopAtMs: NOW + 2500, stopReason: "stopped" }, 25],
+  ]) {
+    const { vuTime } = summarise({ ...run, control: { ...run.control, ...control } }, membersOf(), [], NOW + 60_000);
+    assert.deepEqual(vuTime, { plannedSeconds: seconds, lostSeconds: seconds });
+  }
+});
+
+it("if only the agents know the planned VUs, those that they missed are lost, as are those that nobody took over", () => {
+  const run = runOf({ ...RUN.spec.plan, hasLiveVus: true }, NOW);
+  const vuTimeOf = (members, ...reports) => summarise(run, membersOf(...members), reports, NOW + 60_000).vuTime;
+  assert.deepEqual(vuTimeOf([member("a")], report("a", [5, 3, 5, 5, 4])), { plannedSeconds: 25, lostSeconds: 3 });
+  // The last report of the lost agent lacks a part of the second before it.
+  const last = { ...report("b", [5, 5, 3], { done: false }), atMs: NOW + 3100 };
+  last.points[2].missedVuMs = 0;
+  const members = [member("a"), member("b", { state: "lost", untilMs: NOW + 4500 })];
+  assert.deepEqual(vuTimeOf(members, report("a", [5, 5, 5, 5, 5]), last), { plannedSeconds: 50, lostSeconds: 12 });
+});
