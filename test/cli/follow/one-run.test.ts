@@ -7,26 +7,29 @@ import { isJoinKey } from "../../../node/common/join-key.ts";
 import { plan } from "../../core/support.ts";
 import { FakeIo } from "../fake-io.ts";
 
-async function publish({ key = null, created = true, runs = [], lostResponses = 0 }) {
+async function publish({ key = null, created = true, runs = [], lostResponses = 0, blobs = new Map() }) {
   let sent;
   const client = {
     failures: 1,
     operatorKey: async () => null,
     async call({ method, headers }) {
       if (method === "GET") return { members: [], runs };
+      if (method !== "POST") return {};
       sent = headers["idempotency-key"];
       client.failures += lostResponses;
       return { run: "r", created };
     },
   };
-  const loaded = { plan: plan(1, 1), document: "{}", blobs: new Map() };
+  const loaded = { plan: plan(1, 1), document: "{}", blobs };
   const { joined } = await publishPlan(client, { file: "p.yml", plan: loaded, key, operator: null }, new FakeIo());
   return { joined, sent };
 }
 
 it("each command sends an idempotency key of its own, unless the user has given one", async () => {
-  const [first, second, given] = await Promise.all([{}, {}, { key: "mine" }].map(publish));
-  assert.ok(isJoinKey(first.sent));
+  const [first, second, given] = await Promise.all(
+    [{}, { blobs: new Map([["0".repeat(64), Buffer.of(1)]]) }, { key: "mine" }].map(publish),
+  );
+  assert.ok(isJoinKey(first.sent) && isJoinKey(second.sent));
   assert.notEqual(first.sent, second.sent);
   assert.equal(given.sent, "mine");
 });

@@ -17,6 +17,7 @@ for (const [what, { options, share, lease, update }, ranMs, missedMs] of [
   ["a missing process", { options: { blocked: () => Infinity } }, 0, 4_000],
   ["an expired lease", { lease: { untilMs: 5_250 } }, 1_000, 3_000],
   ["a lapse", { lease: { lapsedAtMs: 5_250, renewedAtMs: 5_500 } }, 3_000, 1_000],
+  ["a lapse that began earlier", { lease: { lapsedAtMs: 4_750, renewedAtMs: 5_250 } }, 3_000, 1_000],
   ["a planned change of the share", { share: { segments: [...SHARE.segments, halfFrom(5_250)] } }, 2_500, 0],
   ["a change of the share that is learnt late", { update: { segments: [halfFrom(0)] } }, 3_000, 0],
   ["scaling", { share: { factors: [{ fromMs: 250, factor: 2 }] } }, 7_000, 0],

@@ -74,3 +74,11 @@ test("a share that is announced in time, or given again, adds no segment", () =>
   assert.deepEqual(shares, threadShares(next, 3));
   assert.deepEqual(threadShares(next, 3, shares, 3000), shares);
 });
+
+test("a later assignment keeps a move of the borders that a thread may already have made", () => {
+  for (const seed of SEEDS) {
+    const { next, shares, count } = sentWith(seed, 2000);
+    const stripesOf = (all) => [500, 1500, 2500].map((atMs) => all.map((own) => stripeAt(own, atMs)));
+    assert.deepEqual(stripesOf(threadShares(next, count, shares, 3100)), stripesOf(shares));
+  }
+});
