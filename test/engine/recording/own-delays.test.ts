@@ -56,6 +56,7 @@ for (const [what, exchange, toDuration, toArrival = [], toSetup = []] of [
   ["a stall while connecting", { start: 90, written: 120, duration: 30, setup }, [], [], [8]],
   ["a doubtful first byte", { firstByteDoubtMs: 2 }, [], [2]],
   ["a stall before a stream's request", { start: 90, written: 115, eventDoubtMs: 1 }, [10], [11]],
+  ["a stall before a stream whose events are exact", { start: 90, written: 115, eventDoubtMs: 0 }, [10], [10]],
 ]) {
   test(`only the times that may be 2 ms too long are reported after ${what}`, () => {
     assert.deepEqual([ADDED_DELAY, ADDED_TO_ARRIVAL, ADDED_TO_SETUP].map(record(exchange)), [

@@ -56,6 +56,7 @@ test("the threads' shares always add up to the agent's, and end up even", () => 
       let end = low;
       for (const part of shares.map((own) => stripeAt(own, atMs))) {
         assert.equal(part.low, end);
+        assert.ok(part.width >= 0, `seed ${seed}: a border lies outside the share`);
         end += part.width;
       }
       assert.equal(end, low + width);
