@@ -4,7 +4,7 @@
 import { fileURLToPath } from "node:url";
 
 async function mainFile(): Promise<string> {
-  if (!/\.(system|nightly)\.test\.ts$/.test(process.argv[1]))
+  if (!/\.(system|nightly)\.test\.ts$/.test(process.argv[1] ?? ""))
     return fileURLToPath(new URL("../../node/main.ts", import.meta.url));
   const { installedPackage } = await import("./installed-package.ts");
   return (await installedPackage()).main;
