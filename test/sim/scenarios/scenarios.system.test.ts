@@ -29,6 +29,8 @@ for (const { agents, seeds } of SIZES) {
     for (const scenario of SCENARIOS) {
       const reason = unsupportedReason(scenario, agents);
       if (reason !== null || LEFT_TO_SOAK.has(scenario.name)) continue;
+      // Twenty agents take long, so outside the nightly suite they run only the scenarios for which five are too few.
+      if (agents === 20 && !IS_NIGHTLY && unsupportedReason(scenario, 5) === null) continue;
       it(`${scenario.name}: ${scenario.description}`, () => {
         for (const seed of seeds) assertGuarantees(scenario, agents, seed);
       });
