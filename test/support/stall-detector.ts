@@ -1,7 +1,10 @@
-// Detects stalls of the machine with a thread that does nothing but run a timer. It shares nothing with the product,
+// Detects stalls of the machine with threads that do nothing but run a timer. They share nothing with the product,
 // whose own account of its delays is among the things to be tested.
+//
+// A host can stop one core of a virtual machine while the others run, so on Linux each core has a thread bound to it.
 
 import { once } from "node:events";
+import { readFileSync } from "node:fs";
 import { Worker } from "node:worker_threads";
 
 const TICK_MS = 1;
@@ -9,26 +12,46 @@ const TICK_MS = 1;
 const SECONDS = 3600;
 
 const SOURCE = `
-  const { workerData: stalls, parentPort } = require("node:worker_threads");
+  const { workerData: { stalls, core }, parentPort } = require("node:worker_threads");
+  if (core !== null) {
+    const thread = require("node:fs").readlinkSync("/proc/thread-self").split("/").at(-1);
+    require("node:child_process").execFileSync("taskset", ["-pc", String(core), thread]);
+  }
   let last = Date.now();
   setInterval(() => {
     const now = Date.now();
     const second = Math.floor(last / 1000) % stalls.length;
-    stalls[second] = Math.max(stalls[second], now - last - ${TICK_MS});
+    const stallMs = now - last - ${TICK_MS};
+    if (stallMs > stalls[second]) stalls[second] = stallMs;
     last = now;
   }, ${TICK_MS});
   parentPort.postMessage("started");
 `;
 
 const stalls = new Float64Array(new SharedArrayBuffer(8 * SECONDS));
-let started: Promise<void> | undefined;
+let started: Promise<unknown> | undefined;
+
+/** A machine with more cores is rarely a shared one, and the threads would cost too much there. */
+const MAX_CORES = 8;
+
+function allowedCores(): (number | null)[] {
+  if (process.platform !== "linux") return [null];
+  const ranges = /Cpus_allowed_list:\s*(.*)/.exec(readFileSync("/proc/self/status", "utf8"))![1]!.split(",");
+  return ranges.flatMap((range) => {
+    const [first = 0, last = first] = range.split("-").map(Number);
+    return Array.from({ length: last - first + 1 }, (_, i) => first + i);
+  });
+}
+
+async function watch(core: number | null): Promise<void> {
+  const worker = new Worker(SOURCE, { eval: true, execArgv: [], workerData: { stalls, core } });
+  await once(worker, "message");
+  worker.unref();
+}
 
 /** Starts the detector unless it is running. It ends with the process. */
-export function detectStalls(): Promise<void> {
-  if (started !== undefined) return started;
-  const worker = new Worker(SOURCE, { eval: true, execArgv: [], workerData: stalls });
-  started = once(worker, "message").then(() => worker.unref());
-  return started;
+export async function detectStalls(): Promise<void> {
+  await (started ??= Promise.all(allowedCores().slice(0, MAX_CORES).map(watch)));
 }
 
 /** Returns the longest stall that began in any second which overlaps the period. Times are those of `Date.now`. */
