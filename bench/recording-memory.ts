@@ -1,6 +1,7 @@
 // Runs one memory probe of recording.ts in a process of its own, and prints its result in bytes.
 
 import { SharedClock } from "../node/engine/base/clock.ts";
+import { Budget } from "../node/engine/budget/budget.ts";
 import { allocateArena } from "../node/engine/recording/arena.ts";
 import { Recorder } from "../node/engine/recording/recorder.ts";
 import { allocateSeries } from "../node/engine/recording/series-layout.ts";
@@ -32,7 +33,13 @@ async function growthOfThread(names: number, origin: string): Promise<number> {
   const { alarms } = new Precision(1, reject);
   const pool = new ThreadPool({
     workers: 1,
-    settings: { clockBaseMs: 0, clock: clock.memory, guard: { loopbackOnly: true }, alarms },
+    settings: {
+      clockBaseMs: 0,
+      clock: clock.memory,
+      guard: { loopbackOnly: true },
+      budget: Budget.allocate(THREADS).memory,
+      alarms,
+    },
     spawn: spawnThread,
     onMessage: (_, { kind }) => kind === "finished" && resolve(),
     onCrash: () => {},

@@ -18,9 +18,9 @@ import { TargetGuard } from "../engine/base/guard.ts";
 import { allowTimestamps } from "../engine/base/kernel-timestamps.ts";
 import { NO_INPUTS } from "../engine/base/resources.ts";
 import { LoadEngine } from "../engine/engine.ts";
-import { vuLimitWarning } from "../engine/executors/vu-limit.ts";
 import type { Measured } from "../engine/recording/report.ts";
 import { ENGINE_TOOLS } from "../engine/threads/tools.ts";
+import { vuLimitWarning } from "../engine/threads/vu-limit.ts";
 import { type Network, type NetworkEvents, SOLO } from "../mesh/network.ts";
 import type { Reading } from "../metrics/catalogue/reading.ts";
 import type { Snapshot } from "../metrics/results.ts";
@@ -221,6 +221,7 @@ export class Agent {
   static async start(config: CheckedConfig, apiUrl: string): Promise<Agent> {
     const log = createLog(config.logLevel, config.name, config.node);
     const operators = operatorsOf(config, log);
+    if (config.workersWarning !== null) log.warn(config.workersWarning);
     allowTimestamps(config.usesTimestamps);
     if (config.listen === null) {
       const solo = new Agent(config, apiUrl, SOLO, `solo-${randomBytes(8).toString("hex")}`, log, operators);

@@ -33,7 +33,15 @@ import { namespaceFor, relabelled } from "../cluster/pod-security.ts";
 import { readPolicies } from "../cluster/resource-policies.ts";
 import { type Formed, swarmClient, untilOneSwarm } from "../cluster/rollout.ts";
 import { secretKeys } from "../cluster/run-secrets.ts";
-import { DEFAULTS, described, givenSettings, pushLines, type Settings, sizeFor } from "../cluster/settings.ts";
+import {
+  DEFAULTS,
+  described,
+  givenSettings,
+  memoryFor,
+  pushLines,
+  type Settings,
+  sizeFor,
+} from "../cluster/settings.ts";
 import { checkSite, joinAddresses, MESH_POLICY } from "../cluster/sites.ts";
 import { marked, SETTINGS, swarmObjects } from "../cluster/swarm-objects.ts";
 import { testObjects } from "../cluster/test-objects.ts";
@@ -212,7 +220,9 @@ async function settingsOf(
   const live: number | undefined = own.find(({ kind }) => kind === "Deployment")?.["spec"].replicas;
   const replicas = isDaemonSet ? (live ?? 0) : live || (before.replicas ?? DEFAULTS.replicas);
   const asked = { ...given, ...sizeInPatch({ ...before, ...given }.patch, given) };
-  const usual = { ...DEFAULTS, ...(isOnLaptop(place) && LAPTOP_SIZE), ...before, replicas, ...asked };
+  const earlier = { ...DEFAULTS, ...(isOnLaptop(place) && LAPTOP_SIZE), ...before };
+  const memoryMiB = memoryFor(asked.millicores ?? earlier.millicores, earlier);
+  const usual = { ...earlier, memoryMiB, replicas, ...asked };
   checkSite(usual);
   const replaced = own.filter(({ kind, status }) => kind === "Pod" && !/Failed|Succeeded/.test(status?.phase));
   const room: Room = {

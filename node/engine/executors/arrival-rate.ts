@@ -13,12 +13,12 @@ import type { ThreadVus } from "../../plan/schedule/vu-ownership.ts";
 import { LAST_PASS_MS, type Passed } from "../../plan/schedule/vu-passing.ts";
 import { ownsVu, walkOfTurns } from "../../plan/schedule/vu-turns.ts";
 import { monotonicMs } from "../base/clock.ts";
-import { BACKLOG_TICK_MS, MAX_IN_FLIGHT_PER_WORKER, OVERDUE_MS } from "../limits.ts";
+import { BACKLOG_TICK_MS, OVERDUE_MS } from "../limits.ts";
 import type { Iteration } from "../session/runner.ts";
 import { DroppedNumbers } from "./dropped-numbers.ts";
 import { Overflow, type OverflowOptions } from "./overflow.ts";
 import { type ArrivalSink, Pacer } from "./pacer.ts";
-import { nextChangeMs, type Retarget, type ScenarioLoad, type ScenarioOptions } from "./scenario.ts";
+import { hasRoom, nextChangeMs, type Retarget, type ScenarioLoad, type ScenarioOptions } from "./scenario.ts";
 import { VuBacklog } from "./vu-backlog.ts";
 import { VuRoundRobin } from "./vu-round-robin.ts";
 
@@ -227,7 +227,7 @@ export class ArrivalRateLoad implements ScenarioLoad, ArrivalSink {
     // The arrival was due just before this thread lost its last VU.
     if (this.#ownVus() === 0) return this.#keep(k, atMs, nowMs);
     if (inFlight.size >= this.#slots) return this.#backlog.add({ k, atMs }, nowMs);
-    if (worker.inFlight >= MAX_IN_FLIGHT_PER_WORKER) return this.drop("no_connection", atMs);
+    if (!hasRoom(worker)) return this.drop("no_connection", atMs);
     const vu = this.#vus.take(k, this.#isBehind);
     if (vu === "elsewhere") return void this.#awaiting.push({ k, atMs });
     if (vu === "busy") return this.#backlog.add({ k, atMs }, nowMs);
@@ -338,7 +338,7 @@ export class ArrivalRateLoad implements ScenarioLoad, ArrivalSink {
       const startMs = monotonicMs();
       if (!gate.isOpen(startMs) || !late.claimSlot(clock.swarmOf(startMs))) break;
       const { k } = late.oldest!;
-      if (inFlight.size >= this.#slots || worker.inFlight >= MAX_IN_FLIGHT_PER_WORKER) break;
+      if (inFlight.size >= this.#slots || !hasRoom(worker)) break;
       const vu = this.#vus.take(k, this.#isBehind);
       if (typeof vu !== "number") break;
       const arrival = late.shift();

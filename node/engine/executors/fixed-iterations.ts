@@ -6,9 +6,9 @@ import { LIMITED, type RangeTable } from "../../plan/schedule/range-table.ts";
 import { EMPTY_STRIPE, owns, type Stripe } from "../../plan/schedule/stripe.ts";
 import type { IterationsExecutor } from "../../plan/types.ts";
 import { monotonicMs, type SharedClock } from "../base/clock.ts";
-import { FULL_TICK_MS, MAX_IN_FLIGHT_PER_WORKER } from "../limits.ts";
+import { FULL_TICK_MS } from "../limits.ts";
 import { isEarly, type Paced, PacedUsers } from "./paced-users.ts";
-import type { ScenarioLoad, ScenarioOptions, Span } from "./scenario.ts";
+import { hasRoom, type ScenarioLoad, type ScenarioOptions, type Span } from "./scenario.ts";
 
 export interface FixedIterationsLoadOptions extends ScenarioOptions {
   readonly executor: IterationsExecutor;
@@ -98,7 +98,7 @@ export class FixedIterationsLoad implements ScenarioLoad {
         continue;
       }
       if (starts++ >= limit) return true;
-      this.#isFull = this.#options.worker.inFlight >= MAX_IN_FLIGHT_PER_WORKER;
+      this.#isFull = !hasRoom(this.#options.worker);
       // The VUs stay ready, and are retried once the agent may send and the thread is below its in-flight limit.
       const startMs = monotonicMs();
       if (this.#isFull || !this.#options.gate.isOpen(startMs)) return false;
@@ -238,7 +238,8 @@ export class FixedIterationsLoad implements ScenarioLoad {
       return gate.wake();
     }
     // If the iteration ended synchronously (its target is blocked), leave the VU to the next `turn` to avoid recursion.
-    if (!this.#starting && this.#hasWork(user) && gate.isOpen(startMs) && this.#start(user, startMs)) {
+    const goesOn = !this.#starting && this.#hasWork(user) && hasRoom(this.#options.worker);
+    if (goesOn && gate.isOpen(startMs) && this.#start(user, startMs)) {
       // If the new iteration ended synchronously, the VU is ready again, so schedule a call of `turn`.
       if (this.#ready.has(user)) gate.wake();
       return;

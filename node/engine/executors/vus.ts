@@ -9,10 +9,17 @@ import { plannedVus } from "../../plan/schedule/vu-ids.ts";
 import { BY_NUMBER, type VuPlacement } from "../../plan/schedule/vu-placement.ts";
 import { type VusExecutor, vusWith } from "../../plan/schedule/vu-time.ts";
 import { monotonicMs, type SharedClock } from "../base/clock.ts";
-import { FULL_TICK_MS, MAX_IN_FLIGHT_PER_WORKER, REFUSED_RETRY_MS } from "../limits.ts";
+import { FULL_TICK_MS, REFUSED_RETRY_MS } from "../limits.ts";
 import type { OnEnded } from "../session/runner.ts";
 import { isEarly, type Paced, PacedUsers } from "./paced-users.ts";
-import { nextChangeMs, type Retarget, type ScenarioLoad, type ScenarioOptions, type Span } from "./scenario.ts";
+import {
+  hasRoom,
+  nextChangeMs,
+  type Retarget,
+  type ScenarioLoad,
+  type ScenarioOptions,
+  type Span,
+} from "./scenario.ts";
 import type { ScriptNumbers } from "./script-numbers.ts";
 import { tickAt, timedNumber } from "./timed-numbers.ts";
 
@@ -131,7 +138,7 @@ export class VusLoad implements ScenarioLoad {
     while (taken < readyCount) {
       if (taken >= limit) break;
       const startMs = monotonicMs();
-      isFull = this.#options.worker.inFlight >= MAX_IN_FLIGHT_PER_WORKER;
+      isFull = !hasRoom(this.#options.worker);
       // The VUs stay ready, and are retried once the agent may send and the thread is below its in-flight limit.
       if (isFull || !this.#options.gate.isOpen(startMs)) break;
       const user = this.#ready[taken++]!;
@@ -367,6 +374,7 @@ export class VusLoad implements ScenarioLoad {
     if (
       goesOn &&
       !this.#starting &&
+      hasRoom(this.#options.worker) &&
       this.#placement.owns(stripeAt(this.#segments, nowMs), user.v) &&
       gate.isOpen(startMs)
     ) {

@@ -14,13 +14,15 @@ import type { SharedClock } from "../base/clock.ts";
 import type { GuardPolicy } from "../base/guard.ts";
 import type { OpenCounts } from "../base/open-count.ts";
 import type { RunInputs } from "../base/resources.ts";
+import { type Budget, SHEDDING_TEXTS } from "../budget/budget.ts";
 import { allocateFreeVus, FreeVus } from "../executors/free-vus.ts";
 import type { Arena, ArenaMemory } from "../recording/arena.ts";
 import { type Measured, RunReport } from "../recording/report.ts";
 import { countCrash } from "./crash-report.ts";
+import { returnFreedMemory } from "./garbage.ts";
 import type { EngineListener } from "./listener.ts";
 import { RunLog } from "./log.ts";
-import type { FinishedMessage, LateMessage, Notice, RunUpdate } from "./messages.ts";
+import type { FinishedMessage, LateMessage, Notice, RunUpdate, ToWorker } from "./messages.ts";
 import { Precision } from "./precision.ts";
 import { type SpawnWorker, spawnThread } from "./spawn.ts";
 import { isStuck, StopOrder } from "./stop-order.ts";
@@ -32,6 +34,7 @@ export interface ThreadEngineOptions extends EngineListener {
   readonly workers: number;
   readonly clockBaseMs: number;
   readonly clock: SharedClock;
+  readonly budget: Budget;
   readonly guard: GuardPolicy;
   /** If true, the threads run JavaScript tests instead of a plan's steps. Only a sandbox sets this. */
   readonly runsScripts: boolean;
@@ -121,7 +124,14 @@ export class ThreadEngine {
     this.#precision = new Precision(workers, (error) => options.onError(error));
     this.#threads = new ThreadPool({
       workers,
-      settings: { clockBaseMs, clock: this.#clock.memory, guard, runsScripts, alarms: this.#precision.alarms },
+      settings: {
+        clockBaseMs,
+        clock: this.#clock.memory,
+        budget: options.budget.memory,
+        guard,
+        runsScripts,
+        alarms: this.#precision.alarms,
+      },
       spawn,
       onMessage: (index, message) => {
         if (message.kind === "finished") this.#partFinished(index, message);
@@ -216,8 +226,26 @@ export class ThreadEngine {
 
   /** Wakes the threads after the offset of swarm time has changed, because their timers were set with the old offset. */
   wake(): void {
-    if (this.#runs.size > 0)
-      for (let index = 0; index < this.#threads.count; index++) this.#threads.post(index, { kind: "wake" });
+    this.#tellAll({ kind: "wake" });
+  }
+
+  freeMemory(): void {
+    this.#tellAll({ kind: "free-memory" });
+  }
+
+  #tellAll(message: ToWorker): void {
+    if (this.hasRuns) for (let index = 0; index < this.#threads.count; index++) this.#threads.post(index, message);
+  }
+
+  get hasRuns(): boolean {
+    return this.#runs.size > 0;
+  }
+
+  /** Ends the threads and returns their memory, unless they have a run or are loading one. The next run starts new ones. */
+  async stopIfIdle(): Promise<void> {
+    if (this.hasRuns || this.#preloading.some((queue) => queue.length > 0) || this.#threads.at(0) === null) return;
+    await this.#threads.stop();
+    returnFreedMemory();
   }
 
   /** Returns the current measurements of every run that is running or about to start. */
@@ -286,6 +314,8 @@ export class ThreadEngine {
     }
     if (assignment.ranges !== undefined && run.ranges.apply(assignment.ranges))
       setImmediate(() => this.#reportNow(run));
+    // What an earlier run noted in its last second is not about this one.
+    if (this.#runs.size === 1) this.#options.budget.takeReached();
     this.#threads.start();
     this.#orderStop(run, assignment.interruptAtMs ?? Infinity);
     run.moves.follow(assignment.segments, run.threadShares, assignment.waits);
@@ -533,6 +563,8 @@ export class ThreadEngine {
     run.diagnosedAtMs = this.#now();
     const threads = run.parts.map(({ arena }, index) => ({ arena, thread: this.#threads.at(index) }));
     run.report.diagnose(threads, atMs);
+    for (const resource of this.#options.budget.takeReached())
+      for (const { log } of this.#runs.values()) log.warnOnce(SHEDDING_TEXTS[resource]);
   }
 
   #finish(run: Run): void {

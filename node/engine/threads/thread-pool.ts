@@ -4,6 +4,7 @@ import type { Worker } from "node:worker_threads";
 import { LoadswarmError } from "../../common/errors.ts";
 import { monotonicMs } from "../base/clock.ts";
 import { OpenCount, type OpenCounts } from "../base/open-count.ts";
+import { Budget } from "../budget/budget.ts";
 import { lowerHelperThreads } from "./helper-threads.ts";
 import type { FromWorker, ToWorker, WorkerSettings } from "./messages.ts";
 import type { SpawnWorker } from "./spawn.ts";
@@ -51,6 +52,8 @@ export class ThreadPool {
   readonly #options: ThreadPoolOptions;
   readonly #watchdog = new Watchdog();
   #slots: readonly Slot[] = [];
+  /** The connections that were made by threads that `stop` has ended. */
+  #madeBefore = 0;
   #closed = false;
 
   /** No thread is spawned until `start` is called. */
@@ -96,7 +99,7 @@ export class ThreadPool {
       this.#slots.reduce((total, slot) => total + of(slot.connections), 0);
     return {
       open: sum((count) => count.open),
-      made: sum((count) => count.made),
+      made: this.#madeBefore + sum((count) => count.made),
       requests: sum((count) => count.requests),
     };
   }
@@ -113,12 +116,23 @@ export class ThreadPool {
     for (const slot of this.#slots) end(slot, why);
   }
 
-  async close(): Promise<void> {
+  /** Ends all threads, until `start` is called again. */
+  async stop(): Promise<void> {
+    const slots = this.#slots;
+    this.#madeBefore = this.openCounts().made;
+    this.#slots = [];
+    for (const slot of slots) {
+      slot.isRetired = true;
+      slot.ready.resolve();
+      if (slot.respawn !== null) clearTimeout(slot.respawn);
+    }
+    await Promise.all(slots.map(async ({ worker }) => worker?.terminate()));
+  }
+
+  close(): Promise<void> {
     this.#closed = true;
     this.#watchdog.stop();
-    const workers = this.#slots.flatMap(({ worker }) => (worker === null ? [] : [worker]));
-    for (const slot of this.#slots) if (slot.respawn !== null) clearTimeout(slot.respawn);
-    await Promise.all(workers.map((worker) => worker.terminate()));
+    return this.stop();
   }
 
   #slot(index: number): Slot {
@@ -172,7 +186,8 @@ export class ThreadPool {
 
   #crashed(slot: Slot, error: Error): void {
     slot.connections.endAll();
-    if (this.#closed || slot.isRetired) return;
+    new Budget(this.#options.settings.budget).setConnections(slot.index, 0);
+    if (slot.isRetired) return;
     slot.worker = null;
     if (++slot.crashes >= MAX_STARTUP_CRASHES) slot.ready.reject(error);
     this.#options.onCrash(slot.index, error.message);

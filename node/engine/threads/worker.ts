@@ -3,6 +3,7 @@
 import { once } from "node:events";
 import { flushCompileCache } from "node:module";
 import { type MessagePort, parentPort, receiveMessageOnPort, workerData } from "node:worker_threads";
+import { residentBytes } from "../../common/own-memory.ts";
 import type { Lease } from "../../plan/schedule/lease.ts";
 import { Protocols } from "../../protocols/protocols.ts";
 import { SharedClock } from "../base/clock.ts";
@@ -11,13 +12,15 @@ import { OpenCount } from "../base/open-count.ts";
 import { beginLoading, endLoading, pulse, pulseInto } from "../base/pulse.ts";
 import { NO_INPUTS, withSetupText } from "../base/resources.ts";
 import { HAS_KEYCHAIN, trustSystem } from "../base/system-trust.ts";
+import { threadBudget, useBudget } from "../base/thread-budget.ts";
+import { Budget } from "../budget/budget.ts";
 import { loadDataModules } from "../executors/data-options.ts";
 import { allocateArena } from "../recording/arena.ts";
 import { concealedOf } from "../recording/concealed.ts";
 import { shapeOf } from "../recording/shape.ts";
 import type { Runner } from "../session/runner.ts";
 import { Alarm } from "./alarm.ts";
-import { collectGarbage } from "./garbage.ts";
+import { collectGarbage, shrinkHeap } from "./garbage.ts";
 import type { FromWorker, PreloadMessage, StartMessage, ToWorker, WorkerSettings } from "./messages.ts";
 import { RunLoad } from "./run.ts";
 import type { Runtime } from "./runners.ts";
@@ -36,6 +39,9 @@ const MAX_SLEEP_MS = 60_000;
 
 /** The files of finished runs are freed after the thread has had no run for this long. */
 const COLLECT_AFTER_MS = 500;
+
+/** What a closed connection held is garbage after this long. */
+const CLOSED_AFTER_MS = 10;
 
 const port = parentPort!;
 // Script threads skip the warm-up code. A thread started ahead of time has only `settingsPort`, and runs no script.
@@ -59,7 +65,9 @@ pulseInto(pulses, pulses.subarray(IS_LOADING));
 setInterval(pulse, PULSE_MS).unref();
 
 const notify = (message: FromWorker): void => port.postMessage(message);
-const deps = { protocols, worker: { inFlight: 0, starts: 0 }, clock, wake, notify, runners };
+const budget = new Budget(settings.budget);
+useBudget(budget, index);
+const deps = { protocols, worker: { inFlight: 0, starts: 0, budget: threadBudget }, clock, wake, notify, runners };
 watchSaturation(deps.worker);
 const runs = new Map<string, RunLoad>();
 const warmup = warmups && new warmups.WarmupRun({ clock, runs, runners, wake });
@@ -68,6 +76,7 @@ const alarm = new Alarm(alarms, index, loop);
 let preloaded: ThreadResources | undefined;
 let timer: NodeJS.Timeout | null = null;
 let immediate: NodeJS.Immediate | null = null;
+let freeing: NodeJS.Immediate | null = null;
 let holdsFiles = false;
 let receivedMessages = 0;
 
@@ -132,7 +141,10 @@ function finish(run: RunLoad): void {
   runs.delete(run.run);
   run.close();
   protocols.end(run.run);
-  if (runs.size === 0) protocols.close();
+  if (runs.size === 0) {
+    protocols.close();
+    threadBudget.reset();
+  }
   if (holdsFiles) setTimeout(freeFiles, COLLECT_AFTER_MS).unref();
   notify({ kind: "finished", run: run.run, adopted: run.adopted });
   // Write the compile cache while the thread is idle. `preload` also writes it, but does not run for every plan.
@@ -185,6 +197,18 @@ function freeFiles(): void {
   collectGarbage();
 }
 
+/** Garbage goes first, because collecting it costs the test only a pause. */
+function freeMemory(): void {
+  const [freeBytes, beforeBytes] = [budget.freeBytes, residentBytes()];
+  shrinkHeap();
+  if (budget.isCritical(freeBytes + beforeBytes - residentBytes())) {
+    threadBudget.halve(deps.worker.inFlight);
+    setTimeout(shrinkHeap, CLOSED_AFTER_MS);
+  }
+  // Requests that came meanwhile were based on measurements from before this.
+  setTimeout(() => (freeing = null), CLOSED_AFTER_MS);
+}
+
 function start(sent: StartMessage): void {
   const message = { ...sent, inputs: withSetupText(sent.inputs ?? NO_INPUTS) };
   // A script's files need no freeing, because its threads end with the sandbox.
@@ -207,6 +231,7 @@ function receive(message: ToWorker): void {
   else if (message.kind === "retarget") runs.get(message.run)?.retarget(message, now());
   else if (message.kind === "late") runs.get(message.run)?.adopt(message.arrivals, now());
   else if (message.kind === "waits") runs.get(message.run)?.wait([], message.waits);
+  else if (message.kind === "free-memory") freeing ??= setImmediate(freeMemory);
   else if (message.kind === "pass") runs.get(message.run)?.takePassed(message);
 }
 
