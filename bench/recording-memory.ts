@@ -7,7 +7,6 @@ import { Recorder } from "../node/engine/recording/recorder.ts";
 import { allocateSeries } from "../node/engine/recording/series-layout.ts";
 import { shapeOf } from "../node/engine/recording/shape.ts";
 import { Precision } from "../node/engine/threads/precision.ts";
-import { spawnThread } from "../node/engine/threads/spawn.ts";
 import { ThreadPool } from "../node/engine/threads/thread-pool.ts";
 import { REQUESTS } from "../node/metrics/series/series.ts";
 import { parsePlan } from "../node/plan/parse.ts";
@@ -37,10 +36,9 @@ async function growthOfThread(names: number, origin: string): Promise<number> {
       clockBaseMs: 0,
       clock: clock.memory,
       guard: { loopbackOnly: true },
-      budget: Budget.allocate(THREADS).memory,
+      budget: Budget.allocate(1).memory,
       alarms,
     },
-    spawn: spawnThread,
     onMessage: (_, { kind }) => kind === "finished" && resolve(),
     onCrash: () => {},
     onReplaced: () => {},

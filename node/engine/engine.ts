@@ -22,6 +22,7 @@ import { runPhaseInThread } from "./threads/phase.ts";
 import type { ProcessEngine, ToolEngineOptions, Usage } from "./threads/process-engine.ts";
 import { type SpawnWorker, spawnThread } from "./threads/spawn.ts";
 import { ThreadEngine } from "./threads/thread-engine.ts";
+import { ThreadPool } from "./threads/thread-pool.ts";
 import { ENGINE_TOOLS, runtimeOf } from "./threads/tools.ts";
 import { connectionsWarning, memoryWarning, tlsKiBOf } from "./threads/vu-limit.ts";
 import { warmupLeadMs } from "./threads/warmup/warmup-plan.ts";
@@ -91,7 +92,7 @@ export class LoadEngine {
     this.#budget = Budget.allocate(workers, reserveBytesOf(memoryBytes, workers), connectionsWithin(files, workers));
     this.#flows = new ThreadEngine(
       { ...this.#options, clock: this.#clock, budget: this.#budget, runsScripts: false, compile: checkPlan },
-      spawn,
+      (pool) => new ThreadPool(pool, spawn),
     );
     const users = { flows: this.#flows, processEngines: () => this.#processEngines() };
     this.#memory = new MemoryWatch(this.#machine, this.#budget, users);

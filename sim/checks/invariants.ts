@@ -3,7 +3,7 @@
 import { plannedVus } from "../../node/plan/schedule/vu-ids.ts";
 import type { Plan } from "../../node/plan/types.ts";
 import type { Target } from "../agent/target.ts";
-import { VU_ITERATION_MS } from "../agent/vus.ts";
+import { VU_ITERATION_MS } from "../agent/threads.ts";
 import type { PhaseShell } from "../scenarios/phase-shell.ts";
 import type { Mark, Guarantee, GuaranteeName } from "../scenarios/scenario.ts";
 import { EPOCH_MS, type World } from "../world/world.ts";

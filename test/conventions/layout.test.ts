@@ -129,7 +129,7 @@ const LAYERS: Record<string, string[]> = {
     "run.ts standalone-context.ts tools.ts",
     "process-engine.ts",
     "listener.ts",
-    "runners.ts stop-order.ts thread-resources.ts",
+    "event-loop.ts runners.ts stop-order.ts thread-resources.ts",
     "log.ts",
     "messages.ts",
   ],
@@ -183,7 +183,7 @@ const MAY_IMPORT: Record<string, string[]> = {
   dashboards: [],
   examples: [],
   k8s: [],
-  sim: ["node/core/", "node/plan/", "node/metrics/", "node/common/"],
+  sim: ["node/core/", "node/engine/", "node/plan/", "node/metrics/", "node/common/"],
 };
 
 /** The `target` and `sim` commands load code from outside `node/`. */

@@ -12,7 +12,6 @@ import { VuNumbers } from "../../plan/schedule/vu-numbers.ts";
 import type { ThreadVus } from "../../plan/schedule/vu-ownership.ts";
 import { LAST_PASS_MS, type Passed } from "../../plan/schedule/vu-passing.ts";
 import { ownsVu, walkOfTurns } from "../../plan/schedule/vu-turns.ts";
-import { monotonicMs } from "../base/clock.ts";
 import { BACKLOG_TICK_MS, OVERDUE_MS } from "../limits.ts";
 import type { Iteration } from "../session/runner.ts";
 import { DroppedNumbers } from "./dropped-numbers.ts";
@@ -28,7 +27,7 @@ import { VuRoundRobin } from "./vu-round-robin.ts";
  */
 const MAX_PASSED_WAIT_MS = 15;
 
-export interface ArrivalRateLoadOptions extends ScenarioOptions, Omit<OverflowOptions, "span"> {
+export interface ArrivalRateLoadOptions extends ScenarioOptions, Omit<OverflowOptions, "span" | "clock"> {
   readonly factors: readonly Factor[];
   readonly segments: readonly Segment[];
   /** This thread ignores arrivals (scheduled iterations) that are due before this swarm time. */
@@ -220,7 +219,7 @@ export class ArrivalRateLoad implements ScenarioLoad, ArrivalSink {
   start(k: number, atMs: number, maxWaitMs = Number.POSITIVE_INFINITY): void {
     const { inFlight, worker, clock, gate } = this.#options;
     // The clock is read for each start, because the process may have been suspended in the middle of a batch.
-    const startMs = monotonicMs();
+    const startMs = this.#options.clock.monotonicMs();
     const nowMs = clock.swarmOf(startMs);
     if (this.#late.isLate(atMs, nowMs) || !gate.isOpen(startMs)) return this.#keep(k, atMs, nowMs);
     if (!this.#vus.bindsArrivals && this.#isBehind) this.#followStripe();
@@ -301,7 +300,7 @@ export class ArrivalRateLoad implements ScenarioLoad, ArrivalSink {
     const { clock } = this.#options;
     const epochMs = clock.monotonicOf(0);
     if (this.#epochMs - epochMs > LATE_LIMIT_MS) {
-      this.#steppedToMs = clock.swarmOf(monotonicMs());
+      this.#steppedToMs = clock.swarmOf(this.#options.clock.monotonicMs());
       // Drop the queued overdue iterations, because the jump would be counted as a delay in starting them.
       while (this.#late.size > 0) this.#giveUp(this.#late.shift());
     }
@@ -335,7 +334,7 @@ export class ArrivalRateLoad implements ScenarioLoad, ArrivalSink {
     this.#passOnMoved();
     for (let starts = 0; late.size > 0; starts++) {
       if (starts >= limit) return limit > 0;
-      const startMs = monotonicMs();
+      const startMs = this.#options.clock.monotonicMs();
       if (!gate.isOpen(startMs) || !late.claimSlot(clock.swarmOf(startMs))) break;
       const { k } = late.oldest!;
       if (inFlight.size >= this.#slots || !hasRoom(worker)) break;

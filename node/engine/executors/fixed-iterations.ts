@@ -5,7 +5,6 @@ import { type Lease, leasedMs, ownedShareAt } from "../../plan/schedule/lease.ts
 import { LIMITED, type RangeTable } from "../../plan/schedule/range-table.ts";
 import { EMPTY_STRIPE, owns, type Stripe } from "../../plan/schedule/stripe.ts";
 import type { IterationsExecutor } from "../../plan/types.ts";
-import { monotonicMs, type SharedClock } from "../base/clock.ts";
 import { FULL_TICK_MS } from "../limits.ts";
 import { isEarly, type Paced, PacedUsers } from "./paced-users.ts";
 import { hasRoom, type ScenarioLoad, type ScenarioOptions, type Span } from "./scenario.ts";
@@ -17,7 +16,6 @@ export interface FixedIterationsLoadOptions extends ScenarioOptions {
   /** `table` holds the iterations that this agent owns. `thread` is this thread's index in that table. */
   readonly table: RangeTable;
   readonly thread: number;
-  readonly clock: Pick<SharedClock, "swarmOf">;
 }
 
 /** A VU that runs in this worker. */
@@ -100,7 +98,7 @@ export class FixedIterationsLoad implements ScenarioLoad {
       if (starts++ >= limit) return true;
       this.#isFull = !hasRoom(this.#options.worker);
       // The VUs stay ready, and are retried once the agent may send and the thread is below its in-flight limit.
-      const startMs = monotonicMs();
+      const startMs = this.#options.clock.monotonicMs();
       if (this.#isFull || !this.#options.gate.isOpen(startMs)) return false;
       this.#ready.delete(user);
       if (this.#start(user, startMs)) continue;
@@ -224,7 +222,7 @@ export class FixedIterationsLoad implements ScenarioLoad {
 
   #ended(user: User): void {
     const { gate, clock } = this.#options;
-    const startMs = monotonicMs();
+    const startMs = this.#options.clock.monotonicMs();
     const nowMs = clock.swarmOf(startMs);
     user.isBusy = false;
     if (nowMs >= this.#span.endMs) return;
@@ -285,7 +283,7 @@ export class FixedIterationsLoad implements ScenarioLoad {
     const left = Math.max(0, rest - this.#missedWithoutLease(this.#taken));
     // If the in-flight limit prevented every start, all remaining iterations are attributed to that limit.
     const blocked = this.#isFull && this.#taken === 0 ? left : Math.min(left, waiting);
-    const interval = intervalAt(clock.swarmOf(monotonicMs()));
+    const interval = intervalAt(clock.swarmOf(this.#options.clock.monotonicMs()));
     if (blocked > 0) arena.dropped(scenario, interval, DROP_REASONS.indexOf("no_connection"), blocked);
     if (left > blocked) arena.dropped(scenario, interval, DROP_REASONS.indexOf(this.#endReason()), left - blocked);
   }

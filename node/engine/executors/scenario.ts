@@ -10,6 +10,7 @@ import type { Stripe } from "../../plan/schedule/stripe.ts";
 import type { VuPlacement } from "../../plan/schedule/vu-placement.ts";
 import type { Scenario } from "../../plan/types.ts";
 import { Bag } from "../base/bag.ts";
+import type { SharedClock } from "../base/clock.ts";
 import type { Gate } from "../base/gate.ts";
 import type { ThreadBudget } from "../base/thread-budget.ts";
 import type { UniqueRows } from "../data/unique-rows.ts";
@@ -40,6 +41,7 @@ export interface ScenarioOptions {
   readonly inFlight: InFlight;
   readonly worker: WorkerLoad;
   readonly gate: Gate;
+  readonly clock: Pick<SharedClock, "monotonicMs" | "monotonicOf" | "swarmOf">;
   /** In a closed-model executor, the minimum time between the starts of one VU's iterations. */
   readonly pacingMs?: number | undefined;
   /** `keepsIdleVus` and `placement` are copied from the scenario's `Runner`. */

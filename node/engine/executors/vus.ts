@@ -8,7 +8,6 @@ import { EMPTY_STRIPE, type Stripe } from "../../plan/schedule/stripe.ts";
 import { plannedVus } from "../../plan/schedule/vu-ids.ts";
 import { BY_NUMBER, type VuPlacement } from "../../plan/schedule/vu-placement.ts";
 import { type VusExecutor, vusWith } from "../../plan/schedule/vu-time.ts";
-import { monotonicMs, type SharedClock } from "../base/clock.ts";
 import { FULL_TICK_MS, REFUSED_RETRY_MS } from "../limits.ts";
 import type { OnEnded } from "../session/runner.ts";
 import { isEarly, type Paced, PacedUsers } from "./paced-users.ts";
@@ -32,7 +31,6 @@ export interface VusLoadOptions extends ScenarioOptions {
   readonly factors: readonly Factor[];
   readonly executor: VusExecutor;
   readonly segments: readonly Segment[];
-  readonly clock: Pick<SharedClock, "swarmOf">;
   /** This is set if the scenario runs a script, whose iterations are numbered as in k6. */
   readonly scriptNumbers?: ScriptNumbers | null;
 }
@@ -137,7 +135,7 @@ export class VusLoad implements ScenarioLoad {
     let isFull = false;
     while (taken < readyCount) {
       if (taken >= limit) break;
-      const startMs = monotonicMs();
+      const startMs = this.#options.clock.monotonicMs();
       isFull = !hasRoom(this.#options.worker);
       // The VUs stay ready, and are retried once the agent may send and the thread is below its in-flight limit.
       if (isFull || !this.#options.gate.isOpen(startMs)) break;
@@ -355,7 +353,7 @@ export class VusLoad implements ScenarioLoad {
     const { gate, clock } = this.#options;
     user.isBusy = false;
     user.leavesAtMs = Number.POSITIVE_INFINITY;
-    const startMs = monotonicMs();
+    const startMs = this.#options.clock.monotonicMs();
     const nowMs = clock.swarmOf(startMs);
     if (isRefused) this.#refused.add(user);
     else if (this.#refused.size > 0) this.#refused.delete(user);

@@ -5,9 +5,10 @@ import { LoadswarmError } from "../../common/errors.ts";
 import { monotonicMs } from "../base/clock.ts";
 import { OpenCount, type OpenCounts } from "../base/open-count.ts";
 import { Budget } from "../budget/budget.ts";
+import type { MonitoredThread } from "../recording/diagnosis.ts";
 import { lowerHelperThreads } from "./helper-threads.ts";
 import type { FromWorker, ToWorker, WorkerSettings } from "./messages.ts";
-import type { SpawnWorker } from "./spawn.ts";
+import { spawnThread, type SpawnWorker } from "./spawn.ts";
 import { PULSE_BYTES, Watchdog, type Watched } from "./watchdog.ts";
 
 /** A thread is replaced no sooner than this after it was spawned, which prevents a tight crash loop. */
@@ -39,7 +40,6 @@ interface Slot {
 export interface ThreadPoolOptions {
   readonly workers: number;
   readonly settings: Omit<WorkerSettings, "pulse" | "posted" | "connections" | "index">;
-  readonly spawn: SpawnWorker;
   onMessage(index: number, message: FromWorker): void;
   /** Reports that a thread has exited, which has ended all of its connections and iterations. */
   onCrash(index: number, why: string): void;
@@ -48,8 +48,12 @@ export interface ThreadPoolOptions {
   onError(error: Error): void;
 }
 
+/** The simulator has threads of its own. */
+export type LoadThreads = Pick<ThreadPool, keyof ThreadPool>;
+
 export class ThreadPool {
   readonly #options: ThreadPoolOptions;
+  readonly #spawn: SpawnWorker;
   readonly #watchdog = new Watchdog();
   #slots: readonly Slot[] = [];
   /** The connections that were made by threads that `stop` has ended. */
@@ -57,7 +61,8 @@ export class ThreadPool {
   #closed = false;
 
   /** No thread is spawned until `start` is called. */
-  constructor(options: ThreadPoolOptions) {
+  constructor(options: ThreadPoolOptions, spawn: SpawnWorker = spawnThread) {
+    this.#spawn = spawn;
     this.#options = options;
   }
 
@@ -91,6 +96,10 @@ export class ThreadPool {
   /** Returns the thread in a slot, or null while it is being replaced. */
   at(index: number): Worker | null {
     return this.#slots[index]?.worker ?? null;
+  }
+
+  monitorOf(index: number): MonitoredThread | null {
+    return this.at(index);
   }
 
   /** Returns the numbers of open connections, of connections made since the start, and of requests in flight. */
@@ -155,11 +164,11 @@ export class ThreadPool {
   }
 
   #populate(slot: Slot): void {
-    const { settings, spawn, onMessage } = this.#options;
+    const { settings, onMessage } = this.#options;
     const pulse = new SharedArrayBuffer(PULSE_BYTES);
     const { index, posted, connections } = slot;
     posted[0] = 0;
-    const worker = spawn({ ...settings, index, pulse, posted, connections: connections.memory });
+    const worker = this.#spawn({ ...settings, index, pulse, posted, connections: connections.memory });
     slot.worker = worker;
     slot.spawnedAtMs = monotonicMs();
     slot.failure = null;
