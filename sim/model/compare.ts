@@ -15,6 +15,12 @@ const MIN_FRACTION = 0.95;
 const GRACEFUL_STOP_MS = 30_000;
 const SETTLE_MS = 4000;
 
+/**
+ * The model's timers are exact, and real ones are not. If an iteration ends within this time of an arrival, that arrival
+ * may or may not get its VU, in k6 too. So the bounds come from the model with iterations that much shorter and longer.
+ */
+const TIMER_MS = 3;
+
 export interface Comparison {
   readonly sent: number;
   readonly model: number;
@@ -31,19 +37,20 @@ export function compare(trial: Trial): Comparison {
   const { timesMs, duplicates } = world.target;
   const sent = timesMs.length;
   const schedule = scheduleOf(steps, durationMs);
-  const model =
-    kind === "constant-vus"
-      ? startedInLoops(durationMs, vus, durationsOf(trial))
-      : startedOfSchedule(schedule, vus, durationsOf(trial), kind === "connections");
+  const [most, model, fewest] = [-TIMER_MS, 0, TIMER_MS].map((errorMs) => modelOf(trial, schedule, errorMs)) as [
+    number,
+    number,
+    number,
+  ];
   const overrunMs = Math.round(Math.max(...timesMs) - startMs - durationMs);
   const pausedMs = events.reduce((sum, event) => sum + (event.kind === "pause" ? event.forMs : 0), 0);
   const hasCrash = events.some((event) => event.kind === "crash");
   const { scheduled, started, dropped, lost } = summary.iterations;
   const accounted = Object.values(dropped).reduce((a, b) => a + b, started + lost);
   const checks: [isRight: boolean, fault: string][] = [
-    [sent <= MAX_FRACTION * model + vus, `too many: ${sent} were sent, and the model sends ${model}`],
+    [sent <= MAX_FRACTION * most + vus, `too many: ${sent} were sent, and the model sends ${model}`],
     [
-      hasCrash || pausedMs > 0 || sent >= MIN_FRACTION * model,
+      hasCrash || pausedMs > 0 || sent >= MIN_FRACTION * fewest,
       `too few: ${sent} were sent, and the model sends ${model}`,
     ],
     [
@@ -58,6 +65,13 @@ export function compare(trial: Trial): Comparison {
     ],
   ];
   return { sent, model, overrunMs, summary, faults: checks.filter(([isRight]) => !isRight).map(([, fault]) => fault) };
+}
+
+function modelOf(trial: Trial, schedule: readonly number[], errorMs: number): number {
+  const { kind, seconds, vus } = trial;
+  const durationOf = durationsOf(trial);
+  if (kind === "constant-vus") return startedInLoops(1000 * seconds, vus, durationOf);
+  return startedOfSchedule(schedule, vus, (k, atMs) => durationOf(k, atMs) + errorMs, kind === "connections");
 }
 
 function durationsOf({ seed, iterationMs, jitter, events }: Trial): DurationOf {

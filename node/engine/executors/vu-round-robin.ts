@@ -41,7 +41,7 @@ export class VuRoundRobin implements ThreadVus {
   }
 
   isFreeFor(k: number): boolean {
-    return this.#busy[k % this.#users] === 0;
+    return this.#busy[k % this.#users] === 0 && this.#options.mayStart?.(k % this.#users) !== false;
   }
 
   take(k: number, isBehind = false): number | NoVu {

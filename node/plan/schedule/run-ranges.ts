@@ -1,5 +1,5 @@
 // Applies `Order`s, which move unused iterations and data rows between agents, to a run's `RangeTable`s, and reports
-// what the tables contain. The load engine and the simulator both use it.
+// what the tables contain.
 
 import type { Plan } from "../types.ts";
 import { poolsOf, type Range, type RangeOrders, type RangeReport } from "./pools.ts";
