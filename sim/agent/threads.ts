@@ -10,9 +10,11 @@ import type { StartMessage } from "../../node/engine/threads/messages.ts";
 import { ThreadEngine } from "../../node/engine/threads/thread-engine.ts";
 import type { LoadThreads, ThreadPoolOptions } from "../../node/engine/threads/thread-pool.ts";
 import { hasFixedIterations } from "../../node/plan/schedule/iteration-shares.ts";
+import { hasLastingVus } from "../../node/plan/schedule/moving-vus.ts";
 import { poolsOf } from "../../node/plan/schedule/pools.ts";
 import { RangeTable } from "../../node/plan/schedule/range-table.ts";
 import type { Assignment } from "../../node/plan/schedule/schedule.ts";
+import { vuIdsOf } from "../../node/plan/schedule/vu-ids.ts";
 import type { Executor } from "../../node/plan/types.ts";
 import type { EventQueue } from "../base/queue.ts";
 import { EPOCH_MS, type LocalClock } from "./clock.ts";
@@ -117,6 +119,7 @@ export class Threads {
     const state = { highest: 0, lacksRows: false, ...this.states.get(run), table };
     this.states.set(run, state);
     const durations = threading?.iterationMs ?? [usualMs(plan.scenarios[scenario]!.executor)];
+    const idOf = vuIdsOf(plan, scenario);
     const behaviour: Behaviour = {
       thread,
       context,
@@ -131,7 +134,9 @@ export class Threads {
         if (number >= 0) target.hit(scenario === 0 ? run : `${run} ${scenario}`, number, atMs);
         return number >= 0;
       },
-      onRun: threading && scenario === 0 ? (vu, fromMs, toMs) => target.run(vu, fromMs, toMs) : null,
+      onRun: hasLastingVus(plan.scenarios[scenario]!)
+        ? (vu, fromMs, toMs) => target.run(idOf(vu) - 1, fromMs, toMs)
+        : null,
     };
     return { iterationOf: (k, vu, _, onEnd) => new SimulatedIteration(behaviour, k, vu, onEnd), release: () => {} };
   }

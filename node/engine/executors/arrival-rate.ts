@@ -13,7 +13,7 @@ import { ownedBelow, type Stripe } from "../../plan/schedule/stripe.ts";
 import { VuNumbers } from "../../plan/schedule/vu-numbers.ts";
 import type { ThreadVus } from "../../plan/schedule/vu-ownership.ts";
 import { LAST_PASS_MS, type Passed } from "../../plan/schedule/vu-passing.ts";
-import { ownsVu, walkOfTurns } from "../../plan/schedule/vu-turns.ts";
+import { ownsVu, type Turns, walkOfTurns } from "../../plan/schedule/vu-turns.ts";
 import { BACKLOG_TICK_MS, MAX_DROPS_PER_TURN, OVERDUE_MS } from "../limits.ts";
 import type { Iteration } from "../session/runner.ts";
 import { decide, type Decision, type VuState } from "./arrival.ts";
@@ -28,6 +28,7 @@ export interface ArrivalRateLoadOptions extends ScenarioOptions, OverflowOptions
   readonly segments: readonly Segment[];
   /** This thread ignores arrivals (scheduled iterations) that are due before this swarm time. */
   readonly fromMs: number;
+  readonly firstPlace?: number | undefined;
   readonly gracefulStopMs: number;
   readonly late?: LateOrders | undefined;
   /** Receives the numbers of overdue iterations that another thread or agent should start instead. */
@@ -79,7 +80,8 @@ export class ArrivalRateLoad implements ScenarioLoad {
   #lease = { generation: 0, untilMs: Number.NEGATIVE_INFINITY };
 
   constructor(options: ArrivalRateLoadOptions) {
-    const { executor, factors, span, segments, fromMs, gracefulStopMs, late, turns } = options;
+    const { executor, factors, span, segments, fromMs, gracefulStopMs, late } = options;
+    const turns = turnsOfArrivals(options);
     const { connections, maxVUs, stageVUs } = executor;
     this.#options = options;
     this.#epochMs = options.clock.monotonicOf(0);
@@ -90,8 +92,7 @@ export class ArrivalRateLoad implements ScenarioLoad {
     this.#segments = segments;
     this.#endMs = span.endMs;
     this.#curve = curveOf(scaled(executor, factors));
-    const walkOf = walkOfTurns(connections === undefined ? turns : { vus: connections, groups: connections });
-    this.#schedule = new OwnArrivals(this.#curve, span.startMs, segments, fromMs, walkOf);
+    this.#schedule = new OwnArrivals(this.#curve, span.startMs, segments, fromMs, walkOfTurns(turns));
     this.#noteResumeTime();
   }
 
@@ -134,7 +135,8 @@ export class ArrivalRateLoad implements ScenarioLoad {
   }
 
   retarget({ factors, segments, endAtMs, hardEndMs, late }: Retarget, nowMs: number, lease: Lease): void {
-    const { executor, turns, gracefulStopMs, span } = this.#options;
+    const { executor, gracefulStopMs, span } = this.#options;
+    const turns = turnsOfArrivals(this.#options);
     this.#advanceTo(nowMs);
     this.#curve = curveOf(scaled(executor, factors));
     this.#schedule.retarget(segments, this.#curve);
@@ -449,13 +451,24 @@ export class ArrivalRateLoad implements ScenarioLoad {
   }
 }
 
-function threadVusOf({ executor, turns, moves, scenario, inFlight }: ArrivalRateLoadOptions): ThreadVus {
+/** `connections` take turns too, but cannot take each other's arrivals. */
+function turnsOfArrivals({
+  executor: { connections },
+  turns = null,
+  firstPlace = 0,
+}: ArrivalRateLoadOptions): Turns | null {
+  return connections === undefined ? turns : { vus: connections, groups: connections, firstPlace };
+}
+
+function threadVusOf(options: ArrivalRateLoadOptions): ThreadVus {
+  const { executor, moves, scenario, inFlight, firstPlace } = options;
+  const turns = turnsOfArrivals(options);
   const { connections, preAllocatedVUs, maxVUs } = executor;
   const owns = (stripe: Stripe, vu: number): boolean => ownsVu(stripe, vu, turns);
   const mayStart = (vu: number): boolean => moves?.mayStart(scenario, vu, owns) !== false;
   // Without `connections`, a VU keeps no state between iterations, so its move to another worker is not reported.
   const onGone = (vus: readonly number[]): void => inFlight.release(vus, connections !== undefined);
-  if (connections !== undefined) return new VuRoundRobin(connections, { onGone, mayStart });
+  if (connections !== undefined) return new VuRoundRobin(connections, { onGone, mayStart }, firstPlace);
   const isHeld = (vu: number): boolean => moves?.isHeld(scenario, vu) === true;
   return new VuNumbers({ turns, preAllocatedVUs, maxVUs, onGone, mayStart, isHeld });
 }

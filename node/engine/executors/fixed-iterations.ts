@@ -24,9 +24,6 @@ interface User extends Paced {
   isBusy: boolean;
 }
 
-/** The table decides which of an agent's threads runs a VU, so only the stripe of the whole agent matters. */
-const agentOwns = (stripe: Stripe, vu: number): boolean => owns(stripe.within ?? stripe, vu);
-
 export class FixedIterationsLoad implements ScenarioLoad {
   readonly #options: FixedIterationsLoadOptions;
   readonly #table: RangeTable;
@@ -133,7 +130,7 @@ export class FixedIterationsLoad implements ScenarioLoad {
   heldOutside(stripe: Stripe): number[] {
     const isHeld = (user: User): boolean =>
       this.#table.threadOf(user.vu) === this.#options.thread
-        ? !agentOwns(stripe, user.vu) && (user.isBusy || this.#hasWork(user))
+        ? !this.#agentOwns(stripe, user.vu) && (user.isBusy || this.#hasWork(user))
         : user.isBusy;
     return [...this.#users.values()].filter(isHeld).map(({ vu }) => vu);
   }
@@ -143,8 +140,12 @@ export class FixedIterationsLoad implements ScenarioLoad {
     this.#awaited.clear();
   }
 
+  /** The table decides which of an agent's threads runs a VU, so only the stripe of the whole agent matters. */
+  readonly #agentOwns = (stripe: Stripe, vu: number): boolean =>
+    owns(stripe.within ?? stripe, (this.#table.pool.firstPlace ?? 0) + vu);
+
   #mayStart({ vu }: User): boolean {
-    return this.#options.moves?.mayStart(this.#options.scenario, vu, agentOwns) !== false;
+    return this.#options.moves?.mayStart(this.#options.scenario, vu, this.#agentOwns) !== false;
   }
 
   /** Returns true until a lease that had expired at the start is renewed. The renewal shows if we still own our VUs. */

@@ -6,7 +6,7 @@ import { type Factor, factorAt } from "../../plan/schedule/scaling.ts";
 import { type Segment, stripeAt } from "../../plan/schedule/schedule.ts";
 import { EMPTY_STRIPE, type Stripe } from "../../plan/schedule/stripe.ts";
 import { plannedVus } from "../../plan/schedule/vu-ids.ts";
-import { BY_NUMBER, type VuPlacement } from "../../plan/schedule/vu-placement.ts";
+import { VuPlacement } from "../../plan/schedule/vu-placement.ts";
 import { type VusExecutor, vusWith } from "../../plan/schedule/vu-time.ts";
 import { FULL_TICK_MS, REFUSED_RETRY_MS } from "../limits.ts";
 import type { OnEnded } from "../session/runner.ts";
@@ -102,7 +102,7 @@ export class VusLoad implements ScenarioLoad {
 
   constructor(options: VusLoadOptions) {
     this.#options = options;
-    this.#placement = options.placement ?? BY_NUMBER;
+    this.#placement = options.placement ?? new VuPlacement();
     this.#factors = options.factors;
     this.#span = options.span;
     this.#segments = options.segments;

@@ -12,6 +12,7 @@ import { factorsOf } from "../../plan/schedule/scaling.ts";
 import { type Segment, stripeAt, type Waits } from "../../plan/schedule/schedule.ts";
 import { EMPTY_STRIPE, isSpread, type Stripe } from "../../plan/schedule/stripe.ts";
 import type { Passed } from "../../plan/schedule/vu-passing.ts";
+import { VuPlacement } from "../../plan/schedule/vu-placement.ts";
 import { maySpread, turnsOf } from "../../plan/schedule/vu-turns.ts";
 import type { Executor } from "../../plan/types.ts";
 import type { Protocols } from "../../protocols/protocols.ts";
@@ -306,7 +307,7 @@ export class RunLoad {
       this.#deps.notify({ kind: "pass", run, scenario: index, thread, isFromThread: true, arrivals });
     const onPassedToAgent = (place: number, arrivals: readonly Passed[]): void =>
       this.#deps.notify({ kind: "vus", event: { kind: "pass", pass: { run, scenario: index, place, arrivals } } });
-    const { keepsIdleVus, placement } = runner;
+    const { keepsIdleVus, placement = new VuPlacement(scenario.firstPlace) } = runner;
     const moves = hasLastingVus(scenario) ? this.#moves : undefined;
     const options = {
       ...common,
@@ -369,7 +370,8 @@ function loadOf(executor: Executor, common: CommonOptions, start: StartMessage):
       const isShared = freeVus !== undefined && executor.maxVUs !== null && executor.connections === undefined;
       const free = isShared ? new FreeVus(freeVus[scenario]!, thread) : undefined;
       const turns = turnsOf(plan, scenario);
-      return new ArrivalRateLoad({ ...common, executor, turns, free, fromMs: fromMs[scenario]!, late });
+      const { firstPlace } = plan.scenarios[scenario]!;
+      return new ArrivalRateLoad({ ...common, executor, turns, firstPlace, free, fromMs: fromMs[scenario]!, late });
     }
     case "constant-vus":
     case "ramping-vus":

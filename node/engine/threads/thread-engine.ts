@@ -1,10 +1,10 @@
 // Executes runs in the load threads of this process, and reports their results once a second.
 
 import type { Snapshot } from "../../metrics/results.ts";
-import { arrivalOfRange, rangeOfArrival } from "../../plan/schedule/late-pools.ts";
+import { arrivalOfRange, latePoolsOf, rangeOfArrival } from "../../plan/schedule/late-pools.ts";
 import { LEASE_RENEWAL_MS } from "../../plan/schedule/lease.ts";
 import { AgentMoves, type Holds, NOTHING_HELD } from "../../plan/schedule/moving-vus.ts";
-import type { Range, WithRanges } from "../../plan/schedule/pools.ts";
+import { placeOfRange, poolsOf, type Range, type WithRanges } from "../../plan/schedule/pools.ts";
 import { RunRanges } from "../../plan/schedule/run-ranges.ts";
 import { type Assignment, mergeSegments, type Segment, stripeAt } from "../../plan/schedule/schedule.ts";
 import { CIRCLE, cut, EMPTY_STRIPE, owns, position, type Stripe } from "../../plan/schedule/stripe.ts";
@@ -443,7 +443,8 @@ export class ThreadEngine {
     if (late.length === 0) return;
     const { run: id, plan } = run.assignment;
     if (isIdle(run)) return late.forEach((range) => run.ranges.releaseLate(range));
-    const byThread = Map.groupBy(late, ({ vu }) => this.#threadOf(run, vu)!);
+    const pools = [...poolsOf(plan), ...latePoolsOf(plan)];
+    const byThread = Map.groupBy(late, (range) => this.#threadOf(run, placeOfRange(pools, range))!);
     for (const [index, ranges] of byThread) {
       run.parts[index]!.late = run.parts[index]!.late.concat(ranges);
       this.#threads.post(index, {
