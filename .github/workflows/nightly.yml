@@ -30,6 +30,8 @@ jobs:
           - jmeter
           - tools
           - guarantees
+          - failing-target-memory
+          - failing-target-descriptors
           - console-and-scripts
           - integration
           - others

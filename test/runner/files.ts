@@ -27,6 +27,8 @@ export const NIGHTLY_GROUPS = {
   jmeter: /^test\/tools\/jmeter\//,
   tools: /^test\/tools\//,
   guarantees: /^test\/integration\/(stop|exact-load|verdict-rules|short-of-cpu)\./,
+  "failing-target-memory": /^test\/integration\/failing-target\/memory/,
+  "failing-target-descriptors": /^test\/integration\/failing-target\//,
   "console-and-scripts": /^test\/integration\/(console|scripts)\//,
   integration: /^test\/integration\//,
   others: /^/,
