@@ -2,6 +2,7 @@
 
 import { fork } from "node:child_process";
 import { writeFileSync } from "node:fs";
+import { ignoresHangups } from "../../common/hangup.ts";
 import { keepText } from "../child/output.ts";
 import { SupervisedProcess } from "../child/supervision.ts";
 import { collectYoungGarbage } from "../threads/garbage.ts";
@@ -43,6 +44,7 @@ export class Sandbox extends SupervisedProcess {
       execArgv: [...execArgv],
       env: { ...env },
       cwd,
+      detached: ignoresHangups(),
       serialization: "advanced",
       stdio: ["ignore", "ignore", "pipe", "ipc"],
     });
