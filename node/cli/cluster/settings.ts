@@ -48,6 +48,8 @@ export interface Settings extends Site, Placement, PushSettings {
   readonly historyClaim: string;
   /** True if the cluster assigns user ids, as OpenShift does. The pods then specify none. */
   readonly assignsUserIds: boolean;
+  /** The pods do without these of their sysctls. */
+  readonly forbiddenSysctls?: readonly string[];
 }
 
 export const DEFAULTS: Settings = {
