@@ -16,6 +16,7 @@ import { MAX_MISSED_FRACTION, missingLoad, PLAN_LIMIT_REASONS } from "./missing-
 import { unobservedTexts } from "./moved.ts";
 import { agentRows, findingsOf, instanceRows } from "./outliers.ts";
 import { bursts, inflatedTimings } from "./own-delay.ts";
+import { attemptsOf, isHeldUpByTarget, silenceOf } from "./silence.ts";
 
 export interface Warning {
   readonly topic: keyof typeof EXPLAINERS;
@@ -58,6 +59,7 @@ const EXPLAINERS = {
   "not counted": uncountedFailures,
   "not sent": unsentRequests,
   "no success": noSuccess,
+  "no answer": (summary) => silenceOf(summary).map(({ text }) => text),
   "rate not met": missingLoad,
   "variable not sent": unsentVariables,
   "marked as failed": ({ markedFailed }) =>
@@ -244,7 +246,7 @@ function planLimits({ iterations: { dropped, scheduled } }: Summary): string[] {
 }
 
 function tooFewVus(summary: Summary): string[] {
-  if (summary.generator.verdict !== "bottleneck" || !hasTooFewVus(summary)) return [];
+  if (summary.generator.verdict !== "bottleneck" || !hasTooFewVus(summary) || isHeldUpByTarget(summary)) return [];
   return ["the generator was overloaded, but a VU uses at most one core, so more agents cannot help; raise maxVUs"];
 }
 
@@ -257,11 +259,11 @@ function unusedNumbers({ scenarios, agents }: Summary): string[] {
   });
 }
 
-function unsentRequests({ errors, requests, steps }: Summary): string[] {
+function unsentRequests(summary: Summary): string[] {
+  const { errors, steps } = summary;
   const unsent = errors.filter(({ kind }) => UNSENT_KINDS.has(kind));
   const count = unsent.reduce((sum, error) => sum + error.count, 0);
-  // Requests on a connection that the target closed as idle count as unanswered, so include those in the total.
-  const total = requests.total + requests.unanswered;
+  const total = attemptsOf(summary, count);
   if (!isTooMuch(count, total, MAX_MISSED_FRACTION)) return [];
   const kinds = unsent.map(({ kind }) => kind).join(" or ");
   return [`${count} of ${total} ${nounOf({ steps })}s (${percent(count / total)}) ended with the error ${kinds}`];
