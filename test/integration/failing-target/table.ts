@@ -80,7 +80,11 @@ class Swarm {
   }
 }
 
-function publish(t, swarm, files) {
+const swarm = new Swarm();
+// Cgroups would outlast a test that is interrupted.
+for (const signal of ["SIGINT", "SIGTERM"]) process.once(signal, () => swarm.end().then(() => process.exit(1)));
+
+function publish(t, files) {
   const cwd = temporaryFolder();
   for (const [name, text] of Object.entries(files)) writeFileSync(join(cwd, name), text);
   const args = [MAIN, "publish", Object.keys(files)[0], "--to", swarm.agents[0].api, "--json", "-"];
@@ -125,13 +129,13 @@ function isAtLimit({ iterations, errors }) {
   return iterations.dropped.no_connection > 0 || errors.some(({ kind }) => kind === "generator");
 }
 
-async function overload(t, swarm, { fault, tool, protocol }) {
+async function overload(t, { fault, tool, protocol }) {
   const target = spawn(process.execPath, [join(import.meta.dirname, "target.ts"), fault, protocol], {
     stdio: ["pipe", "pipe", "inherit"],
   });
   t.after(() => target.kill("SIGKILL"));
   const nextLine = lineReader(target);
-  const command = publish(t, swarm, tool.failing(protocol, await nextLine()));
+  const command = publish(t, tool.failing(protocol, await nextLine()));
   const { run } = await until("the run has begun", async () => {
     assert.ok(!command.hasEnded(), command.output.text);
     return (await swarm.ask("runs")).runs.find(({ state }) => state === "running");
@@ -157,12 +161,12 @@ async function overload(t, swarm, { fault, tool, protocol }) {
   assert.ok(met > 0, `the target was not reached: ${command.output.text}`);
 }
 
-async function runHealthy(t, swarm, { tool }) {
+async function runHealthy(t, { tool }) {
   let requests = 0;
   const target = createServer((_, response) => response.end(String(++requests)));
   t.after(() => target.close().closeAllConnections());
   await once(target.listen(0, "127.0.0.1"), "listening");
-  const summary = await publish(t, swarm, tool.healthy(`http://127.0.0.1:${target.address().port}`)).summary(0);
+  const summary = await publish(t, tool.healthy(`http://127.0.0.1:${target.address().port}`)).summary(0);
   assertWhole(summary);
   assert.deepEqual(
     [requests, summary.requests.total, summary.requests.failed],
@@ -185,14 +189,13 @@ export function describeTable(descriptors: number, usual = /^/): void {
   );
   const skip = MemoryCgroup.skip();
   describe("agents outlive a failing target, and run the next test", () => {
-    const swarm = new Swarm();
     after(() => swarm.end());
     for (const cell of cells.filter(({ name }) => wanted.test(name)))
       it(cell.name, { skip }, async (t) => {
         try {
           if (swarm.agents.length === 0) await swarm.start(descriptors);
-          await overload(t, swarm, cell);
-          await runHealthy(t, swarm, cell);
+          await overload(t, cell);
+          await runHealthy(t, cell);
         } catch (error) {
           // The next cell gets new agents, so that it does not fail for this one's reason.
           await swarm.end();
