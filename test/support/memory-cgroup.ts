@@ -1,11 +1,15 @@
 // Gives processes a pod's memory limit, in a new cgroup (v1 or v2) below the test's own. It changes no other cgroup.
 
+import { spawn } from "node:child_process";
 import { existsSync, mkdirSync, readFileSync, rmdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { until } from "./until.ts";
 
 const V1 = { limit: "memory.limit_in_bytes", swap: "memory.swappiness", events: "memory.oom_control", used: "rss" };
 const V2 = { limit: "memory.max", swap: "memory.swap.max", events: "memory.events", used: "anon" };
+
+/** This waits for the end of its stdin, and then removes the cgroup once its processes have left. */
+const CLEAN_UP = 'read line; for i in $(seq 120); do [ -d "$0" ] || exit; rmdir "$0" || sleep 1; done';
 
 let made = 0;
 
@@ -28,6 +32,8 @@ export class MemoryCgroup {
       rmdirSync(this.#folder);
       throw error;
     }
+    // A test that is killed cannot remove the cgroup itself.
+    spawn("sh", ["-c", CLEAN_UP, this.#folder], { detached: true, stdio: ["pipe", "ignore", "ignore"] }).unref();
   }
 
   /** Returns the `skip` option of a test that needs such a cgroup. In CI the test runs anyway, and fails. */

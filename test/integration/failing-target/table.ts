@@ -81,8 +81,6 @@ class Swarm {
 }
 
 const swarm = new Swarm();
-// Cgroups would outlast a test that is interrupted.
-for (const signal of ["SIGINT", "SIGTERM"]) process.once(signal, () => swarm.end().then(() => process.exit(1)));
 
 function publish(t, files) {
   const cwd = temporaryFolder();
