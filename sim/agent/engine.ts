@@ -59,6 +59,10 @@ export class SimulatedEngine {
     return this.#clock.swarmOf(0);
   }
 
+  get hasRuns(): boolean {
+    return this.#shares.size > 0;
+  }
+
   assign(assignment: Assignment): void {
     const { run, waits } = assignment;
     if (this.#recorded.has(run) && !this.#shares.has(run)) return;

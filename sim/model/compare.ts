@@ -14,6 +14,7 @@ const MAX_FRACTION = 1.01;
 const MIN_FRACTION = 0.95;
 const GRACEFUL_STOP_MS = 30_000;
 const SETTLE_MS = 4000;
+const CRASH_MS = 1000;
 
 /**
  * The model's timers are exact, and real ones are not. If an iteration ends within this time of an arrival, that arrival
@@ -54,7 +55,7 @@ export function compare(trial: Trial): Comparison {
       `too few: ${sent} were sent, and the model sends ${model}`,
     ],
     [
-      overrunMs <= pausedMs + LATE_LIMIT_MS,
+      overrunMs <= maxOverrunMs(trial, pausedMs, steps.at(-1)!.perSecond),
       `too late: a start ${overrunMs} ms after the end, with ${pausedMs} ms of pauses`,
     ],
     [duplicates + vuFindings(world.target, vus, 0, 0).twice === 0, "twice: an iteration or a VU ran twice"],
@@ -65,6 +66,21 @@ export function compare(trial: Trial): Comparison {
     ],
   ];
   return { sent, model, overrunMs, summary, faults: checks.filter(([isRight]) => !isRight).map(([, fault]) => fault) };
+}
+
+/**
+ * What is still late at the end follows at the planned rate, which takes as long as the pauses did. Ending exactly then
+ * would break one of two guarantees, "never more" or that a short stall loses nothing. So three things add to it:
+ *
+ * - A thread may send only in the turns of its own VUs, for which it waits up to one round of all VUs.
+ * - An arrival waits for a VU that is moving, for an iteration or until a crash is certain.
+ * - A thread keeps its late arrivals when a join takes a part of its turns away.
+ */
+function maxOverrunMs({ kind, agents, vus, iterationMs, events }: Trial, pausedMs: number, lastRate: number): number {
+  const count = (wanted: Event["kind"]): number => events.filter((event) => event.kind === wanted).length;
+  const lateMs = pausedMs + (count("join") + count("leave")) * iterationMs + count("crash") * CRASH_MS;
+  if (kind === "constant-vus" || lateMs === 0) return LATE_LIMIT_MS;
+  return LATE_LIMIT_MS + lateMs * (1 + count("join") / agents) + (1000 * vus) / lastRate;
 }
 
 function modelOf(trial: Trial, schedule: readonly number[], errorMs: number): number {
@@ -114,7 +130,9 @@ function run(trial: Trial): { world: World; startMs: number; steps: RateStep[]; 
   const random = new Random(seed);
   for (const event of events) world.at(startMs - EPOCH_MS + event.atMs, () => apply(event, world, id, threads, random));
   const lastMs = Math.max(1000 * trial.seconds, ...events.map((one) => one.atMs + ("forMs" in one ? one.forMs : 0)));
-  world.runFor(startMs + lastMs + GRACEFUL_STOP_MS - world.nowMs);
+  world.runFor(startMs + lastMs + SETTLE_MS - world.nowMs);
+  for (let s = 0; s < GRACEFUL_STOP_MS / 1000 && world.running().some(({ engine }) => engine.hasRuns); s++)
+    world.runFor(1000);
   const asked = world.living()[0]!;
   const reply = world.summary(asked, id);
   if (reply.kind !== "summary") throw new Error(`the reply was "${reply.kind}" instead of a summary`);

@@ -155,7 +155,7 @@ const LAYERS: Record<string, string[]> = {
   "node/tools/k6/loader": [".", "compile", "jslib options"],
   "node/tools/k6/loader/jslib": [".", "shared"],
   "node/console": [".", "views", "run start", "base"],
-  sim: [".", "histories", "checks", "scenarios", "world", "network", "agent", "base"],
+  sim: [".", "histories model", "checks", "scenarios", "world", "network", "agent", "base"],
 };
 
 /** What the code outside `node/` may import from other parts of the repository. Tests may import anything. */

@@ -4,12 +4,12 @@
 export const MIB = 2 ** 20;
 
 /** The resident memory of an agent without its load threads, and that of one such thread without VUs. */
-export const AGENT_MIB = 144;
-export const THREAD_MIB = 24;
+export const AGENT_MIB = 160;
+const THREAD_MIB = 28;
 
 /** A connection with its request, and what TLS adds to that, mostly for the buffers of OpenSSL and Node. */
 export const CONNECTION_KIB = 10;
-export const TLS_KIB = 52;
+export const TLS_KIB = 48;
 
 /** The descriptors that Node and the kernel's timestamps need in a process, and in each of its load threads. */
 const PROCESS_FILES = 32;

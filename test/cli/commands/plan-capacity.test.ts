@@ -239,10 +239,7 @@ describe("each tool has its own cost", () => {
       assert.deepEqual(numbersIn(cells).slice(0, 4), [requestsPerCore, runMiB, workerMiB, vuKiB]);
       const section = benchmarks.find((each) => anchorOf(each) === anchor);
       const afterStartUp = numbersIn(/^\| loadswarm \|(.*)/m.exec(section)[1])[3];
-      assert.ok(
-        requestsPerCore < 0.8 * afterStartUp,
-        `${kind} is assumed to send ${requestsPerCore} of ${afterStartUp}`,
-      );
+      assert.ok(requestsPerCore < afterStartUp / 2, `${kind} is assumed to send ${requestsPerCore} of ${afterStartUp}`);
     }
   });
 });
