@@ -48,6 +48,7 @@ import { type Push, startPushes } from "./metrics/push.ts";
 import { AgentSamples } from "./metrics/samples.ts";
 import { operatorsOf } from "./operators.ts";
 import { checkFactor, checkPublishRequest, factorOf, rampOf } from "./permission.ts";
+import type { PhaseWait } from "./phase-wait.ts";
 import { QuorumWarning } from "./quorum-warning.ts";
 import { readPlan } from "./read-plan.ts";
 import { RefusalWarning } from "./refusal-warning.ts";
@@ -626,12 +627,18 @@ export class Agent {
     return () => this.#listeners.delete(listener);
   }
 
+  /** Returns whether this agent is running a setup or a teardown. */
+  isInPhase(): boolean {
+    return this.#shell.machine.isInPhase();
+  }
+
   /**
    * Leaves the swarm gracefully: other agents take over this agent's load, running iterations finish, and the results
-   * are replicated. An agent without peers closes immediately.
+   * are replicated. An agent without peers closes immediately. Without `phase`, a setup or teardown is abandoned.
    */
-  async leave(): Promise<void> {
+  async leave(phase?: PhaseWait): Promise<void> {
     await this.#history?.handOver();
+    await phase?.untilOver();
     if (this.#shell.machine.memberShares().length > 1) {
       this.#shell.input({ kind: "leave" });
       await this.#shell.left;
