@@ -30,6 +30,9 @@ export const PLAN_LIMIT_REASONS: ReadonlySet<string> = new Set(["max_vus", "max_
 /** Beside a longer cause, the words "of the load" would push its end out of the verdict's line. */
 const MAX_CAUSE_COLUMNS = 22;
 
+/** This is given for all late drops, because pauses that are too rare for `generator.pauses` cost load too. */
+export const LATE_LIMIT_ADVICE = "if it was only paused, raise --late-limit";
+
 const LOST_CAUSES =
   "agents that crashed, were too old for the plan or had no quorum (could not reach a majority of the swarm)";
 
@@ -155,9 +158,11 @@ function missedIterations(summary: Summary): Reason[] {
     lost,
     loadIn: ({ target, started }) => [target, Math.max(0, target - started)],
   });
-  if (lost <= dropped && cause === null) return unsent(missed / scheduled, reason);
+  const isMostlyLate = 2 * (iterations.dropped["late"] ?? 0) > missed;
+  const advice = isMostlyLate ? `; ${LATE_LIMIT_ADVICE} to send overdue arrivals at once` : "";
+  if (lost <= dropped && cause === null) return unsent(missed / scheduled, reason + advice);
   const why = explained(cause, `lost iterations belonged to ${LOST_CAUSES}`);
-  return unsent(missed / scheduled, `${reason}; ${why}`, cause);
+  return unsent(missed / scheduled, `${reason}${advice}; ${why}`, cause);
 }
 
 function lostVuTime(summary: Summary): Reason[] {

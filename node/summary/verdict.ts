@@ -68,6 +68,8 @@ const CLAUSES: Partial<Record<Warning["topic"], (summary: Summary) => string>> =
   "too few VUs": () => "the VUs were too few for more agents",
   "iterations failed": () => "iterations ended early",
   "limited by the plan": () => "the plan's limits dropped iterations",
+  "setup repeated": () => "the setup was repeated",
+  "teardown repeated": () => "the teardown was repeated",
   "sent again": () => "requests were sent again",
   "error events": () => "streams sent error events",
   "not counted": () => "there were failures outside http_req_failed",

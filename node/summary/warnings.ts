@@ -54,6 +54,8 @@ const EXPLAINERS = {
   "iterations failed": failedIterations,
   "limited by the plan": planLimits,
   "too few VUs": tooFewVus,
+  "setup repeated": (summary) => repeatedPhase(summary, "setup"),
+  "teardown repeated": (summary) => repeatedPhase(summary, "teardown"),
   "sent again": repeatedRequests,
   "error events": errorEvents,
   "not counted": uncountedFailures,
@@ -81,6 +83,13 @@ export function warningsOf(summary: Summary): Warning[] {
 
 export function warningText({ topic, text }: Warning): string {
   return `${topic}: ${text}`;
+}
+
+function repeatedPhase(summary: Summary, phase: "setup" | "teardown"): string[] {
+  const attempts = summary[phase]?.attempts ?? 0;
+  if (attempts < 2) return [];
+  const rest = phase === "setup" ? "; what an earlier attempt created may be left on the target" : "";
+  return [`it began ${timesText(attempts)}, because its agent was lost, paused or told to leave${rest}`];
 }
 
 /** Describes a scaling step, as in "set to 10 VUs" or "paused". */

@@ -7,6 +7,7 @@ import { hasTooFewVus } from "../../summary/cost.ts";
 import { onOneLine } from "../../summary/failures.ts";
 import { counted } from "../../summary/format.ts";
 import { isHeldUpByTarget } from "../../summary/silence.ts";
+import { LATE_LIMIT_ADVICE } from "../../summary/missing-load.ts";
 
 /** A rate below this fraction of the planned rate is too slow. Callers also allow one iteration for rounding. */
 export const MIN_RATE_FRACTION = 0.95;
@@ -73,7 +74,7 @@ export class LiveShortfall {
 function overloadText(summary: Summary): string {
   if (isHeldUpByTarget(summary)) return "the target has left requests unanswered, and the generator is overloaded";
   const advice = hasTooFewVus(summary) ? "more agents cannot help, so raise maxVUs" : "add agents or CPU";
-  return `the generator is overloaded; ${advice}`;
+  return `the generator is overloaded; ${advice}; ${LATE_LIMIT_ADVICE}`;
 }
 
 function recentPoints({ current, recent, series }: Summary): SeriesPoint[] {
