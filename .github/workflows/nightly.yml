@@ -31,6 +31,7 @@ jobs:
           - tools
           - guarantees
           - failing-target-memory
+          - failing-target-sizes
           - failing-target-descriptors
           - console-and-scripts
           - integration

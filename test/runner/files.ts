@@ -28,6 +28,7 @@ export const NIGHTLY_GROUPS = {
   tools: /^test\/tools\//,
   guarantees: /^test\/integration\/(stop|exact-load|verdict-rules|short-of-cpu)\./,
   "failing-target-memory": /^test\/integration\/failing-target\/memory/,
+  "failing-target-sizes": /^test\/integration\/failing-target\/sizes/,
   "failing-target-descriptors": /^test\/integration\/failing-target\//,
   "console-and-scripts": /^test\/integration\/(console|scripts)\//,
   integration: /^test\/integration\//,

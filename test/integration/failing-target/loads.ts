@@ -6,15 +6,13 @@ import { readFileSync } from "node:fs";
 export const MAX_LOAD_SECONDS = 45;
 export const HEALTHY_REQUESTS = 12;
 const RATE = 1200;
-/** Each iteration makes a message of its own from this, which fills the memory far sooner than handshakes alone. */
-const FILLER = "x".repeat(96 * 1024);
 const PROTO = { "test.proto": readFileSync(new URL("../../support/protos/test.proto", import.meta.url), "utf8") };
 const ARRIVALS = { executor: "constant-arrival-rate", duration: `${MAX_LOAD_SECONDS}s` };
 
 const originOf = (protocol, port) => `${protocol === "WebSocket" ? "wss" : "https"}://127.0.0.1:${port}`;
 
-function plan(protocol, port) {
-  const text = `{{ vu }}${FILLER}`;
+function plan(protocol, port, filler) {
+  const text = `{{ vu }}${filler}`;
   const step = {
     gRPC: { grpc: "test.Test/Count", message: { text }, expect: { json: { "$[0].text": "never" } } },
     WebSocket: { ws: "/", send: text, wait: { body: "never" } },
@@ -27,7 +25,7 @@ function plan(protocol, port) {
 }
 
 /** A script speaks HTTP/2 if the target offers it. */
-function script(protocol, port) {
+function script(protocol, port, filler) {
   const url = originOf(protocol, port);
   const [init, iteration] = {
     gRPC: [
@@ -50,14 +48,14 @@ function script(protocol, port) {
     ${init}
     export const options = ${JSON.stringify({ scenarios, insecureSkipTLSVerify: true })};
     export default function () {
-      const text = __VU + "x".repeat(${FILLER.length});
+      const text = __VU + "x".repeat(${filler.length});
       ${iteration}
     }`;
   return { "script.js": source, ...PROTO };
 }
 
 /** The processor makes the file run as a script. Without one it may become a plan, which has rows of its own. */
-function artillery(protocol, port) {
+function artillery(protocol, port, filler) {
   const tls = { rejectUnauthorized: false };
   const phases = [{ duration: MAX_LOAD_SECONDS, arrivalRate: RATE }];
   const config = { target: originOf(protocol, port), phases, timeout: 60, tls, ws: tls, processor: "./fill.js" };
@@ -68,7 +66,7 @@ function artillery(protocol, port) {
       : { flow: [{ function: "fill" }, { post }] };
   return {
     "artillery.yml": JSON.stringify({ config, scenarios: [scenario] }),
-    "fill.js": `exports.fill = async ({ vars }) => { vars.text = Math.random() + "x".repeat(${FILLER.length}); };`,
+    "fill.js": `exports.fill = async ({ vars }) => { vars.text = Math.random() + "x".repeat(${filler.length}); };`,
   };
 }
 

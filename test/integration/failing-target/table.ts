@@ -127,13 +127,16 @@ function isAtLimit({ iterations, errors }) {
   return iterations.dropped.no_connection > 0 || errors.some(({ kind }) => kind === "generator");
 }
 
-async function overload(t, { fault, tool, protocol }) {
+async function overload(t, { fault, tool, protocol }, descriptors) {
+  // A large message in each iteration fills the memory soon. With a small one, a low limit on descriptors comes first.
+  const isSmall = descriptors <= 1024 && !(tool === TOOLS.plan && /HTTP.2|gRPC/.test(protocol));
+  const filler = "x".repeat(isSmall ? 1024 : 320 * 1024);
   const target = spawn(process.execPath, [join(import.meta.dirname, "target.ts"), fault, protocol], {
     stdio: ["pipe", "pipe", "inherit"],
   });
   t.after(() => target.kill("SIGKILL"));
   const nextLine = lineReader(target);
-  const command = publish(t, tool.failing(protocol, await nextLine()));
+  const command = publish(t, tool.failing(protocol, await nextLine(), filler));
   const { run } = await until("the run has begun", async () => {
     assert.ok(!command.hasEnded(), command.output.text);
     return (await swarm.ask("runs")).runs.find(({ state }) => state === "running");
@@ -192,7 +195,7 @@ export function describeTable(descriptors: number, usual = /^/): void {
       it(cell.name, { skip }, async (t) => {
         try {
           if (swarm.agents.length === 0) await swarm.start(descriptors);
-          await overload(t, cell);
+          await overload(t, cell, descriptors);
           await runHealthy(t, cell);
         } catch (error) {
           // The next cell gets new agents, so that it does not fail for this one's reason.
