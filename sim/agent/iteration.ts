@@ -14,7 +14,7 @@ const OVERHEAD_MS = 0.001;
 export interface Behaviour {
   readonly thread: Thread;
   readonly context: SessionContext;
-  durationMsOf(vu: number, k: number): number;
+  durationMsOf(vu: number): number;
   cpuMs(): number;
   /** Sends the request. Returns false if it has to wait for a data row. */
   send(k: number, atMs: number): boolean;
@@ -62,7 +62,7 @@ export class SimulatedIteration implements Iteration {
   #send(): void {
     const { thread, send, durationMsOf, cpuMs } = this.#behaviour;
     if (!send(this.#k, EPOCH_MS + thread.nowMs)) return;
-    this.#endsMs = thread.nowMs + durationMsOf(this.vu, this.#k);
+    this.#endsMs = thread.nowMs + durationMsOf(this.vu);
     if (cpuMs() > 0) thread.compute(cpuMs());
   }
 

@@ -32,8 +32,8 @@ export const FIXED_ITERATION_MS = 250;
 /** Gives each agent `threads` load threads. */
 export interface Threading {
   readonly threads: number;
-  /** The iterations of VU v last `iterationMs[v mod length]`. A function gets the iteration's number and start. */
-  readonly iterationMs: readonly number[] | ((k: number, atMs: number) => number);
+  /** The iterations of VU v last `iterationMs[v mod length]`. A function gets the iteration's start. */
+  readonly iterationMs: readonly number[] | ((atMs: number) => number);
   /** Each iteration begins by computing for this long, during which its thread does nothing else. */
   readonly cpuMs?: number;
 }
@@ -123,8 +123,8 @@ export class Threads {
     const behaviour: Behaviour = {
       thread,
       context,
-      durationMsOf: (vu, k) =>
-        typeof durations === "function" ? durations(k, EPOCH_MS + thread.nowMs) : durations[vu % durations.length]!,
+      durationMsOf: (vu) =>
+        typeof durations === "function" ? durations(EPOCH_MS + thread.nowMs) : durations[vu % durations.length]!,
       cpuMs: () => threading?.cpuMs ?? (1000 * this.all.length) / this.maxPerSecond,
       send: (k, atMs) => {
         const number = pool?.kind === "sequence" ? takeRow(table!, start) : k;

@@ -114,9 +114,9 @@ function planOf({ kind, rate, seconds, vus, preAllocatedVUs }: Trial): Plan {
 function run(trial: Trial): { world: World; startMs: number; steps: RateStep[]; summary: Summary } {
   const { seed, threads, rate, events } = trial;
   const durationOf = durationsOf(trial);
-  let [id, startMs] = ["", Number.NaN];
+  let [id, startMs, started] = ["", Number.NaN, 0];
   const world = new World(seed, {
-    threading: { threads, iterationMs: (k, atMs) => durationOf(k, atMs - startMs) },
+    threading: { threads, iterationMs: (atMs) => durationOf(started++, atMs - startMs) },
     phaseEffect: (_, effect) => {
       if (effect.kind === "assign") ({ run: id, startAtMs: startMs } = effect.assignment);
     },
@@ -126,7 +126,8 @@ function run(trial: Trial): { world: World; startMs: number; steps: RateStep[]; 
   for (let i = 0; i < trial.agents; i++) world.join();
   world.runFor(SETTLE_MS);
   world.publish(world.living()[0]!, planOf(trial));
-  for (let waitedMs = 0; id === "" && waitedMs < SETTLE_MS; waitedMs += 100) world.runFor(100);
+  // The run is assigned by then, and has not started.
+  world.runFor(1000);
   const random = new Random(seed);
   for (const event of events) world.at(startMs - EPOCH_MS + event.atMs, () => apply(event, world, id, threads, random));
   const lastMs = Math.max(1000 * trial.seconds, ...events.map((one) => one.atMs + ("forMs" in one ? one.forMs : 0)));

@@ -7,7 +7,7 @@ export interface RateStep {
   readonly perSecond: number;
 }
 
-/** Returns how long iteration `k` takes if it starts at `atMs`. */
+/** Returns how long the `k`-th iteration takes if it starts at `atMs`. */
 export type DurationOf = (k: number, atMs: number) => number;
 
 /** Returns the times at which iterations are due. */

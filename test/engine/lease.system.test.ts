@@ -5,7 +5,6 @@ import assert from "node:assert/strict";
 import { suite, test } from "node:test";
 import type { Worker } from "node:worker_threads";
 import { spawnThread } from "../../node/engine/threads/spawn.ts";
-import { DROP_REASONS } from "../../node/metrics/results.ts";
 import type { Stripe } from "../../node/plan/schedule/stripe.ts";
 import type { Executor, Step } from "../../node/plan/types.ts";
 import { forkStoppable } from "./stoppable-process.ts";
@@ -24,7 +23,6 @@ import {
 } from "./support.ts";
 
 const COUNTED = step("/k/{{ iterationInTest }}");
-const LATE = DROP_REASONS.indexOf("late");
 /** The number of load threads in the process that stoppable.ts runs. */
 const STOPPABLE_THREADS = 2;
 const FOREVER = Number.POSITIVE_INFINITY;

@@ -253,7 +253,8 @@ export class ArrivalRateLoad implements ScenarioLoad {
     const { inFlight, executor } = this.#options;
     if (this.#ownVus() === 0) return "none";
     if (this.#hasVuFor(k)) return "free";
-    if (inFlight.size < this.#slots && this.#vus.take(k) === "elsewhere") return "delayed";
+    if (inFlight.size < this.#slots && this.#vus.take(k) === "elsewhere")
+      return this.#areVusTooFew(atMs) ? "busy" : "delayed";
     const delayMs = this.#demand!.delayMs(executor.connections === undefined ? null : k % executor.connections);
     // If the VUs are too few, each arrival that waits would delay the next, for as long as the test lasts.
     const maxWaitMs = this.#areVusTooFew(atMs) ? Math.min(delayMs, TIMER_ERROR_MS) : delayMs;
@@ -331,8 +332,8 @@ export class ArrivalRateLoad implements ScenarioLoad {
     if (this.#isBehind) this.#followStripe();
     // The iterations of a thread that is short of CPU are slow through no fault of the target.
     const isOverloaded = worker.isSaturated === true || this.#options.awaitsSpreading?.() === true;
-    while (late.size > 0 && this.#areVusTooFew(late.oldest!.atMs) && !isOverloaded)
-      this.#dropKept([late.shift()], "max_vus");
+    if (!isOverloaded)
+      while (late.size > 0 && this.#areVusTooFew(late.oldest!.atMs)) this.#dropKept([late.shift()], "max_vus");
     const isClosed = late.isClosed(this.#nowMs) || (worker.isSaturated === true && this.#nowMs >= this.#endMs);
     // A late arrival follows its VU to another thread, so that no user logs in twice.
     if (isClosed || this.#mayHaveMoved) this.#release(late.remove(({ k }) => isClosed || this.#vus.hasMoved(k)));

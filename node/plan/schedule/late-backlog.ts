@@ -5,7 +5,7 @@ import type { ArrivalRateExecutor } from "../types.ts";
 import { curveOf, RateCurve } from "./curve.ts";
 import type { LateOrders } from "./pools.ts";
 import { type Factor, factorAt, scaled } from "./scaling.ts";
-import { type Arrival, OwnArrivals, type Segment, stripeAt } from "./schedule.ts";
+import { type Arrival, mergeSegments, OwnArrivals, type Segment, stripeAt } from "./schedule.ts";
 import { CIRCLE } from "./stripe.ts";
 import { type Turns, turnsIn, walkOfTurns } from "./vu-turns.ts";
 
@@ -109,7 +109,7 @@ export class LateBacklog {
   }
 
   retarget(schedule: BacklogSchedule): void {
-    this.#schedule = schedule;
+    this.#schedule = { ...schedule, segments: mergeSegments(this.#schedule.segments, schedule.segments) };
     this.#curve = curveOf(scaled(schedule.executor, schedule.factors));
     this.#slots = null;
   }
@@ -267,6 +267,9 @@ export class LateBacklog {
         { durationMs: this.deadlineMs - endMs, targetPerSecond: last },
       ],
     });
-    return (this.#slots = new OwnArrivals(curve, startMs, segments, nowMs, walkOfTurns(turns)));
+    // An agent that joins after the end has nothing to make up, so it takes no slots from those that have.
+    const hadShare = stripeAt(segments, endMs).width > 0;
+    const own = hadShare ? segments.filter(({ fromMs }, i) => i === 0 || fromMs <= endMs) : segments;
+    return (this.#slots = new OwnArrivals(curve, startMs, own, nowMs, walkOfTurns(turns)));
   }
 }
