@@ -10,9 +10,9 @@ const MAX_BUSY = 0.9;
 const RECENT_ITERATIONS = 32;
 
 /** A VU's latest iteration. `pausedMs` is the sum of the thread's pauses before it, and `lateMs` is Infinity if it was made up. */
-type Start = Record<"beganMs" | "pausedMs" | "lateMs", number>;
+type Start = Record<"beganMs" | "pausedMs" | "lateMs", number> & { hasEnded: boolean };
 
-const NO_START: Start = { beganMs: 0, pausedMs: 0, lateMs: 0 };
+const NO_START: Start = { beganMs: 0, pausedMs: 0, lateMs: 0, hasEnded: true };
 
 export class VuDemand {
   readonly #starts = new Map<number, Start>();
@@ -37,10 +37,10 @@ export class VuDemand {
   }
 
   onStart(vu: number, beganMs: number, lateMs: number): void {
-    const start = (this.#latest = { beganMs, pausedMs: this.#pausedMs, lateMs });
+    const start = (this.#latest = { beganMs, pausedMs: this.#pausedMs, lateMs, hasEnded: false });
     this.#starts.set(vu, start);
     if (lateMs === Number.POSITIVE_INFINITY) this.#madeUp++;
-    else if (lateMs >= this.#delayMsOf(this.#mostDelayed) || this.#running === 0) this.#mostDelayed = start;
+    else if (lateMs >= this.#delayMsOf(this.#mostDelayed) || this.#mostDelayed.hasEnded) this.#mostDelayed = start;
     this.#beganMs += beganMs;
     this.#running++;
     this.#arrivals++;
@@ -58,6 +58,7 @@ export class VuDemand {
     this.#ended = kept * this.#ended + 1;
     this.#beganMs -= start.beganMs;
     this.#running--;
+    start.hasEnded = true;
     if (start.lateMs === Number.POSITIVE_INFINITY) this.#madeUp--;
     if (start === this.#mostDelayed) this.#mostDelayed = this.#latest;
     return start.beganMs;
