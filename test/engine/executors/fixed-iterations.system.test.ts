@@ -85,7 +85,7 @@ function setUp(
     inFlight,
     worker,
     gate,
-    clock: { swarmOf: () => clock.nowMs },
+    clock: { swarmOf: () => clock.nowMs, monotonicMs: () => clock.nowMs },
   };
   const load = new FixedIterationsLoad({ ...common, intervalAt: () => 0 });
   const end = (vu: number): void => {
