@@ -13,8 +13,6 @@ import { Share } from "./share.ts";
 import { Threads, type ThreadsOptions } from "./threads.ts";
 
 export interface EngineOptions extends Omit<ThreadsOptions, "target"> {
-  /** The agent's number decides which series it records. */
-  readonly index: number;
   /** The agent records this many values of the tag `user`. */
   readonly users: number;
   /** With null, only shares are simulated. */

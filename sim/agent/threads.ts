@@ -23,8 +23,10 @@ import type { Target } from "./target.ts";
 import { Thread } from "./thread.ts";
 import { type Later, timersOf } from "./timers.ts";
 
-/** Without `Threading`, an agent has this many threads, and the kind of the executor decides how long iterations take. */
-const THREADS = 2;
+/** Without `Threading`, this many agents have two threads, and later ones have one. More would slow large swarms. */
+const AGENTS_WITH_TWO_THREADS = 10;
+
+/** Without `Threading`, the kind of the executor decides how long iterations take. */
 const ARRIVAL_ITERATION_MS = 1;
 export const VU_ITERATION_MS = 100;
 export const FIXED_ITERATION_MS = 250;
@@ -40,6 +42,8 @@ export interface Threading {
 
 export interface ThreadsOptions {
   readonly member: string;
+  /** The agent's number decides its threads, and which series it records. */
+  readonly index: number;
   readonly queue: EventQueue;
   readonly clock: LocalClock;
   readonly target: Pick<Target, "hit" | "run">;
@@ -65,7 +69,7 @@ export class Threads {
   readonly #engine: ThreadEngine;
 
   constructor(options: ThreadsOptions, clock: SharedClock, listener: EngineListener) {
-    const workers = options.threading?.threads ?? THREADS;
+    const workers = options.threading?.threads ?? (options.index < AGENTS_WITH_TWO_THREADS ? 2 : 1);
     const settings = { member: options.member, workers, clockBaseMs: 0, clock, budget: Budget.allocate(workers) };
     this.#options = options;
     this.#engine = new ThreadEngine(
