@@ -253,7 +253,7 @@ test("a worker at its in-flight limit starts the remaining VUs once it is below 
 
 test("VUs beyond the worker's in-flight limit start when other VUs have finished", () => {
   const vus = MAX_IN_FLIGHT_PER_WORKER + 5;
-  const { load, turn, end, open, started, worker, drops } = setUp(perVu(vus, 2));
+  const { load, turn, end, open, started, drops } = setUp(perVu(vus, 2));
   turn(1, MAX_IN_FLIGHT_PER_WORKER);
   turn(2);
   assert.equal(started.length, MAX_IN_FLIGHT_PER_WORKER);
