@@ -83,6 +83,11 @@ export class ThreadBudget {
     return keptBytes + moreBytes <= this.#bodies.maxBytes;
   }
 
+  /** Returns how much a connection may read ahead of the script. Thousands of them could otherwise fill what is left. */
+  unreadBytesWithin(usualBytes: number): number {
+    return Math.min(usualBytes, Math.max(0, this.#budget.spareBytes) / this.#budget.threads / (1 + this.#open.size));
+  }
+
   /** Closes the half of the connections that are likely to hold the most memory. */
   halve(inFlight: number): void {
     const sized = this.#open.all().map(({ connection }) => {

@@ -1,6 +1,7 @@
 // The arrival-rate executors (open model): iterations start on schedule, however the target responds. This file
 // carries out what arrival.ts explains and decides.
 
+import assert from "node:assert/strict";
 import { DROP_REASONS, type DropReason } from "../../metrics/results.ts";
 import { curveOf, type RateCurve } from "../../plan/schedule/curve.ts";
 import { LATE_LIMIT_MS, LateBacklog, TIMER_ERROR_MS } from "../../plan/schedule/late-backlog.ts";
@@ -278,7 +279,7 @@ export class ArrivalRateLoad implements ScenarioLoad {
   #start({ k }: Arrival, startMs: number, intendedMs: number | null): void {
     const { inFlight, clock, span } = this.#options;
     const vu = this.#vus.take(k, this.#isBehind);
-    if (typeof vu !== "number") throw new Error("an arrival starts only if a VU is free");
+    assert(typeof vu === "number", "an arrival starts only if a VU is free");
     this.#demand?.onStart(vu, clock.swarmOf(startMs) - span.startMs, startMs - (intendedMs ?? -Infinity));
     inFlight.start(this.#droppedNumbers.exchange(k), vu, intendedMs, this.#ended, startMs);
     this.#showFree();

@@ -4,6 +4,7 @@ import { EventEmitter } from "node:events";
 import type { Exchange, PreparedRequest } from "../../../engine/base/driver.ts";
 import type { ErrorDetail } from "../../../engine/base/error-details.ts";
 import type { Waiter } from "../../../engine/base/gate.ts";
+import { threadBudget } from "../../../engine/base/thread-budget.ts";
 import { Operation } from "../../../engine/session/operation.ts";
 import type { Closure, Connection } from "../../../protocols/ws/connection.ts";
 import type { Adopter } from "../../../protocols/ws/driver.ts";
@@ -204,7 +205,7 @@ class Link implements Adopter, Waiter {
     this.#emit("message", [data, isBinary], { data: isBinary ? data : data.toString() });
     // Compressed messages can take far more memory than the reads of one turn, so let the listeners have them first.
     this.#unreadBytes += data.length;
-    if (this.#unreadBytes <= MAX_UNREAD_BYTES) return;
+    if (this.#unreadBytes <= threadBudget.unreadBytesWithin(MAX_UNREAD_BYTES)) return;
     this.#unreadBytes = 0;
     this.#connection!.setPaused(true);
     setImmediate(() => this.#connection!.setPaused(false));

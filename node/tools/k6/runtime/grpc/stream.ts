@@ -2,6 +2,7 @@
 
 import type { Call, DriverSeries, Exchange, PreparedRequest } from "../../../../engine/base/driver.ts";
 import { type ErrorDetail, errorDetail } from "../../../../engine/base/error-details.ts";
+import { threadBudget } from "../../../../engine/base/thread-budget.ts";
 import { Unsent } from "../../../../engine/base/unsent-exchange.ts";
 import { WriteBacklog } from "../../../../engine/base/write-backlog.ts";
 import { numberOfCode } from "../../../../plan/schema/grpc-codes.ts";
@@ -125,7 +126,8 @@ export class ScriptStream extends ChannelCall implements StreamUser {
     this.#unread++;
     this.#unreadBytes += sizeBytes;
     this.#emit("data", message, () => this.#onRead(sizeBytes));
-    if (this.#unread >= MAX_UNREAD_MESSAGES || this.#unreadBytes > MAX_UNREAD_BYTES) this.#stream!.isPaused = true;
+    if (this.#unread >= MAX_UNREAD_MESSAGES || this.#unreadBytes > threadBudget.unreadBytesWithin(MAX_UNREAD_BYTES))
+      this.#stream!.isPaused = true;
     return null;
   }
 

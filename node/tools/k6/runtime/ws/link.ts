@@ -6,6 +6,7 @@ import type { Exchange } from "../../../../engine/base/driver.ts";
 import { errorDetail } from "../../../../engine/base/error-details.ts";
 import type { Waiter } from "../../../../engine/base/gate.ts";
 import { receivedMs } from "../../../../engine/base/receive-times.ts";
+import { threadBudget } from "../../../../engine/base/thread-budget.ts";
 import type { Caller } from "../../../../engine/session/call.ts";
 import type { Closure, Connection } from "../../../../protocols/ws/connection.ts";
 import type { Adopter } from "../../../../protocols/ws/driver.ts";
@@ -107,7 +108,10 @@ export class Link implements Caller, Adopter, Waiter {
   push(event: LinkEvent): void {
     if (this.isEnded) return;
     this.#unreadBytes += sizeOf(event);
-    if (this.#events.push(event) >= MAX_UNREAD_MESSAGES || this.#unreadBytes > MAX_UNREAD_BYTES)
+    if (
+      this.#events.push(event) >= MAX_UNREAD_MESSAGES ||
+      this.#unreadBytes > threadBudget.unreadBytesWithin(MAX_UNREAD_BYTES)
+    )
       this.#connection?.setPaused((this.#isPaused = true));
     this.#onEvent();
   }
