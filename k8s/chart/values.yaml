@@ -29,8 +29,7 @@ agents:
 # These are both the requests and the limits of every agent. Use whole cores, since there is one load thread per core.
 resources:
   cpu: 2
-  # If this is empty, it is 1Gi for two cores, and 128Mi more for each further one.
-  memory: ""
+  memory: 1Gi
 
 # This Secret must exist and hold swarm.key, which `loadswarm keygen` creates.
 swarmKey:

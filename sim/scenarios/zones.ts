@@ -64,8 +64,7 @@ export const ZONE_SCENARIOS: readonly Scenario[] = [
       "vus",
       "agents with VUs come and go",
       [JOINS, ...oneOfEach("crash", 9)],
-      // A VU that moves is idle for a round trip, which does not count as lost.
-      [{ name: "vu time", within: 0.01 }],
+      [{ name: "vu time", within: 0.005 }],
     ),
     executor: "constant-vus",
   },

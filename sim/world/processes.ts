@@ -3,7 +3,11 @@
 
 import type { Reply, Effect, In, SwarmEvent } from "../../node/core/events.ts";
 import type { Frame } from "../../node/core/frame.ts";
+import { NOTHING_HELD } from "../../node/plan/schedule/moving-vus.ts";
+import type { Assignment } from "../../node/plan/schedule/schedule.ts";
+import type { Pass } from "../../node/plan/schedule/vu-passing.ts";
 import type { Agent, LinkEnd } from "../agent/agent.ts";
+import { THREAD_TICK_MS } from "../agent/threads.ts";
 import { EventHash } from "../base/event-hash.ts";
 import { KIND } from "../base/event-kinds.ts";
 import type { Network } from "../base/latency.ts";
@@ -53,7 +57,7 @@ export class Processes {
     this.input(agent, { kind: "wake" });
     dialer.start(agent);
     const report = (): void => {
-      agent.engine.reportShares();
+      this.#report(agent);
       this.#queue.push(this.#queue.nowMs + REPORT_EVERY_MS, KIND.turn, agent, report);
     };
     this.#queue.push(this.#queue.nowMs + REPORT_EVERY_MS * network.random.next(), KIND.turn, agent, report);
@@ -101,15 +105,13 @@ export class Processes {
     if (!agent.isRunning) return;
     agent.isStalled = true;
     agent.stalledUntilMs = Math.max(agent.stalledUntilMs, untilMs);
-    // The second event comes after those of the load threads that have waited for this instant.
-    const resume = (): void => this.#queue.push(untilMs, KIND.call, null, () => this.#resume(agent));
-    this.#queue.push(untilMs, KIND.call, null, agent.isFrozen ? resume : () => this.#resume(agent));
+    this.#queue.push(untilMs, KIND.call, null, () => this.#resume(agent));
   }
 
   /** Freezes all threads of an agent until `untilMs`. */
   freeze(agent: Agent, untilMs: number): void {
     if (!agent.isRunning) return;
-    agent.engine.pause(untilMs);
+    if (!agent.isFrozen) agent.engine.run(agent.clock.at(this.#queue.nowMs));
     agent.isFrozen = true;
     agent.frozenUntilMs = Math.max(agent.frozenUntilMs, untilMs);
     this.stall(agent, untilMs);
@@ -122,7 +124,10 @@ export class Processes {
     const nowMs = this.#queue.nowMs;
     if (!agent.isRunning) return;
     const wasFrozen = agent.isFrozen;
-    agent.isFrozen &&= nowMs < agent.frozenUntilMs;
+    if (agent.isFrozen && nowMs >= agent.frozenUntilMs) {
+      agent.isFrozen = false;
+      agent.engine.thaw(agent.clock.at(nowMs));
+    }
     if (!agent.isStalled || nowMs < agent.stalledUntilMs) return;
     agent.isStalled = false;
     if (agent.wakeAtMs <= nowMs) this.#wake(agent);
@@ -177,6 +182,7 @@ export class Processes {
       const end = agent.links.get(effect.to);
       return end === undefined ? dialer.dial(agent, effect.to, true, effect.frame) : links.send(end, effect.frame);
     }
+    const localMs = agent.clock.at(this.#queue.nowMs);
     switch (effect.kind) {
       case "broadcast":
         // The simulator omits gossipsub, because the links flood the same updates to every reachable agent.
@@ -193,14 +199,16 @@ export class Processes {
         agent.wakeAtMs = effect.atMs === Number.POSITIVE_INFINITY ? effect.atMs : agent.clock.fires(effect.atMs);
         return this.#setTimer(agent);
       case "clock":
-        return agent.engine.setClockOffset(effect.offsetMs);
+        return agent.engine.clock(effect.offsetMs, localMs);
       case "lease":
-        return agent.engine.setLease(effect.untilMs, effect.shareKeptSinceMs);
+        return agent.engine.lease(effect.untilMs, localMs, effect.shareKeptSinceMs);
       case "assign":
         this.#parts.phaseEffect(agent, effect);
-        return agent.engine.assign(effect.assignment);
-      case "pass":
-        return agent.engine.takePass(effect.pass);
+        return this.#assign(agent, effect.assignment, localMs);
+      case "pass": {
+        const take = (): boolean => this.#turnThreads(agent, effect.pass.run, effect.pass);
+        return this.#queue.push(this.#queue.nowMs, KIND.turn, agent, take);
+      }
       case "prepare":
       case "runPhase":
       case "cancelPhase":
@@ -223,6 +231,33 @@ export class Processes {
     }
   }
 
+  #assign(agent: Agent, assignment: Assignment, localMs: number): void {
+    const { engine } = agent;
+    const { run } = assignment;
+    const soon = (call: () => void): void => this.#queue.push(this.#queue.nowMs, KIND.turn, agent, call);
+    if (engine.hasThreads)
+      return void (engine.assignThreads(assignment, localMs) && soon(() => this.#tick(agent, run)));
+    if (engine.assign(assignment, localMs)) soon(() => this.#report(agent));
+    // Without threads, iterations take no time, so the engine never holds a VU.
+    if (Number.isFinite(assignment.waits?.fromMs))
+      soon(() => this.input(agent, { kind: "holds", run, holds: NOTHING_HELD }));
+  }
+
+  #tick(agent: Agent, run: string): void {
+    if (!agent.isFrozen && !this.#turnThreads(agent, run)) return;
+    if (!agent.isRunning) return;
+    this.#queue.push(this.#queue.nowMs + THREAD_TICK_MS, KIND.call, null, () => this.#tick(agent, run));
+  }
+
+  /** Returns false once the threads are done with the run. */
+  #turnThreads(agent: Agent, run: string, pass?: Pass): boolean {
+    const news = agent.engine.turnThreads(run, agent.clock.at(this.#queue.nowMs), pass);
+    if (news === "done") return false;
+    if (news.holds !== null) this.input(agent, { kind: "holds", run, holds: news.holds });
+    for (const event of news.events) this.input(agent, event);
+    return true;
+  }
+
   /** Queues a timer event unless an earlier one is queued. An event that fires too early schedules the next one. */
   #setTimer(agent: Agent): void {
     if (agent.wakeAtMs >= agent.timerAtMs || agent.wakeAtMs === Number.POSITIVE_INFINITY) return;
@@ -235,8 +270,14 @@ export class Processes {
     this.input(agent, { kind: "wake" });
   }
 
+  #report(agent: Agent): void {
+    const localMs = agent.clock.at(this.#queue.nowMs);
+    agent.engine.run(localMs);
+    for (const snapshot of agent.engine.reports(localMs)) this.input(agent, { kind: "report", snapshot });
+  }
+
   #gone(agent: Agent): void {
-    agent.engine.end();
+    agent.engine.end(agent.clock.at(this.#queue.nowMs));
     agent.state = "left";
     this.#parts.directory.forget(agent);
     this.#parts.links.closeAll(agent, true);

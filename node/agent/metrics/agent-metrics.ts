@@ -333,14 +333,12 @@ function targetRates(
   share: number,
   nowMs: number,
 ): Reading[] {
-  return withRates(plan, factors).scenarios.flatMap(({ name, executor, startTimeMs, firstPlace }) => {
+  return withRates(plan, factors).scenarios.flatMap(({ name, executor, startTimeMs }) => {
     if (!("curve" in executor)) return [];
     const isRunning = nowMs >= startAtMs && nowMs < endAtMs;
     const { connections } = executor;
     const part =
-      connections === undefined
-        ? share
-        : usersOf(stripeAt(segments, nowMs), connections, firstPlace).length / connections;
+      connections === undefined ? share : usersOf(stripeAt(segments, nowMs), connections).length / connections;
     const value = isRunning ? part * curveOf(executor).rateAt(nowMs - startAtMs - startTimeMs) : 0;
     return [{ meter: RUN_METERS.targetRate, labels: [run, labelValue(name)], value, startMs: startAtMs }];
   });

@@ -5,17 +5,15 @@ import type { Kubectl } from "../../client/kubernetes/kubectl.ts";
 import { usageError } from "../../common/errors.ts";
 import { checkRights } from "./namespace.ts";
 import { isMadeByUp, type KubeObject, manifest } from "./objects.ts";
-import { labelled } from "./pod-patch.ts";
-import type { Settings } from "./settings.ts";
 import type { Site } from "./sites.ts";
 import { marked } from "./swarm-objects.ts";
 
 const ENFORCE = "pod-security.kubernetes.io/enforce";
 
-export function namespaceFor(name: string, { mesh, patch }: Settings): KubeObject {
+export function namespaceFor(name: string, { mesh }: Site): KubeObject {
   const namespace = marked(manifest("base/namespace.yaml"), name);
   if (mesh === "node") namespace.metadata.labels![ENFORCE] = "privileged";
-  return labelled(namespace, patch);
+  return namespace;
 }
 
 /**
@@ -25,7 +23,7 @@ export function namespaceFor(name: string, { mesh, patch }: Settings): KubeObjec
 export async function relabelled(
   kubectl: Kubectl,
   found: KubeObject,
-  site: Settings,
+  site: Site,
   before: Partial<Site>,
 ): Promise<KubeObject[]> {
   const level = found.metadata.labels?.[ENFORCE] ?? "privileged";

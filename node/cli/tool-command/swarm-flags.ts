@@ -4,7 +4,6 @@ import type { Io } from "../../common/io.ts";
 import {
   BACKEND_HEADER,
   DRY_RUN,
-  LATE_LIMIT,
   MAX_FILES_SIZE,
   MIN_AGENTS,
   OWN_CLIENT,
@@ -34,7 +33,6 @@ export const SWARM_FLAGS: readonly OptionSpec[] = [
   ZONES,
   ...OWN_CLIENT,
   BACKEND_HEADER,
-  LATE_LIMIT,
   AGENTS,
   ...ENGINE,
   ...INCLUDES,

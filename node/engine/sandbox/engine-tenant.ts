@@ -4,12 +4,11 @@ import type { Interval, Snapshot } from "../../metrics/results.ts";
 import type { Assignment } from "../../plan/schedule/schedule.ts";
 import { SharedClock } from "../base/clock.ts";
 import type { OpenCounts } from "../base/open-count.ts";
-import { CONNECTION_KIB } from "../budget/sizes.ts";
+import { memoryWarning } from "../executors/vu-limit.ts";
 import type { Measured } from "../recording/report.ts";
 import { shrinkHeapRegularly } from "../threads/garbage.ts";
 import { runPhaseInThread } from "../threads/phase.ts";
 import { ThreadEngine } from "../threads/thread-engine.ts";
-import { memoryWarning, tlsKiBOf } from "../threads/vu-limit.ts";
 import { changesFrom, ListSender } from "./list-changes.ts";
 import type { EngineSettings, ScriptOfRun, Tenant, TenantHost, ToEngine, ToJob } from "./messages.ts";
 import { SeriesSender } from "./series-changes.ts";
@@ -35,7 +34,6 @@ export class EngineTenant implements Tenant {
     this.#engine = new ThreadEngine({
       ...settings,
       clock: this.#clock,
-      budget: host.budget,
       runsScripts: true,
       onSnapshot: (snapshot) => {
         if (snapshot.done) this.#last = snapshot;
@@ -82,10 +80,6 @@ export class EngineTenant implements Tenant {
     this.#engine.replaceThreads(why);
   }
 
-  freeMemory(): void {
-    this.#engine.freeMemory();
-  }
-
   openCounts(): OpenCounts {
     return this.#engine.openCounts();
   }
@@ -104,18 +98,15 @@ export class EngineTenant implements Tenant {
   async #prepare(test: ScriptOfRun | undefined): Promise<void> {
     if (test === undefined) return this.#engine.prepare();
     const bytes = await this.#engine.preload(test.run, test.plan, { ...test.inputs, files: this.#host.files });
-    this.#vuMemory = {
-      bytes: bytes + 1024 * (CONNECTION_KIB + tlsKiBOf(test.plan)),
-      freeBytes: this.#host.budget.spareBytes,
-    };
+    this.#vuMemory = { bytes, freeBytes: this.#host.memoryBytes - process.memoryUsage.rss() };
   }
 
   #checkMemory(assignment: Assignment): void {
     const memory = this.#vuMemory;
-    const warning = memory && memoryWarning(assignment, memory.bytes, memory.freeBytes);
+    const warning = memory && memoryWarning(assignment, memory.bytes, () => memory.freeBytes);
     if (warning === null) return;
     this.#vuMemory = null;
-    const text = `${warning} (up --memory, --script-memory), or keep data that all VUs read in a SharedArray`;
+    const text = `${warning} (--script-memory), or keep data that all VUs read in a SharedArray`;
     this.#host.send({ kind: "log", run: assignment.run, lines: [{ level: "warn", text }] });
   }
 

@@ -106,14 +106,6 @@ export const BACKEND_HEADER = flag(
   "list the results by this response header, which names the target's instance",
 );
 
-export const LATE_LIMIT = flag(
-  "late-limit",
-  "duration",
-  "TIME",
-  "start an arrival at once if it is at most this late, and make up later ones gradually (default: 50ms)",
-  { min: 1 },
-);
-
 export const INPUTS = [
   TARGET,
   TARGET_URL,
@@ -125,7 +117,13 @@ export const INPUTS = [
   toggle("insecure", "do not verify the certificates of the targets", { short: "k" }),
   flag("proxy", "string", "URL", "send all requests through this HTTP proxy"),
   flag("local-ips", "string", "LIST", K6_OPTIONS.localIPs!.help!),
-  LATE_LIMIT,
+  flag(
+    "late-limit",
+    "duration",
+    "TIME",
+    "start an arrival at once if it is at most this late, and make up later ones gradually (default: 50ms)",
+    { min: 1 },
+  ),
   MAX_FILES_SIZE,
   ...PROGRAM_INPUTS,
   ...ARTILLERY_OPTIONS,

@@ -9,7 +9,6 @@ import type { Peer } from "../../../engine/base/driver.ts";
 import { CLOSED, type ErrorDetail } from "../../../engine/base/error-details.ts";
 import { lastRead, receivedMs } from "../../../engine/base/receive-times.ts";
 import { type Endpoint, openingTimeoutOf, peerOf } from "../../../engine/base/socket.ts";
-import { WriteBacklog } from "../../../engine/base/write-backlog.ts";
 import { ConnectTimings } from "../connect-timings.ts";
 import { offerSocket } from "../declined-socket.ts";
 import type { ReapableConnection } from "../idle-reaper.ts";
@@ -81,7 +80,6 @@ export class Connection implements Carrier, ReceiverEvents, ReapableConnection, 
   readonly #isTls: boolean;
   readonly #socket: Socket;
   readonly #sender: Sender;
-  readonly #backlog = new WriteBacklog();
   readonly #receiver: Receiver;
   readonly #frames: FrameReader;
   readonly #streams = new Streams();
@@ -240,15 +238,11 @@ export class Connection implements Carrier, ReceiverEvents, ReapableConnection, 
     this.#isLast = isEnd;
     call.receiveWindow -= sizeBytes;
     if (call.receiveWindow < 0) return false;
-    if (!isEnd) this.#grantWindow(call);
+    if (!isEnd && call.receiveWindow < STREAM_WINDOW_BYTES / 2) {
+      this.#sender.sendWindowUpdate(stream, STREAM_WINDOW_BYTES - call.receiveWindow);
+      call.receiveWindow = STREAM_WINDOW_BYTES;
+    }
     return true;
-  }
-
-  #grantWindow(call: Http2Call): void {
-    if (call.receiveWindow >= STREAM_WINDOW_BYTES / 2 || call.duplex?.isPaused === true || call.place < 0) return;
-    this.#sender.sendWindowUpdate(call.stream, STREAM_WINDOW_BYTES - call.receiveWindow);
-    call.receiveWindow = STREAM_WINDOW_BYTES;
-    this.#sender.flushSoon();
   }
 
   onBody(bytes: Buffer, from: number, to: number): void {
@@ -385,7 +379,6 @@ export class Connection implements Carrier, ReceiverEvents, ReapableConnection, 
       this.#resets = call.request.http?.close === "rst";
     }
     if (this.#streams.areUsedUp) this.isRetired = true;
-    if (call.openBody !== null) call.openBody.readOn = this.#grantWindow.bind(this, call);
     call.duplex?.onOpen(call.openBody!);
   }
 
@@ -434,9 +427,6 @@ export class Connection implements Carrier, ReceiverEvents, ReapableConnection, 
     this.#frames.read(bytes, 0, count);
     this.#sender.isReading = false;
     this.#sender.flush();
-    // A target that sends without reading keeps the connection in use, while headers and window updates add up.
-    const unread = this.#backlog.errorAt(this.#sender.unreadBytes);
-    if (unread !== null) this.#onLost(unread);
   }
 
   /** Closes the connection if the target keeps sending PING or SETTINGS but does not read the acknowledgements. */

@@ -90,7 +90,8 @@ export async function logOf({ agent }, run) {
 export async function runOnAgent(locust, { config = {}, plan = {}, during = async () => {} } = {}) {
   const agent = await startOwnAgent(config);
   try {
-    const run = await publish(agent, locust, plan);
+    // The agent shares its thread with the tests. Without `hold`, a stall of a second would start all users afresh.
+    const run = await publish(agent, locust, { onMinority: "hold", ...plan });
     await during(agent, run);
     const summary = await finalSummary(agent, run);
     return { summary, log: await logOf(agent, run) };

@@ -53,10 +53,7 @@ export class CallOperation extends Operation {
   }
 }
 
-/**
- * Records the bytes that `connect` and server reflection transfer. A failure throws, and is no failed request. A silent
- * target and a limit of the agent are also listed as errors, because the verdict depends on them.
- */
+/** Records only the bytes that `connect` and server reflection transfer. Failures throw and are not counted. */
 export class ConnectOperation extends Operation {
   override readonly isTraced = false;
   override readonly ifUnread = "fail";
@@ -65,9 +62,7 @@ export class ConnectOperation extends Operation {
     super(scope.baseOf(set, "grpc", DRIVER, EVALUATION), [...set.tags, ...reservedTags({ protocol: "grpc" })]);
   }
 
-  override record(request: PreparedRequest, exchange: Exchange): boolean {
-    const { bytesSent, bytesReceived, error } = exchange;
-    if (error === "timeout" || error === "generator") this.failures.request(request, exchange);
+  override record(_request: PreparedRequest, { bytesSent, bytesReceived, error }: Exchange): boolean {
     this.recordUnanswered(bytesSent, bytesReceived);
     return error !== null;
   }

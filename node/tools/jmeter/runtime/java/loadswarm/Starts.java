@@ -4,7 +4,6 @@ package loadswarm;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import java.util.*;
-import org.apache.jmeter.util.JMeterUtils;
 
 final class Starts {
   /** Starts are fetched at least this long before they are due, and at most twice as long. A crash loses those. */
@@ -15,9 +14,6 @@ final class Starts {
   private final Group group;
   private final Deque<Double> timesMs = new ArrayDeque<>();
   private final Deque<JsonNode> numbers = new ArrayDeque<>();
-  /** The value of --late-limit (plan/format.ts), or null. */
-  private final Double lateLimitMs =
-      Optional.ofNullable(JMeterUtils.getProperty("loadswarm.lateLimitMs")).map(Double::valueOf).orElse(null);
   private long next;
   private boolean isAsking;
   private double limitMs;
@@ -53,7 +49,7 @@ final class Starts {
     isAsking = true;
     Link.send(Link.object("kind", "upcoming", "pool", group.firstPool, "first", next - upcoming.size(),
         "timesMs", upcoming, "peakRate", group.schedule.peakRate, "spare", numbers.size() - timesMs.size(),
-        "wasDelayed", nowMs < delayedAtMs + 1000, "lateLimitMs", lateLimitMs));
+        "wasDelayed", nowMs < delayedAtMs + 1000));
   }
 
   void giveBack() {
