@@ -7,7 +7,8 @@ import { once } from "node:events";
 import { readFileSync } from "node:fs";
 import { Worker } from "node:worker_threads";
 
-const TICK_MS = 1;
+/** With 1 ms, each thread would take a twentieth of its core from the agents. */
+const TICK_MS = 2;
 /** The detector remembers the stalls of this many seconds, which is longer than a test file runs. */
 const SECONDS = 3600;
 
