@@ -2,6 +2,7 @@
 
 import { execFileSync } from "node:child_process";
 import { availableParallelism } from "node:os";
+import { allowedCores } from "../../test/support/allowed-cores.ts";
 
 /** A pin is the number of a core. It is null on a machine with one core or without taskset. */
 export type Pin = number | null;
@@ -13,16 +14,8 @@ export interface Cores {
 
 export function cores(): Cores {
   if (availableParallelism() < 2) return { target: null, generator: null };
-  try {
-    const allowed = /: ([\d,-]+)/.exec(String(execFileSync("taskset", ["-cp", String(process.pid)])))![1]!;
-    const [target, generator] = allowed.split(",").flatMap((part) => {
-      const [from, to = from] = part.split("-").map(Number);
-      return Array.from({ length: to! - from! + 1 }, (_, i) => from! + i);
-    });
-    return { target: target!, generator: generator! };
-  } catch {
-    return { target: null, generator: null };
-  }
+  const [target = null, generator = null] = allowedCores();
+  return { target, generator };
 }
 
 /** Moves the measuring process to the target's core, so that the generator has a core to itself. */

@@ -1,11 +1,11 @@
 // Detects stalls of the machine with threads that do nothing but run a timer. They share nothing with the product,
 // whose own account of its delays is among the things to be tested.
 //
-// A host can stop one core of a virtual machine while the others run, so on Linux each core has a thread bound to it.
+// A host can stop one core of a virtual machine while the others run, so on Linux each core has a thread pinned to it.
 
 import { once } from "node:events";
-import { readFileSync } from "node:fs";
 import { Worker } from "node:worker_threads";
+import { allowedCores } from "./allowed-cores.ts";
 
 /** With 1 ms, each thread would take a twentieth of its core from the agents. */
 const TICK_MS = 2;
@@ -35,24 +35,20 @@ let started: Promise<unknown> | undefined;
 /** A machine with more cores is rarely a shared one, and the threads would cost too much there. */
 const MAX_CORES = 8;
 
-function allowedCores(): (number | null)[] {
-  if (process.platform !== "linux") return [null];
-  const ranges = /Cpus_allowed_list:\s*(.*)/.exec(readFileSync("/proc/self/status", "utf8"))![1]!.split(",");
-  return ranges.flatMap((range) => {
-    const [first = 0, last = first] = range.split("-").map(Number);
-    return Array.from({ length: last - first + 1 }, (_, i) => first + i);
-  });
-}
-
 async function watch(core: number | null): Promise<void> {
   const worker = new Worker(SOURCE, { eval: true, execArgv: [], workerData: { stalls, core } });
   await once(worker, "message");
   worker.unref();
 }
 
+function watchAll(): Promise<unknown> {
+  const cores = allowedCores().slice(0, MAX_CORES);
+  return cores.length === 0 ? watch(null) : Promise.all(cores.map(watch));
+}
+
 /** Starts the detector unless it is running. It ends with the process. */
 export async function detectStalls(): Promise<void> {
-  await (started ??= Promise.all(allowedCores().slice(0, MAX_CORES).map(watch)));
+  await (started ??= watchAll());
 }
 
 /** Returns the longest stall that began in any second which overlaps the period. Times are those of `Date.now`. */
