@@ -1,12 +1,12 @@
 // Runs one memory probe of recording.ts in a process of its own, and prints its result in bytes.
 
 import { SharedClock } from "../node/engine/base/clock.ts";
+import { Budget } from "../node/engine/budget/budget.ts";
 import { allocateArena } from "../node/engine/recording/arena.ts";
 import { Recorder } from "../node/engine/recording/recorder.ts";
 import { allocateSeries } from "../node/engine/recording/series-layout.ts";
 import { shapeOf } from "../node/engine/recording/shape.ts";
 import { Precision } from "../node/engine/threads/precision.ts";
-import { spawnThread } from "../node/engine/threads/spawn.ts";
 import { ThreadPool } from "../node/engine/threads/thread-pool.ts";
 import { REQUESTS } from "../node/metrics/series/series.ts";
 import { parsePlan } from "../node/plan/parse.ts";
@@ -32,8 +32,13 @@ async function growthOfThread(names: number, origin: string): Promise<number> {
   const { alarms } = new Precision(1, reject);
   const pool = new ThreadPool({
     workers: 1,
-    settings: { clockBaseMs: 0, clock: clock.memory, guard: { loopbackOnly: true }, alarms },
-    spawn: spawnThread,
+    settings: {
+      clockBaseMs: 0,
+      clock: clock.memory,
+      guard: { loopbackOnly: true },
+      budget: Budget.allocate(1).memory,
+      alarms,
+    },
     onMessage: (_, { kind }) => kind === "finished" && resolve(),
     onCrash: () => {},
     onReplaced: () => {},

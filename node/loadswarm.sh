@@ -6,4 +6,6 @@ node=$root/node_modules/.bin/node
 # node/cli/heap.ts explains the malloc setting, and why agents have a compile cache of their own.
 export MALLOC_MMAP_THRESHOLD_=32768 NODE_COMPILE_CACHE="$root/node_modules/.cache/node"
 [ "$1" != agent ] || NODE_COMPILE_CACHE=$NODE_COMPILE_CACHE/agent
+# Node resets ignored signals, so it must be told of nohup. A shell cannot trap a signal that was ignored at its start.
+/bin/sh -c 'trap "exit 1" HUP; kill -HUP $$; exit 0' && export LOADSWARM_NOHUP=1
 exec "$node" "$root/node/main.ts" "$@"

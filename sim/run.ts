@@ -8,7 +8,6 @@ import { hasVuTime } from "../node/plan/schedule/vu-time.ts";
 import type { Plan } from "../node/plan/types.ts";
 import type { Agent } from "./agent/agent.ts";
 import type { MakeMachine } from "./agent/inspect.ts";
-import { plannedIterations } from "./agent/vus.ts";
 import { Random } from "./base/random.ts";
 import { type Finding, checkGuarantees, type Load, type Observations } from "./checks/invariants.ts";
 import { Meter, SAMPLE_MS } from "./checks/rate-meter.ts";
@@ -19,7 +18,7 @@ import { expand, howMany, type TimedFault } from "./scenarios/expand.ts";
 import { FaultInjector, type Line } from "./scenarios/inject.ts";
 import { PhaseShell } from "./scenarios/phase-shell.ts";
 import type { Mark, Guarantee, Scenario } from "./scenarios/scenario.ts";
-import { constantRate, withVus } from "./world/plan.ts";
+import { constantRate, plannedIterations, withVus } from "./world/plan.ts";
 import { EPOCH_MS, World } from "./world/world.ts";
 
 /** Up to this many agents, every arrival is simulated. In larger swarms only the shares are. */

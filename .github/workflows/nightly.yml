@@ -30,6 +30,9 @@ jobs:
           - jmeter
           - tools
           - guarantees
+          - failing-target-memory
+          - failing-target-sizes
+          - failing-target-descriptors
           - console-and-scripts
           - integration
           - others

@@ -29,7 +29,8 @@ agents:
 # These are both the requests and the limits of every agent. Use whole cores, since there is one load thread per core.
 resources:
   cpu: 2
-  memory: 1Gi
+  # If this is empty, it is 1Gi for two cores, and 128Mi more for each further one.
+  memory: ""
 
 # This Secret must exist and hold swarm.key, which `loadswarm keygen` creates.
 swarmKey:

@@ -18,9 +18,9 @@ import { TargetGuard } from "../engine/base/guard.ts";
 import { allowTimestamps } from "../engine/base/kernel-timestamps.ts";
 import { NO_INPUTS } from "../engine/base/resources.ts";
 import { LoadEngine } from "../engine/engine.ts";
-import { vuLimitWarning } from "../engine/executors/vu-limit.ts";
 import type { Measured } from "../engine/recording/report.ts";
 import { ENGINE_TOOLS } from "../engine/threads/tools.ts";
+import { vuLimitWarning } from "../engine/threads/vu-limit.ts";
 import { type Network, type NetworkEvents, SOLO } from "../mesh/network.ts";
 import type { Reading } from "../metrics/catalogue/reading.ts";
 import type { Snapshot } from "../metrics/results.ts";
@@ -48,6 +48,7 @@ import { type Push, startPushes } from "./metrics/push.ts";
 import { AgentSamples } from "./metrics/samples.ts";
 import { operatorsOf } from "./operators.ts";
 import { checkFactor, checkPublishRequest, factorOf, rampOf } from "./permission.ts";
+import type { PhaseWait } from "./phase-wait.ts";
 import { QuorumWarning } from "./quorum-warning.ts";
 import { readPlan } from "./read-plan.ts";
 import { RefusalWarning } from "./refusal-warning.ts";
@@ -221,6 +222,7 @@ export class Agent {
   static async start(config: CheckedConfig, apiUrl: string): Promise<Agent> {
     const log = createLog(config.logLevel, config.name, config.node);
     const operators = operatorsOf(config, log);
+    if (config.workersWarning !== null) log.warn(config.workersWarning);
     allowTimestamps(config.usesTimestamps);
     if (config.listen === null) {
       const solo = new Agent(config, apiUrl, SOLO, `solo-${randomBytes(8).toString("hex")}`, log, operators);
@@ -625,12 +627,18 @@ export class Agent {
     return () => this.#listeners.delete(listener);
   }
 
+  /** Returns whether this agent is running a setup or a teardown. */
+  isInPhase(): boolean {
+    return this.#shell.machine.isInPhase();
+  }
+
   /**
    * Leaves the swarm gracefully: other agents take over this agent's load, running iterations finish, and the results
-   * are replicated. An agent without peers closes immediately.
+   * are replicated. An agent without peers closes immediately. Without `phase`, a setup or teardown is abandoned.
    */
-  async leave(): Promise<void> {
+  async leave(phase?: PhaseWait): Promise<void> {
     await this.#history?.handOver();
+    await phase?.untilOver();
     if (this.#shell.machine.memberShares().length > 1) {
       this.#shell.input({ kind: "leave" });
       await this.#shell.left;

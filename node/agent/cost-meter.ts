@@ -1,6 +1,7 @@
 // Measures the CPU time and the memory that a run costs this agent, and adds them to the run's reports.
 
 import { availableParallelism } from "node:os";
+import { residentBytes } from "../common/own-memory.ts";
 import type { LoadEngine } from "../engine/engine.ts";
 import { cpuQuota } from "../metrics/catalogue/cgroup.ts";
 import type { Snapshot } from "../metrics/results.ts";
@@ -30,10 +31,10 @@ interface Metered {
 
 export function usageOf(engine: LoadEngine): Usage {
   const msOf = ({ user, system }: NodeJS.CpuUsage): number => (user + system) / 1000;
-  const { cpuSeconds, residentBytes } = engine.sandboxUsage();
+  const children = engine.sandboxUsage();
   const baseMs = msOf(process.threadCpuUsage());
-  const loadMs = msOf(process.cpuUsage()) - baseMs + 1000 * cpuSeconds;
-  return { loadMs, baseMs, memoryBytes: process.memoryUsage.rss() + residentBytes };
+  const loadMs = msOf(process.cpuUsage()) - baseMs + 1000 * children.cpuSeconds;
+  return { loadMs, baseMs, memoryBytes: residentBytes() + children.residentBytes };
 }
 
 export class CostMeter {

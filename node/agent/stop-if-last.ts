@@ -5,6 +5,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { hasEnded } from "../summary/exit-code.ts";
 import type { Agent } from "./agent.ts";
+import type { PhaseWait } from "./phase-wait.ts";
 
 /** The signals of one deletion arrive within this time. A higher value would delay the leave of an evicted agent. */
 const SIGNALS_WITHIN_MS = 2000;
@@ -15,14 +16,16 @@ const END_WITHIN_MS = 20_000;
 const FOLLOWER_MS = 3000;
 
 /** Stops all runs and waits for their end, if no other member stays. The agent may leave once this has resolved. */
-export async function stopIfLast(agent: Agent): Promise<void> {
+export async function stopIfLast(agent: Agent, phase: PhaseWait): Promise<void> {
   const running = (await agent.gatheredRuns()).filter((run) => !hasEnded(run));
   if (running.length === 0) return;
   const staying = (): string[] =>
     agent.members().flatMap(({ id, state }) => (id === agent.member || state === "left" ? [] : id));
   const leaveAtMs = performance.now() + SIGNALS_WITHIN_MS;
   while (staying().length > 0) {
-    if (staying().some((id) => id < agent.member) || performance.now() > leaveAtMs) return;
+    const mayLeave = staying().some((id) => id < agent.member) || performance.now() > leaveAtMs;
+    // An agent that finishes a setup or teardown outlasts the first member, so it may become the last one.
+    if (mayLeave && !phase.isNeeded()) return;
     await sleep(POLL_MS);
   }
   const endAtMs = performance.now() + END_WITHIN_MS;

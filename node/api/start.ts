@@ -4,6 +4,7 @@ import { hostname } from "node:os";
 import type { FastifyInstance } from "fastify";
 import { Agent } from "../agent/agent.ts";
 import { type AgentConfig as OwnConfig, checkConfig } from "../agent/config/config.ts";
+import type { PhaseWait } from "../agent/phase-wait.ts";
 import type { LocustFormHandler } from "../common/locust-form.ts";
 
 /** If `locustForm` is set, the web console shows a form that starts the locustfile given to `loadswarm locust`. */
@@ -16,7 +17,7 @@ export interface ServedAgent {
   /** The origin at which the health server listens, or null if the probes have no separate port. */
   readonly healthUrl: string | null;
   /** Leaves the swarm gracefully. Other agents take over this agent's part of the load before its servers close. */
-  leave(): Promise<void>;
+  leave(phase?: PhaseWait): Promise<void>;
 }
 
 /** Starts the HTTP servers and the agent. If any step fails, closes what was started and rethrows the error. */
@@ -42,8 +43,8 @@ export async function startAgent(config: AgentConfig): Promise<ServedAgent> {
       apiUrl,
       healthUrl,
       // Close the servers only after other agents have taken over the load, as clients may still request results.
-      leave: async () => {
-        await agent.leave();
+      leave: async (phase) => {
+        await agent.leave(phase);
         await close();
       },
     };

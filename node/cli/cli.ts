@@ -115,11 +115,12 @@ async function dispatch<N extends CommandName>(
 /** Starts the load threads of a single-agent run early, because they take as long to load as the command itself. */
 async function spareThreadsFor({ values, positionals }: Invocation<"run">): Promise<Disposable | null> {
   if (values.agents > 1 || values.timing !== "kernel" || toolOfFile(positionals[0]!)?.traits.hasCode) return null;
-  const [{ usableCores }, { startSpareThreads }] = await Promise.all([
+  const [{ usableCores }, { threadsFor }, { startSpareThreads }] = await Promise.all([
     import("../agent/config/cores.ts"),
+    import("../agent/config/threads.ts"),
     import("../engine/threads/spawn.ts"),
   ]);
-  return startSpareThreads(Math.min(values.workers ?? Infinity, usableCores()));
+  return startSpareThreads(threadsFor(Math.min(values.workers ?? Infinity, usableCores())).workers);
 }
 
 function unknownCommand(name: string): LoadswarmError {

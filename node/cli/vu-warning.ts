@@ -1,7 +1,7 @@
 // Warns of a plan that needs more VUs at once than its agents can hold.
 
 import type { Io } from "../common/io.ts";
-import { vuLimitWarning } from "../engine/executors/vu-limit.ts";
+import { vuLimitWarning } from "../engine/threads/vu-limit.ts";
 import type { Plan } from "../plan/types.ts";
 import { warn } from "./warnings.ts";
 

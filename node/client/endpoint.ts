@@ -30,6 +30,8 @@ export interface Directory {
   open(name: string): Promise<Endpoint>;
   /** Returns the key that signs plans for this swarm, or null if there is none that the user may read. */
   operatorKey?(): Promise<KeyObject | null>;
+  /** Names the agents that were killed for their memory since that Unix time, each only once. It never rejects. */
+  warnOfKills?(sinceMs: number): Promise<void>;
 }
 
 export const endpointAt = (origin: string, token: string | null): Endpoint => ({ name: origin, origin, token });

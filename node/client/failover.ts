@@ -129,6 +129,11 @@ export class FailoverClient {
     return outcome.response;
   }
 
+  /** Names the agents that were killed for their memory since that Unix time, if their directory can tell. */
+  async warnOfKills(sinceMs: number): Promise<void> {
+    await (await this.#directory)?.warnOfKills?.(sinceMs);
+  }
+
   /** Returns the operator's key if the agents' directory has one. The directory is known after the first request. */
   async operatorKey(): Promise<KeyObject | null> {
     return (await (await this.#directory)?.operatorKey?.()) ?? null;

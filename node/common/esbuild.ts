@@ -1,6 +1,7 @@
 // Runs esbuild. Its child process is stopped when idle, because it would otherwise hold memory until we exit.
 
 import { type BuildOptions, type BuildResult, build as buildOnce, type SameShape, stop } from "esbuild";
+import { despiteHangup } from "./hangup.ts";
 
 /** esbuild stops after this idle time. The gaps between one script's builds are shorter, so they share a process. */
 const IDLE_MS = 50;
@@ -12,7 +13,7 @@ export async function build<T extends BuildOptions>(options: SameShape<BuildOpti
   running++;
   clearTimeout(idle);
   try {
-    return await buildOnce(options);
+    return await despiteHangup(() => buildOnce(options), stop);
   } finally {
     if (--running === 0) idle = setTimeout(() => void stop(), IDLE_MS).unref();
   }

@@ -1,6 +1,8 @@
 // Defines the parts of the process that a command may use, so that tests can replace them.
 
+import type { Writable } from "node:stream";
 import { isatty } from "node:tty";
+import { ignoresHangups } from "./hangup.ts";
 
 interface Stream extends NodeJS.WritableStream {
   readonly isTTY?: boolean;
@@ -18,7 +20,7 @@ export interface Io {
   readonly env: Readonly<Record<string, string | undefined>>;
   /**
    * Calls the listener on SIGINT, SIGTERM and SIGHUP instead of ending the process. A signal that repeats immediately
-   * counts once. Returns a function that removes the listener.
+   * counts once, and SIGHUP does not count under `nohup`. Returns a function that removes the listener.
    */
   onInterrupt(listener: (signal: Interrupt) => void): () => void;
   /** Asks the user a question. The answer is empty if the user cancels. `ask` is absent without a terminal. */
@@ -67,6 +69,7 @@ export function processIo(): Io {
     onInterrupt(listener) {
       let lastSignalMs = Number.NEGATIVE_INFINITY;
       const onSignal = (signal: Interrupt): void => {
+        if (signal === "SIGHUP" && ignoresHangups()) return;
         if (performance.now() - lastSignalMs < DUPLICATE_SIGNAL_MS) return;
         lastSignalMs = performance.now();
         listener(signal);
@@ -84,6 +87,11 @@ export function processIo(): Io {
       };
     },
   };
+}
+
+/** Resolves once the stream has passed on all that was written to it, or its reader has gone. */
+export async function flushed(stream: Writable): Promise<void> {
+  if (stream.writableLength > 0) await new Promise((resolve) => stream.write("", resolve));
 }
 
 async function ask(question: string): Promise<string> {

@@ -2,6 +2,7 @@
 // so code that writes a reason must use the same constants. Stored summaries and older agents use these phrases too.
 
 export const REASON = {
+  noMemory: "the agent has no memory left for this connection",
   bodiesInFlight: "the bodies in flight",
   bodyTooLarge: "the body is larger than",
   closedNew: "new connection closed",

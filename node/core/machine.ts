@@ -205,6 +205,11 @@ export class SwarmMachine {
     return run !== undefined && this.#phases.isObserver(run, this.#nowMs);
   }
 
+  /** Returns whether this agent is running a setup or a teardown. */
+  isInPhase(): boolean {
+    return this.#phases.isInPhase();
+  }
+
   // --- Inputs ---
 
   #dispatch(input: In, localMs: number): Heard {

@@ -2,7 +2,7 @@
 // steps run in threads of this process, each script runs in its own sandbox process, and a tool may supply an engine.
 
 import { createRequire } from "node:module";
-import { totalmem } from "node:os";
+import { residentBytes } from "../common/own-memory.ts";
 import type { Assignment } from "../plan/schedule/schedule.ts";
 import type { Pass } from "../plan/schedule/vu-passing.ts";
 import type { Plan } from "../plan/types.ts";
@@ -10,8 +10,11 @@ import { SharedClock } from "./base/clock.ts";
 import type { GuardPolicy } from "./base/guard.ts";
 import type { OpenCounts } from "./base/open-count.ts";
 import { NO_INPUTS, type Phase, type PhaseResult, type RunInputs } from "./base/resources.ts";
-import { memoryWarning } from "./executors/vu-limit.ts";
-import { ARRIVALS_LEAD_MS, PROTOS_LEAD_MS } from "./limits.ts";
+import { Budget } from "./budget/budget.ts";
+import { Machine } from "./budget/machine.ts";
+import { connectionsWithin, reserveBytesOf } from "./budget/sizes.ts";
+import { ARRIVALS_LEAD_MS, IDLE_THREADS_MS, PROTOS_LEAD_MS } from "./limits.ts";
+import { MemoryWatch } from "./memory-watch.ts";
 import type { Measured } from "./recording/report.ts";
 import type { ScriptEngine } from "./sandbox/script-engine.ts";
 import type { EngineListener } from "./threads/listener.ts";
@@ -19,7 +22,9 @@ import { runPhaseInThread } from "./threads/phase.ts";
 import type { ProcessEngine, ToolEngineOptions, Usage } from "./threads/process-engine.ts";
 import { type SpawnWorker, spawnThread } from "./threads/spawn.ts";
 import { ThreadEngine } from "./threads/thread-engine.ts";
+import { ThreadPool } from "./threads/thread-pool.ts";
 import { ENGINE_TOOLS, runtimeOf } from "./threads/tools.ts";
+import { connectionsWarning, memoryWarning, tlsKiBOf } from "./threads/vu-limit.ts";
 import { warmupLeadMs } from "./threads/warmup/warmup-plan.ts";
 
 export interface EngineOptions
@@ -31,7 +36,7 @@ export interface EngineOptions
   /** Local time is monotonic milliseconds plus this base (clock.ts). */
   clockBaseMs: number;
   guard: GuardPolicy;
-  /** The resident memory that the sandbox of one script may use. The default depends on the machine's memory. */
+  /** The resident memory that the sandbox of one script may use. By default, that is what the agent has left. */
   scriptMemoryBytes?: number | undefined;
   /** Called once per run, at its first assignment, for the run's inputs. The assignment's `setupData` takes precedence. */
   inputsOf?(run: string, plan: Plan): RunInputs;
@@ -57,6 +62,9 @@ function checkPlan(plan: Plan): void {
 export class LoadEngine {
   readonly #options: EngineOptions;
   readonly #clock: SharedClock;
+  readonly #machine = new Machine();
+  readonly #budget: Budget;
+  readonly #memory: MemoryWatch;
   readonly #flows: ThreadEngine;
   #scripts: ScriptEngine | null = null;
   /** The engines that tools provide, by `Plan.kind`. */
@@ -64,6 +72,9 @@ export class LoadEngine {
   /** The inputs of the runs that have been assigned and have not finished. */
   readonly #inputs = new Map<string, RunInputs>();
   readonly #finished = new Set<string>();
+  /** True from the preloading of a plan until its run is assigned. Its threads must stay, however long that takes. */
+  #expectsFlows = false;
+  #idleTimer: NodeJS.Timeout | undefined;
   readonly #closing = new AbortController();
 
   /** No thread starts until a run is assigned, and no load is sent until `setLease` permits it. */
@@ -72,14 +83,19 @@ export class LoadEngine {
     this.#options = {
       ...options,
       onSnapshot: (snapshot) => {
-        if (snapshot.done) this.#remember(snapshot.run);
+        if (snapshot.done) this.#onDone(snapshot.run);
         options.onSnapshot(snapshot);
       },
     };
+    const { workers } = options;
+    const { memoryBytes, files } = this.#machine;
+    this.#budget = Budget.allocate(workers, reserveBytesOf(memoryBytes, workers), connectionsWithin(files, workers));
     this.#flows = new ThreadEngine(
-      { ...this.#options, clock: this.#clock, runsScripts: false, compile: checkPlan },
-      spawn,
+      { ...this.#options, clock: this.#clock, budget: this.#budget, runsScripts: false, compile: checkPlan },
+      (pool) => new ThreadPool(pool, spawn),
     );
+    const users = { flows: this.#flows, processEngines: () => this.#processEngines() };
+    this.#memory = new MemoryWatch(this.#machine, this.#budget, users);
   }
 
   /** Starts the threads before the first run. Resolves when all are warmed up, and rejects if one cannot be started. */
@@ -93,7 +109,11 @@ export class LoadEngine {
    */
   async prepareRun(run: string, plan: Plan, inputs: RunInputs): Promise<void> {
     if (this.#closing.signal.aborted) return;
-    await (this.#processEngineOf(plan)?.prepare(run, plan, inputs) ?? this.preloadFlows(plan));
+    const engine = this.#processEngineOf(plan);
+    if (engine === null) return this.preloadFlows(plan);
+    const prepared = Promise.all([this.#stopIdleThreads(), engine.prepare(run, plan, inputs)]);
+    this.#memory.measure();
+    await prepared;
   }
 
   /**
@@ -102,6 +122,7 @@ export class LoadEngine {
    */
   async preloadFlows(plan: Plan): Promise<void> {
     if (plan.hasCode || this.#closing.signal.aborted) return;
+    this.#expectsFlows = true;
     // Ignore errors here. The run itself will hit the same error and report it.
     await this.#flows.preload("", plan, NO_INPUTS).catch(() => {});
   }
@@ -129,11 +150,13 @@ export class LoadEngine {
     const known = this.#inputs.get(run) ?? this.#options.inputsOf?.(run, plan) ?? NO_INPUTS;
     const hasSamples = this.#options.wantsSamples?.(plan) ?? false;
     const inputs = { ...known, setupData: setupData ?? known.setupData, hasSamples };
-    if (!this.#inputs.has(run)) this.#checkMemory(assignment);
+    const isNew = !this.#inputs.has(run);
     this.#inputs.set(run, inputs);
     const engine = this.#processEngineOf(plan);
     if (engine === null) this.#flows.assign(assignment, { inputs, isResumed: false });
     else engine.assign(assignment, inputs);
+    if (engine === null) this.#expectsFlows &&= !isNew;
+    if (isNew) this.#checkVus(assignment);
   }
 
   /** Takes arrivals for which another agent had no free VU. Only scripts pass any. */
@@ -208,14 +231,22 @@ export class LoadEngine {
   }
 
   /** Warns if the VUs will not fit, going by what a simple VU of the tool needs. A sandbox measures its own VUs. */
-  #checkMemory(assignment: Assignment): void {
+  #checkVus(assignment: Assignment): void {
     const { run, plan } = assignment;
-    const vuBytes = plan.runsInSandbox ? 0 : 1024 * (ENGINE_TOOLS.of(plan).cost?.vuKiB ?? 0);
-    const allBytes = (): number => Math.min(totalmem(), process.constrainedMemory() || Number.POSITIVE_INFINITY);
-    const freeBytes = (): number => allBytes() - process.memoryUsage.rss() - this.sandboxUsage().residentBytes;
-    const text = memoryWarning(assignment, vuBytes, freeBytes);
+    const { cost, engine } = ENGINE_TOOLS.of(plan);
+    const vuBytes = 1024 * ((cost?.vuKiB ?? 0) + tlsKiBOf(plan));
+    this.#memory.measure();
+    const texts = [
+      plan.runsInSandbox ? null : memoryWarning(assignment, vuBytes, this.#budget.spareBytes),
+      engine === undefined ? connectionsWarning(assignment, this.#budget.maxConnections) : null,
+    ];
     // Log in a microtask, because the caller may be the core, which is not re-entrant.
-    if (text !== null) queueMicrotask(() => this.#options.onLog?.(run, [{ level: "warn", text }]));
+    for (const text of texts)
+      if (text !== null) queueMicrotask(() => this.#options.onLog?.(run, [{ level: "warn", text }]));
+  }
+
+  async #stopIdleThreads(): Promise<void> {
+    if (!this.#expectsFlows) await this.#flows.stopIfIdle();
   }
 
   #processEngines(): ProcessEngine[] {
@@ -231,10 +262,18 @@ export class LoadEngine {
 
   #scriptEngine(): ScriptEngine {
     const sandbox = require("./sandbox/script-engine.ts") as typeof import("./sandbox/script-engine.ts");
-    return (this.#scripts ??= new sandbox.ScriptEngine({ ...this.#options, clock: this.#clock }));
+    return (this.#scripts ??= new sandbox.ScriptEngine({
+      ...this.#options,
+      clock: this.#clock,
+      limits: this.#machine,
+    }));
   }
 
-  #remember(run: string): void {
+  #onDone(run: string): void {
+    // Threads that have filled much of the memory would leave the next run short of it.
+    const isFilled = residentBytes() > this.#budget.spareBytes;
+    clearTimeout(this.#idleTimer);
+    this.#idleTimer = setTimeout(() => void this.#stopIdleThreads(), isFilled ? 0 : IDLE_THREADS_MS).unref();
     this.#inputs.delete(run);
     this.#finished.add(run);
     if (this.#finished.size > MAX_FINISHED_RUNS) this.#finished.delete(this.#finished.values().next().value!);

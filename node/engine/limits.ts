@@ -53,7 +53,7 @@ export const REFUSED_RETRY_MS = 1000;
 export const FULL_TICK_MS = 10;
 
 /**
- * A load thread has at most this many iterations in flight, each of which takes about one socket and 10 kB. An
+ * A load thread has at most this many iterations in flight, and fewer if its budget is used up. An
  * arrival-rate scenario drops further iterations as "no_connection". In other scenarios the VUs wait, and the
  * iterations that they miss are counted under the same reason.
  */
@@ -63,12 +63,24 @@ export const MAX_IN_FLIGHT_PER_WORKER = 10_000;
 export const MAX_KEPT_BODY_BYTES = 16 * 1024 * 1024;
 
 /**
- * The total size of the bodies that one load thread keeps for requests in flight. A response that does not fit ends as
- * "generator", so that many slow responses cannot exhaust the machine's memory. A higher value would need agents with
- * more memory (k8s/ gives two threads 1 GiB). A lower value would reject concurrent large responses; this value fits 16
- * of the maximum size.
+ * The bodies that one load thread keeps for requests in flight may together have a size between these two, as its memory
+ * allows. A response that does not fit ends as "generator". With a lower minimum, one body of the maximum size could
+ * fail. A higher maximum would let responses without end take gigabytes of a large machine.
  */
+export const MIN_KEPT_BODIES_BYTES = MAX_KEPT_BODY_BYTES;
 export const MAX_KEPT_BODIES_BYTES = 256 * 1024 * 1024;
+
+/**
+ * A thread may always hold this many iterations and connections. With a lower value, small tests would lose load on a
+ * machine that other programs have filled. With a higher one, large requests could exhaust the memory.
+ */
+export const MIN_HELD = 32;
+
+/**
+ * The threads of plans end when they have had no run for this long, which returns their memory. With a lower value,
+ * runs that follow each other would each begin with code that is not yet optimised.
+ */
+export const IDLE_THREADS_MS = 15_000;
 
 /**
  * How long before its start a run with .proto files must reach the engine. Each thread takes 40 to 150 ms to load the

@@ -1,8 +1,8 @@
 // Describes the load that a plan will generate, for `loadswarm validate`.
 
 import { printable } from "../common/printable.ts";
-import { threadsNeeded } from "../engine/executors/vu-limit.ts";
 import { MAX_IN_FLIGHT_PER_WORKER } from "../engine/limits.ts";
+import { threadsNeeded } from "../engine/threads/vu-limit.ts";
 import { durationMs } from "../plan/schedule/duration.ts";
 import { iterationsOf, iterationsText, loadText } from "../plan/schedule/load-text.ts";
 import { isForever } from "../plan/syntax/forever.ts";

@@ -272,8 +272,9 @@ function overrideLocalAddresses(document: Document, list: string): void {
     owner["http"] = { ...(owner["http"] as Written | undefined), localAddresses: list.split(",") };
 }
 
-function overrideLateLimit({ scenarios }: Document, limitMs: number): void {
-  const paced = Object.values(scenarios).filter((scenario) => "rate" in scenario || isRamp(scenario));
+function overrideLateLimit(document: Document, limitMs: number): void {
+  if (toolOfDocument(document).format().own?.setLateLimit?.(document, limitMs)) return;
+  const paced = Object.values(document.scenarios ?? {}).filter((scenario) => "rate" in scenario || isRamp(scenario));
   if (paced.length === 0)
     throw usageError("--late-limit needs a scenario with a rate", "VUs have no schedule to be late for.");
   for (const scenario of paced) scenario["lateLimit"] = formatDuration(limitMs);

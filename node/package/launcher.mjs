@@ -7,6 +7,7 @@ import { existsSync } from "node:fs";
 import module from "node:module";
 import { constants } from "node:os";
 import { pathToFileURL } from "node:url";
+import { isUnderNohup } from "./nohup.mjs";
 import { program } from "./program.mjs";
 
 const args = process.argv.slice(2);
@@ -22,6 +23,11 @@ const isLongRunning =
 const descriptors = Array.from(args.join(" ").matchAll(/\/(?:dev|proc\/self)\/fd\/(\d{1,3})\b/g), ([, fd]) =>
   Number(fd),
 );
+if (isUnderNohup()) {
+  process.on("SIGHUP", () => {});
+  // The program may run as a child of this process, where it could not find that out.
+  process.env["LOADSWARM_NOHUP"] = "1";
+}
 try {
   const { node, main, env } = await program((text) => process.stderr.write(`loadswarm: ${text}\n`));
   // Agents use other V8 flags, so they need a separate compile cache (see node/cli/heap.ts).

@@ -23,5 +23,7 @@ export interface Format {
     read(document: Readonly<Record<string, unknown>>, problems: Problem[]): Partial<Plan>;
     /** Returns the entries of `Plan.files` that the settings under `key` refer to. */
     filesOf?(plan: Plan): (readonly [name: string, path: Path])[];
+    /** Writes `--late-limit` into the settings under `key`. Returns false if they describe no arrivals. */
+    setLateLimit?(document: Record<string, unknown>, limitMs: number): boolean;
   };
 }

@@ -163,6 +163,8 @@ export interface Scenario {
   readonly startTimeMs: number;
   /** Iterations in flight may continue for this long after the scenario has ended. */
   readonly gracefulStopMs: number;
+  /** The place of VU 0, which schedule/vu-placement.ts sets for a run. It is not part of the document. */
+  readonly firstPlace?: number;
   readonly flow: readonly Step[];
   /** A VU runs these steps at the start of its first iteration. Their variables and cookies last as long as the VU. */
   readonly vuSetup?: readonly Step[];

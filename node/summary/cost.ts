@@ -2,6 +2,7 @@
 
 import type { Summary } from "../core/summary-type.ts";
 import { counted } from "./format.ts";
+import { isHeldUpByTarget } from "./silence.ts";
 
 /** Agents are sized to use this part of their CPU. With more, iterations wait for each other and start late. */
 const MAX_CPU_FRACTION = 0.7;
@@ -76,6 +77,8 @@ export function costTexts(summary: Summary): string[] {
   const room = factor > MAX_ROOM ? `over ${MAX_ROOM}` : `about ${short(factor)}`;
   const cpu = cpuMsPerIteration === undefined ? "" : `${short(cpuMsPerIteration)}ms of CPU per iteration, `;
   const cost = `${cpu}${memoryMb} MB per agent`;
+  // The cost of waiting for a silent target says nothing about the agents that the test needs.
+  if (isHeldUpByTarget(summary)) return [cost];
   // Agents that were the limit had no room, even if other work on their machines kept their own use low. Nor
   // had agents whose own delays are in the results.
   const wasShort = generator.verdict === "bottleneck" || (generator.readDelay ?? generator.pauses) !== undefined;

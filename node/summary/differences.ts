@@ -4,6 +4,7 @@ import { printable } from "../common/printable.ts";
 import type { Summary } from "../core/summary-type.ts";
 import { firstNames } from "./format.ts";
 import type { Reason } from "./missing-load.ts";
+import { isHeldUpByTarget } from "./silence.ts";
 
 type Kind = NonNullable<Summary["differences"]>[number]["kind"];
 
@@ -25,7 +26,7 @@ function patternOf(name: string): string {
   return /(^|\/)\.\.?$/.test(folder) ? name : folder;
 }
 
-const EXPLAINERS: Record<Kind, (names: readonly string[]) => Reason> = {
+const EXPLAINERS: Record<Kind, (names: readonly string[], summary: Summary) => Reason> = {
   file(names) {
     const [fixed, movable] = [true, false].map((is) => names.filter((name) => /^[/~]/.test(name) === is));
     const hints = [
@@ -49,15 +50,19 @@ const EXPLAINERS: Record<Kind, (names: readonly string[]) => Reason> = {
     brief: `the agents could not reach ${listed(names)}`,
     text: `the agents could not reach ${listed(names)}, which may be reachable from here; check their DNS and network`,
   }),
-  load() {
+  load(_names, summary) {
     const brief = "the agents were overloaded, so their VUs sent less than they should";
-    return { brief, text: `${brief}; add agents or cores` };
+    return { brief, text: isHeldUpByTarget(summary) ? brief : `${brief}; add agents or cores` };
   },
 };
 
-export function differencesOf({ differences = [] }: Summary): Reason[] {
+export function differencesOf(summary: Summary): Reason[] {
   return Array.from(
-    Map.groupBy(differences, ({ kind }) => kind),
-    ([kind, all]) => EXPLAINERS[kind](all.map(({ name }) => name)),
+    Map.groupBy(summary.differences ?? [], ({ kind }) => kind),
+    ([kind, all]) =>
+      EXPLAINERS[kind](
+        all.map(({ name }) => name),
+        summary,
+      ),
   );
 }

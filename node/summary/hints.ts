@@ -1,11 +1,13 @@
 // Suggests what to do about the common causes of a failure.
 
 import { REASON } from "../common/reasons.ts";
-import type { Failure } from "../core/summary-type.ts";
+import type { Failure, Summary } from "../core/summary-type.ts";
+import { isHeldUpByTarget } from "./silence.ts";
 import { sentence } from "./words.ts";
 
 type Cause = Pick<Failure, "kind" | "status" | "reason">;
 
+const HELD_UP = "Requests that wait for the target hold connections and memory. A shorter timeout frees them sooner.";
 const BROKER_REFUSED = "The broker was reached, and refused this. Its log may say more.";
 const BROKER_CREDENTIALS = "The broker rejects the credentials. Check the user name and the password.";
 
@@ -184,7 +186,8 @@ const BY_STATUS: Readonly<Record<number, string>> = {
 };
 
 /** Returns what to do about a failure, or null if its cause is not a common one. */
-export function hintFor({ kind, status, reason }: Cause): string | null {
+export function hintFor({ kind, status, reason }: Cause, summary?: Summary): string | null {
+  if (kind === "generator" && summary !== undefined && isHeldUpByTarget(summary)) return HELD_UP;
   if (kind === "check" || kind === "iteration_failed" || kind === "test_fail") return null;
   // gRPC's NOT_FOUND has the status 404, but the hint about unknown paths does not fit it.
   if (kind === "status" && /^NOT_FOUND\b/.test(reason)) return null;

@@ -118,9 +118,9 @@ function captureCases({ failedCaptures = {} }: Summary): Case[] {
 }
 
 /** A failure changes the exit code only through a threshold, so it is reported as skipped. */
-function failureCases({ failures = [] }: Summary): Case[] {
-  return failures.map((failure) => {
-    const hint = hintFor(failure);
+function failureCases(summary: Summary): Case[] {
+  return (summary.failures ?? []).map((failure) => {
+    const hint = hintFor(failure, summary);
     const parts = [`failed ${timesText(failure.count)}`, sampleOf(failure), hint && `hint: ${hint}`];
     return { name: `${failure.name}: ${causeOf(failure)}`, failure: null, skipped: parts.filter(Boolean).join("; ") };
   });

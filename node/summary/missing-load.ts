@@ -12,6 +12,7 @@ import { duration, percent, trim } from "./format.ts";
 import { followsK6 } from "./k6-conventions.ts";
 import { type LossCause, mainCause } from "./loss-causes.ts";
 import { starvation } from "./own-delay.ts";
+import { attemptsOf, errorCount, isHeldUpByTarget } from "./silence.ts";
 
 /** The generator may miss this fraction of the iterations, VU time or requests before the rate counts as not met. */
 export const MAX_MISSED_FRACTION = 0.01;
@@ -29,8 +30,13 @@ export const PLAN_LIMIT_REASONS: ReadonlySet<string> = new Set(["max_vus", "max_
 /** Beside a longer cause, the words "of the load" would push its end out of the verdict's line. */
 const MAX_CAUSE_COLUMNS = 22;
 
+/** This is given for all late drops, because pauses that are too rare for `generator.pauses` cost load too. */
+export const LATE_LIMIT_ADVICE = "if it was only paused, raise --late-limit";
+
 const LOST_CAUSES =
   "agents that crashed, were too old for the plan or had no quorum (could not reach a majority of the swarm)";
+
+const AT_LIMIT = "at their limit of memory, file descriptors or iterations in flight";
 
 /** `brief` is the text without its details. `fraction` is the part of the load that was not sent, if that is known. */
 export interface Reason {
@@ -51,6 +57,13 @@ function unsent(fraction: number, text: string, cause: LossCause | null = null):
     ? `${cause.text}, so ${share} was not sent`
     : `${cause.text.length > MAX_CAUSE_COLUMNS ? percent(fraction) : share} was not sent; main cause: ${cause.text}`;
   return [{ text, brief, fraction }];
+}
+
+/** Describes load that agents gave up at a limit. After the target's silence, the headline has room only for the share. */
+function shed(summary: Summary, fraction: number, text: string): Reason[] {
+  const share = `${percent(fraction)} of the load was not sent`;
+  if (!isHeldUpByTarget(summary)) return [{ text, brief: `agents were at a limit, so ${share}`, fraction }];
+  return [{ text: `${text}; requests that wait for the target use these up`, brief: share, fraction }];
 }
 
 /** Describes the main cause of lost load. If that is lost agents or is unknown, the text `usual` is used instead. */
@@ -138,14 +151,18 @@ function missedIterations(summary: Summary): Reason[] {
   if (refusals?.length) return unsent(missed / scheduled, reason);
   if (2 * (iterations.dropped["vus_elsewhere"] ?? 0) > missed)
     return unsent(missed / scheduled, `${reason}: the free VUs were on other agents; raise maxVUs or use fewer agents`);
+  if (2 * (iterations.dropped["no_connection"] ?? 0) > missed)
+    return shed(summary, missed / scheduled, `${reason}: agents were ${AT_LIMIT} (see the run's log)`);
   const cause = mainCause(summary, {
     dropped,
     lost,
     loadIn: ({ target, started }) => [target, Math.max(0, target - started)],
   });
-  if (lost <= dropped && cause === null) return unsent(missed / scheduled, reason);
+  const isMostlyLate = 2 * (iterations.dropped["late"] ?? 0) > missed;
+  const advice = isMostlyLate ? `; ${LATE_LIMIT_ADVICE} to send overdue arrivals at once` : "";
+  if (lost <= dropped && cause === null) return unsent(missed / scheduled, reason + advice);
   const why = explained(cause, `lost iterations belonged to ${LOST_CAUSES}`);
-  return unsent(missed / scheduled, `${reason}; ${why}`, cause);
+  return unsent(missed / scheduled, `${reason}${advice}; ${why}`, cause);
 }
 
 function lostVuTime(summary: Summary): Reason[] {
@@ -173,12 +190,20 @@ function lostVuTime(summary: Summary): Reason[] {
     lost: lostSeconds,
     loadIn: ({ plannedVUs = 0, lostVUs = 0 }) => [plannedVUs, lostVUs],
   });
-  return unsent(fraction, `${reason}; ${explained(cause, `lost VU time belonged to ${causes}`)}`, cause);
+  const isAtLimit = (summary.iterations.dropped["no_connection"] ?? 0) + errorCount(summary, "generator") > 0;
+  if (agents.lost === 0 && (isAtLimit || (cause === null && isHeldUpByTarget(summary))))
+    return shed(
+      summary,
+      fraction,
+      `${reason}: agents ${isAtLimit ? "were" : "may have been"} ${AT_LIMIT} (see the run's log)`,
+    );
+  const usual = `lost VU time belonged to ${causes}${cause === null ? `, or to agents ${AT_LIMIT}` : ""}`;
+  return unsent(fraction, `${reason}; ${explained(cause, usual)}`, cause);
 }
 
-export function hasRunOutOfResources({ errors, requests }: Summary): boolean {
-  const count = errors.find(({ kind }) => kind === "generator")?.count ?? 0;
-  return isTooMuch(count, requests.total + requests.unanswered, MAX_MISSED_FRACTION);
+export function hasRunOutOfResources(summary: Summary): boolean {
+  const count = errorCount(summary, "generator");
+  return isTooMuch(count, attemptsOf(summary, count), MAX_MISSED_FRACTION);
 }
 
 function starvedVus(summary: Summary): Reason[] {
@@ -188,13 +213,14 @@ function starvedVus(summary: Summary): Reason[] {
 
 /** Reports iterations that count as started although their requests never left the agent. */
 function unsentRequests(summary: Summary): Reason[] {
-  const { errors, requests } = summary;
-  const countOf = (kind: string): number => errors.find((error) => error.kind === kind)?.count ?? 0;
-  const { total, bytesSent } = requests;
+  const countOf = (kind: string): number => errorCount(summary, kind);
+  const { total, bytesSent } = summary.requests;
   if (hasRunOutOfResources(summary)) {
-    const [exhausted, all] = [countOf("generator"), total + requests.unanswered];
+    const exhausted = countOf("generator");
+    const all = attemptsOf(summary, exhausted);
     const share = `${exhausted} of ${all} requests (${percent(exhausted / all)})`;
-    return unsent(
+    return shed(
+      summary,
       exhausted / all,
       `${share} were given up, because an agent ran out of ports, file descriptors or memory`,
     );

@@ -188,7 +188,7 @@ function failures(summary: Summary, limit: number): Markup[] {
     ["name, reason and sample", "count"],
     selectFailures(summary, limit),
     (failure) => {
-      const [sample, hint] = [sampleOf(failure), hintFor(failure)];
+      const [sample, hint] = [sampleOf(failure), hintFor(failure, summary)];
       const notes = [
         ...(sample === null ? [] : [html`<code class="sample">${sample}</code>`]),
         ...(failure.traceId === undefined ? [] : [html`<p>trace ${trace(summary, failure.traceId)}</p>`]),

@@ -131,7 +131,7 @@ export function failureLines(untrusted: Summary, style: Style): string[] {
   if (selection.shown.length === 0) return [];
   const given = new Set<string>();
   const newHint = (failure: Failure): string | null => {
-    const [hint, advice] = [hintFor(failure), adviceFor(failure.kind)];
+    const [hint, advice] = [hintFor(failure, untrusted), adviceFor(failure.kind)];
     // Skip a hint that was already given, or that the summary's "errors" line shows.
     if (hint === null || given.has(hint) || (advice !== null && hint.includes(advice.slice(1)))) return null;
     given.add(hint);

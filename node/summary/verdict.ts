@@ -14,6 +14,7 @@ import { baseName, measuredText, nounOf } from "./metrics.ts";
 import { type Reason, shortfallsOf } from "./missing-load.ts";
 import { stateText } from "./outcome.ts";
 import { addedText } from "./own-delay.ts";
+import { errorCount, isHeldUpByTarget, silenceOf } from "./silence.ts";
 import { type Warning, warningsOf, warningText } from "./warnings.ts";
 
 export interface Verdict {
@@ -67,11 +68,14 @@ const CLAUSES: Partial<Record<Warning["topic"], (summary: Summary) => string>> =
   "too few VUs": () => "the VUs were too few for more agents",
   "iterations failed": () => "iterations ended early",
   "limited by the plan": () => "the plan's limits dropped iterations",
+  "setup repeated": () => "the setup was repeated",
+  "teardown repeated": () => "the teardown was repeated",
   "sent again": () => "requests were sent again",
   "error events": () => "streams sent error events",
   "not counted": () => "there were failures outside http_req_failed",
   "not sent": (summary) => `some ${nounOf(summary)}s were not sent`,
   "no success": (summary) => `no ${nounOf(summary)} succeeded`,
+  "no answer": (summary) => silenceOf(summary)[0]!.brief,
   "rate not met": () => "some of the load was not sent",
   "variable not sent": ({ unsentVariables }) =>
     `${clipped(printable(unsentVariables!.join(", ")), MIN_WORD_COLUMNS)} did not reach the test`,
@@ -186,7 +190,7 @@ function passed(summary: Summary): Verdict {
     .map((warning) => CLAUSES[warning.topic]?.(summary) ?? warningText(warning));
   const doubts = new Set([
     ...unsentVariables(summary).map(({ brief }) => brief),
-    ...(requests.failed > 0 ? [failedRequests(summary)[0]!.brief] : []),
+    ...[...silenceOf(summary), ...failedRequests(summary)].map(({ brief }) => brief),
     ...(agents.lost > 0 ? [`${counted(agents.lost, "agent")} lost`] : []),
     ...(summary.state === "stopped" ? ["the run was stopped"] : []),
     ...(generator.verdict === "bottleneck" ? ["the generator was overloaded"] : []),
@@ -255,7 +259,8 @@ const plain = (text: string): Reason[] => [{ text, brief: text }];
 function reasonsOf(summary: Summary, result: Outcome["result"]): Reason[] {
   const after = duration(summary.durationSeconds * 1000);
   if (summary.partial) return plain(`no results came after ${after}, so the end is unknown`);
-  if (summary.differences?.length) return differencesOf(summary);
+  if (summary.differences?.length)
+    return [...(isHeldUpByTarget(summary) ? silenceOf(summary) : []), ...differencesOf(summary)];
   const deciding = warningsOf(summary)
     .filter(({ topic }) => DECIDING.includes(topic))
     // Only the first warning keeps its full text in the brief form, because "setup failed" alone does not say why.
@@ -266,12 +271,16 @@ function reasonsOf(summary: Summary, result: Outcome["result"]): Reason[] {
   const crossed = crossedReasons(summary).map((text) => ({ text, brief }));
   const unsent = summary.state === "finished" ? shortfallsOf(summary) : [];
   const isAborted = summary.state === "aborted" && summary.abort === undefined;
-  const failed = result === "failed" ? [...ownDelay(summary), ...failedRequests(summary)] : [];
-  const isExplained = deciding.length + unsent.length > 0 || (result === "failed" && summary.requests.failed > 0);
+  const silence = silenceOf(summary);
+  const isAllSaid = silence.length > 0 && errorCount(summary, "timeout") >= summary.requests.failed;
+  const failed = result === "failed" ? [...ownDelay(summary), ...(isAllSaid ? [] : failedRequests(summary))] : [];
+  const isExplained =
+    deciding.length + silence.length + unsent.length > 0 || (result === "failed" && summary.requests.failed > 0);
   const ofTarget = [...crossed, ...baselineReasons(summary), ...failed, ...(isExplained ? [] : untested(summary))];
   return [
     ...deciding,
     ...(summary.state === "stopped" ? plain(`the run was stopped after ${after}`) : []),
+    ...silence,
     ...(result === "failed" ? [...ofTarget, ...unsent] : [...unsent, ...ofTarget]),
     ...(isAborted ? plain(`a threshold aborted the run after ${after}`) : []),
     ...unsentVariables(summary),
@@ -348,7 +357,7 @@ function failedRequests(summary: Summary): Reason[] {
   const { requests, errors, failures = [] } = summary;
   if (requests.failed === 0) return [];
   const share = `${requests.failed} of ${counted(requests.total, nounOf(summary))}`;
-  const timeouts = errors.find(({ kind }) => kind === "timeout")?.count ?? 0;
+  const timeouts = errorCount(summary, "timeout");
   if (timeouts >= requests.failed) return plain(`the target did not answer ${share}`);
   const top = failures.find(({ kind }) => kind === "status" || errors.some((error) => error.kind === kind));
   // A request that lacks a variable is not at fault, but the earlier step whose capture found nothing.

@@ -16,6 +16,7 @@ import { MAX_MISSED_FRACTION, missingLoad, PLAN_LIMIT_REASONS } from "./missing-
 import { unobservedTexts } from "./moved.ts";
 import { agentRows, findingsOf, instanceRows } from "./outliers.ts";
 import { bursts, inflatedTimings } from "./own-delay.ts";
+import { attemptsOf, isHeldUpByTarget, silenceOf } from "./silence.ts";
 
 export interface Warning {
   readonly topic: keyof typeof EXPLAINERS;
@@ -53,11 +54,14 @@ const EXPLAINERS = {
   "iterations failed": failedIterations,
   "limited by the plan": planLimits,
   "too few VUs": tooFewVus,
+  "setup repeated": (summary) => repeatedPhase(summary, "setup"),
+  "teardown repeated": (summary) => repeatedPhase(summary, "teardown"),
   "sent again": repeatedRequests,
   "error events": errorEvents,
   "not counted": uncountedFailures,
   "not sent": unsentRequests,
   "no success": noSuccess,
+  "no answer": (summary) => silenceOf(summary).map(({ text }) => text),
   "rate not met": missingLoad,
   "variable not sent": unsentVariables,
   "marked as failed": ({ markedFailed }) =>
@@ -79,6 +83,13 @@ export function warningsOf(summary: Summary): Warning[] {
 
 export function warningText({ topic, text }: Warning): string {
   return `${topic}: ${text}`;
+}
+
+function repeatedPhase(summary: Summary, phase: "setup" | "teardown"): string[] {
+  const attempts = summary[phase]?.attempts ?? 0;
+  if (attempts < 2) return [];
+  const rest = phase === "setup" ? "; what an earlier attempt created may be left on the target" : "";
+  return [`it began ${timesText(attempts)}, because its agent was lost, paused or told to leave${rest}`];
 }
 
 /** Describes a scaling step, as in "set to 10 VUs" or "paused". */
@@ -244,7 +255,7 @@ function planLimits({ iterations: { dropped, scheduled } }: Summary): string[] {
 }
 
 function tooFewVus(summary: Summary): string[] {
-  if (summary.generator.verdict !== "bottleneck" || !hasTooFewVus(summary)) return [];
+  if (summary.generator.verdict !== "bottleneck" || !hasTooFewVus(summary) || isHeldUpByTarget(summary)) return [];
   return ["the generator was overloaded, but a VU uses at most one core, so more agents cannot help; raise maxVUs"];
 }
 
@@ -257,11 +268,11 @@ function unusedNumbers({ scenarios, agents }: Summary): string[] {
   });
 }
 
-function unsentRequests({ errors, requests, steps }: Summary): string[] {
+function unsentRequests(summary: Summary): string[] {
+  const { errors, steps } = summary;
   const unsent = errors.filter(({ kind }) => UNSENT_KINDS.has(kind));
   const count = unsent.reduce((sum, error) => sum + error.count, 0);
-  // Requests on a connection that the target closed as idle count as unanswered, so include those in the total.
-  const total = requests.total + requests.unanswered;
+  const total = attemptsOf(summary, count);
   if (!isTooMuch(count, total, MAX_MISSED_FRACTION)) return [];
   const kinds = unsent.map(({ kind }) => kind).join(" or ");
   return [`${count} of ${total} ${nounOf({ steps })}s (${percent(count / total)}) ended with the error ${kinds}`];

@@ -6,6 +6,7 @@ import { ACTION_KINDS, type RunControl, type RunRecord, type RunSpec } from "../
 import { PROTOCOL_LEVEL } from "../core/view/levels.ts";
 import { parseCanonical } from "../plan/parse.ts";
 import { areRampsBounded, MAX_FACTOR, type Ramp, SPAWN_RATES, whyNotScaled } from "../plan/schedule/scaling.ts";
+import { planAtLevel } from "../plan/schedule/vu-placement.ts";
 import type { Plan } from "../plan/types.ts";
 import {
   choice,
@@ -70,7 +71,7 @@ export class UnknownPlan extends LoadswarmError {
 export function runFromWire(wire: Loose): RunRecord {
   const control = controlFromWire(required(wire, "control"));
   const received = documentFromWire(wire);
-  const plan = planOf(received.document, received.planHash);
+  const plan = planAtLevel(planOf(received.document, received.planHash), received.level);
   const permit = text(wire, "permit");
   if (control.scaling !== undefined) {
     const maxFactor = Math.max(0, ...control.scaling.factors.map(({ factor }) => factor));

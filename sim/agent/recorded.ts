@@ -1,9 +1,16 @@
 // Decides what a simulated agent records besides its iterations: series of every type, whose keys and values differ
 // from agent to agent. They follow from the agent's number and its count of iterations, so they draw no random numbers.
 
-import type { Totals } from "../../node/metrics/results.ts";
+import type { Snapshot } from "../../node/metrics/results.ts";
 import { compareSeries } from "../../node/metrics/series/merge.ts";
-import { CHECKS, FAILURES, REQUESTS, type Series, type SeriesValue } from "../../node/metrics/series/series.ts";
+import {
+  CHECKS,
+  FAILURES,
+  NUMBERS_READ,
+  REQUESTS,
+  type Series,
+  type SeriesValue,
+} from "../../node/metrics/series/series.ts";
 import { trendBucketOf, trendSketch } from "../../node/metrics/series/trend.ts";
 import { bucketOf, EMPTY_SKETCH, type SketchData } from "../../node/metrics/sketch.ts";
 
@@ -59,8 +66,18 @@ export function sequenceMetric(agent: number): string {
   return `sequence_of_${agent}`;
 }
 
+/** Puts the series into a report. A simulated script also reads the number of each iteration, up to `highest`. */
+export function withRecorded(snapshot: Snapshot, recorded: Recorded, highest: number | null): Snapshot {
+  const series = allSeries(recorded);
+  if (highest !== null)
+    series.push(
+      seriesOf(NUMBERS_READ, { scenario: "hits" }, { type: "gauge", value: highest, atMs: 0, min: 0, max: highest }),
+    );
+  return { ...snapshot, totals: { ...snapshot.totals, series: series.sort(compareSeries) } };
+}
+
 /** Returns the requests, checks and custom metrics of a report. */
-export function totalsOf(recorded: Recorded): Omit<Totals, "scenarios"> {
+function allSeries(recorded: Recorded): Series[] {
   const { requests, failed, status, durationMs } = recorded;
   const series = [...customSeries(recorded), ...failureSeries(recorded)];
   const counts = [[200, requests - failed] as const, [status, failed] as const].filter(([, count]) => count > 0);
@@ -72,7 +89,7 @@ export function totalsOf(recorded: Recorded): Omit<Totals, "scenarios"> {
     const tags = { expected_response: String(code === 200), name: STEP, status: String(code) };
     series.push(seriesOf(REQUESTS, tags, { type: "requests", count, ...timed(count) }));
   }
-  return { series: series.sort(compareSeries) };
+  return series;
 }
 
 function customSeries(recorded: Recorded): Series[] {

@@ -1,127 +1,106 @@
-// Simulates one load thread, whose iterations take time and may compute. It chooses VUs, keeps late arrivals and watches
-// its own load with the code of the real threads. All times are swarm times.
+// A load thread in virtual time. It runs the production scheduler and executors, and only stands in for Node's part.
 
-import { curveOf } from "../../node/plan/schedule/curve.ts";
-import { type BacklogSchedule, LateBacklog } from "../../node/plan/schedule/late-backlog.ts";
-import { ThreadMoves } from "../../node/plan/schedule/moving-vus.ts";
-import { OverloadWatch } from "../../node/plan/schedule/overload.ts";
-import { type Arrival, OwnArrivals, type Segment, stripeAt } from "../../node/plan/schedule/schedule.ts";
-import { EMPTY_STRIPE, type Stripe } from "../../node/plan/schedule/stripe.ts";
-import { VuNumbers } from "../../node/plan/schedule/vu-numbers.ts";
-import { ownsVu, type Turns, walkOfTurns } from "../../node/plan/schedule/vu-turns.ts";
+import { SharedClock } from "../../node/engine/base/clock.ts";
+import type { WorkerLoad } from "../../node/engine/executors/scenario.ts";
+import type { MonitoredThread } from "../../node/engine/recording/diagnosis.ts";
+import type { SessionContext } from "../../node/engine/session/context.ts";
+import type { Runner } from "../../node/engine/session/runner.ts";
+import type { FromWorker, StartMessage, ToWorker } from "../../node/engine/threads/messages.ts";
+import { type RunDeps, RunLoad } from "../../node/engine/threads/run.ts";
+import { SAMPLE_MS, saturationSampler } from "../../node/engine/threads/saturation.ts";
+import { Scheduler } from "../../node/engine/threads/scheduler.ts";
+import { KIND } from "../base/event-kinds.ts";
+import type { EventQueue } from "../base/queue.ts";
+import type { LocalClock } from "./clock.ts";
+import { type Later, timersOf } from "./timers.ts";
 
-/** Gives each agent `threads` load threads. The iterations of VU v last `iterationMs[v mod length]`. */
-export interface Threading {
-  readonly threads: number;
-  readonly iterationMs: readonly number[];
-  /** Each iteration begins by computing for this long, during which its thread starts no other. */
-  readonly cpuMs?: number;
-}
-
-export interface ThreadHost {
-  readonly threading: Threading;
-  readonly turns: Turns;
-  readonly preAllocatedVUs: number;
-  /** An iteration starts. `k` is null with constant VUs. */
-  start(k: number | null, atMs: number): void;
-  /** A VU's iteration could send requests in this period. */
-  run(vu: number, fromMs: number, toMs: number): void;
-  /** Takes an arrival that finds all VUs of the thread busy. */
-  overflow(thread: Thread, arrival: Arrival, nowMs: number): void;
-  /** Takes a late arrival that the thread gives up. It is dropped unless it `mayMove`. */
-  release(k: number, mayMove: boolean): void;
+export interface ThreadOptions {
+  readonly queue: EventQueue;
+  readonly clock: LocalClock;
+  /** The memory of the agent's `SharedClock`. */
+  readonly memory: SharedArrayBuffer;
+  notify(message: FromWorker): void;
+  runnerOf(thread: Thread, start: StartMessage, context: SessionContext): Runner;
 }
 
 export class Thread {
-  readonly moves: ThreadMoves;
-  readonly numbers: VuNumbers;
-  readonly overload = new OverloadWatch();
-  /** For each busy VU, when its iteration ends, and up to when the target has been told of it. */
-  readonly busy = new Map<number, { readonly endMs: number; seenMs: number }>();
-  /** Both are null with constant VUs. */
-  readonly arrivals: OwnArrivals | null = null;
-  readonly late: LateBacklog | null = null;
-  segments: readonly Segment[];
-  stripe = EMPTY_STRIPE;
-  readonly #host: ThreadHost;
-  #computedMs = 0;
-  #computesUntilMs = Number.NEGATIVE_INFINITY;
+  readonly clock: SharedClock;
+  readonly notify: ThreadOptions["notify"];
+  /** The virtual time until which the thread cannot run. It is Infinity once the process has ended. */
+  pausedUntilMs = 0;
+  readonly #options: ThreadOptions;
+  readonly #inbox: ToWorker[] = [];
+  readonly #worker: WorkerLoad = { inFlight: 0, starts: 0 };
+  readonly #scheduler: Scheduler;
+  readonly #deps: Omit<RunDeps, "runners">;
+  #computesUntilMs = 0;
+  #busyMs = 0;
 
-  constructor(host: ThreadHost, startAtMs: number, schedule: BacklogSchedule | null, nowMs: number) {
-    const { turns, preAllocatedVUs } = host;
-    this.#host = host;
-    this.segments = schedule?.segments ?? [];
-    this.moves = new ThreadMoves(startAtMs);
-    const owns = (stripe: Stripe, vu: number): boolean => ownsVu(stripe, vu, turns);
-    const mayStart = (vu: number): boolean => this.moves.mayStart(0, vu, owns);
-    this.numbers = new VuNumbers({ turns, preAllocatedVUs, maxVUs: turns.vus, mayStart });
-    if (schedule === null) return;
-    this.arrivals = new OwnArrivals(curveOf(schedule.executor), startAtMs, this.segments, nowMs, walkOfTurns(turns));
-    this.late = new LateBacklog(schedule);
+  constructor(options: ThreadOptions) {
+    const { memory, notify } = options;
+    const clock = (this.clock = new SharedClock(0, memory, () => options.clock.at(this.nowMs)));
+    const loop = {
+      ...timersOf(this.later),
+      busyMs: () => this.#busyMs,
+      beforeWork: () => {},
+      afterWork: (beganMs: number) => clock.monotonicMs() - beganMs,
+    };
+    const finish = ({ run, adopted }: RunLoad): void => {
+      this.#scheduler.runs.delete(run);
+      notify({ kind: "finished", run, adopted });
+    };
+    this.#options = options;
+    this.notify = notify;
+    this.#scheduler = new Scheduler({ clock, loop, receiveNext: () => this.#receiveNext(), finish });
+    // Only a runner would use the protocols, and the simulator's send nothing.
+    this.#deps = { protocols: null as never, worker: this.#worker, clock, loop, wake: this.#scheduler.wake, notify };
   }
 
-  /** Returns the CPU time that the thread has used until `nowMs`. */
-  busyMs(nowMs: number): number {
-    return this.#computedMs - Math.max(0, this.#computesUntilMs - nowMs);
+  /** The virtual time. While the thread computes, it is ahead of the rest of the world. */
+  get nowMs(): number {
+    return Math.max(this.#options.queue.nowMs, this.#computesUntilMs);
   }
 
-  follow(atMs: number): void {
-    const stripe = stripeAt(this.segments, atMs);
-    if (stripe !== this.stripe) this.numbers.follow(stripe, () => [...this.busy.keys()]);
-    this.stripe = stripe;
+  readonly later: Later = (call, delayMs) => {
+    const { queue } = this.#options;
+    const attempt = (): void => {
+      const freeMs = Math.max(this.pausedUntilMs, this.#computesUntilMs);
+      if (freeMs <= queue.nowMs) call();
+      else if (freeMs < Number.POSITIVE_INFINITY) queue.push(freeMs, KIND.call, null, attempt);
+    };
+    queue.push(this.nowMs + delayMs, KIND.call, null, attempt);
+  };
+
+  readonly performance: MonitoredThread["performance"] = {
+    eventLoopUtilization: (now = { idle: this.nowMs - this.#busyMs, active: this.#busyMs, utilization: 0 }, before) => {
+      const [idle, active] = [now.idle - (before?.idle ?? 0), now.active - (before?.active ?? 0)];
+      return { idle, active, utilization: active / (idle + active) || 0 };
+    },
+  };
+
+  compute(forMs: number): void {
+    if (this.#busyMs === 0) this.#watchSaturation(saturationSampler(this.#worker, this.#deps));
+    this.#computesUntilMs = this.nowMs + forMs;
+    this.#busyMs += forMs;
   }
 
-  /** Handles the arrivals that have fallen due, each at its own time or when the thread has stopped computing. */
-  startDue(nowMs: number, endAtMs: number): void {
-    const [arrivals, late] = [this.arrivals!, this.late!];
-    for (let next = arrivals.peek(); next !== null && next.atMs < endAtMs; next = arrivals.peek()) {
-      const atMs = Math.max(next.atMs, this.#computesUntilMs);
-      if (atMs > nowMs) return;
-      arrivals.advance();
-      this.follow(atMs);
-      const vu = late.isLate(next.atMs, atMs) ? "elsewhere" : this.begin(next.k, atMs);
-      if (vu === "busy" && this.numbers.size > 0) this.#host.overflow(this, next, nowMs);
-      else if (typeof vu !== "number" && !late.add(next, atMs)) this.#host.release(next.k, false);
-    }
+  post(message: ToWorker): void {
+    if (this.#inbox.push(message) === 1) this.later(this.#scheduler.turn, 0);
   }
 
-  makeUp(nowMs: number): void {
-    const late = this.late!;
-    if (late.size === 0) return;
-    const isClosed = late.isClosed(nowMs);
-    for (const { k } of late.remove((one) => isClosed || this.numbers.hasMoved(one)))
-      this.#host.release(k, late.mayMove(nowMs));
-    while (nowMs >= this.#computesUntilMs && late.claimSlot(nowMs) && this.hasFreeVu(nowMs))
-      this.begin(late.shift().k, nowMs);
+  #watchSaturation(sample: () => void): void {
+    this.later(() => {
+      sample();
+      this.#watchSaturation(sample);
+    }, SAMPLE_MS);
   }
 
-  hasFreeVu(atMs: number): boolean {
-    this.end(atMs);
-    return this.numbers.isFreeFor();
-  }
-
-  begin(k: number | null, dueMs: number): ReturnType<VuNumbers["take"]> {
-    const { iterationMs, cpuMs = 0 } = this.#host.threading;
-    const atMs = Math.max(dueMs, this.#computesUntilMs);
-    this.end(dueMs);
-    const vu = this.numbers.take();
-    if (typeof vu !== "number") return vu;
-    this.busy.set(vu, { endMs: atMs + iterationMs[vu % iterationMs.length]!, seenMs: atMs });
-    this.#computedMs += cpuMs;
-    this.#computesUntilMs = atMs + cpuMs;
-    this.#host.start(k, atMs);
-    return vu;
-  }
-
-  /** Ends the iterations that are over by `atMs`, and those of the VUs for which `isInterrupted` is true. */
-  end(atMs: number, isInterrupted = (_vu: number): boolean => false): void {
-    for (const [vu, iteration] of this.busy) {
-      const untilMs = Math.min(atMs, iteration.endMs);
-      if (untilMs > iteration.seenMs) this.#host.run(vu, iteration.seenMs, untilMs);
-      iteration.seenMs = Math.max(iteration.seenMs, untilMs);
-      if (atMs < iteration.endMs && !isInterrupted(vu)) continue;
-      this.busy.delete(vu);
-      this.numbers.release(vu);
-    }
+  #receiveNext(): boolean {
+    const message = this.#inbox.shift();
+    if (message?.kind === "start") {
+      const runners = () => (context: SessionContext) => this.#options.runnerOf(this, message, context);
+      this.#scheduler.runs.set(message.run, new RunLoad(message, { ...this.#deps, runners }));
+    } else if (message !== undefined) this.#scheduler.deliver(message);
+    return message !== undefined;
   }
 }

@@ -3,7 +3,7 @@
 import { plannedVus } from "../../node/plan/schedule/vu-ids.ts";
 import type { Plan } from "../../node/plan/types.ts";
 import type { Target } from "../agent/target.ts";
-import { VU_ITERATION_MS } from "../agent/vus.ts";
+import { VU_ITERATION_MS } from "../agent/threads.ts";
 import type { PhaseShell } from "../scenarios/phase-shell.ts";
 import type { Mark, Guarantee, GuaranteeName } from "../scenarios/scenario.ts";
 import { EPOCH_MS, type World } from "../world/world.ts";
@@ -178,7 +178,12 @@ function neverMore({ atMost }: Extract<Guarantee, { name: "never more" }>, obser
     for (const offered of series.offered) peak = Math.max(peak, offered);
   }
   let detail = `peak ${peak.toFixed(3)}`;
-  if (observed.target !== null && observed.loads.length === 1) {
+  const { executor } = observed.plan.scenarios[0]!;
+  if (observed.target !== null && !("curve" in executor)) {
+    // VUs have no rate, and one that was interrupted starts again at once. They send too much only if one runs twice.
+    const { twice } = vuFindings(observed.target, plannedVus(executor), 0, 0);
+    if (twice > 0) return none(twice, "VUs ran twice");
+  } else if (observed.target !== null && observed.loads.length === 1) {
     // A one-second window can hold one arrival more than the rate, depending on where the window starts.
     const counted = Math.max(0, observed.target.worstSecond() - 1) / observed.rate;
     detail += `, counted by the target ${counted.toFixed(3)}`;

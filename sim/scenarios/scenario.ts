@@ -2,7 +2,7 @@
 // hold.
 
 import type { Zone } from "../../node/plan/types.ts";
-import type { Threading } from "../agent/thread.ts";
+import type { Threading } from "../agent/threads.ts";
 import type { Conditions } from "../base/latency.ts";
 import type { PartitionStyle } from "../network/partitions.ts";
 

@@ -64,7 +64,8 @@ export const ZONE_SCENARIOS: readonly Scenario[] = [
       "vus",
       "agents with VUs come and go",
       [JOINS, ...oneOfEach("crash", 9)],
-      [{ name: "vu time", within: 0.005 }],
+      // A VU that moves is idle for a round trip, which does not count as lost.
+      [{ name: "vu time", within: 0.01 }],
     ),
     executor: "constant-vus",
   },

@@ -1,9 +1,9 @@
 // Builds the plans that simulated swarms run, which have one request per iteration.
 
+import { vusAt, type VusExecutor } from "../../node/plan/schedule/vu-time.ts";
 import type { IterationsExecutor, Plan } from "../../node/plan/types.ts";
-import { FIXED_ITERATION_MS } from "../agent/fixed-iterations.ts";
 import { STEP } from "../agent/recorded.ts";
-import { VU_ITERATION_MS } from "../agent/vus.ts";
+import { FIXED_ITERATION_MS, VU_ITERATION_MS } from "../agent/threads.ts";
 
 /** The VUs of a script's arrival rate. */
 const SCRIPT_VUS = { preAllocatedVUs: 100, maxVUs: 100 };
@@ -66,5 +66,14 @@ export function withVus(
       ? { kind, startVUs: vus / 4, stages, gracefulRampDownMs: 0 }
       : ({ kind: "constant-vus", vus, durationMs: seconds * 1000 } as const);
   if (kind === "child-vus") return { ...plan, scenarios: [{ ...scenario!, executor, sequences: 1 }] };
-  return { ...plan, scenarios: [{ ...scenario!, executor, ...(kind === "script-vus" && { exec: "default" }) }] };
+  if (kind === "script-vus")
+    return { ...plan, numbersIterations: true, scenarios: [{ ...scenario!, executor, exec: "default" }] };
+  return { ...plan, scenarios: [{ ...scenario!, executor }] };
+}
+
+/** Returns how many iterations fit into the planned time of an executor's VUs. */
+export function plannedIterations(executor: VusExecutor, forMs: number): number {
+  let vuMs = 0;
+  for (let atMs = 0; atMs < forMs; atMs++) vuMs += vusAt(executor, atMs);
+  return Math.round(vuMs / VU_ITERATION_MS);
 }

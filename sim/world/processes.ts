@@ -3,11 +3,7 @@
 
 import type { Reply, Effect, In, SwarmEvent } from "../../node/core/events.ts";
 import type { Frame } from "../../node/core/frame.ts";
-import { NOTHING_HELD } from "../../node/plan/schedule/moving-vus.ts";
-import type { Assignment } from "../../node/plan/schedule/schedule.ts";
-import type { Pass } from "../../node/plan/schedule/vu-passing.ts";
 import type { Agent, LinkEnd } from "../agent/agent.ts";
-import { THREAD_TICK_MS } from "../agent/threads.ts";
 import { EventHash } from "../base/event-hash.ts";
 import { KIND } from "../base/event-kinds.ts";
 import type { Network } from "../base/latency.ts";
@@ -57,7 +53,7 @@ export class Processes {
     this.input(agent, { kind: "wake" });
     dialer.start(agent);
     const report = (): void => {
-      this.#report(agent);
+      agent.engine.reportShares();
       this.#queue.push(this.#queue.nowMs + REPORT_EVERY_MS, KIND.turn, agent, report);
     };
     this.#queue.push(this.#queue.nowMs + REPORT_EVERY_MS * network.random.next(), KIND.turn, agent, report);
@@ -105,13 +101,15 @@ export class Processes {
     if (!agent.isRunning) return;
     agent.isStalled = true;
     agent.stalledUntilMs = Math.max(agent.stalledUntilMs, untilMs);
-    this.#queue.push(untilMs, KIND.call, null, () => this.#resume(agent));
+    // The second event comes after those of the load threads that have waited for this instant.
+    const resume = (): void => this.#queue.push(untilMs, KIND.call, null, () => this.#resume(agent));
+    this.#queue.push(untilMs, KIND.call, null, agent.isFrozen ? resume : () => this.#resume(agent));
   }
 
   /** Freezes all threads of an agent until `untilMs`. */
   freeze(agent: Agent, untilMs: number): void {
     if (!agent.isRunning) return;
-    if (!agent.isFrozen) agent.engine.run(agent.clock.at(this.#queue.nowMs));
+    agent.engine.pause(untilMs);
     agent.isFrozen = true;
     agent.frozenUntilMs = Math.max(agent.frozenUntilMs, untilMs);
     this.stall(agent, untilMs);
@@ -124,10 +122,7 @@ export class Processes {
     const nowMs = this.#queue.nowMs;
     if (!agent.isRunning) return;
     const wasFrozen = agent.isFrozen;
-    if (agent.isFrozen && nowMs >= agent.frozenUntilMs) {
-      agent.isFrozen = false;
-      agent.engine.thaw(agent.clock.at(nowMs));
-    }
+    agent.isFrozen &&= nowMs < agent.frozenUntilMs;
     if (!agent.isStalled || nowMs < agent.stalledUntilMs) return;
     agent.isStalled = false;
     if (agent.wakeAtMs <= nowMs) this.#wake(agent);
@@ -182,7 +177,6 @@ export class Processes {
       const end = agent.links.get(effect.to);
       return end === undefined ? dialer.dial(agent, effect.to, true, effect.frame) : links.send(end, effect.frame);
     }
-    const localMs = agent.clock.at(this.#queue.nowMs);
     switch (effect.kind) {
       case "broadcast":
         // The simulator omits gossipsub, because the links flood the same updates to every reachable agent.
@@ -199,16 +193,14 @@ export class Processes {
         agent.wakeAtMs = effect.atMs === Number.POSITIVE_INFINITY ? effect.atMs : agent.clock.fires(effect.atMs);
         return this.#setTimer(agent);
       case "clock":
-        return agent.engine.clock(effect.offsetMs, localMs);
+        return agent.engine.setClockOffset(effect.offsetMs);
       case "lease":
-        return agent.engine.lease(effect.untilMs, localMs, effect.shareKeptSinceMs);
+        return agent.engine.setLease(effect.untilMs, effect.shareKeptSinceMs);
       case "assign":
         this.#parts.phaseEffect(agent, effect);
-        return this.#assign(agent, effect.assignment, localMs);
-      case "pass": {
-        const take = (): boolean => this.#turnThreads(agent, effect.pass.run, effect.pass);
-        return this.#queue.push(this.#queue.nowMs, KIND.turn, agent, take);
-      }
+        return agent.engine.assign(effect.assignment);
+      case "pass":
+        return agent.engine.takePass(effect.pass);
       case "prepare":
       case "runPhase":
       case "cancelPhase":
@@ -231,33 +223,6 @@ export class Processes {
     }
   }
 
-  #assign(agent: Agent, assignment: Assignment, localMs: number): void {
-    const { engine } = agent;
-    const { run } = assignment;
-    const soon = (call: () => void): void => this.#queue.push(this.#queue.nowMs, KIND.turn, agent, call);
-    if (engine.hasThreads)
-      return void (engine.assignThreads(assignment, localMs) && soon(() => this.#tick(agent, run)));
-    if (engine.assign(assignment, localMs)) soon(() => this.#report(agent));
-    // Without threads, iterations take no time, so the engine never holds a VU.
-    if (Number.isFinite(assignment.waits?.fromMs))
-      soon(() => this.input(agent, { kind: "holds", run, holds: NOTHING_HELD }));
-  }
-
-  #tick(agent: Agent, run: string): void {
-    if (!agent.isFrozen && !this.#turnThreads(agent, run)) return;
-    if (!agent.isRunning) return;
-    this.#queue.push(this.#queue.nowMs + THREAD_TICK_MS, KIND.call, null, () => this.#tick(agent, run));
-  }
-
-  /** Returns false once the threads are done with the run. */
-  #turnThreads(agent: Agent, run: string, pass?: Pass): boolean {
-    const news = agent.engine.turnThreads(run, agent.clock.at(this.#queue.nowMs), pass);
-    if (news === "done") return false;
-    if (news.holds !== null) this.input(agent, { kind: "holds", run, holds: news.holds });
-    for (const event of news.events) this.input(agent, event);
-    return true;
-  }
-
   /** Queues a timer event unless an earlier one is queued. An event that fires too early schedules the next one. */
   #setTimer(agent: Agent): void {
     if (agent.wakeAtMs >= agent.timerAtMs || agent.wakeAtMs === Number.POSITIVE_INFINITY) return;
@@ -270,14 +235,8 @@ export class Processes {
     this.input(agent, { kind: "wake" });
   }
 
-  #report(agent: Agent): void {
-    const localMs = agent.clock.at(this.#queue.nowMs);
-    agent.engine.run(localMs);
-    for (const snapshot of agent.engine.reports(localMs)) this.input(agent, { kind: "report", snapshot });
-  }
-
   #gone(agent: Agent): void {
-    agent.engine.end(agent.clock.at(this.#queue.nowMs));
+    agent.engine.end();
     agent.state = "left";
     this.#parts.directory.forget(agent);
     this.#parts.links.closeAll(agent, true);

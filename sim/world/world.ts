@@ -11,7 +11,7 @@ import { SimulatedEngine } from "../agent/engine.ts";
 import { givesLeases, type Machine, type MakeMachine, productionCore } from "../agent/inspect.ts";
 import { compactTables } from "../agent/records.ts";
 import { Target } from "../agent/target.ts";
-import type { Threading } from "../agent/thread.ts";
+import type { Threading } from "../agent/threads.ts";
 import { KIND } from "../base/event-kinds.ts";
 import { Network } from "../base/latency.ts";
 import { EventQueue } from "../base/queue.ts";
@@ -101,11 +101,7 @@ export class World {
     return this.#processes.eventHash;
   }
 
-  /** The simulated target, after all arrivals that are due by now have been delivered to it. */
   get target(): Target {
-    for (const agent of this.#directory.agents) {
-      if (agent.isRunning && !agent.isFrozen) agent.engine.run(agent.clock.at(this.#queue.nowMs));
-    }
     return this.#target;
   }
 
@@ -201,6 +197,11 @@ export class World {
     if (clockToo) agent.clock.pause(this.#queue.nowMs, forMs);
   }
 
+  /** Pauses one load thread of an agent, as a garbage collection or a busy core would. */
+  pauseThread(id: string, thread: number, forMs: number): void {
+    this.#get(id).engine.pause(this.#queue.nowMs + forMs, thread);
+  }
+
   /**
    * Repeatedly stalls an agent's main thread for a random time in the given range. Its load threads are not affected.
    */
@@ -225,7 +226,7 @@ export class World {
   /** Limits an agent to sending the fraction `capacity` of its current share. */
   saturate(id: string, capacity: number): void {
     const agent = this.#get(id);
-    if (agent.isRunning) agent.engine.saturate(capacity, agent.clock.at(this.#queue.nowMs));
+    if (agent.isRunning) agent.engine.saturate(capacity);
   }
 
   /** Partitions the network until `heal` is called. Each side is a list of agent ids. */
@@ -341,9 +342,12 @@ export class World {
       clock,
       target,
       threading,
+      queue: this.#queue,
+      later: (call, delayMs) => this.#queue.push(this.#queue.nowMs + delayMs, KIND.turn, agent, call),
+      input: (input) => this.#processes.input(agent, input),
       needsLease: givesLeases(machine),
     });
-    const agent = new Agent({ index, id, realm, zone, clock, machine, engine, startedAtMs });
+    const agent: Agent = new Agent({ index, id, realm, zone, clock, machine, engine, startedAtMs });
     agent.stableState = state;
     this.#directory.add(agent);
     this.#processes.started(agent);
@@ -352,7 +356,7 @@ export class World {
 
   #kill(agent: Agent, state: "crashed" | "unplugged"): void {
     if (!agent.isRunning) return;
-    agent.engine.end(agent.clock.at(this.#queue.nowMs));
+    agent.engine.end();
     agent.state = state;
     if (state === "unplugged") return this.#links.refresh(this.running());
     this.#directory.forget(agent);

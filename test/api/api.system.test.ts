@@ -299,7 +299,7 @@ describe("other routes", () => {
       otherSwarmRuns: 0,
       slowedBy: 1,
       view: { members: 1 },
-      members: [{ ...one, protocolLevel: 6, outdated: false }],
+      members: [{ ...one, protocolLevel: 7, outdated: false }],
     });
   });
 

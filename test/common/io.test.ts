@@ -2,12 +2,13 @@
 // Kind: functional, because a duplicate signal is recognised by its time.
 
 import assert from "node:assert/strict";
-import { spawn } from "node:child_process";
+import { spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
+import { PassThrough } from "node:stream";
 import { test } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
-import { processIo } from "../../node/common/io.ts";
+import { flushed, processIo } from "../../node/common/io.ts";
 
 const ROOT = fileURLToPath(new URL("../..", import.meta.url));
 
@@ -46,3 +47,30 @@ test(
     assert.deepEqual(await once(npm, "close"), [0, null]);
   },
 );
+
+test("a hangup interrupts a command unless it runs under nohup", () => {
+  const program = `import { ignoreHangups } from "./node/common/hangup.ts";
+    import { processIo } from "./node/common/io.ts";
+    import { isUnderNohup } from "./node/package/nohup.mjs";
+    if (isUnderNohup()) ignoreHangups();
+    processIo().onInterrupt(console.log);
+    for (const signal of ["SIGHUP", "SIGTERM"]) process.emit(signal, signal);`;
+  const firstSignal = (start) =>
+    spawnSync("/bin/sh", ["-c", `${start} "$0" -e "$1"; exit`, process.execPath, program], {
+      cwd: ROOT,
+      env: {},
+      encoding: "utf8",
+    }).stdout.split("\n")[0];
+  assert.equal(firstSignal("</dev/null"), "SIGHUP");
+  const ofLinux = process.platform === "linux" ? ["0>/dev/null", "trap '' HUP;"] : [];
+  for (const start of ["/usr/bin/env _=/usr/bin/nohup", ...ofLinux]) assert.equal(firstSignal(start), "SIGTERM", start);
+});
+
+test("output is not flushed until its reader takes it", async () => {
+  const pipe = new PassThrough({ highWaterMark: 1 });
+  pipe.write("summary");
+  const waiting = flushed(pipe);
+  assert.equal(await Promise.race([waiting, sleep(5, "waits")]), "waits");
+  pipe.resume();
+  await waiting;
+});

@@ -39,6 +39,7 @@ const LAYERS: Record<string, string[]> = {
     "core engine",
     "protocols",
     "engine/base",
+    "engine/budget",
     "engine/limits.ts outputs",
     "tools/flags.ts",
     "tools/*/flags.ts",
@@ -92,13 +93,14 @@ const LAYERS: Record<string, string[]> = {
   "node/core/agreement": ["agreement.ts", "lease", "consensus", "failure-detector"],
   "node/engine": [
     "engine.ts",
-    "sandbox",
+    "memory-watch.ts sandbox",
     "child",
     "threads",
     "executors",
     "javascript session",
     "data recording",
     "base",
+    "budget",
     ".",
   ],
   "node/tools/flow/runtime": [".", "checks", "values"],
@@ -127,7 +129,7 @@ const LAYERS: Record<string, string[]> = {
     "run.ts standalone-context.ts tools.ts",
     "process-engine.ts",
     "listener.ts",
-    "runners.ts stop-order.ts thread-resources.ts",
+    "event-loop.ts runners.ts stop-order.ts thread-resources.ts",
     "log.ts",
     "messages.ts",
   ],
@@ -153,7 +155,7 @@ const LAYERS: Record<string, string[]> = {
   "node/tools/k6/loader": [".", "compile", "jslib options"],
   "node/tools/k6/loader/jslib": [".", "shared"],
   "node/console": [".", "views", "run start", "base"],
-  sim: [".", "histories", "checks", "scenarios", "world", "network", "agent", "base"],
+  sim: [".", "histories model", "checks", "scenarios", "world", "network", "agent", "base"],
 };
 
 /** What the code outside `node/` may import from other parts of the repository. Tests may import anything. */
@@ -181,7 +183,7 @@ const MAY_IMPORT: Record<string, string[]> = {
   dashboards: [],
   examples: [],
   k8s: [],
-  sim: ["node/core/", "node/plan/", "node/metrics/", "node/common/"],
+  sim: ["node/core/", "node/engine/", "node/plan/", "node/metrics/", "node/common/"],
 };
 
 /** The `target` and `sim` commands load code from outside `node/`. */

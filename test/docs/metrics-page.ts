@@ -40,6 +40,9 @@ Every agent exports the same metrics in up to three ways. The guide shows them [
   that are rejected or cannot be delivered are logged as an error.
 - **k6's names.** \`--remote-write-names k6\` pushes [k6's series](k6-outputs.md#k6s-series-in-prometheus) in place of those
   on this page, so that k6's dashboards work. \`both\` pushes both. The limits on this page apply to our own series only.
+- **Slow receivers.** A push times out after 10 seconds, or after twice the time of the one before, up to a minute. If three
+  responses in a row take longer than the interval, the backlog is skipped, which costs resolution but no counts. A receiver
+  that is still busy at the exit is sent the final values regardless, and gets 3 more seconds to confirm them.
 - **Outages.** An agent queues its pushes for 12 minutes (\`--remote-write-max-age\`) and sends them when the receiver is
   back, so an outage of ten minutes leaves no gap.
 

@@ -5,7 +5,6 @@ import assert from "node:assert/strict";
 import { suite, test } from "node:test";
 import type { Worker } from "node:worker_threads";
 import { spawnThread } from "../../node/engine/threads/spawn.ts";
-import { DROP_REASONS } from "../../node/metrics/results.ts";
 import type { Stripe } from "../../node/plan/schedule/stripe.ts";
 import type { Executor, Step } from "../../node/plan/types.ts";
 import { forkStoppable } from "./stoppable-process.ts";
@@ -24,7 +23,6 @@ import {
 } from "./support.ts";
 
 const COUNTED = step("/k/{{ iterationInTest }}");
-const LATE = DROP_REASONS.indexOf("late");
 /** The number of load threads in the process that stoppable.ts runs. */
 const STOPPABLE_THREADS = 2;
 const FOREVER = Number.POSITIVE_INFINITY;
@@ -83,38 +81,6 @@ suite("leases", { concurrency: 3 }, () => {
       await target.sees(20);
     });
   }
-
-  test("arrivals that fall due without a lease are skipped: they are not started, dropped or sent later", async () => {
-    await using target = await startCounting();
-    await using harness = startEngine();
-    const { engine } = harness;
-    await harness.warmUp();
-    engine.setLease(swarmNow() - 1);
-    const assignment = assignmentOf(planOf(target.url, scenario(rate(500, 500, 2_000), [COUNTED])), 0);
-    engine.assign(assignment);
-    await later(700);
-    const renewedMs = swarmNow() - assignment.startAtMs;
-    engine.setLease(FOREVER);
-    const { totals } = await harness.done;
-    const { scheduled, started, dropped } = totals.scenarios[0]!;
-    assert.equal(started, target.seen.length);
-    const first = Math.min(...numbersOf(target.seen));
-    assert.ok(first >= renewedMs / 2, `arrival ${first} was due ${renewedMs - 2 * first} ms before the lease`);
-    assert.equal(scheduled, started + dropped[LATE]!);
-    assert.ok(scheduled <= 1_000 - renewedMs / 2);
-  });
-
-  test("a run that ignores leases sends load without one", async () => {
-    await using target = await startCounting();
-    await using harness = startEngine();
-    await harness.warmUp();
-    harness.engine.setLease(swarmNow() - 1);
-    const plan = planOf(target.url, scenario(rate(100, 100, 300), [COUNTED, COUNTED]));
-    harness.engine.assign(assignmentOf(plan, 0, { ignoresLease: true }));
-    const { totals } = await harness.done;
-    assert.equal(target.seen.length, 2 * totals.scenarios[0]!.started);
-    assert.ok(target.seen.length > 0);
-  });
 
   test("iterations that wait for a lease are interrupted after the graceful stop", async () => {
     await using target = await startCounting();

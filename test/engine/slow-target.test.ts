@@ -49,7 +49,7 @@ function weights(
     span: { startMs: START, endMs: START + SECONDS * 1000, hardEndMs: START + SECONDS * 1000 },
     segments: [{ fromMs: 0, stripe: ALL }],
     fromMs: START,
-    clock: { monotonicOf: (swarmMs) => swarmMs, swarmOf: () => nowMs },
+    clock: { monotonicOf: (swarmMs) => swarmMs, swarmOf: () => nowMs, monotonicMs: () => nowMs },
     gate: gateOf(),
     arena,
     inFlight,

@@ -130,26 +130,6 @@ describe("real agents", { skip: !isCi && (nginxMissing ?? false) }, () => {
     }
   });
 
-  it("start the arrivals of a stall at once under --late-limit", async () => {
-    const scenario = { executor: "constant-arrival-rate", rate: 300, duration: "3s" };
-    const stalled = () => stall([agents[1].child], 200);
-    const { iterations } = await run("limit", scenario, 900, stalled, { flags: ["--late-limit", "5s"] });
-    assert.equal(iterations.madeUp, undefined);
-  });
-
-  /** Making up 400 ms takes 10 s, so most of it is left when the leaver's share ends. */
-  async function stallAndLeave(leaver) {
-    for (let i = 0; i < 2; i++) await sleep(1000).then(() => stall([leaver, agents[1].child], 200));
-    leaver.kill("SIGTERM");
-  }
-
-  const busy = { executor: "constant-arrival-rate", rate: 400, duration: "10s" };
-
-  it("make up the late arrivals of one that leaves", async () => {
-    const { iterations } = await run("backlog", busy, 4000, stallAndLeave, { prepare: startLeaver });
-    assert.deepEqual([iterations.started, iterations.lost, iterations.madeUp > 40], [4000, 0, true]);
-  });
-
   itNightly("make up late arrivals on their connections, wherever a leave moves those", async (t) => {
     const leaver = await startLeaver();
     let text = "";

@@ -5,6 +5,7 @@ import assert from "node:assert/strict";
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, it } from "node:test";
+import { defaultMemoryMiB } from "../../node/engine/budget/sizes.ts";
 import { newOperator } from "../../node/wire/permit.ts";
 import { runCli } from "../cli/fake-io.ts";
 import { VERSION } from "../docs/version.ts";
@@ -17,6 +18,7 @@ import {
   kustomized,
   kustomizeMissing,
   type Manifest,
+  memoryMiBOf,
   nameOf,
   objectsOf,
   podsOf,
@@ -58,6 +60,14 @@ describe("the Helm chart", { skip }, () => {
       assert.deepEqual(byName(actual), byName(expected));
     });
   }
+
+  it("gives an agent the default memory for its cores", () => {
+    for (const cores of [1, 3, 16])
+      assert.equal(
+        memoryMiBOf(agentOf(templated({ "resources.cpu": cores })).resources.limits),
+        defaultMemoryMiB(cores),
+      );
+  });
 
   it("renders what the components for a script, secrets, the API and the ingress render", () => {
     // Kustomize puts the items that a patch adds first, and the chart puts them last.

@@ -118,3 +118,7 @@ export function podsOf(
     return template === undefined ? [] : [{ owner: nameOf(object), metadata: template.metadata, spec: template.spec }];
   });
 }
+
+export function memoryMiBOf({ memory }: Fields): number {
+  return Number.parseInt(memory, 10) * { Mi: 1, Gi: 1024 }[memory.slice(-2)];
+}

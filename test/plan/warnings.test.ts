@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
-import { peakVus } from "../../node/engine/executors/vu-limit.ts";
+import { peakVus } from "../../node/engine/threads/vu-limit.ts";
 import { type ParseOptions, parsePlan } from "../../node/plan/parse.ts";
 import { DURATION_PATTERN } from "../../node/plan/syntax/units.ts";
 import { DURATION_PATHS, STEP_DURATION_PATHS } from "../../node/plan/warnings/written.ts";

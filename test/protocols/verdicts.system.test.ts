@@ -109,7 +109,7 @@ const script =
 
 const protos = protosFor("Echo", "Count");
 const CALL = { refuses: "status", resets: "reset", hangs: "timeout" };
-const STREAM = { refuses: "status", resets: "reset", hangs: "unanswered", streams: "succeeded" };
+const STREAM = { refuses: "status", resets: "reset", hangs: "timeout", streams: "succeeded" };
 const MESSAGE = { resets: "reset", hangs: "timeout" };
 const TABLE = [
   ["HTTP/1.1 in a plan", "http", plan("http", [{ get: "/" }]), { ...CALL, streams: "timeout" }],
@@ -117,7 +117,10 @@ const TABLE = [
   ["a gRPC call in a plan", "h2c", plan("http", [{ grpc: "test.Test/Echo" }], { protos }), CALL],
   ["a gRPC stream in a plan", "h2c", plan("http", [{ grpc: "test.Test/Count" }], { protos }), STREAM],
   ["events in a plan", "http", plan("http", [{ sse: "/" }]), STREAM],
-  ["a WebSocket in a plan", "ws", plan("ws", [{ ws: "/" }]), { ...CALL, hangs: "unanswered", streams: "succeeded" }],
+  ["a WebSocket in a plan", "ws", plan("ws", [{ ws: "/" }]), { ...CALL, streams: "succeeded" }],
+  ["a WebSocket that awaits a reply", "ws", plan("ws", [{ ws: "/", send: "x", wait: true }]), { streams: "timeout" }],
+  ["a WebSocket that only listens", "ws", plan("ws", [{ ws: "/", wait: true }]), { streams: "unanswered" }],
+  ["a subscription in a plan", "tcp", plan("mqtt", [{ subscribe: "a" }]), { hangs: "timeout" }],
   ["TCP in a plan", "tcp", plan("tcp", [{ send: "x\n", expect: { body: "y" } }]), MESSAGE],
   ["UDP in a plan", "udp", plan("udp", [{ send: "x", expect: { body: "y" } }]), { hangs: "timeout" }],
   ["Redis in a plan", "tcp", plan("redis", [{ redis: "PING" }]), MESSAGE],
@@ -136,13 +139,20 @@ const TABLE = [
     "a WebSocket in an Artillery file",
     "ws",
     artillery("ws", { engine: "ws", flow: [{ send: "x" }] }),
-    { refuses: "iteration_failed,status", resets: "iteration_failed,reset", hangs: "" },
+    { refuses: "iteration_failed,status", resets: "iteration_failed,reset", hangs: "timeout" },
   ],
   ["HTTP in a script", "http", script("http.get(`http://${at}`)"), { ...CALL, streams: "timeout" }],
   ["a gRPC call in a script", "h2c", script('connected().invoke("test.Test/Echo", {})'), CALL],
   ["a gRPC stream in a script", "h2c", script('new grpc.Stream(connected(), "test.Test/Count").write({})'), STREAM],
+  [
+    "a gRPC upload that has more to send",
+    "h2c",
+    script('new grpc.Stream(connected(), "test.Test/Join").write({})'),
+    { hangs: "unanswered" },
+  ],
+  ["a gRPC connect in a script", "tcp", script("connected()"), { hangs: "timeout" }],
   ["events in a script", "http", script("sse.open(`http://${at}`, () => {})"), STREAM],
-  ["a WebSocket in a script", "ws", script("ws.connect(`ws://${at}`, () => {})"), { ...CALL, hangs: "", streams: "" }],
+  ["a WebSocket in a script", "ws", script("ws.connect(`ws://${at}`, () => {})"), { ...CALL, streams: "" }],
 ];
 
 /** Returns the kinds of the listed failures, or else how the requests were counted. */
@@ -171,6 +181,7 @@ for (const [name, transport, testOf, verdicts] of TABLE) {
         }
         await ended;
         assert.equal(verdictOf(test), verdict, JSON.stringify(test.rows("failures")));
+        if (transport === "ws" && conduct === "hangs") assert.ok(test.rows("ws_connecting")[0].sketch.sum >= 20_000);
       });
     }
   });

@@ -96,3 +96,10 @@ it("arrivals that running agents dropped are not blamed on killed ones", () => {
   assert.equal(headline, "5 agents short of CPU, so 6.25% of the load was not sent");
   assert.doesNotMatch(reasons.join(), /crashed/);
 });
+
+it("names --late-limit only if most of the missing load was late", () => {
+  const reasonOf = (more) => verdictOf(run(takeover, more)).reasons[0];
+  assert.match(reasonOf({ late: 1500 }), /--late-limit/);
+  assert.match(reasonOf({ late: 1500, shortOfCpu: names(1) }), /--late-limit/);
+  assert.doesNotMatch(reasonOf({ ...killed, late: 100 }), /--late-limit/);
+});

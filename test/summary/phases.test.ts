@@ -27,6 +27,8 @@ const phase = (outcome, error) => ({ outcome, agent: "pod-3", attempts: 2, durat
 const WARN = { metric: "target_memory", expression: "max<1e9", ok: false, value: 1.5e9, level: "warn" };
 
 const CASES = [
+  ["a repeated setup", { setup: phase("passed") }, 0, /setup repeated.*it began .*left on the target/i],
+  ["a repeated teardown", { teardown: phase("passed") }, 0, /teardown repeated.*it began/i],
   ["a warn threshold", { thresholds: [WARN] }, 0, /is not met: 1\.5 GB/],
   [
     "exceptions",
@@ -90,6 +92,10 @@ describe("every output", () => {
       for (const [output, render] of Object.entries(OUTPUTS)) assert.match(render(summary), shown, output);
       assert.equal(junit(summary).includes("<failure "), code !== 0);
     });
+
+  it("has no warning about a setup that ran once", () => {
+    assert.doesNotMatch(OUTPUTS.text(passing({ setup: { ...phase("passed"), attempts: 1 } })), /setup repeated/);
+  });
 
   it("says which phase a run is in", () => {
     const summary = passing({ state: "running", phase: "teardown", teardown: phase("running") });

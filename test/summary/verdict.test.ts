@@ -248,3 +248,26 @@ test("a crossed threshold hides neither missing load nor the generator's own del
   const { reasons } = verdictOf(healthy({ thresholds: [SLOW], iterations: counts(50), generator }));
   assert.match(reasons.join("\n"), /crossed.*inflated the timings.*50 of 500 iterations/s);
 });
+
+test("the result names a silent target before the load that full agents dropped, and advises no more agents", () => {
+  const full = {
+    iterations: { scheduled: 1000, started: 500, completed: 500, dropped: { no_connection: 500 }, lost: 0 },
+    failures: [{ name: "/", status: 0, kind: "generator", reason: "EMFILE: too many open files", count: 1 }],
+  };
+  const silent = healthy({ ...full, requests: requests(400), errors: [{ kind: "timeout", count: 400 }] });
+  assert.equal(verdictOf(silent).headline, "the target stopped answering; 50.00% of the load was not sent");
+  assert.match(verdictOf({ ...silent, thresholds: [SLOW] }).headline, /^the target stopped answering; .*crossed/);
+  assert.match(summaryText(silent), /\nno answer: .*400 of 500.*\nrate not met: .*memory/s);
+  assert.doesNotMatch(summaryText(silent), /add\s+agents/);
+  assert.equal(verdictOf(healthy(full)).headline, "agents were at a limit, so 50.00% of the load was not sent");
+  assert.match(summaryText(healthy(full)), /add\s+agents/);
+});
+
+test("the share of a script's failed handshakes is a number, although they are no requests", () => {
+  for (const kind of ["generator", "blocked"]) {
+    const summary = healthy({ requests: NO_REQUESTS, errors: [{ kind, count: 30 }] });
+    const metrics = { ws_sessions: { type: "counter", count: 40, rate: 4 } };
+    assert.match(summaryText({ ...summary, metrics }), /30 of 40 requests \(75.00%\)/);
+    assert.doesNotMatch(summaryText(summary), /Infinity|NaN/);
+  }
+});

@@ -9,7 +9,9 @@ import { fileURLToPath } from "node:url";
 
 const ROOT = fileURLToPath(new URL("../..", import.meta.url));
 /** This is the last release, whose agents share a swarm with today's. */
-export const RELEASED_COMMIT = "b485436c69eb230857f5e00daad8f92b46bb4d11";
+export const RELEASED_COMMIT = "72293bb830a54ea04ae9eeadbad35c96e9b29cc2";
+/** This is release 0.6.0. What it stored must still open. */
+export const COMMIT_OF_0_6 = "b485436c69eb230857f5e00daad8f92b46bb4d11";
 /** These are the releases 0.1.0 to 0.5.0. Their agents are refused, but what they stored must still open. */
 export const OLDER_COMMITS = [
   "1b2c4404302ca5f04a3ab25549fdf7264a5b025a",

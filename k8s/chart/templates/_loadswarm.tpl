@@ -99,7 +99,8 @@
 {{- $agent := index $spec.containers 0 -}}
 {{- $_ := set $agent "image" (include "loadswarm.image" .root) -}}
 {{- $_ := set $agent "imagePullPolicy" $values.image.pullPolicy -}}
-{{- $resources := dict "cpu" (toString $values.resources.cpu) "memory" $values.resources.memory -}}
+{{- $usualMemory := le (int $values.resources.cpu) 2 | ternary "1Gi" (printf "%dMi" (add 768 (mul 128 $values.resources.cpu))) -}}
+{{- $resources := dict "cpu" (toString $values.resources.cpu) "memory" ($values.resources.memory | default $usualMemory) -}}
 {{- $_ := set $agent "resources" (dict "requests" $resources "limits" $resources) -}}
 {{- range $agent.env -}}
 {{- if eq .name "LOADSWARM_JOIN_DNS" -}}

@@ -89,7 +89,7 @@ spec:
             - name: health
               containerPort: 7481
           # Whole cores with equal requests and limits make the pod Guaranteed, so the static CPU manager gives it its
-          # own cores.
+          # own cores. Add 128Mi of memory with each further core, or the agent may start fewer load threads.
           resources:
             requests:
               cpu: "2"

@@ -26,6 +26,7 @@ import {
   REMOTE_WRITE_DEFAULTS,
   type RemoteWriteConfig,
 } from "./remote-write-config.ts";
+import { type Threads, threadsFor } from "./threads.ts";
 
 export interface AgentConfig extends NamedPrograms, ApiAccessConfig {
   /** Other agents connect to this `HOST:PORT`. With null the agent runs solo and never loads libp2p. */
@@ -93,7 +94,7 @@ export interface HistoryConfig {
 export const MAX_HISTORY_RUNS = 5000;
 
 /** An `AgentConfig` after validation, with its addresses parsed and its files read. */
-export interface CheckedConfig {
+export interface CheckedConfig extends Threads {
   readonly listen: HostPort | null;
   readonly advertise: Advertise | null;
   readonly api: HostPort | null;
@@ -103,7 +104,6 @@ export interface CheckedConfig {
   readonly name: string;
   readonly zone: string;
   readonly node: string;
-  readonly workers: number;
   readonly usesTimestamps: boolean;
   readonly swarmKey: Uint8Array | null;
   readonly guard: GuardPolicy;
@@ -159,7 +159,7 @@ export function checkConfig(config: AgentConfig): CheckedConfig {
     name: config.name === "" ? `${hostname()}-${process.pid}` : config.name,
     zone: config.zone,
     node: config.node,
-    workers,
+    ...threadsFor(workers),
     usesTimestamps: timing === "kernel",
     swarmKey,
     guard: guardOf(config.allowTargets, listen),

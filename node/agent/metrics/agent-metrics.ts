@@ -333,12 +333,14 @@ function targetRates(
   share: number,
   nowMs: number,
 ): Reading[] {
-  return withRates(plan, factors).scenarios.flatMap(({ name, executor, startTimeMs }) => {
+  return withRates(plan, factors).scenarios.flatMap(({ name, executor, startTimeMs, firstPlace }) => {
     if (!("curve" in executor)) return [];
     const isRunning = nowMs >= startAtMs && nowMs < endAtMs;
     const { connections } = executor;
     const part =
-      connections === undefined ? share : usersOf(stripeAt(segments, nowMs), connections).length / connections;
+      connections === undefined
+        ? share
+        : usersOf(stripeAt(segments, nowMs), connections, firstPlace).length / connections;
     const value = isRunning ? part * curveOf(executor).rateAt(nowMs - startAtMs - startTimeMs) : 0;
     return [{ meter: RUN_METERS.targetRate, labels: [run, labelValue(name)], value, startMs: startAtMs }];
   });

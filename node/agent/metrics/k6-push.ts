@@ -65,7 +65,7 @@ export class K6Push {
       if (!isOver) continue;
       if (run.dropped > 0) log.warn({ run: id, samples: run.dropped }, "k6's series lack samples that came too fast");
       if (totals.hasOverflowed) log.warn({ run: id }, `k6's series beyond ${MAX_SERIES} were added up as __other__`);
-      this.#series.push();
+      this.#series.push({ isSkippable: false });
       totals.forget(id);
       // This second push marks the run's series as ended, so that the next run starts them from zero.
       this.#series.push();

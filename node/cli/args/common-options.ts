@@ -122,7 +122,7 @@ export const ENGINE = [
     "script-memory",
     "size",
     "SIZE",
-    "memory that the process of one script may use (default: a share of the available memory)",
+    "memory that the process of one script may use (default: what the agent has left)",
     { min: 128 * 1024 * 1024 },
   ),
 ] as const satisfies readonly OptionSpec[];

@@ -1,5 +1,6 @@
 // Estimates how many agents a plan needs, which resources they will use, and which limit is reached first.
 
+import { AGENT_MIB, MIB, minLimitsFor } from "../../engine/budget/sizes.ts";
 import { MAX_IN_FLIGHT_PER_WORKER } from "../../engine/limits.ts";
 import type { Cost } from "./cost.ts";
 import type { Demand } from "./demand.ts";
@@ -9,6 +10,8 @@ import { type Pushes, pushesOf, type PushSettings } from "./pushes.ts";
 export interface Workload {
   readonly demand: Demand;
   readonly cost: Cost;
+  /** What TLS adds to the memory of each connection. */
+  readonly tlsKiB: number;
   /** The number of request steps in the plan. */
   readonly steps: number;
   readonly scenarios: number;
@@ -51,6 +54,7 @@ export interface Capacity {
   readonly perAgent: {
     readonly requestsPerSecond: number;
     readonly connections: number;
+    readonly usedMemoryMiB: number;
     /** The agent's memory limit should be at least this high. */
     readonly memoryMiB: number;
     readonly megabitsPerSecond: number;
@@ -77,8 +81,6 @@ const SNAT_REST_S = 120;
 const FILES = 1_048_576;
 /** An agent needs this many file descriptors besides target connections, for libp2p links, threads and logs. */
 const OWN_FILES = 300;
-/** The resident memory of an agent without its workers, as measured with 1 to 8 load threads. */
-export const AGENT_MIB = 130;
 /**
  * Each request step of a plan takes `AGENT_STEP_KIB` of memory in the agent and `WORKER_STEP_KIB` in each load thread.
  * Both were measured with 5,000 steps that had checks. A thread needed 13 kB, which is rounded up because histograms
@@ -88,12 +90,12 @@ const AGENT_STEP_KIB = 42;
 const WORKER_STEP_KIB = 20;
 
 export function capacityFor(workload: Workload, machines: Machines, push: PushSettings = {}): Capacity {
-  const { demand, cost, steps, maxWorkers } = workload;
+  const { demand, cost, tlsKiB, steps, maxWorkers } = workload;
   const workers = Math.min(Math.max(1, machines.nodeCores - RESERVED_CORES), maxWorkers ?? Infinity);
   const agents = machines.nodes ?? minAgentsFor(workload, machines, workers);
   const limits = limitsOf(workload, machines, workers, agents).sort((a, b) => b.used - a.used);
   const stepsKiB = steps * (AGENT_STEP_KIB + WORKER_STEP_KIB * workers);
-  const iterationsKiB = (cost.vuKiB * demand.iterationsInFlight) / agents;
+  const iterationsKiB = (cost.vuKiB * demand.vus + tlsKiB * demand.connections) / agents;
   const memoryMiB = AGENT_MIB + cost.runMiB + cost.workerMiB * workers + (stepsKiB + iterationsKiB) / 1024;
   return {
     agents,
@@ -102,7 +104,8 @@ export function capacityFor(workload: Workload, machines: Machines, push: PushSe
     perAgent: {
       requestsPerSecond: demand.requestsPerSecond / agents,
       connections: demand.connections / agents,
-      memoryMiB: Math.ceil(memoryMiB / HEADROOM / 128) * 128,
+      usedMemoryMiB: Math.ceil(memoryMiB),
+      memoryMiB: Math.ceil(Math.max(memoryMiB / HEADROOM, minLimitsFor(workers).memoryBytes / MIB) / 128) * 128,
       megabitsPerSecond: megabits(demand, machines) / agents,
     },
     metrics: pushesOf({ ...push, agents, workers, test: workload }),

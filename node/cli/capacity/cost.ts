@@ -13,7 +13,7 @@ export interface Cost {
   /** Extra memory that an agent needs for a run, regardless of the number of workers. */
   readonly runMiB: number;
   readonly workerMiB: number;
-  /** The memory for one VU or one running iteration, including its connection. */
+  /** The memory for one VU or one running iteration, including a connection without TLS. */
   readonly vuKiB: number;
   /** How connections are reused in scenarios that do not set `http.pool`. */
   readonly pool: "shared" | "per-vu" | "per-iteration";

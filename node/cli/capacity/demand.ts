@@ -11,8 +11,10 @@ export interface Demand {
   readonly iterationsPerSecond: number;
   /** The number of iterations in progress at the assumed latency, including those that are in a think-time pause. */
   readonly iterationsInFlight: number;
+  /** The VUs that take memory, which includes idle ones that are preallocated or paced. */
+  readonly vus: number;
   readonly requestsPerSecond: number;
-  /** The number of connections in use at the assumed latency. */
+  /** The number of connections that are open at the assumed latency. */
   readonly connections: number;
   /** The number of connections closed per second. Each one leaves its port in TIME_WAIT. */
   readonly closedPerSecond: number;
@@ -23,6 +25,7 @@ export interface Demand {
 const NONE: Demand = {
   iterationsPerSecond: 0,
   iterationsInFlight: 0,
+  vus: 0,
   requestsPerSecond: 0,
   connections: 0,
   closedPerSecond: 0,
@@ -68,6 +71,7 @@ function maxOf(a: Demand, b: Demand): Demand {
   return {
     iterationsPerSecond: Math.max(a.iterationsPerSecond, b.iterationsPerSecond),
     iterationsInFlight: Math.max(a.iterationsInFlight, b.iterationsInFlight),
+    vus: Math.max(a.vus, b.vus),
     requestsPerSecond: Math.max(a.requestsPerSecond, b.requestsPerSecond),
     connections: Math.max(a.connections, b.connections),
     closedPerSecond: Math.max(a.closedPerSecond, b.closedPerSecond),
@@ -79,6 +83,7 @@ function sum(a: Demand, b: Demand): Demand {
   return {
     iterationsPerSecond: a.iterationsPerSecond + b.iterationsPerSecond,
     iterationsInFlight: a.iterationsInFlight + b.iterationsInFlight,
+    vus: a.vus + b.vus,
     requestsPerSecond: a.requestsPerSecond + b.requestsPerSecond,
     connections: a.connections + b.connections,
     closedPerSecond: a.closedPerSecond + b.closedPerSecond,
@@ -110,19 +115,27 @@ function demandAt(
   const requestsPerSecond = iterationsPerSecond * requests;
   // By Little's law, concurrency equals the arrival rate times the duration.
   const iterationsInFlight = (iterationsPerSecond * iterationMs) / 1000;
-  // A connection that belongs to a VU or an iteration stays open during the pauses.
-  const owned = pool === "shared" ? 0 : iterationsInFlight;
+  const vus = Math.max(iterationsInFlight, keptVus(executor, atMs - startTimeMs));
+  // A connection that belongs to a VU or an iteration stays open during the pauses. A shared pool gets one for each VU
+  // too, unless a ramp keeps them from sending their first requests together.
+  const ofShared = "curve" in executor ? Math.min(vus, executor.connections ?? 0) : "vus" in executor ? vus : 0;
+  const owned = { "per-vu": vus, "per-iteration": Math.max(iterationsInFlight, ofShared), shared: ofShared }[pool];
   const connections = Math.max(owned, (requestsPerSecond * latencyMs) / 1000);
   const closedAtEnd = pool === "per-iteration" && http?.close !== "rst" ? iterationsPerSecond : 0;
   const closedPerSecond = http?.close === "close" ? requestsPerSecond : closedAtEnd;
-  return { iterationsPerSecond, iterationsInFlight, requestsPerSecond, connections, closedPerSecond, atMs };
+  return { iterationsPerSecond, iterationsInFlight, vus, requestsPerSecond, connections, closedPerSecond, atMs };
+}
+
+function keptVus(executor: Executor, elapsedMs: number): number {
+  if (elapsedMs < 0 || elapsedMs >= executorDurationMs(executor)) return 0;
+  if ("curve" in executor) return executor.preAllocatedVUs ?? executor.connections ?? 0;
+  return executor.kind === "ramping-vus" ? usersAt(executor, elapsedMs) : executor.vus;
 }
 
 function iterationRate(executor: Executor, elapsedMs: number, iterationMs: number): number {
   if (elapsedMs < 0 || elapsedMs >= executorDurationMs(executor)) return 0;
   if ("curve" in executor) return curveOf(executor).rateAt(elapsedMs);
-  const users = executor.kind === "ramping-vus" ? usersAt(executor, elapsedMs) : executor.vus;
-  return (users * 1000) / iterationMs;
+  return (keptVus(executor, elapsedMs) * 1000) / iterationMs;
 }
 
 function usersAt({ startVUs, stages }: Extract<Executor, { kind: "ramping-vus" }>, elapsedMs: number): number {

@@ -14,7 +14,7 @@ const WINDOW_SECONDS = 5;
 const SETTLING_SECONDS = 25;
 /** A test that starts less of its planned iterations is held back by its agents or by its target. */
 const MIN_STARTED_FRACTION = 0.9;
-/** Agents are added above this part of their memory. A script's sandbox is ended at 0.7. */
+/** Agents are added above this part of their memory. They shed load from 0.75. */
 const MAX_MEMORY_FRACTION = 0.55;
 /** Growing for memory makes room for this many times the present VUs. */
 const VU_MARGIN = 1.25;

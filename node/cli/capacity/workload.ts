@@ -2,6 +2,7 @@
 
 import { printable } from "../../common/printable.ts";
 import type { Summary } from "../../core/summary-type.ts";
+import { tlsKiBOf } from "../../engine/threads/vu-limit.ts";
 import { requestsOf } from "../../plan/requests.ts";
 import type { Plan } from "../../plan/types.ts";
 import { costTexts } from "../../summary/cost.ts";
@@ -23,7 +24,7 @@ export function estimateOf(
   measured: Summary | null,
   flags: Flags = {},
 ): { workload: Workload; notes: string[] } {
-  const ofRun = measured && figuresOf(measured, usual);
+  const ofRun = measured && figuresOf(measured, { ...usual, vuKiB: usual.vuKiB + tlsKiBOf(plan) });
   const given = { requests: flags.requests ?? ofRun?.requests, thinkMs: flags.thinkMs ?? ofRun?.thinkMs };
   const notes = [
     ...(plan.hasLiveVus
@@ -48,6 +49,8 @@ export function workloadOf(plan: Plan, cost: Cost, latencyMs: number, given: Giv
   return {
     demand: peakDemand(plan, latencyMs, cost.pool, given),
     cost,
+    // A measured cost includes the connections.
+    tlsKiB: cost.isMeasured ? 0 : tlsKiBOf(plan),
     steps: Math.max(requestsOf(plan).length, plan.scenarios.length),
     scenarios: plan.scenarios.length,
     maxWorkers: cost.processes?.maxPerAgent(plan) ?? null,

@@ -8,7 +8,7 @@ import { fileReason } from "../../common/file-errors.ts";
 import { decodeText } from "../../common/text-encoding.ts";
 import { readBoundedBytes } from "../../loader/files/bounded-file.ts";
 import { isMap } from "../../plan/syntax/is-map.ts";
-import { type Fields, YAML } from "./objects.ts";
+import { type Fields, type KubeObject, YAML } from "./objects.ts";
 import { merged, MergeError } from "./strategic-merge.ts";
 
 /** A lasting swarm stores its patch in an annotation, and all annotations of an object may have 256 KiB. */
@@ -18,6 +18,8 @@ export const POLICY_HINT = `Give the pods what is asked for with --patch FILE. F
 /** These variables decide who may command an agent, and what it may do. */
 const GUARDED_VARIABLE = /^LOADSWARM_(API.*|OPERATORS|ALLOW_.*|TOKEN.*|SWARM_KEY)$/;
 const FREE_VARIABLE = /^LOADSWARM_(ZONE|WORKERS)$/;
+/** No selector of the agents uses this label, so a patch may change it. */
+export const PART_OF = "app.kubernetes.io/part-of";
 const OWN_FOLDER = "/etc/loadswarm/";
 
 function malformed(problem: string): LoadswarmError {
@@ -138,7 +140,14 @@ function has(items: readonly Fields[] = [], wanted: Fields): boolean {
   return items.some((item) => isDeepStrictEqual(item, wanted));
 }
 
-/** Returns the labels that the patch adds. The pods' workload gets them too, because many policies ask that of both. */
+/** Returns the labels that the patch adds. */
 export function labelsIn(patch: Fields | undefined): Record<string, string> {
   return merged({}, patch?.["metadata"]?.labels ?? {}, ".labels");
+}
+
+/** Adds the patch's labels to an object, because a policy may ask for them on any kind. Its own labels stay. */
+export function labelled(object: KubeObject, patch: Fields | undefined): KubeObject {
+  const own = object.metadata.labels ?? {};
+  const added = Object.entries(labelsIn(patch)).filter(([name]) => name === PART_OF || !Object.hasOwn(own, name));
+  return { ...object, metadata: { ...object.metadata, labels: { ...own, ...Object.fromEntries(added) } } };
 }

@@ -154,7 +154,11 @@ function ofContainer(pod: KubeObject, observed: Observed): Problem | null {
   const { state, lastState, ready } = agentOf(pod);
   const ended = ready ? undefined : (state?.terminated ?? (state?.waiting && lastState?.terminated));
   if (ended?.reason === "OOMKilled")
-    return { text: "the agents run out of memory", hint: "Give them more with --memory.", limitMs: LASTING_MS };
+    return {
+      text: "the agents run out of memory and are killed (OOMKilled)",
+      hint: "Give them more with --memory.",
+      limitMs: LASTING_MS,
+    };
   if (ended) {
     const hint =
       "Check that --image is loadswarm's and fits the nodes' architecture. With a flag such as --locust, it must contain that tool.";

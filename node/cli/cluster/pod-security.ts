@@ -5,15 +5,17 @@ import type { Kubectl } from "../../client/kubernetes/kubectl.ts";
 import { usageError } from "../../common/errors.ts";
 import { checkRights } from "./namespace.ts";
 import { isMadeByUp, type KubeObject, manifest } from "./objects.ts";
+import { labelled } from "./pod-patch.ts";
+import type { Settings } from "./settings.ts";
 import type { Site } from "./sites.ts";
 import { marked } from "./swarm-objects.ts";
 
 const ENFORCE = "pod-security.kubernetes.io/enforce";
 
-export function namespaceFor(name: string, { mesh }: Site): KubeObject {
+export function namespaceFor(name: string, { mesh, patch }: Settings): KubeObject {
   const namespace = marked(manifest("base/namespace.yaml"), name);
   if (mesh === "node") namespace.metadata.labels![ENFORCE] = "privileged";
-  return namespace;
+  return labelled(namespace, patch);
 }
 
 /**
@@ -23,7 +25,7 @@ export function namespaceFor(name: string, { mesh }: Site): KubeObject {
 export async function relabelled(
   kubectl: Kubectl,
   found: KubeObject,
-  site: Site,
+  site: Settings,
   before: Partial<Site>,
 ): Promise<KubeObject[]> {
   const level = found.metadata.labels?.[ENFORCE] ?? "privileged";

@@ -81,8 +81,11 @@ export function fitted(
   policies: readonly KubeObject[],
 ): (Amounts & { readonly reasons: readonly string[] }) | { readonly refusedBy: Bound } {
   const { pods, maxPods = pods } = demand;
+  const sidecars = sidecarsOf(demand, policies);
   const bounds = policies.flatMap((policy) =>
-    policy.kind === "LimitRange" ? boundsOfRange(resource, policy, demand) : boundsOfQuota(resource, policy, demand),
+    policy.kind === "LimitRange"
+      ? boundsOfRange(resource, policy, sidecars)
+      : boundsOfQuota(resource, policy, demand, sidecars),
   );
   const all = (...kinds: Bound["kind"][]): Bound[] =>
     bounds.filter(({ kind }) => kinds.includes(kind)).sort((a, b) => a.amount - b.amount);
@@ -129,9 +132,26 @@ function lastingIn(pod: Fields | undefined): Fields[] {
   return [...(containers ?? []), ...sidecars];
 }
 
-const sidecarsOf = ({ patch }: Demand): Fields[] => lastingIn(patch).filter(({ name }) => name !== "agent");
+/** Returns the patch's other containers, with the amounts that the LimitRanges give to those that state none. */
+function sidecarsOf({ patch }: Demand, policies: readonly KubeObject[]): Fields[] {
+  const rules: Fields[] = policies.flatMap(({ spec }) => spec.limits ?? []).filter(({ type }) => type === "Container");
+  // The API server has already derived the missing defaults of a LimitRange from its bounds.
+  const defaults = (field: string): Fields[] => rules.map((rule) => rule[field]);
+  const firstOf = (...choices: (Fields | undefined)[]): Fields =>
+    Object.fromEntries(
+      ["cpu", "memory"].map((name) => [name, choices.find((each) => (each?.[name] ?? null) !== null)?.[name]]),
+    );
+  return lastingIn(patch)
+    .filter(({ name }) => name !== "agent")
+    .map(({ resources }) => ({
+      resources: {
+        requests: firstOf(resources?.requests, resources?.limits, ...defaults("defaultRequest")),
+        limits: firstOf(resources?.limits, ...defaults("default")),
+      },
+    }));
+}
 
-function boundsOfRange(resource: Resource, { metadata, spec }: KubeObject, demand: Demand): Bound[] {
+function boundsOfRange(resource: Resource, { metadata, spec }: KubeObject, sidecars: readonly Fields[]): Bound[] {
   const bounds: Bound[] = [];
   for (const rule of (spec.limits ?? []).filter(({ type }: Fields) => type === "Container" || type === "Pod")) {
     const add = (kind: Bound["kind"], field: string, read: (quantity: string) => number): void => {
@@ -139,7 +159,7 @@ function boundsOfRange(resource: Resource, { metadata, spec }: KubeObject, deman
       const text = `the LimitRange ${metadata.name} has ${field} ${resource}=${quantity} for a ${rule.type.toLowerCase()}`;
       if (quantity !== undefined) bounds.push({ kind, amount: read(quantity), isQuota: false, text });
     };
-    const others = rule.type === "Pod" ? sidecarsOf(demand) : [];
+    const others = rule.type === "Pod" ? sidecars : [];
     add("min", "min", (quantity) => Math.ceil(amountOf(resource, quantity) - sumOf(others, "requests", resource)));
     add("max", "max", (quantity) => amountOf(resource, quantity) - sumOf(others, "limits", resource));
     add("ratio", "maxLimitRequestRatio", (quantity) => amountOf("cpu", quantity) / 1000);
@@ -147,7 +167,12 @@ function boundsOfRange(resource: Resource, { metadata, spec }: KubeObject, deman
   return bounds;
 }
 
-function boundsOfQuota(resource: Resource, { metadata, spec, status }: KubeObject, demand: Demand): Bound[] {
+function boundsOfQuota(
+  resource: Resource,
+  { metadata, spec, status }: KubeObject,
+  demand: Demand,
+  sidecars: readonly Fields[],
+): Bound[] {
   const scopes = [
     ...(spec.scopes ?? []).map((scopeName: string) => ({ scopeName, operator: "Exists" })),
     ...(spec.scopeSelector?.matchExpressions ?? []),
@@ -161,7 +186,7 @@ function boundsOfQuota(resource: Resource, { metadata, spec, status }: KubeObjec
     const freed = sumOf(containers, side, resource);
     const room = amountOf(resource, spec.hard[name]) - Math.max(0, amountOf(resource, used) - freed);
     const text = `the quota ${metadata.name} has ${name}=${spec.hard[name]}, of which ${used} is used`;
-    const amount = room / demand.pods - sumOf(sidecarsOf(demand), side, resource);
+    const amount = room / demand.pods - sumOf(sidecars, side, resource);
     return { kind: side === "limits" ? "max" : "max request", amount, isQuota: true, text };
   });
 }

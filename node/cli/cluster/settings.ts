@@ -8,6 +8,7 @@ import { usageError } from "../../common/errors.ts";
 import type { Io } from "../../common/io.ts";
 import { printable } from "../../common/printable.ts";
 import type { Summary } from "../../core/summary-type.ts";
+import { defaultMemoryMiB } from "../../engine/budget/sizes.ts";
 import type { Plan } from "../../plan/types.ts";
 import { PROGRAMS } from "../../tools/flags.ts";
 import { COMMAND_SPECS } from "../args/command-specs.ts";
@@ -47,6 +48,8 @@ export interface Settings extends Site, Placement, PushSettings {
   readonly historyClaim: string;
   /** True if the cluster assigns user ids, as OpenShift does. The pods then specify none. */
   readonly assignsUserIds: boolean;
+  /** The pods do without these of their sysctls. */
+  readonly forbiddenSysctls?: readonly string[];
 }
 
 export const DEFAULTS: Settings = {
@@ -54,7 +57,7 @@ export const DEFAULTS: Settings = {
   isDaemonSet: false,
   replicas: 3,
   millicores: 2000,
-  memoryMiB: 1024,
+  memoryMiB: defaultMemoryMiB(2),
   allowTargets: [],
   remoteWriteUrl: "",
   pullSecret: "",
@@ -119,6 +122,12 @@ export function givenSettings(values: Invocation<"up">["values"]): Partial<Setti
 function checkSecret(name: string): string {
   if (!SECRET_NAMES.includes(name)) return checkObjectName("--secret", name);
   throw usageError(`--secret ${name} would let every test read the swarm's keys`, "Give a Secret of your own.");
+}
+
+/** Returns the memory of agents that get more cores without --memory. It is never lowered, since a user may have set it. */
+export function memoryFor(millicores: number, earlier: Settings): number {
+  const hasMoreCores = millicores > Math.max(earlier.millicores, DEFAULTS.millicores);
+  return Math.max(earlier.memoryMiB, hasMoreCores ? defaultMemoryMiB(millicores / 1000) : 0);
 }
 
 /** The usual limit is in whole cores, because a fraction throttles a load thread in the middle of a request. */

@@ -13,7 +13,7 @@ import {
   withoutUserIds,
 } from "./objects.ts";
 import { placed } from "./placement.ts";
-import { labelsIn, patched } from "./pod-patch.ts";
+import { labelled, PART_OF, patched } from "./pod-patch.ts";
 import { quantityOf } from "./resource-policies.ts";
 import { cpuLimitOf, imageOf, programsOf, type Settings } from "./settings.ts";
 import { atSite, meshPolicies } from "./sites.ts";
@@ -52,7 +52,7 @@ export function swarmObjects(namespace: string, settings: Settings, operator: st
     ...overlay.map((object) =>
       "template" in object["spec"] ? customised(withAgents(object, settings, config), settings) : object,
     ),
-  ].map((object) => marked(object, namespace));
+  ].map((object) => labelled(marked(object, namespace), settings.patch));
 }
 
 function pullSecretsOf({ pullSecret }: Settings): Fields {
@@ -94,6 +94,8 @@ function withAgents(workload: KubeObject, settings: Settings, config: KubeObject
     limits: { cpu: quantityOf("cpu", cpuLimitOf(settings)), memory },
   };
   Object.assign(pod, pullSecretsOf(settings), placed(pod, settings));
+  const sysctls = pod.securityContext.sysctls.filter(({ name }: Fields) => !settings.forbiddenSysctls?.includes(name));
+  pod.securityContext.sysctls = sysctls.length > 0 ? sysctls : undefined;
   if (settings.assignsUserIds) pod.securityContext = withoutUserIds(pod.securityContext);
   if (settings.historyClaim !== "") {
     const state = { name: "state", persistentVolumeClaim: { claimName: settings.historyClaim } };
@@ -111,16 +113,15 @@ export function customised(workload: KubeObject, { patch, secrets = [], tolerati
   if (patch === undefined && secrets.length === 0) return workload;
   if (tolerations.length > 0 && patch?.["spec"]?.tolerations !== undefined)
     throw usageError("--patch would replace the tolerations of --toleration", "Give all of them in one place.");
-  const { metadata, spec } = workload;
+  const { spec } = workload;
   const usual = secrets.length === 0 ? spec.template : merged(spec.template, secretsPatch(secrets));
-  const template = structuredClone(patched(usual, patch ?? {}, "app.kubernetes.io/part-of"));
+  const template = structuredClone(patched(usual, patch ?? {}, PART_OF));
   const [{ env, resources }] = template["spec"].containers;
   const workers = env.find(({ name }: Fields) => name === "LOADSWARM_WORKERS")?.valueFrom?.resourceFieldRef;
   // Without a limit, the agent would start a load thread for each core of its node.
   if (workers !== undefined && resources.limits?.cpu === undefined) workers.resource = "requests.cpu";
   template["metadata"].annotations[CHECKSUM] = checksumOf([usual, patch]);
-  const labels = { ...metadata.labels, ...labelsIn(patch) };
-  return { ...workload, metadata: { ...metadata, labels }, spec: { ...spec, template } };
+  return { ...workload, spec: { ...spec, template } };
 }
 
 function secretsPatch(secrets: readonly string[]): Fields {

@@ -7,6 +7,7 @@ import { statedUser } from "../../client/endpoint.ts";
 import { AGENT_LABEL, OWNER_ANNOTATION } from "../../client/kubernetes/pods.ts";
 import { keysBeside } from "./keys.ts";
 import { API_SERVICE, type Fields, type KubeObject, MANAGED_BY, NOT_EVICTED } from "./objects.ts";
+import { labelled } from "./pod-patch.ts";
 import type { Settings } from "./settings.ts";
 import { customised, marked, swarmObjects } from "./swarm-objects.ts";
 
@@ -63,5 +64,6 @@ export function testObjects(
     template: { ...pod, spec: { ...pod.spec, restartPolicy: "Never" } },
   };
   const job = { apiVersion: "batch/v1", kind: "Job", metadata: agents.metadata, spec };
-  return [job, ...all.filter((object) => object !== deployment), agents];
+  const owned = [...all.filter((object) => object !== deployment), agents];
+  return [labelled(job, settings.patch), ...owned.map((object) => labelled(object, settings.patch))];
 }

@@ -26,6 +26,7 @@ import type { KubeObject } from "./objects.ts";
 import { POLICY_HINT } from "./pod-patch.ts";
 import { shortageOf, untilOneSwarm } from "./rollout.ts";
 import { described, type Settings } from "./settings.ts";
+import { fitSysctls } from "./sysctls.ts";
 import { DEADLINE_MARGIN_SECONDS, NAME_LABEL, testObjects } from "./test-objects.ts";
 
 export const TEST_RESOURCES = ["jobs.batch", ...RESOURCES.filter((resource) => resource !== "daemonsets.apps")];
@@ -74,7 +75,7 @@ export class TestSwarm {
   async start(settings: Settings, plan: Plan | null, maxAgents: number | null, timeoutMs: number): Promise<Directory> {
     const kubectl = this.#kubectl;
     const { signal } = this.#ending;
-    const objects = testObjects(kubectl.place.namespace, this.name, settings);
+    const objects = testObjects(kubectl.place.namespace, this.name, await fitSysctls(kubectl, settings, this.#note));
     if (settings.patch !== undefined) await checkPatched(kubectl, objects);
     signal.throwIfAborted();
     this.#note(`starting ${described(settings)} as ${this.name} in ${placeText(kubectl.place)}`);
@@ -110,11 +111,13 @@ export class TestSwarm {
     if (!isInterrupted && (await this.#mayHoldResult(code)) && !signal.aborted) return this.#sayHowToFetch();
     const summary = this.#summary;
     const lacksLoad = summary !== null && (summary.agents.lost > 0 || shortfallsOf(summary).length > 0);
-    if (code === EXIT.rateNotMet || code === EXIT.unreachable || lacksLoad)
+    if (code === EXIT.rateNotMet || code === EXIT.unreachable || lacksLoad) {
+      await this.#directory?.warnOfKills?.(0);
       await saveLogs(this.#kubectl, this.name, logFile, signal).then(
         (isSaved) => isSaved && this.#say(`the agents' logs are saved in ${logFile}`),
         ({ message }: Error) => this.#say(`warning: the agents' logs are not saved: ${message}`),
       );
+    }
     await this.#remove(signal);
   }
 

@@ -5,6 +5,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import type { Agent } from "../../agent/agent.ts";
 import type { AgentConfig } from "../../agent/config/config.ts";
 import { usableCores } from "../../agent/config/cores.ts";
+import { PhaseWait } from "../../agent/phase-wait.ts";
 import { checkPlanAtStart, publishAtStart } from "../../agent/publish-at-start.ts";
 import { stopIfLast } from "../../agent/stop-if-last.ts";
 import { EXIT } from "../../common/errors.ts";
@@ -70,7 +71,9 @@ export async function command({ values, io }: Invocation<"agent">): Promise<numb
     const isRemoved = idleMs !== null && count > 0;
     const code = isRemoved ? EXIT.interrupted : EXIT.pass;
     leaving.abort();
-    const left = (isRemoved ? stopIfLast(agent).finally(leave) : leave()).then(
+    // A command that has started this agent closes the IPC channel when it gives up its run.
+    const phase = new PhaseWait(() => !hasCrashed && process.connected !== false && agent.isInPhase());
+    const left = (isRemoved ? stopIfLast(agent, phase).finally(() => leave(phase)) : leave(phase)).then(
       () => (hasCrashed ? EXIT.internal : code),
       (cause: unknown) => {
         if (!hasCrashed) throw cause;

@@ -91,7 +91,7 @@ function text(
   return `${[
     `${printable(file)}, at peak: ${number(demand.requestsPerSecond)} requests/s (${formatDuration(Math.round(demand.atMs))} after its start), ${number(demand.iterationsPerSecond)} iterations/s, ${number(demand.connections)} connections`,
     `  ${number(agents)} agents of ${workers} ${workerNoun}, on nodes of ${cores} cores`,
-    `  each  ${number(perAgent.requestsPerSecond)} requests/s, ${number(perAgent.connections)} connections, ${number(perAgent.megabitsPerSecond)} Mbit/s; memory limit ${number(perAgent.memoryMiB)} MiB`,
+    `  each  ${number(perAgent.requestsPerSecond)} requests/s, ${number(perAgent.connections)} connections, ${number(perAgent.megabitsPerSecond)} Mbit/s, ${number(perAgent.usedMemoryMiB)} MiB; memory limit ${number(perAgent.memoryMiB)} MiB`,
     `  remote write  ${number(metrics.samplesPerSecond)} samples/s, ${bytes(metrics.bytesPerSecond)}/s (${metrics.seriesPerAgent} series per agent)`,
     "",
     ...table,

@@ -29,13 +29,23 @@ import {
 } from "../cluster/namespace.ts";
 import { isMadeByUp, JOB_LABELS, type KubeObject, nameOf, someOf, yamlOf } from "../cluster/objects.ts";
 import { checkOneTest, type Cli, runOneTest } from "../cluster/one-test.ts";
+import { labelled } from "../cluster/pod-patch.ts";
 import { namespaceFor, relabelled } from "../cluster/pod-security.ts";
 import { readPolicies } from "../cluster/resource-policies.ts";
 import { type Formed, swarmClient, untilOneSwarm } from "../cluster/rollout.ts";
 import { secretKeys } from "../cluster/run-secrets.ts";
-import { DEFAULTS, described, givenSettings, pushLines, type Settings, sizeFor } from "../cluster/settings.ts";
+import {
+  DEFAULTS,
+  described,
+  givenSettings,
+  memoryFor,
+  pushLines,
+  type Settings,
+  sizeFor,
+} from "../cluster/settings.ts";
 import { checkSite, joinAddresses, MESH_POLICY } from "../cluster/sites.ts";
 import { marked, SETTINGS, swarmObjects } from "../cluster/swarm-objects.ts";
+import { fitSysctls } from "../cluster/sysctls.ts";
 import { testObjects } from "../cluster/test-objects.ts";
 import type { Invocation } from "../invocation.ts";
 import { loadSource } from "../source/load-source.ts";
@@ -89,9 +99,10 @@ async function startOrChange(invocation: Invocation<"up">): Promise<number> {
   const existing = found === null ? [] : await list(kubectl, [...RESOURCES, "pods"]);
   const own = existing.filter(isMadeByUp);
   const { settings: wanted, room } = await settingsIn(kubectl, invocation, given, own);
-  const settings = fitAgents(wanted, wanted.isDaemonSet ? room.replaced.length : wanted.replicas, room);
+  const sized = fitAgents(wanted, wanted.isDaemonSet ? room.replaced.length : wanted.replicas, room);
+  const settings = found === null ? sized : await fitSysctls(kubectl, sized, say);
   const keys = await keysOf(invocation, place, settings, own);
-  const secrets = keys.missing.map((secret) => marked(secret, namespace));
+  const secrets = keys.missing.map((secret) => labelled(marked(secret, namespace), settings.patch));
   const objects = swarmObjects(namespace, settings, keys.operator);
   checkOthers(kubectl, existing, [...secrets, ...objects]);
   if (settings.historyClaim !== "") await checkClaim(kubectl, settings.historyClaim, io);
@@ -122,7 +133,10 @@ async function startOrChange(invocation: Invocation<"up">): Promise<number> {
     // Use `create`, which fails if a concurrent `up` has made the Secrets. `apply` would overwrite their keys.
     const created = [...(found === null ? [namespaceFor(namespace, settings)] : []), ...secrets];
     if (created.length > 0) await send(kubectl, ["create", "--validate=false"], created);
-    await send(kubectl, APPLY, [...changedNamespace, ...objects]);
+    // The cluster's policies can be tried only in a namespace that exists.
+    const allowed =
+      found === null ? swarmObjects(namespace, await fitSysctls(kubectl, settings, say), keys.operator) : objects;
+    await send(kubectl, APPLY, [...changedNamespace, ...secretLabels(own, settings), ...allowed]);
     if (closesMesh) await kubectl.run(["delete", MESH_POLICY, "--ignore-not-found"]);
     const client = swarmClient(kubectl, io);
     const swarm = await untilOneSwarm({ kubectl, client, site: settings, timeoutMs: values.timeout, say, signal });
@@ -132,6 +146,12 @@ async function startOrChange(invocation: Invocation<"up">): Promise<number> {
     io.stdout.write(printableLines(resultText(place, settings, swarm, values.for ?? "FILE")));
     return EXIT.pass;
   });
+}
+
+/** Returns what gives the existing Secrets the labels of the patch. It has no data, so applying it keeps their keys. */
+function secretLabels(own: readonly KubeObject[], { patch }: Settings): KubeObject[] {
+  const names = patch === undefined ? [] : SECRET_NAMES.filter((name) => secretIn(own, name) !== undefined);
+  return names.map((name) => labelled({ apiVersion: "v1", kind: "Secret", metadata: { name } }, patch));
 }
 
 function resultText(place: Place, settings: Settings, { pods, others }: Formed, test: string): string {
@@ -212,7 +232,9 @@ async function settingsOf(
   const live: number | undefined = own.find(({ kind }) => kind === "Deployment")?.["spec"].replicas;
   const replicas = isDaemonSet ? (live ?? 0) : live || (before.replicas ?? DEFAULTS.replicas);
   const asked = { ...given, ...sizeInPatch({ ...before, ...given }.patch, given) };
-  const usual = { ...DEFAULTS, ...(isOnLaptop(place) && LAPTOP_SIZE), ...before, replicas, ...asked };
+  const earlier = { ...DEFAULTS, ...(isOnLaptop(place) && LAPTOP_SIZE), ...before };
+  const memoryMiB = memoryFor(asked.millicores ?? earlier.millicores, earlier);
+  const usual = { ...earlier, memoryMiB, replicas, ...asked };
   checkSite(usual);
   const replaced = own.filter(({ kind, status }) => kind === "Pod" && !/Failed|Succeeded/.test(status?.phase));
   const room: Room = {

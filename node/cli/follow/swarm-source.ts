@@ -2,6 +2,7 @@
 
 import { stringify } from "node:querystring";
 import type { Duplex } from "node:stream";
+import { setTimeout as sleep } from "node:timers/promises";
 import type { Dispatcher } from "undici";
 import type { RunView } from "../../agent/run-view.ts";
 import {
@@ -20,6 +21,7 @@ import { FailoverClient, type FailoverOptions } from "../../client/failover.ts";
 import { LoadswarmError, usageError } from "../../common/errors.ts";
 import type { Io } from "../../common/io.ts";
 import { MAX_UNPACKED_BYTES } from "../../common/packed-json.ts";
+import { hasEnded } from "../../summary/exit-code.ts";
 import { warn } from "../warnings.ts";
 import type { RunSource } from "./follow.ts";
 import type { IoWithSwarm } from "./own-swarm.ts";
@@ -30,6 +32,8 @@ import { type ClientValues, tokenOf } from "./token.ts";
 const SAMPLES_TIMEOUT_MS = 15_000;
 /** The summary waits while the verdict is stored, so the attempts end early. */
 const VERDICT_GIVE_UP_MS = 5000;
+/** The result of a run that has lost agents waits at most this long for Kubernetes to say why. */
+const KILLS_WAIT_MS = 5000;
 
 /** In a Kubernetes Job, this variable holds the address at which users reach the swarm. */
 export const JOB_SWARM = "JOB_SWARM";
@@ -77,6 +81,7 @@ export function swarmSource(client: FailoverClient, run: string, plan?: string):
   // Polled requests try each agent at most once. An error response is final, because all agents would give the same.
   const askAny = (request: Call) => client.firstResponse((endpoint) => call(endpoint, request));
   const members = async () => (await fetchMembers({ call: askAny })).members;
+  let lost = 0;
   return {
     run,
     async logs(after) {
@@ -119,7 +124,22 @@ export function swarmSource(client: FailoverClient, run: string, plan?: string):
       return data === null ? null : JSON.stringify(data);
     },
     isOutOfReach: () => client.isOutOfReach,
-    summary: (tablesAtSeconds) => fetchSummary(client, run, tablesAtSeconds),
+    async summary(tablesAtSeconds) {
+      const summary = await fetchSummary(client, run, tablesAtSeconds).catch(async (error: unknown) => {
+        // Agents that have restarted no longer know the run.
+        if (error instanceof LoadswarmError && error.code === "RUN_UNKNOWN") await client.warnOfKills(Date.now());
+        throw error;
+      });
+      const { agents, durationSeconds } = summary;
+      const warnOfKills = () => client.warnOfKills(Date.now() - 1000 * durationSeconds);
+      // Kubernetes may learn of a kill later than the swarm, so it is asked again at the end. That wait is short, and
+      // there is none before the end, because a silent API server must delay neither the result nor a stop.
+      if (agents.lost > 0 && hasEnded(summary))
+        await Promise.race([warnOfKills(), sleep(KILLS_WAIT_MS, null, { ref: false })]);
+      else if (agents.lost > lost) void warnOfKills();
+      lost = agents.lost;
+      return summary;
+    },
     async keepVerdict(verdict) {
       const request = { method: "PUT", path: `${runPath(run)}/verdict`, body: JSON.stringify(verdict) };
       await client.call({ ...request, isGathered: true }, VERDICT_GIVE_UP_MS);

@@ -75,15 +75,16 @@ export class AgentProcess {
 
   /** Sends SIGTERM, then SIGKILL if leaving takes too long. Resolves when the process has exited. */
   async leave(): Promise<void> {
-    await end(this.#child);
+    await end(this.#child, true);
   }
 }
 
-async function end(child: ChildProcess): Promise<void> {
+async function end(child: ChildProcess, mayFinishPhase: boolean): Promise<void> {
   if (child.exitCode !== null || child.signalCode !== null) return;
   const exited = once(child, "exit");
-  // Windows ends a process at once for any signal, but an agent also leaves when its IPC channel closes.
-  if (process.platform !== "win32") child.kill("SIGTERM");
+  // Windows ends a process at once for any signal, but an agent also leaves when its IPC channel closes. It then
+  // does not wait for its setup or teardown.
+  if (mayFinishPhase && process.platform !== "win32") child.kill("SIGTERM");
   else if (child.connected) child.disconnect();
   const timer = setTimeout(() => child.kill("SIGKILL"), LEAVE_MS);
   await exited;
@@ -140,7 +141,7 @@ export class AgentProcesses {
   /** Stops all child agents, gracefully if they leave in time. */
   async end(): Promise<void> {
     this.#isEnding = true;
-    await Promise.all([...this.#children].map(end));
+    await Promise.all([...this.#children].map((child) => end(child, false)));
     process.off("exit", this.#killAll);
   }
 }

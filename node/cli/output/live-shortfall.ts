@@ -6,6 +6,8 @@ import { listedAgentsText } from "../../summary/agents.ts";
 import { hasTooFewVus } from "../../summary/cost.ts";
 import { onOneLine } from "../../summary/failures.ts";
 import { counted } from "../../summary/format.ts";
+import { isHeldUpByTarget } from "../../summary/silence.ts";
+import { LATE_LIMIT_ADVICE } from "../../summary/missing-load.ts";
 
 /** A rate below this fraction of the planned rate is too slow. Callers also allow one iteration for rounding. */
 export const MIN_RATE_FRACTION = 0.95;
@@ -17,7 +19,7 @@ const MIN_SECONDS_BEHIND = 2;
 const DROP_TEXTS: ReadonlyMap<string, string> = new Map([
   ["max_vus", "all VUs are busy, so iterations are dropped; raise maxVUs"],
   ["vus_elsewhere", "the free VUs are on other agents, so iterations are dropped; raise maxVUs or use fewer agents"],
-  ["no_connection", "no connection is free, so iterations are dropped"],
+  ["no_connection", "the agents hold all the requests that they can, so iterations are dropped"],
 ]);
 
 export class LiveShortfall {
@@ -70,8 +72,9 @@ export class LiveShortfall {
 }
 
 function overloadText(summary: Summary): string {
+  if (isHeldUpByTarget(summary)) return "the target has left requests unanswered, and the generator is overloaded";
   const advice = hasTooFewVus(summary) ? "more agents cannot help, so raise maxVUs" : "add agents or CPU";
-  return `the generator is overloaded; ${advice}`;
+  return `the generator is overloaded; ${advice}; ${LATE_LIMIT_ADVICE}`;
 }
 
 function recentPoints({ current, recent, series }: Summary): SeriesPoint[] {

@@ -4,6 +4,7 @@ import type { Io } from "../../common/io.ts";
 import {
   BACKEND_HEADER,
   DRY_RUN,
+  LATE_LIMIT,
   MAX_FILES_SIZE,
   MIN_AGENTS,
   OWN_CLIENT,
@@ -33,6 +34,7 @@ export const SWARM_FLAGS: readonly OptionSpec[] = [
   ZONES,
   ...OWN_CLIENT,
   BACKEND_HEADER,
+  LATE_LIMIT,
   AGENTS,
   ...ENGINE,
   ...INCLUDES,

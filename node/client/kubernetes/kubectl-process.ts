@@ -8,6 +8,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { isatty } from "node:tty";
 import { fileURLToPath } from "node:url";
+import { ignoresHangups } from "../../common/hangup.ts";
 import type { Io } from "../../common/io.ts";
 
 const TETHER = fileURLToPath(new URL("./tether.ts", import.meta.url));
@@ -53,7 +54,7 @@ export class KubectlProcess {
     input?: Input,
   ) {
     const { LOADSWARM_TOKEN: _token, ...others } = env;
-    this.#leadsGroup = !(isForeground && isatty(0)) && process.platform !== "win32";
+    this.#leadsGroup = !(isForeground && isatty(0) && !ignoresHangups()) && process.platform !== "win32";
     const files = input?.mayPrompt && isatty(0) && process.platform !== "win32" ? [unnamedFile(input.text)] : [];
     const isPiped = input !== undefined && files.length === 0;
     const filename = input === undefined ? [] : [`--filename=${isPiped ? "-" : "/dev/fd/4"}`];

@@ -3,6 +3,7 @@
 import type { KeyObject } from "node:crypto";
 import { LoadswarmError, usageError } from "../../common/errors.ts";
 import type { Io } from "../../common/io.ts";
+import { printableLines } from "../../common/printable.ts";
 import { decodeText } from "../../common/text-encoding.ts";
 import { exchange, SilenceError } from "../client.ts";
 import type { Directory, Endpoint } from "../endpoint.ts";
@@ -15,6 +16,7 @@ import {
   agentPodOf,
   chooseSwarm,
   type FoundSwarm,
+  MEMORY_HINT,
   noAgent,
   noReadyAgent,
   type PodObject,
@@ -40,7 +42,7 @@ export async function podDirectory(
   io: Io,
 ): Promise<Directory> {
   const [namespace, wanted = null] = address.slice("k8s://".length).split("/");
-  return new PodDirectory(await Kubectl.open(namespace!, context, io), wanted, token);
+  return new PodDirectory(await Kubectl.open(namespace!, context, io), wanted, token, io);
 }
 
 /** Lists the swarms of a namespace, with those of `up --rm`. */
@@ -60,10 +62,15 @@ class PodDirectory implements Directory {
   readonly #failedAtMs = new Map<string, number>();
   /** The token that each Secret had when it was last read. */
   readonly #lastTokens = new Map<string, string | null>();
+  readonly #io: Io;
+  readonly #openedAtMs = Date.now();
+  /** The user has been told that these pods were killed for their memory. */
+  readonly #killed = new Set<string>();
   #swarm: string | null = null;
   #listing: Promise<readonly string[]> | null = null;
 
-  constructor(kubectl: Kubectl, wanted: string | null, token: string | null) {
+  constructor(kubectl: Kubectl, wanted: string | null, token: string | null, io: Io) {
+    this.#io = io;
     this.#kubectl = kubectl;
     this.#wanted = wanted;
     this.#token = token;
@@ -88,14 +95,39 @@ class PodDirectory implements Directory {
     return (await import("./operator-key.ts")).readOperatorSecret(this.#kubectl, testSwarmOf(this.#wanted));
   }
 
+  async warnOfKills(sinceMs: number): Promise<void> {
+    // The run's result must not depend on whether the API server responds.
+    const all = await this.#readPods().catch(() => []);
+    const own = all.filter(({ swarm }) => swarm === this.#swarm);
+    this.#warnOfKills(own, Math.min(sinceMs, this.#openedAtMs));
+  }
+
+  #warnOfKills(pods: readonly AgentPod[], sinceMs: number): void {
+    // Kubernetes rounds the time down to a second.
+    const killed = pods.filter(
+      ({ name, memoryKill }) => memoryKill !== null && memoryKill.atMs + 1000 > sinceMs && !this.#killed.has(name),
+    );
+    const [first] = killed;
+    if (first === undefined) return;
+    for (const { name } of killed) this.#killed.add(name);
+    const subject = `the pod ${first.name} ${killed.length === 1 ? "was" : `and ${killed.length - 1} more were`}`;
+    this.#io.stderr.write(
+      printableLines(`warning: ${subject} ${first.memoryKill!.text} (OOMKilled)\n  ${MEMORY_HINT}\n`),
+    );
+  }
+
+  async #readPods(): Promise<AgentPod[]> {
+    const selector = `--selector=${AGENT_LABEL}=${testSwarmOf(this.#wanted) ?? "true"}`;
+    return (await this.#kubectl.get<{ items: PodObject[] }>("pods", selector)).items.map(agentPodOf);
+  }
+
   async #list(): Promise<readonly string[]> {
     const { place } = this.#kubectl;
-    const selector = `--selector=${AGENT_LABEL}=${testSwarmOf(this.#wanted) ?? "true"}`;
-    const { items } = await this.#kubectl.get<{ items: PodObject[] }>("pods", selector);
-    const all = items.map(agentPodOf);
+    const all = await this.#readPods();
     if (all.length > 0) this.#swarm ??= chooseSwarm(all, this.#wanted, place);
     else if (this.#swarm === null) await this.#checkNamespace();
     const own = all.filter(({ swarm }) => this.#swarm === null || swarm === this.#swarm);
+    this.#warnOfKills(own, this.#openedAtMs);
     const ready = new Map(own.filter((pod) => pod.whyNotReady === null).map((pod) => [`pod/${pod.name}`, pod]));
     for (const [name, route] of this.#routes) if (!ready.has(name)) route.then((each) => each.close!()).catch(() => {});
     if (ready.size === 0) await this.#checkJob();

@@ -16,6 +16,14 @@ export const newTestSwarmName = (): string => `loadswarm-test-${crypto.randomUUI
 export const testSwarmOf = (name: string | null): string | undefined =>
   name?.match(/^loadswarm-test-[\da-f]{8}\b/)?.[0];
 
+export const MEMORY_HINT =
+  "Raise --memory of `loadswarm up`, the chart's resources.memory, or the limit in the manifests.";
+
+interface ContainerState {
+  readonly waiting?: { readonly reason?: string };
+  readonly terminated?: { readonly reason?: string; readonly finishedAt?: string };
+}
+
 /** The fields of a Kubernetes Pod that this module reads. */
 export interface PodObject {
   readonly metadata: {
@@ -28,13 +36,21 @@ export interface PodObject {
   };
   readonly spec: {
     readonly nodeName?: string;
-    readonly containers: readonly { readonly env?: readonly { readonly name: string; readonly value?: string }[] }[];
+    readonly containers: readonly {
+      readonly name?: string;
+      readonly resources?: { readonly limits?: { readonly memory?: string } };
+      readonly env?: readonly { readonly name: string; readonly value?: string }[];
+    }[];
     readonly volumes?: readonly { readonly name: string; readonly secret?: { readonly secretName?: string } }[];
   };
   readonly status?: {
     readonly phase?: string;
     readonly conditions?: readonly { readonly type: string; readonly status: string; readonly reason?: string }[];
-    readonly containerStatuses?: readonly { readonly state?: { readonly waiting?: { readonly reason?: string } } }[];
+    readonly containerStatuses?: readonly {
+      readonly name?: string;
+      readonly state?: ContainerState;
+      readonly lastState?: ContainerState;
+    }[];
   };
 }
 
@@ -59,6 +75,7 @@ export interface AgentPod {
   readonly swarm: string;
   /** This is null if the pod is ready. */
   readonly whyNotReady: string | null;
+  readonly memoryKill: MemoryKill | null;
   readonly apiPort: number;
   readonly tokenSecret: string | null;
 }
@@ -75,9 +92,25 @@ export function agentPodOf(pod: PodObject): AgentPod {
     createdAt: creationTimestamp,
     swarm: `${variable("LOADSWARM_JOIN_DNS")} ${secret("swarm-key")}`,
     whyNotReady: whyNotReady(pod),
+    memoryKill: memoryKillOf(pod),
     apiPort: Number(/:(\d+)$/.exec(variable("LOADSWARM_API"))?.[1] ?? DEFAULT_API_PORT),
     tokenSecret: secret("api-tokens"),
   };
+}
+
+interface MemoryKill {
+  readonly atMs: number;
+  readonly text: string;
+}
+
+/** Returns null unless the pod's agent last ended for lack of memory. It may have been started again since. */
+function memoryKillOf({ spec, status }: PodObject): MemoryKill | null {
+  const { state, lastState } = status?.containerStatuses?.find(({ name }) => name === "agent") ?? {};
+  const { reason, finishedAt = "" } = state?.terminated ?? lastState?.terminated ?? {};
+  if (reason !== "OOMKilled") return null;
+  const limit = spec.containers.find(({ name }) => name === "agent")?.resources?.limits?.memory;
+  const text = `killed for lack of memory${limit === undefined ? "" : ` with a limit of ${limit}`}`;
+  return { atMs: Date.parse(finishedAt) || 0, text };
 }
 
 /** Returns null if the pod is ready. */
@@ -169,9 +202,11 @@ function remedyFor(workload: Workload | undefined, place: Place): string {
 
 export function noReadyAgent(pods: readonly AgentPod[], place: Place): LoadswarmError {
   const states = Array.from(
-    Map.groupBy(pods, (pod) => pod.whyNotReady),
+    Map.groupBy(pods, (pod) => pod.memoryKill?.text ?? pod.whyNotReady),
     ([why, { length }]) => `${length} ${why}`,
   );
-  const hint = `Wait for the pods to start, or see what stops them: ${kubectlText(place, `describe pod ${pods[0]!.name}`)}`;
+  const hint = pods.some(({ memoryKill }) => memoryKill !== null)
+    ? MEMORY_HINT
+    : `Wait for the pods to start, or see what stops them: ${kubectlText(place, `describe pod ${pods[0]!.name}`)}`;
   return new LoadswarmError("UNREACHABLE", `no agent is ready in ${placeText(place)} (${states.join(", ")})`, hint);
 }

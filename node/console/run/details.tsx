@@ -16,14 +16,15 @@ import { type Column, figures, Table } from "../base/table.tsx";
 const NAME: Column<{ name: string }> = { title: "Name", kind: "wide", value: ({ name }) => name };
 const nameOf = ({ name }: { name: string }): string => name;
 
-export function Failures({ summary: { failures = [], traceLink } }: { summary: Summary }): VNode {
+export function Failures({ summary }: { summary: Summary }): VNode {
+  const { failures = [], traceLink } = summary;
   if (failures.length === 0) return <Empty>Nothing has failed.</Empty>;
   const explained = (failure: Failure) => (
     <>
       <span class="bad">{causeOf(failure)}</span>
       {sampleOf(failure) !== null && <code class="sample">{sampleOf(failure)}</code>}
       {failure.traceId !== undefined && <p>trace {traceOf(traceLink, failure.traceId)}</p>}
-      {hintFor(failure) !== null && <p class="faint">{hintFor(failure)}</p>}
+      {hintFor(failure, summary) !== null && <p class="faint">{hintFor(failure, summary)}</p>}
     </>
   );
   return (

@@ -122,11 +122,11 @@ export class Capacity {
 
 /**
  * Returns the weight factor that shrinks this agent's `share` of the load to about `kept` times its size. Lowering a
- * weight also lowers the total, so an agent with over half of the load needs a factor below `kept`. An agent with a
- * smaller share simply uses `kept`, since all agents may be saturated.
+ * weight also lowers the total, so an agent with over a fifth of the load needs a factor below `kept`. An agent with a
+ * smaller share simply uses `kept`, whose margin covers the difference.
  */
 function weightFactor(kept: number, share: number): number {
-  return share <= 0.5 || share >= 1 ? kept : (kept * (1 - share)) / (1 - share * kept);
+  return share <= 0.2 || share >= 1 ? kept : (kept * (1 - share)) / (1 - share * kept);
 }
 
 /**

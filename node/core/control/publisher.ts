@@ -3,6 +3,7 @@
 import { requiredLevel } from "../../plan/required-level.ts";
 import { durationMs } from "../../plan/schedule/duration.ts";
 import { MAX_FACTORS, type Ramp } from "../../plan/schedule/scaling.ts";
+import { PLACEMENT_LEVEL, planAtLevel } from "../../plan/schedule/vu-placement.ts";
 import { maySpread, SPREAD_LEVEL } from "../../plan/schedule/vu-turns.ts";
 import type { Plan } from "../../plan/types.ts";
 import { missingZones } from "../../plan/zones.ts";
@@ -12,7 +13,16 @@ import type { Membership } from "../membership/membership.ts";
 import type { LineageId, RunControl, RunId, RunRecord, RunSpec } from "../records.ts";
 import { toAcknowledge } from "../runs/decision-record.ts";
 import { needsPreparation } from "../runs/phase-record.ts";
-import { amended, endAtMs, firstControl, isActive, isDraining, notAfterOf, withdrawn } from "../runs/run-record.ts";
+import {
+  amended,
+  atLevel,
+  endAtMs,
+  firstControl,
+  isActive,
+  isDraining,
+  notAfterOf,
+  withdrawn,
+} from "../runs/run-record.ts";
 import type { Runs } from "../runs/runs.ts";
 import { changedFrom, withRamp } from "../runs/scale-factors.ts";
 import { tooOldIn } from "../view/levels.ts";
@@ -63,7 +73,7 @@ export class Publisher {
     const record: RunRecord = {
       spec: {
         id,
-        plan,
+        plan: planAtLevel(plan, level),
         document,
         planHash,
         author: this.#membership.self,
@@ -87,12 +97,13 @@ export class Publisher {
   }
 
   /**
-   * Raises a run's protocol level if it can then spread over more threads. That excludes agents of the previous
+   * Raises a run's protocol level if its VUs are then divided better. That excludes agents of the previous
    * release, so it happens only if the swarm has none. `decide` undoes it if one joins while the run waits for agents.
    */
   #levelOf({ plan, level }: Pick<RunSpec, "plan" | "level">): number | undefined {
-    const isAllNew = tooOldIn(this.#membership.agreement.view, { level: SPREAD_LEVEL }).length === 0;
-    return isAllNew && maySpread(plan, SPREAD_LEVEL) ? Math.max(level ?? 0, SPREAD_LEVEL) : level;
+    const { view } = this.#membership.agreement;
+    const best = usefulLevelsOf(plan).find((one) => tooOldIn(view, { level: one }).length === 0);
+    return best === undefined ? level : Math.max(level ?? 0, best);
   }
 
   /**
@@ -169,13 +180,11 @@ export class Publisher {
     });
   }
 
-  /** Returns the spec of a waiting run at its plan's own level, if a member is too old for the raised one. */
+  /** Returns the spec of a waiting run at a lower level, if a member is too old for the raised one. */
   #loweredSpecOf({ spec, control }: RunRecord): RunSpec | null {
-    if (control.lineage !== null || !maySpread(spec.plan, spec.level)) return null;
-    const { level } = requiredLevel(spec.plan);
-    return level < SPREAD_LEVEL && tooOldIn(this.#membership.agreement.view, spec).length > 0
-      ? { ...spec, level }
-      : null;
+    if (control.lineage !== null || !usefulLevelsOf(spec.plan).includes(spec.level ?? 0)) return null;
+    const level = this.#levelOf({ plan: spec.plan, level: requiredLevel(spec.plan).level })!;
+    return level < spec.level! ? atLevel(spec, level) : null;
   }
 
   #changeOf(run: RunRecord, nowMs: number): Partial<RunControl> | null {
@@ -245,4 +254,13 @@ export class Publisher {
       staying.map(({ zone }) => zone),
     );
   }
+}
+
+/** Returns the levels that a plan does not need but gains from, the highest first. */
+function usefulLevelsOf(plan: Plan): number[] {
+  const parsed = planAtLevel(plan);
+  return [
+    ...(planAtLevel(plan, PLACEMENT_LEVEL) === parsed ? [] : [PLACEMENT_LEVEL]),
+    ...(maySpread(parsed, SPREAD_LEVEL) ? [SPREAD_LEVEL] : []),
+  ];
 }

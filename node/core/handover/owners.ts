@@ -56,15 +56,15 @@ export class Owners {
    * the VU's owner. If the owner cannot take them, this agent keeps them if it can run them, or else picks another
    * member.
    */
-  destinationOf(vu: number): MemberId | null {
-    const { positions, recipients, isOwn } = this.#groupOf(vu);
-    const owner = this.#ownerAmong(positions, vu);
+  destinationOf(place: number): MemberId | null {
+    const { positions, recipients, isOwn } = this.#groupOf(place);
+    const owner = this.#ownerAmong(positions, place);
     if (owner !== undefined && this.#isRecipient[owner]) return this.#ids[owner]!;
-    return this.staysHere && isOwn ? null : (recipients[vu % recipients.length] ?? null);
+    return this.staysHere && isOwn ? null : (recipients[place % recipients.length] ?? null);
   }
 
-  ownerOf(vu: number): MemberId | undefined {
-    return this.#ids[this.#ownerAmong(this.#groupOf(vu).positions, vu) ?? -1];
+  ownerOf(place: number): MemberId | undefined {
+    return this.#ids[this.#ownerAmong(this.#groupOf(place).positions, place) ?? -1];
   }
 
   /** Returns the members that own a part of `stripe`. */
@@ -76,14 +76,14 @@ export class Owners {
     return this.#stripes[this.#ids.indexOf(id)] ?? EMPTY_STRIPE;
   }
 
-  #groupOf(vu: number): Zone {
-    const group = this.#groups.find(({ stripe }) => owns(stripe, vu));
+  #groupOf(place: number): Zone {
+    const group = this.#groups.find(({ stripe }) => owns(stripe, place));
     assert(group !== undefined, "the zones of a run cover the whole circle");
     return group;
   }
 
-  #ownerAmong(positions: readonly number[], vu: number): number | undefined {
-    const at = position(vu);
+  #ownerAmong(positions: readonly number[], place: number): number | undefined {
+    const at = position(place);
     let [low, high] = [0, positions.length - 1];
     while (low < high) {
       const middle = (low + high) >> 1;
@@ -95,7 +95,7 @@ export class Owners {
   }
 
   /** Returns false for a VU of another zone. This agent may back up that VU's iterations but must not run them. */
-  isInOwnZone(vu: number): boolean {
-    return this.#groups.some(({ stripe, isOwn }) => isOwn && owns(stripe, vu));
+  isInOwnZone(place: number): boolean {
+    return this.#groups.some(({ stripe, isOwn }) => isOwn && owns(stripe, place));
   }
 }

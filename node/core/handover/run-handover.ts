@@ -5,7 +5,15 @@
 
 import { executorDurationMs } from "../../plan/schedule/duration.ts";
 import { latePoolsOf } from "../../plan/schedule/late-pools.ts";
-import { keyOf, type Order, type Pool, poolsOf, type Range, type RangeReport } from "../../plan/schedule/pools.ts";
+import {
+  keyOf,
+  type Order,
+  placeOfRange,
+  type Pool,
+  poolsOf,
+  type Range,
+  type RangeReport,
+} from "../../plan/schedule/pools.ts";
 import { assert } from "../assert.ts";
 import type { Handover } from "../frame.ts";
 import { HANDOVER } from "../limits.ts";
@@ -207,7 +215,10 @@ export class RunHandover {
     }
     reservation.repeat(nowMs);
     const mayAdd = (range: Range): boolean =>
-      isCurrent && isReady && !this.isClosed && (this.#blocks.isBlock(range) || now.isInOwnZone(range.vu));
+      isCurrent &&
+      isReady &&
+      !this.isClosed &&
+      (this.#blocks.isBlock(range) || now.isInOwnZone(placeOfRange(this.#pools, range)));
     const add = this.#route(destinationOf, mayAdd);
     // Drop iterations that no member can take, or the last agent of a zone would wait in vain before it exits.
     if (run.spec.plan.zones !== undefined && !keepsBackup && this.isClosed) this.#loose = this.#loose.filter(moves);
@@ -233,15 +244,20 @@ export class RunHandover {
     const early = new Set<number>();
     for (const { pool, vu } of [...this.#held, ...this.#loose].filter((range) => !this.#blocks.isBlock(range))) {
       const { kind } = this.#pools[pool]!;
-      if ((kind === "numbers" || kind === "rows") && soon.destinationOf(vu) === null) early.add(pool);
+      if (
+        (kind === "numbers" || kind === "rows") &&
+        soon.destinationOf(placeOfRange(this.#pools, { pool, vu })) === null
+      )
+        early.add(pool);
     }
     return (range) => {
-      const { pool, vu } = range;
+      const { pool } = range;
+      const place = placeOfRange(this.#pools, range);
       if (this.#blocks.isBlock(range)) return this.#blocks.requesterOf(range);
       // Move a VU that has its own table row only if it cannot run here, because it would log in again on another
       // agent.
-      if (this.#pools[pool]!.hasVuRows === true && now.staysHere && now.isInOwnZone(vu)) return null;
-      return (early.has(pool) ? soon : now).destinationOf(vu);
+      if (this.#pools[pool]!.hasVuRows === true && now.staysHere && now.isInOwnZone(place)) return null;
+      return (early.has(pool) ? soon : now).destinationOf(place);
     };
   }
 

@@ -223,7 +223,8 @@ export class VuClaims {
 /** Returns a VU's place, and its new one if the run spreads. A claim goes to the owners of both, which does no harm. */
 function placesOf({ spec, control }: RunRecord, scenario: number, vu: number): number[] {
   const turns = turnsOf(spec.plan, scenario);
-  const spread = spreadOf(control.decisions) && turns?.spread;
+  if (turns === null) return [(spec.plan.scenarios[scenario]!.firstPlace ?? 0) + vu];
+  const spread = spreadOf(control.decisions) && turns.spread;
   return spread === undefined ? [placeOf(vu, turns)] : [placeOf(vu, turns), placeOf(vu, spread)];
 }
 

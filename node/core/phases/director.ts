@@ -34,6 +34,7 @@ export interface Poll {
   /** True if the load has ended and drained on all members. */
   readonly isDrained: boolean;
   readonly zoneOf: (id: MemberId) => string | undefined;
+  readonly isLeaving: (id: MemberId) => boolean;
 }
 
 /** What `Director` waits for: enough ready members ("start"), late members ("absences"), or the end of the load ("drain"). */
@@ -174,10 +175,15 @@ export class Director {
     return { startAtMs, ...withAbsences(control, absent) };
   }
 
-  #attempt(run: RunRecord, phase: Phase, { ready, zoneOf }: Poll, nowMs: number): Change {
+  #attempt(run: RunRecord, phase: Phase, { ready, zoneOf, isLeaving }: Poll, nowMs: number): Change {
     // Prefer an agent in one of the plan's zones, because other agents may have no route to the target.
     const hasWeight = (id: MemberId): boolean => run.spec.plan.zones?.some(({ name }) => name === zoneOf(id)) ?? true;
-    const member = this.first(run, (id) => ready.has(id) && hasWeight(id)) ?? this.first(run, (id) => ready.has(id));
+    // A member that has announced its leave would be removed in the middle of the phase.
+    const stays = (id: MemberId): boolean => ready.has(id) && !isLeaving(id);
+    const member =
+      this.first(run, (id) => stays(id) && hasWeight(id)) ??
+      this.first(run, stays) ??
+      this.first(run, (id) => ready.has(id));
     const attempt = (run.control[phase]?.attempt ?? 0) + 1;
     return member === undefined ? null : { [phase]: { attempt, member, beganAtMs: nowMs } };
   }

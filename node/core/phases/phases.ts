@@ -144,6 +144,10 @@ export class Phases {
     return this.#tracked.get(run)?.participant?.isPrepared ?? false;
   }
 
+  isInPhase(): boolean {
+    return this.#tracked.values().some(({ participant }) => participant?.isInPhase === true);
+  }
+
   /** Returns this agent's share of a run, or null while it is not ready. */
   segmentsOf(run: RunRecord, nowMs: number): Segment[] | null {
     const { self, membership } = this.#deps;
@@ -207,6 +211,7 @@ export class Phases {
       // Start the teardown after a while even if a report is missing, or the teardown's deadline would pass first.
       isDrained: summary.phase === "teardown" || nowMs >= closedAtMs(run) + PHASE_SLACK_MS / 3,
       zoneOf: (id) => membership.members.get(id)?.zone,
+      isLeaving: (id) => membership.members.get(id)?.state === "left",
     };
     const change = this.#track(run.spec.id).director.polled(run, poll, nowMs);
     if (change === null) return;

@@ -2,6 +2,7 @@
 
 import { phaseTimeoutMs } from "../../plan/phase-limits.ts";
 import { durationMs, executorDurationMs } from "../../plan/schedule/duration.ts";
+import { planAtLevel } from "../../plan/schedule/vu-placement.ts";
 import type { Plan } from "../../plan/types.ts";
 import { assert } from "../assert.ts";
 import type { RunState } from "../events.ts";
@@ -201,7 +202,11 @@ export function mergeSpec(a: RunSpec, b: RunSpec): RunSpec {
 export function mergeSpecsOf(a: RunRecord, b: RunRecord): RunSpec {
   const spec = mergeSpec(a.spec, b.spec);
   const { level = 0 } = (comesBefore(a.control, b.control) ? a : b).spec;
-  return level === (spec.level ?? 0) ? spec : { ...spec, level };
+  return level === (spec.level ?? 0) ? spec : atLevel(spec, level);
+}
+
+export function atLevel(spec: RunSpec, level: number): RunSpec {
+  return { ...spec, level, plan: planAtLevel(spec.plan, level) };
 }
 
 /** Returns the next version of a run, in which `author` has made `change`. */

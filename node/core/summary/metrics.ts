@@ -188,8 +188,8 @@ export function namesOf(planned: Iterable<string>, recorded: Iterable<string>): 
 }
 
 /**
- * If there were too many series, returns the tag that most likely caused that. All unreserved tags of an excess series
- * are replaced by `OTHER` together, so this picks the replaced tag with the most distinct values. Failure reasons are
+ * If there were too many series, returns the tag that most likely caused that. Several tags of an excess series may
+ * be replaced by `OTHER` together, so this picks the replaced tag with the most distinct values. Failure reasons are
  * never picked, because they have a separate limit and the user cannot change them.
  */
 export function overflowOf({ readings }: Merged): Pick<Summary, "overflow"> {

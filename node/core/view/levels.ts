@@ -7,8 +7,8 @@ import type { ViewMember } from "../frame.ts";
 import type { MemberId, RunSpec } from "../records.ts";
 import type { AgreedView } from "./view.ts";
 
-/** The protocol level of this release. Raise it when node/plan/required-level.ts gets a feature that needs more. */
-export const PROTOCOL_LEVEL = 6;
+/** The protocol level of this release. Raise it when agents get a plan feature, or divide a run differently. */
+export const PROTOCOL_LEVEL = 7;
 
 /** This value is part of the protocol. At ten new incarnations a second, an agent would overflow it after 13 years. */
 const INCARNATIONS_PER_LEVEL = 2 ** 32;

@@ -55,6 +55,8 @@ const FLOATS = SLOTS + 2 * SLOT_FIELDS;
  */
 export class SharedClock {
   readonly memory: SharedArrayBuffer;
+  /** Reads the monotonic clock, which the simulator replaces. */
+  readonly monotonicMs: () => number;
   readonly #baseMs: number;
   readonly #numbers: Float64Array;
   readonly #generation: Int32Array;
@@ -63,7 +65,8 @@ export class SharedClock {
    * `baseMs` is local time minus monotonic time. If `memory` is omitted, the clock starts with no offset and a lapsed
    * lease.
    */
-  constructor(baseMs: number, memory?: SharedArrayBuffer) {
+  constructor(baseMs: number, memory?: SharedArrayBuffer, readMonotonicMs = monotonicMs) {
+    this.monotonicMs = readMonotonicMs;
     this.memory = memory ?? new SharedArrayBuffer(FLOATS * 8 + 8);
     this.#baseMs = baseMs;
     this.#numbers = new Float64Array(this.memory, 0, FLOATS);
@@ -72,12 +75,12 @@ export class SharedClock {
   }
 
   localMs(): number {
-    return monotonicMs() + this.#baseMs;
+    return this.monotonicMs() + this.#baseMs;
   }
 
   /** Returns the current swarm time, the clock that all agents share. */
   nowMs(): number {
-    return this.swarmOf(monotonicMs());
+    return this.swarmOf(this.monotonicMs());
   }
 
   /** Converts a monotonic instant to swarm time, using the current offset. */
@@ -94,7 +97,7 @@ export class SharedClock {
    * Returns true if this agent may send load at a monotonic instant. The instant must be very recent, because only the
    * current lease is checked, not earlier gaps between leases.
    */
-  isLeased(monotonic = monotonicMs()): boolean {
+  isLeased(monotonic = this.monotonicMs()): boolean {
     return monotonic + this.#baseMs <= this.#numbers[this.#slot(Atomics.load(this.#generation, 0)) + UNTIL]!;
   }
 

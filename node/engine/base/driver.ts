@@ -239,8 +239,13 @@ export interface Sink {
 export interface Call {
   /** True for a gRPC call that streams, which may stay open for as long as it likes. */
   readonly isStream?: boolean;
-  /** Ends the request without calling the sink, and returns the exchange so far. */
-  abort(): Exchange;
+  /**
+   * A call that may stay open on purpose gives the time since which the target has owed it an answer, or null if it
+   * owes none. Any other call has waited since it was sent.
+   */
+  readonly waitingSinceMs?: number | null | undefined;
+  /** Ends the request without calling the sink, and returns the exchange so far. An overdue one counts as a timeout. */
+  abort(isOverdue?: boolean): Exchange;
 }
 
 export interface Driver {

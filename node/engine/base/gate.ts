@@ -1,8 +1,6 @@
 // Holds back a run's requests while the agent has no lease (permission to send load), and after a stop. Running
 // iterations wait here.
 
-import { monotonicMs } from "./clock.ts";
-
 /** An iteration that has a request to send once the gate opens. */
 export interface Waiter {
   resume(): void;
@@ -11,12 +9,12 @@ export interface Waiter {
 export class Gate {
   /** True once the run was stopped. What is interrupted from then on says nothing about the target or the test. */
   isStopped = false;
-  readonly #isOpen: (monotonic: number) => boolean;
+  readonly #isOpen: (monotonic?: number) => boolean;
   readonly #wake: () => void;
   readonly #waiting = new Set<Waiter>();
 
   /** `wake` schedules the run's next `turn` call, which calls `release` if the gate has opened. */
-  constructor(isOpen: (monotonic: number) => boolean, wake: () => void) {
+  constructor(isOpen: (monotonic?: number) => boolean, wake: () => void) {
     this.#isOpen = isOpen;
     this.#wake = wake;
   }
@@ -28,7 +26,7 @@ export class Gate {
   /**
    * Returns true if a request may be sent right now. A caller that has just read the monotonic clock can pass the time.
    */
-  isOpen(monotonic = monotonicMs()): boolean {
+  isOpen(monotonic?: number): boolean {
     return this.#isOpen(monotonic);
   }
 

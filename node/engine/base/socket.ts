@@ -22,6 +22,7 @@ import { RequestError } from "./outcome.ts";
 import type { ProxyServer } from "./proxy-choice.ts";
 import { fdOf, hasClosed, SocketReads } from "./receive-times.ts";
 import { trustSystem } from "./system-trust.ts";
+import { threadBudget } from "./thread-budget.ts";
 import { tlsOfferOf } from "./tls-offer.ts";
 
 const require = createRequire(import.meta.url);
@@ -140,6 +141,20 @@ export function openSocket(
   reader: OnReadOpts | null,
   protocols: readonly string[] = HTTP_1_1,
   reads = new SocketReads(),
+): Socket {
+  const refusal = threadBudget.refusalOfConnection();
+  // A socket gets its descriptor only after the lookup, and the drivers handle this like any other failed connect.
+  if (refusal !== null)
+    return connectPlain({ host: "none", port: 1, lookup: (_, __, done) => setImmediate(done, refusal, "") });
+  const socket = connect(endpoint, reader, protocols, reads);
+  return socket.on("close", threadBudget.hold(socket));
+}
+
+function connect(
+  endpoint: Endpoint,
+  reader: OnReadOpts | null,
+  protocols: readonly string[],
+  reads: SocketReads,
 ): Socket {
   const { isTls, host, port, guard, target, proxy, network } = endpoint;
   const after = isTls ? network?.identify?.(endpoint) : undefined;

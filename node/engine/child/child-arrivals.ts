@@ -17,6 +17,8 @@ export interface Upcoming {
   readonly spare: number;
   /** True if a start of the last second was delayed. That has used up the excess which a second may have. */
   readonly wasDelayed: boolean;
+  /** The value of --late-limit, or null for the default. */
+  readonly lateLimitMs: number | null;
 }
 
 /** The process starts its lowest number at each of `timesMs`, unless it is more than `limitMs` late. */
@@ -29,9 +31,10 @@ export function startsOf(batches: NumberBatches, upcoming: Upcoming) {
   let dropped = 0;
   while (batches.lowest(pool) < keptFrom && take().length > 0) dropped++;
 
+  const givenMs = upcoming.lateLimitMs ?? LATE_LIMIT_MS;
   // The allowed excess is rounded up to a whole arrival, so at a rate of 1/s an arrival may be a second late.
-  const roundedMs = 1000 * (Math.ceil(peakRate * (1 + LATE_LIMIT_MS / 1000)) / peakRate - 1);
-  const limitMs = peakRate < 1000 / LATE_LIMIT_MS ? roundedMs : LATE_LIMIT_MS;
+  const roundedMs = 1000 * (Math.ceil(peakRate * (1 + givenMs / 1000)) / peakRate - 1);
+  const limitMs = peakRate < 1000 / givenMs ? roundedMs : givenMs;
   const [timesMs, numbers] = [[] as number[], [] as Taken[]];
   for (const [i, atMs] of upcoming.timesMs.entries()) {
     const k = first + i;

@@ -62,6 +62,14 @@ export class ChildEngine implements ProcessEngine {
     for (const run of this.#runs.values()) run.sendClock();
   }
 
+  get hasRuns(): boolean {
+    return this.#runs.size > 0;
+  }
+
+  followMemory(_freeBytes: number, whyEnded: string | null): void {
+    if (whyEnded !== null) for (const run of this.#runs.values()) run.killProcesses(whyEnded);
+  }
+
   measure(): Measured[] {
     return [...this.#runs.values()].flatMap((run) => run.measure());
   }

@@ -127,6 +127,11 @@ export class ChildRun implements RunControl {
     return { cpuSeconds: this.#pastCpuSeconds + sum("cpuSeconds"), residentBytes: sum("residentBytes") };
   }
 
+  /** They are started again, as after a crash. */
+  killProcesses(why: string): void {
+    for (const worker of this.#workers) void worker?.process.kill(why);
+  }
+
   close(): Promise<void> {
     this.release();
     this.#load?.end(false, MIN_GRACE_MS);

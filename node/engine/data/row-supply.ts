@@ -12,7 +12,7 @@ import { firstRowCount } from "../../plan/schedule/pools.ts";
 import { allocateRanges, RangeTable } from "../../plan/schedule/range-table.ts";
 import { owns } from "../../plan/schedule/stripe.ts";
 import { plannedVus } from "../../plan/schedule/vu-ids.ts";
-import type { Executor } from "../../plan/types.ts";
+import type { Scenario } from "../../plan/types.ts";
 import { MAX_RANGE_WAIT_MS } from "../limits.ts";
 
 export const NO_ROW = -1;
@@ -34,7 +34,13 @@ export class RowSupply {
   #awaitedSinceMs = Number.POSITIVE_INFINITY;
   #nextReserved: number;
 
-  constructor(count: number, executor: Executor, ownership: Ownership, nowMs: () => number, table?: RangeTable) {
+  constructor(
+    count: number,
+    { executor, firstPlace }: Pick<Scenario, "executor" | "firstPlace">,
+    ownership: Ownership,
+    nowMs: () => number,
+    table?: RangeTable,
+  ) {
     this.#ownership = ownership;
     this.#nowMs = nowMs;
     this.#count = count;
@@ -44,6 +50,7 @@ export class RowSupply {
       kind: "rows",
       scenario: 0,
       vus: Math.max(1, plannedVus(executor) || total),
+      firstPlace,
       total,
       isMovable: false,
     } as const;

@@ -34,7 +34,7 @@ export class UniqueRows {
       if (range === null) continue;
       const isNumbered = range.isPerVu ? hasFixedIterations(executor) : !hasVuTime(executor);
       const table = tables.find(({ pool }) => pool.table === name);
-      const supply = isNumbered ? null : new RowSupply(range.count, executor, ownership, nowMs, table);
+      const supply = isNumbered ? null : new RowSupply(range.count, plan.scenarios[scenario]!, ownership, nowMs, table);
       this.#sources.set(name, { ...range, supply, held: new Map() });
     }
   }

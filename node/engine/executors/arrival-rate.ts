@@ -1,8 +1,10 @@
-// The arrival-rate executors (open model): iterations start on schedule, however the target responds.
+// The arrival-rate executors (open model): iterations start on schedule, however the target responds. This file
+// carries out what arrival.ts explains and decides.
 
+import assert from "node:assert/strict";
 import { DROP_REASONS, type DropReason } from "../../metrics/results.ts";
 import { curveOf, type RateCurve } from "../../plan/schedule/curve.ts";
-import { LATE_LIMIT_MS, LateBacklog } from "../../plan/schedule/late-backlog.ts";
+import { LATE_LIMIT_MS, LateBacklog, TIMER_ERROR_MS } from "../../plan/schedule/late-backlog.ts";
 import { awaitsRenewal, type Lease, skippedUntilMs } from "../../plan/schedule/lease.ts";
 import type { LateOrders } from "../../plan/schedule/pools.ts";
 import { type Factor, scaled } from "../../plan/schedule/scaling.ts";
@@ -11,28 +13,22 @@ import { ownedBelow, type Stripe } from "../../plan/schedule/stripe.ts";
 import { VuNumbers } from "../../plan/schedule/vu-numbers.ts";
 import type { ThreadVus } from "../../plan/schedule/vu-ownership.ts";
 import { LAST_PASS_MS, type Passed } from "../../plan/schedule/vu-passing.ts";
-import { ownsVu, walkOfTurns } from "../../plan/schedule/vu-turns.ts";
-import { monotonicMs } from "../base/clock.ts";
-import { BACKLOG_TICK_MS, MAX_IN_FLIGHT_PER_WORKER, OVERDUE_MS } from "../limits.ts";
+import { ownsVu, type Turns, walkOfTurns } from "../../plan/schedule/vu-turns.ts";
+import { BACKLOG_TICK_MS, MAX_DROPS_PER_TURN, OVERDUE_MS } from "../limits.ts";
 import type { Iteration } from "../session/runner.ts";
+import { decide, type Decision, type VuState } from "./arrival.ts";
 import { DroppedNumbers } from "./dropped-numbers.ts";
 import { Overflow, type OverflowOptions } from "./overflow.ts";
-import { type ArrivalSink, Pacer } from "./pacer.ts";
-import { nextChangeMs, type Retarget, type ScenarioLoad, type ScenarioOptions } from "./scenario.ts";
-import { VuBacklog } from "./vu-backlog.ts";
+import { hasRoom, nextChangeMs, type Retarget, type ScenarioLoad, type ScenarioOptions } from "./scenario.ts";
+import { VuDemand } from "./vu-demand.ts";
 import { VuRoundRobin } from "./vu-round-robin.ts";
 
-/**
- * An arrival waits at most this long for a VU that another agent's arrival has occupied late. It may then be passed itself,
- * so without a limit the delays would add up.
- */
-const MAX_PASSED_WAIT_MS = 15;
-
-export interface ArrivalRateLoadOptions extends ScenarioOptions, Omit<OverflowOptions, "span"> {
+export interface ArrivalRateLoadOptions extends ScenarioOptions, OverflowOptions {
   readonly factors: readonly Factor[];
   readonly segments: readonly Segment[];
   /** This thread ignores arrivals (scheduled iterations) that are due before this swarm time. */
   readonly fromMs: number;
+  readonly firstPlace?: number | undefined;
   readonly gracefulStopMs: number;
   readonly late?: LateOrders | undefined;
   /** Receives the numbers of overdue iterations that another thread or agent should start instead. */
@@ -43,100 +39,90 @@ export interface ArrivalRateLoadOptions extends ScenarioOptions, Omit<OverflowOp
   onArrival?(isLate: boolean): void;
 }
 
-export class ArrivalRateLoad implements ScenarioLoad, ArrivalSink {
+/** An arrival that is due or waiting. It has `passed` and `from` if another thread or agent had no VU for it. */
+interface Due extends Arrival {
+  readonly passed?: Passed;
+  readonly from?: "thread" | "agent";
+}
+
+export class ArrivalRateLoad implements ScenarioLoad {
   readonly #options: ArrivalRateLoadOptions;
-  readonly #pacer: Pacer;
+  /** An arrival of this thread is in one of these three, until it is started, passed on or dropped. */
+  readonly #schedule: OwnArrivals;
+  #waiting: Due[] = [];
+  readonly #late: LateBacklog;
+
+  readonly #vus: ThreadVus;
+  /** Null if the scenario has no limit on its VUs. */
+  readonly #demand: VuDemand | null;
+  readonly #overflow: Overflow;
+  readonly #droppedNumbers = new DroppedNumbers();
   #segments: readonly Segment[];
   #endMs: number;
   #curve: RateCurve;
-  /** This worker's part of the scenario's maxVUs, unless `#vus` itself limits the VUs. */
+
+  /** The scenario's limit on VUs, and this thread's part of it unless `#vus` itself limits them. */
+  #maxVUs = Number.POSITIVE_INFINITY;
   #slots = Number.POSITIVE_INFINITY;
   /** A thread without load has only VUs that belong to others by now, so it must be passed no arrivals. */
   #hasLoad = true;
-  readonly #vus: ThreadVus;
-  readonly #overflow: Overflow;
-  readonly #backlog: VuBacklog;
-  readonly #late: LateBacklog;
-  readonly #droppedNumbers = new DroppedNumbers();
-  /** The numbers of the overdue iterations given away in this call of `turn`, to be passed to `onReleased`. */
-  readonly #released: number[] = [];
-  /** The arrivals that other threads or agents have passed to this thread. */
-  readonly #received: { readonly arrival: Passed; readonly isFromThread: boolean }[] = [];
-  /** The due arrivals whose VUs may still be running elsewhere. They become late arrivals if that lasts. */
-  readonly #awaiting: Arrival[] = [];
-  /** The next swarm time at which `#slots` and `#vus` must be updated, as the stage or this thread's share changes. */
+  /** The next swarm time at which those must be updated, as the stage or this thread's share changes. */
   #stripeUntilMs = Number.NEGATIVE_INFINITY;
-  /** True if `#late` may hold overdue iterations whose VUs now belong to another thread. */
+  /** True if `#late` may hold arrivals whose VUs now belong to another thread. */
   #mayHaveMoved = false;
+
+  /** The time of the latest turn, and the time from which a thread that has not run counts as paused. */
   #nowMs = 0;
-  /**
-   * `#epochMs` is the monotonic time at which swarm time was 0. `#steppedToMs` is the swarm time just after its latest
-   * forward jump.
-   */
+  #expectedMs = Number.POSITIVE_INFINITY;
+  /** Swarm time was 0 at the monotonic time `#epochMs`, and has last jumped forward to `#steppedToMs`. */
   #epochMs: number;
   #steppedToMs = Number.NEGATIVE_INFINITY;
-  /** The last `Lease.generation` that `#followLease` has handled, and the end of the lease at its last call. */
-  #generation = 0;
-  #leasedUntilMs = Number.NEGATIVE_INFINITY;
-  readonly #ended = (iteration: Iteration, endMs: number): void => {
-    this.#vus.release(iteration.vu);
-    const { arena, scenario, clock, gate } = this.#options;
-    this.#showFree();
-    this.#overflow.onEnd(iteration.vu, endMs);
-    if (!this.#backlog.isEmpty || clock.swarmOf(endMs) - arena.resumeAtMs(scenario) > OVERDUE_MS) gate.wake();
-  };
+  #lease = { generation: 0, untilMs: Number.NEGATIVE_INFINITY };
 
   constructor(options: ArrivalRateLoadOptions) {
-    const { executor, factors, span, segments, fromMs, gracefulStopMs, late, turns } = options;
+    const { executor, factors, span, segments, fromMs, gracefulStopMs, late } = options;
+    const turns = turnsOfArrivals(options);
+    const { connections, maxVUs, stageVUs } = executor;
     this.#options = options;
     this.#epochMs = options.clock.monotonicOf(0);
-    const { connections } = executor;
     this.#vus = threadVusOf(options);
+    this.#demand = (connections ?? maxVUs ?? stageVUs) === undefined ? null : new VuDemand();
     this.#overflow = new Overflow(options);
-    this.#backlog = new VuBacklog(executor, {
-      slots: () => this.#ownVus(),
-      hasVuFor: (k) => this.#hasVuFor(k),
-      giveUp: ({ k, atMs }) => this.#passOrDrop({ k, passes: 0, busyVus: 0 }, atMs, false),
-      start: (k, atMs) => this.start(k, atMs),
-      drop: (reason, atMs) => this.drop(reason, atMs),
-    });
     this.#late = new LateBacklog({ executor, turns, factors, segments, ...span, gracefulStopMs, late });
     this.#segments = segments;
     this.#endMs = span.endMs;
     this.#curve = curveOf(scaled(executor, factors));
-    const walkOf = walkOfTurns(connections === undefined ? turns : { vus: connections, groups: connections });
-    const arrivals = new OwnArrivals(this.#curve, span.startMs, segments, fromMs, walkOf);
-    this.#pacer = new Pacer(arrivals, span.endMs);
-    this.advanced(this.#pacer.nextAtMs());
+    this.#schedule = new OwnArrivals(this.#curve, span.startMs, segments, fromMs, walkOfTurns(turns));
+    this.#noteResumeTime();
   }
 
   turn(nowMs: number, limit: number, lease: Lease): boolean {
-    if (this.#late.size > 0) this.#late.onDelay(nowMs, nowMs - this.#nowMs - BACKLOG_TICK_MS);
-    this.#nowMs = nowMs;
+    const { worker } = this.#options;
+    const maxStarts = worker.starts + limit;
+    this.#advanceTo(nowMs);
     this.#followLease(lease);
-    if (this.#awaiting.length > 0) for (const { k, atMs } of this.#awaiting.splice(0)) this.start(k, atMs);
-    if (this.#received.length > 0) this.#startReceived();
-    const isLeased = nowMs <= lease.untilMs;
-    // Start the iterations that wait for a VU first, so that iterations start in the scheduled order.
-    const more =
-      this.#backlog.turn(nowMs, limit) ||
-      (isLeased && this.#pacer.turn(nowMs, limit, this)) ||
-      this.#makeUp(isLeased ? limit : 0);
+    if (this.#waiting.length > 0) this.#retryWaiting(maxStarts);
+    const isDue = (): boolean => nowMs <= lease.untilMs && this.#nextDueMs() <= nowMs;
+    for (let taken = 0; taken < MAX_DROPS_PER_TURN && worker.starts < maxStarts && isDue(); taken++) {
+      const arrival = this.#takeDue();
+      if (this.#handle(arrival) === "wait") this.#waiting.push(arrival);
+    }
+    if (this.#late.size > 0 && !isDue()) this.#makeUp(nowMs <= lease.untilMs ? maxStarts : 0);
+    const more = isDue() || (worker.starts >= maxStarts && this.#waiting.length + this.#late.size > 0);
     this.#overflow.flush();
-    if (this.#released.length > 0) this.#options.onReleased(this.#released.splice(0));
     // Give up the VUs that moved to another thread only when nothing is due, because earlier iterations still need them.
     // The next arrival would be too late for that, as the VUs may have come back by then and still run elsewhere.
-    const follows = this.#vus.bindsArrivals || nowMs < this.#endMs;
-    if (!more && follows && nowMs >= this.#stripeUntilMs) this.#followStripe();
+    if (!more && this.#isBehind && (this.#vus.bindsArrivals || nowMs < this.#endMs)) this.#followStripe();
+    this.#expectedMs = Math.max(nowMs, this.nextAtMs());
     return more;
   }
 
   nextAtMs(): number {
-    if (!this.#backlog.isEmpty || this.#awaiting.length > 0) return this.#nowMs;
+    if (this.#waiting.length > 0) return this.#nowMs;
     const { openUntilMs } = this.#late;
     // `turn` must also run when this thread's part of the load changes, to close connections that move elsewhere.
     return Math.min(
-      this.#pacer.nextAtMs(),
+      this.#nextDueMs(),
       this.#nowMs < openUntilMs ? openUntilMs : Number.POSITIVE_INFINITY,
       this.#late.size > 0 ? Math.min(this.#late.nextAtMs(this.#nowMs), this.#nowMs + BACKLOG_TICK_MS) : Infinity,
       this.#vus.bindsArrivals ? this.#stripeUntilMs : Number.POSITIVE_INFINITY,
@@ -144,43 +130,61 @@ export class ArrivalRateLoad implements ScenarioLoad, ArrivalSink {
   }
 
   isOver(nowMs: number): boolean {
-    if (!this.#backlog.isEmpty || this.#late.size + this.#awaiting.length > 0) return false;
-    return nowMs >= this.#late.openUntilMs && this.#pacer.nextAtMs() === Number.POSITIVE_INFINITY;
+    if (this.#waiting.length + this.#late.size > 0) return false;
+    return nowMs >= this.#late.openUntilMs && this.#nextDueMs() === Number.POSITIVE_INFINITY;
   }
 
   retarget({ factors, segments, endAtMs, hardEndMs, late }: Retarget, nowMs: number, lease: Lease): void {
-    this.#nowMs = nowMs;
-    this.#curve = curveOf(scaled(this.#options.executor, factors));
-    this.#pacer.retarget(segments, this, this.#curve);
-    // If the end has moved into the past, drop the overdue iterations, unless this agent is leaving and hands them
-    // over.
+    const { executor, gracefulStopMs, span } = this.#options;
+    const turns = turnsOfArrivals(this.#options);
+    this.#advanceTo(nowMs);
+    this.#curve = curveOf(scaled(executor, factors));
+    this.#schedule.retarget(segments, this.#curve);
+    // An end that has moved into the past drops what is overdue, unless this agent is leaving and hands that over.
     const isStop = endAtMs < this.#endMs && endAtMs <= nowMs && late?.handsOver !== true;
+    this.#endMs = endAtMs;
     if (isStop) {
       this.#followLease(lease, false);
-      this.#backlog.stop();
-      for (const { atMs } of this.#awaiting.splice(0)) this.drop("stopped", atMs);
+      this.#dropKept(this.#waiting.splice(0), "stopped");
+      while (this.#nextDueMs() < endAtMs) this.#drop("stopped", this.#takeDue());
     }
-    this.#endMs = endAtMs;
-    this.#pacer.end(endAtMs, isStop, this);
-    const { executor, turns, gracefulStopMs } = this.#options;
-    const span = { startMs: this.#options.span.startMs, endMs: endAtMs, hardEndMs };
-    this.#late.retarget({ executor, turns, factors, segments, ...span, gracefulStopMs, late });
+    this.#noteResumeTime();
+    this.#late.retarget({
+      executor,
+      turns,
+      factors,
+      segments,
+      ...span,
+      endMs: endAtMs,
+      hardEndMs,
+      gracefulStopMs,
+      late,
+    });
     this.#segments = segments;
     this.#stripeUntilMs = Number.NEGATIVE_INFINITY;
   }
 
-  /** Takes over the overdue iteration `k` from another thread or agent, and queues it to be started. */
+  /** Takes over the late arrival `k` from another thread or agent. */
   adopt(k: number, nowMs: number): void {
-    // `turn` may not have run while `#late` was empty, so the time since its last call must not count as a delay.
-    if (this.#late.size === 0) this.#nowMs = nowMs;
     const { atMs, isKept } = this.#late.adopt(k, nowMs);
-    if (isKept) this.#kept(k);
-    else this.drop("late", atMs);
+    if (isKept) this.#onKeptLate(k);
+    else this.#drop("late", { k, atMs });
   }
 
-  /** Takes due iterations from another thread of this process, or another agent. They start in the next call of `turn`. */
+  /** Takes due arrivals from another thread of this process, or another agent. They are handled first in the next turn. */
   takePassed(arrivals: readonly Passed[], isFromThread: boolean): void {
-    for (const arrival of arrivals) this.#received.push({ arrival, isFromThread });
+    const { clock, arena, scenario } = this.#options;
+    const nowMs = clock.swarmOf(clock.monotonicMs());
+    const due = arrivals.map((passed): Due => {
+      arena.deferred(scenario);
+      return {
+        k: passed.k,
+        atMs: this.#late.dueMsOf(passed.k, nowMs),
+        passed,
+        from: isFromThread ? "thread" : "agent",
+      };
+    });
+    this.#waiting = due.concat(this.#waiting);
   }
 
   heldOutside(stripe: Stripe): number[] {
@@ -191,59 +195,178 @@ export class ArrivalRateLoad implements ScenarioLoad, ArrivalSink {
     this.#vus.recheck();
   }
 
+  #nextDueMs(): number {
+    const atMs = this.#schedule.peek()?.atMs ?? Number.POSITIVE_INFINITY;
+    return atMs < this.#endMs ? atMs : Number.POSITIVE_INFINITY;
+  }
+
+  #takeDue(): Arrival {
+    const arrival = this.#schedule.peek()!;
+    this.#schedule.advance();
+    this.#options.arena.take(this.#options.scenario, this.#nextDueMs());
+    return arrival;
+  }
+
+  /** A thread that replaces this one after a crash continues at this time. */
+  #noteResumeTime(): void {
+    this.#options.arena.setResumeAtMs(this.#options.scenario, this.#nextDueMs());
+  }
+
+  #retryWaiting(maxStarts: number): void {
+    const { arena, scenario, worker } = this.#options;
+    let isBlocked = false;
+    this.#waiting = this.#waiting.filter((arrival) => {
+      if (isBlocked || worker.starts >= maxStarts) return true;
+      arena.takeDeferred(scenario, false);
+      const waits = this.#handle(arrival) === "wait";
+      // If any VU will do, later arrivals have to wait too.
+      isBlocked = waits && !this.#vus.bindsArrivals;
+      return waits;
+    });
+    this.#showFree();
+  }
+
+  /** Carries out the decision on an arrival that is due or waiting. The caller keeps one that waits. */
+  #handle(arrival: Due): Decision {
+    const { clock, gate, worker, arena, scenario, onArrival } = this.#options;
+    const { atMs, from = null } = arrival;
+    // The clock is read for each arrival, because the process may have been suspended in the middle of a batch.
+    const startMs = clock.monotonicMs();
+    const nowMs = clock.swarmOf(startMs);
+    if (this.#isBehind && !this.#vus.bindsArrivals) this.#followStripe();
+    const isOnTime = from === "agent" ? this.#late.isInTime(atMs, nowMs) : !this.#late.isLate(atMs, nowMs);
+    const vu = this.#vuStateFor(arrival, nowMs);
+    const isLeased = gate.isOpen(startMs);
+    const decision = decide({ isOnTime, isLeased, vu, hasRoom: vu === "free" && hasRoom(worker), from });
+    if (decision === "start") {
+      this.#late.onDelay(nowMs, nowMs - atMs);
+      onArrival?.(false);
+      this.#start(arrival, startMs, clock.monotonicOf(atMs));
+    } else if (decision === "wait") arena.deferred(scenario);
+    else if (decision === "make up") this.#keepLate(arrival, nowMs);
+    else if (decision === "no room") this.#drop("no_connection", arrival);
+    else this.#passOrDrop(arrival, decision === "pass on");
+    return decision;
+  }
+
+  #vuStateFor({ k, atMs }: Arrival, nowMs: number): VuState {
+    const { inFlight, executor } = this.#options;
+    if (this.#ownVus() === 0) return "none";
+    if (this.#hasVuFor(k)) return "free";
+    if (inFlight.size < this.#slots && this.#vus.take(k) === "elsewhere")
+      return this.#areVusTooFew(atMs) ? "busy" : "delayed";
+    const delayMs = this.#demand!.delayMs(executor.connections === undefined ? null : k % executor.connections);
+    // If the VUs are too few, each arrival that waits would delay the next, for as long as the test lasts.
+    const maxWaitMs = this.#areVusTooFew(atMs) ? Math.min(delayMs, TIMER_ERROR_MS) : delayMs;
+    return nowMs - atMs < maxWaitMs ? "delayed" : "busy";
+  }
+
   #hasVuFor(k: number): boolean {
     return this.#options.inFlight.size < this.#slots && this.#vus.isFreeFor(k);
   }
 
-  /** True if the thread has yet to follow a change of its stripe. */
-  get #isBehind(): boolean {
-    return this.#nowMs >= this.#stripeUntilMs;
+  #areVusTooFew(atMs: number): boolean {
+    const { inFlight, span } = this.#options;
+    const areAllBusy = inFlight.size > 0 && inFlight.size >= this.#ownVus();
+    return this.#demand?.areVusTooFew(this.#nowMs - span.startMs, this.#roundMsAt(atMs), areAllBusy) === true;
   }
 
-  taken(nextAtMs: number): void {
-    this.#options.arena.take(this.#options.scenario, nextAtMs);
+  #roundMsAt(atMs: number): number {
+    return (1000 * this.#maxVUs) / this.#curve.rateAt(atMs - this.#options.span.startMs);
   }
 
-  advanced(nextAtMs: number): void {
-    this.#options.arena.setResumeAtMs(this.#options.scenario, nextAtMs);
-  }
-
-  isLate(atMs: number, nowMs: number): boolean {
-    return this.#late.isLate(atMs, nowMs);
-  }
-
-  defer(k: number, atMs: number): void {
-    this.#keep(k, atMs, this.#nowMs);
-  }
-
-  /** A later arrival may wait for the VU as long as this one is late, but at most `maxWaitMs`. */
-  start(k: number, atMs: number, maxWaitMs = Number.POSITIVE_INFINITY): void {
-    const { inFlight, worker, clock, gate } = this.#options;
-    // The clock is read for each start, because the process may have been suspended in the middle of a batch.
-    const startMs = monotonicMs();
-    const nowMs = clock.swarmOf(startMs);
-    if (this.#late.isLate(atMs, nowMs) || !gate.isOpen(startMs)) return this.#keep(k, atMs, nowMs);
-    if (!this.#vus.bindsArrivals && this.#isBehind) this.#followStripe();
-    // The arrival was due just before this thread lost its last VU.
-    if (this.#ownVus() === 0) return this.#keep(k, atMs, nowMs);
-    if (inFlight.size >= this.#slots) return this.#backlog.add({ k, atMs }, nowMs);
-    if (worker.inFlight >= MAX_IN_FLIGHT_PER_WORKER) return this.drop("no_connection", atMs);
+  /** An arrival that is made up has no `intendedMs`. The generator caused its delay, which is thus no latency. */
+  #start({ k }: Arrival, startMs: number, intendedMs: number | null): void {
+    const { inFlight, clock, span } = this.#options;
     const vu = this.#vus.take(k, this.#isBehind);
-    if (vu === "elsewhere") return void this.#awaiting.push({ k, atMs });
-    if (vu === "busy") return this.#backlog.add({ k, atMs }, nowMs);
-    this.#backlog.onStart(k, Math.min(maxWaitMs, nowMs - atMs));
-    this.#late.onDelay(nowMs, nowMs - atMs);
-    this.#options.onArrival?.(false);
-    const older = this.#late.exchange(k, atMs);
-    if (older === null) this.#begin(k, vu, clock.monotonicOf(atMs), startMs);
-    else this.#startLate(older, vu, startMs);
+    assert(typeof vu === "number", "an arrival starts only if a VU is free");
+    this.#demand?.onStart(vu, clock.swarmOf(startMs) - span.startMs, startMs - (intendedMs ?? -Infinity));
+    inFlight.start(this.#droppedNumbers.exchange(k), vu, intendedMs, this.#ended, startMs);
+    this.#showFree();
   }
 
-  #begin(k: number, vu: number, intendedMs: number | null, startMs: number): void {
-    this.#overflow.onStart(vu, startMs);
-    const number = this.#droppedNumbers.exchange(k);
-    this.#options.inFlight.start(number, vu, intendedMs, this.#ended, startMs);
-    this.#showFree();
+  readonly #ended = ({ vu }: Iteration, endMs: number): void => {
+    const { arena, scenario, clock, gate, span, free } = this.#options;
+    const nowMs = clock.swarmOf(endMs);
+    this.#vus.release(vu);
+    if (this.#demand !== null) {
+      this.#showFree();
+      this.#notePause(nowMs);
+      const beganMs = this.#demand.onEnd(vu, nowMs - span.startMs);
+      free?.noteEnd(beganMs);
+    }
+    if (this.#waiting.length > 0 || nowMs - arena.resumeAtMs(scenario) > OVERDUE_MS) gate.wake();
+  };
+
+  /** An arrival moves only once within an agent, so that it cannot circle. */
+  #passOrDrop(arrival: Due, mayPass: boolean): void {
+    const { arena, scenario, span } = this.#options;
+    const { k, atMs, from, passed = { k, passes: 0, busyVus: 0 } } = arrival;
+    const overflow = this.#overflow;
+    const elapsedMs = this.#nowMs - span.startMs;
+    const pass = (): boolean =>
+      (from !== "thread" && overflow.passToThread(passed)) || overflow.passToAgent(passed, elapsedMs);
+    if (mayPass && this.#nowMs < this.#endMs - LAST_PASS_MS && pass()) return arena.passedOn(scenario);
+    const tried = mayPass ? passed : { ...passed, busyVus: 0 };
+    this.#drop(overflow.reasonOf(tried, elapsedMs, this.#roundMsAt(atMs), this.#demand!), arrival);
+  }
+
+  #keepLate(arrival: Arrival, nowMs: number): void {
+    const { worker, awaitsSpreading, onArrival } = this.#options;
+    onArrival?.(true);
+    this.#followClock();
+    const canBeMadeUp = worker.isSaturated !== true || awaitsSpreading?.() === true;
+    if (canBeMadeUp && arrival.atMs >= this.#steppedToMs && this.#late.add(arrival, nowMs)) this.#onKeptLate(arrival.k);
+    else this.#drop("late", arrival);
+  }
+
+  #onKeptLate(k: number): void {
+    this.#options.arena.deferred(this.#options.scenario);
+    this.#mayHaveMoved ||= this.#vus.hasMoved(k);
+  }
+
+  /** Starts the late arrivals whose time has come, and gives up those that this thread will not start. */
+  #makeUp(maxStarts: number): void {
+    const { arena, scenario, worker, clock, gate } = this.#options;
+    const late = this.#late;
+    if (this.#isBehind) this.#followStripe();
+    // The iterations of a thread that is short of CPU are slow through no fault of the target.
+    const isOverloaded = worker.isSaturated === true || this.#options.awaitsSpreading?.() === true;
+    if (!isOverloaded)
+      while (late.size > 0 && this.#areVusTooFew(late.oldest!.atMs)) this.#dropKept([late.shift()], "max_vus");
+    const isClosed = late.isClosed(this.#nowMs) || (worker.isSaturated === true && this.#nowMs >= this.#endMs);
+    // A late arrival follows its VU to another thread, so that no user logs in twice.
+    if (isClosed || this.#mayHaveMoved) this.#release(late.remove(({ k }) => isClosed || this.#vus.hasMoved(k)));
+    this.#mayHaveMoved = false;
+    while (late.size > 0 && worker.starts < maxStarts && this.#hasVuFor(late.oldest!.k) && hasRoom(worker)) {
+      const startMs = clock.monotonicMs();
+      if (!gate.isOpen(startMs) || !late.claimSlot(clock.swarmOf(startMs))) break;
+      const arrival = late.shift();
+      arena.takeDeferred(scenario, true);
+      arena.waited(scenario, startMs - clock.monotonicOf(arrival.atMs));
+      this.#start(arrival, startMs, null);
+    }
+  }
+
+  #release(arrivals: readonly Arrival[]): void {
+    const { arena, scenario, onReleased } = this.#options;
+    if (!this.#late.mayMove(this.#nowMs)) return this.#dropKept(arrivals, "late");
+    arena.releaseDeferred(scenario, arrivals.length);
+    if (arrivals.length > 0) onReleased(arrivals.map(({ k }) => k));
+  }
+
+  #dropKept(arrivals: readonly Arrival[], reason: DropReason): void {
+    for (const arrival of arrivals) {
+      this.#options.arena.takeDeferred(this.#options.scenario, false);
+      this.#drop(reason, arrival);
+    }
+  }
+
+  #drop(reason: DropReason, { k, atMs }: Arrival): void {
+    const { arena, scenario, intervalAt, executor } = this.#options;
+    const lacksVu = reason === "max_vus" || reason === "vus_elsewhere";
+    if (lacksVu && executor.preAllocatedVUs !== undefined) this.#droppedNumbers.add(k);
+    arena.dropped(scenario, intervalAt(atMs), DROP_REASONS.indexOf(reason));
   }
 
   #ownVus(): number {
@@ -254,46 +377,22 @@ export class ArrivalRateLoad implements ScenarioLoad, ArrivalSink {
     this.#options.free?.set(this.#hasLoad ? this.#ownVus() - this.#options.inFlight.size : 0);
   }
 
-  #startReceived(): void {
-    if (this.#isBehind && this.#nowMs < this.#endMs) this.#followStripe();
-    for (const { arrival, isFromThread } of this.#received.splice(0)) {
-      const { k, passes } = arrival;
-      const atMs = this.#late.dueMsOf(k, this.#nowMs);
-      // A slow path between agents says nothing about this thread, so such an arrival does not join the late ones.
-      const cameTooLate = passes > 0 && !this.#late.isInTime(atMs, this.#nowMs);
-      if (cameTooLate) this.#dropWithoutVu({ k, passes, busyVus: 0 }, atMs);
-      else if (this.#nowMs >= this.#endMs + LATE_LIMIT_MS) this.drop("late", atMs);
-      else if (!this.#hasVuFor(k)) this.#passOrDrop(arrival, atMs, isFromThread);
-      else this.start(k, atMs, passes > 0 ? MAX_PASSED_WAIT_MS : Number.POSITIVE_INFINITY);
-    }
-    this.#showFree();
+  /** True if the thread has yet to follow a change of its stripe. */
+  get #isBehind(): boolean {
+    return this.#nowMs >= this.#stripeUntilMs;
   }
 
-  /** Handles an arrival that finds this thread's VUs busy. It moves once within an agent, so that it cannot circle. */
-  #passOrDrop(arrival: Passed, atMs: number, isFromThread: boolean): void {
-    const { arena, scenario, span } = this.#options;
-    if (this.#nowMs >= this.#endMs - LAST_PASS_MS) return this.#dropWithoutVu(arrival, atMs);
-    const isPassedToThread = !isFromThread && this.#overflow.passToThread(arrival);
-    const isPassed = isPassedToThread || this.#overflow.passToAgent(arrival, this.#nowMs - span.startMs);
-    if (!isPassed) return this.#dropWithoutVu(arrival, atMs);
-    // The other thread counts the arrival from now on.
-    arena.deferred(scenario);
-    arena.releaseDeferred(scenario);
+  #advanceTo(nowMs: number): void {
+    if (this.#nowMs < this.#endMs && nowMs >= this.#endMs) this.#dropKept(this.#late.removeSurplus(), "late");
+    this.#notePause(nowMs);
+    this.#nowMs = nowMs;
   }
 
-  #dropWithoutVu(arrival: Passed, atMs: number): void {
-    const isScript = this.#options.executor.preAllocatedVUs !== undefined;
-    if (isScript) this.#droppedNumbers.add(arrival.k);
-    const { startMs } = this.#options.span;
-    const perSecond = this.#curve.rateAt(atMs - startMs);
-    this.drop(this.#overflow.reasonOf(arrival, this.#nowMs - startMs, perSecond), atMs);
-  }
-
-  /** Starts an overdue iteration. The load generator caused the delay, so it counts as pacing error, not as latency. */
-  #startLate({ k, atMs }: Arrival, vu: number, startMs: number): void {
-    const { arena, scenario, clock } = this.#options;
-    arena.waited(scenario, startMs - clock.monotonicOf(atMs));
-    this.#begin(k, vu, null, startMs);
+  #notePause(nowMs: number): void {
+    if (nowMs - this.#expectedMs <= TIMER_ERROR_MS) return;
+    if (this.#late.size > 0) this.#late.onDelay(nowMs, nowMs - this.#expectedMs);
+    this.#demand?.onPause(nowMs - this.#expectedMs);
+    this.#expectedMs = nowMs;
   }
 
   /** Detects a forward jump of swarm time, as after a pause of the host. Other agents may have sent the skipped load. */
@@ -301,91 +400,31 @@ export class ArrivalRateLoad implements ScenarioLoad, ArrivalSink {
     const { clock } = this.#options;
     const epochMs = clock.monotonicOf(0);
     if (this.#epochMs - epochMs > LATE_LIMIT_MS) {
-      this.#steppedToMs = clock.swarmOf(monotonicMs());
-      // Drop the queued overdue iterations, because the jump would be counted as a delay in starting them.
-      while (this.#late.size > 0) this.#giveUp(this.#late.shift());
+      this.#steppedToMs = clock.swarmOf(clock.monotonicMs());
+      // The jump would be counted as a delay in starting the late arrivals.
+      while (this.#late.size > 0) this.#dropKept([this.#late.shift()], "late");
     }
     this.#epochMs = epochMs;
   }
 
-  #keep(k: number, atMs: number, nowMs: number): void {
-    const { worker, awaitsSpreading, onArrival } = this.#options;
-    onArrival?.(true);
-    this.#followClock();
-    const canBeMadeUp = worker.isSaturated !== true || awaitsSpreading?.() === true;
-    const mayWait = canBeMadeUp && atMs >= this.#steppedToMs;
-    if (mayWait && this.#late.add({ k, atMs }, nowMs)) this.#kept(k);
-    else this.drop("late", atMs);
-  }
-
-  #kept(k: number): void {
-    this.#options.arena.deferred(this.#options.scenario);
-    this.#mayHaveMoved ||= this.#vus.hasMoved(k);
-  }
-
-  /** Starts at most `limit` overdue iterations, at the rate that `#late` allows. Returns true if more may be due. */
-  #makeUp(limit: number): boolean {
-    const late = this.#late;
-    if (late.size === 0) return false;
-    this.#followClock();
-    const { arena, scenario, inFlight, worker, clock, gate } = this.#options;
-    const isGivenUp = late.isClosed(this.#nowMs) || (worker.isSaturated === true && this.#nowMs >= this.#endMs);
-    if (isGivenUp) while (late.size > 0) this.#passOn(late.shift());
-    if (this.#isBehind) this.#followStripe();
-    this.#passOnMoved();
-    for (let starts = 0; late.size > 0; starts++) {
-      if (starts >= limit) return limit > 0;
-      const startMs = monotonicMs();
-      if (!gate.isOpen(startMs) || !late.claimSlot(clock.swarmOf(startMs))) break;
-      const { k } = late.oldest!;
-      if (inFlight.size >= this.#slots || worker.inFlight >= MAX_IN_FLIGHT_PER_WORKER) break;
-      const vu = this.#vus.take(k, this.#isBehind);
-      if (typeof vu !== "number") break;
-      const arrival = late.shift();
-      arena.takeDeferred(scenario, true);
-      // Record this start as late, so that an on-time iteration may wait for this VU instead of being dropped.
-      const lateMs = this.#options.turns ? clock.swarmOf(startMs) - arrival.atMs : 0;
-      this.#backlog.onStart(k, Math.max(LATE_LIMIT_MS, lateMs));
-      this.#startLate(arrival, vu, startMs);
-    }
-    return false;
-  }
-
-  /** Hands over overdue iterations whose VUs have moved to another thread, so that no user logs in twice. */
-  #passOnMoved(): void {
-    if (!this.#mayHaveMoved) return;
-    this.#mayHaveMoved = false;
-    for (const arrival of this.#late.remove((k) => this.#vus.hasMoved(k))) this.#passOn(arrival);
-  }
-
-  #passOn(arrival: Arrival): void {
-    if (!this.#late.mayMove(this.#nowMs)) return this.#giveUp(arrival);
-    this.#options.arena.releaseDeferred(this.#options.scenario);
-    this.#released.push(arrival.k);
-  }
-
-  #giveUp({ atMs }: Arrival): void {
-    this.#options.arena.takeDeferred(this.#options.scenario, false);
-    this.drop("late", atMs);
-  }
-
-  drop(reason: DropReason, atMs: number): void {
-    const { arena, scenario, intervalAt } = this.#options;
-    arena.dropped(scenario, intervalAt(atMs), DROP_REASONS.indexOf(reason));
-  }
-
-  /** Skips iterations that were due while the agent had no lease to send load, unless no other agent can have run them. */
+  /** Skips the arrivals that were due while the agent had no lease, unless no other agent can have run them. */
   #followLease(lease: Lease, mayWait = true): void {
+    const { generation, untilMs } = lease;
     this.#followClock();
-    if (lease.generation !== this.#generation) {
+    if (generation !== this.#lease.generation) {
       // The lease records only its latest expiry. If this thread missed several expiries, use the last one that it saw.
-      const fromMs = lease.generation === this.#generation + 1 ? lease.lapsedAtMs : this.#leasedUntilMs;
-      this.#generation = lease.generation;
-      if (fromMs <= skippedUntilMs(lease)) this.#pacer.lapse(fromMs, skippedUntilMs(lease), this);
+      const fromMs = generation === this.#lease.generation + 1 ? lease.lapsedAtMs : this.#lease.untilMs;
+      if (fromMs <= skippedUntilMs(lease)) this.#skip(fromMs, skippedUntilMs(lease));
     }
-    const untilMs = (this.#leasedUntilMs = lease.untilMs);
+    this.#lease = lease;
     if (this.#nowMs > untilMs)
-      this.#pacer.lapse(untilMs, mayWait && awaitsRenewal(lease, this.#nowMs) ? untilMs : this.#nowMs, this);
+      this.#skip(untilMs, mayWait && awaitsRenewal(lease, this.#nowMs) ? untilMs : this.#nowMs);
+  }
+
+  #skip(fromMs: number, toMs: number): void {
+    while (this.#nextDueMs() <= fromMs) this.#keepLate(this.#takeDue(), this.#nowMs);
+    this.#schedule.skipUntil(toMs);
+    this.#noteResumeTime();
   }
 
   /**
@@ -400,6 +439,7 @@ export class ArrivalRateLoad implements ScenarioLoad, ArrivalSink {
     const maxVUs = Math.min(executor.maxVUs ?? Infinity, (stage ?? executor.stageVUs?.at(-1))?.maxVUs ?? Infinity);
     const isUnbounded = maxVUs === Infinity || Boolean(turns) || this.#vus.bindsArrivals;
     this.#slots = isUnbounded ? Number.POSITIVE_INFINITY : Math.max(1, ownedBelow(stripe, maxVUs));
+    this.#maxVUs = executor.connections ?? maxVUs;
     this.#hasLoad = stripe.width > 0;
     this.#vus.follow(stripe, () => inFlight.vus());
     this.#overflow.follow(stripe, maxVUs);
@@ -412,13 +452,24 @@ export class ArrivalRateLoad implements ScenarioLoad, ArrivalSink {
   }
 }
 
-function threadVusOf({ executor, turns, moves, scenario, inFlight }: ArrivalRateLoadOptions): ThreadVus {
+/** `connections` take turns too, but cannot take each other's arrivals. */
+function turnsOfArrivals({
+  executor: { connections },
+  turns = null,
+  firstPlace = 0,
+}: ArrivalRateLoadOptions): Turns | null {
+  return connections === undefined ? turns : { vus: connections, groups: connections, firstPlace };
+}
+
+function threadVusOf(options: ArrivalRateLoadOptions): ThreadVus {
+  const { executor, moves, scenario, inFlight, firstPlace } = options;
+  const turns = turnsOfArrivals(options);
   const { connections, preAllocatedVUs, maxVUs } = executor;
   const owns = (stripe: Stripe, vu: number): boolean => ownsVu(stripe, vu, turns);
   const mayStart = (vu: number): boolean => moves?.mayStart(scenario, vu, owns) !== false;
   // Without `connections`, a VU keeps no state between iterations, so its move to another worker is not reported.
   const onGone = (vus: readonly number[]): void => inFlight.release(vus, connections !== undefined);
-  if (connections !== undefined) return new VuRoundRobin(connections, { onGone, mayStart });
+  if (connections !== undefined) return new VuRoundRobin(connections, { onGone, mayStart }, firstPlace);
   const isHeld = (vu: number): boolean => moves?.isHeld(scenario, vu) === true;
   return new VuNumbers({ turns, preAllocatedVUs, maxVUs, onGone, mayStart, isHeld });
 }

@@ -5,10 +5,9 @@ import { type Lease, leasedMs, ownedShareAt } from "../../plan/schedule/lease.ts
 import { LIMITED, type RangeTable } from "../../plan/schedule/range-table.ts";
 import { EMPTY_STRIPE, owns, type Stripe } from "../../plan/schedule/stripe.ts";
 import type { IterationsExecutor } from "../../plan/types.ts";
-import { monotonicMs, type SharedClock } from "../base/clock.ts";
-import { FULL_TICK_MS, MAX_IN_FLIGHT_PER_WORKER } from "../limits.ts";
+import { FULL_TICK_MS } from "../limits.ts";
 import { isEarly, type Paced, PacedUsers } from "./paced-users.ts";
-import type { ScenarioLoad, ScenarioOptions, Span } from "./scenario.ts";
+import { hasRoom, type ScenarioLoad, type ScenarioOptions, type Span } from "./scenario.ts";
 
 export interface FixedIterationsLoadOptions extends ScenarioOptions {
   readonly executor: IterationsExecutor;
@@ -17,7 +16,6 @@ export interface FixedIterationsLoadOptions extends ScenarioOptions {
   /** `table` holds the iterations that this agent owns. `thread` is this thread's index in that table. */
   readonly table: RangeTable;
   readonly thread: number;
-  readonly clock: Pick<SharedClock, "swarmOf">;
 }
 
 /** A VU that runs in this worker. */
@@ -25,9 +23,6 @@ interface User extends Paced {
   readonly vu: number;
   isBusy: boolean;
 }
-
-/** The table decides which of an agent's threads runs a VU, so only the stripe of the whole agent matters. */
-const agentOwns = (stripe: Stripe, vu: number): boolean => owns(stripe.within ?? stripe, vu);
 
 export class FixedIterationsLoad implements ScenarioLoad {
   readonly #options: FixedIterationsLoadOptions;
@@ -98,9 +93,9 @@ export class FixedIterationsLoad implements ScenarioLoad {
         continue;
       }
       if (starts++ >= limit) return true;
-      this.#isFull = this.#options.worker.inFlight >= MAX_IN_FLIGHT_PER_WORKER;
+      this.#isFull = !hasRoom(this.#options.worker);
       // The VUs stay ready, and are retried once the agent may send and the thread is below its in-flight limit.
-      const startMs = monotonicMs();
+      const startMs = this.#options.clock.monotonicMs();
       if (this.#isFull || !this.#options.gate.isOpen(startMs)) return false;
       this.#ready.delete(user);
       if (this.#start(user, startMs)) continue;
@@ -135,7 +130,7 @@ export class FixedIterationsLoad implements ScenarioLoad {
   heldOutside(stripe: Stripe): number[] {
     const isHeld = (user: User): boolean =>
       this.#table.threadOf(user.vu) === this.#options.thread
-        ? !agentOwns(stripe, user.vu) && (user.isBusy || this.#hasWork(user))
+        ? !this.#agentOwns(stripe, user.vu) && (user.isBusy || this.#hasWork(user))
         : user.isBusy;
     return [...this.#users.values()].filter(isHeld).map(({ vu }) => vu);
   }
@@ -145,8 +140,12 @@ export class FixedIterationsLoad implements ScenarioLoad {
     this.#awaited.clear();
   }
 
+  /** The table decides which of an agent's threads runs a VU, so only the stripe of the whole agent matters. */
+  readonly #agentOwns = (stripe: Stripe, vu: number): boolean =>
+    owns(stripe.within ?? stripe, (this.#table.pool.firstPlace ?? 0) + vu);
+
   #mayStart({ vu }: User): boolean {
-    return this.#options.moves?.mayStart(this.#options.scenario, vu, agentOwns) !== false;
+    return this.#options.moves?.mayStart(this.#options.scenario, vu, this.#agentOwns) !== false;
   }
 
   /** Returns true until a lease that had expired at the start is renewed. The renewal shows if we still own our VUs. */
@@ -224,7 +223,7 @@ export class FixedIterationsLoad implements ScenarioLoad {
 
   #ended(user: User): void {
     const { gate, clock } = this.#options;
-    const startMs = monotonicMs();
+    const startMs = this.#options.clock.monotonicMs();
     const nowMs = clock.swarmOf(startMs);
     user.isBusy = false;
     if (nowMs >= this.#span.endMs) return;
@@ -238,7 +237,8 @@ export class FixedIterationsLoad implements ScenarioLoad {
       return gate.wake();
     }
     // If the iteration ended synchronously (its target is blocked), leave the VU to the next `turn` to avoid recursion.
-    if (!this.#starting && this.#hasWork(user) && gate.isOpen(startMs) && this.#start(user, startMs)) {
+    const goesOn = !this.#starting && this.#hasWork(user) && hasRoom(this.#options.worker);
+    if (goesOn && gate.isOpen(startMs) && this.#start(user, startMs)) {
       // If the new iteration ended synchronously, the VU is ready again, so schedule a call of `turn`.
       if (this.#ready.has(user)) gate.wake();
       return;
@@ -284,7 +284,7 @@ export class FixedIterationsLoad implements ScenarioLoad {
     const left = Math.max(0, rest - this.#missedWithoutLease(this.#taken));
     // If the in-flight limit prevented every start, all remaining iterations are attributed to that limit.
     const blocked = this.#isFull && this.#taken === 0 ? left : Math.min(left, waiting);
-    const interval = intervalAt(clock.swarmOf(monotonicMs()));
+    const interval = intervalAt(clock.swarmOf(this.#options.clock.monotonicMs()));
     if (blocked > 0) arena.dropped(scenario, interval, DROP_REASONS.indexOf("no_connection"), blocked);
     if (left > blocked) arena.dropped(scenario, interval, DROP_REASONS.indexOf(this.#endReason()), left - blocked);
   }

@@ -5,18 +5,14 @@ import { ownedBelow, type Stripe } from "../../plan/schedule/stripe.ts";
 import { type Passed, Passing } from "../../plan/schedule/vu-passing.ts";
 import { type Turns, vusIn } from "../../plan/schedule/vu-turns.ts";
 import type { ArrivalRateExecutor } from "../../plan/types.ts";
-import type { SharedClock } from "../base/clock.ts";
-import { DropCause } from "./drop-cause.ts";
 import type { FreeVus } from "./free-vus.ts";
-import type { Span } from "./scenario.ts";
+import type { VuDemand } from "./vu-demand.ts";
 
 /** With fewer VUs than this, one slow iteration cannot be told from a target that has stopped responding. */
 const MIN_VUS_FOR_STALL = 4;
 
 export interface OverflowOptions {
   readonly executor: ArrivalRateExecutor;
-  readonly span: Span;
-  readonly clock: Pick<SharedClock, "monotonicOf" | "swarmOf">;
   readonly turns?: Turns | null;
   /** This is set if the threads of this process may use each other's VUs. */
   readonly free?: FreeVus | undefined;
@@ -26,13 +22,10 @@ export interface OverflowOptions {
   onPassedToAgent(place: number, arrivals: readonly Passed[]): void;
 }
 
-/** `elapsedMs` and `beganMs` are counted from the scenario's start. */
+/** `elapsedMs` is counted from the scenario's start. */
 export class Overflow {
   readonly #options: OverflowOptions;
-  /** Null unless the VUs are preallocated. `#beganMs` has each VU's latest start. */
-  readonly #cause: DropCause | null;
-  readonly #beganMs = new Map<number, number>();
-  /** The number of VUs that all threads of this agent own together. It is kept only for `#cause`. */
+  /** The number of VUs that all threads of this agent own together. It is kept only for scripts. */
   #agentVus = 0;
   #passing: Passing | null = null;
   /** The arrivals for the next call of `flush`, by thread and by place. */
@@ -40,34 +33,15 @@ export class Overflow {
   readonly #toAgents = new Map<number, Passed[]>();
 
   constructor(options: OverflowOptions) {
-    const { preAllocatedVUs, maxVUs } = options.executor;
     this.#options = options;
-    this.#cause = preAllocatedVUs === undefined || maxVUs === null ? null : new DropCause(maxVUs);
   }
 
   follow(stripe: Stripe, maxVUs: number): void {
-    const { turns } = this.#options;
+    const { turns, executor } = this.#options;
     const agent = stripe.within ?? stripe;
-    if (this.#cause !== null) this.#agentVus = turns ? vusIn(agent, turns).length : ownedBelow(agent, maxVUs);
+    if (executor.preAllocatedVUs !== undefined && executor.maxVUs !== null)
+      this.#agentVus = turns ? vusIn(agent, turns).length : ownedBelow(agent, maxVUs);
     this.#passing = turns ? new Passing(stripe, turns) : null;
-  }
-
-  onStart(vu: number, monotonicMs: number): void {
-    if (this.#cause === null) return;
-    const beganMs = Math.round(this.#elapsedMs(monotonicMs));
-    this.#beganMs.set(vu, beganMs);
-    this.#cause.onStart(beganMs);
-  }
-
-  onEnd(vu: number, monotonicMs: number): void {
-    if (this.#cause === null) return;
-    const beganMs = this.#beganMs.get(vu)!;
-    this.#cause.onEnd(beganMs, this.#elapsedMs(monotonicMs));
-    this.#options.free?.noteEnd(beganMs);
-  }
-
-  #elapsedMs(monotonicMs: number): number {
-    return this.#options.clock.swarmOf(monotonicMs) - this.#options.span.startMs;
   }
 
   /** Returns false if no other thread has a free VU. */
@@ -92,15 +66,14 @@ export class Overflow {
     this.#toAgents.clear();
   }
 
-  /** Returns why an arrival is dropped. That is an estimate unless it has tried all VUs. `perSecond` is the swarm's rate. */
-  reasonOf(arrival: Passed, elapsedMs: number, perSecond: number): "max_vus" | "vus_elsewhere" {
+  /** Returns why an arrival is dropped. That is an estimate unless it has tried all VUs. */
+  reasonOf(arrival: Passed, elapsedMs: number, roundMs: number, demand: VuDemand): "max_vus" | "vus_elsewhere" {
     const { executor, free } = this.#options;
-    if (this.#cause === null || this.#agentVus === executor.maxVUs) return "max_vus";
+    if (executor.preAllocatedVUs === undefined || this.#agentVus === executor.maxVUs) return "max_vus";
     if (this.#passing?.hasTriedAll(arrival) === true) return "max_vus";
     // If none of the latest arrivals has ended here, the target has stalled, and the other agents' VUs are busy too.
-    const roundMs = (1000 * executor.maxVUs!) / perSecond;
     const hasStalled = elapsedMs - (free?.latestEndedMs() ?? 0) > roundMs;
     if (hasStalled && this.#agentVus >= MIN_VUS_FOR_STALL) return "max_vus";
-    return this.#cause.wasFreeElsewhere(elapsedMs, perSecond) ? "vus_elsewhere" : "max_vus";
+    return demand.wasFreeElsewhere(elapsedMs, roundMs) ? "vus_elsewhere" : "max_vus";
   }
 }

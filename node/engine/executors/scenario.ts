@@ -10,8 +10,11 @@ import type { Stripe } from "../../plan/schedule/stripe.ts";
 import type { VuPlacement } from "../../plan/schedule/vu-placement.ts";
 import type { Scenario } from "../../plan/types.ts";
 import { Bag } from "../base/bag.ts";
+import type { SharedClock } from "../base/clock.ts";
 import type { Gate } from "../base/gate.ts";
+import type { ThreadBudget } from "../base/thread-budget.ts";
 import type { UniqueRows } from "../data/unique-rows.ts";
+import { MAX_IN_FLIGHT_PER_WORKER } from "../limits.ts";
 import type { Arena } from "../recording/arena.ts";
 import type { Iteration, OnEnded, Runner } from "../session/runner.ts";
 
@@ -21,6 +24,12 @@ export interface WorkerLoad {
   starts: number;
   /** True while the thread has had no idle time for seconds, and so has no capacity to catch up on late arrivals. */
   isSaturated?: boolean;
+  readonly budget?: Pick<ThreadBudget, "admitsIteration">;
+}
+
+/** Returns true if the thread may have one more iteration in flight. */
+export function hasRoom({ inFlight, budget }: WorkerLoad): boolean {
+  return inFlight < MAX_IN_FLIGHT_PER_WORKER && budget?.admitsIteration(inFlight) !== false;
 }
 
 /** The options that every executor receives, besides its own settings and this thread's part of the load. */
@@ -32,6 +41,7 @@ export interface ScenarioOptions {
   readonly inFlight: InFlight;
   readonly worker: WorkerLoad;
   readonly gate: Gate;
+  readonly clock: Pick<SharedClock, "monotonicMs" | "monotonicOf" | "swarmOf">;
   /** In a closed-model executor, the minimum time between the starts of one VU's iterations. */
   readonly pacingMs?: number | undefined;
   /** `keepsIdleVus` and `placement` are copied from the scenario's `Runner`. */

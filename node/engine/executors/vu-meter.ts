@@ -86,7 +86,7 @@ export class VuMeter {
 
   #owned(stripe: Stripe, vus: number): number {
     if (this.#known?.stripe !== stripe || this.#known.vus !== vus)
-      this.#known = { stripe, vus, owned: ownedBelow(stripe, vus) };
+      this.#known = { stripe, vus, owned: ownedBelow(stripe, vus, this.#options.scenario.firstPlace) };
     return this.#known.owned;
   }
 }

@@ -10,19 +10,21 @@ export class VuRoundRobin implements ThreadVus {
   readonly bindsArrivals = true;
   readonly size = Number.POSITIVE_INFINITY;
   readonly #users: number;
+  readonly #firstPlace: number;
   readonly #options: ThreadVusOptions;
   #own = new Set<number>();
   /** The entry of a VU is 1 while that VU has an iteration in flight. */
   readonly #busy: Uint8Array;
 
-  constructor(users: number, options: ThreadVusOptions = {}) {
+  constructor(users: number, options: ThreadVusOptions = {}, firstPlace = 0) {
+    this.#firstPlace = firstPlace;
     this.#users = users;
     this.#busy = new Uint8Array(users);
     this.#options = options;
   }
 
   follow(stripe: Stripe): void {
-    const own = new Set(usersOf(stripe, this.#users));
+    const own = new Set(usersOf(stripe, this.#users, this.#firstPlace));
     const gone = [...this.#own].filter((v) => !own.has(v) && this.#busy[v] === 0);
     this.#own = own;
     if (gone.length > 0) this.#options.onGone?.(gone);
@@ -33,7 +35,7 @@ export class VuRoundRobin implements ThreadVus {
 
   /** An idle VU is held too, for as long as its connection is open here. */
   heldOutside(stripe: Stripe, busy: readonly number[]): number[] {
-    return [...new Set([...this.#own, ...busy])].filter((vu) => !owns(stripe, vu));
+    return [...new Set([...this.#own, ...busy])].filter((vu) => !owns(stripe, this.#firstPlace + vu));
   }
 
   hasMoved(k: number): boolean {
@@ -41,7 +43,7 @@ export class VuRoundRobin implements ThreadVus {
   }
 
   isFreeFor(k: number): boolean {
-    return this.#busy[k % this.#users] === 0;
+    return this.#busy[k % this.#users] === 0 && this.#options.mayStart?.(k % this.#users) !== false;
   }
 
   take(k: number, isBehind = false): number | NoVu {

@@ -6,13 +6,19 @@ import { type Factor, factorAt } from "../../plan/schedule/scaling.ts";
 import { type Segment, stripeAt } from "../../plan/schedule/schedule.ts";
 import { EMPTY_STRIPE, type Stripe } from "../../plan/schedule/stripe.ts";
 import { plannedVus } from "../../plan/schedule/vu-ids.ts";
-import { BY_NUMBER, type VuPlacement } from "../../plan/schedule/vu-placement.ts";
+import { VuPlacement } from "../../plan/schedule/vu-placement.ts";
 import { type VusExecutor, vusWith } from "../../plan/schedule/vu-time.ts";
-import { monotonicMs, type SharedClock } from "../base/clock.ts";
-import { FULL_TICK_MS, MAX_IN_FLIGHT_PER_WORKER, REFUSED_RETRY_MS } from "../limits.ts";
+import { FULL_TICK_MS, REFUSED_RETRY_MS } from "../limits.ts";
 import type { OnEnded } from "../session/runner.ts";
 import { isEarly, type Paced, PacedUsers } from "./paced-users.ts";
-import { nextChangeMs, type Retarget, type ScenarioLoad, type ScenarioOptions, type Span } from "./scenario.ts";
+import {
+  hasRoom,
+  nextChangeMs,
+  type Retarget,
+  type ScenarioLoad,
+  type ScenarioOptions,
+  type Span,
+} from "./scenario.ts";
 import type { ScriptNumbers } from "./script-numbers.ts";
 import { tickAt, timedNumber } from "./timed-numbers.ts";
 
@@ -25,7 +31,6 @@ export interface VusLoadOptions extends ScenarioOptions {
   readonly factors: readonly Factor[];
   readonly executor: VusExecutor;
   readonly segments: readonly Segment[];
-  readonly clock: Pick<SharedClock, "swarmOf">;
   /** This is set if the scenario runs a script, whose iterations are numbered as in k6. */
   readonly scriptNumbers?: ScriptNumbers | null;
 }
@@ -97,7 +102,7 @@ export class VusLoad implements ScenarioLoad {
 
   constructor(options: VusLoadOptions) {
     this.#options = options;
-    this.#placement = options.placement ?? BY_NUMBER;
+    this.#placement = options.placement ?? new VuPlacement();
     this.#factors = options.factors;
     this.#span = options.span;
     this.#segments = options.segments;
@@ -130,8 +135,8 @@ export class VusLoad implements ScenarioLoad {
     let isFull = false;
     while (taken < readyCount) {
       if (taken >= limit) break;
-      const startMs = monotonicMs();
-      isFull = this.#options.worker.inFlight >= MAX_IN_FLIGHT_PER_WORKER;
+      const startMs = this.#options.clock.monotonicMs();
+      isFull = !hasRoom(this.#options.worker);
       // The VUs stay ready, and are retried once the agent may send and the thread is below its in-flight limit.
       if (isFull || !this.#options.gate.isOpen(startMs)) break;
       const user = this.#ready[taken++]!;
@@ -348,7 +353,7 @@ export class VusLoad implements ScenarioLoad {
     const { gate, clock } = this.#options;
     user.isBusy = false;
     user.leavesAtMs = Number.POSITIVE_INFINITY;
-    const startMs = monotonicMs();
+    const startMs = this.#options.clock.monotonicMs();
     const nowMs = clock.swarmOf(startMs);
     if (isRefused) this.#refused.add(user);
     else if (this.#refused.size > 0) this.#refused.delete(user);
@@ -367,6 +372,7 @@ export class VusLoad implements ScenarioLoad {
     if (
       goesOn &&
       !this.#starting &&
+      hasRoom(this.#options.worker) &&
       this.#placement.owns(stripeAt(this.#segments, nowMs), user.v) &&
       gate.isOpen(startMs)
     ) {

@@ -205,9 +205,14 @@ export class Arena {
     this.#scenarioSketches[scenario]![1].record(waitMs);
   }
 
-  /** Removes an iteration from the queue of overdue ones, because it was handed over to another thread or agent. */
-  releaseDeferred(scenario: number): void {
-    this.#numbers[scenario * SCENARIO_FIELDS + DEFERRED]!--;
+  /** Removes iterations from the queue of overdue ones, because they were handed over to another thread or agent. */
+  releaseDeferred(scenario: number, count = 1): void {
+    this.#numbers[scenario * SCENARIO_FIELDS + DEFERRED]! -= count;
+  }
+
+  /** Forgets the iteration marked by `take`, because another thread counts it from now on. */
+  passedOn(scenario: number): void {
+    this.#numbers[scenario * SCENARIO_FIELDS + CLAIMED] = 0;
   }
 
   /** Returns the number of overdue iterations that are queued to start later, in all scenarios. */

@@ -1,6 +1,7 @@
 // Writes one load thread's series to shared memory, where they outlive the thread.
 
-import { foldedKey, isEvictable, keyOf } from "../../metrics/series/merge.ts";
+import { ENDPOINT } from "../../metrics/series/endpoints.ts";
+import { foldedKey, isEvictable, keyOf, rowKey } from "../../metrics/series/merge.ts";
 import {
   MAX_REASONS,
   MAX_REASONS_PER_STEP,
@@ -9,6 +10,7 @@ import {
   type SeriesKey,
   type SeriesType,
 } from "../../metrics/series/series.ts";
+import { TagValues } from "../../metrics/series/tag-values.ts";
 import type { TracedRequest } from "../../metrics/series/traces.ts";
 import { trendBucketOf } from "../../metrics/series/trend.ts";
 import { bucketOf } from "../../metrics/sketch.ts";
@@ -25,6 +27,12 @@ import { placeAmongSlowest, placeInWindow, writeEntry } from "./trace-entries.ts
 const { DURATION, LATENCY, MAX, MIN, MISSES, OVERALL, PAGE_BITS, PAGE_BUCKETS, PAGES } = layout;
 const { RECEIVED, SAMPLE, SENT, SET_AT, SUM, UNANSWERED, VALUE, VERSION, WAITING } = layout;
 const { ENTRY_NEXT, ENTRY_NUMBER, ENTRY_PAGE, FIRST, KEY, NEXT, PAGE_FIELDS, RECORDS, TOP } = layout;
+
+/**
+ * Beyond `MAX_SERIES`, a thread has room for this many series without the values of the tags that have too many, and
+ * then for as many rows of the summary. Each takes memory in every thread.
+ */
+const SPARE_SERIES = 2500;
 
 /**
  * Records values into series. A slot is the handle that `intern` returns for a series, and may be passed only to the
@@ -45,6 +53,7 @@ export class Recorder {
   #reasons = 0;
   readonly #reasonsByStep = new Map<string, number>();
   #folded = 0;
+  readonly #values = new TagValues();
   #secrets: Readonly<Record<string, string>> | null = null;
   #mask: Mask = maskOf([]);
 
@@ -68,19 +77,18 @@ export class Recorder {
 
   /**
    * Returns the slot (position in memory) of a series, and creates the series if needed. This takes a few microseconds.
-   * Once the thread has too many series, a new key gets the slot of a shared overflow series (`foldedKey`).
+   * Once the thread has too many series, a new key gets the slot of a shared overflow series (`#admitted`).
    */
   intern(key: SeriesKey, type: SeriesType): number {
     const tags = key.tags.map((tag) => (tag.isReserved ? tag : { ...tag, value: this.#mask(tag.value) }));
     return this.#intern({ metric: key.metric, tags }, type);
   }
 
-  #intern(key: SeriesKey, type: SeriesType): number {
+  #intern(wanted: SeriesKey, type: SeriesType): number {
     this.#adoptRecords();
-    const text = spellKey(key, type);
+    const { key, text } = this.#admitted(wanted, type);
     const known = this.#slots.get(text);
     if (known !== undefined) return known;
-    if (isEvictable(key) && !this.#hasRoom(key, type)) return this.#intern(foldedKey(key), type);
     if (this.#folded >= MAX_FOLDED_SERIES && isFolded(key, type))
       return this.#intern({ metric: key.metric, tags: key.tags.filter(({ isReserved }) => isReserved) }, type);
     const { fields, extremes } = RECORDS[type];
@@ -264,8 +272,20 @@ export class Recorder {
     }
   }
 
-  #hasRoom(key: SeriesKey, type: SeriesType): boolean {
-    if (type !== "failures") return this.#others < MAX_SERIES;
+  /** Returns the key that loses the fewest values among those that exist or have room. */
+  #admitted(wanted: SeriesKey, type: SeriesType): { key: SeriesKey; text: string } {
+    // An endpoint without its name would count as a single URL.
+    const hasTooMany = (name: string): boolean => this.#values.hasTooMany(name === ENDPOINT ? "name" : name);
+    for (let key = wanted, folds = 0; ; folds++) {
+      const text = spellKey(key, type);
+      if (this.#slots.has(text) || !isEvictable(key) || this.#hasRoom(key, type, folds)) return { key, text };
+      if (type === "failures" || folds === 2) key = foldedKey(key);
+      else key = folds === 0 ? foldedKey(key, hasTooMany) : rowKey(key);
+    }
+  }
+
+  #hasRoom(key: SeriesKey, type: SeriesType, folds: number): boolean {
+    if (type !== "failures") return this.#others < MAX_SERIES + folds * SPARE_SERIES;
     return this.#reasons < MAX_REASONS && (this.#reasonsByStep.get(stepOf(key)) ?? 0) < MAX_REASONS_PER_STEP;
   }
 
@@ -278,7 +298,10 @@ export class Recorder {
       const step = stepOf(key);
       this.#reasonsByStep.set(step, (this.#reasonsByStep.get(step) ?? 0) + 1);
       this.#reasons++;
-    } else this.#others++;
+    } else {
+      this.#others++;
+      for (const { name, value, isReserved } of key.tags) if (!isReserved) this.#values.add(name, value);
+    }
   }
 
   #store(text: string, maxBytes = Number.POSITIVE_INFINITY): number {

@@ -8,11 +8,12 @@ import {
   isEvictable,
   mergeSeries,
   positionOf,
+  rowKey,
   sortSeries,
   union,
   withBoundedSamples,
 } from "../../metrics/series/merge.ts";
-import { MAX_SAMPLES, MAX_SERIES, type Series, type Tag } from "../../metrics/series/series.ts";
+import { MAX_SAMPLES, MAX_SERIES, type Series, type SeriesKey, type Tag } from "../../metrics/series/series.ts";
 import type { SketchData } from "../../metrics/sketch.ts";
 import { parseKey, spellKey, type TypedKey } from "./series-key.ts";
 import { FIRST, KEY, NEXT, OVERALL, RECORDS, VERSION } from "./series-layout.ts";
@@ -77,7 +78,7 @@ export class SeriesReader {
   /** The latest tag object of each name. Keys reuse it to save memory, because most tags repeat. */
   readonly #latestTags = new Map<string, Tag>();
   readonly #all = new SortedEntries();
-  /** The series that are reported individually. Those over the limit are summed in `#overflows`, by `foldedKey`. */
+  /** The series that are reported individually. Those over the limit are summed in `#overflows`. */
   readonly #kept = new SortedEntries();
   /** The series of single URLs have a limit of their own, beyond which they are summed into their endpoints. */
   readonly #urls = new SortedEntries();
@@ -137,7 +138,7 @@ export class SeriesReader {
     }
     this.#mayOverflow = false;
     const series = mergeSeries(kept, overflows);
-    this.#evictAllBut(new Set(series));
+    this.#evictAllBut(series);
     return series;
   }
 
@@ -154,7 +155,7 @@ export class SeriesReader {
         this.#all.changed.add(entry);
         if (entry.isOfUrl) this.#urls.changed.add(entry);
         else if (entry.overflow === null) this.#kept.changed.add(entry);
-        else entry.overflow.series = null;
+        else overflowOf(entry)!.series = null;
       }
     }
   }
@@ -172,7 +173,7 @@ export class SeriesReader {
       else if (isFailure) this.#failures++;
     }
     entry.sources.push(source);
-    entry.overflow?.sources.push(source);
+    overflowOf(entry)?.sources.push(source);
     return entry;
   }
 
@@ -181,17 +182,31 @@ export class SeriesReader {
    * never removed, so later reports would have no room for them either. Reading one sum is much cheaper than merging
    * the series for each report.
    */
-  #evictAllBut(reported: ReadonlySet<Series>): void {
-    const evicted = new Set(this.#kept.list.filter((series) => !reported.has(series) && isEvictable(series)));
+  #evictAllBut(reported: readonly Series[]): void {
+    const unchanged = new Set(reported);
+    const isEvicted = (series: Series): boolean => {
+      if (unchanged.has(series) || !isEvictable(series)) return false;
+      const found = reported[positionOf(reported, series)];
+      return found === undefined || compareSeries(found, series) !== 0;
+    };
+    for (const [text, row] of this.#overflows) {
+      if (!isEvictable(row.key) || !isEvicted(this.#seriesOf(row))) continue;
+      this.#overflows.delete(text);
+      this.#sumInto(foldedKey(row.key), row);
+    }
+    const evicted = new Set(this.#kept.list.filter(isEvicted));
     this.#kept.list = this.#kept.list.filter((series) => !evicted.has(series));
     for (const series of evicted) {
-      const entry = this.#byTags.get(series.tags)!;
-      const text = spellKey(foldedKey(entry.key), entry.key.type);
-      entry.overflow = this.#overflows.get(text) ?? this.#entryOf(text);
-      this.#overflows.set(text, entry.overflow);
-      entry.overflow.sources.push(...entry.sources);
-      entry.overflow.series = null;
+      const row = { ...rowKey(series), value: series.value };
+      const hasRow = series.value.type !== "failures" && !isEvicted(row);
+      this.#sumInto(hasRow ? row : foldedKey(series), this.#byTags.get(series.tags)!);
     }
+  }
+
+  #sumInto(key: SeriesKey, entry: Entry): void {
+    entry.overflow = this.#overflows.getOrInsertComputed(spellKey(key, entry.key.type), (text) => this.#entryOf(text));
+    for (const source of entry.sources) entry.overflow.sources.push(source);
+    entry.overflow.series = null;
   }
 
   #entryOf(text: string): Entry {
@@ -219,6 +234,11 @@ export class SeriesReader {
       value = { ...value, requests: value.requests.map((request) => ({ ...request, member: this.#member })) };
     return (entry.series = { metric, tags, value });
   };
+}
+
+/** A series may have been summed into its row before the row itself was evicted. */
+function overflowOf({ overflow }: Entry): Entry | null {
+  return overflow?.overflow ?? overflow;
 }
 
 /** Appends to `records` the series that the thread has created since the last call. */

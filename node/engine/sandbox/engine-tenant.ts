@@ -4,11 +4,12 @@ import type { Interval, Snapshot } from "../../metrics/results.ts";
 import type { Assignment } from "../../plan/schedule/schedule.ts";
 import { SharedClock } from "../base/clock.ts";
 import type { OpenCounts } from "../base/open-count.ts";
-import { memoryWarning } from "../executors/vu-limit.ts";
+import { CONNECTION_KIB } from "../budget/sizes.ts";
 import type { Measured } from "../recording/report.ts";
 import { shrinkHeapRegularly } from "../threads/garbage.ts";
 import { runPhaseInThread } from "../threads/phase.ts";
 import { ThreadEngine } from "../threads/thread-engine.ts";
+import { memoryWarning, tlsKiBOf } from "../threads/vu-limit.ts";
 import { changesFrom, ListSender } from "./list-changes.ts";
 import type { EngineSettings, ScriptOfRun, Tenant, TenantHost, ToEngine, ToJob } from "./messages.ts";
 import { SeriesSender } from "./series-changes.ts";
@@ -34,6 +35,7 @@ export class EngineTenant implements Tenant {
     this.#engine = new ThreadEngine({
       ...settings,
       clock: this.#clock,
+      budget: host.budget,
       runsScripts: true,
       onSnapshot: (snapshot) => {
         if (snapshot.done) this.#last = snapshot;
@@ -80,6 +82,10 @@ export class EngineTenant implements Tenant {
     this.#engine.replaceThreads(why);
   }
 
+  freeMemory(): void {
+    this.#engine.freeMemory();
+  }
+
   openCounts(): OpenCounts {
     return this.#engine.openCounts();
   }
@@ -98,15 +104,18 @@ export class EngineTenant implements Tenant {
   async #prepare(test: ScriptOfRun | undefined): Promise<void> {
     if (test === undefined) return this.#engine.prepare();
     const bytes = await this.#engine.preload(test.run, test.plan, { ...test.inputs, files: this.#host.files });
-    this.#vuMemory = { bytes, freeBytes: this.#host.memoryBytes - process.memoryUsage.rss() };
+    this.#vuMemory = {
+      bytes: bytes + 1024 * (CONNECTION_KIB + tlsKiBOf(test.plan)),
+      freeBytes: this.#host.budget.spareBytes,
+    };
   }
 
   #checkMemory(assignment: Assignment): void {
     const memory = this.#vuMemory;
-    const warning = memory && memoryWarning(assignment, memory.bytes, () => memory.freeBytes);
+    const warning = memory && memoryWarning(assignment, memory.bytes, memory.freeBytes);
     if (warning === null) return;
     this.#vuMemory = null;
-    const text = `${warning} (--script-memory), or keep data that all VUs read in a SharedArray`;
+    const text = `${warning} (up --memory, --script-memory), or keep data that all VUs read in a SharedArray`;
     this.#host.send({ kind: "log", run: assignment.run, lines: [{ level: "warn", text }] });
   }
 

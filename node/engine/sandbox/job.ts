@@ -1,9 +1,11 @@
 // Runs one function in a sandbox. This is used for a script's init code before publishing, for handleSummary and for
 // `debug`.
 
+import { residentBytes } from "../../common/own-memory.ts";
 import type { GuardPolicy } from "../base/guard.ts";
+import { Machine } from "../budget/machine.ts";
 import type { FromSandbox } from "./messages.ts";
-import { memoryLimitBytes, Sandbox } from "./sandbox.ts";
+import { MAX_MEMORY_PER_THREAD_BYTES, Sandbox } from "./sandbox.ts";
 
 /** What the function of a job can do besides returning. It is the second argument of the module's export `job`. */
 export interface JobHost<Event> {
@@ -27,6 +29,17 @@ interface JobRights {
   readonly memoryBytes?: number;
 }
 
+/** An idle sandbox has about 100 MiB resident, so a lower limit would end every job. */
+const MIN_MEMORY_BYTES = 192 * 2 ** 20;
+
+/** A job may use this part of the memory that is free at its start. */
+const MEMORY_FRACTION = 0.8;
+
+function defaultMemoryBytes(): number {
+  const freeBytes = MEMORY_FRACTION * new Machine().freeBytes(residentBytes());
+  return Math.max(MIN_MEMORY_BYTES, Math.min(freeBytes, MAX_MEMORY_PER_THREAD_BYTES));
+}
+
 export class Job<Input, Output, Event> {
   readonly #sandbox: Sandbox;
   readonly #guard: GuardPolicy | null;
@@ -35,7 +48,7 @@ export class Job<Input, Output, Event> {
   #timer: NodeJS.Timeout | undefined;
 
   /** The sandbox starts and loads the module at once, so that the caller can work out the input meanwhile. */
-  constructor(module: URL, { guard, memoryBytes = memoryLimitBytes(1) }: JobRights = {}) {
+  constructor(module: URL, { guard, memoryBytes = defaultMemoryBytes() }: JobRights = {}) {
     const hasNetwork = guard !== undefined;
     this.#guard = guard ?? null;
     const onMessage = (message: FromSandbox): void => this.#receive(message);

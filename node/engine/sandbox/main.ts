@@ -2,19 +2,31 @@
 // also ends the process when the parent has exited.
 
 import { flushCompileCache } from "node:module";
+import { residentBytes } from "../../common/own-memory.ts";
 import { resolveOwnModulesDirectly } from "../../common/own-modules.ts";
+import { Budget } from "../budget/budget.ts";
+import { connectionsWithin, MIB, reserveBytesOf } from "../budget/sizes.ts";
 import { collectYoungGarbage } from "../threads/garbage.ts";
-import type { Chunk, FromSandbox, Purpose, Tenant, TenantHost, ToEngine, ToJob, ToSandbox } from "./messages.ts";
+import type {
+  Chunk,
+  EngineSettings,
+  FromSandbox,
+  Purpose,
+  Tenant,
+  TenantHost,
+  ToEngine,
+  ToJob,
+  ToSandbox,
+} from "./messages.ts";
 
 const USAGE_INTERVAL_MS = 1000;
-/** How often memory use is checked near the limit. A longer interval lets a script overshoot the limit further. */
-const MEMORY_CHECK_INTERVAL_MS = 50;
-/** The most that a thread can allocate in one check interval. A sandbox far below its limit can thus check less often. */
-const MAX_GROWTH_PER_CHECK_BYTES = 100 * 2 ** 20;
-/** The process ends itself if this many checks in a row find that ending the threads has not freed enough memory. */
-const MAX_CHECKS_OVER_LIMIT = 40;
+/** The process ends itself if ending the threads has not freed enough memory within this time. */
+const MAX_EXHAUSTED_MS = 2000;
 
 const files: Record<string, SharedArrayBuffer> = Object.create(null);
+/** The resident memory at which this process would have used all that its agent had left. */
+let agentLimitBytes = Number.POSITIVE_INFINITY;
+let checkMemory = (): void => {};
 let tenant: Tenant | null = null;
 /** The messages that arrived while the engine or job module (`tenant`) was still loading. */
 const waiting: (ToEngine | ToJob)[] = [];
@@ -28,7 +40,10 @@ if (!process.connected) die();
 process.on("message", (message: ToSandbox) => {
   if (message.kind === "chunk") store(message);
   else if (message.kind === "engine" || message.kind === "job") void begin(message, message.memoryBytes);
-  else if (tenant === null) waiting.push(message);
+  else if (message.kind === "memory") {
+    agentLimitBytes = residentBytes() + message.freeBytes;
+    checkMemory();
+  } else if (tenant === null) waiting.push(message);
   else tenant.receive(message);
 });
 
@@ -49,14 +64,15 @@ function store({ name, sizeBytes, offset, bytes }: Chunk): void {
 }
 
 async function begin(purpose: Purpose, memoryBytes: number): Promise<void> {
-  const host: TenantHost = { files, memoryBytes, send };
+  const budget = purpose.kind === "engine" ? budgetOf(purpose.settings, memoryBytes) : Budget.allocate(1);
+  const host: TenantHost = { files, budget, send };
   const started =
     purpose.kind === "engine"
       ? new (await import("./engine-tenant.ts")).EngineTenant(purpose.settings, host)
       : new (await import("./job-tenant.ts")).JobTenant(purpose.moduleUrl, host);
   tenant = started;
   for (const message of waiting.splice(0)) started.receive(message);
-  watchMemory(started, memoryBytes, purpose.kind === "engine" ? purpose.settings.workers : 1);
+  watchMemory(started, budget, memoryBytes);
   sendUsage();
   setInterval(sendUsage, USAGE_INTERVAL_MS);
   flushCompileCache();
@@ -65,23 +81,31 @@ async function begin(purpose: Purpose, memoryBytes: number): Promise<void> {
 function sendUsage(): void {
   const { user, system } = process.cpuUsage();
   const counts = tenant?.openCounts?.() ?? { open: 0, made: 0, requests: 0 };
-  const usage = { ...counts, cpuSeconds: (user + system) / 1e6, residentBytes: process.memoryUsage.rss() };
+  const usage = { ...counts, cpuSeconds: (user + system) / 1e6, residentBytes: residentBytes() };
   send({ kind: "usage", usage });
 }
 
+function budgetOf({ workers, limits }: EngineSettings, memoryBytes: number): Budget {
+  const reserveBytes = reserveBytesOf(Math.min(limits.memoryBytes, memoryBytes), workers);
+  return Budget.allocate(workers, reserveBytes, connectionsWithin(limits.files, workers));
+}
+
 /** Watches the resident memory, because V8's limit on the heap does not cover the contents of ArrayBuffers. */
-function watchMemory(watched: Tenant, limitBytes: number, threads: number): void {
-  const why = `the script used more than the ${Math.round(limitBytes / 2 ** 20)} MiB of memory that it may have here`;
-  let checksOverLimit = 0;
-  const check = (): void => {
-    const freeBytes = limitBytes - process.memoryUsage.rss();
-    checksOverLimit = freeBytes < 0 ? checksOverLimit + 1 : 0;
-    if (checksOverLimit > 0) watched.endThreads(why);
-    if (checksOverLimit === MAX_CHECKS_OVER_LIMIT) process.send!({ kind: "ending", why } satisfies FromSandbox, die);
-    setTimeout(
-      check,
-      MEMORY_CHECK_INTERVAL_MS * Math.max(1, Math.floor(freeBytes / threads / MAX_GROWTH_PER_CHECK_BYTES)),
-    );
+function watchMemory(watched: Tenant, budget: Budget, ownLimitBytes: number): void {
+  let sufficedAtMs = performance.now();
+  let timer: NodeJS.Timeout | undefined;
+  checkMemory = (): void => {
+    if (budget.setFree(Math.min(ownLimitBytes, agentLimitBytes) - residentBytes())) watched.freeMemory?.();
+    clearTimeout(timer);
+    timer = setTimeout(checkMemory, budget.intervalMs);
+    if (budget.freeBytes >= 0) return void (sufficedAtMs = performance.now());
+    const why =
+      ownLimitBytes < agentLimitBytes
+        ? `the script used more than the ${Math.round(ownLimitBytes / MIB)} MiB of memory that it may have here`
+        : "the script ran out of memory; give the agent more (up --memory)";
+    watched.endThreads(why);
+    if (performance.now() - sufficedAtMs > MAX_EXHAUSTED_MS)
+      process.send!({ kind: "ending", why } satisfies FromSandbox, die);
   };
-  setTimeout(check, MEMORY_CHECK_INTERVAL_MS);
+  checkMemory();
 }

@@ -10,6 +10,8 @@ import type { Plan } from "../../plan/types.ts";
 import type { GuardPolicy } from "../base/guard.ts";
 import type { OpenCounts } from "../base/open-count.ts";
 import type { LogLine, Phase, PhaseResult, RunInputs } from "../base/resources.ts";
+import type { Budget } from "../budget/budget.ts";
+import type { Limits } from "../budget/sizes.ts";
 import type { Measured } from "../recording/report.ts";
 import type { Usage } from "../threads/process-engine.ts";
 import type { ListChanges } from "./list-changes.ts";
@@ -19,6 +21,7 @@ import type { SeriesChanges } from "./series-changes.ts";
 export type InputsWithoutFiles = Omit<RunInputs, "files">;
 
 export interface EngineSettings {
+  readonly limits: Limits;
   readonly member: string;
   readonly workers: number;
   readonly clockBaseMs: number;
@@ -66,7 +69,13 @@ export interface Chunk {
   readonly bytes: Uint8Array;
 }
 
-export type ToSandbox = (Purpose & { readonly memoryBytes: number }) | Chunk | ToEngine | ToJob;
+export type ToSandbox =
+  | (Purpose & { readonly memoryBytes: number })
+  /** The agent has this much memory left beside its reserve. */
+  | { readonly kind: "memory"; readonly freeBytes: number }
+  | Chunk
+  | ToEngine
+  | ToJob;
 
 /** A sandbox's report. `recent` and `all` are sent as differences, and are left out of `snapshot` and `measured`. */
 export interface ReportMessage {
@@ -111,6 +120,7 @@ export interface Tenant {
   receive(message: ToEngine | ToJob): void;
   /** Ends the threads that run the script, so that their memory is freed. */
   endThreads(why: string): void;
+  freeMemory?(): void;
   openCounts?(): OpenCounts;
 }
 
@@ -118,7 +128,6 @@ export interface Tenant {
 export interface TenantHost {
   /** The files that have arrived so far. */
   readonly files: Readonly<Record<string, SharedArrayBuffer>>;
-  /** The resident memory at which the sandbox ends its threads. */
-  readonly memoryBytes: number;
+  readonly budget: Budget;
   send(message: FromSandbox): void;
 }

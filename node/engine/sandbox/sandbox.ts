@@ -2,7 +2,7 @@
 
 import { fork } from "node:child_process";
 import { writeFileSync } from "node:fs";
-import { totalmem } from "node:os";
+import { ignoresHangups } from "../../common/hangup.ts";
 import { keepText } from "../child/output.ts";
 import { SupervisedProcess } from "../child/supervision.ts";
 import { collectYoungGarbage } from "../threads/garbage.ts";
@@ -18,12 +18,8 @@ const MAX_SILENT_SECONDS = 20;
 /** This much of a sandbox's stderr is kept to explain its death. */
 const MAX_STDERR_LENGTH = 4096;
 
-/** The agent and its sandboxes together use at most this fraction of the memory, to avoid the kernel's OOM killer. */
-const MEMORY_SHARE = 0.7;
-/** An idle sandbox needs about 100 MiB, so a lower limit would end every script. */
-const MIN_MEMORY_BYTES = 256 * 2 ** 20;
 /** Keeps a runaway script from filling a large machine's memory. Even 10,000 VUs in a thread need far less. */
-const MAX_MEMORY_PER_THREAD_BYTES = 4 * 2 ** 30;
+export const MAX_MEMORY_PER_THREAD_BYTES = 4 * 2 ** 30;
 
 export const NO_USAGE: Usage = { cpuSeconds: 0, residentBytes: 0, open: 0, made: 0, requests: 0 };
 
@@ -31,13 +27,6 @@ export interface SandboxOptions {
   readonly hasNetwork: boolean;
   readonly memoryBytes: number;
   onMessage(message: FromSandbox): void;
-}
-
-/** Returns the memory limit for a sandbox with this many threads, given what the other sandboxes use. */
-export function memoryLimitBytes(threads: number, othersBytes = 0): number {
-  const allBytes = Math.min(totalmem(), process.constrainedMemory() || Number.POSITIVE_INFINITY);
-  const freeBytes = MEMORY_SHARE * allBytes - process.memoryUsage.rss() - othersBytes;
-  return Math.max(MIN_MEMORY_BYTES, Math.min(freeBytes, threads * MAX_MEMORY_PER_THREAD_BYTES));
 }
 
 export class Sandbox extends SupervisedProcess {
@@ -55,6 +44,7 @@ export class Sandbox extends SupervisedProcess {
       execArgv: [...execArgv],
       env: { ...env },
       cwd,
+      detached: ignoresHangups(),
       serialization: "advanced",
       stdio: ["ignore", "ignore", "pipe", "ipc"],
     });

@@ -11,7 +11,7 @@ import { failedPhase, type PhaseJob } from "../threads/phase.ts";
 import type { ProcessEngine, Usage } from "../threads/process-engine.ts";
 import { EngineSandbox } from "./engine-sandbox.ts";
 import type { EngineSettings } from "./messages.ts";
-import { memoryLimitBytes, NO_USAGE } from "./sandbox.ts";
+import { MAX_MEMORY_PER_THREAD_BYTES, NO_USAGE } from "./sandbox.ts";
 import { ScriptRun } from "./script-run.ts";
 
 export interface ScriptEngineOptions extends EngineSettings, EngineListener {
@@ -61,6 +61,14 @@ export class ScriptEngine implements ProcessEngine {
     for (const sandbox of this.#sandboxes) sandbox.sendClock();
   }
 
+  get hasRuns(): boolean {
+    return this.#runs.size > 0;
+  }
+
+  followMemory(freeBytes: number): void {
+    for (const { process } of this.#sandboxes) process.send({ kind: "memory", freeBytes });
+  }
+
   measure(): Measured[] {
     return [...this.#runs.values()].flatMap((run) => run.measure());
   }
@@ -93,9 +101,9 @@ export class ScriptEngine implements ProcessEngine {
   }
 
   #start(): EngineSandbox {
-    const { member, workers, clockBaseMs, guard, clock, scriptMemoryBytes } = this.#options;
-    const memoryBytes = scriptMemoryBytes ?? memoryLimitBytes(workers, this.usage().residentBytes);
-    const sandbox = new EngineSandbox({ member, workers, clockBaseMs, guard }, clock, memoryBytes);
+    const { member, workers, clockBaseMs, guard, clock, limits, scriptMemoryBytes } = this.#options;
+    const memoryBytes = scriptMemoryBytes ?? workers * MAX_MEMORY_PER_THREAD_BYTES;
+    const sandbox = new EngineSandbox({ member, workers, clockBaseMs, guard, limits }, clock, memoryBytes);
     this.#sandboxes.add(sandbox);
     void sandbox.process.ended.then(() => {
       this.#sandboxes.delete(sandbox);

@@ -47,11 +47,6 @@ export function isStream(protocol: string, { onBody }: PreparedRequest, call: Ca
   return protocol === "sse" || onBody !== undefined || call?.isStream === true;
 }
 
-/** Returns false for streams and subscriptions. They stay open on purpose, so they are never overdue. */
-export function awaitsAnswer(protocol: string, request: PreparedRequest, call: Call | null): boolean {
-  return protocol !== "ws" && request.message?.subscription === undefined && !isStream(protocol, request, call);
-}
-
 /** Returns the result of a request that waited too long. `aborted` is the driver's partial result, if there is one. */
 export function timedOut(aborted: Exchange | null | undefined, startMs: number, endMs: number): Exchange {
   return {

@@ -9,7 +9,7 @@ import type { Waiter } from "../base/gate.ts";
 import { lastRead } from "../base/receive-times.ts";
 import { mayHaveWaitedMs } from "../base/stalls.ts";
 import { OwnDelays } from "../recording/own-delays.ts";
-import { type Answers, answersOf, awaitsAnswer, isStream, timedOut } from "./answers.ts";
+import { type Answers, answersOf, isStream, timedOut } from "./answers.ts";
 import { type SessionContext, scenarioKeyOf } from "./context.ts";
 import type { EvaluationSink } from "./evaluation.ts";
 import { withCredentials } from "./observer.ts";
@@ -129,13 +129,17 @@ export class SessionCall implements Sink, Waiter, EvaluationSink {
    * can come at any moment, so what it interrupts is never overdue.
    */
   #recordAborted(call: Call | null): void {
-    const exchange = call?.abort();
     const [operation, request, nowMs] = [this.#operation!, this.#request!, monotonicMs()];
-    const waitedMs = nowMs - this.#sentMs - mayHaveWaitedMs(this.#sentMs, nowMs);
+    const statedMs = call?.waitingSinceMs;
+    const sinceMs = statedMs === undefined ? this.#sentMs : (statedMs ?? nowMs);
+    const waitedMs = nowMs - sinceMs - mayHaveWaitedMs(sinceMs, nowMs);
     const isOverdue = !this.#context.gate.isStopped && this.#answers.isOverdue(waitedMs);
-    if (isOverdue && awaitsAnswer(operation.protocol, request, call))
+    const exchange = call?.abort(isOverdue);
+    const isOpenStream = exchange?.status === 200 && isStream(operation.protocol, request, call);
+    // The headers are all that the target owes a stream, unless its call says otherwise.
+    if (isOverdue && (!isOpenStream || statedMs !== undefined))
       this.#record(timedOut(exchange, this.#first?.startMs ?? this.#sentMs, nowMs));
-    else if (exchange?.status === 200 && isStream(operation.protocol, request, call)) {
+    else if (isOpenStream) {
       this.#delays.onArrivals(exchange);
       operation.recordOpenStream(exchange);
     } else operation.recordUnanswered(exchange?.bytesSent ?? 0, exchange?.bytesReceived ?? 0);

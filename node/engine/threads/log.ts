@@ -65,6 +65,7 @@ export class LogLimiter {
 export class RunLog {
   readonly #onLines: (lines: readonly LogLine[]) => void;
   readonly #limiter: LogLimiter;
+  readonly #warned = new Set<string>();
   #batch: LogLine[] = [];
 
   constructor(onLines: (lines: readonly LogLine[]) => void, plan?: Plan) {
@@ -83,6 +84,11 @@ export class RunLog {
   /** Adds a line from the engine itself, which bypasses the rate limit. */
   say(line: LogLine): void {
     if (this.#batch.push(line) === 1) setImmediate(() => this.#deliver());
+  }
+
+  warnOnce(text: string): void {
+    if (!this.#warned.has(text)) this.say({ level: "warn", text });
+    this.#warned.add(text);
   }
 
   /** Delivers all pending lines now, so that no line arrives after the run's final report. */

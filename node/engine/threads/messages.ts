@@ -20,6 +20,8 @@ export interface WorkerSettings {
   readonly clockBaseMs: number;
   /** The shared memory that holds the current swarm time offset and lease (clock.ts). */
   readonly clock: SharedArrayBuffer;
+  /** The shared memory of the process's `Budget`. */
+  readonly budget: SharedArrayBuffer;
   readonly guard: GuardPolicy;
   /** If true, the thread runs JavaScript tests instead of a plan's steps. */
   readonly runsScripts?: boolean;
@@ -130,7 +132,9 @@ export type ToWorker =
   | LateMessage
   | PassMessage
   | WaitsMessage
-  | WakeMessage;
+  | WakeMessage
+  /** Memory is short, and has fallen further. */
+  | { readonly kind: "free-memory" };
 
 /** Reports that the worker has finished a run: nothing is in flight, nothing more will start, and its counts are final. */
 export interface FinishedMessage {

@@ -34,6 +34,10 @@ export interface ProcessEngine {
   runPhase(job: PhaseJob, signal: AbortSignal): Promise<PhaseResult>;
   /** Passes the agent's lease and swarm time on to the processes. */
   sendClock(): void;
+  /** True while a run has processes. */
+  readonly hasRuns: boolean;
+  /** Takes the memory that the agent has left. Given `whyEnded`, it ends the processes that cannot shed load. */
+  followMemory(freeBytes: number, whyEnded: string | null): void;
   measure(): Measured[];
   usage(): Usage;
   /** Ends all processes. Each unfinished run gets a final report. */

@@ -12,14 +12,14 @@ import { factorsOf } from "../../plan/schedule/scaling.ts";
 import { type Segment, stripeAt, type Waits } from "../../plan/schedule/schedule.ts";
 import { EMPTY_STRIPE, isSpread, type Stripe } from "../../plan/schedule/stripe.ts";
 import type { Passed } from "../../plan/schedule/vu-passing.ts";
+import { VuPlacement } from "../../plan/schedule/vu-placement.ts";
 import { maySpread, turnsOf } from "../../plan/schedule/vu-turns.ts";
 import type { Executor } from "../../plan/types.ts";
 import type { Protocols } from "../../protocols/protocols.ts";
-import { monotonicMs, type SharedClock } from "../base/clock.ts";
+import { type SharedClock } from "../base/clock.ts";
 import { Gate } from "../base/gate.ts";
-import { afterWork } from "../base/receive-times.ts";
 import { NO_INPUTS } from "../base/resources.ts";
-import { noteWork, PROMPT_MS, watchPauses } from "../base/stalls.ts";
+import { PROMPT_MS, watchPauses } from "../base/stalls.ts";
 import { ArrivalRateLoad, type ArrivalRateLoadOptions } from "../executors/arrival-rate.ts";
 import { type DataOptions, dataOptionsOf } from "../executors/data-options.ts";
 import { FixedIterationsLoad } from "../executors/fixed-iterations.ts";
@@ -34,6 +34,7 @@ import { SamplingArena } from "../recording/sampling-arena.ts";
 import { Instances } from "../session/instances.ts";
 import { Targets } from "../session/targets.ts";
 import { Tracer } from "../session/tracer.ts";
+import type { EventLoop } from "./event-loop.ts";
 import type { FromWorker, PassMessage, RetargetMessage, StartMessage } from "./messages.ts";
 import type { RunnerFactory, Runners } from "./runners.ts";
 import { StopOrder } from "./stop-order.ts";
@@ -47,6 +48,7 @@ export interface RunDeps {
   readonly protocols: Protocols;
   readonly worker: WorkerLoad;
   readonly clock: SharedClock;
+  readonly loop: EventLoop;
   /** Schedules a call of `turn` as soon as possible. */
   wake(): void;
   /** Posts a message to the main thread. */
@@ -107,7 +109,7 @@ export class RunLoad {
     resources.setupData = inputs.setupData;
     const stop = (this.#stop = new StopOrder(start.stop ?? StopOrder.allocate(0)));
     // After an abort, the thread sends nothing more until the main thread has ended the run in all threads.
-    const isOpen = (monotonic: number): boolean =>
+    const isOpen = (monotonic = clock.monotonicMs()): boolean =>
       !resources.isAborted &&
       stop.allowsRequests(clock.swarmOf(monotonic)) &&
       (ignoresLease || clock.isLeased(monotonic));
@@ -137,8 +139,9 @@ export class RunLoad {
   turn(nowMs: number, agentLease: Lease): boolean {
     // Divide the limit on starts among the scenarios, so that a scenario that is behind does not starve the rest.
     const limit = Math.max(1, Math.floor(this.#maxStarts / this.#parts.length));
-    const beganMs = monotonicMs();
-    noteWork(beganMs);
+    const { clock, loop } = this.#deps;
+    const beganMs = clock.monotonicMs();
+    loop.beforeWork(beganMs);
     const lease = this.#start.ignoresLease ? UNBOUNDED : agentLease;
     this.#lapsed = nowMs > lease.untilMs;
     this.#turnMs = nowMs;
@@ -157,7 +160,7 @@ export class RunLoad {
     if (nowMs >= this.#moves.nextAtMs) this.#reportHolds(nowMs);
     if (this.#resources.isAborted || !this.#stop.allowsRequests(nowMs)) return false;
     if (!this.#lapsed && this.#gate.waiting > 0 && this.#gate.release(this.#maxStarts)) more = true;
-    const tookMs = afterWork(beganMs);
+    const tookMs = loop.afterWork(beganMs);
     if (tookMs > PROMPT_MS) this.#maxStarts = Math.ceil((this.#maxStarts * PROMPT_MS) / tookMs / 2);
     else if (more) this.#maxStarts = Math.min(2 * this.#maxStarts, MAX_STARTS_PER_TURN);
     return more;
@@ -205,7 +208,7 @@ export class RunLoad {
 
   #watchOverload(overload: OverloadWatch, nowMs: number): void {
     if (isSpread(stripeAt(this.#segments, nowMs))) this.#overload = null;
-    else if (overload.check(nowMs, () => performance.eventLoopUtilization().active))
+    else if (overload.check(nowMs, this.#deps.loop.busyMs))
       this.#deps.notify({ kind: "vus", event: { kind: "overloaded", run: this.run } });
   }
 
@@ -304,7 +307,7 @@ export class RunLoad {
       this.#deps.notify({ kind: "pass", run, scenario: index, thread, isFromThread: true, arrivals });
     const onPassedToAgent = (place: number, arrivals: readonly Passed[]): void =>
       this.#deps.notify({ kind: "vus", event: { kind: "pass", pass: { run, scenario: index, place, arrivals } } });
-    const { keepsIdleVus, placement } = runner;
+    const { keepsIdleVus, placement = new VuPlacement(scenario.firstPlace) } = runner;
     const moves = hasLastingVus(scenario) ? this.#moves : undefined;
     const options = {
       ...common,
@@ -367,7 +370,8 @@ function loadOf(executor: Executor, common: CommonOptions, start: StartMessage):
       const isShared = freeVus !== undefined && executor.maxVUs !== null && executor.connections === undefined;
       const free = isShared ? new FreeVus(freeVus[scenario]!, thread) : undefined;
       const turns = turnsOf(plan, scenario);
-      return new ArrivalRateLoad({ ...common, executor, turns, free, fromMs: fromMs[scenario]!, late });
+      const { firstPlace } = plan.scenarios[scenario]!;
+      return new ArrivalRateLoad({ ...common, executor, turns, firstPlace, free, fromMs: fromMs[scenario]!, late });
     }
     case "constant-vus":
     case "ramping-vus":

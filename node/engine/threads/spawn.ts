@@ -1,6 +1,7 @@
 // Creates load threads. A CLI command can start the threads early, so that they load their modules while the command
 // loads the rest of the program. This file therefore imports nothing large.
 
+import { totalmem } from "node:os";
 import { MessageChannel, type MessagePort, Worker } from "node:worker_threads";
 import type { WorkerSettings } from "./messages.ts";
 
@@ -36,7 +37,9 @@ export function startSpareThreads(count: number): Disposable {
 }
 
 function create(workerData: object, transferList: MessagePort[]): Worker {
-  const resourceLimits = { maxYoungGenerationSizeMb: YOUNG_GENERATION_MB };
+  // V8 would end the thread at half of a container's memory, before the agent's budget has shed any load.
+  const maxOldGenerationSizeMb = Math.floor(Math.min(totalmem(), process.constrainedMemory() || Infinity) / 2 ** 20);
+  const resourceLimits = { maxYoungGenerationSizeMb: YOUNG_GENERATION_MB, maxOldGenerationSizeMb };
   return new Worker(new URL("./thread.mjs", import.meta.url), {
     workerData,
     transferList,

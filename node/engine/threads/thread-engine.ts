@@ -1,10 +1,10 @@
 // Executes runs in the load threads of this process, and reports their results once a second.
 
 import type { Snapshot } from "../../metrics/results.ts";
-import { arrivalOfRange, rangeOfArrival } from "../../plan/schedule/late-pools.ts";
+import { arrivalOfRange, latePoolsOf, rangeOfArrival } from "../../plan/schedule/late-pools.ts";
 import { LEASE_RENEWAL_MS } from "../../plan/schedule/lease.ts";
 import { AgentMoves, type Holds, NOTHING_HELD } from "../../plan/schedule/moving-vus.ts";
-import type { Range, WithRanges } from "../../plan/schedule/pools.ts";
+import { placeOfRange, poolsOf, type Range, type WithRanges } from "../../plan/schedule/pools.ts";
 import { RunRanges } from "../../plan/schedule/run-ranges.ts";
 import { type Assignment, mergeSegments, type Segment, stripeAt } from "../../plan/schedule/schedule.ts";
 import { CIRCLE, cut, EMPTY_STRIPE, owns, position, type Stripe } from "../../plan/schedule/stripe.ts";
@@ -14,17 +14,19 @@ import type { SharedClock } from "../base/clock.ts";
 import type { GuardPolicy } from "../base/guard.ts";
 import type { OpenCounts } from "../base/open-count.ts";
 import type { RunInputs } from "../base/resources.ts";
+import { type Budget, SHEDDING_TEXTS } from "../budget/budget.ts";
 import { allocateFreeVus, FreeVus } from "../executors/free-vus.ts";
 import type { Arena, ArenaMemory } from "../recording/arena.ts";
 import { type Measured, RunReport } from "../recording/report.ts";
 import { countCrash } from "./crash-report.ts";
+import { NODE_LOOP, type Timers } from "./event-loop.ts";
+import { returnFreedMemory } from "./garbage.ts";
 import type { EngineListener } from "./listener.ts";
 import { RunLog } from "./log.ts";
-import type { FinishedMessage, LateMessage, Notice, RunUpdate } from "./messages.ts";
+import type { FinishedMessage, LateMessage, Notice, RunUpdate, ToWorker } from "./messages.ts";
 import { Precision } from "./precision.ts";
-import { type SpawnWorker, spawnThread } from "./spawn.ts";
 import { isStuck, StopOrder } from "./stop-order.ts";
-import { ThreadPool } from "./thread-pool.ts";
+import { type LoadThreads, ThreadPool, type ThreadPoolOptions } from "./thread-pool.ts";
 import { type ThreadShares, threadShares } from "./thread-shares.ts";
 
 export interface ThreadEngineOptions extends EngineListener {
@@ -32,6 +34,7 @@ export interface ThreadEngineOptions extends EngineListener {
   readonly workers: number;
   readonly clockBaseMs: number;
   readonly clock: SharedClock;
+  readonly budget: Budget;
   readonly guard: GuardPolicy;
   /** If true, the threads run JavaScript tests instead of a plan's steps. Only a sandbox sets this. */
   readonly runsScripts: boolean;
@@ -96,7 +99,7 @@ interface Run {
   abortedAtMs: number | null;
   /** The state of the run in each load thread, by thread index. */
   readonly parts: Part[];
-  timer: NodeJS.Timeout | null;
+  timer: object | null;
   /** The swarm time at which the threads were last diagnosed. */
   diagnosedAtMs: number;
 }
@@ -104,7 +107,8 @@ interface Run {
 export class ThreadEngine {
   readonly #options: ThreadEngineOptions;
   readonly #clock: SharedClock;
-  readonly #threads: ThreadPool;
+  readonly #threads: LoadThreads;
+  readonly #timers: Timers;
   readonly #precision: Precision;
   readonly #runs = new Map<string, Run>();
   readonly #reportOffsetMs: number;
@@ -113,16 +117,27 @@ export class ThreadEngine {
   #closed = false;
 
   /** No thread starts until a run is assigned, and no load is sent until the agent has a lease from the swarm. */
-  constructor(options: ThreadEngineOptions, spawn: SpawnWorker = spawnThread) {
+  constructor(
+    options: ThreadEngineOptions,
+    threadsOf = (pool: ThreadPoolOptions): LoadThreads => new ThreadPool(pool),
+    timers: Timers = NODE_LOOP,
+  ) {
+    this.#timers = timers;
     this.#options = options;
     this.#clock = options.clock;
     const { workers, clockBaseMs, guard, runsScripts } = options;
     this.#preloading = Array.from({ length: workers }, () => []);
     this.#precision = new Precision(workers, (error) => options.onError(error));
-    this.#threads = new ThreadPool({
+    this.#threads = threadsOf({
       workers,
-      settings: { clockBaseMs, clock: this.#clock.memory, guard, runsScripts, alarms: this.#precision.alarms },
-      spawn,
+      settings: {
+        clockBaseMs,
+        clock: this.#clock.memory,
+        budget: options.budget.memory,
+        guard,
+        runsScripts,
+        alarms: this.#precision.alarms,
+      },
       onMessage: (index, message) => {
         if (message.kind === "finished") this.#partFinished(index, message);
         else if (message.kind === "limited") this.#reportNow(this.#runs.get(message.run));
@@ -194,9 +209,9 @@ export class ThreadEngine {
       this.#threads.post(index, { kind: "retarget", ...this.#updateOf(index, run) });
     });
     this.#passLate(run);
-    queueMicrotask(() => this.#reportHolds(run));
+    this.#timers.queueMicrotask(() => this.#reportHolds(run));
     // Report asynchronously, because the caller may be the core, which is not re-entrant.
-    if (isAwaited || isIdle(run)) setImmediate(() => this.#reportNow(run, isAwaited));
+    if (isAwaited || isIdle(run)) this.#timers.setImmediate(() => this.#reportNow(run, isAwaited));
   }
 
   /** Gives arrivals that another agent has passed to the thread that owns their place, or else to any that is active. */
@@ -216,8 +231,26 @@ export class ThreadEngine {
 
   /** Wakes the threads after the offset of swarm time has changed, because their timers were set with the old offset. */
   wake(): void {
-    if (this.#runs.size > 0)
-      for (let index = 0; index < this.#threads.count; index++) this.#threads.post(index, { kind: "wake" });
+    this.#tellAll({ kind: "wake" });
+  }
+
+  freeMemory(): void {
+    this.#tellAll({ kind: "free-memory" });
+  }
+
+  #tellAll(message: ToWorker): void {
+    if (this.hasRuns) for (let index = 0; index < this.#threads.count; index++) this.#threads.post(index, message);
+  }
+
+  get hasRuns(): boolean {
+    return this.#runs.size > 0;
+  }
+
+  /** Ends the threads and returns their memory, unless they have a run or are loading one. The next run starts new ones. */
+  async stopIfIdle(): Promise<void> {
+    if (this.hasRuns || this.#preloading.some((queue) => queue.length > 0) || this.#threads.at(0) === null) return;
+    await this.#threads.stop();
+    returnFreedMemory();
   }
 
   /** Returns the current measurements of every run that is running or about to start. */
@@ -242,7 +275,7 @@ export class ThreadEngine {
     if (this.#closed) return;
     this.#closed = true;
     for (const { reject } of this.#preloading.flat()) reject(new Error("the engine was closed"));
-    for (const run of this.#runs.values()) if (run.timer !== null) clearTimeout(run.timer);
+    for (const run of this.#runs.values()) if (run.timer !== null) this.#timers.clearTimeout(run.timer);
     await Promise.all([this.#threads.close(), this.#precision.close()]);
     for (const run of Array.from(this.#runs.values())) {
       for (const { arena, finished } of run.parts) if (!finished) arena.abandon();
@@ -285,12 +318,14 @@ export class ThreadEngine {
       return;
     }
     if (assignment.ranges !== undefined && run.ranges.apply(assignment.ranges))
-      setImmediate(() => this.#reportNow(run));
+      this.#timers.setImmediate(() => this.#reportNow(run));
+    // What an earlier run noted in its last second is not about this one.
+    if (this.#runs.size === 1) this.#options.budget.takeReached();
     this.#threads.start();
     this.#orderStop(run, assignment.interruptAtMs ?? Infinity);
     run.moves.follow(assignment.segments, run.threadShares, assignment.waits);
     for (let index = 0; index < this.#threads.count; index++) run.moves.begin(index, this.#now());
-    queueMicrotask(() => this.#reportHolds(run));
+    this.#timers.queueMicrotask(() => this.#reportHolds(run));
     if (plan.precision === "high") this.#precision.want(id);
     const nowMs = this.#now();
     const isFresh = !beginning.isResumed && nowMs < startAtMs + FRESH_START_MS;
@@ -311,7 +346,7 @@ export class ThreadEngine {
   #changeStart(run: Run, assignment: Assignment): void {
     const { startAtMs } = run.assignment;
     if (this.#now() >= startAtMs) return this.assign({ ...assignment, startAtMs }, run.beginning);
-    if (run.timer !== null) clearTimeout(run.timer);
+    if (run.timer !== null) this.#timers.clearTimeout(run.timer);
     this.#begin(assignment, run.beginning);
   }
 
@@ -408,7 +443,8 @@ export class ThreadEngine {
     if (late.length === 0) return;
     const { run: id, plan } = run.assignment;
     if (isIdle(run)) return late.forEach((range) => run.ranges.releaseLate(range));
-    const byThread = Map.groupBy(late, ({ vu }) => this.#threadOf(run, vu)!);
+    const pools = [...poolsOf(plan), ...latePoolsOf(plan)];
+    const byThread = Map.groupBy(late, (range) => this.#threadOf(run, placeOfRange(pools, range))!);
     for (const [index, ranges] of byThread) {
       run.parts[index]!.late = run.parts[index]!.late.concat(ranges);
       this.#threads.post(index, {
@@ -516,13 +552,13 @@ export class ThreadEngine {
     const dueMs = startAtMs + second * REPORT_INTERVAL_MS;
     // A timer holds at most 2^31 ms, so the wait is capped at one day and then scheduled again.
     const waitMs = Math.min(86_400_000, dueMs + SAMPLE_DELAY_MS - this.#now());
-    run.timer = setTimeout(() => {
+    run.timer = this.#timers.setTimeout(() => {
       if (this.#now() < dueMs) return this.#scheduleReport(run);
       // Use a timestamp just before the end of the second, so that durations count in the interval that has just ended.
       const endedMs = dueMs + Math.floor((this.#now() - dueMs) / REPORT_INTERVAL_MS) * REPORT_INTERVAL_MS;
       run.report.sample(endedMs - 1);
       if (!isIdle(run)) this.#diagnose(run, endedMs - 1);
-      run.timer = setTimeout(() => {
+      run.timer = this.#timers.setTimeout(() => {
         this.#scheduleReport(run);
         this.#reportNow(run, !isIdle(run));
       }, this.#reportOffsetMs);
@@ -531,12 +567,14 @@ export class ThreadEngine {
 
   #diagnose(run: Run, atMs: number): void {
     run.diagnosedAtMs = this.#now();
-    const threads = run.parts.map(({ arena }, index) => ({ arena, thread: this.#threads.at(index) }));
+    const threads = run.parts.map(({ arena }, index) => ({ arena, thread: this.#threads.monitorOf(index) }));
     run.report.diagnose(threads, atMs);
+    for (const resource of this.#options.budget.takeReached())
+      for (const { log } of this.#runs.values()) log.warnOnce(SHEDDING_TEXTS[resource]);
   }
 
   #finish(run: Run): void {
-    if (run.timer !== null) clearTimeout(run.timer);
+    if (run.timer !== null) this.#timers.clearTimeout(run.timer);
     const { run: id } = run.assignment;
     this.#precision.release(id);
     this.#runs.delete(id);

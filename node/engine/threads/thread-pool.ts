@@ -4,9 +4,11 @@ import type { Worker } from "node:worker_threads";
 import { LoadswarmError } from "../../common/errors.ts";
 import { monotonicMs } from "../base/clock.ts";
 import { OpenCount, type OpenCounts } from "../base/open-count.ts";
+import { Budget } from "../budget/budget.ts";
+import type { MonitoredThread } from "../recording/diagnosis.ts";
 import { lowerHelperThreads } from "./helper-threads.ts";
 import type { FromWorker, ToWorker, WorkerSettings } from "./messages.ts";
-import type { SpawnWorker } from "./spawn.ts";
+import { spawnThread, type SpawnWorker } from "./spawn.ts";
 import { PULSE_BYTES, Watchdog, type Watched } from "./watchdog.ts";
 
 /** A thread is replaced no sooner than this after it was spawned, which prevents a tight crash loop. */
@@ -38,7 +40,6 @@ interface Slot {
 export interface ThreadPoolOptions {
   readonly workers: number;
   readonly settings: Omit<WorkerSettings, "pulse" | "posted" | "connections" | "index">;
-  readonly spawn: SpawnWorker;
   onMessage(index: number, message: FromWorker): void;
   /** Reports that a thread has exited, which has ended all of its connections and iterations. */
   onCrash(index: number, why: string): void;
@@ -47,14 +48,21 @@ export interface ThreadPoolOptions {
   onError(error: Error): void;
 }
 
+/** The simulator has threads of its own. */
+export type LoadThreads = Pick<ThreadPool, keyof ThreadPool>;
+
 export class ThreadPool {
   readonly #options: ThreadPoolOptions;
+  readonly #spawn: SpawnWorker;
   readonly #watchdog = new Watchdog();
   #slots: readonly Slot[] = [];
+  /** The connections that were made by threads that `stop` has ended. */
+  #madeBefore = 0;
   #closed = false;
 
   /** No thread is spawned until `start` is called. */
-  constructor(options: ThreadPoolOptions) {
+  constructor(options: ThreadPoolOptions, spawn: SpawnWorker = spawnThread) {
+    this.#spawn = spawn;
     this.#options = options;
   }
 
@@ -90,13 +98,17 @@ export class ThreadPool {
     return this.#slots[index]?.worker ?? null;
   }
 
+  monitorOf(index: number): MonitoredThread | null {
+    return this.at(index);
+  }
+
   /** Returns the numbers of open connections, of connections made since the start, and of requests in flight. */
   openCounts(): OpenCounts {
     const sum = (of: (count: OpenCount) => number) =>
       this.#slots.reduce((total, slot) => total + of(slot.connections), 0);
     return {
       open: sum((count) => count.open),
-      made: sum((count) => count.made),
+      made: this.#madeBefore + sum((count) => count.made),
       requests: sum((count) => count.requests),
     };
   }
@@ -113,12 +125,23 @@ export class ThreadPool {
     for (const slot of this.#slots) end(slot, why);
   }
 
-  async close(): Promise<void> {
+  /** Ends all threads, until `start` is called again. */
+  async stop(): Promise<void> {
+    const slots = this.#slots;
+    this.#madeBefore = this.openCounts().made;
+    this.#slots = [];
+    for (const slot of slots) {
+      slot.isRetired = true;
+      slot.ready.resolve();
+      if (slot.respawn !== null) clearTimeout(slot.respawn);
+    }
+    await Promise.all(slots.map(async ({ worker }) => worker?.terminate()));
+  }
+
+  close(): Promise<void> {
     this.#closed = true;
     this.#watchdog.stop();
-    const workers = this.#slots.flatMap(({ worker }) => (worker === null ? [] : [worker]));
-    for (const slot of this.#slots) if (slot.respawn !== null) clearTimeout(slot.respawn);
-    await Promise.all(workers.map((worker) => worker.terminate()));
+    return this.stop();
   }
 
   #slot(index: number): Slot {
@@ -141,11 +164,11 @@ export class ThreadPool {
   }
 
   #populate(slot: Slot): void {
-    const { settings, spawn, onMessage } = this.#options;
+    const { settings, onMessage } = this.#options;
     const pulse = new SharedArrayBuffer(PULSE_BYTES);
     const { index, posted, connections } = slot;
     posted[0] = 0;
-    const worker = spawn({ ...settings, index, pulse, posted, connections: connections.memory });
+    const worker = this.#spawn({ ...settings, index, pulse, posted, connections: connections.memory });
     slot.worker = worker;
     slot.spawnedAtMs = monotonicMs();
     slot.failure = null;
@@ -172,7 +195,8 @@ export class ThreadPool {
 
   #crashed(slot: Slot, error: Error): void {
     slot.connections.endAll();
-    if (this.#closed || slot.isRetired) return;
+    new Budget(this.#options.settings.budget).setConnections(slot.index, 0);
+    if (slot.isRetired) return;
     slot.worker = null;
     if (++slot.crashes >= MAX_STARTUP_CRASHES) slot.ready.reject(error);
     this.#options.onCrash(slot.index, error.message);

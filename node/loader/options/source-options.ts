@@ -106,6 +106,14 @@ export const BACKEND_HEADER = flag(
   "list the results by this response header, which names the target's instance",
 );
 
+export const LATE_LIMIT = flag(
+  "late-limit",
+  "duration",
+  "TIME",
+  "start an arrival at once if it is at most this late, and make up later ones gradually (default: 50ms)",
+  { min: 1 },
+);
+
 export const INPUTS = [
   TARGET,
   TARGET_URL,
@@ -117,13 +125,7 @@ export const INPUTS = [
   toggle("insecure", "do not verify the certificates of the targets", { short: "k" }),
   flag("proxy", "string", "URL", "send all requests through this HTTP proxy"),
   flag("local-ips", "string", "LIST", K6_OPTIONS.localIPs!.help!),
-  flag(
-    "late-limit",
-    "duration",
-    "TIME",
-    "start an arrival at once if it is at most this late, and make up later ones gradually (default: 50ms)",
-    { min: 1 },
-  ),
+  LATE_LIMIT,
   MAX_FILES_SIZE,
   ...PROGRAM_INPUTS,
   ...ARTILLERY_OPTIONS,

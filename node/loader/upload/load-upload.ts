@@ -10,6 +10,7 @@ import { fileURLToPath } from "node:url";
 import type { LoadedUpload, UploadJob } from "../../common/console-api.ts";
 import { LoadswarmError, usageError } from "../../common/errors.ts";
 import { fileReason } from "../../common/file-errors.ts";
+import { ignoresHangups } from "../../common/hangup.ts";
 import { keepText } from "../../engine/child/output.ts";
 import { restrictionsOf } from "../../engine/sandbox/restrictions.ts";
 
@@ -88,6 +89,7 @@ async function runProgram(upload: Upload, root: string, results: string | null):
     cwd: join(root, "upload"),
     env,
     signal: AbortSignal.any([signal, timeout]),
+    detached: ignoresHangups(),
     killSignal: "SIGKILL",
   });
   yieldToAgent(child.pid);

@@ -15,9 +15,10 @@ export interface CpuQuota {
 
 const NO_QUOTA: CpuQuota = { cores: Number.POSITIVE_INFINITY, stat: null };
 
-const V2_ROOT = "/sys/fs/cgroup";
-/** Linux distributions mount the cpu controller of cgroup v1 at one of these paths. */
-const V1_ROOTS = ["/sys/fs/cgroup/cpu", "/sys/fs/cgroup/cpu,cpuacct"];
+const ROOT = "/sys/fs/cgroup";
+
+/** Linux distributions mount each controller of cgroup v1 in one of these folders. */
+const V1_MOUNTS = { cpu: ["cpu", "cpu,cpuacct"], memory: ["memory"] };
 
 /** Converts a quota and a period to cores. Returns Infinity if the quota is unlimited ("max", -1 or empty). */
 export function quotaCores(quota: string, period: string): number {
@@ -30,17 +31,20 @@ export function quotaCores(quota: string, period: string): number {
  * the root, the root's quota applies, whatever path /proc reports.
  */
 export function cpuQuota(read: ReadText = readText): CpuQuota {
+  const { v1, v2 } = cgroupFolders("cpu", read);
+  const quotas = [...v2.map((folder) => quotaOfV2(folder, read)), ...v1.map((folder) => quotaOfV1(folder, read))];
+  return quotas.reduce((min, one) => (one.cores < min.cores ? one : min), NO_QUOTA);
+}
+
+/** Returns the folders in which a controller may limit this process. */
+export function cgroupFolders(controller: keyof typeof V1_MOUNTS, read: ReadText): Record<"v1" | "v2", string[]> {
   const lines = read("/proc/self/cgroup")
     .split("\n")
     .map((line) => line.split(":"));
   // The line of cgroup v2 has an empty list of controllers.
   const v2 = lines.find(([, controllers]) => controllers === "");
-  const v1 = lines.find(([, controllers = ""]) => controllers.split(",").includes("cpu"));
-  const quotas = [
-    ...foldersOf(V2_ROOT, v2).map((folder) => quotaOfV2(folder, read)),
-    ...V1_ROOTS.flatMap((root) => foldersOf(root, v1)).map((folder) => quotaOfV1(folder, read)),
-  ];
-  return quotas.reduce((min, one) => (one.cores < min.cores ? one : min), NO_QUOTA);
+  const v1 = lines.find(([, controllers = ""]) => controllers.split(",").includes(controller));
+  return { v1: V1_MOUNTS[controller].flatMap((mount) => foldersOf(`${ROOT}/${mount}`, v1)), v2: foldersOf(ROOT, v2) };
 }
 
 /** Returns for how long the process was throttled, or null if the kernel does not report it. */
@@ -76,6 +80,6 @@ function quotaOfV1(folder: string, read: ReadText): CpuQuota {
   return { cores, stat: `${folder}/cpu.stat` };
 }
 
-function readText(path: string): string {
+export function readText(path: string): string {
   return orElse(() => readFileSync(path, "utf8"), "");
 }

@@ -307,7 +307,7 @@ export const HEALTH_METERS = {
   remoteWriteSamples: counter(
     "remote_write_samples",
     ["result"],
-    "Samples by result: sent, rejected by the receiver, expired in the queue, or skipped for newer ones because of its quota",
+    "Samples by result: sent, rejected by the receiver, expired in the queue, or skipped for newer ones because of its quota or speed",
   ),
   remoteWriteRequests: counter(
     "remote_write_requests",

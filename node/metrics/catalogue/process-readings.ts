@@ -1,6 +1,8 @@
 // Reads the metrics of the agent's process. There are about ten series, where client libraries export about seventy.
 
 import { type EventLoopUtilization, performance } from "node:perf_hooks";
+import { getHeapStatistics } from "node:v8";
+import { residentBytes } from "../../common/own-memory.ts";
 import { Sketch } from "../sketch.ts";
 import { cpuQuota, throttledSeconds } from "./cgroup.ts";
 import { HEALTH_METERS as M } from "./meters.ts";
@@ -40,7 +42,7 @@ export class ProcessReadings {
 
   read(): Reading[] {
     const { user, system } = process.cpuUsage();
-    const memory = process.memoryUsage();
+    const heap = getHeapStatistics();
     const throttled = throttledSeconds(this.#quota);
     const reading = (meter: Reading["meter"], value: Reading["value"]): Reading => ({
       meter,
@@ -53,11 +55,11 @@ export class ProcessReadings {
       reading(M.eventLoopUtilization, this.#busy()),
       ...(throttled === null ? [] : [reading(M.cpuThrottled, throttled)]),
       reading(M.cpu, (user + system) / 1e6),
-      reading(M.residentMemory, memory.rss),
+      reading(M.residentMemory, residentBytes()),
       reading(M.startTime, this.#startMs / 1000),
-      reading(M.heapUsed, memory.heapUsed),
-      reading(M.heapTotal, memory.heapTotal),
-      reading(M.external, memory.external),
+      reading(M.heapUsed, heap.used_heap_size),
+      reading(M.heapTotal, heap.total_heap_size),
+      reading(M.external, heap.external_memory),
     ];
   }
 

@@ -1,6 +1,7 @@
 // Adds samples up by series from the start of a run, for the outputs that push totals instead of samples.
 
 import { OTHER } from "../series/series.ts";
+import { TagValues } from "../series/tag-values.ts";
 import { trendBucketOf, trendSketch } from "../series/trend.ts";
 import type { SketchData } from "../sketch.ts";
 import type { SampleSeries, SampleSink } from "./sample.ts";
@@ -37,7 +38,10 @@ export class Total {
 }
 
 export interface TotalsOptions {
-  /** Beyond this many series, most tag values become `__other__`. Beyond twice as many, new series lose all tags. */
+  /**
+   * Beyond this many series, the tags with too many values become `__other__`, and most others if that is not enough.
+   * Beyond twice as many, new series lose all tags.
+   */
   readonly maxSeries: number;
   /** If true, the times of trends are converted to seconds. */
   readonly inSeconds: boolean;
@@ -52,6 +56,7 @@ export class Totals implements SampleSink {
   readonly #options: Required<TotalsOptions>;
   readonly #byKey = new Map<string, Total>();
   #bySeries = new WeakMap<SampleSeries, Total>();
+  #values = new TagValues();
   #made = 0;
 
   constructor(options: TotalsOptions) {
@@ -83,17 +88,24 @@ export class Totals implements SampleSink {
   forget(run: string): void {
     for (const [key, total] of this.#byKey) if (total.run === run) this.#byKey.delete(key);
     this.#bySeries = new WeakMap();
-    if (this.#byKey.size === 0) this.hasOverflowed = false;
+    if (this.#byKey.size > 0) return;
+    this.hasOverflowed = false;
+    this.#values = new TagValues();
   }
 
   #totalOf(series: SampleSeries, atMs: number): Total {
     const { maxSeries } = this.#options;
     // Drop empty tags, because Prometheus and OpenTelemetry treat an empty value as an absent label.
     const own = series.tags.filter(([, value]) => value !== "");
-    const folded = own.map(([name, value]) => [name, KEPT_TAGS.has(name) ? value : OTHER] as const);
-    const limits = [maxSeries, 2 * maxSeries, Number.POSITIVE_INFINITY];
+    for (const [name, value] of own) if (!KEPT_TAGS.has(name)) this.#values.add(name, value);
+    const fold = (isChosen: (name: string) => boolean) =>
+      own.map(([name, value]) => [name, isChosen(name) && !KEPT_TAGS.has(name) ? OTHER : value] as const);
+    const withoutIds = fold((name) => this.#values.hasTooMany(name));
+    const folded = fold(() => true);
+    const hasIds = withoutIds.some(([, value]) => value === OTHER);
+    const limits = [maxSeries, hasIds ? 1.5 * maxSeries : 0, 2 * maxSeries, Number.POSITIVE_INFINITY];
     for (let i = 0; ; i++) {
-      const tags = [own, folded, []][i]!;
+      const tags = [own, withoutIds, folded, []][i]!;
       const key = JSON.stringify([series.metric, series.type, series.contains, tags]);
       if (this.#byKey.has(key) || this.#byKey.size < limits[i]!)
         return this.#byKey.getOrInsertComputed(key, () => new Total({ ...series, tags }, atMs, this.#made++));

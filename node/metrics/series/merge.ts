@@ -20,6 +20,7 @@ import {
   type SeriesValue,
   type Trend,
 } from "./series.ts";
+import { ROW_TAGS } from "./tag-values.ts";
 import { keptTraces } from "./traces.ts";
 
 /**
@@ -37,9 +38,19 @@ function escaped(text: string): string {
   return text.replaceAll("\x01", "\x01\x02").replaceAll("\0", "\x01\x01");
 }
 
-/** Returns the key into which a series is summed when it exceeds the limit: all unreserved tags become `OTHER`. */
-export function foldedKey({ metric, tags }: SeriesKey): SeriesKey {
-  return { metric, tags: tags.map((tag) => (tag.isReserved ? tag : { ...tag, value: OTHER })) };
+/** Returns the key into which a series is summed at a limit: its unreserved tags, or those chosen, become `OTHER`. */
+export function foldedKey({ metric, tags }: SeriesKey, isChosen = (_name: string): boolean => true): SeriesKey {
+  return { metric, tags: tags.map((tag) => (tag.isReserved || !isChosen(tag.name) ? tag : { ...tag, value: OTHER })) };
+}
+
+/** Returns the key that keeps only the values by which a series has its row in the summary. */
+export function rowKey(key: SeriesKey): SeriesKey {
+  return foldedKey(key, (name) => !ROW_TAGS.has(name));
+}
+
+/** Returns true if a series has a value that `rowKey` would replace. */
+function isDetailed({ tags }: SeriesKey): boolean {
+  return tags.some(({ name, value, isReserved }) => !isReserved && value !== OTHER && !ROW_TAGS.has(name));
 }
 
 /** Returns true if a series counts towards the limits: it has a tag whose value is neither reserved nor `OTHER`. */
@@ -125,14 +136,16 @@ export function positionOf(sorted: readonly Series[], series: Series, from = 0):
   return low;
 }
 
+/** Rows have a budget of their own, so that a tag with many values cannot take a request or a check out of its row. */
 function withinBudgets(sorted: readonly Series[]): Series[] {
-  const kept: Series[] = [];
-  const folded: Series[] = [];
+  let details = 0;
+  const detailFits = (series: Series): boolean =>
+    series.value.type === "failures" || !isDetailed(series) || details++ < MAX_SERIES;
   const reasonsByStep = new Map<string, number>();
   let reasons = 0;
-  let others = 0;
+  let rows = 0;
   const fits = (series: Series): boolean => {
-    if (series.value.type !== "failures") return others++ < MAX_SERIES;
+    if (series.value.type !== "failures") return isDetailed(series) || rows++ < MAX_SERIES;
     if (reasons === MAX_REASONS) return false;
     // Identify the step by all tags except `reason`. `foldedKey` is unsuitable, as it drops a script's request names.
     const step = keyOf({ metric: series.metric, tags: series.tags.filter(({ name }) => name !== "reason") });
@@ -142,11 +155,21 @@ function withinBudgets(sorted: readonly Series[]): Series[] {
     reasons++;
     return true;
   };
+  return withBoundedSamples(foldExcess(foldExcess(sorted, detailFits, rowKey), fits, foldedKey));
+}
+
+function foldExcess(
+  sorted: readonly Series[],
+  fits: (series: Series) => boolean,
+  fold: (key: SeriesKey) => SeriesKey,
+): Series[] {
+  const kept: Series[] = [];
+  const folded: Series[] = [];
   for (const series of sorted) {
     if (!isEvictable(series) || isOfUrl(series) || fits(series)) kept.push(series);
-    else folded.push({ ...foldedKey(series), value: series.value });
+    else folded.push({ ...fold(series), value: series.value });
   }
-  return withBoundedSamples(folded.length === 0 ? kept : union(kept, sortSeries(folded)));
+  return folded.length === 0 ? kept : union(kept, sortSeries(folded));
 }
 
 /** Clears the example text of failures beyond the first `MAX_SAMPLES`, except those that `MAX_REASONS` already limits. */

@@ -24,7 +24,10 @@ export interface SeriesKey {
 /** This tag value stands for all the values that were summed because a run had too many series. */
 export const OTHER = "__other__";
 
-/** The limit on a run's series with a tag value not fixed by the plan. Each costs memory in every thread and report. */
+/**
+ * The limit on a run's series with a tag value not fixed by the plan. Each costs memory in every thread and report. A
+ * merge applies it to the series with users' tags, and separately to the others.
+ */
 export const MAX_SERIES = 5000;
 
 /**

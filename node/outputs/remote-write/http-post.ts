@@ -7,6 +7,11 @@ import type { Post } from "./sender.ts";
 
 /** The timeout runs from the start of the request until the response is complete. */
 const TIMEOUT_MS = 10_000;
+/**
+ * A request may take twice as long as the one before it, up to this many timeouts, so that a slow receiver is not sent
+ * one push for ever. A higher value would delay the retry after a connection has gone silent.
+ */
+const MAX_TIMEOUTS = 6;
 /** At most this many bytes of a response body are read for the log. */
 const BODY_BYTES = 1024;
 
@@ -26,8 +31,9 @@ export function createHttpPost(settings: ReceiverSettings, timeoutMs = TIMEOUT_M
   const { ca, cert, key, insecure, identity, proxy = null } = settings;
   const pem = Object.fromEntries(Object.entries({ ca, cert, key }).filter(([, text]) => text !== null));
   const connect = { ...pem, rejectUnauthorized: !insecure };
-  const pool = dispatcherFor(origin, proxy, connect, { connections: 1, connectTimeout: timeoutMs });
-  const post: Post = async (body, protocol, signal) => {
+  const pool = dispatcherFor(origin, proxy, connect, { connectTimeout: timeoutMs });
+  let allowedMs = timeoutMs;
+  const send: Post = async (body, protocol, signal) => {
     const authorization = settings.authorization === null ? {} : { authorization: await settings.authorization() };
     const request = pool.request({
       origin,
@@ -43,7 +49,7 @@ export function createHttpPost(settings: ReceiverSettings, timeoutMs = TIMEOUT_M
         "x-prometheus-remote-write-version": VERSIONS[protocol],
       },
       body,
-      signal: AbortSignal.any([signal, AbortSignal.timeout(timeoutMs)]),
+      signal: AbortSignal.any([signal, AbortSignal.timeout(allowedMs)]),
     });
     const response = await request.catch((error: Error) => {
       throw proxy === null ? error : new Error(`${error.message}${throughText(proxy)}`);
@@ -57,6 +63,13 @@ export function createHttpPost(settings: ReceiverSettings, timeoutMs = TIMEOUT_M
       throw new Error(`the receiver refused the identity (${reason}); ${identity.remedy}`);
     }
     return { status, body: text, header: (name) => response.headers[name]?.toString() ?? null };
+  };
+  const post: Post = (...request) => {
+    const startMs = performance.now();
+    return send(...request).finally(() => {
+      const tookMs = Math.ceil(performance.now() - startMs);
+      allowedMs = Math.min(MAX_TIMEOUTS * timeoutMs, Math.max(timeoutMs, 2 * tookMs));
+    });
   };
   return { post, close: () => pool.destroy() };
 }

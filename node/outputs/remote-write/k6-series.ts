@@ -79,12 +79,15 @@ export class K6Series {
     return this.#pending > 0;
   }
 
-  /** Pushes the series that exist now, even if they are removed from `totals` before they are encoded. */
-  push(): void {
+  /**
+   * Pushes the series that exist now, even if they are removed from `totals` before they are encoded. In that case no
+   * later push has their counts, so this one must not be skippable.
+   */
+  push({ isSkippable = true } = {}): void {
     const parts = Map.groupBy(this.totals.all(), ({ number }) => Math.floor(number / TOTALS_PER_PART));
     this.#pending++;
     this.#pushing = this.#pushing
-      .then(() => this.#pushParts(parts))
+      .then(() => this.#pushParts(parts, isSkippable))
       .catch(this.#options.onError)
       .finally(() => this.#pending--);
   }
@@ -102,7 +105,7 @@ export class K6Series {
   }
 
   /** As in k6, a series that has ended is not marked as stale, so a dashboard shows its last value for five minutes. */
-  async #pushParts(parts: ReadonlyMap<number, readonly Total[]>): Promise<void> {
+  async #pushParts(parts: ReadonlyMap<number, readonly Total[]>, isSkippable: boolean): Promise<void> {
     const { instance, now } = this.#options;
     for (const number of this.#tables.keys()) if (!parts.has(number)) this.#tables.delete(number);
     const sinceMs = this.#pushedAtMs;
@@ -113,7 +116,7 @@ export class K6Series {
         now(),
       );
       const active = entries.filter(({ points }) => points[0]!.value !== STALE);
-      this.#sender.enqueue(batchOf(atMs, active));
+      this.#sender.enqueue(batchOf(atMs, active), isSkippable, number);
       this.#pushedAtMs = atMs + 1;
       await nextTurn();
     }

@@ -34,7 +34,7 @@ export interface RemoteWriteOptions {
   readonly handOver?: ((pushes: readonly Push[]) => Promise<readonly Push[]>) | undefined;
 }
 
-/** At shutdown, the agent waits at most this long for the receiver to accept the last pushes. */
+/** At shutdown, the agent waits this long for its queued pushes, and as long again for a slow receiver. */
 const DRAIN_MS = 3000;
 /** Pushes are throttled once HTTP 429 responses have delayed `MAX_HELD_PUSHES` pushes, or lasted `MAX_HELD_MS`. */
 const MAX_HELD_PUSHES = 4;

@@ -14,6 +14,8 @@ export interface Push {
   readonly histograms: number;
   /** True if a later push will contain the same cumulative counts, so that skipping this push loses only resolution. */
   isSkippable?: boolean;
+  /** If the series are divided among several pushes, only a later push of the same part has the same counts. */
+  readonly part?: number;
 }
 
 export interface QueueLimits {
@@ -81,13 +83,18 @@ export class SendQueue {
     return this.#pushes.splice(0, kept === -1 ? this.#pushes.length : kept);
   }
 
-  /** Removes and returns the skippable pushes, except for the newest. */
+  /** Removes and returns the skippable pushes, except for the newest of each part. */
   skipBacklog(): Push[] {
-    const newest = this.#pushes.findLast((push) => push.isSkippable);
-    const isSkipped = (push: Push): boolean => push.isSkippable === true && push !== newest;
-    const skipped = this.#pushes.filter(isSkipped);
-    this.#pushes = this.#pushes.filter((push) => !isSkipped(push));
+    const { skipped, kept } = splitBacklog(this.#pushes);
+    this.#pushes = kept;
     return skipped;
+  }
+
+  /** Returns the mean time between the oldest pushes, or Infinity if no later push has the counts of the oldest. */
+  get spacingMs(): number {
+    const [head, ...rest] = this.#pushes;
+    const next = head?.isSkippable ? rest.findIndex(({ part, isSkippable }) => isSkippable && part === head.part) : -1;
+    return next === -1 ? Number.POSITIVE_INFINITY : (rest[next]!.atMs - head!.atMs) / (next + 1);
   }
 
   /** Protects the newest skippable push from `skipBacklog`. */
@@ -103,6 +110,15 @@ export class SendQueue {
       return body === undefined ? push : { ...push, bodies: { [protocol]: body } };
     });
   }
+}
+
+/** Separates the pushes whose counts a later one contains from the others. */
+export function splitBacklog(pushes: readonly Push[]): { skipped: Push[]; kept: Push[] } {
+  const newest = new Map(pushes.filter((push) => push.isSkippable).map((push) => [push.part, push]));
+  const { skipped = [], kept = [] } = Object.groupBy(pushes, (push) =>
+    push.isSkippable && push !== newest.get(push.part) ? "skipped" : "kept",
+  );
+  return { skipped, kept };
 }
 
 function sizeBytes(push: Push): number {

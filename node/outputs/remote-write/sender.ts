@@ -10,7 +10,7 @@ import {
   type Protocol,
   type ReceiverResponse,
 } from "./receiver-response.ts";
-import { QUEUE, type Push, type QueueLimits, SendQueue } from "./send-queue.ts";
+import { QUEUE, type Push, type QueueLimits, SendQueue, splitBacklog } from "./send-queue.ts";
 import type { Batch } from "./series-table.ts";
 import { compress } from "./snappy.ts";
 import { Throttling } from "./throttling.ts";
@@ -56,6 +56,15 @@ export interface SenderOptions {
 const ABORTED_MS = 500;
 /** The maximum pause between pushes after an outage, so that the agents' backlogs do not flood the receiver. */
 const DRAIN_PAUSE_MS = 200;
+/**
+ * The backlog is skipped once this many responses in a row took longer than the time between pushes, as it could then
+ * only grow. With a lower value, one slow response at the end of an outage would leave a gap.
+ */
+const MAX_SLOW_RESPONSES = 3;
+/** A faster response never counts as slow, because pushes may be queued within a moment of each other. */
+const MIN_SLOW_MS = 100;
+/** At shutdown, a slow receiver gets at most this many pushes without having responded. Each takes a connection. */
+const MAX_FINAL_PUSHES = 200;
 /** A warning of the same kind is reported at most once in this interval. */
 const WARNING_INTERVAL_MS = 60_000;
 
@@ -90,6 +99,7 @@ export class RemoteWriteSender {
    */
   #reportedProtocol: Protocol | null = null;
   #attempt = 0;
+  #slowResponses = 0;
   #failingSinceMs: number | null = null;
   /** Resolves when the send loop has emptied the queue. */
   #running = Promise.resolve();
@@ -131,13 +141,13 @@ export class RemoteWriteSender {
   }
 
   /** Encodes a batch and queues it for sending. */
-  enqueue(batch: Batch, isSkippable = false): void {
+  enqueue(batch: Batch, isSkippable = false, part = 0): void {
     if (batch.entries.length === 0) return;
     const bodies: Partial<Record<Protocol, Uint8Array>> = {};
     if (this.#protocol !== "2.0") bodies["1.0"] = compress(encodeV1(batch));
     if (this.#protocol !== "1.0") bodies["2.0"] = compress(encodeV2(batch));
     const { atMs, samples, histograms } = batch;
-    this.#expired(this.#queue.add({ atMs, bodies, samples, histograms, isSkippable }, this.#isInFlight));
+    this.#expired(this.#queue.add({ atMs, bodies, samples, histograms, isSkippable, part }, this.#isInFlight));
     if (!this.#isRunning) this.#running = this.#run();
   }
 
@@ -148,9 +158,10 @@ export class RemoteWriteSender {
   }
 
   /**
-   * Resolves when the queue is empty or `withinMs` has passed. Pushes that are still queued go to `handOver`, and the
-   * pushes that `handOver` returns count as expired. `enqueueLast` is called once the queue is empty, so that the last
-   * pushes can depend on the responses so far.
+   * Resolves when the queue is empty or `withinMs` has passed. Pushes that are still queued go to `handOver`. If it
+   * returns some and the receiver was still working on a request, the final counts get another `withinMs`. The rest
+   * counts as expired. `enqueueLast` is called once the queue is empty, so that the last pushes can depend on the
+   * responses so far.
    */
   async drain(
     withinMs: number,
@@ -158,7 +169,9 @@ export class RemoteWriteSender {
     handOver = async (pushes: readonly Push[]): Promise<readonly Push[]> => pushes,
   ): Promise<void> {
     const over = Promise.withResolvers<void>();
+    let isSlow = false;
     let timer = setTimeout(() => {
+      isSlow = this.#isInFlight && withinMs > 0;
       this.#abort.abort();
       this.#wake?.();
       timer = setTimeout(over.resolve, ABORTED_MS);
@@ -173,7 +186,37 @@ export class RemoteWriteSender {
     await Promise.race([this.#running, over.promise]);
     clearTimeout(timer);
     this.#isDraining = false;
-    this.#expired(await handOver(this.#queue.expire(Number.POSITIVE_INFINITY)));
+    const left = await handOver(this.#queue.expire(Number.POSITIVE_INFINITY));
+    this.#expired(isSlow ? await this.#sendFinal(left, withinMs) : left);
+  }
+
+  /**
+   * Sends the pushes that hold the final counts, and resolves to all pushes that the receiver has not confirmed. There is
+   * no time to wait for each response, but the requests start apart, because receivers refuse samples out of order.
+   */
+  async #sendFinal(pushes: readonly Push[], withinMs: number): Promise<Push[]> {
+    const unconfirmed = new Set(pushes);
+    const abort = new AbortController();
+    const send = async (whole: Push): Promise<void> => {
+      const push = this.#areHistogramsOff ? withoutHistograms(whole) : whole;
+      // A push has both bodies while the receiver's version is unknown, and nearly every receiver accepts 1.0.
+      const protocol = push.bodies["1.0"] === undefined ? "2.0" : "1.0";
+      const response = await this.#post(push.bodies[protocol]!, protocol, abort.signal);
+      if (response instanceof Error || abort.signal.aborted) return;
+      const outcome = classifyResponse(response, protocol, push.samples, push.histograms, this.#now());
+      if (outcome.kind === "retry") return;
+      unconfirmed.delete(whole);
+      this.#points.rejected += whole.histograms - push.histograms;
+      this.#recordOutcome(push, outcome, protocol, response);
+    };
+    const finals = splitBacklog(pushes).kept.slice(-MAX_FINAL_PUSHES);
+    const requests: Promise<void>[] = [];
+    for (const push of finals) {
+      requests.push(send(push));
+      await waitAtMost(withinMs / finals.length, Promise.all(requests));
+    }
+    abort.abort();
+    return [...unconfirmed];
   }
 
   /** At shutdown, reports the dropped points whose warnings were suppressed by the rate limit. */
@@ -188,7 +231,7 @@ export class RemoteWriteSender {
     try {
       for (;;) {
         this.#expired(this.#queue.expire(this.#now()));
-        if (this.#throttling.isBehind)
+        if (this.#throttling.isBehind || this.#slowResponses >= MAX_SLOW_RESPONSES)
           for (const { samples, histograms } of this.#queue.skipBacklog()) this.#points.skipped += samples + histograms;
         const push = this.#queue.head;
         if (push === null && this.#throttling.caughtUp(this.#now())) this.#options.onEvent({ kind: "unthrottled" });
@@ -217,7 +260,8 @@ export class RemoteWriteSender {
     const wanted = this.#protocol ?? this.#candidate;
     // A push that was queued before the version changed has a body only for the old version, so send that body.
     const protocol = push.bodies[wanted] === undefined ? otherThan(wanted) : wanted;
-    const response = await this.#post(push.bodies[protocol]!, protocol);
+    const startMs = this.#now();
+    const response = await this.#post(push.bodies[protocol]!, protocol, this.#abort.signal);
     // If `drain` gave up on this request, the push has already been counted as expired.
     if (this.#queue.head !== push) return 0;
     if (response instanceof Error) return this.#failed(response.message, null);
@@ -243,6 +287,8 @@ export class RemoteWriteSender {
       }
     }
     this.#recovered();
+    const isSlow = this.#now() - startMs > Math.max(MIN_SLOW_MS, this.#queue.spacingMs);
+    this.#slowResponses = isSlow ? this.#slowResponses + 1 : 0;
     this.#queue.shift();
     this.#recordOutcome(push, outcome, protocol, response);
     // Do not pause during shutdown, or the newest pushes, which hold the final counts, could be lost.
@@ -250,10 +296,10 @@ export class RemoteWriteSender {
   }
 
   /** Sends a body and returns the response, or the reason why there was none. */
-  async #post(body: Uint8Array, protocol: Protocol): Promise<ReceiverResponse | Error> {
+  async #post(body: Uint8Array, protocol: Protocol, signal: AbortSignal): Promise<ReceiverResponse | Error> {
     this.#isInFlight = true;
     try {
-      const response = await this.#options.post(body, protocol, this.#abort.signal);
+      const response = await this.#options.post(body, protocol, signal);
       this.#count(String(response.status));
       return response;
     } catch (error) {
@@ -304,6 +350,8 @@ export class RemoteWriteSender {
   }
 
   #failed(reason: string, retryAfterMs: number | null, isOverQuota = false): number {
+    // The backlog of an outage is kept, even if the receiver was slow before it.
+    this.#slowResponses = 0;
     // Do not report a 429 while throttled: failures and successes alternate, and the log already says why.
     if (this.#failingSinceMs === null && !(isOverQuota && this.isThrottled)) {
       this.#failingSinceMs = this.#now();
@@ -361,6 +409,12 @@ export class RemoteWriteSender {
       this.#wake = end;
     });
   }
+}
+
+async function waitAtMost(limitMs: number, pending: Promise<unknown>): Promise<void> {
+  const over = Promise.withResolvers<void>();
+  const timer = setTimeout(over.resolve, limitMs);
+  await Promise.race([pending, over.promise]).finally(() => clearTimeout(timer));
 }
 
 function otherThan(protocol: Protocol): Protocol {

@@ -77,7 +77,8 @@ function problemOf(event: SenderEvent): string | null {
   if (event.kind === "failing") return `${event.reason}; the pushes are kept and sent again`;
   if (event.kind === "rejected")
     return `the receiver rejected ${event.samples} values with status ${event.status}: ${event.body}`;
-  if (event.kind === "expired" || event.kind === "unreported") return `${event.samples} values were not delivered`;
+  if (event.kind === "expired" || event.kind === "unreported")
+    return `${event.samples} values were not delivered, or not confirmed in time`;
   if (event.kind !== "histogramsOff") return null;
   return "the receiver has native histograms disabled, so it gets no trends; start it with --enable-feature=native-histograms";
 }

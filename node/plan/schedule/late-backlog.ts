@@ -1,11 +1,11 @@
 // Queues the arrivals (due iterations) that a load thread could not start on time, and decides when each may start.
-// The simulator uses this code too. docs/internals/decisions/0003-late-arrivals.md explains the rate bound.
+// docs/internals/decisions/0003-late-arrivals.md explains the rate bound.
 
 import type { ArrivalRateExecutor } from "../types.ts";
 import { curveOf, RateCurve } from "./curve.ts";
 import type { LateOrders } from "./pools.ts";
 import { type Factor, factorAt, scaled } from "./scaling.ts";
-import { type Arrival, OwnArrivals, type Segment, stripeAt } from "./schedule.ts";
+import { type Arrival, mergeSegments, OwnArrivals, type Segment, stripeAt } from "./schedule.ts";
 import { CIRCLE } from "./stripe.ts";
 import { type Turns, turnsIn, walkOfTurns } from "./vu-turns.ts";
 
@@ -22,7 +22,7 @@ const STALL_MARGIN_MS = 25;
 /** Late arrivals add up to 4 % to the rate. The allowed excess is 5 %, which leaves 1 % for timer and network jitter. */
 export const MAKE_UP_FRACTION = 0.04;
 /** Delays up to this long are normal timer error. Counting them as stalls would slow the starting of late arrivals. */
-const TIMER_ERROR_MS = 2;
+export const TIMER_ERROR_MS = 2;
 /** Late arrivals start at fixed times (slots). A slot missed by more than this is skipped, to avoid a burst. */
 const MAX_SLOT_DELAY_MS = 20;
 /**
@@ -32,11 +32,6 @@ const MAX_SLOT_DELAY_MS = 20;
 export const BACKLOG_SECONDS = 2;
 export const MIN_BACKLOG = 4;
 const MAX_BACKLOG = 200_000;
-/**
- * An arrival that has waited this long starts in place of the next arrival that is due, which then waits. A lower value
- * would make many arrivals slightly late, and a higher value would make a few arrivals very late.
- */
-const EXCHANGE_AFTER_MS = 1000;
 /** The longest delay is recorded per `PERIOD_MS`. The last `PERIODS` periods always cover at least one second. */
 const PERIOD_MS = 250;
 const PERIODS = 1000 / PERIOD_MS + 1;
@@ -60,16 +55,11 @@ export interface BacklogSchedule {
   readonly late?: LateOrders | undefined;
 }
 
-interface Waiting extends Arrival {
-  /** True if the arrival was on time, and an older one has started in its place. */
-  readonly wasExchanged?: true;
-}
-
 export class LateBacklog {
   #schedule: BacklogSchedule;
   #curve: RateCurve;
   readonly #limitMs: number;
-  #arrivals: Waiting[] = [];
+  #arrivals: Arrival[] = [];
   #first = 0;
   /** The slots: the instants at which this thread may start a late arrival. Computed when first needed. */
   #slots: OwnArrivals | null = null;
@@ -91,7 +81,7 @@ export class LateBacklog {
   }
 
   /** The late arrival that has waited longest, and so starts next. */
-  get oldest(): Waiting | undefined {
+  get oldest(): Arrival | undefined {
     return this.#arrivals[this.#first];
   }
 
@@ -119,7 +109,7 @@ export class LateBacklog {
   }
 
   retarget(schedule: BacklogSchedule): void {
-    this.#schedule = schedule;
+    this.#schedule = { ...schedule, segments: mergeSegments(this.#schedule.segments, schedule.segments) };
     this.#curve = curveOf(scaled(schedule.executor, schedule.factors));
     this.#slots = null;
   }
@@ -209,19 +199,6 @@ export class LateBacklog {
     return false;
   }
 
-  /**
-   * Call this when arrival `k` is about to start on time. Returns a long-waiting arrival to start instead, or null. `k`
-   * is then queued, so the target gets the same load and no arrival waits for the whole backlog to drain.
-   */
-  exchange(k: number, atMs: number): Arrival | null {
-    const { oldest } = this;
-    if (oldest === undefined || atMs - oldest.atMs < EXCHANGE_AFTER_MS) return null;
-    // Swap only arrivals of the same connection, because another connection might be busy.
-    if ((k - oldest.k) % (this.#schedule.executor.connections ?? 1) !== 0) return null;
-    this.#arrivals.push({ k, atMs, wasExchanged: true });
-    return this.shift();
-  }
-
   /** Removes the oldest arrival and returns it. */
   shift(): Arrival {
     const arrival = this.#arrivals[this.#first++]!;
@@ -232,12 +209,22 @@ export class LateBacklog {
     return arrival;
   }
 
+  /** Call this at the end. If the rate was lowered, it removes what would take longer to make up than it took to fall due. */
+  removeSurplus(): Arrival[] {
+    const { factors, startMs, endMs } = this.#schedule;
+    const last = factorAt(factors, endMs - startMs);
+    let slots = 0;
+    return this.remove(
+      ({ atMs }) => Math.ceil(slots) === Math.ceil((slots += last / factorAt(factors, atMs - startMs))),
+    );
+  }
+
   /** Removes the arrivals for which `isRemoved` is true, and returns them. */
-  remove(isRemoved: (k: number) => boolean): Arrival[] {
-    const all = this.#arrivals.slice(this.#first);
-    this.#arrivals = all.filter(({ k }) => !isRemoved(k));
+  remove(isRemoved: (arrival: Arrival) => boolean): Arrival[] {
+    const groups = Map.groupBy(this.#arrivals.slice(this.#first), isRemoved);
+    this.#arrivals = groups.get(false) ?? [];
     this.#first = 0;
-    return all.filter(({ k }) => isRemoved(k));
+    return groups.get(true) ?? [];
   }
 
   /**
@@ -246,8 +233,7 @@ export class LateBacklog {
    * late.
    */
   #fitsAtOnce(nowMs: number): boolean {
-    const { atMs, wasExchanged } = this.oldest!;
-    return wasExchanged !== true && this.#fitsLowRate(atMs, nowMs);
+    return this.#fitsLowRate(this.oldest!.atMs, nowMs);
   }
 
   #fitsLowRate(atMs: number, nowMs: number): boolean {
@@ -264,7 +250,7 @@ export class LateBacklog {
 
   /**
    * Returns the times at which this thread may start late arrivals. They form a second swarm-wide schedule, divided
-   * like the arrivals. After the scenario's end it has the scenario's mean rate, because a ramp may end at 0.
+   * like the arrivals. After the scenario's end it has the last rate, but at least the mean, as a ramp may end at 0.
    */
   #slotsFrom(nowMs: number): OwnArrivals {
     if (this.#slots !== null) return this.#slots;
@@ -272,14 +258,18 @@ export class LateBacklog {
     const { startPerSecond, stages } = scaled(executor, factors).curve;
     const { total, durationMs } = curveOf(executor);
     const mean = ((1000 * total) / durationMs) * factorAt(factors, durationMs);
+    const last = Math.max(mean, stages.at(-1)!.targetPerSecond);
     const curve = new RateCurve({
       startPerSecond: MAKE_UP_FRACTION * startPerSecond,
       stages: [
         ...stages.map((stage) => ({ ...stage, targetPerSecond: MAKE_UP_FRACTION * stage.targetPerSecond })),
-        { durationMs: 0, targetPerSecond: mean },
-        { durationMs: this.deadlineMs - endMs, targetPerSecond: mean },
+        { durationMs: 0, targetPerSecond: last },
+        { durationMs: this.deadlineMs - endMs, targetPerSecond: last },
       ],
     });
-    return (this.#slots = new OwnArrivals(curve, startMs, segments, nowMs, walkOfTurns(turns)));
+    // An agent that joins after the end has nothing to make up, so it takes no slots from those that have.
+    const hadShare = stripeAt(segments, endMs).width > 0;
+    const own = hadShare ? segments.filter(({ fromMs }, i) => i === 0 || fromMs <= endMs) : segments;
+    return (this.#slots = new OwnArrivals(curve, startMs, own, nowMs, walkOfTurns(turns)));
   }
 }

@@ -15,10 +15,11 @@ export interface LateArrival {
 }
 
 export function latePoolsOf(plan: Plan): Pool[] {
-  return plan.scenarios.map(({ executor }, scenario) => ({
+  return plan.scenarios.map(({ executor, firstPlace }, scenario) => ({
     kind: "arrivals",
     scenario,
     vus: vusOf(plan, scenario),
+    firstPlace: turnsOf(plan, scenario) ? 0 : firstPlace,
     total: turnsOf(plan, scenario) ? MAX_SCRIPT_NUMBER ** 2 : MAX_SCRIPT_NUMBER,
     isMovable: "curve" in executor,
   }));

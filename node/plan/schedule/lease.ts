@@ -1,4 +1,4 @@
-// Describes when an agent was allowed to send load. The load threads and the simulator check past instants against it.
+// Describes when an agent was allowed to send load.
 
 /**
  * The main thread must renew the load threads' permission to send (their lease) within this time. Otherwise they stop,

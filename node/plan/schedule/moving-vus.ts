@@ -3,7 +3,7 @@
 //
 // A load thread *holds* the VUs that it still runs although they have left its stripe, and reports them after each change
 // of that stripe. The VU's new owner *waits* for those reports, first from the threads of its own agent, and through
-// core/handover/vu-claims.ts from other agents. The load engines and the simulator use this code.
+// core/handover/vu-claims.ts from other agents.
 
 import type { Scenario } from "../types.ts";
 import { mergeSegments, type Segment, stripeAt, type Waits } from "./schedule.ts";

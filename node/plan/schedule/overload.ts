@@ -1,5 +1,4 @@
-// Tells from a load thread's busy time when its run should spread, which is step 3 of vu-ownership.ts. The load threads and
-// the simulator use this code.
+// Tells from a load thread's busy time when its run should spread, which is step 3 of vu-ownership.ts.
 
 /** A thread is overloaded if it was this busy in two periods in a row. One period could be a stall, or the compiler. */
 const MAX_UTILIZATION = 0.8;

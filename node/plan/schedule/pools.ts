@@ -24,6 +24,8 @@ export interface Pool {
   readonly scenario: number;
   readonly table?: string;
   readonly vus: number;
+  /** The place of VU 0, which is 0 by default. */
+  readonly firstPlace?: number | undefined;
   readonly total: number;
   /** If false, the unused numbers of this pool never move to another agent. */
   readonly isMovable: boolean;
@@ -94,7 +96,11 @@ const pools = new WeakMap<Plan, readonly Pool[]>();
 
 export function poolsOf(plan: Plan): readonly Pool[] {
   return pools.getOrInsertComputed(plan, () =>
-    plan.scenarios.flatMap((scenario, i) => [...poolsOfScenario(plan, scenario, i), ...sequencesOf(scenario, i)]),
+    plan.scenarios.flatMap((scenario, i) => {
+      const { firstPlace } = scenario;
+      const all = [...poolsOfScenario(plan, scenario, i), ...sequencesOf(scenario, i)];
+      return firstPlace ? all.map((pool) => ({ ...pool, firstPlace })) : all;
+    }),
   );
 }
 
@@ -123,6 +129,10 @@ function poolsOfScenario(plan: Plan, { executor, exec, vuTables = [] }: Scenario
 export function firstRowCount(count: number, executor: Executor): number {
   const hasReserve = count > MAX_ROWS_WITHOUT_RESERVE && !hasFixedIterations(executor);
   return hasReserve ? Math.min(count, Math.max(plannedVus(executor), Math.ceil(count / 2))) : count;
+}
+
+export function placeOfRange(all: readonly Pool[], { pool, vu }: Pick<Range, "pool" | "vu">): number {
+  return (all[pool]!.firstPlace ?? 0) + vu;
 }
 
 /** Returns a string that is equal for the ranges of one VU in one pool. */

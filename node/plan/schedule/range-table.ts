@@ -5,7 +5,7 @@
 
 import type { Pool, Range, RangeOrders } from "./pools.ts";
 import type { Stripe } from "./stripe.ts";
-import { BY_NUMBER } from "./vu-placement.ts";
+import { VuPlacement } from "./vu-placement.ts";
 
 /** `take` returns `NONE_LEFT` if no number is left, and `LIMITED` if all remaining numbers are beyond `setLimit`. */
 export const NONE_LEFT = -1;
@@ -86,7 +86,7 @@ export class RangeTable {
   }
 
   /** At a scenario's start, gives a thread all numbers of the VUs that `stripe` assigns to it. Runs once per thread. */
-  deal(thread: number, stripe: Stripe, placement = BY_NUMBER): void {
+  deal(thread: number, stripe: Stripe, placement = new VuPlacement(this.pool.firstPlace)): void {
     if (Atomics.exchange(this.#words, DEALT + thread, 1) === 1) return;
     const { vus, total } = this.pool;
     for (const vu of placement.between(stripe, 0, vus))

@@ -1,13 +1,11 @@
 // Assigns arrivals to VUs in round-robin order, so that every VU has the same rate. Arrival k belongs to VU k mod V.
 
-import { type Stripe, StripeWalk, type Walk } from "./stripe.ts";
+import type { Stripe, Walk } from "./stripe.ts";
+import { VuPlacement } from "./vu-placement.ts";
 
 /** Returns, in ascending order, the VUs that fall in `stripe`, one thread's part of the load. Takes linear time. */
-export function usersOf(stripe: Stripe, users: number): number[] {
-  const own: number[] = [];
-  const walk = new StripeWalk(stripe);
-  for (let v = walk.seek(0); v < users; v = walk.next()) own.push(v);
-  return own;
+export function usersOf(stripe: Stripe, users: number, firstPlace = 0): number[] {
+  return [...new VuPlacement(firstPlace).between(stripe, 0, users)];
 }
 
 /** Iterates in order over the arrivals of those VUs that fall in `stripe`, one thread's part of the load. */

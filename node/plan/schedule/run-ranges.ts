@@ -1,8 +1,8 @@
 // Applies `Order`s, which move unused iterations and data rows between agents, to a run's `RangeTable`s, and reports
-// what the tables contain. The load engine and the simulator both use it.
+// what the tables contain.
 
 import type { Plan } from "../types.ts";
-import { poolsOf, type Range, type RangeOrders, type RangeReport } from "./pools.ts";
+import { keyOf, poolsOf, type Range, type RangeOrders, type RangeReport } from "./pools.ts";
 import { allocateRanges, RangeTable } from "./range-table.ts";
 
 export class RunRanges {
@@ -17,6 +17,8 @@ export class RunRanges {
   #released: Range[] = [];
   /** Counts the added ranges, to assign them to the threads in round-robin order. */
   #added = 0;
+  /** The threads of the VUs that were released, by `keyOf`. */
+  readonly #formerThreads = new Map<string, number>();
   /** Late arrivals that were received from other agents, and that `takeLate` has not yet passed on. */
   readonly #late: Range[] = [];
 
@@ -51,7 +53,7 @@ export class RunRanges {
       for (const range of add) {
         const table = this.tables[range.pool];
         if (table === undefined) this.#late.push(range);
-        else if (!table.add(range, this.#added++ % this.#threads)) this.#released.push(range);
+        else if (!table.add(range, this.#threadFor(range))) this.#released.push(range);
         isAwaited ||= table !== undefined;
       }
     }
@@ -100,7 +102,15 @@ export class RunRanges {
     return { applied: this.#applied, held, ...(usedUp.length > 0 && { usedUp }), released, isLimited, isIdle };
   }
 
+  /** A VU keeps the thread that it has had on this agent, because its latest iteration may still be running there. */
+  #threadFor(range: Range): number {
+    const thread = this.tables[range.pool]!.threadOf(range.vu);
+    return thread >= 0 ? thread : (this.#formerThreads.get(keyOf(range)) ?? this.#added++ % this.#threads);
+  }
+
   #release(pool: number, vu: number): void {
+    const thread = this.tables[pool]!.threadOf(vu);
+    if (thread >= 0) this.#formerThreads.set(keyOf({ pool, vu }), thread);
     const rounds = this.tables[pool]!.release(vu);
     if (rounds !== null) this.#released.push({ pool, vu, ...rounds });
   }

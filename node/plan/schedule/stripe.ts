@@ -44,11 +44,11 @@ export function owns(stripe: Stripe, k: number): boolean {
   return x >= stripe.low && x < stripe.low + stripe.width;
 }
 
-/** Returns how many of the arrivals 0 <= k < total a stripe owns. The cost is linear in the result. */
-export function ownedBelow(stripe: Stripe, total: number): number {
+/** Returns how many of the arrivals first <= k < first + total a stripe owns. The cost is linear in the result. */
+export function ownedBelow(stripe: Stripe, total: number, first = 0): number {
   const walk = new StripeWalk(stripe);
   let owned = 0;
-  for (let k = walk.seek(0); k < total; k = walk.next()) owned++;
+  for (let k = walk.seek(first); k < first + total; k = walk.next()) owned++;
   return owned;
 }
 

@@ -10,32 +10,52 @@ export function plannedVus(executor: Executor): number {
   return executor.stages.reduce((max, stage) => Math.max(max, stage.target), Math.max(1, executor.startVUs));
 }
 
-/**
- * Returns a function that turns a scenario's VU numbers, from 0, into ids, from 1. A scenario's planned VUs get a block
- * of consecutive ids, which a later scenario may reuse. VUs beyond the plan get ids above all blocks, and those ids are
- * interleaved among the scenarios.
- */
-export function vuIdsOf({ scenarios }: Pick<Plan, "scenarios">, scenario: number): (vu: number) => number {
-  const blocks = blocksOf(scenarios);
-  const { first, end } = blocks[scenario]!;
-  const planned = end - first;
-  const firstExtra = Math.max(...blocks.map((block) => block.end)) + scenario;
-  return (vu) => 1 + (vu < planned ? first + vu : firstExtra + (vu - planned) * scenarios.length);
+/** Returns the VUs that k6 creates before the start. It creates the rest of `maxVUs` only when they are needed. */
+export function initialVus(executor: Executor): number {
+  return ("curve" in executor ? executor.preAllocatedVUs : undefined) ?? plannedVus(executor);
 }
 
-/** The planned VUs of a scenario have the ids first < id <= end. */
+/** Returns a block of ids for each scenario's initial VUs, and after all of those, a block for its spare VUs. */
+export function idBlocksOf(scenarios: readonly Scenario[]): Record<"initial" | "spare", IdBlock[]> {
+  const sizeOf = ({ executor, firstPlace }: Scenario): number =>
+    firstPlace === undefined ? plannedVus(executor) : initialVus(executor);
+  const initial = blocksOf(scenarios, sizeOf);
+  const lowest = Math.max(...initial.map(({ end }) => end));
+  return { initial, spare: blocksOf(scenarios, (each) => plannedVus(each.executor) - sizeOf(each), lowest) };
+}
+
+/**
+ * Returns a function that turns a scenario's VU numbers, from 0, into ids, from 1. A later scenario may reuse the ids of
+ * planned VUs. VUs beyond the plan get ids above all blocks, and those ids are interleaved among the scenarios.
+ */
+export function vuIdsOf({ scenarios }: Pick<Plan, "scenarios">, scenario: number): (vu: number) => number {
+  const { initial, spare } = idBlocksOf(scenarios);
+  const { first, end, of } = initial[scenario]!;
+  const planned = plannedVus(of.executor);
+  const firstExtra = Math.max(...spare.map((block) => block.end)) + scenario;
+  return (vu) => {
+    if (vu >= planned) return 1 + firstExtra + (vu - planned) * scenarios.length;
+    return 1 + vu + (vu < end - first ? first : spare[scenario]!.end - planned);
+  };
+}
+
+/** Some VUs of a scenario have the ids first < id <= end. */
 export interface IdBlock {
   readonly of: Scenario;
   readonly first: number;
   readonly end: number;
 }
 
-export function blocksOf(scenarios: readonly Scenario[]): IdBlock[] {
+export function blocksOf(
+  scenarios: readonly Scenario[],
+  sizeOf = ({ executor }: Scenario): number => plannedVus(executor),
+  lowest = 0,
+): IdBlock[] {
   const blocks: IdBlock[] = [];
   for (const each of scenarios) {
-    const size = plannedVus(each.executor);
+    const size = sizeOf(each);
     const taken = blocks.filter(({ of }) => overlap(of, each));
-    let first = 0;
+    let first = lowest;
     for (const block of taken.sort((a, b) => a.first - b.first))
       if (block.first < first + size) first = Math.max(first, block.end);
     blocks.push({ of: each, first, end: first + size });

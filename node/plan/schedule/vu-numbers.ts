@@ -1,4 +1,4 @@
-// Chooses the VU for each arrival of an arrival-rate scenario in one load thread. The simulator uses this code too.
+// Chooses the VU for each arrival of an arrival-rate scenario in one load thread.
 
 import assert from "node:assert/strict";
 import { isSpread, type Stripe, StripeWalk, WHOLE_CIRCLE } from "./stripe.ts";

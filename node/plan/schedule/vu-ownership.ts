@@ -27,7 +27,7 @@
 //      claimed (moving-vus.ts within an agent, and core/handover/vu-claims.ts between agents).
 //
 // So a VU runs in one place at a time, an arrival is in one place at a time, and a run that keeps up sends no message about
-// either. The VUs of the other executors have their own number as their place, and need only step 5.
+// either. The VUs of the other executors have a place each (vu-placement.ts), and need only step 5.
 
 import type { Stripe } from "./stripe.ts";
 

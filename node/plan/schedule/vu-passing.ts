@@ -1,5 +1,4 @@
-// Decides where an arrival goes that finds all VUs of an agent busy. This is step 4 of vu-ownership.ts. The load threads
-// and the simulator use this code.
+// Decides where an arrival goes that finds all VUs of an agent busy. This is step 4 of vu-ownership.ts.
 
 import { CIRCLE, owns, position, type Stripe, WHOLE_CIRCLE } from "./stripe.ts";
 import { placeOf, type Turns, turnsIn, vusIn } from "./vu-turns.ts";

@@ -1,35 +1,66 @@
-// Decides which load thread runs a VU of a closed-model scenario.
+// Decides which load thread runs a VU. The VU's place hashes to a position, and the VU runs on the agent and thread whose
+// stripe (interval) contains that position.
+//
+// If each scenario counted its places from 0, twelve scenarios of one VU would all run in one thread. So the places of a
+// scenario follow those of the scenarios that run beside it.
 
+import type { Plan, Scenario } from "../types.ts";
 import { owns, type Stripe, StripeWalk } from "./stripe.ts";
+import { blocksOf, initialVus, plannedVus } from "./vu-ids.ts";
 
-/** Returns the numbers that a VU had in the scenarios that used it before, beginning with the earliest. */
-export type EarlierNumbers = (vu: number) => readonly number[];
+/** Agents below this protocol level place each scenario by itself, and give every thread a VU of a plan's `maxVUs`. */
+export const PLACEMENT_LEVEL = 7;
 
-/**
- * A VU's number hashes to a position, and the VU runs on the agent and thread whose stripe (interval) contains that
- * position. But a script's variables cannot move between threads. So a VU that an earlier scenario used on the same
- * agent stays in its old thread, even if its number has changed.
- */
+const placedPlans = new WeakMap<Plan, Plan>();
+const parsedPlans = new WeakMap<Plan, Plan>();
+
+/** Returns the plan that a run of this protocol level executes. It is the parsed one if the level changes nothing. */
+export function planAtLevel(plan: Plan, level = 0): Plan {
+  const parsed = parsedPlans.get(plan) ?? plan;
+  const result = level < PLACEMENT_LEVEL ? parsed : placedPlans.getOrInsertComputed(parsed, withPlaces);
+  parsedPlans.set(result, parsed);
+  return result;
+}
+
+function withPlaces(plan: Plan): Plan {
+  const hasMaxVus = ({ executor }: Scenario): boolean =>
+    "curve" in executor && executor.maxVUs !== null && (executor.preAllocatedVUs ?? executor.connections) === undefined;
+  // Locust and JMeter divide their users themselves.
+  if (plan.program !== undefined || (plan.scenarios.length === 1 && !plan.scenarios.some(hasMaxVus))) return plan;
+  const blocks = blocksOf(plan.scenarios, ({ executor }) => Math.max(1, initialVus(executor)));
+  // The borders of zones are fitted to places that begin at 0 (zone-stripes.ts). Without a fixed number of VUs, the
+  // arrivals are divided instead.
+  const isShifted = ({ executor }: Scenario): boolean =>
+    plan.zones === undefined && plannedVus(executor) > 0 && !("curve" in executor && executor.stageVUs);
+  return { ...plan, scenarios: blocks.map(({ of, first }) => ({ ...of, firstPlace: isShifted(of) ? first : 0 })) };
+}
+
+/** Returns the places that a VU had in the scenarios that used it before, beginning with the earliest. */
+export type EarlierPlaces = (vu: number) => readonly number[];
+
+/** A script's variables cannot move between threads, so a VU that an earlier scenario used on the same agent stays there. */
 export class VuPlacement {
-  readonly #earlierNumbers: EarlierNumbers | undefined;
+  readonly #first: number;
+  readonly #earlierPlaces: EarlierPlaces | undefined;
 
-  constructor(earlierNumbers?: EarlierNumbers) {
-    this.#earlierNumbers = earlierNumbers;
+  constructor(firstPlace = 0, earlierPlaces?: EarlierPlaces) {
+    this.#first = firstPlace;
+    this.#earlierPlaces = earlierPlaces;
   }
 
   /** Returns true if `vu` runs in the thread whose part of the load is `stripe`. */
   owns(stripe: Stripe, vu: number): boolean {
     const { within } = stripe;
-    if (this.#earlierNumbers === undefined || within === undefined) return owns(stripe, vu);
-    return owns(within, vu) && owns(stripe, this.#earlierNumbers(vu).find((number) => owns(within, number)) ?? vu);
+    const place = this.#first + vu;
+    if (this.#earlierPlaces === undefined || within === undefined) return owns(stripe, place);
+    return owns(within, place) && owns(stripe, this.#earlierPlaces(vu).find((one) => owns(within, one)) ?? place);
   }
 
   /** Lists, in ascending order, the VUs from <= v < to that run in the thread whose part of the load is `stripe`. */
   *between(stripe: Stripe, from: number, to: number): Generator<number> {
-    const walk = new StripeWalk(this.#earlierNumbers === undefined ? stripe : (stripe.within ?? stripe));
-    for (let vu = walk.seek(from); vu < to; vu = walk.next()) if (this.owns(stripe, vu)) yield vu;
+    const first = this.#first;
+    const walk = new StripeWalk(this.#earlierPlaces === undefined ? stripe : (stripe.within ?? stripe));
+    for (let vu = walk.seek(first + from) - first; vu < to; vu = walk.next() - first)
+      if (this.owns(stripe, vu)) yield vu;
   }
 }
-
-/** Places each VU by its current number, ignoring earlier scenarios. */
-export const BY_NUMBER = new VuPlacement();

@@ -1,9 +1,9 @@
-// Gives each VU of a k6 script its place, and each arrival its VU. These are steps 1 to 3 of vu-ownership.ts.
+// Gives each VU of an arrival rate its place, and each arrival its VU. These are steps 1 to 3 of vu-ownership.ts.
 //
 // With V VUs, arrival k goes to the owner of VU k mod V, which is the order in which k6 takes them. An owner of n VUs gets
 // n of any V consecutive arrivals, so it has a free VU for each as long as no iteration outlasts V arrivals.
 
-import type { Executor, Plan } from "../types.ts";
+import type { Plan, Scenario } from "../types.ts";
 import { RoundRobinWalk, usersOf } from "./round-robin.ts";
 import { peakRateOf } from "./scaling.ts";
 import { CIRCLE, isSpread, owns, type Stripe, StripeWalk, type Walk } from "./stripe.ts";
@@ -24,7 +24,7 @@ const MAX_ZONE_ERROR = 0.05;
 /** At most this many groups are added to meet the zones' weights. Each uses a VU that k6 would not use. */
 const MAX_ADDED_GROUPS = 100;
 /**
- * VU 0 of every scenario begins in the same thread. So when a run spreads, a scenario of at most this many VUs takes the
+ * Spare VUs would share their places with other scenarios. So when a run spreads, a scenario of at most this many VUs takes the
  * places after those of the scenarios beside it. A larger one is on many threads already, and all its VUs would start afresh.
  */
 const MAX_SHIFTED_VUS = 100;
@@ -36,7 +36,8 @@ const MAX_SHIFTED_VUS = 100;
 export interface Turns {
   readonly vus: number;
   readonly groups: number;
-  /** If this is set, group g has the position of the number `places[g]` instead of its own. */
+  /** Group g has the place `firstPlace + g`, or with zones `places[g]`. */
+  readonly firstPlace?: number;
   readonly places?: readonly number[];
   readonly zones?: readonly Stripe[];
   /** The turns once the run has spread, in which each VU is a group. Absent if that would change nothing. */
@@ -47,25 +48,28 @@ const knownTurns = new WeakMap<Plan, readonly (Turns | null)[]>();
 
 /** Returns null if the scenario's arrivals are divided by their own numbers. */
 export function turnsOf(plan: Plan, scenario: number): Turns | null {
-  const compute = () => blocksOf(plan.scenarios).map(({ of, first }) => computeTurns(plan, of.executor, first));
+  const compute = () => blocksOf(plan.scenarios).map(({ of, first }) => computeTurns(plan, of, first));
   return knownTurns.getOrInsertComputed(plan, compute)[scenario] ?? null;
 }
 
-/** `vusBefore` is the number of VU ids below those of the scenario. */
-function computeTurns(plan: Plan, executor: Executor, vusBefore: number): Turns | null {
+/** `vusBefore` is the number of planned VUs of the earlier scenarios that run beside this one. */
+function computeTurns(plan: Plan, { executor, firstPlace: ownPlace }: Scenario, vusBefore: number): Turns | null {
   if (!("curve" in executor)) return null;
   const { preAllocatedVUs, maxVUs: vus, curve } = executor;
-  if (preAllocatedVUs === undefined || vus === null) return null;
+  if (vus === null) return null;
+  if (preAllocatedVUs === undefined) {
+    const isDivided = ownPlace !== undefined && (plan.zones ?? executor.stageVUs ?? executor.connections) === undefined;
+    return isDivided ? { vus, groups: vus, firstPlace: ownPlace } : null;
+  }
   const step = Math.max(1, preAllocatedVUs);
   const needed = Math.max(vus / MAX_GROUP_VUS, peakRateOf(curve) / MAX_GROUP_RATE);
   const withGroups = (groups: number, firstPlace = 0): Turns | null => {
     if (plan.zones !== undefined) return inZones([...stripesOfZones(plan).values()], vus, groups, step, firstPlace);
-    if (firstPlace === 0) return { vus, groups };
-    return { vus, groups, places: Array.from({ length: groups }, (_, group) => firstPlace + group) };
+    return { vus, groups, ...(firstPlace > 0 && { firstPlace }) };
   };
-  const turns = withGroups(Math.min(vus, step * Math.ceil(needed / step)));
-  const shift = vus <= MAX_SHIFTED_VUS ? vusBefore : 0;
-  if (turns === null || (turns.groups === vus && shift === 0)) return turns;
+  const turns = withGroups(Math.min(vus, step * Math.ceil(needed / step)), ownPlace);
+  const shift = vus <= MAX_SHIFTED_VUS ? vusBefore : (ownPlace ?? 0);
+  if (turns === null || (turns.groups === vus && shift === (ownPlace ?? 0))) return turns;
   const spread = withGroups(vus, shift);
   return spread === null ? turns : { ...turns, spread };
 }
@@ -106,13 +110,15 @@ export function turnsIn<T extends Turns | null | undefined>(stripe: Stripe, turn
 
 /** Returns the number whose position on the circle the VU has. */
 export function placeOf(vu: number, turns: Turns | null | undefined): number {
-  return turns ? (turns.places?.[vu % turns.groups] ?? vu % turns.groups) : vu;
+  return turns ? (turns.places?.[vu % turns.groups] ?? (turns.firstPlace ?? 0) + (vu % turns.groups)) : vu;
 }
 
 /** Returns the VUs that a stripe owns, in ascending order. */
 export function vusIn(stripe: Stripe, turns: Turns): number[] {
-  const { vus, groups, places } = turnsIn(stripe, turns);
-  const own = places ? [...places.keys()].filter((group) => owns(stripe, places[group]!)) : usersOf(stripe, groups);
+  const { vus, groups, places, firstPlace } = turnsIn(stripe, turns);
+  const own = places
+    ? [...places.keys()].filter((group) => owns(stripe, places[group]!))
+    : usersOf(stripe, groups, firstPlace);
   for (let i = 0; i < own.length && own[i]! + groups < vus; i++) own.push(own[i]! + groups);
   return own;
 }

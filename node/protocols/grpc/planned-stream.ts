@@ -38,6 +38,11 @@ export class PlannedStream implements StreamUser {
     this.stream = new GrpcStream(request, sink, this);
   }
 
+  get awaitsReply(): boolean {
+    const { sent, received } = this.stream;
+    return this.#rpc.responseStream ? this.#settings.awaitReply === true && received < sent : sent >= this.#total;
+  }
+
   onOpen(): void {
     const { durationMs } = this.#settings;
     if (durationMs !== undefined) this.#bound = setTimeout(() => this.#onTimeUp(), durationMs);

@@ -126,6 +126,10 @@ class WaitingCall implements Call {
     this.#leave = leave;
   }
 
+  get waitingSinceMs(): Call["waitingSinceMs"] {
+    return this.sent?.waitingSinceMs;
+  }
+
   get isStream(): boolean {
     return this.sent?.isStream === true;
   }

@@ -1,16 +1,22 @@
 // Carries one streaming gRPC call. Messages are sent one at a time, when flow control allows and the agent may send.
 
+import { monotonicMs } from "../../engine/base/clock.ts";
 import type { Call, Driver, DriverSeries, Exchange, PreparedRequest, Sink } from "../../engine/base/driver.ts";
 import type { ErrorDetail } from "../../engine/base/error-details.ts";
+import { KeptBody, sizeErrorOf } from "../http/body.ts";
 import type { Duplex, Http2Request, OpenBody } from "../http/h2/duplex.ts";
 import { GrpcExchange } from "./exchange.ts";
 import { CUT_SHORT, MessageReader } from "./framing.ts";
 
 /** While the agent may not send load (it has no lease), a stream checks at this interval whether it may continue. */
 const LEASE_POLL_MS = 20;
+/** Held bytes are passed on in pieces of this size. With larger ones, more messages would follow the next pause. */
+const PIECE_BYTES = 16 * 1024;
 
 /** The application side of a stream, which supplies the messages to send and reads the messages that arrive. */
 export interface StreamUser {
+  /** True if the target owes a message, so that its silence cannot be that of a healthy subscription. */
+  readonly awaitsReply?: boolean;
   /** Returns the next framed message, "end" if there is none, or "wait" if `resume` will be called later. */
   next(): Uint8Array | "end" | "wait";
   /** `message` is valid only until this method returns. Returning an error ends the stream. */
@@ -28,6 +34,8 @@ export class GrpcStream implements Call, Duplex, Sink {
   readonly isStream = true;
   sent = 0;
   received = 0;
+  /** The `StreamUser` sets this when it falls behind, and calls `readOn` once it has caught up. */
+  isPaused = false;
   readonly #user: StreamUser;
   readonly #sink: Sink;
   readonly #series: DriverSeries | undefined;
@@ -42,6 +50,11 @@ export class GrpcStream implements Call, Duplex, Sink {
   #call: Call | null = null;
   #body: OpenBody | null = null;
   #isWriting = false;
+  /** The time at which the stream began, or last wrote a message or its end. */
+  #wroteMs = monotonicMs();
+  /** The bytes that arrived during a pause, which flow control limits. Those before `#heldFrom` have been passed on. */
+  #held: KeptBody | null = null;
+  #heldFrom = 0;
   #isClosed = false;
   #cancelsAtAnswer = false;
   #poll: NodeJS.Timeout | undefined;
@@ -54,6 +67,17 @@ export class GrpcStream implements Call, Duplex, Sink {
     this.#series = sink.series;
     this.#request = request;
     this.#reader = new MessageReader(maxMessageBytes);
+  }
+
+  /** A server may keep its headers back for as long as the client has more to send. */
+  get waitingSinceMs(): number | null {
+    if (this.isPaused) return null;
+    const lacksHeaders = this.#body === null || (this.#body.isEnded && this.#response.status === 0);
+    return lacksHeaders || this.#isWriting || this.#user.awaitsReply === true ? this.#wroteMs : null;
+  }
+
+  get #response(): Exchange {
+    return this.#call as unknown as Exchange;
   }
 
   start(http2: Driver, nowMs?: number): this {
@@ -75,23 +99,41 @@ export class GrpcStream implements Call, Duplex, Sink {
     }
     const next = this.#user.next();
     if (next === "wait") return;
+    this.#wroteMs = monotonicMs();
     if (next === "end") return body.end();
     this.#isWriting = true;
     body.write(next, false);
   }
 
+  readOn(): void {
+    this.isPaused = false;
+    while (this.#held !== null && !this.isPaused) {
+      const error = this.#readHeld(PIECE_BYTES);
+      if (error !== null) return this.fail(error);
+    }
+    if (!this.#isClosed) this.#body!.readOn();
+  }
+
+  fail(error: ErrorDetail): void {
+    this.#endAs("OK", () => error);
+  }
+
   /** Cancels the stream and reports `code` as its status. If `code` is "OK", `StreamUser.result` may still fail the call. */
   cancel(code: "OK" | "CANCELLED"): void {
+    this.#endAs(code, () => this.#user.result());
+  }
+
+  #endAs(code: "OK" | "CANCELLED", result: () => Buffer | ErrorDetail): void {
     if (this.#isClosed) return;
     const http = this.abort();
-    const exchange = new GrpcExchange(http, this.#request.expectedCodes, () => this.#user.result(), code);
+    const exchange = new GrpcExchange(http, this.#request.expectedCodes, result, code);
     exchange.messages = this.received;
     this.#sink.onSettled(exchange);
   }
 
   /** Ends the stream as OK, as soon as the server has begun its response. */
   cancelOnceAnswered(): void {
-    if ((this.#call as unknown as Exchange).status === 200) this.cancel("OK");
+    if (this.#response.status === 200) this.cancel("OK");
     else this.#cancelsAtAnswer = true;
   }
 
@@ -116,7 +158,26 @@ export class GrpcStream implements Call, Duplex, Sink {
   }
 
   onBody(response: Exchange, bytes: Buffer, from: number, to: number): ErrorDetail | null {
-    const error = this.#reader.read(response, bytes.subarray(from, to), this.#take);
+    if (!this.isPaused) return this.#read(response, bytes.subarray(from, to));
+    return (this.#held ??= new KeptBody()).append(bytes, from, to) ? null : sizeErrorOf(this.#held);
+  }
+
+  #readHeld(maxBytes: number): ErrorDetail | null {
+    const bytes = this.#held!.bytes();
+    const piece = bytes.subarray(this.#heldFrom, this.#heldFrom + maxBytes);
+    this.#heldFrom += piece.length;
+    if (this.#heldFrom === bytes.length) this.#releaseHeld();
+    return this.#read(this.#response, piece);
+  }
+
+  #releaseHeld(): void {
+    this.#held?.release();
+    this.#held = null;
+    this.#heldFrom = 0;
+  }
+
+  #read(response: Exchange, piece: Buffer): ErrorDetail | null {
+    const error = this.#reader.read(response, piece, this.#take);
     if (error === null && this.#cancelsAtAnswer) this.cancel("OK");
     if (!this.#isClosed) return error;
     this.#reader.release();
@@ -124,9 +185,12 @@ export class GrpcStream implements Call, Duplex, Sink {
   }
 
   onSettled(http: Exchange): void {
-    const isCutShort = this.#reader.isWithinMessage;
+    // An agent that gives a stream up has no memory for its remaining messages either.
+    const ofHeld = this.#held === null || http.error === "generator" ? null : this.#readHeld(Infinity);
+    if (this.#isClosed) return;
+    const flaw = ofHeld ?? (this.#reader.isWithinMessage ? CUT_SHORT : null);
     this.#close();
-    const read = (): Buffer | ErrorDetail => (isCutShort ? CUT_SHORT : this.#user.result());
+    const read = (): Buffer | ErrorDetail => flaw ?? this.#user.result();
     const exchange = new GrpcExchange(http, this.#request.expectedCodes, read);
     exchange.messages = this.received;
     this.#sink.onSettled(exchange);
@@ -144,6 +208,7 @@ export class GrpcStream implements Call, Duplex, Sink {
   #close(): void {
     this.#isClosed = true;
     clearTimeout(this.#poll);
+    this.#releaseHeld();
     this.#reader.release();
     this.#user.onClosed?.();
   }

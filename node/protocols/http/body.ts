@@ -3,6 +3,7 @@
 
 import { REASON } from "../../common/reasons.ts";
 import { type ErrorDetail, errorDetail } from "../../engine/base/error-details.ts";
+import { threadBudget } from "../../engine/base/thread-budget.ts";
 import { MAX_KEPT_BODIES_BYTES, MAX_KEPT_BODY_BYTES } from "../../engine/limits.ts";
 import { FIRST_BODY_BYTES } from "./limits.ts";
 import { returnSpare, spareSizeFor, takeSpare } from "./spare-buffers.ts";
@@ -17,7 +18,7 @@ const TOO_LARGE_TO_KEEP = errorDetail(
 );
 const OVER_BUDGET = errorDetail(
   "generator",
-  `${REASON.bodiesInFlight} exceed the ${MAX_KEPT_BODIES_BYTES / MIB} MiB that a load thread can keep`,
+  `${REASON.bodiesInFlight} exceed the agent's memory, or the ${MAX_KEPT_BODIES_BYTES / MIB} MiB that a load thread can keep`,
   "OVER_BUDGET",
 );
 
@@ -35,7 +36,7 @@ export function keptBytes(): number {
 }
 
 export class KeptBody {
-  /** True if `append` failed because the thread's bodies together would exceed `MAX_KEPT_BODIES_BYTES`. */
+  /** True if `append` failed because the thread's bodies together would exceed its budget. */
   isOverBudget = false;
   readonly #isBorrowed: boolean;
   #memory: Buffer = NOTHING;
@@ -78,7 +79,7 @@ export class KeptBody {
     const wanted = this.#length === 0 ? needed : Math.max(needed, doubled);
     const size = this.#isBorrowed ? spareSizeFor(wanted) : wanted;
     const more = size - this.#memory.length;
-    this.isOverBudget = allocatedBytes + more > MAX_KEPT_BODIES_BYTES;
+    this.isOverBudget = !threadBudget.admitsBodies(allocatedBytes, more);
     if (this.isOverBudget) return false;
     allocatedBytes += more;
     const grown = this.#isBorrowed ? takeSpare(size) : Buffer.allocUnsafe(size);

@@ -11,6 +11,7 @@ import type { PreparedRequest } from "../../engine/base/driver.ts";
 import { type Address, authorityOf, mapped } from "../../engine/base/hosts.ts";
 import { RequestError } from "../../engine/base/outcome.ts";
 import { type Endpoint, tlsOptionsOf } from "../../engine/base/socket.ts";
+import { threadBudget } from "../../engine/base/thread-budget.ts";
 import { codeOf, kafkaErrorOf } from "./errors.ts";
 import { bindSource, Connection } from "./library.ts";
 import { apiOf, negotiate } from "./versions.ts";
@@ -179,11 +180,14 @@ export class Cluster {
     const addresses = reachable.length > 0 ? reachable : found;
     for (let i = 0; ; i++) {
       if (this.#isClosed) throw ENDED;
+      const refusal = threadBudget.refusalOfConnection();
+      if (refusal !== null) throw refusal;
       const tls = this.#endpoint.isTls ? { tls: tlsOptionsOf(this.#endpoint, name) } : {};
       const connection = new Connection(this.#clientId, { ...this.#options, ...tls });
       // Ignore socket errors here. The interrupted request reports them.
       connection.on("error", () => {});
       const connecting = connection.connect(addresses[i]!, port);
+      connection.socket.on("close", threadBudget.hold(connection.socket));
       const hasReached = this.#watch(key, connection);
       if (source !== undefined) bindSource(connection, source, addresses[i]!);
       try {

@@ -8,6 +8,7 @@ import type { PreparedRequest } from "../../engine/base/driver.ts";
 import { type ErrorDetail, errorDetail, isTlsAlert, PLAIN_TO_TLS, timedOut } from "../../engine/base/error-details.ts";
 import { SLICE_BYTES, piecesOf, sizeOf, writePieces } from "../../engine/base/request-body.ts";
 import { type Endpoint, openingTimeoutOf } from "../../engine/base/socket.ts";
+import { WriteBacklog } from "../../engine/base/write-backlog.ts";
 import type { MessageCall } from "../socket/call.ts";
 import type { Transport, TransportEvents, Transports } from "../socket/channel.ts";
 import { openStream } from "../socket/tcp-transport.ts";
@@ -54,6 +55,7 @@ class MqttTransport implements Transport {
   #maxPacketBytes = MAX_PACKET_BYTES;
   /** Other packets wait here while a large payload is written in slices. */
   #held: Buffer[] | null = null;
+  readonly #backlog = new WriteBacklog();
   #keepAlive: NodeJS.Timeout | undefined;
   #hasWritten = false;
   /** The number of keep-alive ticks since an unanswered PINGREQ, or 0 if there is no such PINGREQ. */
@@ -143,7 +145,12 @@ class MqttTransport implements Transport {
 
   #send(packet: Buffer): void {
     this.#hasWritten = true;
-    if (this.#held !== null) this.#held.push(packet);
+    // Held packets are acknowledgements, which all have about the same size.
+    const unread = this.#backlog.errorAt(
+      this.#held === null ? this.#stream.writableLength : this.#held.length * packet.length,
+    );
+    if (unread !== null) this.#events.onLost(unread);
+    else if (this.#held !== null) this.#held.push(packet);
     else if (this.#stream.writable) this.#stream.write(packet);
   }
 

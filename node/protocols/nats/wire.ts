@@ -7,6 +7,7 @@ import { monotonicMs } from "../../engine/base/clock.ts";
 import { CLOSED, errorDetail } from "../../engine/base/error-details.ts";
 import { errorOf } from "../../engine/base/outcome.ts";
 import { type Endpoint, tlsOptionsOf } from "../../engine/base/socket.ts";
+import { WriteBacklog } from "../../engine/base/write-backlog.ts";
 import type { Done } from "../broker/transport.ts";
 import type { TransportEvents } from "../socket/channel.ts";
 import { openStream } from "../socket/tcp-transport.ts";
@@ -61,6 +62,7 @@ export class Wire implements Transport {
   readonly #events: TransportEvents;
   readonly #closed = Promise.withResolvers<void>();
   readonly #chunks: Uint8Array[];
+  readonly #backlog = new WriteBacklog();
   #wake = (): void => {};
 
   constructor(socket: Socket, info: Buffer, events: TransportEvents) {
@@ -97,7 +99,9 @@ export class Wire implements Transport {
   send(frame: Uint8Array): void {
     const done = this.onWritten;
     this.onWritten = undefined;
-    if (this.#socket.writable) this.#socket.write(frame, done);
+    const unread = this.#backlog.errorAt(this.#socket.writableLength);
+    if (unread !== null) this.#events.onLost(unread);
+    else if (this.#socket.writable) this.#socket.write(frame, done);
   }
 
   async close(): Promise<void> {

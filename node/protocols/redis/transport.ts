@@ -22,6 +22,10 @@ interface Command {
   readonly hasValue: boolean;
 }
 
+/** The library holds a whole reply, even if nothing reads it. A higher limit would let a target use more memory. */
+const MAX_REPLY_BYTES = 64 * 2 ** 20;
+
+const TOO_LARGE = errorDetail("too_large", `the reply is larger than ${MAX_REPLY_BYTES / 2 ** 20} MiB`);
 const NOT_REDIS = errorDetail("protocol", "the reply is not in the Redis protocol");
 const OTHER_NODE = errorDetail("refused", "MOVED: the key belongs to another node of the Redis Cluster");
 
@@ -71,6 +75,7 @@ function jsonOf(reply: unknown): string {
 
 class RedisTransport extends LibraryTransport {
   #client!: Valkey.Redis;
+  #replyBytes = 0;
 
   constructor(endpoint: Endpoint, events: TransportEvents, request: PreparedRequest) {
     super(events);
@@ -83,6 +88,7 @@ class RedisTransport extends LibraryTransport {
     const { name, argumentKeys, hasValue } = settings!["command"] as Command;
     const words: (string | Buffer)[] = argumentKeys.map((key) => values![key]!);
     if (hasValue) words.push(bufferOf(call.payload));
+    this.#replyBytes = 0;
     this.#client.callBuffer(name, words).then(
       (reply) => {
         if (!call.request.keepBody) this.acknowledge(call);
@@ -108,6 +114,10 @@ class RedisTransport extends LibraryTransport {
     const options = { ...OPTIONS, Connector: OpenConnector, socket: this.sockets[0] };
     this.#client = new Redis(options as unknown as Valkey.RedisOptions).on("error", this.lose);
     await this.#client.connect();
+    this.sockets[0]!.on("data", ({ length }: Buffer) => {
+      this.#replyBytes += length;
+      if (this.#replyBytes > MAX_REPLY_BYTES) this.events.onLost(TOO_LARGE);
+    });
     if (password !== undefined)
       await this.#client.call("auth", username === undefined ? [password] : [username, password]);
     if (database !== 0) await this.#client.select(database);

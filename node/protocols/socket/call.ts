@@ -28,6 +28,11 @@ export class MessageCall extends HttpCall {
   stream: Stream | null = null;
   subscription: { readonly subscriber: Subscriber; receive(payload: Uint8Array): void } | null = null;
 
+  /** A call without a connection only pauses, as a step does whose subscription is already in place. */
+  get waitingSinceMs(): number | null {
+    return this.carrier === null ? null : this.startMs;
+  }
+
   /** Returns nothing, because socket messages have no headers. */
   override values(): string[] {
     return [];

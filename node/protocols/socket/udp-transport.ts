@@ -5,6 +5,7 @@ import { TIMED_OUT } from "../../engine/base/error-details.ts";
 import { errorOf } from "../../engine/base/outcome.ts";
 import { piecesOf, sizeOf } from "../../engine/base/request-body.ts";
 import type { Endpoint } from "../../engine/base/socket.ts";
+import { threadBudget } from "../../engine/base/thread-budget.ts";
 import type { MessageCall } from "./call.ts";
 import type { TransportEvents, Transport } from "./channel.ts";
 
@@ -42,7 +43,10 @@ export class UdpTransport implements Transport {
   /** Opens a connected UDP socket, which reports an unreachable port and accepts datagrams only from the target. */
   #open(address: string, type: "udp4" | "udp6", port: number, events: TransportEvents, localAddress?: string): void {
     this.address = address;
+    const refusal = threadBudget.refusalOfConnection();
+    if (refusal !== null) return void setImmediate(() => this.#isClosed || events.onLost(refusal));
     const socket = (this.#socket = createSocket(type));
+    socket.on("close", threadBudget.hold({ destroy: (error) => socket.emit("error", error) }));
     socket.on("error", (error) => events.onLost(errorOf(error)));
     socket.on("message", (bytes) => {
       events.onBytes(bytes.length);

@@ -16,6 +16,8 @@ import { Handshake, type Offer } from "./handshake.ts";
 const NO_BODY = Buffer.alloc(0);
 
 export interface Carrier {
+  /** False if the call only listens, so that a silent target is not at fault. */
+  readonly awaitsAnswer: boolean;
   /** Called when the call has timed out or was aborted. Returns the error to report if it timed out. */
   abandon(): ErrorDetail;
 }
@@ -27,10 +29,16 @@ export class WsCall extends HttpCall {
   handshake: Handshake | null = null;
   /** The message that the step has waited for, or the response body if the server refused the upgrade. */
   received: Buffer = NO_BODY;
+  /** True if the call was aborted after so long a wait that it counts as a timeout. */
+  isOverdue = false;
 
   constructor(request: PreparedRequest, sink: Sink, deadlines: Deadlines, startMs: number) {
     super(request, sink, deadlines, startMs);
     this.sink = sink;
+  }
+
+  get waitingSinceMs(): number | null {
+    return this.carrier?.awaitsAnswer === true ? this.startMs : null;
   }
 
   override get body(): Buffer {
@@ -65,7 +73,8 @@ export class WsCall extends HttpCall {
     this.fail(this.carrier!.abandon());
   }
 
-  override abort(): Exchange {
+  override abort(isOverdue = false): Exchange {
+    this.isOverdue = isOverdue;
     if (this.settle(null)) this.carrier?.abandon();
     return this;
   }
@@ -79,12 +88,13 @@ export interface Destination {
 export interface OpeningOwner {
   /** The owner must set the connection's `listener`, and is responsible for ending the call. */
   onOpened(connection: Connection): void;
-  /** The call is ending without a connection. `error` is null if the call was deferred, aborted or never sent. */
+  /** The call is ending without a connection. `error` is null if the call was deferred, never sent, or aborted in time. */
   onNotOpened(error: ErrorDetail | null): void;
 }
 
 /** Handles a call while its connection is being opened. */
 export class Opening implements Opener, Carrier {
+  readonly awaitsAnswer = true;
   readonly #call: WsCall;
   readonly #owner: OpeningOwner;
   readonly #head: string;
@@ -149,7 +159,7 @@ export class Opening implements Opener, Carrier {
     const error = this.#connection.openingTimeout;
     this.#call.takeTraffic(this.#connection);
     this.#connection.destroy();
-    this.#owner.onNotOpened(this.#call.isSettled ? null : error);
+    this.#owner.onNotOpened(this.#call.isSettled && !this.#call.isOverdue ? null : error);
     return error;
   }
 }

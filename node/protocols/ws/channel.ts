@@ -65,6 +65,13 @@ export class Channel implements Carrier, ConnectionListener, OpeningOwner {
     this.#series = sink.series!;
   }
 
+  /** A step that has sent is owed a first message. After that it may be listening to a subscription. */
+  get awaitsAnswer(): boolean {
+    if (this.#call === null || this.#connection === null) return false;
+    const { sends, messages } = settingsOf(this.#call.request);
+    return (sends || messages === 0) && this.#wanted === messages && !this.#hasSkipped;
+  }
+
   carry(call: WsCall): void {
     if (this.#call !== null) return call.fail(BUSY);
     const { request } = call;
@@ -117,6 +124,7 @@ export class Channel implements Carrier, ConnectionListener, OpeningOwner {
 
   onNotOpened(error: ErrorDetail | null): void {
     this.#call = null;
+    if (error?.kind === "timeout") this.#series.observe("ws_connecting", monotonicMs() - this.#openingMs);
     if (error !== null) this.#backoff.fail(error, monotonicMs());
   }
 

@@ -5,6 +5,7 @@ import { CLOSED, type ErrorDetail, errorDetail, timedOut } from "../../engine/ba
 import type { OpenCount } from "../../engine/base/open-count.ts";
 import { errorOf } from "../../engine/base/outcome.ts";
 import { type Endpoint, openingTimeoutOf, openSocket } from "../../engine/base/socket.ts";
+import { WriteBacklog } from "../../engine/base/write-backlog.ts";
 import { ConnectTimings } from "../http/connect-timings.ts";
 import { READ_BYTES } from "../http/limits.ts";
 import {
@@ -65,6 +66,7 @@ export class Connection implements FrameSink {
   state: "connecting" | "open" | "closing" | "closed" = "connecting";
   listener: ConnectionListener | null = null;
   readonly #socket: Socket;
+  readonly #backlog = new WriteBacklog();
   /** This is null before the connection is open and after it has closed. */
   #reader: FrameReader | null = null;
   #isCompressed = false;
@@ -163,6 +165,13 @@ export class Connection implements FrameSink {
   }
 
   #write(frame: Buffer, done?: (error?: Error | null) => void): void {
+    if (this.#socket.destroyed) return;
+    const error = this.#backlog.errorAt(this.backlogBytes);
+    if (error !== null) {
+      // The listener is the one that writes, and does not expect an event during its own call.
+      process.nextTick(() => this.#lose(error));
+      return void this.#socket.destroy();
+    }
     this.bytesSent += frame.length;
     this.#socket.write(frame, done);
   }

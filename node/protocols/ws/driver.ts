@@ -18,6 +18,8 @@ import { httpOriginOf } from "./handshake.ts";
 export interface Adopter extends ConnectionListener {
   /** Hands the open connection to the script, which calls `release` when it is done with the connection. */
   adopt(connection: Connection, release: () => void): void;
+  /** Called when the end of the iteration has interrupted a handshake that counts as a timeout. */
+  onOverdue?(): void;
   /** Called when the iteration has ended, whether or not the connection has opened. */
   end(): void;
 }
@@ -103,7 +105,10 @@ export class WsDriver implements Driver {
         adopter.adopt(connection, releaseOf(held, adopter));
         call.succeed(receivedMs());
       },
-      onNotOpened: releaseOf(held, adopter),
+      onNotOpened() {
+        held.delete(adopter);
+        if (call.isOverdue) adopter.onOverdue?.();
+      },
     });
   }
 

@@ -8,7 +8,8 @@ export const MAX_MESSAGE_PIECES = 256 * 1024;
 
 /**
  * These limit the number and the total size of the unread messages that a connection buffers for a later `wait` step.
- * The oldest messages are dropped. Higher values would take more memory for each connection that nobody reads.
+ * The oldest messages are dropped. A script's connection stops reading instead, until its handlers have caught up.
+ * Higher values would take more memory for each connection that nobody reads.
  */
 export const MAX_UNREAD_MESSAGES = 1000;
 export const MAX_UNREAD_BYTES = 1024 * 1024;

@@ -12,7 +12,7 @@ export const locust: Tool = {
   noun: "locustfile",
   traits: { hasCode: true, program: "python" },
   cost: {
-    requestsPerCore: 1100,
+    requestsPerCore: 900,
     benchmark: "a locustfile with FastHttpUser (HttpUser is slower)",
     runMiB: 0,
     workerMiB: 65,

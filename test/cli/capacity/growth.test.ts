@@ -32,6 +32,8 @@ function live({ started = 100, target = 100, vus = 10, memoryMb = 200, cpuMs = 1
     series,
     current: series.at(-1),
     scenarios: {},
+    iterations: { dropped: {} },
+    errors: [],
     generator: { cpuMsPerIteration: cpuMs, memoryMb, cores },
   };
 }

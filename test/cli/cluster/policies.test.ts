@@ -8,9 +8,11 @@ import { fitAgents, sizeInPatch } from "../../../node/cli/cluster/agent-size.ts"
 import { jobObjects } from "../../../node/cli/cluster/job-objects.ts";
 import { amountOf, fitted, quantityOf } from "../../../node/cli/cluster/resource-policies.ts";
 import { cpuLimitOf, DEFAULTS } from "../../../node/cli/cluster/settings.ts";
+import { fitSysctls } from "../../../node/cli/cluster/sysctls.ts";
 import { clientOf } from "../../../node/cli/follow/swarm-source.ts";
 import { laterCommandText } from "../../../node/client/command-text.ts";
 import { lastingFailure, reasonIn } from "../../../node/client/kubernetes/failures.ts";
+import { KubectlError } from "../../../node/client/kubernetes/kubectl.ts";
 import { objectsOf } from "../../kubernetes/manifest.ts";
 import { temporaryFolder } from "../../support/cli.ts";
 import { FakeIo, runCli } from "../fake-io.ts";
@@ -32,7 +34,7 @@ it("gives one patch to a lasting swarm, to that of a test and to a Job, and rena
     const { out, err } = await withPatch(patch, line);
     const workload = objectsOf(out).findLast(({ spec }) => spec?.template) ?? assert.fail(err);
     const { metadata, spec } = workload.spec.template;
-    for (const { labels } of [metadata, workload.metadata])
+    for (const { labels } of [metadata, ...objectsOf(out).map((object) => object.metadata)])
       assert.deepEqual([labels.env, labels.since], ["qa", "2026-01-01"]);
     assert.doesNotMatch(out, /^ +\S+excludeInboundPorts: /m);
     assert.deepEqual(
@@ -201,4 +203,37 @@ it("advises neither a swarm that is removed nor an address inside a Job's pod", 
   );
   const underUp = Object.assign(new FakeIo(), { ownSwarm: { upText: "loadswarm up k8s://load --rm" } });
   assert.equal(advice({ to: ["k8s://load/gone"] }, underUp), "loadswarm up k8s://load --rm -- accept r1");
+});
+
+it("counts the amounts that a LimitRange gives a sidecar against the quota", () => {
+  const defaults = range({ default: { cpu: "500m" }, defaultRequest: { cpu: "200m" } });
+  const sizeWith = (hard, resources) => {
+    const patch = patchOf(undefined, { name: "proxy", resources });
+    return sizeUnder(null, { patch }, { policies: [defaults, quota(hard)] });
+  };
+  for (const hard of [{ "limits.cpu": "3" }, { "requests.cpu": "3" }]) {
+    assert.deepEqual(sizeWith(hard), sizeWith(hard, { requests: { cpu: "200m" }, limits: { cpu: "500m" } }));
+    assert.ok(sizeWith(hard)[0] < sizeWith(hard, { limits: { cpu: "100m" } })[0]);
+  }
+});
+
+it("leaves out only the sysctls that the namespace forbids", async () => {
+  const [portRange, reserved] = ["net.ipv4.ip_local_port_range", "net.ipv4.ip_local_reserved_ports"];
+  const enforce = "pod-security.kubernetes.io/enforce";
+  const forbidden = async (refusedText, version = "latest") => {
+    const kubectl = {
+      place: { namespace: "load", context: null },
+      find: async () => ({ metadata: { labels: { [enforce]: "restricted", [`${enforce}-version`]: version } } }),
+      async run(args, input) {
+        assert.ok(args.includes("--dry-run=server"));
+        if (input.includes(refusedText)) throw new KubectlError("no", this.place);
+      },
+    };
+    return (await fitSysctls(kubectl, DEFAULTS, () => {})).forbiddenSysctls;
+  };
+  assert.deepEqual(await forbidden("hostPath"), []);
+  assert.deepEqual(await forbidden(reserved), [reserved]);
+  assert.deepEqual(await forbidden("sysctls"), [portRange, reserved]);
+  assert.deepEqual(await forbidden("Pod"), []);
+  assert.deepEqual(await forbidden("Pod", "v1.26"), [reserved]);
 });

@@ -10,6 +10,7 @@ import { type Demand, peakDemand } from "../../../node/cli/capacity/demand.ts";
 import { estimateOf, workloadOf } from "../../../node/cli/capacity/workload.ts";
 import { cli } from "../../../node/cli/cli.ts";
 import { toolOf } from "../../../node/cli/tools.ts";
+import { TLS_KIB } from "../../../node/engine/budget/sizes.ts";
 import { parsePlan } from "../../../node/plan/parse.ts";
 import type { Plan } from "../../../node/plan/types.ts";
 import "../../../node/tools/table.ts";
@@ -108,7 +109,7 @@ describe("peak demand is computed", () => {
     [
       "for virtual users, which wait for responses and think",
       { a: { executor: "constant-vus", vus: 20, duration: "1m", flow: [get, { think: "900ms" }] } },
-      { requestsPerSecond: 20, connections: 2 },
+      { requestsPerSecond: 20, connections: 20 },
     ],
     [
       "for a ramp of virtual users",
@@ -164,7 +165,7 @@ it("plan-capacity says what it assumes about a script, and takes the real figure
   assert.match(await estimate(), /at peak: 100 requests.*note: an iteration is taken to send one request/s);
   const told = await estimate("--requests-per-iteration", "4", "--think-time", "1600ms");
   assert.match(told, /at peak: 20 requests.*benchmark of a simple recorded script/s);
-  assert.match(told, /memory limit 1,024 MiB.*load threads +6\.7 +180,000/s);
+  assert.match(told, /memory limit 1,024 MiB.*load threads +6\.7 +165,000/s);
   assert.match(await estimate("--requests-per-core", "100"), /load threads +33 +1,500/);
   assert.doesNotMatch(told, /is taken to/);
 });
@@ -204,21 +205,21 @@ describe("each tool has its own cost", () => {
       const { agents, demand, limits } = JSON.parse(out || assert.fail(err));
       return [agents, demand.closedPerSecond, limits.find(({ name }) => name.startsWith("requests")).limit];
     };
-    assert.deepEqual(await estimate({ processor: "./processor.cjs" }, [{ function: "mark" }]), [8, 5000, 900]);
-    assert.deepEqual(await estimate({}, []), [4, 5000, 15_000]);
+    assert.deepEqual(await estimate({ processor: "./processor.cjs" }, [{ function: "mark" }]), [9, 5000, 800]);
+    assert.deepEqual(await estimate({}, []), [4, 5000, 9000]);
   });
 
   it("Locust's own setting limits the processes of an agent", () => {
     const sizes = [undefined, -1, 2, 9].map((processes) => sized({ users: 2000, processes }));
     assert.deepEqual(
       sizes.map(({ agents, workers }) => `${agents} x ${workers}`),
-      ["7 x 4", "7 x 4", "13 x 2", "7 x 4"],
+      ["8 x 4", "8 x 4", "16 x 2", "8 x 4"],
     );
   });
 
   it("a waiting Locust user keeps its connection and its memory", () => {
     const { agents, perAgent } = sized({ users: 60_000 }, { thinkMs: 60_000 });
-    assert.deepEqual([agents, Math.round(perAgent.connections), perAgent.memoryMiB], [3, 20_000, 1536]);
+    assert.deepEqual([agents, Math.round(perAgent.connections), perAgent.memoryMiB], [3, 20_000, 2944]);
   });
 
   it("a note says that the users of a live shape are not counted", () => {
@@ -239,10 +240,7 @@ describe("each tool has its own cost", () => {
       assert.deepEqual(numbersIn(cells).slice(0, 4), [requestsPerCore, runMiB, workerMiB, vuKiB]);
       const section = benchmarks.find((each) => anchorOf(each) === anchor);
       const afterStartUp = numbersIn(/^\| loadswarm \|(.*)/m.exec(section)[1])[3];
-      assert.ok(
-        requestsPerCore < 0.8 * afterStartUp,
-        `${kind} is assumed to send ${requestsPerCore} of ${afterStartUp}`,
-      );
+      assert.ok(requestsPerCore < afterStartUp / 2, `${kind} is assumed to send ${requestsPerCore} of ${afterStartUp}`);
     }
   });
 });
@@ -250,7 +248,7 @@ describe("each tool has its own cost", () => {
 describe("capacity", () => {
   const { cost } = toolOf({ kind: "flow" });
   const sized = (demand, machines, steps = 1) =>
-    capacityFor({ demand, cost, steps, scenarios: 1, maxWorkers: null }, machines);
+    capacityFor({ demand, cost, tlsKiB: 0, steps, scenarios: 1, maxWorkers: null }, machines);
   const machines: Machines = {
     nodeCores: 16,
     nodes: null,
@@ -264,6 +262,7 @@ describe("capacity", () => {
   const demand: Demand = {
     iterationsPerSecond: 6e6,
     iterationsInFlight: 120_000,
+    vus: 120_000,
     requestsPerSecond: 6e6,
     connections: 120_000,
     closedPerSecond: 0,
@@ -284,6 +283,27 @@ describe("capacity", () => {
     const worst = (nodes: number) => sized(demand, { ...machines, nodes }).limits[0]!.used;
     assert.ok(limits.every(({ used }) => used <= 0.7));
     assert.ok(worst(agents - 1) > 0.7);
+  });
+
+  /** Estimates one agent for a script whose rate keeps only one of its VUs busy. */
+  function agentWith(preAllocatedVUs, target, more = {}) {
+    const plan = planOf({ a: { executor: "constant-arrival-rate", rate: 10, duration: "10s", flow: [get] } });
+    const scenarios = plan.scenarios.map((one) => ({ ...one, executor: { ...one.executor, preAllocatedVUs } }));
+    const ofScript = { ...cost, pool: "per-vu", vuKiB: 100, ...more };
+    const workload = workloadOf({ ...plan, scenarios, targets: [target] }, ofScript, 100);
+    return capacityFor(workload, { ...machines, nodes: 1 }).perAgent;
+  }
+
+  it("a preallocated VU takes memory and a connection even while it is idle", () => {
+    const [few, many] = [1, 1025].map((vus) => agentWith(vus, "http://127.0.0.1"));
+    assert.deepEqual([many.connections, many.usedMemoryMiB - few.usedMemoryMiB], [1025, 100]);
+  });
+
+  it("TLS adds memory to each connection, unless the cost was measured with it", () => {
+    for (const isMeasured of [false, true]) {
+      const usedMiB = (scheme) => agentWith(1024, `${scheme}://127.0.0.1`, { isMeasured }).usedMemoryMiB;
+      assert.equal(usedMiB("https") - usedMiB("http"), isMeasured ? 0 : TLS_KIB);
+    }
   });
 
   it("the estimate is never below three agents", () => {
@@ -312,13 +332,13 @@ describe("capacity", () => {
 
   it("thinking iterations count towards memory", () => {
     const memoryMiB = (iterationsInFlight: number) =>
-      sized({ ...demand, iterationsInFlight }, { ...machines, nodes: 200 }).perAgent.memoryMiB;
+      sized({ ...demand, iterationsInFlight, vus: iterationsInFlight }, { ...machines, nodes: 200 }).perAgent.memoryMiB;
     assert.ok(memoryMiB(2e7) - memoryMiB(0) >= 1000);
   });
 
   it("the steps of a large plan count towards memory and series", () => {
     const [small, large] = [1, 5000].map((steps) => sized(demand, { ...machines, nodes: 200 }, steps));
-    assert.deepEqual([small.perAgent.memoryMiB, large.perAgent.memoryMiB], [640, 2944]);
+    assert.deepEqual([small.perAgent.memoryMiB, large.perAgent.memoryMiB], [1024, 3328]);
     assert.deepEqual([small.metrics.seriesPerAgent, large.metrics.seriesPerAgent], [121, 1000]);
   });
 
@@ -344,7 +364,7 @@ describe("loadswarm plan-capacity", () => {
     assert.equal(code, 0);
     assert.match(out, /200 agents of 15 load threads, on nodes of 16 cores/);
     assert.match(out, /each {2}30,000 requests\/s, 600 connections, 240 Mbit\/s/);
-    assert.match(out, /first limit reached: requests per second of the load threads, at 7\.5 times this rate/);
+    assert.match(out, /first limit reached: requests per second of the load threads, at 4\.5 times this rate/);
   });
 
   it("exits with 111 and names the limits when it does not fit", async () => {
@@ -361,7 +381,7 @@ describe("loadswarm plan-capacity", () => {
 
   it("never calls a speed measured, whether it is assumed or given", async () => {
     const [assumed, given] = [await run(1000), await run(1000, "--requests-per-core", "500")];
-    assert.match(assumed.out, /assumed: --requests-per-core.*note: a core is assumed to send 15,000 requests/s);
+    assert.match(assumed.out, /assumed: --requests-per-core.*note: a core is assumed to send 9,000 requests/s);
     assert.match(given.out, /set: --requests-per-core/);
     assert.doesNotMatch(given.out, /assumed to send/);
     assert.doesNotMatch(assumed.out + given.out, /(?<!--)measured/);

@@ -202,5 +202,5 @@ it("the reason is that of the last seconds, not that of most drops in the run", 
   const progress = await startProgress(io.stdout, io);
   progress.update(running(Array(20).fill(0), { late: 2000 }));
   progress.update(running(Array(30).fill(0), { late: 2000, max_vus: 1000 }));
-  assert.match(io.stdout.text, /generator is overloaded.*\n.*all VUs are busy/);
+  assert.match(io.stdout.text, /generator is overloaded.*--late-limit.*\n.*all VUs are busy/);
 });

@@ -63,6 +63,11 @@ describe("a table of flags", () => {
 describe("the flags that loadswarm adds", () => {
   const take = (line, env = {}, theirs = []) => takeSwarmFlags(line.split(" "), new Set(theirs), { env });
 
+  it("include --late-limit", async () => {
+    const { destination, rest } = await take("--late-limit 2s x.js");
+    assert.deepEqual([destination.values["late-limit"], rest], [2000, ["x.js"]]);
+  });
+
   it("lead to this machine without --to, whatever the variables say", async () => {
     const env = { LOADSWARM_TO: "http://127.0.0.1:1", LOADSWARM_RATE: "5", LOADSWARM_WORKERS: "3" };
     const { destination, rest } = await take("-u 2 --allow-target a.test --dry-run x.js --agents=2 -- --to", env);

@@ -30,6 +30,7 @@ const print = (object) => console.log(JSON.stringify(object));
 /** Reviews of rights are answered, and what would change the cluster is only recorded. */
 function change() {
   const { items } = JSON.parse(args.includes("--filename=-") ? readFileSync(0, "utf8") : '{"items":[]}');
+  if (items[0]?.kind === "Pod" && flag("dry-run") === "server") return;
   if (items[0]?.kind !== "SelfSubjectAccessReview")
     return appendFileSync(join(folder, "changes"), `${JSON.stringify({ command, items })}\n`);
   for (const { verb, resource } of items.map(({ spec }) => spec.resourceAttributes))

@@ -14,9 +14,10 @@ function directing(of = plan(1, 60), control = {}) {
   const [swarm, run] = [stubMembership("a", "abcd"), runOf(of, null)];
   Object.assign(run.control, control);
   const director = new Director(() => swarm.agreement, 100);
-  const poll = (ready, { refused = "", ms = 0, isDrained = true } = {}) => {
+  const poll = (ready, { refused = "", leaving = "", ms = 0, isDrained = true } = {}) => {
     const sets = { ready: new Set(ready), heard: new Set(ready + refused), reported: new Set(refused) };
-    return director.polled(run, { view: swarm.agreement.view, ...sets, isDrained, zoneOf: (id) => id }, NOW + ms);
+    const members = { zoneOf: (id) => id, isLeaving: (id) => leaving.includes(id) };
+    return director.polled(run, { view: swarm.agreement.view, ...sets, isDrained, ...members }, NOW + ms);
   };
   return { swarm, poll, decide: () => director.decide(run, NOW) };
 }
@@ -77,6 +78,14 @@ for (const [phase, control] of [
         [null, { [phase]: { attempt: 5, member, beganAtMs: NOW } }],
       );
     }
+  });
+
+  it(`gives a ${phase} to a member that stays`, () => {
+    const { poll } = directing(scriptPlan(), control);
+    assert.deepEqual(
+      ["abc", "bcd"].map((leaving) => poll("abcd", { leaving })[phase].member),
+      ["d", "a"],
+    );
   });
 
   it(`fails a ${phase} after five lost agents`, () => {

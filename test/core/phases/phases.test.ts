@@ -18,7 +18,9 @@ describe("a run with phases", () => {
     assert.deepEqual([solo.of("prepare").length, phasesOf(solo), solo.summary().phase], [1, [], "files"]);
     solo.input({ kind: "prepared", refusal: null });
     assert.deepEqual([phasesOf(solo), solo.of("assign"), solo.summary().phase], [["setup"], [], "setup"]);
+    assert.equal(solo.machine.isInPhase(), true);
     solo.ended("setup", { data: '{"token":1}', series: counted(1) });
+    assert.equal(solo.machine.isInPhase(), false);
     const { assignment } = solo.of("assign")[0];
     assert.equal(assignment.setupData, '{"token":1}');
     assert.ok(assignment.startAtMs < NOW + 51);

@@ -39,3 +39,10 @@ test("only a low rate lets a start be more than 50 ms late", () => {
     [1_000, 250, 50],
   );
 });
+
+test("--late-limit replaces that limit", () => {
+  assert.deepEqual(
+    [1, 21].map((peakRate) => startsIn(ALL, { peakRate, lateLimitMs: 2000 }).limitMs),
+    [2000, 2000],
+  );
+});

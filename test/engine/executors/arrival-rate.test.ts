@@ -12,6 +12,7 @@ import { shapeOf } from "../../../node/engine/recording/shape.ts";
 import type { Iteration } from "../../../node/engine/session/runner.ts";
 import { DROP_REASONS } from "../../../node/metrics/results.ts";
 import { sketchCount } from "../../../node/metrics/sketch.ts";
+import { TIMER_ERROR_MS } from "../../../node/plan/schedule/late-backlog.ts";
 import { type Lease, UNBOUNDED } from "../../../node/plan/schedule/lease.ts";
 import { cut, EMPTY_STRIPE, owns, type Stripe } from "../../../node/plan/schedule/stripe.ts";
 import type { ArrivalRateExecutor } from "../../../node/plan/types.ts";
@@ -49,6 +50,7 @@ function setUp(
   const ends: Ended[] = [];
   const start = (k: number, vu: number, intendedMs: number | null, ended: Ended): void => {
     if (ks.length === more.diesAt) throw new Error("the thread ends");
+    worker.starts++;
     ks.push(k);
     intendedMsOf.set(k, intendedMs);
     vus.push(vu);
@@ -64,6 +66,8 @@ function setUp(
     release: (some: readonly number[]) => void gone.push(...some),
   } as unknown as InFlight;
   const worker = { inFlight: more.inFlight ?? 0, starts: 0, isSaturated: false };
+  let turnMs = START;
+  const nowMs = more.nowMs ?? (() => turnMs);
   const load = new ArrivalRateLoad({
     scenario: 0,
     executor,
@@ -71,7 +75,7 @@ function setUp(
     span: { startMs: START, endMs, hardEndMs: endMs + 10_000 },
     segments: [{ fromMs: 0, stripe: more.stripe ?? ALL }],
     fromMs: START,
-    clock: { monotonicOf: (swarmMs) => swarmMs, swarmOf: more.nowMs ?? (() => 0) },
+    clock: { monotonicOf: (swarmMs) => swarmMs, swarmOf: nowMs, monotonicMs: nowMs },
     gate: more.gate ?? gateOf(),
     arena,
     inFlight,
@@ -81,6 +85,8 @@ function setUp(
     onReleased: (some) => released.push(...some),
     ...shared,
   });
+  const turn = load.turn.bind(load);
+  load.turn = (atMs, ...rest) => turn((turnMs = atMs), ...rest);
   const drops = () => {
     const { dropped } = arena.totals().scenarios[0]!;
     const counts = [...DROP_REASONS.map((reason, i) => [reason, dropped[i]!]), ["waiting", arena.backlog()]];
@@ -165,6 +171,33 @@ const until = (ms: number, generation = 0, lapsedMs = -1, renewedMs = -1): Lease
   shareKeptSinceMs: Number.POSITIVE_INFINITY,
 });
 
+test("a turn starts only what is due, in order and up to its limit, and says if more is due", () => {
+  const { load, ks, resumeAtMs } = setUp(dense);
+  assert.deepEqual([load.turn(START - 1, 8, UNBOUNDED), ks, load.nextAtMs()], [false, [], START]);
+  for (const count of [8, 16, 21])
+    assert.deepEqual([load.turn(START + 20.5, 8, UNBOUNDED), ks], [count < 21, range(0, count)]);
+  assert.deepEqual([load.nextAtMs(), resumeAtMs()], [START + 21, 21]);
+});
+
+test("overdue arrivals follow a change of the share that is learnt late", () => {
+  const [left, right] = cut([1, 1]);
+  const { load, ks, drops } = setUp(dense, { stripe: left });
+  load.retarget({ ...END, factors: [], segments: [{ fromMs: START + 10.5, stripe: right }] }, START + 20, UNBOUNDED);
+  load.turn(START + 20.5, 64, UNBOUNDED);
+  assert.deepEqual([ks, drops()], [range(0, 21).filter((k) => owns(k <= 10 ? left : right, k)), {}]);
+});
+
+for (const [what, learntMs, expected] of [
+  ["start just after an end that was known", 0, [range(0, 10), {}]],
+  ["are dropped by a stop in the past", 12, [[], { stopped: 10 }]],
+])
+  test(`overdue arrivals ${what}, and later ones do not count`, () => {
+    const { load, ks, drops } = setUp(dense);
+    load.retarget({ ...END, factors: [], segments: WHOLE, endAtMs: START + 10 }, START + learntMs, UNBOUNDED);
+    load.turn(START + 15, 64, UNBOUNDED);
+    assert.deepEqual([ks, drops()], expected);
+  });
+
 test("an arrival that was starting when its thread died counts as interrupted, and the replacement resumes after it", () => {
   const { load, arena, resumeAtMs } = setUp(dense, { diesAt: 3 });
   assert.throws(() => load.turn(START + 9, 64, UNBOUNDED), /the thread ends/);
@@ -232,8 +265,7 @@ test("a batch stops as soon as the lease ends", () => {
 });
 
 test("if the process stalls during a batch, arrivals that have become too late wait", () => {
-  let starts = 0;
-  const nowMs = () => START + (starts++ < 3 ? 9.5 : 56.5);
+  const nowMs = () => START + (ks.length < 3 ? 9.5 : 56.5);
   const { load, ks, drops } = setUp(dense, { nowMs });
   load.turn(START + 9.5, 64, until(9_000));
   assert.deepEqual([ks, drops()], [[0, 1, 2], { waiting: 7 }]);
@@ -314,7 +346,7 @@ test("each connection runs only its own arrivals, and stays open for those that 
   load.turn(nowMs, 64, until(9_000));
   assert.deepEqual(vus, [0, 1, 2, 3]);
   ends[2]!({ vu: 2 } as Iteration, START + 4);
-  load.turn((nowMs = START + 7.5), 64, until(9_000));
+  for (const atMs of [4.5, 5.5, 6.5, 7.5]) load.turn((nowMs = START + atMs), 64, until(9_000));
   assert.deepEqual([vus.slice(4), drops()], [[2], { max_vus: 3 }]);
   const half = cut([1, 1])[0]!;
   load.retarget(
@@ -375,12 +407,13 @@ for (const key of ["connections", "maxVUs"]) {
     }
   });
 
-  test(`${key} that do not suffice drop the rest as max_vus, and a stall leaves no lasting pacing error`, () => {
+  test(`${key} that do not suffice drop the rest as max_vus, and a stall leaves only a timer's pacing error`, () => {
     for (const responseMs of [3.125, 7.5, 80]) {
       const { ks, drops, lateMs } = simulate({ [key]: 3 }, responseMs, { timerMs: 1, stallMs: 40 });
       assert.deepEqual(drops, { max_vus: 1_000 - ks.length });
       assert.ok(ks.length >= 1_400 / responseMs, `${ks.length} started`);
-      assert.ok(Math.max(...lateMs.slice(3)) < 1);
+      // The second iteration of each VU may still have waited for the first, which the stall delayed.
+      assert.ok(Math.max(...lateMs.slice(6)) <= TIMER_ERROR_MS);
     }
   });
 
@@ -434,31 +467,30 @@ for (const [what, stalls, madeUp] of [
   });
 }
 
-test("late arrivals are made up during the run, which delays few of the others and leaves no gap", () => {
+test("late arrivals are made up during the run, which delays none of the others and leaves no gap", () => {
   const { ks, startsMs, busiest } = stalled(long, [[1_000, 200]]);
   assert.deepEqual([busiest, startsMs.at(-1)], [1_040, 9_999]);
   assert.deepEqual([...new Set(startsMs)], [...range(0, 1_000), ...range(1_200, 10_000)]);
-  assert.ok(ks.filter((k, i) => k >= 1_200 && startsMs[i] !== k).length < 500);
+  assert.ok(ks.every((k, i) => k < 1_200 || startsMs[i] === k));
 });
 
-for (const [perSecond, stallMs, connections, waitMs, busiestAllowed] of [
-  [40, 100, undefined, 1_025, 42],
-  [10, 700, undefined, 1_100, 11],
-  [1_000, 700, undefined, 1_001, 1_050],
-  [1_000, 2_000, undefined, 2_000, 1_050],
-  [1_000, 700, 100, 1_200, 1_050],
+for (const [perSecond, stallMs, connections, busiestAllowed] of [
+  [40, 100, undefined, 42],
+  [10, 700, undefined, 11],
+  [1_000, 700, undefined, 1_050],
+  [1_000, 2_000, undefined, 1_050],
+  [1_000, 700, 100, 1_050],
 ] as const) {
-  test(`no arrival waits over ${waitMs} ms after a stall of ${stallMs} ms at ${perSecond}/s with ${connections ?? "any"} connections`, () => {
+  test(`all arrivals start without a burst after a stall of ${stallMs} ms at ${perSecond}/s with ${connections ?? "any"} connections`, () => {
     const executor = { ...(rate(perSecond, perSecond, 10_000) as ArrivalRateExecutor), connections };
-    const { ks, startsMs, busiest } = stalled(executor, [[1_000, stallMs]], (_atMs, { ends, vus }) => {
+    const { ks, busiest } = stalled(executor, [[1_000, stallMs]], (_atMs, { ends, vus }) => {
       for (const [i, vu] of vus.splice(0).entries()) ends[i]({ vu } as Iteration, 0);
     });
     assert.deepEqual(
       ks.toSorted((a, b) => a - b),
       range(0, 10 * perSecond),
     );
-    const longestMs = Math.max(...ks.map((k, i) => startsMs[i] - (1_000 * k) / perSecond));
-    assert.ok(longestMs <= waitMs && busiest <= busiestAllowed, `${longestMs} ms, ${busiest} in a second`);
+    assert.ok(busiest <= busiestAllowed, `${busiest} in a second`);
   });
 }
 
@@ -673,7 +705,11 @@ test("a thread that has missed several lapses keeps no arrival since the last le
 
 test("arrivals from before a jump of swarm time are dropped, because others may have sent them", () => {
   let offsetMs = 0;
-  const clock = { monotonicOf: (swarmMs) => swarmMs - offsetMs, swarmOf: () => START + offsetMs };
+  const clock = {
+    monotonicOf: (swarmMs) => swarmMs - offsetMs,
+    swarmOf: () => START + offsetMs,
+    monotonicMs: () => START,
+  };
   const { load, ks, drops } = setUp(rate(100, 100, 1_000), {}, { clock });
   load.adopt(99, START);
   offsetMs = 500;
@@ -708,7 +744,7 @@ for (const [what, more, starts] of [
 test("an arrival that is adopted or passed too long after the end counts as dropped", () => {
   const { load, ks, drops } = setUp(rate(2, 2, 1_000), {}, { fromMs: END.endAtMs });
   load.takePassed([{ k: 1, passes: 0, busyVus: 0 }], true);
-  load.turn(END.endAtMs + 50, 64, UNBOUNDED);
+  load.turn(END.endAtMs + 5_000, 64, UNBOUNDED);
   load.adopt(0, END.endAtMs + 5_000);
   assert.deepEqual([ks, drops()], [[], { late: 2 }]);
 });

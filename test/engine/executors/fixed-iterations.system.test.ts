@@ -68,6 +68,7 @@ function setUp(
     start(k: number, vu: number, _intended: null, onEnd: (iteration: Iteration) => void) {
       if (started.length === diesAt) throw new Error("the thread ends");
       started.push({ k, vu });
+      worker.inFlight++;
       open.set(vu, onEnd);
       arena.started(0, 0, null);
     },
@@ -85,12 +86,13 @@ function setUp(
     inFlight,
     worker,
     gate,
-    clock: { swarmOf: () => clock.nowMs },
+    clock: { swarmOf: () => clock.nowMs, monotonicMs: () => clock.nowMs },
   };
   const load = new FixedIterationsLoad({ ...common, intervalAt: () => 0 });
   const end = (vu: number): void => {
     const onEnd = open.get(vu)!;
     open.delete(vu);
+    worker.inFlight--;
     onEnd({ vu } as Iteration);
   };
   const turn = (nowMs: number, limit = 64, lease = UNBOUNDED): boolean => {
@@ -251,19 +253,16 @@ test("a worker at its in-flight limit starts the remaining VUs once it is below 
 
 test("VUs beyond the worker's in-flight limit start when other VUs have finished", () => {
   const vus = MAX_IN_FLIGHT_PER_WORKER + 5;
-  const { load, turn, end, open, started, worker, drops } = setUp(perVu(vus, 2));
+  const { load, turn, end, open, started, drops } = setUp(perVu(vus, 2));
   turn(1, MAX_IN_FLIGHT_PER_WORKER);
-  worker.inFlight = open.size;
   turn(2);
   assert.equal(started.length, MAX_IN_FLIGHT_PER_WORKER);
   for (const vu of [0, 0, 1, 1]) end(vu);
-  worker.inFlight = open.size;
   turn(3, 2);
   assert.deepEqual(
     started.slice(-2).map(({ vu }) => vu),
     [MAX_IN_FLIGHT_PER_WORKER, MAX_IN_FLIGHT_PER_WORKER + 1],
   );
-  worker.inFlight = 0;
   for (let nowMs = 4; !load.isOver(nowMs) && nowMs < 100; nowMs++) {
     for (const vu of Array.from(open.keys())) end(vu);
     turn(nowMs, vus);

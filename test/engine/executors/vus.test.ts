@@ -66,6 +66,7 @@ function setUp(executor: ConstantVusExecutor | RampingVusExecutor, gate: Gate, s
     ) {
       started.push(vu);
       rows.push(row);
+      worker.inFlight++;
       open.set(vu, onEnd);
     },
     release: (vus: readonly number[]) => void forgotten.push(...vus),
@@ -83,13 +84,14 @@ function setUp(executor: ConstantVusExecutor | RampingVusExecutor, gate: Gate, s
     inFlight,
     worker,
     gate,
-    clock: { swarmOf: () => clock.nowMs },
+    clock: { swarmOf: () => clock.nowMs, monotonicMs: () => clock.nowMs },
     intervalAt: () => 0,
     scriptNumbers,
   });
   function end(vu: number): void {
     const onEnd = open.get(vu)!;
     open.delete(vu);
+    worker.inFlight--;
     onEnd({ vu } as Iteration);
   }
   const turn = (nowMs: number, limit = 64): boolean => {

@@ -6,6 +6,7 @@ import { EventEmitter } from "node:events";
 import { test } from "node:test";
 import threads from "node:worker_threads";
 import { SharedClock } from "../../../node/engine/base/clock.ts";
+import { Budget } from "../../../node/engine/budget/budget.ts";
 import { EngineSandbox } from "../../../node/engine/sandbox/engine-sandbox.ts";
 import { EngineTenant } from "../../../node/engine/sandbox/engine-tenant.ts";
 import { LEASE_RENEWAL_MS } from "../../../node/plan/schedule/lease.ts";
@@ -40,7 +41,10 @@ test("a sandbox's threads follow the agent's clock and lease, and never restart 
     return Object.assign(thread, { settings: workerData });
   });
   virtualTime(t);
-  const tenant = new EngineTenant({ member: "a", workers: 1, clockBaseMs: CLOCK_BASE_MS }, { send() {} });
+  const tenant = new EngineTenant(
+    { member: "a", workers: 1, clockBaseMs: CLOCK_BASE_MS },
+    { budget: Budget.allocate(1), send() {} },
+  );
   const assignment = assignmentOf(planOf("http://127.0.0.1", scenario(rate(1, 1, 1000), [])), 0);
   tenant.receive({ kind: "assign", assignment, isResumed: true });
   const clock = new SharedClock(CLOCK_BASE_MS);

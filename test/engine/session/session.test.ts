@@ -189,7 +189,7 @@ test("a flow's failures show none of the agent's secrets", () => {
 });
 
 test("an interrupted request counts as a timeout only if it has waited far longer than the answered ones", () => {
-  const outcomeOf = (answeredMs, waitedMs, changes = {}) => {
+  const outcomeOf = (answeredMs, waitedMs, call = {}) => {
     const protocols = new FakeProtocols({ "/answers": () => ({ tookMs: answeredMs }) });
     const plan = planWith(ORIGIN, [step("/")]);
     const context = contextOf(plan, protocols);
@@ -197,7 +197,8 @@ test("an interrupted request counts as a timeout only if it has waited far longe
     session.begin(null, monotonicMs());
     if (answeredMs !== null) session.send(operation, { ...GET, path: "/answers" }, { onDone() {} }, monotonicMs());
     using clock = holdClock();
-    session.send(operation, { ...GET, ...changes }, { onDone() {} }, monotonicMs());
+    protocols.send = () => ({ abort: () => exchangeOf({}), ...call });
+    session.send(operation, GET, { onDone() {} }, monotonicMs());
     clock.advance(waitedMs);
     session.interrupt();
     const row = rowsOf(context.memory, "http_reqs").find(({ status }) => status === "0");
@@ -211,7 +212,7 @@ test("an interrupted request counts as a timeout only if it has waited far longe
   assert.equal(outcomeOf(2000, 11_000), "timeout");
   assert.equal(outcomeOf(null, 3000), "in flight");
   assert.equal(outcomeOf(null, 6000), "timeout");
-  assert.equal(outcomeOf(10, 60_000, { message: { subscription: {} } }), "in flight");
+  assert.equal(outcomeOf(10, 60_000, { waitingSinceMs: null }), "in flight");
 });
 
 /** Begins an iteration at 1000 ms that was due at 900 ms. */

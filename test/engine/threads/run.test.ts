@@ -43,10 +43,12 @@ function setUp(executor, more = {}, ofScenario = {}) {
     clock: {
       nowMs,
       swarmOf: nowMs,
+      monotonicMs: nowMs,
       monotonicOf: (ms) => ms,
       lease: () => lease,
       isLeased: () => nowMs() <= lease.untilMs,
     },
+    loop: { busyMs: () => 0, beforeWork() {}, afterWork: () => 0 },
     wake() {},
     notify: ({ holds }) => (thread.holds = holds ?? thread.holds),
     runners:

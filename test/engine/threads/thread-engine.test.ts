@@ -2,9 +2,13 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { Budget } from "../../../node/engine/budget/budget.ts";
+import { Machine } from "../../../node/engine/budget/machine.ts";
+import { IDLE_THREADS_MS } from "../../../node/engine/limits.ts";
 import { Arena } from "../../../node/engine/recording/arena.ts";
 import { StopOrder } from "../../../node/engine/threads/stop-order.ts";
 import { ThreadEngine } from "../../../node/engine/threads/thread-engine.ts";
+import { ThreadPool } from "../../../node/engine/threads/thread-pool.ts";
 import { rangeOfArrival } from "../../../node/plan/schedule/late-pools.ts";
 import { LEASE_RENEWAL_MS } from "../../../node/plan/schedule/lease.ts";
 import { NO_WAITS } from "../../../node/plan/schedule/moving-vus.ts";
@@ -29,9 +33,10 @@ function setUp(t, options) {
   const pass = virtualTime(t);
   const [threads, reports, errors] = [[], [], []];
   const listener = { onSnapshot: (one) => reports.push(one), onError: (one) => errors.push(one) };
+  const budget = Budget.allocate(options?.workers ?? 1);
   const engine = new ThreadEngine(
-    { member: "a", workers: 1, clock: { nowMs: () => Date.now() }, runsScripts: true, ...listener, ...options },
-    (settings) => threads[threads.push(new FakeThread(settings)) - 1],
+    { member: "a", workers: 1, clock: { nowMs: () => Date.now() }, budget, runsScripts: true, ...listener, ...options },
+    (pool) => new ThreadPool(pool, (settings) => threads[threads.push(new FakeThread(settings)) - 1]),
   );
   const assign = (more, isResumed = false) => engine.assign({ ...ASSIGNMENT, ...more }, { inputs: {}, isResumed });
   return { engine, threads, reports, errors, assign, pass };
@@ -223,3 +228,47 @@ test("a change of the clock wakes the threads, and a late assignment does not re
     ["start", "wake"],
   );
 });
+
+/** Returns an agent's engine that has just finished a run. */
+function afterRun(t, freeBytes = 2 ** 40) {
+  t.mock.method(Machine.prototype, "freeBytes", () => freeBytes);
+  const pass = virtualTime(t);
+  const threads = [];
+  const harness = startEngine({}, () => threads[threads.push(new FakeThread()) - 1]);
+  const assign = (run) => harness.engine.assign(assignmentOf(plan, 0, { run }));
+  assign("run-1");
+  threads[0].say("ready");
+  finish(threads[0]);
+  return { ...harness, threads, assign, pass };
+}
+
+test("idle threads end, which is no crash, and the next run starts new ones", async (t) => {
+  await using agent = afterRun(t);
+  const { threads, assign, pass, engineErrors } = agent;
+  await pass(IDLE_THREADS_MS - 1);
+  assert.equal(threads[0].hasEnded, false);
+  await pass(1);
+  await pass(60_000);
+  assert.deepEqual([threads[0].hasEnded, threads.length, engineErrors], [true, 1, []]);
+  assign("run-2");
+  assert.equal(threads[1].last("start").run, "run-2");
+});
+
+test("idle threads that have filled the memory end at once", async (t) => {
+  await using agent = afterRun(t, 2 ** 27);
+  await agent.pass(1);
+  assert.equal(agent.threads[0].hasEnded, true);
+});
+
+for (const [what, act] of [
+  ["have another run", ({ assign }) => assign("run-2")],
+  ["have loaded a plan that waits for its start", ({ engine }) => void engine.preloadFlows(plan)],
+])
+  test(`threads stay if they ${what}`, async (t) => {
+    await using agent = afterRun(t);
+    act(agent);
+    await agent.pass();
+    agent.threads[0].say("preloaded", { vuBytes: 0 });
+    await agent.pass(IDLE_THREADS_MS);
+    assert.equal(agent.threads[0].hasEnded, false);
+  });

@@ -3,10 +3,14 @@
 // Process: its own, because its hooks would apply to the tests of other files.
 
 import assert from "node:assert/strict";
+import { once } from "node:events";
+import { createServer } from "node:http";
 import { afterEach, beforeEach, describe, it } from "node:test";
+import { encodeV1 } from "../../../node/outputs/remote-write/encode-v1.ts";
 import { createHttpPost, type HttpPost } from "../../../node/outputs/remote-write/http-post.ts";
 import { RemoteWriteSender, type SenderEvent, type SenderOptions } from "../../../node/outputs/remote-write/sender.ts";
 import { SeriesTable } from "../../../node/outputs/remote-write/series-table.ts";
+import { compress } from "../../../node/outputs/remote-write/snappy.ts";
 import { COMMON, durations, gauge, requests, SKETCH, START } from "../../metrics/readings.ts";
 import {
   type FakeResponse,
@@ -431,5 +435,49 @@ describe("draining", () => {
     while (events.length === 0) await new Promise(setImmediate);
     await drained();
     assert.deepEqual([sender.counts().sent, receiver.received.length], [5, 2]);
+  });
+});
+
+describe("a slow receiver", () => {
+  it("gets more time after a timeout", async () => {
+    const server = createServer((_, response) => setTimeout(() => response.writeHead(204).end(), 75));
+    await once(server.listen(0, "127.0.0.1"), "listening");
+    const slow = createHttpPost({ ...SETTINGS, url: `http://127.0.0.1:${server.address().port}/` }, 50);
+    setUp({ protocol: "1.0", post: slow.post });
+    push();
+    await sender.drain(10_000);
+    await slow.close();
+    server.close();
+    assert.equal(sender.counts().sent, 5);
+  });
+
+  for (const [tookMs, expected] of [
+    [15_000, [1, 2, 3, 6]],
+    [4000, [1, 2, 3, 4, 5, 6]],
+  ])
+    it(`that takes ${tookMs} ms for pushes that are 5 s apart gets ${expected}`, async () => {
+      receiver.respond = (request) => {
+        nowMs += tookMs;
+        return ok(request);
+      };
+      for (let i = 1; i <= 6; i++) sender.enqueue(table.step([requests(i)], nowMs + 5000 * i), true);
+      await drained();
+      assert.deepEqual(receiver.received.map(counterOf), expected);
+    });
+
+  it("gets the last push of each part at shutdown, although it has responded to none", async () => {
+    const bodies = [];
+    const post = (body, _, signal) => {
+      bodies.push(body);
+      return once(signal, "abort").then(() => Promise.reject(signal.reason));
+    };
+    setUp({ post });
+    const batches = [1, 2, 3, 4, 5, 6].map((count) => table.step([requests(count)], nowMs + count));
+    for (const [i, batch] of batches.entries()) sender.enqueue(batch, true, i % 2);
+    await sender.drain(10);
+    assert.deepEqual(
+      bodies.slice(1),
+      batches.slice(-2).map((batch) => compress(encodeV1(batch))),
+    );
   });
 });

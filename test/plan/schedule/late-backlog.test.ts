@@ -88,9 +88,9 @@ test("only a low rate lets an arrival be later, by what rounding up to a whole a
   }
 });
 
-test("an arrival that has given its start to an older one waits for a slot, even at a low rate", () => {
-  const backlog = backlogOf(1, { executor: constant(1) });
-  assert.deepEqual([backlog.exchange(2, 2_000).k, backlog.oldest.k, backlog.claimSlot(2_001)], [0, 2, false]);
+test("at the end, a backlog is thinned as much as the rate was lowered after it fell due", () => {
+  const keptAt = (factor) => 100 - backlogOf(100, { factors: [{ fromMs: 5_000, factor }] }).removeSurplus().length;
+  assert.deepEqual([2, 1, 0.25, 0].map(keptAt), [100, 100, 25, 0]);
 });
 
 test("a backlog holds two seconds of its own share, and adopted arrivals beyond that", () => {
@@ -138,7 +138,7 @@ test("an arrival that has started is neither handed over nor queued again", () =
   backlog.shift();
   backlog.shift();
   assert.deepEqual(
-    backlog.remove((k) => k % 2 === 0).map(({ k }) => k),
+    backlog.remove(({ k }) => k % 2 === 0).map(({ k }) => k),
     [2, 4],
   );
   assert.deepEqual([backlog.shift().k, backlog.shift().k, backlog.size], [3, 5, 0]);

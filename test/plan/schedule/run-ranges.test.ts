@@ -69,3 +69,13 @@ test("a VU without iterations of its own is reported while it can take those of 
     [undefined, false, true],
   );
 });
+
+test("a VU that gets more iterations keeps its thread, even if it was released meanwhile", () => {
+  for (const release of [[], [{ pool: 0, vu: 1 }]]) {
+    const { ranges, table } = setUp();
+    ranges.apply(order(1, { add: [range(1, 0, 1)] }));
+    table.takeOf(1);
+    ranges.apply(order(2, { release, add: [range(1, 5, 9)] }));
+    assert.deepEqual([table.threadOf(1), table.left(1)], [0, 4]);
+  }
+});

@@ -3,10 +3,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { Summary } from "../../../node/core/summary-type.ts";
-import { type Lease, UNBOUNDED } from "../../../node/plan/schedule/lease.ts";
-import { CIRCLE } from "../../../node/plan/schedule/stripe.ts";
-import type { IterationsExecutor, Plan } from "../../../node/plan/types.ts";
-import { FixedIterationsWork } from "../../../sim/agent/fixed-iterations.ts";
+import type { Plan } from "../../../node/plan/types.ts";
 import { constantRate } from "../../../sim/world/plan.ts";
 import { World } from "../../../sim/world/world.ts";
 
@@ -126,34 +123,5 @@ it("an agent whose lease lapses briefly at the start runs all of its fixed itera
     const outcome = outcomeOf(seed, 3, -1_000, (world, ids) => world.pause(ids[1], 1_050));
     assertAccounted(outcome, 0);
     assert.equal(outcome.hits, ITERATIONS, `seed ${seed}`);
-  }
-});
-
-/**
- * Each row has a label, the lease at the start of the run, and the iterations started by an agent that learns of the
- * run 5 s late.
- */
-const LATE: readonly (readonly [string, Partial<Lease>, number])[] = [
-  ["had a lease", {}, 40],
-  ["had no lease", { lapsedAtMs: 900, renewedAtMs: 3_000 }, 0],
-];
-
-describe("an agent that learns of fixed iterations after their start", () => {
-  for (const [what, gap, started] of LATE) {
-    it(`starts ${started}, none of them backdated, if it ${what} at the start`, () => {
-      const executor: IterationsExecutor = { kind: "per-vu-iterations", vus: 4, iterations: 10, maxDurationMs: 60_000 };
-      const plan = { ...planOf(), scenarios: [{ ...planOf().scenarios[0], executor }] };
-      const segments = [{ fromMs: 0, stripe: { low: 0, width: CIRCLE } }];
-      const work = new FixedIterationsWork(
-        { run: "late", plan, startAtMs: 1_000, endAtMs: 61_000, graceMs: 0, segments },
-        executor,
-        6_000,
-      );
-      const timesMs: number[] = [];
-      const lease = { ...UNBOUNDED, ...gap };
-      work.take({ nowMs: 20_000, offsetMs: 0, lease, thawedMs: 0 }, (_, atMs) => timesMs.push(atMs));
-      assert.equal(timesMs.length, started);
-      assert.ok(timesMs.every((atMs) => atMs >= 6_000));
-    });
   }
 });

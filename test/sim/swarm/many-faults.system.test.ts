@@ -9,6 +9,7 @@ import { firstInHashOrder } from "../../../node/core/view/rings.ts";
 import type { Plan } from "../../../node/plan/types.ts";
 import { EPOCH_MS, World } from "../../../sim/world/world.ts";
 import { plan, threshold } from "../../core/support.ts";
+import { seedsOf } from "../../support/nightly.ts";
 import { assertHeld } from "../rates.ts";
 
 const RATE = 1000;
@@ -63,7 +64,7 @@ function shareOf(world: World, agent: string): number {
   );
 }
 
-for (const seed of [1, 2, 3]) {
+for (const seed of seedsOf("1", "1-3")) {
   describe(`seed ${seed}`, () => {
     it("churn: ten joins and ten leaves within a second lose no arrival and send none twice", () => {
       const churn: Record<number, (world: World) => void> = {};

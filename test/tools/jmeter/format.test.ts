@@ -3,6 +3,7 @@
 import assert from "node:assert/strict";
 import { it } from "node:test";
 import "../../../node/tools/table.ts";
+import { overrideSettings } from "../../../node/loader/overrides.ts";
 import { parsePlan } from "../../../node/plan/parse.ts";
 import { durationMs, minDurationMs } from "../../../node/plan/schedule/duration.ts";
 import { poolsOf } from "../../../node/plan/schedule/pools.ts";
@@ -44,4 +45,14 @@ it("such a plan cannot be scaled", () => {
 it("no file may leave the folder of the run", () => {
   for (const file of ["../a.jmx", "a/../../a.jmx", "/a.jmx", "a\\b.jmx"])
     assert.equal(parsed([group({ loops: 1 })], { file }).ok, false, file);
+});
+
+it("--late-limit reaches JMeter, and needs an Open Model group", () => {
+  const argsWith = (more) => {
+    const document = JSON.parse(parsed([group({ loops: 2, ...more })]).document);
+    overrideSettings(document, { "late-limit": 2000 });
+    return parsePlan(JSON.stringify(document)).plan.jmeter.args;
+  };
+  assert.deepEqual(argsWith({ arrivals: 8 }), ["-Jloadswarm.lateLimitMs=2000"]);
+  assert.throws(() => argsWith({}), { code: "USAGE" });
 });

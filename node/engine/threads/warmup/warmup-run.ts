@@ -8,6 +8,7 @@ import type { SharedClock } from "../../base/clock.ts";
 import { TargetGuard } from "../../base/guard.ts";
 import { allocateArena } from "../../recording/arena.ts";
 import { shapeOf } from "../../recording/shape.ts";
+import { NODE_LOOP } from "../event-loop.ts";
 import type { StartMessage } from "../messages.ts";
 import { RunLoad } from "../run.ts";
 import type { Runners } from "../runners.ts";
@@ -121,6 +122,7 @@ export class WarmupRun {
       protocols,
       worker: { inFlight: 0, starts: 0 },
       clock,
+      loop: NODE_LOOP,
       wake,
       notify: () => {},
       runners,

@@ -19,7 +19,7 @@ import type { Carrier, Http1Call } from "./call.ts";
 import { readAfterFailedWrite } from "./early-response.ts";
 import { BEHIND_FAILED, malformed, UNSOLICITED } from "./error-details.ts";
 import type { HeadCache } from "./head-cache.ts";
-import { BIG_REQUEST_BYTES, FINISH_UPLOAD_MS, SILENT_CLOSE_MS } from "./limits.ts";
+import { BIG_REQUEST_BYTES, FINISH_UPLOAD_MS, SILENT_CLOSE_MS, MAX_UNREAD_BYTES } from "./limits.ts";
 import { ResponseParser } from "./parser.ts";
 
 /** The connection pool that an HTTP/1.1 connection belongs to. */
@@ -264,8 +264,14 @@ export class Connection implements Carrier, ReapableConnection, Renewable {
     if (this.#calls.length === 0) this.idle.onIdle(nowMs, keepAliveSeconds);
     // A target that refuses an upload does not want the rest of it (RFC 9112, 9.5).
     const stopsUpload = !call.isWritten && (!this.isExclusive || call.status >= 300);
+    // A small request counts as written at once, so those to a target that answers without reading would add up.
+    const isUnread = call.isWritten && this.#calls.length === 0 && this.#socket.writableLength > MAX_UNREAD_BYTES;
     const isOver =
-      !persists || call.message.closes || stopsUpload || ((isMore || this.isRetired) && this.#calls.length === 0);
+      !persists ||
+      isUnread ||
+      call.message.closes ||
+      stopsUpload ||
+      ((isMore || this.isRetired) && this.#calls.length === 0);
     if (isOver) {
       const isAnnounced = this.#parser.saysClose || call.message.closes;
       this.close(call.request.http?.close === "rst");

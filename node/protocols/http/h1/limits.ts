@@ -20,3 +20,6 @@ export const FINISH_UPLOAD_MS = 50;
  * value would lose requests to a busy target that closes late, and a higher one would open more connections at the start.
  */
 export const SILENT_CLOSE_MS = 500;
+
+/** A connection is not reused if this much of its answered requests is unsent. A higher value would take more memory. */
+export const MAX_UNREAD_BYTES = 1024 * 1024;

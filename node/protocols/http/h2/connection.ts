@@ -9,6 +9,7 @@ import type { Peer } from "../../../engine/base/driver.ts";
 import { CLOSED, type ErrorDetail } from "../../../engine/base/error-details.ts";
 import { lastRead, receivedMs } from "../../../engine/base/receive-times.ts";
 import { type Endpoint, openingTimeoutOf, peerOf } from "../../../engine/base/socket.ts";
+import { WriteBacklog } from "../../../engine/base/write-backlog.ts";
 import { ConnectTimings } from "../connect-timings.ts";
 import { offerSocket } from "../declined-socket.ts";
 import type { ReapableConnection } from "../idle-reaper.ts";
@@ -80,6 +81,7 @@ export class Connection implements Carrier, ReceiverEvents, ReapableConnection, 
   readonly #isTls: boolean;
   readonly #socket: Socket;
   readonly #sender: Sender;
+  readonly #backlog = new WriteBacklog();
   readonly #receiver: Receiver;
   readonly #frames: FrameReader;
   readonly #streams = new Streams();
@@ -238,11 +240,15 @@ export class Connection implements Carrier, ReceiverEvents, ReapableConnection, 
     this.#isLast = isEnd;
     call.receiveWindow -= sizeBytes;
     if (call.receiveWindow < 0) return false;
-    if (!isEnd && call.receiveWindow < STREAM_WINDOW_BYTES / 2) {
-      this.#sender.sendWindowUpdate(stream, STREAM_WINDOW_BYTES - call.receiveWindow);
-      call.receiveWindow = STREAM_WINDOW_BYTES;
-    }
+    if (!isEnd) this.#grantWindow(call);
     return true;
+  }
+
+  #grantWindow(call: Http2Call): void {
+    if (call.receiveWindow >= STREAM_WINDOW_BYTES / 2 || call.duplex?.isPaused === true || call.place < 0) return;
+    this.#sender.sendWindowUpdate(call.stream, STREAM_WINDOW_BYTES - call.receiveWindow);
+    call.receiveWindow = STREAM_WINDOW_BYTES;
+    this.#sender.flushSoon();
   }
 
   onBody(bytes: Buffer, from: number, to: number): void {
@@ -379,6 +385,7 @@ export class Connection implements Carrier, ReceiverEvents, ReapableConnection, 
       this.#resets = call.request.http?.close === "rst";
     }
     if (this.#streams.areUsedUp) this.isRetired = true;
+    if (call.openBody !== null) call.openBody.readOn = this.#grantWindow.bind(this, call);
     call.duplex?.onOpen(call.openBody!);
   }
 
@@ -427,6 +434,9 @@ export class Connection implements Carrier, ReceiverEvents, ReapableConnection, 
     this.#frames.read(bytes, 0, count);
     this.#sender.isReading = false;
     this.#sender.flush();
+    // A target that sends without reading keeps the connection in use, while headers and window updates add up.
+    const unread = this.#backlog.errorAt(this.#sender.unreadBytes);
+    if (unread !== null) this.#onLost(unread);
   }
 
   /** Closes the connection if the target keeps sending PING or SETTINGS but does not read the acknowledgements. */

@@ -13,6 +13,8 @@ export interface Http2Request extends PreparedRequest {
 
 /** The caller's side of a stream. */
 export interface Duplex {
+  /** While this is true, the target gets no more flow-control window for the response. */
+  readonly isPaused: boolean;
   /** Called once the request headers have been written. */
   onOpen(body: OpenBody): void;
   /** Called when the previous piece has been handed to the connection, so the next piece may be written. */
@@ -31,6 +33,8 @@ export class OpenBody {
   isEndSent = false;
   /** The connection sets this callback, which is called whenever there is new data to send. */
   wake: () => void = () => {};
+  /** The connection sets this callback too. The caller calls it when `Duplex.isPaused` has become false. */
+  readOn: () => void = () => {};
   #piece: Uint8Array = NOTHING;
 
   /** Queues the next piece. The caller must wait for `onDrain` between pieces. */

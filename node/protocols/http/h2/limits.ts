@@ -1,7 +1,7 @@
 // Defines the limits of an HTTP/2 connection, each with the consequence of changing it.
 
 /**
- * The receive window of one stream. Data is consumed at once, so memory does not grow with the window. A smaller window
+ * The receive window of one stream. Only a paused gRPC stream holds this much in memory. A smaller window
  * makes large responses wait for round trips (4 MiB allows about 340 Mbit/s at 100 ms).
  */
 export const STREAM_WINDOW_BYTES = 4 * 1024 * 1024;

@@ -2,12 +2,15 @@
 
 import { EventEmitter } from "node:events";
 import type { Exchange, PreparedRequest } from "../../../engine/base/driver.ts";
+import type { ErrorDetail } from "../../../engine/base/error-details.ts";
 import type { Waiter } from "../../../engine/base/gate.ts";
+import { threadBudget } from "../../../engine/base/thread-budget.ts";
 import { Operation } from "../../../engine/session/operation.ts";
 import type { Closure, Connection } from "../../../protocols/ws/connection.ts";
 import type { Adopter } from "../../../protocols/ws/driver.ts";
 import { CODES } from "../../../protocols/ws/frames.ts";
 import { SWITCHING_PROTOCOLS } from "../../../protocols/ws/handshake.ts";
+import { MAX_UNREAD_BYTES } from "../../../protocols/ws/limits.ts";
 import { unsupportedSocketOptions } from "../plan/client-options.ts";
 import { artilleryErrorCode, FAILED_CAPTURE } from "../plan/names.ts";
 import { listOf } from "../plan/values.ts";
@@ -88,9 +91,15 @@ class Handshake extends Operation {
     const isFailed = exchange.error !== null || exchange.status !== SWITCHING_PROTOCOLS;
     this.series.traffic(exchange.bytesSent, exchange.bytesReceived);
     this.series.add("ws_sessions", 1);
-    this.series.observe("ws_connecting", exchange.endMs - exchange.startMs);
+    // An attempt that the agent gave up at once would make the target look fast.
+    if (exchange.error !== "generator") this.series.observe("ws_connecting", exchange.endMs - exchange.startMs);
     if (isFailed) this.failures.request(request, exchange);
     return isFailed;
+  }
+
+  /** Lists a connection that the agent gave up. As in Artillery, one that the server drops is no failure by itself. */
+  recordLoss({ kind, reason }: ErrorDetail): void {
+    if (kind === "generator" || kind === "timeout") this.failures.unsent(kind, reason);
   }
 
   override recordUnanswered(bytesSent: number, bytesReceived: number): void {
@@ -106,6 +115,7 @@ class Link implements Adopter, Waiter {
   readonly #handshake: Handshake;
   readonly #held: (() => void)[] = [];
   #connection: Connection | null = null;
+  #unreadBytes = 0;
   #release = (): void => {};
 
   constructor(user: User, handshake: Handshake) {
@@ -193,13 +203,20 @@ class Link implements Adopter, Waiter {
     this.#user.messages++;
     this.#count("ws_msgs_received");
     this.#emit("message", [data, isBinary], { data: isBinary ? data : data.toString() });
+    // Compressed messages can take far more memory than the reads of one turn, so let the listeners have them first.
+    this.#unreadBytes += data.length;
+    if (this.#unreadBytes <= threadBudget.unreadBytesWithin(MAX_UNREAD_BYTES)) return;
+    this.#unreadBytes = 0;
+    this.#connection!.setPaused(true);
+    setImmediate(() => this.#connection!.setPaused(false));
   }
 
   onControl(isPing: boolean, payload: string): void {
     this.#emit(isPing ? "ping" : "pong", [Buffer.from(payload)], {});
   }
 
-  onClosed({ code, reason }: Closure): void {
+  onClosed({ code, reason, error }: Closure): void {
+    if (error !== null) this.#handshake.recordLoss(error);
     this.#emit("close", [code, Buffer.from(reason)], { code, reason });
   }
 

@@ -98,6 +98,14 @@ function read(document: Readonly<Record<string, unknown>>, problems: Problem[]):
   };
 }
 
+/** The limit is a property that Starts.java reads, because agents of the last release would refuse a new key. */
+function setLateLimit(document: Record<string, unknown>, limitMs: number): boolean {
+  const written = document["jmeter"] as Partial<JmeterSettings> & Pick<JmeterSettings, "layout">;
+  if (written.layout.groups.every(({ arrivals }) => arrivals === undefined)) return false;
+  document["jmeter"] = { ...written, args: [...(written.args ?? []), `-Jloadswarm.lateLimitMs=${limitMs}`] };
+  return true;
+}
+
 const { name, start, onMinority, zones, observe, files, thresholds, backendHeader, $schema } = KEYS;
 const keys = { name, start, onMinority, zones, jmeter: JMETER, observe, files, thresholds, backendHeader, $schema };
 
@@ -108,6 +116,7 @@ export const format: Format = {
   own: {
     key: "jmeter",
     read,
+    setLateLimit,
     filesOf: (plan) => [settingsOf(plan).file, ...settingsOf(plan).jars].map((file) => [file, ["jmeter"]]),
   },
 };

@@ -1,11 +1,11 @@
 // Runs the iterations of a scenario that calls a function of a k6 script. Each VU has its own instance of the script.
 
 import { getHeapStatistics } from "node:v8";
-import { MIN_CHECKED_BYTES, peakVus } from "../../../engine/executors/vu-limit.ts";
 import { type SessionContext, scenarioKeyOf } from "../../../engine/session/context.ts";
 import { reservedTags } from "../../../engine/session/keys.ts";
 import type { Iteration, OnEnded, Runner } from "../../../engine/session/runner.ts";
 import { collectGarbage } from "../../../engine/threads/garbage.ts";
+import { MIN_CHECKED_BYTES, peakVus } from "../../../engine/threads/vu-limit.ts";
 import { VUS_MOVED } from "../../../metrics/series/series.ts";
 import type { VuPlacement } from "../../../plan/schedule/vu-placement.ts";
 import type { Plan } from "../../../plan/types.ts";

@@ -3,8 +3,8 @@
 import type { SessionContext } from "../../../engine/session/context.ts";
 import { Session } from "../../../engine/session/session.ts";
 import { endOf } from "../../../plan/schedule/vu-ids.ts";
-import { BY_NUMBER, VuPlacement } from "../../../plan/schedule/vu-placement.ts";
-import { placeOf, turnsIn, turnsOf } from "../../../plan/schedule/vu-turns.ts";
+import { VuPlacement } from "../../../plan/schedule/vu-placement.ts";
+import { ownsVu, turnsOf } from "../../../plan/schedule/vu-turns.ts";
 import type { Plan } from "../../../plan/types.ts";
 import { BUILTINS } from "./builtins.ts";
 import { IterationCounter } from "./iteration-counter.ts";
@@ -26,11 +26,12 @@ export class VuPool {
   constructor(plan: Plan) {
     this.#plan = plan;
     this.#ids = idsOf(plan);
-    this.placements = plan.scenarios.map(({ executor, startTimeMs }, scenario) => {
-      if ("curve" in executor || startTimeMs === 0) return BY_NUMBER;
-      const numbers = new Map<number, number[]>();
-      const find = (vu: number): number[] => this.#ids.usesBefore({ scenario, vu }).map((use) => use.vu);
-      return new VuPlacement((vu) => numbers.getOrInsertComputed(vu, find));
+    this.placements = plan.scenarios.map(({ executor, startTimeMs, firstPlace }, scenario) => {
+      if ("curve" in executor || startTimeMs === 0) return new VuPlacement(firstPlace);
+      const places = new Map<number, number[]>();
+      const find = (vu: number): number[] =>
+        this.#ids.usesBefore({ scenario, vu }).map((use) => use.vu + (plan.scenarios[use.scenario]!.firstPlace ?? 0));
+      return new VuPlacement(firstPlace, (vu) => places.getOrInsertComputed(vu, find));
     });
   }
 
@@ -94,7 +95,7 @@ export class VuPool {
     const toMs = Math.min(timing.clock.nowMs(), timing.startAtMs + endOf(planned));
     const stripes = timing.stripesBetween(timing.startAtMs + planned.startTimeMs, toMs);
     const turns = turnsOf(this.#plan, scenario);
-    return stripes.every((stripe) => this.placements[scenario]!.owns(stripe, placeOf(vu, turnsIn(stripe, turns))));
+    return stripes.every((stripe) => (turns ? ownsVu(stripe, vu, turns) : this.placements[scenario]!.owns(stripe, vu)));
   }
 }
 

@@ -9,7 +9,7 @@ import { EXIT, usageError } from "../../../common/errors.ts";
 import type { Io } from "../../../common/io.ts";
 import { findPython } from "../../../engine/base/find-python.ts";
 import { variablesOf } from "../../../loader/options/checks.ts";
-import { ENV, OWN_CLIENT } from "../../../loader/options/source-options.ts";
+import { ENV, LATE_LIMIT, OWN_CLIENT } from "../../../loader/options/source-options.ts";
 import type { OptionSpec } from "../../../loader/options/spec.ts";
 import { PER_PROCESS_LOCKS } from "../../flags.ts";
 import { MASTER_KIND, PROGRAM } from "../flags.ts";
@@ -21,8 +21,9 @@ import { MaxWait } from "./max-wait.ts";
 import { isComplete, Reporter } from "./reporter.ts";
 import { checkOutputs, loadedOf } from "./test-plan.ts";
 
-/** The tracing flags do not apply, because Locust sends the requests itself. */
-const APPLICABLE = SWARM_FLAGS.filter((spec) => !OWN_CLIENT.some((other) => other === spec)).map((spec) =>
+/** These flags do not apply, because Locust sends the requests itself and has no arrivals. */
+const INAPPLICABLE: readonly OptionSpec[] = [...OWN_CLIENT, LATE_LIMIT];
+const APPLICABLE = SWARM_FLAGS.filter((spec) => !INAPPLICABLE.includes(spec)).map((spec) =>
   spec.name === "json" ? SUMMARY_JSON : spec,
 );
 const OUR_FLAGS: readonly OptionSpec[] = [...APPLICABLE, PROGRAM.option, MASTER_KIND, PER_PROCESS_LOCKS, ENV];

@@ -9,6 +9,7 @@ import { SharedClock } from "../../../../node/engine/base/clock.ts";
 import { TargetGuard } from "../../../../node/engine/base/guard.ts";
 import { allocateArena } from "../../../../node/engine/recording/arena.ts";
 import { shapeOf } from "../../../../node/engine/recording/shape.ts";
+import { NODE_LOOP } from "../../../../node/engine/threads/event-loop.ts";
 import type { StartMessage } from "../../../../node/engine/threads/messages.ts";
 import { RunLoad } from "../../../../node/engine/threads/run.ts";
 import { loadRunners } from "../../../../node/engine/threads/tools.ts";
@@ -77,7 +78,17 @@ function worker(held?: ReturnType<typeof holdClock>) {
       ignoresLease: false,
     };
     const start: StartMessage = { kind: "start", ...common, shape, memory: allocateArena(shape) };
-    runs.set(id, new RunLoad(start, { protocols, worker: { inFlight: 0, starts: 0 }, clock, wake: () => {}, runners }));
+    runs.set(
+      id,
+      new RunLoad(start, {
+        protocols,
+        worker: { inFlight: 0, starts: 0 },
+        clock,
+        loop: NODE_LOOP,
+        wake: () => {},
+        runners,
+      }),
+    );
     warmup.prepare(start);
     return start;
   };

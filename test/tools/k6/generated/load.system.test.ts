@@ -113,24 +113,6 @@ function arrivalScript(name: string, options: object, holdMs: string): string {
   return file;
 }
 
-it("four VUs that are 85 % busy send every arrival, on any threads, agents and zones", async () => {
-  const file = arrivalScript("few", { rate: 1, duration: "9s", preAllocatedVUs: 4 }, "3400");
-  const commands = [
-    ...["1", "2", "8"].map((workers) => ["run", "--workers", workers]),
-    ["run", "--agents", "2", "--workers", "1", "--zones", "eu=3,us=1"],
-    ["publish", "--to", agents[0].apiUrl],
-  ];
-  const runs = commands.map((command) =>
-    measure(async (timed) => {
-      const { flags, seen } = target.newRun();
-      const { stdout, stderr } = await loadswarm(...command, file, ...flags);
-      assert.equal(seen.twice, 0, `${command} ran a VU twice`);
-      timed(() => assert.deepEqual([seen.iterations, seen.vus.size], [9, 4], `${command}\n${stdout}${stderr}`));
-    }),
-  );
-  await Promise.all(runs);
-});
-
 itNightly("a script with one preallocated VU spreads when it computes too much for one thread", async () => {
   await untilMembers(agents[0].apiUrl, 3, 60_000);
   // The loop waits for the clock, so an iteration takes about as long on a busy machine.

@@ -74,13 +74,9 @@ export const figuresOf = ({ iterations, vus, sockets, peak, twice, ledger }) =>
 export function loadViolationsOf({ scenario, hasTooFewVus }, seen, ofK6, hasMoved: boolean): string[] {
   const limit = scenario.maxVUs ?? scenario.vus;
   const missing = ofK6.iterations - seen.iterations;
-  // Arrivals that wait for a VU which the test has moved are made up when VUs are free again. k6 has no such wait.
-  const madeUp = hasMoved ? (seen.ledger.madeUp ?? 0) : 0;
   // The tools disagree on an arrival at the very end. With constant VUs, each may fit in one more iteration or not.
   const edge = scenario.executor === "constant-vus" ? limit : "timeUnit" in scenario ? 1 : 0;
   const allowed = hasTooFewVus ? Math.max(edge, 0.05 * ofK6.iterations) : edge;
-  // If the VUs are too few, an arrival that is made up keeps its VU from a later one.
-  const displaced = hasTooFewVus ? madeUp : 0;
   // Until every VU has had an arrival, the one at the very end adds a VU.
   const slack = ofK6.iterations <= ofK6.vus.size ? 1 : 0;
   const properties = {
@@ -93,7 +89,7 @@ export function loadViolationsOf({ scenario, hasTooFewVus }, seen, ofK6, hasMove
         (ofK6.vus.size < (scenario.preAllocatedVUs ?? limit) - slack ||
           seen.vus.symmetricDifference(ofK6.vus).size <= 2 * slack),
     "each VU has one connection wherever it runs": seen.sockets.size <= (hasMoved ? 4 : 1) * seen.vus.size,
-    "as many iterations are dropped as in k6": missing <= allowed + displaced && -missing <= madeUp + allowed,
+    "as many iterations are dropped as in k6": Math.abs(missing) <= allowed,
   };
   return Object.keys(properties).filter((property) => !properties[property]);
 }

@@ -28,7 +28,7 @@ test("each of 469 URLs has its own name, and a URL's credentials are masked in i
   assert.equal(script.rows("checks")[0].url, masked);
 });
 
-test("too many tag values are folded, while totals, selected values and written names stay exact", async () => {
+test("too many tag values are folded, while totals, selected values and other tags stay exact", async () => {
   const values = MAX_TAG_SETS + 100;
   const source = `const hits = new Counter("hits");
     export default function () {
@@ -40,9 +40,10 @@ test("too many tag values are folded, while totals, selected values and written 
   await script.iterate();
   const hits = script.rows("hits");
   assert.deepEqual([hits.length, total(hits, "sum")], [MAX_SERIES + 2, values + 1]);
+  assert.equal(hits.find(({ id }) => id === OTHER).sum, values - MAX_SERIES);
   assert.equal(hits.find(({ id }) => id === "selected").sum, 1);
   const checks = script.rows("checks").map(({ group, check }) => `${group} ${check}`);
-  assert.deepEqual(checks.toSorted(), [`::late group ${OTHER}`, "::late group late check"]);
+  assert.deepEqual(checks.toSorted(), ["::late group late check", "::late group made UP"]);
 });
 
 test("a secret is masked in every name, tag, reason and sample", async () => {

@@ -59,7 +59,6 @@ describe("a locustfile", { skip: LOCUST_2.skip, concurrency: 2 }, () => {
     using target = await startTarget();
     const plan = `name: wrapped
 target: ${target.url}
-onMinority: hold
 locust: { file: locustfile.py, users: 2, spawnRate: 2, duration: 4s, include: [../data/late.*] }
 thresholds: { http_reqs: ["count>2"] }`;
     const place = { python, cwd: folderWith({ ...FILES, "load/plan.yaml": plan }), env: { PYTHONPATH: "lib" } };

@@ -35,7 +35,7 @@ export async function startTarget() {
   return { url, received, [Symbol.dispose]: () => void server.close().closeAllConnections() };
 }
 
-/** An agent in the test's own thread would stall with it, and start its users afresh after a second without a lease. */
+/** An agent in the test's own thread would stall with it, and its users would wait for their lease meanwhile. */
 export function startAgentIn(processes: AgentProcesses, { name = "agent", join = [], flags = [], env = {} }) {
   return processes.start({
     name,

@@ -1,4 +1,4 @@
-// Checks that a Locust user never runs in two processes at once.
+// Checks that a Locust user never runs in two processes at once, and starts again only if it has moved.
 
 import assert from "node:assert/strict";
 import { execFile } from "node:child_process";
@@ -8,13 +8,15 @@ import { promisify } from "node:util";
 import { LOCUST_2 } from "../../../support/python.ts";
 
 const PYTHONPATH = join(import.meta.dirname, "../../../../node/tools/locust/runtime/python");
-const SCRIPT = join(import.meta.dirname, "files/moving_users.py");
+
+async function outputOf(file, ...words) {
+  const args = ["-B", join(import.meta.dirname, "files", file), ...words];
+  const options = { env: { PYTHONPATH }, timeout: 120_000 };
+  return JSON.parse((await promisify(execFile)(LOCUST_2.python, args, options)).stdout);
+}
 
 /** Counts four users while one is held elsewhere, when none is, after all have moved, and after their tasks' end. */
-async function countsOf(placement) {
-  const options = { env: { PYTHONPATH }, timeout: 120_000 };
-  return JSON.parse((await promisify(execFile)(LOCUST_2.python, ["-B", SCRIPT, placement], options)).stdout);
-}
+const countsOf = (placement) => outputOf("moving_users.py", placement);
 
 it("a user that moves finishes its task, and one that runs elsewhere does not start", LOCUST_2, async () => {
   assert.deepEqual(await countsOf("hashed"), [3, 4, 4, 0]);
@@ -22,4 +24,13 @@ it("a user that moves finishes its task, and one that runs elsewhere does not st
 
 it("so does a user that the master has dealt", LOCUST_2, async () => {
   assert.deepEqual(await countsOf("dealt"), [3, 4, 4, 0]);
+});
+
+it("users with any client wait for the lease, and end only if they have moved meanwhile", LOCUST_2, async () => {
+  const { first, lapsed, renewed, moved } = await outputOf("waiting_users.py");
+  assert.deepEqual([first.start, lapsed.stop], [6, undefined]);
+  assert.ok(Math.max(...Object.values(lapsed)) <= 1, `only what had begun may arrive: ${JSON.stringify(lapsed)}`);
+  assert.deepEqual(Object.keys(renewed).sort(), ["child", "fast", "http", "native", "raw", "tasks"]);
+  // As in Locust, a greenlet outlives the user that has spawned it.
+  assert.deepEqual(moved, { stop: 6, child: 1 });
 });

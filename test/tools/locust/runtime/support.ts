@@ -90,8 +90,7 @@ export async function logOf({ agent }, run) {
 export async function runOnAgent(locust, { config = {}, plan = {}, during = async () => {} } = {}) {
   const agent = await startOwnAgent(config);
   try {
-    // The agent shares its thread with the tests. Without `hold`, a stall of a second would start all users afresh.
-    const run = await publish(agent, locust, { onMinority: "hold", ...plan });
+    const run = await publish(agent, locust, plan);
     await during(agent, run);
     const summary = await finalSummary(agent, run);
     return { summary, log: await logOf(agent, run) };

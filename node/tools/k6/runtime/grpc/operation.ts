@@ -53,7 +53,10 @@ export class CallOperation extends Operation {
   }
 }
 
-/** Records only the bytes that `connect` and server reflection transfer. Failures throw and are not counted. */
+/**
+ * Records the bytes that `connect` and server reflection transfer. A failure throws, and is no failed request. A silent
+ * target and a limit of the agent are also listed as errors, because the verdict depends on them.
+ */
 export class ConnectOperation extends Operation {
   override readonly isTraced = false;
   override readonly ifUnread = "fail";
@@ -62,7 +65,9 @@ export class ConnectOperation extends Operation {
     super(scope.baseOf(set, "grpc", DRIVER, EVALUATION), [...set.tags, ...reservedTags({ protocol: "grpc" })]);
   }
 
-  override record(_request: PreparedRequest, { bytesSent, bytesReceived, error }: Exchange): boolean {
+  override record(request: PreparedRequest, exchange: Exchange): boolean {
+    const { bytesSent, bytesReceived, error } = exchange;
+    if (error === "timeout" || error === "generator") this.failures.request(request, exchange);
     this.recordUnanswered(bytesSent, bytesReceived);
     return error !== null;
   }

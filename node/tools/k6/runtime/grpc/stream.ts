@@ -2,12 +2,13 @@
 
 import type { Call, DriverSeries, Exchange, PreparedRequest } from "../../../../engine/base/driver.ts";
 import { type ErrorDetail, errorDetail } from "../../../../engine/base/error-details.ts";
+import { threadBudget } from "../../../../engine/base/thread-budget.ts";
 import { Unsent } from "../../../../engine/base/unsent-exchange.ts";
+import { WriteBacklog } from "../../../../engine/base/write-backlog.ts";
 import { numberOfCode } from "../../../../plan/schema/grpc-codes.ts";
 import { PREFIX_BYTES, WRONG_TYPE } from "../../../../protocols/grpc/framing.ts";
 import { GrpcStream, type StreamUser } from "../../../../protocols/grpc/stream.ts";
 import { resume, type Steps } from "../contract.ts";
-import { Backlog, NOT_READ } from "../vu/backlog.ts";
 import { inContext } from "../vu/metric-context.ts";
 import type { TagSet } from "../vu/tags.ts";
 import { type Channel, ChannelCall } from "./channel.ts";
@@ -19,6 +20,10 @@ import { bytesOf, errorOf, type GrpcError, textOf } from "./response.ts";
 
 type Listener = (value: unknown, metadata: { readonly ts: number }) => unknown;
 
+/** The stream stops reading while this much waits for its listeners. Higher values would take more memory. */
+const MAX_UNREAD_MESSAGES = 1000;
+const MAX_UNREAD_BYTES = 1024 * 1024;
+
 const NO_BODY = Buffer.alloc(0);
 const CLOSED: GrpcError = { code: numberOfCode("UNKNOWN"), message: "canceled by client (k6)", details: [] };
 
@@ -29,8 +34,10 @@ export class ScriptStream extends ChannelCall implements StreamUser {
   #queue: Buffer[] = [];
   #taken = 0;
   #queuedBytes = 0;
-  readonly #backlog = new Backlog();
-  #isStuck = false;
+  readonly #backlog = new WriteBacklog();
+  /** The messages that wait for their listeners, because the VU is in a blocking call. */
+  #unread = 0;
+  #unreadBytes = 0;
   #isEnded = false;
   #stream: GrpcStream | null = null;
   /** The error with which the client ended the stream early, or null if it has not done so. */
@@ -52,6 +59,10 @@ export class ScriptStream extends ChannelCall implements StreamUser {
     return this.sink!.series!;
   }
 
+  get awaitsReply(): boolean {
+    return this.#isEnded && !this.#rpc.responseStream;
+  }
+
   on(event: unknown, listener: unknown): void {
     if (typeof listener !== "function")
       throw new TypeError(`handler for "${String(event)}" event isn't a callable function`);
@@ -71,9 +82,10 @@ export class ScriptStream extends ChannelCall implements StreamUser {
     }
     if (bytes.length - PREFIX_BYTES > this.channel.params.maxSendBytes)
       return this.#fail({ code: numberOfCode("RESOURCE_EXHAUSTED"), message: OVER_SEND_LIMIT.reason, details: [] });
-    if (this.#backlog.isStuck(this.#queuedBytes)) {
-      this.#isEnded = this.#isStuck = true;
-      return this.#stream?.cancel("OK");
+    const unsent = this.#backlog.errorAt(this.#queuedBytes);
+    if (unsent !== null) {
+      this.#isEnded = true;
+      return this.#stream?.fail(unsent);
     }
     this.#queuedBytes += bytes.length;
     this.#queue.push(bytes);
@@ -110,12 +122,23 @@ export class ScriptStream extends ChannelCall implements StreamUser {
     } catch {
       return WRONG_TYPE;
     }
-    this.#emit("data", message);
+    const sizeBytes = bytes.length;
+    this.#unread++;
+    this.#unreadBytes += sizeBytes;
+    this.#emit("data", message, () => this.#onRead(sizeBytes));
+    if (this.#unread >= MAX_UNREAD_MESSAGES || this.#unreadBytes > threadBudget.unreadBytesWithin(MAX_UNREAD_BYTES))
+      this.#stream!.isPaused = true;
     return null;
   }
 
+  #onRead(sizeBytes: number): void {
+    const stream = this.#stream!;
+    this.#unreadBytes -= sizeBytes;
+    if (--this.#unread === 0 && stream.isPaused) this.channel.vu.loop.later(() => stream.readOn());
+  }
+
   result(): Buffer | ErrorDetail {
-    return this.#isStuck ? NOT_READ : NO_BODY;
+    return NO_BODY;
   }
 
   protected override open(request: PreparedRequest, nowMs?: number): Call {
@@ -145,10 +168,13 @@ export class ScriptStream extends ChannelCall implements StreamUser {
     this.#stream?.cancel("CANCELLED");
   }
 
-  #emit(event: string, value: unknown): void {
+  #emit(event: string, value: unknown, onTurn?: () => void): void {
     if (this.isStale) return;
     const ts = Math.floor(Date.now() / 1000);
-    this.channel.vu.loop.call(() => resume(callAll(this.#listeners.get(event)!, value, { ts })));
+    this.channel.vu.loop.call(() => {
+      onTurn?.();
+      return resume(callAll(this.#listeners.get(event)!, value, { ts }));
+    });
   }
 
   #warn(text: string): void {

@@ -67,7 +67,7 @@ class RateLimit {
 /** Returns the fraction of the run's planned VUs that belong to `stripe`, one thread's part of the load. */
 export function shareOf(plan: Plan, stripe: Stripe, elapsedMs: number): number {
   let [own, all] = [0, 0];
-  for (const [scenario, { executor, startTimeMs }] of plan.scenarios.entries()) {
+  for (const [scenario, { executor, startTimeMs, firstPlace }] of plan.scenarios.entries()) {
     const sinceMs = Math.max(0, elapsedMs) - startTimeMs;
     if (sinceMs < 0 || sinceMs >= executorDurationMs(executor)) continue;
     const vus = hasVuTime(executor) ? vusAt(executor, sinceMs) : plannedVus(executor);
@@ -75,7 +75,7 @@ export function shareOf(plan: Plan, stripe: Stripe, elapsedMs: number): number {
     const turns = turnsOf(plan, scenario);
     if (turns !== null) own += vusIn(stripe, turns).length;
     // Otherwise every thread has arrivals even if there are few VUs, so use its fraction of the load.
-    else own += "curve" in executor ? (vus * stripe.width) / CIRCLE : ownedBelow(stripe, vus);
+    else own += "curve" in executor ? (vus * stripe.width) / CIRCLE : ownedBelow(stripe, vus, firstPlace);
   }
   return all === 0 ? 0 : own / all;
 }

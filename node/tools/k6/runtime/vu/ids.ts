@@ -1,6 +1,6 @@
 // Assigns the `__VU` ids of a script's VUs, and reports which scenarios use each id.
 
-import { blocksOf, type IdBlock, overlap, plannedVus, vuIdsOf } from "../../../../plan/schedule/vu-ids.ts";
+import { type IdBlock, idBlocksOf, overlap, vuIdsOf } from "../../../../plan/schedule/vu-ids.ts";
 import type { Plan, Scenario } from "../../../../plan/types.ts";
 
 /** Identifies a VU by the index of its scenario and its number within that scenario. */
@@ -28,8 +28,9 @@ export class VuIds {
   constructor({ scenarios }: Pick<Plan, "scenarios">) {
     this.#scenarios = scenarios;
     this.#unplanned = scenarios.map((_, scenario) => vuIdsOf({ scenarios }, scenario));
-    const blocks = blocksOf(scenarios).sort((a, b) => a.of.startTimeMs - b.of.startTimeMs);
-    const needed = Math.max(...scenarios.map((scenario) => neededAtStartOf(scenario, scenarios)));
+    const { initial, spare } = idBlocksOf(scenarios);
+    const blocks = initial.toSorted((a, b) => a.of.startTimeMs - b.of.startTimeMs);
+    const needed = Math.max(...scenarios.map((scenario) => neededAtStartOf(scenario, blocks)));
     for (const block of blocks) {
       const taken = [...blocks, ...this.#pieces].filter(({ of }) => of === block.of || overlap(of, block.of));
       let { end } = block;
@@ -40,6 +41,7 @@ export class VuIds {
         this.#pieces.push({ of: block.of, first, end: first + count, firstVu: end - block.first });
       }
       this.#pieces.push({ ...block, end, firstVu: 0 });
+      this.#pieces.push({ ...spare[scenarios.indexOf(block.of)]!, firstVu: block.end - block.first });
     }
   }
 
@@ -69,9 +71,9 @@ export class VuIds {
   }
 }
 
-function neededAtStartOf(scenario: Scenario, scenarios: readonly Scenario[]): number {
-  const running = scenarios.filter((each) => each.startTimeMs <= scenario.startTimeMs && overlap(each, scenario));
-  return running.reduce((sum, { executor }) => sum + plannedVus(executor), 0);
+function neededAtStartOf(scenario: Scenario, blocks: readonly IdBlock[]): number {
+  const running = blocks.filter(({ of }) => of.startTimeMs <= scenario.startTimeMs && overlap(of, scenario));
+  return running.reduce((sum, { first, end }) => sum + end - first, 0);
 }
 
 function* gapsBelow(limit: number, taken: readonly IdBlock[]): Generator<[first: number, end: number]> {

@@ -4,7 +4,7 @@
 export const MAX_CUSTOM_METRICS = 1000;
 
 /**
- * A scenario caches this many tag sets per thread, at about 1 kB each. After that, new tag values become `__other__`.
+ * A scenario caches this many tag sets per thread, at about 1 kB each. After that, further ids become `__other__`.
  * The limit exceeds MAX_SERIES, because adding tags one at a time also creates the intermediate sets.
  */
 export const MAX_TAG_SETS = 20_000;

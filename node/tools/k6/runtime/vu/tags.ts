@@ -8,6 +8,7 @@ import type { Observer } from "../../../../engine/session/observer.ts";
 import type { Operation } from "../../../../engine/session/operation.ts";
 import { ENDPOINT, selectedTags } from "../../../../metrics/series/endpoints.ts";
 import { CHECKS, OTHER, type SeriesType, type Tag } from "../../../../metrics/series/series.ts";
+import { TagValues } from "../../../../metrics/series/tag-values.ts";
 import { maskUrl } from "../../../../plan/syntax/secrets.ts";
 import type { Threshold } from "../../../../plan/types.ts";
 import { MAX_TAG_SETS } from "./limits.ts";
@@ -19,6 +20,7 @@ export class TagTable {
   readonly #code: string;
   readonly #selected = new Map<string, Set<string>>();
   readonly #metricsByAllTags: ReadonlySet<string>;
+  readonly #values = new TagValues();
   readonly #urls = new UrlNames();
   readonly #sets = new Map<string, TagSet>();
   /** Counts the results that `TagSet.with` has cached. This can exceed `#sets.size`, as masking merges tag values. */
@@ -38,9 +40,16 @@ export class TagTable {
       this.#selected.set(name, (this.#selected.get(name) ?? new Set<string>()).add(value));
   }
 
-  /** True once the table is full, after which new tag values are replaced with `__other__`. */
+  /** True once the table is full, after which a tag with too many values gets no new ones. */
   get isFull(): boolean {
     return this.#entries >= MAX_TAG_SETS;
+  }
+
+  /** Counts a tag's value, and returns false if it must become `__other__`. Tags with few values get more room. */
+  keeps(name: string, value: string): boolean {
+    this.#values.add(name, value);
+    const maxEntries = this.#values.hasTooMany(name) ? MAX_TAG_SETS : 1.5 * MAX_TAG_SETS;
+    return this.#entries < maxEntries || this.isReserved(name, value);
   }
 
   /** Counts a new cache entry. Returns false above twice `MAX_TAG_SETS`, which happens only if tag names are generated. */
@@ -147,7 +156,7 @@ export class TagSet {
 
   #link(name: string, value: string): TagSet {
     const { table } = this;
-    const isKept = value === "" || value === OTHER || !table.isFull || table.isReserved(name, value);
+    const isKept = value === "" || value === OTHER || table.keeps(name, value);
     if (!isKept) return this.with(name, OTHER);
     const others = this.tags.filter((tag) => tag.name !== name);
     const set = table.setOf(value === "" ? others : [...others, table.tagOf(name, value)]);

@@ -6,14 +6,14 @@ import type { Exchange } from "../../../../engine/base/driver.ts";
 import { errorDetail } from "../../../../engine/base/error-details.ts";
 import type { Waiter } from "../../../../engine/base/gate.ts";
 import { receivedMs } from "../../../../engine/base/receive-times.ts";
+import { threadBudget } from "../../../../engine/base/thread-budget.ts";
 import type { Caller } from "../../../../engine/session/call.ts";
 import type { Closure, Connection } from "../../../../protocols/ws/connection.ts";
 import type { Adopter } from "../../../../protocols/ws/driver.ts";
 import { CODES } from "../../../../protocols/ws/frames.ts";
-import { MAX_UNREAD_MESSAGES } from "../../../../protocols/ws/limits.ts";
+import { MAX_UNREAD_BYTES, MAX_UNREAD_MESSAGES } from "../../../../protocols/ws/limits.ts";
 import { failureOf, InvalidRequest } from "../http/errors.ts";
 import { type ParsedUrl, parseUrl } from "../http/url.ts";
-import { Backlog, NOT_READ } from "../vu/backlog.ts";
 import type { TagSet } from "../vu/tags.ts";
 import type { Vu } from "../vu/vu.ts";
 import { HandshakeOperation } from "./operation.ts";
@@ -37,7 +37,6 @@ export class Link implements Caller, Adopter, Waiter {
   exchange: Exchange | null = null;
   /** Once this is true, the link sends and reports nothing. */
   isEnded = false;
-  readonly #backlog = new Backlog();
   readonly #vu: Vu;
   readonly #onEvent: () => void;
   readonly #startMs = monotonicMs();
@@ -52,6 +51,7 @@ export class Link implements Caller, Adopter, Waiter {
   #pings: Map<string, number> | null = null;
   #pingCount = 0;
   #isPaused = false;
+  #unreadBytes = 0;
 
   /** `onEvent` is called when an event is queued for `next`, when postponed writes are sent, and when the link ends. */
   constructor(vu: Vu, url: string, tags: TagSet, onEvent: () => void) {
@@ -100,12 +100,19 @@ export class Link implements Caller, Adopter, Waiter {
 
   next(): LinkEvent | undefined {
     if (this.#isPaused && this.#events.length <= 1) this.#connection!.setPaused((this.#isPaused = false));
-    return this.#events.shift();
+    const event = this.#events.shift();
+    this.#unreadBytes -= sizeOf(event);
+    return event;
   }
 
   push(event: LinkEvent): void {
     if (this.isEnded) return;
-    if (this.#events.push(event) >= MAX_UNREAD_MESSAGES) this.#connection?.setPaused((this.#isPaused = true));
+    this.#unreadBytes += sizeOf(event);
+    if (
+      this.#events.push(event) >= MAX_UNREAD_MESSAGES ||
+      this.#unreadBytes > threadBudget.unreadBytesWithin(MAX_UNREAD_BYTES)
+    )
+      this.#connection?.setPaused((this.#isPaused = true));
     this.#onEvent();
   }
 
@@ -154,6 +161,10 @@ export class Link implements Caller, Adopter, Waiter {
     this.#release = release;
   }
 
+  onOverdue(): void {
+    this.#recordHandshake(monotonicMs());
+  }
+
   onCapture(): void {}
 
   onDone(_endMs: number, exchange?: Exchange): void {
@@ -191,10 +202,15 @@ export class Link implements Caller, Adopter, Waiter {
 
   /** Reports the handshake's result asynchronously, or a loop that retries instant failures would block the thread. */
   #settle(event: LinkEvent): void {
-    this.#tags.table.recorder.add(this.#tags.slotOf("ws_sessions", "counter"), 1);
-    this.#observe("ws_connecting", Math.max(0, receivedMs() - this.#startMs));
+    this.#recordHandshake(receivedMs());
     this.#events.push(event);
     this.#vu.loop.later(this.#onEvent);
+  }
+
+  #recordHandshake(endMs: number): void {
+    this.#tags.table.recorder.add(this.#tags.slotOf("ws_sessions", "counter"), 1);
+    // An attempt that the agent gave up at once would make the target look fast.
+    if (this.exchange?.error !== "generator") this.#observe("ws_connecting", Math.max(0, endMs - this.#startMs));
   }
 
   #mayWrite(): boolean {
@@ -210,10 +226,6 @@ export class Link implements Caller, Adopter, Waiter {
   #send(payload: string | Uint8Array): void {
     this.count("ws_msgs_sent");
     if (this.#connection!.state !== "open") return;
-    if (this.#backlog.isStuck(this.backlogBytes)) {
-      this.#connection!.leave(CODES.GOING_AWAY);
-      return this.onClosed({ code: CODES.ABNORMAL, reason: "", error: NOT_READ });
-    }
     this.#connection!.send(payload, typeof payload === "string");
     this.#recordTraffic();
   }
@@ -235,6 +247,11 @@ export class Link implements Caller, Adopter, Waiter {
     this.#operation.series.traffic(connection.bytesSent, connection.bytesReceived);
     connection.bytesSent = connection.bytesReceived = 0;
   }
+}
+
+function sizeOf(event: LinkEvent | undefined): number {
+  if (event?.type !== "message") return 0;
+  return typeof event.data === "string" ? event.data.length : event.data.byteLength;
 }
 
 /** Parses a ws: or wss: URL as its http: or https: equivalent. Returns null if k6 would reject it. */

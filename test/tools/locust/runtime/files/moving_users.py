@@ -34,7 +34,7 @@ environment = Environment(user_classes=[Holder])
 environment.create_local_runner()
 loaded = SimpleNamespace(environment=environment, all_classes={"Holder": Holder})
 runner = AgentRunner(loaded, Results(), {"settings": {}, "index": 0})
-runner._is_leased = True
+runner._take({"kind": "lease", "untilMs": float("inf")})
 halves = [{"low": low, "width": CIRCLE // 2} for low in (0, CIRCLE // 2)]
 runner._deals = deals = [(WHOLE, halves)] if sys.argv[1] == "dealt" else []
 gevent.spawn(runner._report_holds)

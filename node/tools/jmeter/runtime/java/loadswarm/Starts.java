@@ -4,6 +4,7 @@ package loadswarm;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import java.util.*;
+import org.apache.jmeter.util.JMeterUtils;
 
 final class Starts {
   /** Starts are fetched at least this long before they are due, and at most twice as long. A crash loses those. */
@@ -14,6 +15,9 @@ final class Starts {
   private final Group group;
   private final Deque<Double> timesMs = new ArrayDeque<>();
   private final Deque<JsonNode> numbers = new ArrayDeque<>();
+  /** The value of --late-limit (plan/format.ts), or null. */
+  private final Double lateLimitMs =
+      Optional.ofNullable(JMeterUtils.getProperty("loadswarm.lateLimitMs")).map(Double::valueOf).orElse(null);
   private long next;
   private boolean isAsking;
   private double limitMs;
@@ -49,7 +53,7 @@ final class Starts {
     isAsking = true;
     Link.send(Link.object("kind", "upcoming", "pool", group.firstPool, "first", next - upcoming.size(),
         "timesMs", upcoming, "peakRate", group.schedule.peakRate, "spare", numbers.size() - timesMs.size(),
-        "wasDelayed", nowMs < delayedAtMs + 1000));
+        "wasDelayed", nowMs < delayedAtMs + 1000, "lateLimitMs", lateLimitMs));
   }
 
   void giveBack() {

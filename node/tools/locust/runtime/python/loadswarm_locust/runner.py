@@ -31,9 +31,6 @@ from .users import Users, logger, note_start_error, note_unhandled
 #: Results are sent to the agent at this interval, and double as a heartbeat. The interval divides one second evenly,
 #: so no batch spans two seconds.
 BATCH_SECONDS = 0.25
-#: An expired lease (permission to send load) is checked again after this long. If the process has stalled, a renewal
-#: may still be waiting in the pipe.
-LEASE_RECHECK_SECONDS = 0.01
 #: Other greenlets get a turn after this many users have started.
 USERS_PER_TURN = 100
 #: The users that have ended after they moved are reported at most this often.
@@ -79,17 +76,15 @@ class AgentRunner:
         self._wanted: Any = None
         #: The swarm's user count and this process's part of it (`stripe`) when the running users were chosen.
         self._applied: Any = {"total": 0, "stripe": None, "deals": [], "sinceMs": 0}
-        #: True while some users of this process cannot start, because they may still be running elsewhere.
+        #: True while some users of this process cannot start, because it has no lease or they may run elsewhere.
         self._is_waiting = False
         self._deals: list[Any] = []
         self._spawned = None
         self._own_state: OwnState | None = None
         self._changed = Event()
-        self._renewed = Event()
         self._ending = Event()
         self._ended = Event()
         self._lease_until = -math.inf
-        self._is_leased = False
         self._start = time.monotonic()
         self._batch_at, self._busy = self._start, _busy_seconds()
         self._has_started = False
@@ -117,7 +112,7 @@ class AgentRunner:
         if self._results.uses:
             self._results.uses.end_loading()
         pipe.send({"kind": "ready", "hosts": hosts, "atMs": 1000 * time.monotonic()})
-        reporter, *_ = map(gevent.spawn, (self._report, self._obey, self._watch_lease, self._report_holds))
+        reporter, *_ = map(gevent.spawn, (self._report, self._obey, self._report_holds))
         driver = gevent.spawn(self._drive)
         self._ending.wait()
         driver.kill()
@@ -135,7 +130,11 @@ class AgentRunner:
     def _take(self, command: dict[str, Any]) -> None:
         if command["kind"] == "lease":
             self._lease_until = command["untilMs"] / 1000
-            self._renewed.set()
+            if self._users.lease.is_valid():
+                self._users.lease.renew(self._lease_until)
+            else:
+                # The users that have moved since the lapse must be stopped before the others go on.
+                self._changed.set()
         elif command["kind"] == "users":
             self._wanted, self._start = command, command["startMs"] / 1000
             self._changed.set()
@@ -152,18 +151,6 @@ class AgentRunner:
         if not self._ending.is_set():
             self._last_timeout_seconds = timeout_seconds
             self._ending.set()
-
-    def _watch_lease(self) -> None:
-        while True:
-            left = self._lease_until - time.monotonic()
-            if left <= 0 and self._is_leased:
-                gevent.sleep(LEASE_RECHECK_SECONDS)
-                left = self._lease_until - time.monotonic()
-            if (left > 0) != self._is_leased:
-                self._is_leased = left > 0
-                self._changed.set()
-            self._renewed.clear()
-            self._renewed.wait(left if left > 0 else None)
 
     def _drive(self) -> None:
         try:
@@ -203,7 +190,7 @@ class AgentRunner:
         # A file with a master of the kind `data` divides its data itself.
         if self._own_state is None and wanted["stripe"]["width"] < CIRCLE and self._settings.get("master") != "data":
             self._own_state = OwnState()
-        total = wanted["total"] if self._is_leased else 0
+        total = wanted["total"]
         stripe, deals = wanted["stripe"], self._deals
         is_same_share = stripe == before["stripe"] and deals == before["deals"]
         self._applied = {**wanted, "total": total, "deals": deals}
@@ -212,11 +199,13 @@ class AgentRunner:
             # A worker has quit, and the workers that are dealt its users start them without waiting.
             dealt = [k for k in [*lost, *users.moving] if position_of(k, deals) != position_of(k, before["deals"])]
             users.stop(dealt, 0)
+            if not is_same_share and not users.lease.is_valid():
+                # Other agents may have started these users already, so they cannot finish their tasks here.
+                users.stop([*lost, *users.moving], 0)
             users.move([k for k in lost if k < total and k in users.running])
-            gone = [k for k in [*lost, *users.moving] if k >= total]
-            # Without a lease, other agents start these users without waiting, so they get no stop timeout.
-            users.stop([k for k in gone if k < wanted["total"]], 0)
-            users.stop([k for k in gone if k >= wanted["total"]], self._timeout_seconds())
+            users.stop([k for k in [*lost, *users.moving] if k >= total], self._timeout_seconds())
+        users.lease.renew(self._lease_until)
+        is_leased = users.lease.is_valid()
         if wanted["sinceMs"] != before["sinceMs"] or not is_same_share:
             users.has_ended.set()
         classes = self._mix.classes(total, wanted["layers"])
@@ -227,6 +216,7 @@ class AgentRunner:
         self._runner.target_user_count = self._target_count(wanted["target"], len(users.running) + len(new))
         held = {place for vus in wanted["held"] for place in vus} | {place_of(k, deals) for k in users.moving}
         free = [k for k in new if place_of(k, deals) not in held and holds(wanted["open"], position_of(k, deals))]
+        free = free if is_leased else []
         self._is_waiting = len(free) < len(new)
         for count, k in enumerate(free, 1):
             if self._environment.host:
@@ -236,7 +226,7 @@ class AgentRunner:
                 gevent.sleep(0.001)
         if wanted["spawned"] is None:
             self._runner.state = STATE_SPAWNING
-        elif self._is_leased and wanted["spawned"] != self._spawned:
+        elif is_leased and wanted["spawned"] != self._spawned:
             self._spawned = wanted["spawned"]
             self._complete_spawning(total)
 

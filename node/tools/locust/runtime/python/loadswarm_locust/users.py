@@ -16,6 +16,7 @@ from locust.stats import StatsError
 from locust.user.task import LOCUST_STATE_STOPPING, LOCUST_STATE_WAITING
 
 from . import pipe
+from .lease import Lease
 from .results import Results
 
 #: A user that is stopped during a request gets this long to finish it, so that our count matches the target's.
@@ -68,11 +69,26 @@ class Users:
         self._own: set[Any] = set()
         self._stopping = Group()
         self._alive_at = 0.0
+        self.lease = Lease(self._needs_lease)
+        self.lease.install()
         self._listen()
+
+    def _user_of(self, greenlet: Any) -> Any:
+        """Returns the greenlet of the user that is or has spawned this one, or None."""
+        while greenlet is not None and greenlet not in self._own:
+            spawner = getattr(greenlet, "spawning_greenlet", None)
+            greenlet = spawner() if spawner else None
+        return greenlet
+
+    def _needs_lease(self, greenlet: Any) -> bool:
+        """A user that has been stopped needs no lease, so that it can run `on_stop` and end."""
+        user = self._user_of(greenlet)
+        return user is not None and (user not in self.ending or self.ending[user] in self.moving)
 
     def _listen(self) -> None:
         events, results, finishing, since = self._environment.events, self._results, self._finishing, self._since
         stalls = results.stalls
+        wait_for_lease = self.lease.wait
 
         def on_request(
             request_type: Any,
@@ -98,6 +114,8 @@ class Users:
                 stalls.on_request(now, response_time)
             if now > self._alive_at:
                 self._say_alive()
+            # A client that is written in C can wait nowhere else within a task.
+            wait_for_lease()
 
         def on_failure(exception: Any, **rest: Any) -> None:
             on_request(exception=exception or repr(exception), **rest)
@@ -118,6 +136,11 @@ class Users:
         self._end_if_finishing = end_if_finishing
         events.user_error.add_listener(results.exception)
         locust_wait = TaskSet.wait
+        locust_sleep = TaskSet._sleep
+
+        def sleep(task_set: Any, seconds: float) -> None:
+            locust_sleep(task_set, seconds)
+            wait_for_lease()
 
         def wait(task_set: Any) -> None:
             if finishing:
@@ -132,6 +155,7 @@ class Users:
                 self._say_alive()
 
         TaskSet.wait = wait
+        TaskSet._sleep = sleep
 
     def _say_alive(self) -> None:
         self._alive_at = perf_counter() + ALIVE_SECONDS
@@ -171,6 +195,10 @@ class Users:
 
     def stop(self, numbers: list[int], timeout_seconds: float) -> None:
         """Stops users without blocking. As in Locust, a user gets the timeout for its task, then runs `on_stop`."""
+        if not numbers:
+            return
+        if not self.lease.is_valid():
+            timeout_seconds = 0
         busy = []
         for number in numbers:
             user = self.running.pop(number, None) or self.moving.pop(number, None)
@@ -189,6 +217,7 @@ class Users:
             self._stopping.spawn(self._cut_short_after, busy, timeout_seconds)
         else:
             self._cut_short(busy)
+        self.lease.wake()
 
     def move(self, numbers: list[int]) -> None:
         """Stops users after their current task, however long it takes."""
@@ -213,9 +242,10 @@ class Users:
             self._cut_short(late)
 
     def _cut_short(self, greenlets: list[Any]) -> None:
-        """Interrupts sleeping users immediately, and other users after their current request."""
+        """Interrupts users that sleep or wait for the lease immediately, and others after their current request."""
+        suspended = {self._user_of(each) for each in self.lease.waiting}
         for greenlet in greenlets:
-            if greenlet.gr_frame is not None and greenlet.gr_frame.f_code.co_name == "sleep":
+            if greenlet in suspended or (greenlet.gr_frame is not None and greenlet.gr_frame.f_code.co_name == "sleep"):
                 self._interrupt(greenlet)
             else:
                 self._finishing.add(greenlet)

@@ -4,7 +4,9 @@ import { executorDurationMs } from "../../plan/schedule/duration.ts";
 import type { Assignment } from "../../plan/schedule/schedule.ts";
 import { CIRCLE } from "../../plan/schedule/stripe.ts";
 import type { Plan, Scenario } from "../../plan/types.ts";
-import { MAX_IN_FLIGHT_PER_WORKER } from "../limits.ts";
+import { isOverTls } from "../base/hosts.ts";
+import { TLS_KIB } from "../budget/sizes.ts";
+import { MAX_IN_FLIGHT_PER_WORKER, MIN_HELD } from "../limits.ts";
 
 /** Returns a warning if the plan's VUs exceed what `loadThreads` threads can run at once, and otherwise null. */
 export function vuLimitWarning(plan: Plan, loadThreads: number): string | null {
@@ -18,20 +20,34 @@ export function vuLimitWarning(plan: Plan, loadThreads: number): string | null {
   );
 }
 
-/** VUs that need less than this together fit any agent, so their memory is neither measured nor checked. */
+/** VUs that need less than this together fit any usual agent, so a rough measurement of them is enough. */
 export const MIN_CHECKED_BYTES = 128 * 2 ** 20;
 
-/** Returns a warning if this agent's part of the VUs, of `vuBytes` each, needs more memory than `freeBytes` returns. */
-export function memoryWarning({ plan, segments }: Assignment, vuBytes: number, freeBytes: () => number): string | null {
-  const vus = Math.ceil((peakVus(plan, true) * (segments.at(-1)?.stripe.width ?? 0)) / CIRCLE);
-  if (vus * vuBytes <= MIN_CHECKED_BYTES || vus * vuBytes <= freeBytes()) return null;
-  const [count, needed, free] = [vus, (vus * vuBytes) / 2 ** 20, Math.max(0, freeBytes()) / 2 ** 20].map((number) =>
+/** Returns a warning if this agent's part of the VUs, of `vuBytes` each, needs more memory than `freeBytes`. */
+export function memoryWarning(assignment: Assignment, vuBytes: number, freeBytes: number): string | null {
+  const vus = ownVus(assignment);
+  if ((vus <= MIN_HELD && vus * vuBytes <= MIN_CHECKED_BYTES) || vus * vuBytes <= freeBytes) return null;
+  const [count, needed, free] = [vus, (vus * vuBytes) / 2 ** 20, Math.max(0, freeBytes) / 2 ** 20].map((number) =>
     Math.round(number).toLocaleString("en"),
   );
   return (
     `this agent's ${count} VUs will need about ${needed} MiB of memory, but only ${free} MiB are left for them; ` +
     "use more agents or give them more memory"
   );
+}
+
+/** Returns a warning if this agent's part of the VUs cannot have a connection each. */
+export function connectionsWarning(assignment: Assignment, maxConnections: number): string | null {
+  const vus = ownVus(assignment);
+  if (vus <= maxConnections) return null;
+  return (
+    `this agent has ${vus.toLocaleString("en")} VUs, but file descriptors for ${maxConnections.toLocaleString("en")} ` +
+    "connections; if each VU needs one, raise ulimit -n or use more agents"
+  );
+}
+
+function ownVus({ plan, segments }: Assignment): number {
+  return Math.ceil((peakVus(plan, true) * (segments.at(-1)?.stripe.width ?? 0)) / CIRCLE);
 }
 
 /** Returns the least number of load threads that can hold the plan's VUs. */
@@ -79,4 +95,9 @@ function vusAt(course: readonly Point[], atMs: number, side: "before" | "after")
   if (next <= 0) return 0;
   const [from, to] = [course[next - 1]!, course[next]!];
   return from.vus + ((to.vus - from.vus) * (atMs - from.atMs)) / (to.atMs - from.atMs);
+}
+
+/** Returns what TLS adds to each connection of a test. Code may build its URLs as it runs, and is then taken to use TLS. */
+export function tlsKiBOf({ targets }: Pick<Plan, "targets">): number {
+  return targets.length === 0 || targets.some((target) => isOverTls(new URL(target))) ? TLS_KIB : 0;
 }

@@ -1,0 +1,58 @@
+// The model of what an agent costs, which the agent, `plan-capacity`, `up` and the chart share. Each tool's row.ts adds
+// what its runs and VUs cost, and docs/sizing.md says how the figures were measured.
+
+export const MIB = 2 ** 20;
+
+/** The resident memory of an agent without its load threads, and that of one such thread without VUs. */
+export const AGENT_MIB = 160;
+const THREAD_MIB = 28;
+
+/** A connection with its request, and what TLS adds to that, mostly for the buffers of OpenSSL and Node. */
+export const CONNECTION_KIB = 10;
+export const TLS_KIB = 48;
+
+/** The descriptors that Node and the kernel's timestamps need in a process, and in each of its load threads. */
+const PROCESS_FILES = 32;
+const THREAD_FILES = 12;
+
+/** Up to this many descriptors, and a quarter of a low limit, are kept for the mesh, the API and the reports. */
+const MAX_RESERVED_FILES = 256;
+
+export interface Limits {
+  readonly memoryBytes: number;
+  readonly files: number;
+}
+
+/** Returns the least that so many load threads need. A thread is useful only if as much again is left for its VUs. */
+export function minLimitsFor(threads: number): Limits {
+  return {
+    memoryBytes: (AGENT_MIB + 2 * THREAD_MIB * threads) * MIB,
+    files: 2 * (PROCESS_FILES + THREAD_FILES * threads),
+  };
+}
+
+/** Returns how many of the wanted load threads fit the limits, which may be none. */
+export function threadsWithin({ memoryBytes, files }: Limits, wanted: number): number {
+  const fits = (least: Limits): boolean => least.memoryBytes <= memoryBytes && least.files <= files;
+  let threads = wanted;
+  while (threads > 0 && !fits(minLimitsFor(threads))) threads--;
+  return threads;
+}
+
+/** Returns the connections to targets that a process with so many load threads may have open. */
+export function connectionsWithin(files: number, threads: number): number {
+  return files - Math.min(MAX_RESERVED_FILES, Math.ceil(files / 4)) - PROCESS_FILES - THREAD_FILES * threads;
+}
+
+/** Returns the memory that a pod gets by default. Each further core has room for its thread and 1,000 VUs with TLS. */
+export function defaultMemoryMiB(cores: number): number {
+  return 768 + 128 * Math.max(2, Math.ceil(cores));
+}
+
+/**
+ * Returns the memory that no test may use. It holds the program's code, and what is allocated between two measurements,
+ * which grows with the threads. A fixed fraction would waste gigabytes of a large machine.
+ */
+export function reserveBytesOf(limitBytes: number, threads: number): number {
+  return Math.min(limitBytes / 16, Math.max(64, 8 * threads) * MIB);
+}

@@ -1,0 +1,76 @@
+"""Makes users wait while this process has no lease (permission to send load), so that they keep their state."""
+
+from __future__ import annotations
+
+import math
+import socket
+import ssl
+import sys
+from functools import wraps
+from time import monotonic
+from typing import Any, Callable
+
+from gevent import getcurrent
+from gevent.event import Event
+from locust.clients import HttpSession
+
+
+class Lease:
+    def __init__(self, is_needed_by: Callable[[Any], bool]) -> None:
+        #: The greenlets that wait for a renewal.
+        self.waiting: set[Any] = set()
+        self._is_needed_by = is_needed_by
+        self._until = -math.inf
+        self._changed = Event()
+
+    def install(self) -> None:
+        """Locust's clients wait before they start to time a request. Other clients wait when they write to a socket."""
+        self._wait_before(HttpSession, "request")
+        if fast := sys.modules.get("locust.contrib.fasthttp"):
+            self._wait_before(fast.FastHttpSession, "request")
+        for name in ("connect", "send", "sendall", "sendto"):
+            self._wait_before(socket.socket, name)
+        for name in ("send", "write"):
+            self._wait_before(ssl.SSLSocket, name)
+
+    def is_valid(self) -> bool:
+        return monotonic() < self._until
+
+    def renew(self, until: float) -> None:
+        self._until = until
+        if self.is_valid():
+            self.wake()
+
+    def wake(self) -> None:
+        """Lets each waiting greenlet check again whether it must wait."""
+        changed = self._changed
+        self._changed = Event()
+        changed.set()
+
+    def wait(self) -> None:
+        while monotonic() >= self._until and self._is_needed_by(current := getcurrent()):
+            self.waiting.add(current)
+            try:
+                self._changed.wait()
+            finally:
+                self.waiting.discard(current)
+
+    def _wait_before(self, owner: Any, name: str) -> None:
+        method = getattr(owner, name)
+
+        @wraps(method)
+        def leased(*args: Any, **kwargs: Any) -> Any:
+            # A request that has begun may finish, because the wait would count as the target's time.
+            if monotonic() >= self._until and not _is_nested(sys._getframe()):
+                self.wait()
+            return method(*args, **kwargs)
+
+        setattr(owner, name, leased)
+
+
+def _is_nested(frame: Any) -> bool:
+    """Returns whether the frame's function is also among its callers."""
+    caller = frame.f_back
+    while caller is not None and caller.f_code is not frame.f_code:
+        caller = caller.f_back
+    return caller is not None

@@ -1,0 +1,153 @@
+// Runs a trial on a simulated swarm, and compares what the target received with the model of one k6.
+
+import type { Summary } from "../../node/core/summary-type.ts";
+import { LATE_LIMIT_MS } from "../../node/plan/schedule/late-backlog.ts";
+import type { Executor, Plan } from "../../node/plan/types.ts";
+import { Random } from "../base/random.ts";
+import { vuFindings } from "../checks/vus.ts";
+import { constantRate } from "../world/plan.ts";
+import { EPOCH_MS, World } from "../world/world.ts";
+import { type DurationOf, type RateStep, scheduleOf, startedInLoops, startedOfSchedule } from "./k6.ts";
+import type { Event, Trial } from "./trial.ts";
+
+const MAX_FRACTION = 1.01;
+const MIN_FRACTION = 0.95;
+const GRACEFUL_STOP_MS = 30_000;
+const SETTLE_MS = 4000;
+const CRASH_MS = 1000;
+
+/**
+ * The model's timers are exact, and real ones are not. If an iteration ends within this time of an arrival, that arrival
+ * may or may not get its VU, in k6 too. So the bounds come from the model with iterations that much shorter and longer.
+ */
+const TIMER_MS = 3;
+
+export interface Comparison {
+  readonly sent: number;
+  readonly model: number;
+  /** How long after the planned end the last iteration started. */
+  readonly overrunMs: number;
+  readonly summary: Summary;
+  readonly faults: readonly string[];
+}
+
+export function compare(trial: Trial): Comparison {
+  const { kind, vus, events } = trial;
+  const durationMs = 1000 * trial.seconds;
+  const { world, startMs, steps, summary } = run(trial);
+  const { timesMs, duplicates } = world.target;
+  const sent = timesMs.length;
+  const schedule = scheduleOf(steps, durationMs);
+  const [most, model, fewest] = [-TIMER_MS, 0, TIMER_MS].map((errorMs) => modelOf(trial, schedule, errorMs)) as [
+    number,
+    number,
+    number,
+  ];
+  const overrunMs = Math.round(Math.max(...timesMs) - startMs - durationMs);
+  const pausedMs = events.reduce((sum, event) => sum + (event.kind === "pause" ? event.forMs : 0), 0);
+  const hasCrash = events.some((event) => event.kind === "crash");
+  const { scheduled, started, dropped, lost } = summary.iterations;
+  const accounted = Object.values(dropped).reduce((a, b) => a + b, started + lost);
+  const checks: [isRight: boolean, fault: string][] = [
+    [sent <= MAX_FRACTION * most + vus, `too many: ${sent} were sent, and the model sends ${model}`],
+    [
+      hasCrash || pausedMs > 0 || sent >= MIN_FRACTION * fewest,
+      `too few: ${sent} were sent, and the model sends ${model}`,
+    ],
+    [
+      overrunMs <= maxOverrunMs(trial, pausedMs, steps.at(-1)!.perSecond),
+      `too late: a start ${overrunMs} ms after the end, with ${pausedMs} ms of pauses`,
+    ],
+    [duplicates + vuFindings(world.target, vus, 0, 0).twice === 0, "twice: an iteration or a VU ran twice"],
+    [hasCrash ? started <= sent : started === sent, `ledger: ${started} started, but ${sent} were sent`],
+    [
+      kind === "constant-vus" || (scheduled === schedule.length && accounted === scheduled),
+      `ledger: ${accounted} of ${schedule.length} are accounted for`,
+    ],
+  ];
+  return { sent, model, overrunMs, summary, faults: checks.filter(([isRight]) => !isRight).map(([, fault]) => fault) };
+}
+
+/**
+ * What is still late at the end follows at the planned rate, which takes as long as the pauses did. Ending exactly then
+ * would break one of two guarantees, "never more" or that a short stall loses nothing. So three things add to it:
+ *
+ * - A thread may send only in the turns of its own VUs, for which it waits up to one round of all VUs.
+ * - An arrival waits for a VU that is moving, for an iteration or until a crash is certain.
+ * - A thread keeps its late arrivals when a join takes a part of its turns away.
+ */
+function maxOverrunMs({ kind, agents, vus, iterationMs, events }: Trial, pausedMs: number, lastRate: number): number {
+  const count = (wanted: Event["kind"]): number => events.filter((event) => event.kind === wanted).length;
+  const lateMs = pausedMs + (count("join") + count("leave")) * iterationMs + count("crash") * CRASH_MS;
+  if (kind === "constant-vus" || lateMs === 0) return LATE_LIMIT_MS;
+  return LATE_LIMIT_MS + lateMs * (1 + count("join") / agents) + (1000 * vus) / lastRate;
+}
+
+function modelOf(trial: Trial, schedule: readonly number[], errorMs: number): number {
+  const { kind, seconds, vus } = trial;
+  const durationOf = durationsOf(trial);
+  if (kind === "constant-vus") return startedInLoops(1000 * seconds, vus, durationOf);
+  return startedOfSchedule(schedule, vus, (k, atMs) => durationOf(k, atMs) + errorMs, kind === "connections");
+}
+
+function durationsOf({ seed, iterationMs, jitter, events }: Trial): DurationOf {
+  const slow = events.find((event) => event.kind === "slow");
+  return (k, atMs) => {
+    const factor = slow !== undefined && atMs >= slow.atMs ? slow.factor : 1;
+    return factor * iterationMs * new Random(Math.imul(k + 1, 0x9e3779b1) ^ seed).between(1 - jitter, 1 + jitter);
+  };
+}
+
+function planOf({ kind, rate, seconds, vus, preAllocatedVUs }: Trial): Plan {
+  const plan = constantRate("trial", rate, seconds, GRACEFUL_STOP_MS);
+  const scenario = plan.scenarios[0]!;
+  const limits = {
+    maxVUs: vus,
+    ...(kind === "script" && { preAllocatedVUs }),
+    ...(kind === "connections" && { connections: vus }),
+  };
+  const executor: Executor =
+    kind === "constant-vus" ? { kind, vus, durationMs: 1000 * seconds } : { ...scenario.executor, ...limits };
+  return { ...plan, scenarios: [{ ...scenario, executor }] };
+}
+
+function run(trial: Trial): { world: World; startMs: number; steps: RateStep[]; summary: Summary } {
+  const { seed, threads, rate, events } = trial;
+  const durationOf = durationsOf(trial);
+  let [id, startMs, started] = ["", Number.NaN, 0];
+  const world = new World(seed, {
+    threading: { threads, iterationMs: (atMs) => durationOf(started++, atMs - startMs) },
+    phaseEffect: (_, effect) => {
+      if (effect.kind === "assign") ({ run: id, startAtMs: startMs } = effect.assignment);
+    },
+  });
+  // The agents are in one data centre.
+  world.network.change({ baseMs: 0.25, tailMs: 0.25 });
+  for (let i = 0; i < trial.agents; i++) world.join();
+  world.runFor(SETTLE_MS);
+  world.publish(world.living()[0]!, planOf(trial));
+  // The run is assigned by then, and has not started.
+  world.runFor(1000);
+  const random = new Random(seed);
+  for (const event of events) world.at(startMs - EPOCH_MS + event.atMs, () => apply(event, world, id, threads, random));
+  const lastMs = Math.max(1000 * trial.seconds, ...events.map((one) => one.atMs + ("forMs" in one ? one.forMs : 0)));
+  world.runFor(startMs + lastMs + SETTLE_MS - world.nowMs);
+  for (let s = 0; s < GRACEFUL_STOP_MS / 1000 && world.running().some(({ engine }) => engine.hasRuns); s++)
+    world.runFor(1000);
+  const asked = world.living()[0]!;
+  const reply = world.summary(asked, id);
+  if (reply.kind !== "summary") throw new Error(`the reply was "${reply.kind}" instead of a summary`);
+  const factors = [{ fromMs: 0, factor: 1 }, ...(world.agent(asked).runs.get(id)!.control.scaling?.factors ?? [])];
+  const steps = factors.map(({ fromMs, factor }) => ({ atMs: fromMs, perSecond: factor * rate }));
+  return { world, startMs, steps, summary: reply.summary };
+}
+
+function apply(event: Event, world: World, runId: string, threads: number, random: Random): void {
+  const agent = random.pick(world.living());
+  if (event.kind === "join") world.join();
+  else if (event.kind === "leave" || event.kind === "crash") world[event.kind](agent);
+  else if (event.kind === "scale") world.scale(agent, runId, event.factor, () => {});
+  else if (event.kind !== "pause") return;
+  else if (event.of === "thread") world.pauseThread(agent, Math.floor(random.between(0, threads)), event.forMs);
+  else for (const each of event.of === "agent" ? [agent] : world.living()) world.pause(each, event.forMs);
+}

@@ -1,0 +1,73 @@
+// Draws a test, a swarm and what happens to it from a seed.
+
+import { Random } from "../base/random.ts";
+
+export type Event = { readonly atMs: number } & (
+  | { readonly kind: "join" | "leave" | "crash" }
+  | { readonly kind: "pause"; readonly of: "thread" | "agent" | "swarm"; readonly forMs: number }
+  | { readonly kind: "scale"; readonly factor: number }
+  /** From now on, the target takes this many times as long. */
+  | { readonly kind: "slow"; readonly factor: number }
+);
+
+export interface Trial {
+  readonly seed: number;
+  /** The first three are arrival rates: with preallocated VUs, with `maxVUs` alone, and with `connections`. */
+  readonly kind: "script" | "plan" | "connections" | "constant-vus";
+  readonly agents: number;
+  readonly threads: number;
+  readonly seconds: number;
+  readonly rate: number;
+  readonly vus: number;
+  readonly preAllocatedVUs: number;
+  /** An iteration takes this long, give or take the fraction `jitter`. */
+  readonly iterationMs: number;
+  readonly jitter: number;
+  readonly events: readonly Event[];
+}
+
+/** A longer iteration, made slower, would be interrupted when its agent leaves. */
+const MAX_ITERATION_MS = 1900;
+
+export function trialOf(seed: number): Trial {
+  const random = new Random(seed ^ 0x6b36);
+  const scaleFree = (low: number, high: number): number => low * (high / low) ** random.next();
+  const kind = random.pick(["script", "script", "script", "plan", "connections", "constant-vus"] as const);
+  const agents = random.pick([1, 1, 3, 4, 5]);
+  const seconds = random.pick([10, 15, 20]);
+  const rate = Math.round(scaleFree(5, 300));
+  const vus = Math.round(scaleFree(1, 80));
+  // The VUs are between a fifth and five times as many as the rate needs.
+  const iterationMs = Math.min(MAX_ITERATION_MS, Math.max(20, (scaleFree(0.2, 5) * 1000 * vus) / rate));
+  const some = (counts: readonly number[], make: (atMs: number) => Event): Event[] =>
+    Array.from({ length: random.pick(counts) }, () => make(Math.round(random.between(0, 1000 * seconds))));
+  const pauses = some([0, 0, 0, 1, 1, 2, 8], (atMs) => {
+    const of = random.pick(["thread", "agent", "swarm"] as const);
+    return { atMs, kind: "pause", of, forMs: Math.round(scaleFree(30, 2500)) };
+  });
+  const events = [
+    ...pauses,
+    ...some([0, 0, 1, 2], (atMs) => ({ atMs, kind: "join" })),
+    ...some(agents > 1 ? [0, 1] : [0], (atMs) => ({ atMs, kind: random.pick(["leave", "leave", "crash"] as const) })),
+    ...some(kind === "constant-vus" ? [0] : [0, 0, 1], (atMs) => ({
+      atMs,
+      kind: "scale",
+      factor: random.pick([0.25, 0.5, 2]),
+    })),
+    // Nobody can know how fast a target was while nothing was sent to it, so its speed changes only in runs without pauses.
+    ...some(pauses.length > 0 ? [0] : [0, 1], (atMs) => ({ atMs, kind: "slow", factor: random.pick([0.3, 2]) })),
+  ];
+  return {
+    seed,
+    kind,
+    agents,
+    threads: random.pick([1, 2, 4]),
+    seconds,
+    rate,
+    vus,
+    preAllocatedVUs: random.pick([vus, vus, Math.ceil(vus / 4)]),
+    iterationMs,
+    jitter: random.pick([0, 0.1]),
+    events: events.sort((a, b) => a.atMs - b.atMs),
+  };
+}

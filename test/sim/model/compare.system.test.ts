@@ -1,0 +1,70 @@
+// Compares simulated swarms, which run the production engine, with the model of one k6.
+
+import assert from "node:assert/strict";
+import { describe, it } from "node:test";
+import { compare } from "../../../sim/model/compare.ts";
+import { type Trial, trialOf } from "../../../sim/model/trial.ts";
+import { seedsOf } from "../../support/nightly.ts";
+
+const BUSY: Trial = {
+  seed: 1,
+  kind: "script",
+  agents: 1,
+  threads: 2,
+  seconds: 15,
+  rate: 25,
+  vus: 5,
+  preAllocatedVUs: 5,
+  iterationMs: 1010,
+  jitter: 0,
+  events: [],
+};
+
+const pause = (atMs: number, forMs: number) => ({ atMs, kind: "pause", of: "swarm", forMs }) as const;
+
+function checked(change: Partial<Trial>) {
+  const result = compare({ ...BUSY, ...change });
+  assert.deepEqual(result.faults, [], JSON.stringify(change));
+  return result;
+}
+
+for (const seed of seedsOf("1-60", "1-1000")) it(`seed ${seed}`, () => void checked(trialOf(seed)));
+
+describe("VUs that are too few make up nothing, and end on time", () => {
+  const cases = {
+    "after one pause": [pause(5000, 2000)],
+    "after a pause before any iteration has ended": [pause(300, 2000)],
+    "after eight pauses": Array.from({ length: 8 }, (_, i) => pause(2000 + 1500 * i, 300)),
+  };
+  for (const [name, events] of Object.entries(cases))
+    it(name, () => {
+      const { sent, model, overrunMs } = checked({ events });
+      assert.ok(sent <= model && sent >= 60 && overrunMs <= 0, `${sent} of ${model}, until ${overrunMs} ms`);
+    });
+});
+
+describe("VUs that are enough make up all of a pause", () => {
+  for (const kind of ["script", "plan", "connections"] as const)
+    for (const iterationMs of [20, 150])
+      it(`${kind}, with iterations of ${iterationMs} ms`, () => {
+        const events = [pause(3000, 700), pause(14_200, 600)];
+        assert.equal(checked({ kind, iterationMs, agents: 3, events }).sent, 375);
+      });
+});
+
+describe("the ledger is true", () => {
+  it("with one VU on 200 agents", () => {
+    const { sent, summary } = checked({ kind: "plan", agents: 200, threads: 1, seconds: 2, vus: 1 });
+    assert.deepEqual([sent, summary.iterations.dropped.max_vus], [2, 48]);
+  });
+
+  it("with no VUs", () => {
+    assert.equal(checked({ kind: "constant-vus", agents: 3, vus: 0 }).summary.iterations.started, 0);
+  });
+
+  for (const agents of [1, 3])
+    it(`with ${agents} agents and a pause that is longer than the run`, () => {
+      const { sent, summary } = checked({ agents, seconds: 5, iterationMs: 20, events: [pause(990, 40_000)] });
+      assert.deepEqual([sent, summary.iterations.dropped.late + summary.iterations.lost], [25, 100]);
+    });
+});
