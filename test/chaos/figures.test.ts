@@ -64,14 +64,12 @@ describe("recovery", () => {
   const without = (fromMs: number, toMs: number) => log((_, atMs) => (due(fromMs, toMs, atMs) ? [] : [atMs]));
   const halved = log((k, atMs) => (due(3000, 5000, atMs) && k % 2 === 0 ? [] : [atMs]));
   const late = log((_, atMs) => [due(3000, 5000, atMs) ? atMs + 3000 : atMs]);
-  const exchanged = log((k, atMs) => [due(2000, 6000, atMs) && k % 2 === 0 ? atMs + 1000 : atMs]);
   const twiceOfSome = log((k, atMs) => (due(3000, 5000, atMs) ? (k % 2 === 0 ? [] : [atMs, atMs]) : [atMs]));
   const rows = [
     { name: "takes no time in a run that follows the plan", hits: log(), stall: calm, ms: 0, lowest: 1 },
     { name: "takes two seconds after two empty seconds", hits: without(3000, 5000), stall: calm, ms: 1990, lowest: 0 },
     { name: "takes two seconds after two seconds at half the rate", hits: halved, stall: calm, ms: 1970, lowest: 0.5 },
     { name: "does not count late requests", hits: late, stall: calm, ms: 1990, lowest: 0 },
-    { name: "counts an arrival in whose place an older one came", hits: exchanged, stall: calm, ms: 0, lowest: 1 },
     {
       name: "does not count duplicates in place of missing arrivals",
       hits: twiceOfSome,
@@ -101,28 +99,6 @@ describe("recovery", () => {
       assert.deepEqual(recovery(hits, 3000, 9000, SCHEDULE, stall), { ms, lowest });
     });
   }
-
-  it("finds a place for every older request, also if all come 30 ms after their places", () => {
-    const hits = log((_, atMs) => [atMs + (due(2000, 2500, atMs) || due(3000, 3500, atMs) ? 1030 : 0)]);
-    assert.equal(recovery(hits, 3000, 9000, SCHEDULE, calm).lowest, 1);
-  });
-
-  it("lets an older request stand for one arrival only", () => {
-    // For a second only every fifth place is used, by an older request, and all that were due then come 3 s later.
-    const hits = log((k, atMs) => [
-      atMs + (due(4000, 5000, atMs) ? 3000 : due(2000, 3000, atMs) && k % 5 === 0 ? 2000 : 0),
-    ]);
-    assert.equal(recovery(hits, 3000, 9000, SCHEDULE, calm).lowest, 0.2);
-  });
-
-  it("counts an arrival that still waits at the end of the log, if an older one came in its place", () => {
-    const waiting = log((k, atMs) => [atMs > 2000 && k % 2 === 0 ? atMs + 1000 : atMs]).filter(
-      ({ atMs }) => atMs < 9000,
-    );
-    assert.deepEqual(recovery(waiting, 3000, 9000, SCHEDULE, calm), { ms: 0, lowest: 1 });
-    const lacking = waiting.filter(({ k }) => k < 800 || k % 2 === 0);
-    assert.equal(recovery(lacking, 3000, 9000, SCHEDULE, calm).ms, null);
-  });
 
   for (const agents of [8, 12, 20, 40]) {
     it(`is null if the share of one of ${agents} agents is not taken over, however long the rest wait for a core`, () => {

@@ -11,14 +11,6 @@ export const WINDOW_MS = 1000;
 const FULL = 0.99;
 /** A request that arrives more than this long after its due time counts as missing. */
 const ON_TIME_MS = 1000;
-/** A request that takes the place of an arrival comes at most this long after its due time. */
-const IN_PLACE_MS = 100;
-/** The log has whole milliseconds, and the agents' clocks differ by a few. */
-const LOG_ERROR_MS = 5;
-/** The due times that a test computes differ at most this much from those of the agents. */
-const CLOCK_ERROR_MS = 50;
-/** An arrival that has given its place to an older one waits at most this long. */
-const MAX_WAIT_MS = 2500;
 /** At most this much CPU wait is excused per window, because most waits are short and drop no requests. */
 const MAX_EXCUSED_MS = 50;
 /**
@@ -75,31 +67,6 @@ export function twice(hits: readonly Hit[], fromMs: number, toMs: number): numbe
   return repeated;
 }
 
-/**
- * Returns the requests that came on time, or in whose place their agent sent an older one
- * (node/plan/schedule/late-backlog.ts). Each older one takes a single place, and `spare` has those whose place is unknown.
- */
-export function onTime(hits: readonly Hit[], startMs: number, rate: number): { counted: Hit[]; spare: Hit[] } {
-  const dueMs = ({ k }: Hit): number => startMs + (k * 1000) / rate;
-  const lateMs = (hit: Hit): number => hit.atMs - dueMs(hit);
-  const counted = hits.filter((hit) => Math.abs(lateMs(hit)) < ON_TIME_MS);
-  const spare: Hit[] = [];
-  const late = hits.filter((hit) => lateMs(hit) > ON_TIME_MS - CLOCK_ERROR_MS);
-  for (const ofAgent of Map.groupBy(late, ({ from }) => from).values()) {
-    const waiting = ofAgent.filter((hit) => lateMs(hit) >= ON_TIME_MS).sort((a, b) => a.k - b.k);
-    // A request after this time may have taken the place of an arrival that the log does not have yet.
-    const lastPlaceMs = waiting.length === 0 ? 0 : dueMs(waiting.at(-1)!) + LOG_ERROR_MS;
-    for (const older of ofAgent) {
-      // Take the earliest place, because a later request can still take the later ones.
-      const [fromMs, toMs] = [older.atMs - IN_PLACE_MS, older.atMs + CLOCK_ERROR_MS];
-      const place = waiting.findIndex((hit) => dueMs(hit) >= fromMs && dueMs(hit) <= toMs);
-      if (place < 0 || older.atMs > lastPlaceMs) spare.push(older);
-      if (place >= 0) counted.push(...waiting.splice(place, 1));
-    }
-  }
-  return { counted, spare: spare.sort((a, b) => a.atMs - b.atMs) };
-}
-
 export interface Recovery {
   /** The time from `fromMs` until every later second is full, or null if the last second is not full. */
   readonly ms: number | null;
@@ -122,16 +89,7 @@ export function recovery(
   const from = Math.max(0, Math.ceil(((fromMs - startMs) * rate) / 1000));
   const to = Math.floor(((toMs - startMs) * rate) / 1000);
   const kept = new Uint8Array(Math.max(0, to - from));
-  const { counted, spare } = onTime(hits, startMs, rate);
-  for (const { k } of counted) if (k >= from && k < to) kept[k - from] = 1;
-  // At the end of the log some arrivals are still waiting. Each spare request then stands for one that was due just before.
-  const waitingFromMs = (hits.at(-1)?.atMs ?? 0) - MAX_WAIT_MS;
-  for (const { atMs } of spare) {
-    if (atMs < waitingFromMs) continue;
-    const firstK = Math.ceil(((atMs - IN_PLACE_MS - startMs) * rate) / 1000);
-    const gap = kept.indexOf(0, Math.max(0, firstK - from));
-    if (gap >= 0 && dueMs(from + gap) <= atMs + LOG_ERROR_MS) kept[gap] = 1;
-  }
+  for (const { k, atMs } of hits) if (k >= from && k < to && Math.abs(atMs - dueMs(k)) < ON_TIME_MS) kept[k - from] = 1;
   const window = Math.round((rate * WINDOW_MS) / 1000);
   const maxExcusedMs = Math.max(0, Math.min(MAX_EXCUSED_MS, (MAX_OF_A_SHARE / agents - (1 - FULL)) * WINDOW_MS));
   let count = 0;
