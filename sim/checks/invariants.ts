@@ -107,7 +107,8 @@ const CHECKS: { readonly [P in GuaranteeName]: Check<P> } = {
   "no forks": (_, { views }) =>
     none(views.forks.length, "forks", views.forks[0] && `view ${views.forks[0].number} twice`),
   "no false stops": falseStops,
-  "no false losses": (_, { falseLosses }) => none(falseLosses, "live agents were reported lost"),
+  "no false losses": ({ except = 0 }, { falseLosses }) =>
+    none(Math.max(0, falseLosses - except), "live agents were reported lost"),
   phases: (guarantee, observed) => {
     const violations = phaseViolations(guarantee, observed.phases!, observed);
     return none(violations.length, violations.join("; "));

@@ -142,7 +142,7 @@ export type Guarantee =
   /** No running agent loses its lease. */
   | { readonly name: "no false stops" }
   /** No running agent is reported as lost. */
-  | { readonly name: "no false losses" }
+  | { readonly name: "no false losses"; readonly except?: number }
   /**
    * No zone offers more than 1.05 times its share in any second or sends another zone's work, and every summary adds up by
    * zone and names exactly the zones in `lost` as having lost all their agents.

@@ -35,7 +35,8 @@ export const SHORTAGES: readonly Scenario[] = [
     minAgents: 3,
     seconds: 50,
     timeline: [{ atS: 4, fault: starve(1.2, 30, { part: 0.2 }) }],
-    guarantees: [NO_FALSE_LOSSES, AFTER_SHORTAGE],
+    // A new link may stall the first of them beyond the timeout before any has been late, which looks like a crash.
+    guarantees: [{ name: "no false losses", except: 1 }, AFTER_SHORTAGE],
   },
   {
     name: "cpu-short-crash",
