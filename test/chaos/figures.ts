@@ -67,6 +67,10 @@ export function twice(hits: readonly Hit[], fromMs: number, toMs: number): numbe
   return repeated;
 }
 
+export function onTime(hits: readonly Hit[], startMs: number, rate: number): Hit[] {
+  return hits.filter(({ k, atMs }) => Math.abs(atMs - startMs - (k * 1000) / rate) < ON_TIME_MS);
+}
+
 export interface Recovery {
   /** The time from `fromMs` until every later second is full, or null if the last second is not full. */
   readonly ms: number | null;
@@ -89,7 +93,7 @@ export function recovery(
   const from = Math.max(0, Math.ceil(((fromMs - startMs) * rate) / 1000));
   const to = Math.floor(((toMs - startMs) * rate) / 1000);
   const kept = new Uint8Array(Math.max(0, to - from));
-  for (const { k, atMs } of hits) if (k >= from && k < to && Math.abs(atMs - dueMs(k)) < ON_TIME_MS) kept[k - from] = 1;
+  for (const { k } of onTime(hits, startMs, rate)) if (k >= from && k < to) kept[k - from] = 1;
   const window = Math.round((rate * WINDOW_MS) / 1000);
   const maxExcusedMs = Math.max(0, Math.min(MAX_EXCUSED_MS, (MAX_OF_A_SHARE / agents - (1 - FULL)) * WINDOW_MS));
   let count = 0;

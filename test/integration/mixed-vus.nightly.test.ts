@@ -109,12 +109,15 @@ describe("small scenarios beside an agent of the last release run no VU and no i
     const endsEarly = command.then(({ stderr }) => assert.fail(stderr));
     await Promise.race([endsEarly, until("load", () => target.seen.length > 0, 60_000)]);
     await addElder();
-    await until("load from that agent", () => hasSent(agents.elder), 60_000);
     const count = target.seen.length;
-    await until("more load", () => target.seen.length > count + 150, 60_000);
+    await until("more load", () => target.seen.length > count + 400, 60_000);
     await loadswarm("stop", "--all", "--to", agents.fresh.apiUrl);
     await command;
     assertNothingTwice(requestsOf(target), scenarios);
+    // That agent would place the VUs differently, so the others keep them all.
+    assert.equal(await hasSent(agents.elder), false);
+    const lasting = requestsOf(target).filter(({ scenario }) => SCENARIOS[scenario].executor === "constant-vus");
+    assert.equal(countOf(lasting.slice(-40), "vu"), countOf(lasting, "vu"));
   });
 
   for (const publisher of ["fresh", "elder"])

@@ -81,7 +81,7 @@ async function runBoth(): Promise<void> {
 function assertShares({ byZone, startMs }, fromS: number, toS: number, zones = ZONES): string {
   let worst = 0;
   for (const zone of zones) {
-    const bySecond = Map.groupBy(onTime(byZone[zone], startMs, RATE).counted, ({ k }) => Math.floor(k / RATE));
+    const bySecond = Map.groupBy(onTime(byZone[zone], startMs, RATE), ({ k }) => Math.floor(k / RATE));
     const planned = (RATE * WEIGHTS[zone]) / 100;
     for (let second = fromS; second < toS; second++) {
       const [excess, atMs] = [(bySecond.get(second)?.length ?? 0) - planned, startMs + 1000 * second];

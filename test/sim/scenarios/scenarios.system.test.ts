@@ -62,7 +62,7 @@ for (const [what, name, seed] of [
   it(what, () => void assertGuarantees(scenarioNamed(name), 20, seed));
 
 it("an agent that stalls twice as its CPU runs short is not declared lost", () => {
-  assertGuarantees({ ...scenarioNamed("cpu-some-short"), seconds: 12, guarantees: [NO_FALSE_LOSSES] }, 20, 2);
+  assertGuarantees({ ...scenarioNamed("cpu-some-short"), guarantees: [NO_FALSE_LOSSES] }, 20, 2);
 });
 
 it("a VU that has used up its shared iterations stops on its former agent when it moves", () => {
