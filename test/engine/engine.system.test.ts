@@ -120,7 +120,9 @@ suite("load engine", { concurrency: 3 }, () => {
 
   test("a ramp schedules as many arrivals as the area under its curve", async () => {
     await using target = await startTarget();
-    const { last } = await run(planOf(target.url, scenario(rate(0, 400, 1_500), [COUNTED])));
+    const { last } = await run(
+      planOf(target.url, scenario(rate(0, 400, 1_500), [COUNTED], { gracefulStopMs: 30_000 })),
+    );
     assert.equal(first(last).scheduled, 300);
     assert.equal(first(last).started, target.seen.length);
     assertUnique(numbersOf(target.seen));

@@ -42,7 +42,7 @@ export class Owners {
     this.#groups = groupsIn(view, absent, zoning).map((group, i) => ({
       ...group,
       recipients: group.positions.filter((at) => this.#isRecipient[at]).map((at) => view.ids[at]!),
-      isOwn: zoning === undefined || zoning.zones[i]!.name === membership.own().zone,
+      isOwn: spec.plan.zones === undefined || spec.plan.zones[i]!.name === membership.own().zone,
     }));
     this.recipients = this.#groups.flatMap(({ recipients }) => recipients);
     this.#stripes = stripesIn(view, this.#groups);

@@ -29,12 +29,13 @@ export class ZoneReport {
 
   noteEmptyZones(run: RunRecord, nowMs: number): void {
     const { agreement, members } = this.#membership;
+    const { zones } = run.spec.plan;
     const zoning = zoningOf(run.spec, members);
-    if (zoning === undefined || !isActive(run, nowMs) || nowMs < run.control.startAtMs!) return;
+    if (zones === undefined || !isActive(run, nowMs) || nowMs < run.control.startAtMs!) return;
     const view = agreement.followed(nowMs);
     if (view === null || !knowsZones(view, zoning)) return;
     groupsIn(view, new Set(), zoning).forEach(({ positions }, i) => {
-      if (positions.length === 0) this.#emptyZones.add(zoning.zones[i]!.name);
+      if (positions.length === 0) this.#emptyZones.add(zones[i]!.name);
     });
   }
 

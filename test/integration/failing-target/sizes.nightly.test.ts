@@ -13,13 +13,22 @@ import { DEFAULTS, memoryFor } from "../../../node/cli/cluster/settings.ts";
 import { MALLOC } from "../../../node/cli/heap.ts";
 import { CERTIFICATE, KEY } from "../../engine/certificate.ts";
 import { PRIVATE_FOLDERS, temporaryFolder } from "../../support/cli.ts";
+import { JMETER } from "../../support/jmeter.ts";
+import { group, http, jmx } from "../../support/jmx.ts";
 import { MemoryCgroup } from "../../support/memory-cgroup.ts";
 import { MAIN } from "../../support/program.ts";
+import { LOCUST_2 } from "../../support/python.ts";
 
 const MIB = 2 ** 20;
 const VUS = 5000;
 const skip = MemoryCgroup.skip();
-const env = { ...process.env, ...PRIVATE_FOLDERS, ...MALLOC };
+const env = {
+  ...process.env,
+  ...PRIVATE_FOLDERS,
+  ...MALLOC,
+  JMETER_HOME: JMETER.home,
+  LOADSWARM_PYTHON: LOCUST_2.python,
+};
 const cwd = temporaryFolder();
 
 function loadswarm(...args) {
@@ -30,11 +39,11 @@ function loadswarm(...args) {
   return promise;
 }
 
-async function startAgent(t, memoryMiB, workers, descriptors = 20_000) {
+async function startAgent(t, memoryMiB, workers, descriptors = 20_000, flags = []) {
   const cgroup = new MemoryCgroup(memoryMiB * MIB);
   t.after(() => cgroup.remove());
   const args = `agent --listen 127.0.0.1:0 --api 127.0.0.1:0 --workers ${workers} --allow-scripts --json`.split(" ");
-  const child = spawn(...cgroup.command([process.execPath, MAIN, ...args], descriptors), {
+  const child = spawn(...cgroup.command([process.execPath, MAIN, ...args, ...flags], descriptors), {
     env,
     stdio: ["ignore", "pipe", "ignore", "ipc"],
   });
@@ -114,3 +123,39 @@ for (const [limit, descriptors, bodyBytes] of [
       assert.ok(stderr.includes(`its limit of ${limit}`), stderr);
       assert.ok(later >= 475, `${later} requests came in the last 5 s`);
     });
+
+const locustfile = (url) => `from locust import HttpUser, LoadTestShape, task
+class Reader(HttpUser):
+    host = "${url}"
+    @task
+    def read(self):
+        self.client.get("/", verify=False)
+class Shape(LoadTestShape):
+    def tick(self):
+        return (20, 20) if self.get_run_time() < 15 else None
+`;
+const testPlan = (url) => jmx(group({ threads: 100, seconds: 15 }, http(url, "/", { protocol: "https" })));
+
+for (const [file, textOf, tool, flags] of [
+  ["locustfile.py", locustfile, LOCUST_2, ["--python", LOCUST_2.python]],
+  ["plan.jmx", testPlan, JMETER, ["--jmeter", JMETER.home]],
+])
+  it(
+    `the process of a ${file} that fills the pod is ended before its agent`,
+    { skip: skip || tool.skip },
+    async (t) => {
+      const agent = await startAgent(t, 512, 1, 20_000, flags);
+      const chunk = Buffer.alloc(MIB);
+      const endless = await startTarget(t, (response) =>
+        response.on("drain", () => response.write(chunk)).write(chunk),
+      );
+      writeFileSync(join(cwd, file), textOf(endless.url));
+      const { code, json, stderr } = await agent.publish(file);
+      assert.deepEqual([code !== 0, json?.agents.lost, agent.cgroup.oomKills], [true, 0, 0], stderr);
+      assert.match(JSON.stringify(json.failures), /filled the agent's 512 MiB/);
+
+      const { seen, url } = await startTarget(t);
+      writeTests(url, { executor: "per-vu-iterations", vus: 3, iterations: 2 }, {});
+      assert.deepEqual([(await agent.publish("plan.yaml")).code, seen.timesMs.length], [0, 6]);
+    },
+  );

@@ -88,3 +88,22 @@ for (const level of [PLACEMENT_LEVEL, PLACEMENT_LEVEL - 1])
       }
       assert.deepEqual([world.target.timesMs.length, world.target.duplicates], [SCENARIOS, 0]);
     });
+
+for (const executor of [CONSTANT, RATE])
+  test(`${executor.kind}: an older agent that joins during the run takes no load away`, () => {
+    const levels = [PLACEMENT_LEVEL, PLACEMENT_LEVEL, PLACEMENT_LEVEL - 1];
+    const world = new World(1, {
+      threading: { threads: 1, iterationMs: [ITERATION_MS] },
+      make: (self, ...rest) => new SwarmMachine({ ...self, level: levels.shift() }, ...rest),
+    });
+    const [first] = [world.join(), world.join()];
+    world.runFor(4000);
+    let run;
+    world.publish(first, planOf(executor), (reply) => (run = reply.run.spec.id));
+    world.runFor(3000);
+    world.join();
+    world.runFor(12_000);
+    const planned = SCENARIOS * (executor === RATE ? 20 : DURATION_MS / ITERATION_MS);
+    const { iterations, agents } = world.summary(first, run).summary;
+    assert.deepEqual([world.target.timesMs.length, iterations.started, agents.lost], [planned, planned, 0]);
+  });
