@@ -130,7 +130,9 @@ function isAtLimit({ iterations, errors }) {
 async function overload(t, { fault, tool, protocol }, descriptors) {
   // A large message in each iteration fills the memory soon. With a small one, a low limit on descriptors comes first.
   const isSmall = descriptors <= 1024 && !(tool === TOOLS.plan && /HTTP.2|gRPC/.test(protocol));
-  const filler = "x".repeat(isSmall ? 1024 : 320 * 1024);
+  // A script's gRPC message is freed once it has been read, so a large one would only cost time.
+  const isFreed = tool === TOOLS.k6 && protocol === "gRPC" && /never answers|drips/.test(fault);
+  const filler = "x".repeat(isSmall || isFreed ? 1024 : 320 * 1024);
   const target = spawn(process.execPath, [join(import.meta.dirname, "target.ts"), fault, protocol], {
     stdio: ["pipe", "pipe", "inherit"],
   });
