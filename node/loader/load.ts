@@ -79,9 +79,9 @@ async function read(input: Input, context: Context, kind?: string): Promise<Omit
   const source =
     sources.find((each) => (kind === undefined ? each.recognises?.(input) : each.kind === kind)) ??
     sources.find((each) => each.recognises === undefined)!;
-  for (const other of sources) {
-    const foreign = other.options.filter((spec) => !source.options.includes(spec));
-    refuseGiven(foreign, context.options, other.noun(input), HINTS_FOR_FILES);
+  for (const spec of sources.flatMap(({ options }) => options).filter((each) => !source.options.includes(each))) {
+    const owners = sources.filter(({ options }) => options.includes(spec)).map((each) => each.noun(input));
+    refuseGiven([spec], context.options, owners.toReversed().join(", or for "), HINTS_FOR_FILES);
   }
   const { loaded, document } = await (await source.module()).read(input, context);
   overrideSettings(document, context.options);

@@ -161,11 +161,35 @@ function replaceByUsers(
     throw usageError(message, "Every scenario needs at least one user.");
   }
   if (durationMs === null && scenarios.some(({ executor }) => "iterations" in executor))
-    throw usageError("--vus needs --duration here", "The plan counts iterations and has no length.");
+    throw usageError("--vus needs --duration here", "The plan has no length. Give it one, or --iterations.");
   const lengthMs = durationMs ?? Math.max(...scenarios.map(endMsOf));
   replaceExecutors(document, plan, (weights, i) => {
     const share = divide(vus, weights)[i]!;
     return usersOf(share, spawnRate === null ? null : (spawnRate * share) / vus, lengthMs);
+  });
+}
+
+/** Applies --iterations. As in k6, the users of --vus share them, and --duration is the longest that they may take. */
+export function overrideIterations(document: Document, plan: Plan, iterations: number, values: SourceValues): void {
+  const { length } = plan.scenarios;
+  const { rate = null, "spawn-rate": spawnRate = null, duration = null } = values;
+  const vus = values.vus ?? length;
+  if (rate !== null || spawnRate !== null || isForever(duration ?? 0))
+    throw usageError("--iterations cannot be used with --rate, --spawn-rate or --duration forever", "Leave one out.");
+  if (Math.min(vus, iterations) < length)
+    throw usageError(
+      `--iterations and --vus must be at least ${length}`,
+      "Every scenario needs a user and an iteration.",
+    );
+  replaceExecutors(document, plan, (weights, i) => {
+    const share = divide(iterations, weights)[i]!;
+    const maxDuration = duration ?? document.scenarios[plan.scenarios[i]!.name]!["maxDuration"];
+    return {
+      executor: "shared-iterations",
+      vus: Math.min(share, divide(vus, weights)[i]!),
+      iterations: share,
+      maxDuration,
+    };
   });
 }
 

@@ -6,7 +6,7 @@ import * as locust from "./locust/flags.ts";
 
 export { ARTILLERY_OPTIONS } from "./artillery/flags.ts";
 export { PER_PROCESS_LOCKS } from "./jmeter/flags.ts";
-export { NO_CONNECTION_REUSE, SCRIPT_OPTIONS } from "./k6/flags.ts";
+export { ITERATIONS, NO_CONNECTION_REUSE, SCRIPT_OPTIONS } from "./k6/flags.ts";
 export { OPTIONS as K6_OPTIONS } from "./k6/plan/option-table.ts";
 
 /** These flags send what the text of a test does not show. Every tool that runs code takes them. */

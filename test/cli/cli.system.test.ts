@@ -214,7 +214,7 @@ const BAD: [name: string, argv: string[], code: number, err: RegExp][] = [
   ],
   ["a URL without its scheme", ["run", "localhost:1/x", "-n", "1"], 104, /Put http:\/\/ or https:\/\/ before it/],
   ["a flag before the command", ["--to", "x", "run"], 104, /a command must come before --to\n/],
-  ["--iterations with a plan", ["run", plan, "--iterations", "1"], 104, /use the executor shared-iterations/],
+  ["--requests with a plan", ["run", plan, "--requests", "1"], 104, /a plan or a k6 script --iterations/],
   ["--connections with a plan", ["run", plan, "--connections", "1"], 104, /--connections is only for a URL/],
   [
     "--rate with a plan of two arrival-rate scenarios",

@@ -76,8 +76,7 @@ const CLOSING_HINT =
   "In a plan, write http: { close: close } under defaults or in a scenario. A k6 script takes --no-connection-reuse. " +
   "loadswarm convert turns an Artillery file into a plan.";
 
-const COUNT_HINT =
-  "A URL takes --requests, and a k6 script --iterations. In a plan, use the executor shared-iterations.";
+const COUNT_HINT = "A URL takes --requests, and a plan or a k6 script --iterations.";
 
 /** Hints for flags that a plan or script file does not accept. Each says how to get the same effect. */
 export const HINTS_FOR_FILES: ReadonlyMap<string, string> = new Map([

@@ -12,11 +12,12 @@ function specOf(option: Option): OptionSpec & { readonly name: FlagOfRun } {
   return type === "stages" ? { ...withValue, type: "list", default: [] } : { ...withValue, type: "string" };
 }
 
-/** The flags for k6 scripts. Of these, `loadswarm run URL` accepts only `NO_CONNECTION_REUSE`. */
+/** The flags for k6 scripts. Of these, `loadswarm run URL` accepts only `NO_CONNECTION_REUSE`, and a plan `ITERATIONS`. */
 export const SCRIPT_OPTIONS = Object.values(OPTIONS)
   .filter(({ isInRun }) => isInRun)
   .map(specOf);
 
+export const ITERATIONS = SCRIPT_OPTIONS.find(({ name }) => name === "iterations")!;
 export const NO_CONNECTION_REUSE = SCRIPT_OPTIONS.find(({ name }) => name === "no-connection-reuse")!;
 
 /** The values of `SCRIPT_OPTIONS`, and of the flags that scripts share with plans. `duration` is in milliseconds. */

@@ -2,7 +2,7 @@
 
 import { REQUEST, URL_LOAD } from "../../../loader/options/source-options.ts";
 import type { Source } from "../../../loader/source.ts";
-import { NO_CONNECTION_REUSE } from "../../flags.ts";
+import { ITERATIONS, NO_CONNECTION_REUSE } from "../../flags.ts";
 import { isUrlList } from "./url/detect.ts";
 
 export const sources: readonly Source[] = [
@@ -13,5 +13,5 @@ export const sources: readonly Source[] = [
     recognises: (input) => input.url !== null || isUrlList(input),
     module: () => import("./url/read.ts"),
   },
-  { kind: "plan", noun: () => "a plan", options: [], module: () => import("./read.ts") },
+  { kind: "plan", noun: () => "a plan", options: [ITERATIONS], module: () => import("./read.ts") },
 ];
