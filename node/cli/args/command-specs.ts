@@ -250,7 +250,7 @@ export const COMMAND_SPECS = {
       flag("only", "list", "TAG|/PATH,…", "keep an OpenAPI description's operations with these tags or paths", {
         default: [],
       }),
-      toggle("writes", "also keep an OpenAPI description's operations that change data"),
+      toggle("writes", "let the plan of an OpenAPI description create objects, and change and delete those"),
     ],
   },
   "plan-capacity": {

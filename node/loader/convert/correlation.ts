@@ -4,26 +4,38 @@
 // be an id, a page or a quantity, so a short value is replaced only if both sides call it the same, as `{"id": 3}` in
 // the response to `/orders` and `/orders/3` do. A value that the browser sent before any response had it is the user's
 // own, and a response that repeats it is not its source.
+//
+// Names can mislead, so every id in a write is a doubt unless it comes from the response that made its object.
 
 import { isCredentialName } from "../../plan/syntax/secrets.ts";
-import { type GivenValue, type RecordedResponse, tokenIn, valuesInResponse } from "./given-values.ts";
-import { isIdName, Names, subjectOf, wordsOf } from "./names.ts";
+import { findValues, type GivenValue, type RecordedResponse, tokenIn } from "./given-values.ts";
+import { isIdName, isStrictIdName, Names, singularOf, subjectOf, wordsOf } from "./names.ts";
 import { commented, literal } from "./plan-text.ts";
 import type { Values } from "./recorded.ts";
-import { type SentValue, wholeValue } from "./sent-values.ts";
+import { type SentValue, wholeValue, wordsIn } from "./sent-values.ts";
 
 /** A recorded request, as far as the correlation knows it. */
 export interface Exchange {
+  /** It counts the entries in the order of the file, from 1. */
+  readonly number: number;
   readonly isWrite: boolean;
   /** The `capture` of its step, which later requests add to. */
   readonly captures: Values;
   /** The exchanges whose captures its step needs. */
   readonly sources: Set<Exchange>;
+  /** The values of its step that may name an object of the recording. */
+  readonly doubts: Set<string>;
+  /** True once it is shown to make an object, or to have a made one in its URL. */
+  isOwn: boolean;
 }
+
+export type Part = "URL" | "body" | "headers" | "cookies";
 
 interface Offer {
   readonly exchange: Exchange;
   readonly given: GivenValue;
+  /** True if the value is the id of an object that the exchange has made. */
+  readonly isMade?: boolean;
   variable?: string | null;
 }
 
@@ -33,7 +45,10 @@ const MAX_SEARCHED = 50;
 const PASSWORD = /^(?:pass(?:phrase|code)?|pwd?|\w*passw(?:or)?d)\d*$/;
 /** A password inside a longer value: an element of XML, or an argument in GraphQL. */
 const INNER_PASSWORD = /(?<=<[\w:]{0,40}password>)[^<]+|(?<=password: ?\\?")[^"\\]+/gi;
-const LONG_WORD = /\w[\w-]{4,}/g;
+const KEY = /^(?:(?:user)?name|slug|key|code|sku|path|url|email)$/;
+const NUMBER = /(?<![a-z\d])\d+(?![a-z\d])/gi;
+const MAX_SHOWN_CHARS = 40;
+const MAX_SHOWN_KEYS = 3;
 
 /** Returns true if two such values are hardly equal by chance. Round numbers, decimals and dates often are. */
 function isDistinctive(value: string): boolean {
@@ -52,9 +67,25 @@ function looksLikeToken(value: string): boolean {
   return /^[\w.~+/=-]{16,}$/.test(value) && /\d[a-z]+\d.*[a-z]|[a-z]\d+[a-z].*\d/i.test(value);
 }
 
+type Named = Pick<SentValue, "name" | "value" | "place">;
+
+/** A segment such as `v1` is a version, and a form sends 0 for no object. */
+function looksLikeId({ name, value }: Named): boolean {
+  if (!/^\S+$/.test(value) || /^(?:0|v\d[\w.]*)$/.test(value)) return false;
+  return isStrictIdName(name) || ((name === "" || isIdName(name)) && /\d/.test(value) && !isCredentialName(name));
+}
+
+const isSameSubject = (a: Named, b: Named): boolean => subjectOf(a.name, a.place) === subjectOf(b.name, b.place);
+const isFollowed = ({ isMade, variable, given }: Offer): boolean =>
+  isMade === true || (Boolean(variable) && looksLikeId(given));
+
 /** Returns true if the names or the places of a short value say that it is the same thing. */
-function agrees(sent: SentValue, given: GivenValue): boolean {
+function agrees(sent: SentValue, offer: Offer, isKnownId: boolean): boolean {
+  const { given } = offer;
   if (given.isHidden === true && given.name === sent.name) return true;
+  // A link such as `?p=5` shows what the target calls the id in a query.
+  if (isKnownId && given.isParameter === true && given.name === sent.name) return true;
+  if (isFollowed(offer) && sent.name !== "" && isSameSubject(sent, given)) return true;
   const isId = ({ name, value }: SentValue | GivenValue): boolean =>
     name === "" ? /\d/.test(value) || given.name !== "" : isIdName(name) || isCredentialName(name);
   if (!isId(sent) || !isId(given)) return false;
@@ -72,29 +103,61 @@ export class Correlation {
   readonly #offers = new Map<string, Offer[]>();
   readonly #responses: { exchange: Exchange; response: RecordedResponse }[] = [];
   readonly #own = new Set<string>();
+  /** The values that the user gave to fields, which may have become the names of objects. */
+  readonly #typed = new Set<string>();
+  /** The fields of each request by which a target may find an existing object instead of making one. */
+  readonly #keys = new Map<Exchange, string[]>();
+  readonly #logins = new Set<Exchange>();
+  readonly #sentWords = new Set<string>();
+
+  /** `sent` has all texts of all requests. A value of a response is kept only if they hold each of its words. */
+  constructor(sent: Iterable<string>) {
+    for (const text of sent)
+      for (const form of [text, text.replace(/%(?:25)*[\da-f]{2}|\\u[\da-f]{4}|\\./gi, " ")])
+        for (const [word] of form.matchAll(/[a-z\d]+/gi)) this.#sentWords.add(word);
+  }
 
   /** Call this for each response in order, after `templateOf` for all texts of its request. */
   addResponse(exchange: Exchange, response: RecordedResponse): void {
     if (this.#responses.unshift({ exchange, response }) > MAX_SEARCHED) this.#responses.pop();
-    for (const given of valuesInResponse(response)) {
-      if (given.value === "") continue;
-      const offers = this.#offers.getOrInsert(given.value, []);
+    const mayCreate =
+      exchange.isWrite && (response.status === 201 || (response.status < 400 && !this.#logins.has(exchange)));
+    const subjects = mayCreate ? wordsOf(response.path).map(singularOf) : [];
+    findValues(response, (given) => {
+      const { value, name, place, isListed } = given;
+      if (value === "" || value.match(/[a-z\d]+/gi)?.some((word) => !this.#sentWords.has(word))) return;
+      const offers = this.#offers.getOrInsert(value, []);
+      const isMade =
+        mayCreate &&
+        !isListed &&
+        looksLikeId(given) &&
+        subjects.includes(subjectOf(name, place)) &&
+        this.#isNew(exchange, given, offers);
       // The first source of a long value is the one that made it, and for a short one the latest are the likeliest.
-      if (offers.push({ exchange, given }) > MAX_OFFERS) offers.splice(MAX_OFFERS / 2, 1);
-    }
+      if (offers.push({ exchange, given, isMade }) <= MAX_OFFERS) return;
+      offers.splice(
+        offers.findIndex((each, i) => i >= MAX_OFFERS / 2 && !isFollowed(each)),
+        1,
+      );
+    });
   }
 
-  /**
-   * Returns a text of a request as a template. `where` names the text for a warning. `encodes` says that a plan
-   * percent-encodes the variables in it.
-   */
-  templateOf(exchange: Exchange, text: string, values: readonly SentValue[], where: string, encodes: boolean): string {
+  /** Returns false if a request or an earlier response had the same id. */
+  #isNew(exchange: Exchange, given: GivenValue, offers: readonly Offer[]): boolean {
+    if ([given.name, ""].some((name) => this.#own.has(keyOf({ ...given, name })))) return false;
+    const isSame = (other: GivenValue): boolean =>
+      isDistinctive(given.value) || (looksLikeId(other) && isSameSubject(other, given));
+    return !offers.some((offer) => offer.exchange !== exchange && isSame(offer.given));
+  }
+
+  /** Returns a text of a request as a template. `encodes` says that a plan percent-encodes the variables in it. */
+  templateOf(exchange: Exchange, text: string, values: readonly SentValue[], where: Part, encodes: boolean): string {
     let template = "";
     let at = 0;
     for (const whole of values) {
-      const expression = this.#expressionFor(exchange, text, whole, encodes);
-      const parts = expression === null ? this.#inWords(exchange, text, whole) : [{ ...whole, expression }];
-      if (parts.length === 0) this.#leave(whole, where);
+      const expression = this.#expressionFor(exchange, text, whole, where, encodes);
+      const parts = expression === null ? this.#inWords(exchange, text, whole, where) : [{ ...whole, expression }];
+      if (parts.length === 0) this.#leave(exchange, whole, where);
       for (const part of parts) {
         template += `${literal(text.slice(at, part.from), true)}{{ ${part.expression} }}`;
         at = part.to;
@@ -107,18 +170,21 @@ export class Correlation {
     return `secret.${this.secrets.getOrInsertComputed(password, () => this.#secretNames.take("password"))}`;
   }
 
-  #expressionFor(exchange: Exchange, text: string, sent: SentValue, encodes: boolean): string | null {
+  #expressionFor(exchange: Exchange, text: string, sent: SentValue, where: Part, encodes: boolean): string | null {
     const { value, name } = sent;
     if (value === "") return null;
     const isEncoded = sent.isUrlEncoded && text.slice(sent.from, sent.to) !== value;
     const filter = isEncoded && !encodes ? " | urlencode" : "";
+    if (isPassword(sent)) this.#logins.add(exchange);
     if (isPassword(sent) || (this.secrets.has(value) && name !== "" && value.length >= 8))
       return this.secretFor(value) + filter;
     for (const offer of this.#candidatesFor(sent)) {
       // A plan has no filter that decodes, so an encoded capture can only go where it is encoded too.
       if (offer.given.isUrlEncoded && !sent.isUrlEncoded) continue;
       const variable = this.#variableOf(offer, exchange);
-      if (variable !== null) return variable + (offer.given.isUrlEncoded ? " | raw" : filter);
+      if (variable === null) continue;
+      this.#judge(exchange, sent, where, offer);
+      return variable + (offer.given.isUrlEncoded ? " | raw" : filter);
     }
     return null;
   }
@@ -130,9 +196,9 @@ export class Correlation {
     if (isDistinctive(value) && offers.length === 0) return this.#search(value);
     if (isDistinctive(value)) return offers;
     // A request that has made something is its best source, and a URL there says more than a field does.
-    const rank = ({ exchange, given, variable }: Offer): number =>
-      (exchange.isWrite ? 4 : 0) + (variable ? 2 : 0) + (given.name === sent.name ? 1 : 0);
-    const agreeing = offers.filter(({ given }) => agrees(sent, given));
+    const rank = ({ exchange, given, variable, isMade }: Offer): number =>
+      (isMade ? 8 : 0) + (exchange.isWrite ? 4 : 0) + (variable ? 2 : 0) + (given.name === sent.name ? 1 : 0);
+    const agreeing = offers.filter((offer) => agrees(sent, offer, offers.some(isFollowed)));
     return agreeing.reverse().sort((a, b) => rank(b) - rank(a));
   }
 
@@ -146,21 +212,23 @@ export class Correlation {
   }
 
   /** Finds passwords and ids inside a longer value, such as a GraphQL query, an XML body or a URL in a parameter. */
-  #inWords(exchange: Exchange, text: string, { from, to, value }: SentValue): (SentValue & { expression: string })[] {
+  #inWords(exchange: Exchange, text: string, whole: SentValue, where: Part): (SentValue & { expression: string })[] {
+    const { from, to } = whole;
     const partOf = ({ 0: word, index }: RegExpExecArray, name: string): SentValue =>
       wholeValue(text.slice(0, from + index + word.length), name, "", from + index);
-    const blank = ({ length }: string): string => " ".repeat(length);
     const written = text.slice(from, to);
     const passwords = Array.from(written.matchAll(INNER_PASSWORD), (match) => partOf(match, "password"));
-    // An escape such as %2F would run into the word behind it.
-    const rest = written.replace(INNER_PASSWORD, blank).replace(/%[\da-f]{2}|\\u[\da-f]{4}|\\./gi, blank);
-    const ids = Array.from(rest.matchAll(LONG_WORD), (match) => partOf(match, "")).filter(
-      ({ value: word }) => word !== value && isDistinctive(word) && this.#offers.has(word),
-    );
+    const isText = isCredentialName(whole.name) || /^[\d.:TZ+-]+$/.test(whole.value);
+    const ids = wordsIn(text, whole)
+      .filter((word) =>
+        isDistinctive(word.value) ? this.#offers.has(word.value) : !isText && /^\d+$/.test(word.value),
+      )
+      .filter((word) => passwords.every((password) => word.to <= password.from || word.from >= password.to));
     return [...passwords, ...ids]
       .sort((a, b) => a.from - b.from)
       .flatMap((part) => {
-        const expression = this.#expressionFor(exchange, text, part, false);
+        const expression = this.#expressionFor(exchange, text, part, where, false);
+        if (expression === null && (part.name !== "" || part.place !== "")) this.#judge(exchange, part, where);
         return expression === null ? [] : [{ ...part, expression }];
       });
   }
@@ -179,16 +247,64 @@ export class Correlation {
     return offer.variable;
   }
 
-  #leave(sent: SentValue, where: string): void {
+  /** Notes whether a value may name an object of the recording. Without a `source`, it stays as it was recorded. */
+  #judge(exchange: Exchange, sent: SentValue, where: Part, source?: Offer): void {
+    const { name, value } = sent;
+    const isSecret = isCredentialName(name) || this.secrets.has(value) || value.search(INNER_PASSWORD) >= 0;
+    if (isSecret || where === "cookies" || (where === "headers" && !/^x-.*id$/.test(name))) return;
+    const offers = this.#offers.get(value) ?? [];
+    const shown = `${name === "" ? "" : `${name}=`}${value.slice(0, MAX_SHOWN_CHARS)}`;
+    if (source === undefined) {
+      if (KEY.test(wordsOf(name).at(-1) ?? "") && value !== "") this.#keys.getOrInsert(exchange, []).push(shown);
+      if (exchange.isWrite ? this.#mayBeId(sent, offers) : offers.some(({ isMade }) => isMade))
+        exchange.doubts.add(`${shown} stays as recorded`);
+      return;
+    }
+    // An `id` and a `number` may be equal in the recording, and differ when the plan runs.
+    const isAmbiguous =
+      !isDistinctive(value) &&
+      source.given.name !== name &&
+      source.given.name !== "" &&
+      offers.some(
+        ({ exchange: other, isMade, given }) =>
+          isMade && other === source.exchange && ![source.given.name, ""].includes(given.name),
+      );
+    if (source.isMade && !isAmbiguous) {
+      source.exchange.isOwn = true;
+      exchange.isOwn ||= where === "URL";
+      const keys = this.#keys.get(source.exchange)?.slice(0, MAX_SHOWN_KEYS).join(" and ");
+      if (exchange.isWrite && keys)
+        exchange.doubts.add(
+          `${shown} is new only if entry ${source.exchange.number} makes a second object with ${keys}`,
+        );
+    } else if (exchange.isWrite && (name === "" || looksLikeId(sent) || looksLikeId(source.given)))
+      exchange.doubts.add(`${shown} is taken from entry ${source.exchange.number}, where it may be another object's`);
+  }
+
+  #mayBeId(sent: SentValue, offers: readonly Offer[]): boolean {
+    const { name, value } = sent;
+    if (looksLikeId(sent) || offers.some(({ given }) => looksLikeId(given))) return true;
+    if (name === "" && (this.#typed.has(value) || offers.some(({ given }) => isIdName(given.name)))) return true;
+    // An id may be part of a name or of a word, as in `amount[5]` and `post-5`.
+    const numbers = `${name} ${/^[a-z_-]+\d+$/i.test(value) ? value : ""}`.match(NUMBER) ?? [];
+    return numbers.some((number) => this.#offers.get(number)?.some(isFollowed));
+  }
+
+  #leave(exchange: Exchange, sent: SentValue, where: Part): void {
     const { value, name } = sent;
+    this.#judge(exchange, sent, where);
+    if (where === "body") this.#typed.add(value);
     this.#own.add(keyOf(sent));
     const isId = /^\d{5,}$/.test(value) && isDistinctive(value) && (name === "" || isIdName(name));
     if (!isId && !looksLikeToken(value) && !(isCredentialName(name) && value !== "")) return;
-    this.unexplained.getOrInsert(value, `${name === "" ? (isId ? value : "a value") : name} in ${where}`);
+    this.unexplained.getOrInsert(
+      value,
+      `${name === "" ? (isId ? value : "a value") : name} in the ${where} of entry ${exchange.number}`,
+    );
   }
 }
 
 /** A short value is the user's own only under the name that it was sent with. */
-function keyOf({ value, name, place }: SentValue): string {
+function keyOf({ value, name, place }: Named): string {
   return isDistinctive(value) ? value : `${value} ${name} ${subjectOf(name, place)}`;
 }

@@ -6,15 +6,21 @@ import { realpathSync } from "node:fs";
 import { dirname, resolve, sep } from "node:path";
 import { fileURLToPath, pathToFileURL } from "node:url";
 import { $RefParser, type JSONParserErrorGroup } from "@apidevtools/json-schema-ref-parser";
+import { parseDocument, visit } from "yaml";
 import { isMap } from "../../plan/syntax/is-map.ts";
 import { readText } from "../files/plan-file.ts";
 import { download, MAX_DESCRIPTION_BYTES } from "./download.ts";
+import { isJson } from "./json-values.ts";
 import { refusal, type Values } from "./recorded.ts";
 
 const HINT = "Give a description in OpenAPI 3.0, 3.1 or Swagger 2.0, as JSON or YAML.";
 /** A description may refer to this many other files. */
 const MAX_FILES = 1000;
 const MAX_LISTED = 3;
+/** Each schema in a chain of references takes three levels. Far more would overflow the stack. */
+const MAX_DEPTH = 1500;
+/** A number may not hold such an integer. That does no harm to a `minimum` or a `maximum`. */
+const LONG_INTEGER = /[\s:,[]-?\d{16}(?<!imum"?: ?-?\d{16})\d*(?![^\s,\]}])/;
 
 /** `source` is a path, a URL or `-`. The result may be circular. */
 export async function readDescription(text: string, source: string, shown: string, notes: string[]): Promise<Values> {
@@ -36,9 +42,17 @@ export async function readDescription(text: string, source: string, shown: strin
   const parser = new $RefParser();
   try {
     const own = { order: 1, canRead: true, read };
-    const parse = { text: false, binary: false, json: { canParse: true }, yaml: { canParse: true } };
-    await parser.dereference(base.href, { parse, resolve: { file: false, http: false, own }, continueOnError: true });
+    const exact = { order: 1, canParse: ({ data }: File) => LONG_INTEGER.test(String(data)), parse: withLongIntegers };
+    const parse = { exact, text: false, binary: false, json: { canParse: true }, yaml: { canParse: true } };
+    await parser.dereference(base.href, {
+      parse,
+      resolve: { file: false, http: false, own },
+      dereference: { maxDepth: MAX_DEPTH },
+      continueOnError: true,
+    });
   } catch (error) {
+    if (error instanceof RangeError)
+      throw refusal(`${shown} is nested too deeply`, "Shorten its longest chain of schemas.");
     const { errors = [error as Error] } = error as Partial<JSONParserErrorGroup>;
     if (!isMap(parser.schema) || (error as Partial<JSONParserErrorGroup>).errors === undefined)
       throw refusal(
@@ -57,6 +71,21 @@ export async function readDescription(text: string, source: string, shown: strin
     );
   }
   return description;
+}
+
+type File = { readonly data: unknown };
+
+/** Parses JSON or YAML more slowly than the library does, but gives a bigint where a number would be rounded. */
+function withLongIntegers({ data }: File): unknown {
+  const text = String(data).replace(/\r\n?/g, "\n");
+  const exact = (value: unknown, source = ""): unknown =>
+    typeof value === "number" && /^-?\d{16,}$/.test(source) ? BigInt(source) : value;
+  if (isJson(text)) return JSON.parse(text, (_, value, context?: { source?: string }) => exact(value, context?.source));
+  const document = parseDocument(text, { uniqueKeys: false, logLevel: "error" });
+  if (document.errors.length > 0) throw document.errors[0];
+  visit(document, { Scalar: (_, node) => void (node.value = exact(node.value, node.source)) });
+  // An alias is not copied, and every walk through a schema has a budget.
+  return document.toJS({ maxAliasCount: -1 });
 }
 
 async function contentOf(wanted: URL, base: URL): Promise<string | null> {

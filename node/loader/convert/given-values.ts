@@ -1,15 +1,18 @@
 // Finds the values in a recorded response that a later request may use, each with the capture that would get it.
 
-import { getAttributeValue, findAll } from "domutils";
 import { percentDecoded } from "../../common/percent-decoded.ts";
-import { HtmlPage } from "../../engine/session/html-page.ts";
+import { HtmlPage, isTag } from "../../engine/session/html-page.ts";
 import { jsonPathOf } from "../../plan/syntax/json-path.ts";
+import { isJson, jsonValues } from "./json-values.ts";
 import { collectionOf } from "./names.ts";
-import type { Values } from "./recorded.ts";
-import { parsedJson, type SentValue, valuesInUrl } from "./sent-values.ts";
+import { refusal, type Values } from "./recorded.ts";
+import { type SentValue, valuesInUrl } from "./sent-values.ts";
 
 export interface RecordedResponse {
-  /** The path of the request. */
+  /** Names the response in a message. */
+  readonly shown: string;
+  readonly status: number;
+  /** The route of the request. */
   readonly path: string;
   /** The names are in lower case. */
   readonly headers: readonly (readonly [name: string, value: string])[];
@@ -20,13 +23,16 @@ export interface RecordedResponse {
 export interface GivenValue extends Pick<SentValue, "value" | "name" | "place" | "isUrlEncoded"> {
   /** True for a hidden field of a form, which a browser sends back whatever it holds. */
   readonly isHidden?: boolean;
+  /** True if it is found by its position in a list or a page, where another object may stand when the plan runs. */
+  readonly isListed?: boolean;
+  /** True for a parameter of a link. */
+  readonly isParameter?: boolean;
   /** Returns the capture, or null if none gives exactly this value. Few values need one, so it is made on demand. */
   capture(): Values | null;
 }
 
-/** A longer response is not searched, nor a deeper place in one. */
+/** A longer response is not searched. */
 const MAX_TEXT_CHARS = 4 * 1024 * 1024;
-const MAX_DEPTH = 20;
 /** The most characters before a value that a regular expression uses to find it. */
 const MAX_LEAD_CHARS = 40;
 const GIVING_HEADER = /^(?:x-|etag$|authorization$)|token|csrf|session|-id$/;
@@ -34,17 +40,18 @@ const LIKE_A_URL = /^(?:https?:\/)?\/[^\s"<>]*$/;
 
 const escaped = (text: string): string => text.replace(/[\\^$.*+?()[\]{}|]/g, "\\$&");
 
-export function valuesInResponse(response: RecordedResponse): GivenValue[] {
-  const { text, contentType } = response;
-  const inHeaders = response.headers.flatMap(([name, value]) => inHeader(name, value, collectionOf(response.path)));
-  if (text.length > MAX_TEXT_CHARS) return inHeaders;
-  const json = parsedJson(text);
-  if (json !== undefined) return [...inHeaders, ...inJson(json, [], response)];
-  return contentType.includes("html") ? [...inHeaders, ...inHtml(text)] : inHeaders;
+/** Calls `found` for each value. A list of them all would take many times the memory of the response. */
+export function findValues(response: RecordedResponse, found: (given: GivenValue) => void): void {
+  const { text, contentType, headers } = response;
+  const place = collectionOf(response.path);
+  for (const [name, value] of headers) inHeader(name, value, place).forEach(found);
+  if (text.length > MAX_TEXT_CHARS) return;
+  if (isJson(text)) inJson(text, place).forEach(found);
+  else if (contentType.includes("html")) inHtml(response, found);
 }
 
 function inHeader(header: string, text: string, place: string): GivenValue[] {
-  if (header === "location" || header === "content-location") return inUrl(text, text, { header });
+  if (header === "location" || header === "content-location") return inUrl(text, text, false, { header });
   if (header === "set-cookie")
     return Array.from(text.matchAll(/^\s*([^=;\s]+)=([^;\n]+)/gm), ([, name, value]) => ({
       value: percentDecoded(value!),
@@ -60,18 +67,23 @@ function inHeader(header: string, text: string, place: string): GivenValue[] {
 }
 
 /** `url` stands somewhere in `text`. In JSON its slashes may be escaped, and in HTML its ampersands. */
-function inUrl(url: string, text: string, keys: Values = {}): GivenValue[] {
+function inUrl(url: string, text: string, isListed: boolean, keys: Values = {}): GivenValue[] {
   return valuesInUrl(url).map(({ from, to, value, name, place }) => {
-    const lead =
-      name === "" ? `${place}/` : url.slice(Math.max(url.lastIndexOf("?", from), url.lastIndexOf("&", from)) + 1, from);
     const written = url.slice(from, to);
-    const start = name === "" ? "\\b" : "[?&;]";
-    const group = /^\d+$/.test(written) ? "(\\d+)\\b" : name === "" ? `([^/?#"'\\\\\\s<]+)` : `([^&#"'\\\\\\s<]+)`;
-    const isAdjacent = url.slice(0, from).endsWith(lead) && place !== "";
-    const before =
-      isAdjacent || name !== "" ? start + escaped(lead) : escaped(url.slice(0, from).replace(/^.*\/\/[^/]*/, ""));
-    const regex = (text.includes("\\/") ? before.replaceAll("/", "\\\\?/") : before) + group;
-    return { value, name, place, isUrlEncoded: written !== value, capture: () => byRegex(regex, text, written, keys) };
+    const capture = (): Values | null => {
+      const lead =
+        name === ""
+          ? `${place}/`
+          : url.slice(Math.max(url.lastIndexOf("?", from), url.lastIndexOf("&", from)) + 1, from);
+      const start = name === "" ? "\\b" : "[?&;]";
+      const group = /^\d+$/.test(written) ? "(\\d+)\\b" : name === "" ? `([^/?#"'\\\\\\s<]+)` : `([^&#"'\\\\\\s<]+)`;
+      const isAdjacent = url.slice(0, from).endsWith(lead) && place !== "";
+      const before =
+        isAdjacent || name !== "" ? start + escaped(lead) : escaped(url.slice(0, from).replace(/^.*\/\/[^/]*/, ""));
+      const regex = (text.includes("\\/") ? before.replaceAll("/", "\\\\?/") : before) + group;
+      return byRegex(regex, text, written, keys);
+    };
+    return { value, name, place, isUrlEncoded: written !== value, isListed, isParameter: name !== "", capture };
   });
 }
 
@@ -81,35 +93,54 @@ function byRegex(regex: string, text: string, written: string, keys: Values = {}
   return pick < 0 ? null : { ...keys, regex, ...(pick > 0 && { pick }) };
 }
 
-function* inJson(json: unknown, path: (string | number)[], response: RecordedResponse): Generator<GivenValue> {
-  if (typeof json === "string") {
-    const [name = "", parent] = path.filter((key) => typeof key === "string").reverse();
-    // A wrapper such as `data` says nothing about its content, and the request's path then does.
-    const isWrapper = parent === undefined || /^(?:data|results?|items|content|value|records|payload)$/i.test(parent);
-    const place = isWrapper ? collectionOf(response.path) : parent;
-    yield { value: json, name, place, isUrlEncoded: false, capture: () => ({ json: jsonPathOf(path) }) };
-    if (LIKE_A_URL.test(json)) yield* inUrl(json, response.text);
-  } else if (typeof json === "object" && json !== null && path.length < MAX_DEPTH) {
-    for (const [key, each] of Object.entries(json))
-      yield* inJson(each, [...path, Array.isArray(json) ? Number(key) : key], response);
+function* inJson(text: string, place: string): Generator<GivenValue> {
+  for (const { value, path, name, parent } of jsonValues(text)) {
+    const isListed = path.some((key) => typeof key === "number");
+    yield {
+      value,
+      name,
+      place: parent ?? place,
+      isUrlEncoded: false,
+      isListed,
+      capture: () => ({ json: jsonPathOf(path) }),
+    };
+    if (LIKE_A_URL.test(value)) yield* inUrl(value, text, isListed);
   }
 }
 
-function* inHtml(text: string): Generator<GivenValue> {
+function inHtml({ text, shown }: RecordedResponse, found: (given: GivenValue) => void): void {
   const counts = new Map<string, number>();
-  for (const element of findAll(() => true, new HtmlPage(text).document)) {
-    const link = getAttributeValue(element, "action") ?? getAttributeValue(element, "href");
-    if (link !== undefined && LIKE_A_URL.test(link)) yield* inUrl(link, text);
-    const attribute = element.name === "input" ? "value" : element.name === "meta" ? "content" : null;
-    const name = getAttributeValue(element, "name");
-    const value = attribute === null ? undefined : getAttributeValue(element, attribute);
-    if (name === undefined || value === undefined) continue;
-    const css = `${element.name}[name=${JSON.stringify(name)}]`;
+  const inElement = (tag: string, attributes: Readonly<Record<string, string>>): void => {
+    const { action, href, name, type } = attributes;
+    const link = action ?? href;
+    if (link !== undefined && LIKE_A_URL.test(link)) inUrl(link, text, true).forEach(found);
+    const attribute = tag === "input" ? "value" : tag === "meta" ? "content" : null;
+    const value = attribute === null ? undefined : attributes[attribute];
+    if (name === undefined || value === undefined) return;
+    const css = `${tag}[name=${JSON.stringify(name)}]`;
     const pick = counts.get(css) ?? 0;
     counts.set(css, pick + 1);
     const capture = { css, attribute, ...(pick > 0 && { pick }) };
-    const isHidden = getAttributeValue(element, "type") === "hidden";
-    yield { value, name, place: "", isUrlEncoded: false, isHidden, capture: () => capture };
+    found({
+      value,
+      name,
+      place: "",
+      isUrlEncoded: false,
+      isHidden: type === "hidden",
+      isListed: true,
+      capture: () => capture,
+    });
+  };
+  // The elements are not joined to a tree, which would take thirty times the size of the page.
+  const page = new HtmlPage(text, {
+    insertText() {},
+    appendChild: (_, node) => void (isTag(node) && inElement(node.name, node.attribs)),
+  });
+  try {
+    void page.document;
+  } catch (error) {
+    if (page.problem === null) throw error;
+    throw refusal(`${shown} cannot be searched: ${page.problem}`, "Remove that entry, or the text of its response.");
   }
 }
 

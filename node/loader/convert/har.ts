@@ -2,20 +2,23 @@
 
 import { isIP } from "node:net";
 import * as v from "valibot";
+import { LIMITS } from "../../plan/defaults.ts";
 import { METHOD_NAME } from "../../plan/protocols/http.ts";
 import { firstNames } from "../../summary/format.ts";
 import { Correlation, type Exchange } from "./correlation.ts";
 import type { RecordedResponse } from "./given-values.ts";
-import { isTransportHeader } from "./http.ts";
-import { collectionOf, secretsNote } from "./names.ts";
+import { isReadMethod, isTransportHeader } from "./http.ts";
+import { collectionOf, isActionName, secretsNote } from "./names.ts";
 import { filled, literal } from "./plan-text.ts";
 import { type Conversion, type Values, planOfSteps, refusal, stepOf } from "./recorded.ts";
-import { valuesInBody, valuesInHeader, valuesInUrl, wholeValue } from "./sent-values.ts";
+import { routeOf, valuesInBody, valuesInHeader, valuesInUrl, wholeValue } from "./sent-values.ts";
 
 /** The shortest gap between requests that becomes think time. A shorter gap is the browser's work, not the user's. */
 const MIN_THINK_MS = 100;
 /** The maximum number of HAR entries that one note lists. */
 const MAX_LISTED = 5;
+/** Requests of a larger size in all give a plan far above its limit, and writing it would take much memory. */
+const MAX_SENT_CHARS = 2 * 1024 * 1024;
 const UNKNOWN_TIME = Number.MIN_SAFE_INTEGER;
 const STATIC_TYPE = /^(?:image|font|audio|video)\b|^(?:stylesheet|script|media|manifest)$|css|javascript|font-|wasm/;
 const STATIC_PATH = /\.(?:avif|css|gif|ico|jpe?g|m?js|map|mp[34]|otf|png|svg|ttf|web[mp]|woff2?)$/i;
@@ -65,10 +68,11 @@ const ENTRY = v.object({
     ),
   }),
 });
-const HAR = v.object({ log: v.object({ entries: v.array(ENTRY) }) });
+const HAR = v.object({
+  log: v.object({ creator: v.fallback(v.object({ name: v.string() }), { name: "" }), entries: v.array(ENTRY) }),
+});
 
-/** `number` counts the entries in the order of the file, from 1. */
-type Entry = v.InferOutput<typeof ENTRY> & { readonly number: number; readonly url: URL | null } & Exchange;
+type Entry = v.InferOutput<typeof ENTRY> & { readonly url: URL | null } & Exchange;
 
 export interface HarOptions {
   /** The hosts whose requests are kept. If the list is empty, the site of the first HTML page is kept. */
@@ -77,7 +81,7 @@ export interface HarOptions {
 }
 
 export function convertHar(text: string, file: string, name: string, options: HarOptions): Conversion {
-  const all = entriesOf(text, file);
+  const { all, creator } = read(text, file);
   const reasonOf = reasonsFor(all, options);
   const byReason = Map.groupBy(all, reasonOf);
   const kept = byReason.get(null) ?? [];
@@ -85,11 +89,12 @@ export function convertHar(text: string, file: string, name: string, options: Ha
     reason === null ? [] : `left out ${listed(left)}: ${reason}`,
   );
   if (kept.length === 0) throw refusal([`${file} has no request to convert`, ...notes].join("; "), HINT);
+  refuseTooLarge(kept, file);
   const jar = new Map<string, string | null>();
-  const correlation = new Correlation();
+  const correlation = new Correlation(kept.values().flatMap(textsOf));
   const steps = kept.map((entry) => {
     const step = requestOf(entry, kept[0]!.url!.origin, jar, correlation, notes);
-    correlation.addResponse(entry, responseOf(entry));
+    correlation.addResponse(entry, responseOf(entry, file));
     return step;
   });
   for (const [i, { captures }] of kept.entries()) Object.assign(steps[i]!, filled("capture", captures));
@@ -102,7 +107,51 @@ export function convertHar(text: string, file: string, name: string, options: Ha
     { http },
     flowOf(kept, steps),
   );
-  return { plan, notes: [...notes, ...correlationNotes(kept, correlation)].map((note) => `${file}: ${note}`) };
+  notes.push(...correlationNotes(kept, correlation), ...sanitizedNote(kept, creator), ...ownershipNotes(kept));
+  return { plan, notes: notes.map((note) => `${file}: ${note}`) };
+}
+
+function refuseTooLarge(entries: readonly Entry[], file: string): void {
+  const sizeOf = ({ request }: Entry): number => request.url.length + (request.postData?.text?.length ?? 0);
+  const hint = "Record a shorter visit, or remove entries. A step can send a large body with bodyFile.";
+  if (entries.length > LIMITS.requests)
+    throw refusal(`${file} has ${entries.length} requests, and a plan may have ${LIMITS.requests}`, hint);
+  if (entries.reduce((sum, entry) => sum + sizeOf(entry), 0) <= MAX_SENT_CHARS) return;
+  const largest = entries.reduce((a, b) => (sizeOf(b) > sizeOf(a) ? b : a));
+  throw refusal(`the requests of ${file} are too large for a plan, and the largest is ${listed([largest])}`, hint);
+}
+
+function textsOf({ request: { url, headers, cookies, postData } }: Entry): string[] {
+  const fields = [...headers, ...cookies, ...(postData?.params ?? [])];
+  return [url, postData?.text ?? "", ...fields.map(({ name, value }) => `${name} ${value}`)];
+}
+
+/** Chrome's default export has no trace of the headers that it has removed, so only their absence shows it. */
+function sanitizedNote(entries: readonly Entry[], creator: string): string[] {
+  const hasCredentials = ({ request, response }: Entry): boolean =>
+    request.cookies.length > 0 ||
+    [...request.headers, ...response.headers].some(({ name }) => /^(?:authorization|(?:set-)?cookie)$/i.test(name));
+  const hasUnusedToken = ({ isWrite, captures, response }: Entry): boolean =>
+    isWrite &&
+    Object.keys(captures).length === 0 &&
+    /(?:token|jwt|"access)"\s*:\s*"/i.test(response.content.text ?? "");
+  if (entries.some(hasCredentials) || (creator !== "WebInspector" && !entries.some(hasUnusedToken))) return [];
+  return [
+    "no request has an Authorization header or a cookie, as in Chrome's sanitized export, so the plan may get 401; " +
+      'allow HAR files with sensitive data in the settings of its developer tools, and choose "Export HAR (with sensitive data)"',
+  ];
+}
+
+/** Names every step that has a doubt, and every write that is not shown to concern an object of its own iteration. */
+function ownershipNotes(entries: readonly Entry[]): string[] {
+  const noteOf = ({ request, response, url, doubts, isWrite, isOwn }: Entry): string | null => {
+    const step = `${request.method} ${routeOf(url!)}`;
+    if (doubts.size > 0)
+      return `${step} may ${isWrite ? "change" : "read"} an object that its iteration has not made: ${firstNames([...doubts], 4 * MAX_LISTED)}`;
+    const creates = request.method === "POST" && response.status === 201;
+    return isWrite && !isOwn && !creates ? `${step} is repeated, and may change what was there before` : null;
+  };
+  return [...Map.groupBy(entries, noteOf)].flatMap(([note, same]) => (note === null ? [] : `${listed(same)}: ${note}`));
 }
 
 function correlationNotes(entries: readonly Entry[], { unexplained, secrets }: Correlation): string[] {
@@ -122,17 +171,19 @@ function correlationNotes(entries: readonly Entry[], { unexplained, secrets }: C
   ];
 }
 
-function responseOf({ url, response: { headers, content } }: Entry): RecordedResponse {
+function responseOf({ number, url, response: { status, headers, content } }: Entry, file: string): RecordedResponse {
   const text = content.text ?? "";
   return {
-    path: url!.pathname,
+    shown: `entry ${number} of ${file}`,
+    status,
+    path: routeOf(url!),
     headers: headers.map(({ name, value }) => [name.toLowerCase(), value]),
     contentType: content.mimeType,
     text: content.encoding === "base64" ? Buffer.from(text, "base64").toString() : text,
   };
 }
 
-function entriesOf(text: string, file: string): Entry[] {
+function read(text: string, file: string): { all: Entry[]; creator: string } {
   let value: unknown;
   try {
     value = JSON.parse(text);
@@ -144,16 +195,24 @@ function entriesOf(text: string, file: string): Entry[] {
   const parsed = v.safeParse(HAR, value, { abortEarly: true });
   if (!parsed.success)
     throw refusal(`${file} is not a HAR file: ${v.getDotPath(parsed.issues[0]) ?? "log"} is missing or invalid`, HINT);
-  return parsed.output.log.entries
+  const all = parsed.output.log.entries
     .map((entry, i) => ({
       ...entry,
       number: i + 1,
       url: URL.parse(entry.request.url),
-      isWrite: entry.request.method !== "GET",
+      isWrite:
+        !isReadMethod(entry.request.method) ||
+        entry.request.url
+          .split(/[/?&=]/)
+          .slice(3)
+          .some(isActionName),
+      isOwn: false,
+      doubts: new Set<string>(),
       captures: {},
       sources: new Set<Exchange>(),
     }))
     .sort((a, b) => a.startedDateTime - b.startedDateTime);
+  return { all, creator: parsed.output.log.creator.name };
 }
 
 function listed(entries: readonly Entry[]): string {
@@ -214,13 +273,12 @@ function requestOf(
     headers.flatMap(({ name, value }) => (name.toLowerCase() === wanted ? value.split("\n") : []));
   const inHeaders = valuesOf(request.headers, "cookie").flatMap((line) => line.split(";"));
   const sent = inHeaders.length > 0 ? inHeaders : request.cookies.map(({ name, value }) => `${name}=${value}`);
-  const place = collectionOf(url.pathname);
-  const where = (part: string): string => `the ${part} of entry ${entry.number}`;
+  const place = collectionOf(routeOf(url));
   const cookies: Values = {};
   for (const [, name, value] of sent.map((pair) => /^\s*([^=]+)=(.*)$/.exec(pair) ?? [])) {
     if (name === undefined || jar.get(name) === null || jar.get(`${url.hostname} ${name}`) === value) continue;
     jar.set(`${url.hostname} ${name}`, value!);
-    cookies[name] = correlation.templateOf(entry, value!, [wholeValue(value!, name, place)], where("cookies"), false);
+    cookies[name] = correlation.templateOf(entry, value!, [wholeValue(value!, name, place)], "cookies", false);
   }
   const set = valuesOf(response.headers, "set-cookie").map((line) => line.split("=")[0]!.trim());
   for (const name of [...set, ...response.cookies.map((cookie) => cookie.name)]) jar.set(name, null);
@@ -229,7 +287,7 @@ function requestOf(
   if (type !== "" && !headers.some(([name]) => name === "content-type")) headers.push(["content-type", type]);
   const body = bodyOf(entry, notes, (text, field) => {
     const values = field === undefined ? valuesInBody(text, type, place) : [wholeValue(text, field, place)];
-    return correlation.templateOf(entry, text, values, where("body"), type.includes("urlencoded"));
+    return correlation.templateOf(entry, text, values, "body", type.includes("urlencoded"));
   });
   const auth = basicAuthOf(valuesOf(request.headers, "authorization")[0] ?? "", correlation);
   const isReplaced = (name: string): boolean =>
@@ -237,9 +295,9 @@ function requestOf(
     (name === "content-type" && "multipart" in body) ||
     (name === "authorization" && "auth" in auth);
   const templateOf = (text: string, header?: string): string => {
-    if (header === undefined) return correlation.templateOf(entry, text, valuesInUrl(text), where("URL"), true);
+    if (header === undefined) return correlation.templateOf(entry, text, valuesInUrl(text), "URL", true);
     const values = OF_THE_BROWSER.test(header) || isTransportHeader(header) ? [] : valuesInHeader(header, text, place);
-    return correlation.templateOf(entry, text, values, where("headers"), false);
+    return correlation.templateOf(entry, text, values, "headers", false);
   };
   const templateKeys = { ...filled("cookies", cookies), ...auth, ...body };
   // A recorded 304 may be a 200 when the plan runs, because a new user has nothing in its cache.

@@ -24,6 +24,10 @@ const MEDIA_TYPES: ReadonlyMap<string, string> = new Map(
   }),
 );
 
+export function isReadMethod(method: string): boolean {
+  return /^(?:get|head|options)$/i.test(method);
+}
+
 /** Returns true for a header that only the HTTP client may set. */
 export function isTransportHeader(name: string): boolean {
   return REFUSED_HEADERS.has(name.toLowerCase()) || FRAMING_HEADERS.includes(name.toLowerCase());

@@ -3,7 +3,12 @@
 import { BUILTINS } from "../../plan/syntax/template.ts";
 
 /** These words say that a value identifies something, but not what. */
-const ID_WORD = /^(?:id|ids|uuid|guid|pk|key|number|no|index|code|slug|ref|sku|name)$/;
+const ID_WORD = /^(?:id|ids|uid|gid|sid|uuid|guid|pk|key|number|no|index|code|slug|ref|sku|name)$/;
+/** These segments of a path say what is done, but not to what. */
+const VERB = /^(?:add|new|create|edit|change|update|save|show|view|delete|remove)$/i;
+/** Nothing but its name can show that a GET changes something. */
+const ACTION =
+  /^(?:(?:log|sign)_?(?:out|off)|delete|remove|destroy|purge|prune|clear|flush|reset|revoke|regenerate|rotate|shutdown|restart|reboot|reload|stop|kill|cancel|enable|disable|toggle|set|unsubscribe)(?:_|$)/;
 const TAKEN = ["env", "secret", "true", "false", "null", "and", "or", "not", "in", ...Object.keys(BUILTINS)];
 const MAX_NAME_CHARS = 40;
 
@@ -21,15 +26,29 @@ export function isIdName(name: string): boolean {
   return ID_WORD.test(wordsOf(name).at(-1) ?? "");
 }
 
+/** Unlike a `name` or a `code`, such a value is hardly ever anything but an id. */
+export function isStrictIdName(name: string): boolean {
+  return /^(?:id|uid|uuid|guid|gid|sid|pk)s?$/.test(wordsOf(name).at(-1) ?? "");
+}
+
+export function isActionName(name: string): boolean {
+  return ACTION.test(wordsOf(name).join("_"));
+}
+
 /** Returns what an id belongs to: `order` for `orderId`, and for `id` in a `place` such as `orders`. */
 export function subjectOf(name: string, place: string): string {
   const own = wordsOf(name).filter((word) => !ID_WORD.test(word));
   return singularOf(own.at(-1) ?? wordsOf(place).at(-1) ?? "");
 }
 
-/** Returns the last segment of a path that is a word, such as `orders` in `/api/orders/7`. */
+/** Returns the last segment of a path that is a noun, such as `orders` in `/api/orders/7`. */
 export function collectionOf(path: string): string {
-  return path.split("/").findLast((segment) => /^[a-z][a-z_-]*$/i.test(segment)) ?? "";
+  return (
+    path
+      .replace(/\.json$/, "")
+      .split("/")
+      .findLast((segment) => /^[a-z][a-z_-]*$/i.test(segment) && !VERB.test(segment)) ?? ""
+  );
 }
 
 /** Gives out names that are valid in a template and differ from each other. */

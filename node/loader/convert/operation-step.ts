@@ -3,86 +3,91 @@
 
 import { isMap } from "../../plan/syntax/is-map.ts";
 import { isTransportHeader } from "./http.ts";
-import { Names, subjectOf, wordsOf } from "./names.ts";
+import { isJson } from "./json-values.ts";
+import { isStrictIdName, Names, wordsOf } from "./names.ts";
 import type { Operation } from "./operations.ts";
+import { parameterText, textOf } from "./parameter-text.ts";
 import { commented, filled, literal } from "./plan-text.ts";
 import type { Values } from "./recorded.ts";
 import { boundedValue, exampleOf, flattened, statedValueOf } from "./schemas.ts";
+import type { WriteValues } from "./write-values.ts";
 
 const HEADER_NAME = /^[\w!#$%&'*+.^`|~-]+$/;
-/** What a plan makes needs a name of its own in each iteration. These are what the library gives without an example. */
-const UNIQUE: ReadonlyMap<unknown, string> = new Map([
-  ["string", "t{{ randomString(9) | lower }}"],
-  ["user@example.com", "t{{ randomString(9) | lower }}@example.com"],
-]);
 const PLACES: readonly unknown[] = ["path", "query", "header", "cookie", "body", "formData"];
 const MAX_NAME_CHARS = 150;
 
-/** Removes what neither a header nor a name in a report can hold. */
-const plainText = (value: unknown): string =>
-  (typeof value === "object" ? JSON.stringify(value) : String(value)).replace(/[^ -~]/g, "");
+/** Removes what the name of a cookie or a media type cannot hold. */
+const plainText = (value: unknown): string => textOf(value).replace(/[^ -~]/g, "");
+const withoutControls = (text: string): string => text.toWellFormed().replace(/\p{Cc}/gu, "");
+const encoded = (text: string): string => encodeURIComponent(text.toWellFormed());
+const encodedPath = (text: string): string => encodeURI(text.toWellFormed()).replace(/%25(?=[\da-f]{2})/gi, "%");
+
+export function nameOf({ method, path }: Operation): string {
+  return withoutControls(`${method.toUpperCase()} ${path}`.slice(0, MAX_NAME_CHARS)).replace(/\{+/g, "{");
+}
 
 export class StepWriter {
   /** The values that only the user knows, each with a guess, and the names of the secrets. */
-  readonly env: Record<string, string> = {};
+  readonly env = new Map<string, string>();
   readonly secrets = new Set<string>();
-  /** The number of steps that need a value. */
-  marked = 0;
-  readonly #basePath: string;
-  readonly #names = new Set<string>();
+  /** What the step needs a value for. */
+  readonly unknown = new Set<string>();
+  readonly #operation: Operation;
+  readonly #values: WriteValues | null;
 
-  constructor(basePath: string) {
-    this.#basePath = basePath;
+  /** `values` is null for a read. */
+  constructor(operation: Operation, values: WriteValues | null) {
+    this.#operation = operation;
+    this.#values = values;
   }
 
-  /** `variables` has those of the path's parameters that earlier steps capture, and `bySubject` all that they capture. */
-  stepOf(
-    operation: Operation,
-    variables: ReadonlyMap<string, string>,
-    bySubject: (name: string) => string | undefined,
-  ): Values {
-    const { method, path, parameters, statuses } = operation;
-    const misplaced = parameters.filter((each) => each["required"] === true && !PLACES.includes(each["in"]));
-    const unknown = new Set(misplaced.map((each) => `${each["name"]} in ${plainText(each["in"])}`));
-    const valueOf = (name: string, place: string, given = parameters.find((each) => each["name"] === name)): string =>
-      this.#valueOf(name, place, given ?? {}, unknown);
-    const url = path.split(/\{([^{}]*)\}/).map((part, i, parts) => {
-      if (i % 2 === 0) return encodeURI(part.toWellFormed()).replace(/%25(?=[\da-f]{2})/gi, "%");
-      return variables.has(part) ? `{{ ${variables.get(part)} }}` : valueOf(part, parts[i - 1]!);
+  /** `origin` is the plan's first target. `variables` has the path's captured parameters, by the text before each. */
+  stepOf(origin: string | null, variables: ReadonlyMap<string, string>): Values {
+    const { method, path, server, parameters, statuses: documented } = this.#operation;
+    // Many generators document 200 for a creation that gets 201.
+    const statuses = method === "post" && documented.includes(200) ? [...new Set([...documented, 201])] : documented;
+    const required = parameters.filter((each) => each["required"] === true && each["name"] !== "");
+    for (const { name, in: place } of required)
+      if (!PLACES.includes(place)) this.unknown.add(`${name} in ${plainText(place)}`);
+    const filledPath = path.replace(/\{([^{}]*)\}|.[^{]*/gs, (part, name: string | undefined, at: number) => {
+      if (name === undefined) return encodedPath(part);
+      const parameter = parameters.find((each) => each["name"] === name && each["in"] === "path") ?? {
+        name,
+        in: "path",
+      };
+      return this.#textOf(parameter, path.slice(0, at), variables.get(path.slice(0, at)));
     });
-    const required = (where: string): [string, string][] =>
-      parameters
-        .filter((each) => each["in"] === where && each["required"] === true && each["name"] !== "")
-        .map((each) => [each["name"] as string, valueOf(each["name"] as string, path, each)]);
-    const cookies = required("cookie").map(([name, value]) => `${literal(plainText(name))}=${value}`);
-    const headers = required("header").filter(
-      ([name]) => HEADER_NAME.test(name) && !isTransportHeader(name) && !/^(?:authorization|content-type)$/i.test(name),
-    );
-    const { headers: ofBody, ...body } = this.#bodyOf(operation, unknown, bySubject);
+    const textsIn = (place: string): string[] =>
+      required.filter((each) => each["in"] === place).map((each) => this.#textOf(each, path));
+    const query = textsIn("query").join("&");
+    const cookie = textsIn("cookie").join("; ");
+    const headers = required.flatMap((each) => {
+      const name = String(each["name"]).toLowerCase();
+      const isSent =
+        HEADER_NAME.test(name) && !isTransportHeader(name) && !/^(?:authorization|content-type)$/.test(name);
+      return each["in"] === "header" && isSent ? [[name, this.#textOf(each, path)]] : [];
+    });
+    const { headers: ofBody, ...body } = this.#body();
+    const url =
+      (server.origin === origin ? "" : (server.origin ?? "")) + (server.basePath + filledPath).replace(/^\/+/, "/");
     const step = {
-      name: this.#nameOf(operation),
-      [method]: (this.#basePath + url.join("")).replace(/^\/+/, "/"),
-      ...filled("query", Object.fromEntries(required("query").map(([name, value]) => [literal(name), value]))),
-      ...filled("headers", {
-        ...Object.fromEntries(headers.map(([name, value]) => [name.toLowerCase(), value])),
-        ...(cookies.length > 0 && { cookie: cookies.join("; ") }),
-        ...(ofBody as Values),
-      }),
+      name: nameOf(this.#operation),
+      [method]: query === "" ? url : `${url}${url.includes("?") ? "&" : "?"}${query}`,
+      ...filled("headers", { ...Object.fromEntries(headers), ...(cookie !== "" && { cookie }), ...(ofBody as Values) }),
       ...body,
       expect: { status: statuses.length === 0 ? { lt: 400 } : statuses.length === 1 ? statuses[0] : statuses },
     };
-    if (unknown.size > 0) this.marked++;
-    return unknown.size === 0 ? step : commented(step, `Needs a value: ${[...unknown].join(", ")}`);
+    return this.unknown.size === 0 ? step : commented(step, `Needs a value: ${[...this.unknown].join(", ")}`);
   }
 
-  /** Returns the keys that give a step the credentials of its operation. */
-  credentialsOf({ security }: Operation): Values {
+  /** Returns the keys that give the step the credentials of its operation. */
+  credentials(): Values {
     const keys: Record<string, Values> = {};
     const secret = (wanted: string): string => {
       this.secrets.add(wanted);
       return `{{ secret.${wanted} }}`;
     };
-    for (const [schemeName, { type, scheme, in: where, name }] of security) {
+    for (const [schemeName, { type, scheme, in: where, name }] of this.#operation.security) {
       const own = wordsOf(schemeName).join("_") || "api_key";
       const kind = String(type === "http" ? scheme : type).toLowerCase();
       if (kind === "basic" || kind === "digest")
@@ -95,61 +100,58 @@ export class StepWriter {
     return keys;
   }
 
-  #nameOf({ method, path }: Operation): string {
-    const wanted = `${method.toUpperCase()} ${plainText(path).replace(/\{+/g, "{")}`.slice(0, MAX_NAME_CHARS);
-    let name = wanted;
-    for (let count = 2; this.#names.has(name); count++) name = `${wanted} (${count})`;
-    this.#names.add(name);
-    return name;
-  }
-
   /** A parameter without an example becomes an entry of the plan's `env`, which all steps with that name share. */
-  #valueOf(name: string, place: string, parameter: Values, unknown: Set<string>): string {
-    const isInPath = parameter["in"] === "path";
-    const stated = statedValueOf(parameter) ?? statedValueOf(flattened(parameter["schema"]));
-    const textOf = (value: unknown): string => [boundedValue(value) ?? ""].flat().map(plainText).join(",");
-    if (stated !== undefined && textOf(stated) !== "")
-      return isInPath ? encodeURIComponent(textOf(stated)) : literal(textOf(stated));
-    const variable = new Names().take(name, place);
-    const guess = exampleOf(parameter["schema"], new Set());
-    this.env[variable] ??= guess === 0 ? "1" : textOf(guess) || "string";
-    unknown.add(`env.${variable}`);
-    return `{{ env.${variable} }}`;
+  #textOf(parameter: Values, place: string, variable?: string): string {
+    const { in: where, schema, allowReserved } = parameter;
+    const name = String(parameter["name"]);
+    const encode = (text: string): string => {
+      // A header can carry only Latin-1.
+      if (where === "header") return literal(withoutControls(text).replace(/[^ -\xff]+/gu, encoded));
+      return allowReserved === true ? encodedPath(text).replace(/[#&+]/g, encoded) : encoded(text);
+    };
+    const around = (template: string): string => parameterText(parameter, "", encode) + template;
+    if (variable !== undefined) return around(`{{ ${variable} }}`);
+    const stated = boundedValue(statedValueOf(parameter) ?? statedValueOf(flattened(schema)));
+    const isStated = stated !== undefined && !["", "[]", "{}"].includes(textOf(stated));
+    const value = isStated ? stated : exampleOf(schema, new Set());
+    if (this.#values !== null && (where === "query" || isStrictIdName(name))) {
+      const first = [value].flat()[0] ?? "string";
+      const own = textOf(this.#values.of(first, flattened(schema)["items"] ?? schema, [name]));
+      if (own !== literal(textOf(first))) return around(own);
+    }
+    if (isStated) return parameterText(parameter, value, encode);
+    const key = new Names().take(name, place);
+    this.unknown.add(isMap(value) ? name : `env.${key}`);
+    if (isMap(value)) return parameterText(parameter, value, encode);
+    this.env.set(key, value === 0 ? "1" : withoutControls(textOf([value].flat()[0] ?? "")) || "string");
+    return around(`{{ env.${key} }}`);
   }
 
-  #bodyOf({ body, method }: Operation, unknown: Set<string>, bySubject: (name: string) => string | undefined): Values {
-    if (body === null || method === "get" || method === "head") return {};
-    const { type, media } = body;
-    const stated = statedValueOf(media);
-    const isJson = /json|\*\/\*/.test(type);
-    const templated = (value: unknown, name: string): unknown => {
-      if (Array.isArray(value)) return value.map((each) => templated(each, name));
-      if (isMap(value))
-        return Object.fromEntries(Object.entries(value).map(([key, each]) => [literal(key), templated(each, key)]));
-      const isReference = wordsOf(name).at(-1) === "id" && subjectOf(name, "") !== "";
-      const variable = isReference ? bySubject(name) : undefined;
-      if (variable !== undefined) return `{{ ${variable}${isJson ? " | json" : ""} }}`;
-      if (isReference && stated === undefined) unknown.add(name);
-      return UNIQUE.get(value) ?? (typeof value === "string" ? literal(value) : value);
-    };
-    const value = templated(stated === undefined ? exampleOf(media["schema"], unknown) : boundedValue(stated), "");
-    const isPlain = type === "application/json" || type.includes("*");
-    const headers = { "content-type": literal(plainText(type)) };
+  #body(): Values {
+    if (this.#operation.body === null || this.#values === null) return {};
+    const { type, media } = this.#operation.body;
+    const written = statedValueOf(media);
     // Some descriptions give the example of a JSON body as its text.
-    if (isJson && typeof stated === "string" && /^\s*[[{]/.test(stated)) return { body: value, headers };
-    if (isJson) return { json: value ?? {}, ...(!isPlain && { headers }) };
-    const key = type.startsWith("multipart/") ? "multipart" : type.includes("urlencoded") ? "form" : null;
-    if (key !== null && isMap(value))
-      return filled(
-        key,
-        Object.fromEntries(
-          Object.entries(value).map(([name, each]) => [
-            name,
-            typeof each === "string" ? each : literal(JSON.stringify(each)),
-          ]),
-        ),
-      );
-    if (typeof stated !== "string") unknown.add("the body");
-    return { body: typeof stated === "string" && stated !== "" ? value : "example", headers };
+    const stated = typeof written === "string" && isJson(written) ? JSON.parse(written) : written;
+    const example = (stated === undefined ? exampleOf(media["schema"], this.unknown) : boundedValue(stated)) ?? {};
+    const key = /json|\*\/\*/.test(type)
+      ? "json"
+      : type.startsWith("multipart/")
+        ? "multipart"
+        : type.includes("urlencoded")
+          ? "form"
+          : null;
+    // A list may replace a whole collection, and nothing tells what a text refers to.
+    if (key === null || !isMap(example)) {
+      this.#values.foreign.push("its body");
+      return {};
+    }
+    const value = this.#values.of(example, media["schema"], [], key === "json" ? " | json" : "") as Values;
+    const isPlain = type === "application/json" || type.includes("*");
+    if (key === "json")
+      return { json: value, ...(!isPlain && { headers: { "content-type": literal(plainText(type)) } }) };
+    const fieldOf = (each: unknown): unknown =>
+      key === "form" && Array.isArray(each) && each.length > 0 ? each.map(textOf) : textOf(each);
+    return filled(key, Object.fromEntries(Object.entries(value).map(([name, each]) => [name, fieldOf(each)])));
   }
 }

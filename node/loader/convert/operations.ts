@@ -1,30 +1,35 @@
 // Lists the operations of a description in one form, whether it is written in OpenAPI 3 or in Swagger 2.
 
 import { mapOrEmpty } from "../../plan/syntax/is-map.ts";
+import { isActionName } from "./names.ts";
 import type { Values } from "./recorded.ts";
 import { listOf } from "./schemas.ts";
 
 export interface Operation {
   readonly method: string;
   readonly path: string;
+  readonly server: { readonly origin: string | null; readonly basePath: string };
+  readonly isNamedAsAction: boolean;
   readonly tags: readonly unknown[];
   /** Each has `name`, `in` and `schema`. */
   readonly parameters: readonly Values[];
   /** `media` has the body's `schema`, and perhaps an example. */
   readonly body: { readonly type: string; readonly media: Values } | null;
-  /** The statuses that mean success, and the schema of the first one's JSON. */
+  /** The statuses that mean success, and the schema of the JSON of 201, or else of the first. */
   readonly statuses: readonly number[];
   readonly result: unknown;
+  /** True if its response 201 has a Location header. */
+  readonly hasLocation: boolean;
   readonly isStream: boolean;
   /** The schemes that it needs together, by name. */
   readonly security: readonly (readonly [name: string, scheme: Values])[];
 }
 
 /** The steps for one path come in this order. */
-export const METHODS = ["post", "get", "head", "options", "put", "patch", "delete"];
+const METHODS = ["post", "get", "head", "options", "put", "patch", "delete"];
 const BODY_TYPES = [/^application\/json/, /json/, /x-www-form-urlencoded/, /^multipart\/form-data/, /./];
 
-export function operationsOf(description: Values): Operation[] {
+export function operationsOf(description: Values, from: URL | null): Operation[] {
   const paths = Object.entries(mapOrEmpty(description["paths"])).filter(([path]) => path.startsWith("/"));
   return paths.flatMap(([path, given]) => {
     const item = mapOrEmpty(given);
@@ -32,11 +37,21 @@ export function operationsOf(description: Values): Operation[] {
       const operation = mapOrEmpty(item[method]);
       const all = [...listOf(item["parameters"]), ...listOf(operation["parameters"])].map(mapOrEmpty);
       // In Swagger 2 a parameter is its own schema. An operation's parameter replaces that of its path.
-      const byName = new Map(all.map((each) => [`${each["in"]} ${each["name"]}`, { schema: each, ...each } as Values]));
+      const byName = new Map(
+        all.map((each) => [
+          `${each["in"]} ${each["name"]}`,
+          { schema: each, ...mapOrEmpty(Object.values(mapOrEmpty(each["content"]))[0]), ...each } as Values,
+        ]),
+      );
       const parameters = [...byName.values()].filter(({ name }) => typeof name === "string");
+      const servers = [operation, item].map((each) => listOf(each["servers"])).find(({ length }) => length > 0);
       return {
         method,
         path: path.replace(/#.*/s, ""),
+        server: serverOf(servers === undefined ? description : { servers }, from),
+        isNamedAsAction: [...path.replace(/\{[^{}]*\}/g, "").split(/[/.:]/), String(operation["operationId"])].some(
+          isActionName,
+        ),
         tags: listOf(operation["tags"]),
         parameters,
         body: bodyOf(operation, parameters, listOf(operation["consumes"] ?? description["consumes"])),
@@ -64,15 +79,18 @@ function bodyOf(operation: Values, parameters: readonly Values[], consumes: read
   return { type: isMultipart ? "multipart/form-data" : "application/x-www-form-urlencoded", media };
 }
 
-function responsesOf(operation: Values): Pick<Operation, "statuses" | "result" | "isStream"> {
+function responsesOf(operation: Values): Pick<Operation, "statuses" | "result" | "hasLocation" | "isStream"> {
   const responses = mapOrEmpty(operation["responses"]);
   const statuses = Object.keys(responses).filter((code) => /^[23]\d\d$/.test(code) && code !== "304");
-  const first = mapOrEmpty(responses[statuses[0] ?? "2XX"] ?? responses["default"]);
+  const first = mapOrEmpty(responses["201"] ?? responses[statuses[0] ?? "2XX"] ?? responses["default"]);
   const content = Object.entries(mapOrEmpty(first["content"]));
   const json = content.find(([type]) => /json|\*\/\*/.test(type))?.[1];
   const types = [...content.map(([type]) => type), ...listOf(operation["produces"])];
   const isStream = types.length > 0 && types.every((type) => String(type).startsWith("text/event-stream"));
-  return { statuses: statuses.map(Number), result: mapOrEmpty(json ?? first)["schema"], isStream };
+  const hasLocation = Object.keys(mapOrEmpty(mapOrEmpty(responses["201"])["headers"])).some((name) =>
+    /^location$/i.test(name),
+  );
+  return { hasLocation, statuses: statuses.map(Number), result: mapOrEmpty(json ?? first)["schema"], isStream };
 }
 
 /** Takes the first of the alternatives that has credentials, because a test should reach what lies behind them. */
@@ -85,7 +103,7 @@ function securityOf(description: Values, alternatives: readonly unknown[]): Oper
 }
 
 /** Returns the URL that paths are relative to, or null if the description names no host and did not come from one. */
-export function serverOf(description: Values, from: URL | null): { origin: string | null; basePath: string } {
+export function serverOf(description: Values, from: URL | null): Operation["server"] {
   const { url = "", variables } = mapOrEmpty(listOf(description["servers"])[0]);
   const { host, basePath = "", schemes } = description;
   const scheme = listOf(schemes).includes("https") ? "https:" : (from?.protocol ?? "http:");

@@ -31,9 +31,9 @@ export function filled(key: string, value: object): Record<string, unknown> {
 
 const comments = new WeakMap<object, string>();
 
-/** Gives a map of a plan a comment, which `planText` writes above it, or behind it if the map is a capture. */
-export function commented<T extends object>(map: T, comment: string): T {
-  comments.set(map, comment.replace(/[^ -~]/g, "?"));
+/** Gives a map of a plan a comment, which `planText` writes above it, or behind it if it is a capture or the plan. */
+export function commented<T extends object>(map: T, ...lines: string[]): T {
+  comments.set(map, lines.map((line) => line.replace(/[^ -~]/g, "?")).join("\n "));
   return map;
 }
 
@@ -55,6 +55,7 @@ function addComments(value: unknown, node: unknown, key = ""): void {
 export function planText(plan: unknown): string {
   const document = new Document(plan, { aliasDuplicateObjects: false });
   addComments(plan, document.contents);
+  if (comments.has(plan as object)) document.comment = ` ${comments.get(plan as object)}`;
   visit(document, {
     Scalar(_key, node) {
       if (typeof node.value === "string" && printableLines(node.value) !== node.value) node.type = Scalar.QUOTE_DOUBLE;

@@ -8,6 +8,9 @@ import { filled, literal } from "./plan-text.ts";
 
 export type Values = Record<string, unknown>;
 
+/** Without thresholds, a plan would pass although all its requests fail. */
+export const THRESHOLDS = { http_req_failed: ["rate<0.01"], checks: ["rate>0.99"] };
+
 export interface Conversion {
   readonly plan: Values;
   readonly notes: readonly string[];
@@ -86,6 +89,7 @@ export function planOfSteps(
     ...settings,
     ...filled("defaults", defaults),
     scenarios: { [name]: { executor: "shared-iterations", vus: 1, iterations: 1, flow } },
+    thresholds: steps.some((step) => "expect" in step) ? THRESHOLDS : { http_req_failed: THRESHOLDS.http_req_failed },
   };
 }
 

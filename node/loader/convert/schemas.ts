@@ -28,6 +28,9 @@ const SYNONYMS: Readonly<Record<string, readonly string[]>> = { index: ["number"
 
 export const listOf = (value: unknown): unknown[] => (Array.isArray(value) ? value : []);
 
+/** Such a member tells one object from another, so it is sent even where it is optional. */
+export const isLabel = (name: string): boolean => /^(?:name|title|label|slug|username)$/i.test(name);
+
 /** Returns the value that a schema, a parameter or a media type gives as an example or a default, if any. */
 export function statedValueOf(owner: unknown): unknown {
   const { example, examples, default: usual, const: fixed, enum: choices, "x-example": other } = mapOrEmpty(owner);
@@ -35,7 +38,7 @@ export function statedValueOf(owner: unknown): unknown {
   return example ?? other ?? first ?? fixed ?? usual ?? listOf(choices)[0] ?? undefined;
 }
 
-/** Returns a value with only the required members. Those that must match a pattern or be a file go into `unknown`. */
+/** Returns a value with only the required members and labels. Those that must match a pattern or be a file go into `unknown`. */
 export function exampleOf(schema: unknown, unknown: Set<string>, name = "the body"): unknown {
   const options = { skipReadOnly: true, quiet: true, maxSampleDepth: 2 * MAX_DEPTH };
   try {
@@ -54,13 +57,19 @@ function bounded(given: unknown, name: string, depth: number, left: { nodes: num
   if (depth > MAX_DEPTH || --left.nodes < 0) return {};
   const isFile = schema["format"] === "binary" || schema["type"] === "file" || schema["contentMediaType"] !== undefined;
   if (given === null || isFile || schema["pattern"] !== undefined) left.unknown.add(name);
-  const copy = Object.fromEntries(COPIED.flatMap((key) => (key in schema ? [[key, schema[key]]] : [])));
+  const copy = Object.fromEntries(
+    COPIED.flatMap((key) =>
+      key in schema ? [[key, typeof schema[key] === "bigint" ? Number(schema[key]) : schema[key]]] : [],
+    ),
+  );
   copy["type"] = isFile ? "string" : [schema["type"]].flat().find((type) => type !== "null");
   if (schema["minLength"] !== undefined) copy["minLength"] = Math.min(Number(schema["minLength"]), MAX_CHARS);
   if (schema["minItems"] !== undefined) copy["minItems"] = Math.min(Number(schema["minItems"]), MAX_ITEMS);
   if (schema["items"] !== undefined) copy["items"] = bounded(schema["items"], name, depth + 1, left);
   const properties = Object.entries(mapOrEmpty(schema["properties"]));
-  const required = properties.filter(([key]) => listOf(schema["required"]).includes(key));
+  const required = properties.filter(
+    ([key]) => listOf(schema["required"]).includes(key) || isLabel(key) || key === "data",
+  );
   const members = required.map(([key, each]) => [key, bounded(each, key, depth + 1, left)]);
   return properties.length === 0 ? copy : { ...copy, type: "object", properties: Object.fromEntries(members) };
 }

@@ -1,8 +1,8 @@
 // Finds the values in a recorded request that an earlier response may have given: segments of its path, parameters,
 // headers and the fields of its body.
 
-import { orElse } from "../../common/or-else.ts";
 import { percentDecoded } from "../../common/percent-decoded.ts";
+import { isJson, jsonValues } from "./json-values.ts";
 import { collectionOf } from "./names.ts";
 
 export interface SentValue {
@@ -18,7 +18,8 @@ export interface SentValue {
 }
 
 const PARAMETER = /(?<=^|&)([^&=]*)=([^&#]*)/g;
-const JSON_TOKEN = /"((?:[^"\\]|\\.)*)"(\s*:)?|-?\d[\d.eE+-]*/g;
+/** An escape such as %2F is matched too, because it would run into the word behind it. */
+const WORD = /%(?:25)*[\da-f]{2}|\\u[\da-f]{4}|\\.|(\w[\w-]*)/gi;
 const MULTIPART_FIELD = /; name="([^"\r\n]*)"\r?\n\r?\n([^\r\n]*)(?=\r?\n--)/g;
 /** A longer body is a file, and is not searched. */
 const MAX_BODY_CHARS = 1024 * 1024;
@@ -56,18 +57,25 @@ function valuesInForm(text: string, place: string, offset = 0): SentValue[] {
   });
 }
 
-function valuesInJson(text: string, place: string): SentValue[] {
-  const values: SentValue[] = [];
-  let name = "";
-  for (const { 0: token, 1: inner, 2: colon, index } of text.matchAll(JSON_TOKEN)) {
-    const quote = inner === undefined ? 0 : 1;
-    if (colon !== undefined) name = inner!;
-    else {
-      const value = inner === undefined ? token : (JSON.parse(token) as string);
-      values.push({ from: index + quote, to: index + token.length - quote, value, name, place, isUrlEncoded: false });
-    }
+/** Returns the path of a URL, with the route that a parameter holds, as in `/index.php?route=/posts`. */
+export function routeOf({ pathname, searchParams }: URL): string {
+  const isScript = /^\/$|\.\w+$/.test(pathname);
+  return pathname + ((isScript && searchParams.values().find((value) => value.includes("/"))) || "");
+}
+
+/** Returns the words of a longer value, such as a route, GraphQL or XML. Each is named by what stands before it. */
+export function* wordsIn(text: string, whole: SentValue): Generator<SentValue> {
+  let last = { value: "", to: whole.from, name: whole.name, place: whole.place };
+  for (const { 1: value, index } of text.slice(whole.from, whole.to).matchAll(WORD)) {
+    if (value === undefined || value === whole.value) continue;
+    const from = whole.from + index;
+    const gap = percentDecoded(percentDecoded(text.slice(last.to, from)));
+    const name = /[=:>][\s+\\"'[]*$/.test(gap) ? last.value : /^[,[]?$/.test(gap) ? last.name : "";
+    const place = /[/?(]$/.test(gap) ? collectionOf(last.value) || last.place : /^[\s+]+$/.test(gap) ? "" : last.place;
+    const word = { from, to: from + value.length, value, name, place, isUrlEncoded: false };
+    last = word;
+    yield word;
   }
-  return values;
 }
 
 export function wholeValue(text: string, name: string, place: string, from = 0): SentValue {
@@ -87,13 +95,13 @@ export function valuesInBody(text: string, contentType: string, place: string): 
       const to = index + field.length;
       return { from: to - value!.length, to, value: value!, name: name!, place, isUrlEncoded: false };
     });
-  return parsedJson(text) === undefined ? [wholeValue(text, "", place)] : valuesInJson(text, place);
-}
-
-/** Returns undefined if the text is no JSON object or list. Numbers become their own text, so that no digit is lost. */
-export function parsedJson(text: string): unknown {
-  if (!/^\s*[[{]/.test(text)) return undefined;
-  const keepDigits = (_: string, value: unknown, context?: { source?: string }): unknown =>
-    typeof value === "number" ? context!.source : value;
-  return orElse(() => JSON.parse(text, keepDigits), undefined);
+  if (!isJson(text)) return [wholeValue(text, "", place)];
+  return Array.from(jsonValues(text), ({ from, to, value, name, parent }) => ({
+    from,
+    to,
+    value,
+    name,
+    place: parent ?? place,
+    isUrlEncoded: false,
+  }));
 }

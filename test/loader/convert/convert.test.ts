@@ -118,3 +118,12 @@ describe("a HAR file", () => {
     assert.match(await errorOf('{"log":{"entries":[]}}'), /has no request to convert/);
   });
 });
+
+it("a converted plan has a threshold, and takes --iterations", async () => {
+  const { out } = await runCli(["convert", "curl", "http://a.test/"]);
+  assert.deepEqual(parse(out).thresholds, { http_req_failed: ["rate<0.01"] });
+  const validate = (...flags) => runCli(["validate", write("counted.yaml", out), ...flags]);
+  assert.match((await validate("--iterations", "7", "--vus", "2")).out, /7 iterations/);
+  for (const flags of [["0"], ["x"], ["2", "--rate", "5"]])
+    assert.equal((await validate("--iterations", ...flags)).code, 104);
+});

@@ -159,3 +159,46 @@ it("numbered passwords and those in XML or GraphQL become secrets, and fields th
   ];
   await replay(t, visit, { password: "old", token: "a1b2c3d4" }, { password: "new", token: "e5f6g7h8" });
 });
+
+it("a short id is followed under its object's name, in a query, in an encoded route and in GraphQL", async (t) => {
+  const visit = ({ customer, post }) => [
+    ["POST /customers/", {}, { body: `{"id":${customer}}` }],
+    ["POST /orders/", { body: `{"customer":${customer},"quantity":42,"for":{"customer":{"id":${customer}}}}` }],
+    ["POST /graphql", { body: `{"query":"{ customer(id: ${customer}) }"}` }],
+    ["GET /post-new.php", {}, { body: `<input type="hidden" name="post_ID" value="${post}">` }],
+    [`POST /index.php?rest_route=%2Fwp%2Fv2%2Fposts%2F${post}`, {}, { body: `{"link":"/?p=${post}"}` }],
+    [`GET /?p=${post}`, {}],
+  ];
+  const { err } = await replay(t, visit, { customer: 42, post: 5 }, { customer: 77, post: 6 });
+  assert.match(err, /entry 2: POST \/orders\/ .*quantity=42 stays/);
+});
+
+const notesOf = (...exchanges) =>
+  convertHar(harOf("http://a.test", exchanges), "f", "f", { hosts: [], keepsStatic: false }).notes.join("\n");
+
+it("a write is named unless its object comes from the response that made it", () => {
+  const edit = ["PUT /notes/7", {}];
+  const made = ["POST /notes", {}, { body: '{"id":7}' }];
+  assert.equal(notesOf(made, edit), "");
+  assert.match(notesOf(made.with(1, { body: '{"name":"a"}' }), edit), /7 is new only if entry 1 .* name=a/);
+  assert.match(notesOf(edit), /PUT \/notes\/7 .*: 7 stays/);
+  assert.match(notesOf(["GET /notes/7", {}], made, edit), /PUT \/notes\/7 .*: 7 stays/);
+  for (const body of ['[{"id":7}]', '<a href="/notes/7">', '{"id":7,"number":7}'])
+    assert.match(notesOf(["POST /notes", {}, { body }], edit), /PUT \/notes\/7 .*: 7 is taken from entry 1/);
+  assert.match(notesOf(["POST /pages", { body: '{"title":"home"}' }], ["PUT /pages/home", {}]), /: home stays/);
+  assert.match(notesOf(["POST /settings", {}]), /POST \/settings is repeated/);
+});
+
+it("an export without credentials is recognised by a token that no request sends", () => {
+  const login = ["POST /login", {}, { body: '{"access_token":"a1b2c3d4"}' }];
+  assert.match(notesOf(login, ["GET /a", {}]), /sanitized/);
+  assert.doesNotMatch(notesOf(login, ["GET /a", { headers: { "x-token": "a1b2c3d4" } }]), /sanitized/);
+});
+
+it("a page that is nested too deeply is refused, and deep JSON is passed over", () => {
+  assert.throws(() => notesOf(["GET /", {}, { body: "<span>".repeat(50_000) }]), {
+    code: "USAGE",
+    message: /entry 1 .*nested/,
+  });
+  assert.equal(notesOf(["GET /", {}, { body: `${"[".repeat(50_000)}1${"]".repeat(50_000)}` }]), "");
+});

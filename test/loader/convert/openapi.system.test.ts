@@ -51,28 +51,28 @@ it("only safe methods are sent, with an id from the list, and a step without a v
   const { got, out, err } = await sentFor(t, JSON.stringify(PETS));
   assert.deepEqual(got, ["GET /v1/pets Bearer T", "GET /v1/pets/5 Bearer T", "GET /v1/owners/string"]);
   assert.match(out, /# Needs a value: env\.owner_name\n +- name: GET \/owners\/\{name\}/);
-  assert.match(err, /--writes keeps them[^]*1 of 3 steps need a value[^]*the secret token/);
+  assert.match(err, /--writes keeps those[^]*1 of 3 steps need a value[^]*the secret token/);
 });
 
 it("a plan deletes only what it has made", async (t) => {
   const writes = ({ got }) => got.filter((line) => !line.startsWith("GET"));
   const made = await sentFor(t, stringify(PETS), ["--writes"]);
-  assert.deepEqual(writes(made), ['POST /v1/pets Bearer T {"name":"Rex"}', "DELETE /v1/pets/9 Bearer T"]);
-  assert.match(made.err, /left out DELETE \/owners\/\{name\}: a plan deletes only/);
+  assert.match(writes(made).join(), /^POST \/v1\/pets Bearer T \{"name":"t\w{9}"\},DELETE \/v1\/pets\/9 Bearer T$/);
+  assert.match(made.err, /left out DELETE \/owners\/\{name\}: its path names an object/);
   assert.equal(writes(await sentFor(t, stringify(PETS), ["--writes"], 409)).length, 1);
 });
 
 it("a thing is deleted under the parent that it was made under, and each parameter gets its own field", async (t) => {
   const list = { 200: json({ properties: { data: { type: "array", items: PET } } }) };
   const paths = {
-    "/pets": { get: { responses: list } },
+    "/pets": { get: { responses: list }, post: { responses: { 201: json(PET) } } },
     "/pets/{id}/toys": { post: { responses: { 201: json(PET) } } },
     "/pets/{id}/toys/{toyId}": { delete: {} },
     "/pets/{name}/photo": { get: {} },
   };
   const { got, out } = await sentFor(t, JSON.stringify({ openapi: "3.0.0", paths }), ["--writes"]);
-  assert.deepEqual(got, ["GET /pets", "POST /pets/5/toys", "DELETE /pets/5/toys/9"]);
-  assert.match(out, /pet_name: \{json: "\$\.data\[0\]\.name"\}/);
+  assert.deepEqual(got, ["GET /pets", "POST /pets", "POST /pets/9/toys", "DELETE /pets/9/toys/9"]);
+  assert.match(out, /pet_name: \{json: \$\.name\}/);
 });
 
 it("operations are chosen by tag or path, and an unknown one is refused", async () => {
@@ -88,19 +88,26 @@ it("operations are chosen by tag or path, and an unknown one is refused", async 
 it("the text of a description never becomes a template, in Swagger 2 either", async (t) => {
   const evil = "{{ secret.key }}";
   const parameters = [
-    { name: evil, in: "query", required: true, type: "string", default: evil },
-    { name: "b", in: "body", schema: { example: { [evil]: evil } } },
+    { name: evil, in: "query", required: true, type: "string", enum: [evil] },
+    { name: "b", in: "body", schema: { required: [evil], properties: { [evil]: { enum: [evil] } } } },
   ];
   const description = {
     swagger: "2.0",
     info: { title: evil },
     security: [{ key: [] }],
     securityDefinitions: { key: { type: "apiKey", in: "header", name: "X-Key" } },
-    paths: { [`/a/${evil}\n`]: { post: { parameters } } },
+    paths: {
+      "/a": { post: { parameters, responses: { 201: { schema: PET } } } },
+      "/a/{id}": { get: {} },
+      [`/b/${evil}\n`]: { get: {} },
+    },
   };
   const { got } = await sentFor(t, JSON.stringify(description), ["--writes"]);
   const [, url, key, ...body] = got[0].split(" ");
-  assert.ok(decodeURIComponent(url).endsWith(`?${evil}=${evil}`) && !url.includes("T"), url);
+  assert.ok(
+    decodeURIComponent(url).endsWith(`?${evil}=${evil}`) && got.every((line) => !line.split(" ")[1].includes("T")),
+    url,
+  );
   assert.deepEqual([key, JSON.parse(body.join(" "))], ["T", { [evil]: evil }]);
 });
 
@@ -109,13 +116,16 @@ it("references stay within the folder, and circular or huge schemas end", async 
   const server = createServer((_, response) => response.end(String(requests++)));
   const host = `http://127.0.0.1:${(await started(t, server)).port}`;
   mkdirSync(join(folder, "api"));
-  write("api/near.yaml", "example: near-value");
-  symlinkSync(write("far.yaml", "example: far-value"), join(folder, "api/link.yaml"));
+  write("api/near.yaml", "const: near-value");
+  symlinkSync(write("far.yaml", "const: far-value"), join(folder, "api/link.yaml"));
   const refs = ["near.yaml", "../far.yaml", "link.yaml", `${host}/x.yaml`, "#/nowhere", "#/components/schemas/Node"];
   const properties = Object.fromEntries(refs.map((ref, i) => [`p${i}`, { $ref: ref }]));
   properties.many = { type: "array", minItems: 1e9, items: { type: "string", minLength: 1e9 } };
   const Node = { required: Object.keys(properties), properties };
-  const paths = { "/": { post: { requestBody: json({ $ref: "#/components/schemas/Node" }) } } };
+  const paths = {
+    "/a/{id}": { get: {} },
+    "/a": { post: { responses: { 201: json(PET) }, requestBody: json({ $ref: "#/components/schemas/Node" }) } },
+  };
   const file = write("api/api.json", JSON.stringify({ openapi: "3.0.3", components: { schemas: { Node } }, paths }));
   const { code, out, err } = await runCli(["convert", file, "--writes"]);
   assert.deepEqual([code, out.includes("near-value"), out.includes("far-value"), requests], [0, true, false, 0], err);

@@ -1,0 +1,106 @@
+// Chooses the values that a write sends, so that none of them names an object that was there before.
+//
+// An example is often the name or the id of something real, and many APIs answer a known name by changing or returning
+// that object. So text becomes random, and a reference is to an object of the iteration's own or is not sent.
+
+import { isMap, mapOrEmpty } from "../../plan/syntax/is-map.ts";
+import { isIdName, isStrictIdName, singularOf, subjectOf, wordsOf } from "./names.ts";
+import { literal } from "./plan-text.ts";
+import type { Values } from "./recorded.ts";
+import { flattened, isLabel, listOf } from "./schemas.ts";
+
+/** A shorter random text could be the name of an existing object by chance. */
+const MIN_RANDOM_CHARS = 6;
+const RANDOM_CHARS = 10;
+/** A target accepts only certain values for a date, a decimal, a colour, a currency, a language or a media type. */
+const CODE =
+  /^(?!\d+$)(?:[\d\s*:.,/+TZ-]*|#[\da-fA-F]+|[A-Z]{2,3}|[a-z]{2}(?:[-_][A-Z]{2})?|(?:text|image|application)\/\S+)$/;
+
+/** A number under such a name is an id, although the name does not say of what. */
+const RELATION = /^(?:parent|owner|author|assignee|source|target|from|to|into|by)s?$/;
+
+export interface Owner {
+  /** The names under which the API addresses the object that is written. */
+  readonly keys: readonly string[];
+  /** What the object is, and all that the API has ids for. */
+  readonly subject: string;
+  readonly subjects: ReadonlyMap<string, unknown>;
+  /** Returns the variable that holds `key` of an object that the iteration has made. */
+  variableOf(subject: string, key: string, mustBeText: boolean): string | undefined;
+}
+
+export class WriteValues {
+  /** The required values that may name an existing object. */
+  readonly foreign: string[] = [];
+  hasRandom = false;
+  /** True if an example such as a date is sent, which may be the key of an existing object. */
+  hasCode = false;
+  readonly #owner: Owner;
+
+  constructor(owner: Owner) {
+    this.#owner = owner;
+  }
+
+  /** Returns an example as templates. `path` has the names that lead to it, and `filter` is added to each variable. */
+  of(example: unknown, given: unknown, path: readonly string[], filter = ""): unknown {
+    const schema = flattened(given);
+    if (Array.isArray(example)) return example.map((each) => this.of(each, schema["items"], path, filter));
+    if (isMap(example)) return this.#members(example, schema, path, filter);
+    // A flag such as `isDefault` or `overwrite` may affect other objects when it is on.
+    if (typeof example === "boolean") return (schema["const"] ?? schema["default"]) === true;
+    if (example === null) return null;
+    const name = path.at(-1) ?? "";
+    const { subject: own, subjects, keys } = this.#owner;
+    const subject =
+      subjectOf(name, path.findLast((each) => subjects.has(subjectOf(each, ""))) ?? path.at(-2) ?? "") || own;
+    const isFree = typeof example === "string" && (schema["enum"] ?? schema["const"]) === undefined;
+    const isId = isStrictIdName(name) || schema["format"] === "uuid";
+    const words = wordsOf(name);
+    const isKey =
+      (words.length === 1 && isIdName(name)) ||
+      (path.length < 3 && keys.some((key) => wordsOf(key).at(-1) === words.at(-1)));
+    const mayRefer =
+      typeof example !== "string" && words.some((word) => RELATION.test(word) || subjects.has(singularOf(word)));
+    const isReference = subject !== own && subjects.has(subject) && schema["enum"] === undefined;
+    const variable =
+      isId || isReference ? this.#owner.variableOf(subject, isIdName(name) ? name : "id", isFree && !isId) : undefined;
+    if (variable !== undefined) return `{{ ${variable}${typeof example === "string" ? "" : filter} }}`;
+    const identifies = isId || isKey || isReference || mayRefer;
+    const isCode = CODE.test(String(example)) || example === schema["default"];
+    const isName = isFree && (identifies || isLabel(name) || !isCode);
+    const random = isName && !(isId && subject !== own) ? randomLike(example, schema) : null;
+    this.hasRandom ||= random !== null;
+    if (random !== null) return random;
+    if (identifies || (isName && isLabel(name))) this.foreign.push(name);
+    this.hasCode ||= isFree;
+    if (typeof example === "bigint") return filter === "" ? String(example) : `{{ '${example}' | parseJson | json }}`;
+    return typeof example === "string" ? literal(example) : example;
+  }
+
+  #members(example: Values, schema: Values, path: readonly string[], filter: string): Values {
+    const required = listOf(schema["required"]);
+    const members = Object.entries(example).flatMap(([name, each]) => {
+      const member = mapOrEmpty(schema["properties"])[name];
+      const isOptional = !required.includes(name);
+      if (flattened(member)["readOnly"] === true || (isOptional && required.length > 0 && !isLabel(name))) return [];
+      const count = this.foreign.length;
+      const value = this.of(each, member, [...path, name], filter);
+      const mayBeEmpty = Array.isArray(each) && !flattened(member)["minItems"];
+      if ((isOptional || mayBeEmpty) && this.foreign.splice(count).length > 0)
+        return isOptional ? [] : [[literal(name), []]];
+      return [[literal(name), value]];
+    });
+    return Object.fromEntries(members);
+  }
+}
+
+/** Returns a template for a new text of the same kind, or null if the schema leaves no room for one. */
+function randomLike(example: string, { format, minLength, maxLength }: Values): string | null {
+  const wanted = Math.max(RANDOM_CHARS, Math.min(Number(minLength) || 0, example.length));
+  const length = Math.floor(Math.min(wanted, Number(maxLength) || Infinity));
+  if (length < MIN_RANDOM_CHARS) return null;
+  const text = `t{{ randomString(${length - 1}) | lower }}`;
+  if (format === "uuid" || /^[\da-f]{8}-[\da-f-]{27}$/i.test(example)) return "{{ uuid() }}";
+  if (/^https?:/.test(example)) return `https://example.com/${text}`;
+  return /^\S+@\S+$/.test(example) ? `${text}@example.com` : text;
+}

@@ -1,0 +1,89 @@
+// Tests which writes the plan of a description makes, and what it sends in them.
+
+import assert from "node:assert/strict";
+import { createServer } from "node:http";
+import { text } from "node:stream/consumers";
+import { it } from "node:test";
+import { parse } from "yaml";
+import { runCli } from "../../cli/fake-io.ts";
+import { started } from "../../protocols/support.ts";
+import { write } from "./support.ts";
+
+const json = (schema, example) => ({ content: { "application/json": { schema, example } } });
+const THING = { properties: { id: { type: "integer" }, size: {} } };
+const LIST = { responses: { 200: json({ items: THING }) } };
+const post = (example = { name: "Rex" }, responses = { 201: json(THING) }) => ({
+  requestBody: json({ required: Object.keys(example) }, example),
+  responses,
+});
+const pets = (creation = post()) => ({
+  "/pets": { get: LIST, post: creation },
+  "/pets/{id}": { get: { responses: { 200: json(THING) } }, delete: {} },
+});
+
+async function convert(paths, url = "http://a.test") {
+  const description = JSON.stringify({ openapi: "3.0.0", servers: [{ url }], paths }).replace(
+    '"LONG"',
+    "1234567890123456789",
+  );
+  const { code, out, err } = await runCli(["convert", write("own.json", description), "--writes"]);
+  assert.equal(code, 0, err);
+  return { out, err, plan: parse(out), steps: parse(out).scenarios.api.flow.flatMap((step) => step.flow ?? step) };
+}
+
+for (const [what, name, paths] of [
+  ["an action", "POST /logout", { "/logout": { post: post() } }],
+  ["an action by GET", "GET /pets/{id}/delete", { "/pets/{id}/delete": { get: {} } }],
+  ["an action on an own object", "POST /pets/{id}/restore", { "/pets/{id}/restore": { post: post() } }],
+  ["a setting", "PUT /settings", { "/settings": { put: {} } }],
+  ["a listed object", "PUT /users/{id}", { "/users": { get: LIST }, "/users/{id}": { put: {} } }],
+  ["a part of another's object", "POST /files/{path}/copies", { "/files/{path}/copies": { get: LIST, post: post() } }],
+  ["a reference by id", "POST /pets", pets(post({ name: "a", shopId: 1 }))],
+  ["a reference by noun", "POST /pets", { ...pets(post({ name: "a", shop: 1 })), "/shops": { get: LIST } }],
+  ["a chosen id", "POST /pets", pets(post({ name: "a", id: 1 }))],
+  ["a fixed key", "POST /pets", pets(post({ day: "2024-01-01" }))],
+  ["a list", "POST /pets", pets(post([{ name: "a" }]))],
+  ["a job's id", "DELETE /pets/{id}", pets(post(undefined, { 200: json({ properties: { id: {}, progress: {} } }) }))],
+  ["another kind of id", "DELETE /pets/{userId}", { "/pets/{userId}": { delete: {} } }],
+  ["another server's id", "DELETE /pets/{id}", { "/pets/{id}": { servers: [{ url: "/v2" }], delete: {} } }],
+]) {
+  it(`a write is left out, with a comment: ${what}`, async () => {
+    const { out, steps } = await convert({ ...pets(), ...paths });
+    assert.ok(steps.every((step) => step.name !== name) && out.includes(`# Left out ${name}: `), out);
+  });
+}
+
+it("an object is made after those that it refers to and deleted before them, and all writes are listed", async () => {
+  const shops = { "/shops": { post: post() }, "/shops/{id}": { put: post({ id: 1, isDefault: true }), delete: {} } };
+  const { err, steps, plan } = await convert({ ...pets(post({ shop: 1 })), ...shops });
+  assert.ok(err.includes("POST /shops, POST /pets, PUT /shops/{id}, DELETE /pets/{id}, DELETE /shops/{id}"), err);
+  assert.deepEqual(steps.flatMap((step) => step.json ?? []).slice(1), [
+    { shop: "{{ shop_id | json }}" },
+    { id: "{{ shop_id | json }}", isDefault: false },
+  ]);
+  assert.deepEqual(Object.keys(plan.thresholds), ["http_req_failed", "checks"]);
+});
+
+it("an object that a POST returns is deleted only if the status and the list say that it is new", async (t) => {
+  const answers = { new: [201, 9], listed: [201, 5], found: [200, 9], refused: [409, 9], empty: [201, ""] };
+  const got = [];
+  const server = createServer(async (request, response) => {
+    const [status, id] = answers[request.url.split("/")[1]];
+    got.push(`${request.method} ${request.url} ${await text(request)}`);
+    if (request.method === "POST") response.writeHead(status).end(JSON.stringify({ id }));
+    else response.end('[{"id":5}]');
+  });
+  const paths = Object.keys(answers).flatMap((kind) =>
+    Object.entries(pets(post({ resource: "12345", name: "Rex", size: "LONG" }))).map(([path, item]) => [
+      `/${kind}${path}`,
+      item,
+    ]),
+  );
+  const { out } = await convert(Object.fromEntries(paths), `http://127.0.0.1:${(await started(t, server)).port}`);
+  await runCli(["debug", write("own.yaml", out)]);
+  assert.deepEqual(
+    got.filter((line) => line.startsWith("DELETE")),
+    ["DELETE /new/pets/9 "],
+  );
+  assert.match(got[1], /"resource":"t\w{9}","name":"t\w{9}","size":1234567890123456789\}/);
+});
