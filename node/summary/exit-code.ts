@@ -37,6 +37,7 @@ export function exitCode(summary: Summary): number {
   if (summary.abort?.exception) return EXIT.scriptFailed;
   if (summary.state === "aborted" || summary.teardown?.outcome === "aborted") return EXIT.abortedByThreshold;
   if (summary.state === "stopped") return EXIT.stoppedByPerson;
+  if (hasLostTeardown(summary)) return EXIT.rateNotMet;
   if (summary.teardown?.outcome === "failed")
     return hasTimedOut(summary, "teardown") ? EXIT.teardownTimeout : EXIT.scriptFailed;
   if (summary.markedFailed !== undefined) return EXIT.markedFailed;
@@ -44,6 +45,14 @@ export function exitCode(summary: Summary): number {
   if (summary.refusals?.length || hasRunOutOfResources(summary)) return EXIT.rateNotMet;
   if (summary.thresholds.some(isFailing)) return EXIT.thresholdsFailed;
   return whyRateNotMet(summary) === null ? baselineCode(summary) : EXIT.rateNotMet;
+}
+
+/** Returns true if a swarm that had lost agents and load never began its teardown, which is then not the test's fault. */
+export function hasLostTeardown(summary: Summary): boolean {
+  const { teardown, agents } = summary;
+  return (
+    teardown?.outcome === "failed" && teardown.attempts === 0 && agents.lost > 0 && whyRateNotMet(summary) !== null
+  );
 }
 
 /** Returns the exit code that the baseline comparison gives a run that has otherwise passed. */

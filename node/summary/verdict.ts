@@ -7,7 +7,7 @@ import { listedAgentsText } from "./agents.ts";
 import { changeText, figureName, sizeText } from "./change-view.ts";
 import { clipped, MIN_WORD_COLUMNS, shortened, widthOf } from "./columns.ts";
 import { differencesOf } from "./differences.ts";
-import { exitCode, hasEnded, isFailing } from "./exit-code.ts";
+import { exitCode, hasEnded, hasLostTeardown, isFailing } from "./exit-code.ts";
 import { causeOf } from "./failures.ts";
 import { counted, duration } from "./format.ts";
 import { baseName, measuredText, nounOf } from "./metrics.ts";
@@ -277,6 +277,7 @@ function reasonsOf(summary: Summary, result: Outcome["result"]): Reason[] {
   const isExplained =
     deciding.length + silence.length + unsent.length > 0 || (result === "failed" && summary.requests.failed > 0);
   const ofTarget = [...crossed, ...baselineReasons(summary), ...failed, ...(isExplained ? [] : untested(summary))];
+  if (hasLostTeardown(summary)) return [...unsent, ...deciding, ...silence, ...ofTarget, ...unsentVariables(summary)];
   return [
     ...deciding,
     ...(summary.state === "stopped" ? plain(`the run was stopped after ${after}`) : []),

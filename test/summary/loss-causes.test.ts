@@ -103,3 +103,10 @@ it("names --late-limit only if most of the missing load was late", () => {
   assert.match(reasonOf({ late: 1500, shortOfCpu: names(1) }), /--late-limit/);
   assert.doesNotMatch(reasonOf({ ...killed, late: 100 }), /--late-limit/);
 });
+
+it("a teardown that nobody began does not hide the loss of the quorum", () => {
+  const verdictAfter = (attempts) =>
+    verdictOf({ ...run((t) => Number(t < 20), { lost: 16 }), teardown: { outcome: "failed", attempts } });
+  assert.deepEqual([verdictAfter(0).word, verdictAfter(1).word], ["INCOMPLETE", "FAILED"]);
+  assert.match(verdictAfter(0).headline, /^16 agents lost and no quorum/);
+});

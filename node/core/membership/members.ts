@@ -109,6 +109,9 @@ export class Members {
   #lastEvicted: MemberRecord | null = null;
   /** Maps the id of each dead agent to the id of the latest restarted agent that has replaced it. */
   readonly #replacedBy = new Map<MemberId, MemberId>();
+  /** The names of the members of swarms that this agent has left, which the summaries of their runs still need. */
+  readonly #formerNames = new Map<MemberId, string>();
+  #namesFrom: Members = this;
   readonly #dropped: Dropped;
   readonly #self: MemberId | null;
 
@@ -130,6 +133,18 @@ export class Members {
 
   get(id: MemberId): MemberRecord | undefined {
     return this.#records.get(id);
+  }
+
+  /** Returns an agent's name, or its id if the name is unknown. */
+  nameOf(id: MemberId): string {
+    return this.#namesFrom.get(id)?.name || this.#namesFrom.#formerNames.get(id) || id;
+  }
+
+  /** Returns a table without records that knows the same names. */
+  withoutRecords(): Members {
+    const empty = new Members();
+    empty.#namesFrom = this;
+    return empty;
   }
 
   all(): MemberRecord[] {
@@ -201,6 +216,8 @@ export class Members {
   leaveLineage(self: MemberId): void {
     for (const record of this.all()) {
       if (record.id === self) continue;
+      if (record.name !== "") this.#formerNames.set(record.id, record.name);
+      if (this.#formerNames.size > MEMBERS_KEPT) this.#formerNames.delete(this.#formerNames.keys().next().value!);
       if (record.untilMs === NEVER) this.forget(record.id);
       else this.replace(revised(record, record.state, record.untilMs, record.untilMs));
     }

@@ -12,7 +12,7 @@ import {
   TABLES_PER_SERIES_MS,
   TIMEOUT_TRANSFERS,
 } from "../limits.ts";
-import { Members } from "../membership/members.ts";
+import type { Members } from "../membership/members.ts";
 import type { Heard, Outbox } from "../outbox.ts";
 import type { MemberId, MemberRecord, RunControl, RunId, RunRecord } from "../records.ts";
 import { isActive } from "../runs/run-record.ts";
@@ -263,12 +263,12 @@ export class Results {
    */
   #membersFor({ spec, control: { lineage } }: RunRecord): Members {
     const { agreement, members } = this.#membership;
-    if (lineage !== null && lineage !== agreement.lineage.id) return new Members();
+    if (lineage !== null && lineage !== agreement.lineage.id) return members.withoutRecords();
     if (spec.level === undefined) return members;
     const isTooOld = (record: MemberRecord): boolean => !canRun(agreement.view.memberOf(record.id) ?? record, spec);
     const all = members.all();
     if (!all.some(isTooOld)) return members;
-    const forRun = new Members();
+    const forRun = members.withoutRecords();
     for (const record of all) forRun.replace(isTooOld(record) ? { ...record, state: "lost" } : record);
     return forRun;
   }

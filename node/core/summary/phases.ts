@@ -27,7 +27,7 @@ export function phasesOf(
   const isLoadOver = hasEnded(loadState);
   const isTearingDown = isLoadOver && nowMs < teardownUntilMs(run);
   const isPreparing = startAtMs === null && lineage !== null && isActive(run, nowMs);
-  const nameOf = (id: MemberId): string => members.get(id)?.name || id;
+  const nameOf = (id: MemberId): string => members.nameOf(id);
   const phase = isTearingDown ? "teardown" : !isPreparing ? undefined : setup === undefined ? "files" : "setup";
   const unready = unreadyOf(run, members, merged).map(({ member, reason }) => ({ agent: nameOf(member), reason }));
   const setupEndMs = Math.min(nowMs, endAtMs(run));

@@ -17,7 +17,7 @@ export function slowestOf(
     name,
     durationMs: round(durationMs),
     atMs: Math.round(endMs - durationMs),
-    agent: members.get(member)?.name || member,
+    agent: members.nameOf(member),
     traceId,
   }));
   return { slowest, ...(trace.link !== undefined && { traceLink: trace.link }) };

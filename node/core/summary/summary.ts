@@ -111,7 +111,7 @@ export function summarise(
   const iterations = Object.values(scenarios).reduce((all, one) => addCounts(all, one.iterations), noCounts());
   // In a run without a duration, `LAST_INTERVAL` is open-ended, so it is complete only once the run has ended.
   const complete = Math.min(completeIntervals(clock, askedAtMs), LAST_INTERVAL + Number(clock.isFinal));
-  const gaps = unreportedOf(agents.lost > 0 ? silentOf(members, clock, done, rest) : [], snapshots, clock);
+  const gaps = unreportedOf(agents.lost > 0 ? silentOf(members, clock, done, rest) : [], snapshots, clock, members);
   const vuLedger = vuLedgerOf(run, merged, clock.elapsedMs, complete, gaps.unreported);
   const { state, ...phases } = phasesOf(run, members, merged, clock.state, nowMs);
   const marked = markedFailedOf(merged);
@@ -281,7 +281,7 @@ function refusalsOf({ targets }: Plan, members: Members, merged: Merged): Pick<S
   const refusals = merged.refusals
     .filter(({ target, host }) => host !== undefined || target < targets.length)
     .map(({ member, target, host }) => ({
-      agent: members.get(member)?.name ?? member,
+      agent: members.nameOf(member),
       target: host ?? targets[target]!,
     }));
   return refusals.length === 0 ? {} : { refusals };
@@ -439,7 +439,7 @@ function withoutTokensOf(
 }
 
 function shortOfCpuOf(members: Members, { shortOfCpu }: Merged): Pick<Summary["agents"], "shortOfCpu"> {
-  return shortOfCpu.length === 0 ? {} : { shortOfCpu: shortOfCpu.map((id) => members.get(id)?.name || id).sort() };
+  return shortOfCpu.length === 0 ? {} : { shortOfCpu: shortOfCpu.map((id) => members.nameOf(id)).sort() };
 }
 
 /**

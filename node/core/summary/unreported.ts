@@ -1,6 +1,7 @@
 // Finds the periods for which a summary lacks the results of lost agents.
 
 import type { Snapshot } from "../../metrics/results.ts";
+import type { Members } from "../membership/members.ts";
 import type { MemberRecord } from "../records.ts";
 import type { Summary } from "../summary-type.ts";
 import { round } from "./metrics.ts";
@@ -17,6 +18,7 @@ export function unreportedOf(
   silent: readonly MemberRecord[],
   snapshots: readonly Snapshot[],
   { startAtMs, endAtMs, isFinal }: { readonly startAtMs: number; readonly endAtMs: number; readonly isFinal: boolean },
+  members: Members,
 ): Pick<Summary, "unreported"> {
   const reportedMs = new Map(snapshots.map(({ member, atMs }) => [member, atMs]));
   // Skip members whose version is too old for the run: they are "lost" with no `untilMs`, and sent no load.
@@ -25,7 +27,7 @@ export function unreportedOf(
   const known = new Set(silent.map(({ id }) => id));
   const forgotten = snapshots
     .filter(({ member, done }) => isFinal && !done && !known.has(member))
-    .map(({ member }) => ({ id: member, name: "", fromMs: startAtMs, untilMs: endAtMs }));
+    .map(({ member }) => ({ id: member, name: members.nameOf(member), fromMs: startAtMs, untilMs: endAtMs }));
   const unreported = [...silent.filter(isLost), ...forgotten]
     .map(({ id, name, fromMs, untilMs }) => {
       const afterMs = Math.max(startAtMs, fromMs, reportedMs.get(id) ?? 0);

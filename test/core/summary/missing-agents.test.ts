@@ -109,3 +109,10 @@ it("a planned zone is without agents if none of them finished, or if it was empt
   assert.deepEqual(emptyOf({}, OVERDUE, members.slice(0, 1)), ["us"]);
   assert.deepEqual(emptyOf({ done: true, totals: totals({ series: [emptyZoneSeries("us")] }) }), ["us"]);
 });
+
+it("the lost agents of a former swarm keep their names", () => {
+  const members = membersOf(member("a"), member("b", { name: "pod-b" }));
+  members.leaveLineage("a");
+  const { unreported } = summarise(RUN, members.withoutRecords(), [DONE, snapshot("b", 1, { atMs: NOW })], OVERDUE);
+  assert.equal(unreported[0].agent, "pod-b");
+});
