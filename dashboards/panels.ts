@@ -9,6 +9,7 @@ import * as stat from "@grafana/grafana-foundation-sdk/stat";
 import * as table from "@grafana/grafana-foundation-sdk/table";
 import * as timeseries from "@grafana/grafana-foundation-sdk/timeseries";
 import { withClassicQuantiles } from "./classic-histograms.ts";
+import { ofLatestRepeat } from "./latest-repeat.ts";
 
 /** Refers to the Prometheus data source that the user selects at the top of the dashboard. */
 export const DATASOURCE = { type: "prometheus", uid: "${datasource}" };
@@ -179,7 +180,7 @@ function setUp<P extends AnyPanelBuilder>(
   panel.thresholds(new ThresholdsConfigBuilder().mode(ThresholdsMode.Absolute).steps(steps));
   queries.forEach(({ expr, legend, hasExemplars }, i) => {
     const target = new prometheus.DataqueryBuilder()
-      .expr(withClassicQuantiles(expr))
+      .expr(ofLatestRepeat(withClassicQuantiles(expr)))
       .legendFormat(legend)
       .refId(refId(i))
       .datasource(DATASOURCE);

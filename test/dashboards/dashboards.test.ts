@@ -96,7 +96,9 @@ for (const [name, dashboard] of dashboards) {
         // Maxima, means and sums over a window are about the past, in which a crashed agent has its place.
         const latest = expr.replace(/(max|avg|sum|count)_over_time\([^()]*\](?: @ end\(\))?\)/g, "vector(1)");
         for (const { metric, window } of parse(resolve(latest, VARIABLES)).selectors)
-          if (METER.get(metric)!.type === "gauge") assert.equal(window, "15s", `${panel}: ${metric}`);
+          // The time of publication only selects the agents of such a window.
+          if (METER.get(metric)!.type === "gauge" && metric !== "loadswarm_run_publish_time_seconds")
+            assert.equal(window, "15s", `${panel}: ${metric}`);
       }
     });
 

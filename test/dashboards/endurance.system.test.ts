@@ -111,3 +111,12 @@ describe("when the agent b crashes after 50 s and the agent a takes over", { ski
     assertValue(`round(sum(${exprOf("Failed requests by step")}))`, input, "60s", 2);
   });
 });
+
+it("the total of requests covers only the latest repeat of a run", { skip }, () => {
+  const agent = (instance, publishedAtS, requests) => [
+    { series: `loadswarm_run_publish_time_seconds{instance="${instance}",run_id="r"}`, values: `${publishedAtS}` },
+    { series: `loadswarm_agent_requests_total{instance="${instance}",run_id="r"}`, values: `${requests}` },
+  ];
+  const { expr } = queriesOf(runOverview()).find((query) => query.expr.includes("loadswarm_swarm_final_requests"));
+  assertValue(resolve(expr, VARIABLES), [...agent("a", 1, 100), ...agent("b", 2, 3), ...agent("c", 2, 4)], "1m", 7);
+});

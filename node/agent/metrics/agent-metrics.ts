@@ -6,7 +6,13 @@ import type { Baseline } from "../../core/summary-type.ts";
 import type { LoadEngine } from "../../engine/engine.ts";
 import type { Measured } from "../../engine/recording/report.ts";
 import type { Network } from "../../mesh/network.ts";
-import { HEALTH_METERS, type Meter, RUN_METERS, SWARM_METERS as M } from "../../metrics/catalogue/meters.ts";
+import {
+  HEALTH_METERS,
+  type Meter,
+  RUN_METERS,
+  SWARM_METERS as M,
+  TOTAL_METERS,
+} from "../../metrics/catalogue/meters.ts";
 import { ProcessReadings } from "../../metrics/catalogue/process-readings.ts";
 import { labelValue, type Reading } from "../../metrics/catalogue/reading.ts";
 import { type Detail, LEAN_ABOVE_MEMBERS, readingsOfRun } from "../../metrics/catalogue/run-readings.ts";
@@ -214,6 +220,7 @@ export class AgentMetrics {
     return [
       ...ofRuns,
       ...totalsOf(ofRuns),
+      ...ofRuns.filter(({ meter }) => meter === RUN_METERS.runInfo).flatMap((one) => this.#publicationOf(one)),
       ...this.#swarmMetrics.read(exported, ids, nowMs),
       ...this.#comparisons.values(),
       ...this.#swarmReadings(all, share),
@@ -261,6 +268,12 @@ export class AgentMetrics {
     return values.flatMap(([meter, value]) =>
       value === null ? [] : { meter, labels: [run], value, startMs: startAtMs },
     );
+  }
+
+  #publicationOf({ labels: [run], startMs }: Reading): Reading[] {
+    const atMs = this.#sources.machine.runs.get(run!)?.spec.publishedAtMs;
+    if (atMs === undefined) return [];
+    return [{ meter: TOTAL_METERS.runPublish, labels: [run!], value: Math.round(atMs) / 1000, startMs }];
   }
 
   #versionOf(run: string, startMs: number): Reading[] {

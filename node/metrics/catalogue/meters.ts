@@ -164,6 +164,7 @@ export const RUN_METERS = {
  * `loadswarm_agent`, so that dashboards can switch between totals and details by changing the prefix.
  */
 export const TOTAL_METERS = {
+  runPublish: gauge("run_publish_time_seconds", RUN, "Time of a run's publication, which tells runs with one id apart"),
   runStart: gauge("run_start_time_seconds", RUN, "Start time of a run since the Unix epoch"),
   targetRate: gauge("agent_target_rate", RUN, "Iterations per second that all scenarios require of this agent"),
   iterations: counter("agent_iterations", RUN, "Iterations started in all scenarios"),

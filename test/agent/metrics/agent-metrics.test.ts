@@ -157,6 +157,7 @@ it("the version of a run's control record is exported while the run is active", 
   assert.deepEqual(values("loadswarm_plan_version"), []);
   records.set("r-1", record("m1", START, 7));
   assert.deepEqual(values("loadswarm_plan_version"), [["r-1", 7]]);
+  assert.deepEqual(values("loadswarm_run_publish_time_seconds"), [["r-1", START / 1000]]);
   running = [];
   assert.deepEqual(values("loadswarm_plan_version"), []);
 });
