@@ -71,6 +71,7 @@ import type { RunSupport } from "./runs/support.ts";
 import { SwarmClock } from "./runtime/clock.ts";
 import { Shell, type ShellOptions } from "./runtime/shell.ts";
 import type { StateFile } from "./runtime/state-file.ts";
+import { stopBeforeStart } from "./stop-at-start.ts";
 import { type StopOptions, type Stopped, stopRuns } from "./stop.ts";
 import { survivingRun } from "./surviving-run.ts";
 import { refusedTargets } from "./target-check.ts";
@@ -100,7 +101,12 @@ export type Published =
       readonly warnings: readonly PlanDiagnostic[];
     }
   /** `needsUpgrade` is true if the plan is valid, but some members are too old for it. */
-  | { readonly ok: false; readonly faults: readonly PlanDiagnostic[]; readonly needsUpgrade?: true };
+  | {
+      readonly ok: false;
+      readonly faults: readonly PlanDiagnostic[];
+      readonly needsZones?: true;
+      readonly needsUpgrade?: true;
+    };
 
 export interface MemberView {
   readonly id: MemberId;
@@ -338,7 +344,8 @@ export class Agent {
     if (reply.kind === "noQuorum") throw new NoQuorumError("the plan was not published");
     if (reply.kind === "tooManyRuns") return { ok: false, faults: [TOO_MANY_RUNS] };
     if (reply.kind === "keySpent") return { ok: false, faults: [KEY_SPENT] };
-    if (reply.kind === "missingZones") return { ok: false, faults: [zonesRefusal(reply.zones, this.members())] };
+    if (reply.kind === "missingZones")
+      return { ok: false, faults: [zonesRefusal(reply.zones, this.members())], needsZones: true };
     if (reply.kind === "needsUpgrade") {
       const names = reply.members.map((id) => this.#shell.machine.members.get(id)?.name || id);
       return { ok: false, faults: [needsUpgrade(features, names)], needsUpgrade: true };
@@ -459,6 +466,10 @@ export class Agent {
     return record === undefined ? (await this.#stored(run)).plan : (await this.#loadHistory()).planOf(record);
   }
 
+  async storedStates(run: string): Promise<RunView["state"][]> {
+    return (await this.#loadHistory()).statesOf(run);
+  }
+
   async #stored(run: string): Promise<StoredRun> {
     const stored = await this.#history?.read(run);
     if (!stored) throw this.#unknownRun(run);
@@ -501,7 +512,11 @@ export class Agent {
   async stop(run: string, options: StopOptions = {}): Promise<Stopped> {
     const stopped = await stopRuns(this.#shell, run, options, this.#clock.nowMs());
     if (stopped === null) throw this.#unknownRun(run);
-    return stopped;
+    const { planAtStart, name } = this.#config;
+    if (run !== "all" || planAtStart === null) return stopped;
+    const early = await stopBeforeStart(this, planAtStart, options);
+    if (early === null) return { ...stopped, unreached: [...stopped.unreached, name] };
+    return { ...stopped, stopped: [...stopped.stopped, ...early] };
   }
 
   /**

@@ -3,21 +3,15 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { invalidConfig } from "../common/errors.ts";
 import { requiredLevel } from "../plan/required-level.ts";
-import type { Plan } from "../plan/types.ts";
 import { missingZones, missingZonesText } from "../plan/zones.ts";
 import type { Agent, Published } from "./agent.ts";
 import { NoCopyError } from "./files/swarm-files.ts";
 import { keyAtStart } from "./permission.ts";
 import { KEY_SPENT, NoQuorumError } from "./refusals.ts";
+import { idAtStart, type PlanAtStart, type Stopper, wasStopped } from "./stop-at-start.ts";
 
 /** The agent checks at this interval whether enough agents have joined. The interval adds to the run's start delay. */
 const POLL_MS = 500;
-
-export interface PlanAtStart {
-  readonly plan: Plan;
-  /** This is the plan as canonical JSON. */
-  readonly document: string;
-}
 
 /**
  * Throws CONFIG_INVALID unless the plan requires at least two agents. Otherwise an agent that restarts during a run
@@ -35,16 +29,18 @@ export function checkPlanAtStart({ plan }: PlanAtStart): void {
  * Publishes the plan once the swarm has `start.minAgents` members. Only the first member publishes, so that 200 agents
  * starting together do not send the plan 200 times. An agent that becomes first later, or restarts, finds the existing
  * run. Resolves to the run's id, or to null if the swarm has forgotten that run or rejected the plan. A rejection is
- * logged.
+ * logged. A plan that a history shows as stopped is not published.
  *
  * If there is no quorum, or if some members are too old for the plan, the agent logs that once and keeps trying,
  * because exiting would stall the upgrade that the plan is waiting for.
  */
 export async function publishAtStart(
-  agent: Pick<Agent, "member" | "members" | "publish" | "log">,
-  { plan, document }: PlanAtStart,
+  agent: Pick<Agent, "member" | "members" | "publish" | "log"> & Stopper,
+  own: PlanAtStart,
   signal: AbortSignal,
 ): Promise<string | null> {
+  if (await wasStopped(agent, own)) return keepStopped(agent, own, signal);
+  const { plan, document } = own;
   const { level } = requiredLevel(plan);
   const isTooOld = ({ protocolLevel }: { protocolLevel: number }): boolean => protocolLevel < level;
   let hasNamedZones = false;
@@ -72,6 +68,8 @@ export async function publishAtStart(
       published = null;
     }
     while (!shouldPublish()) await sleep(POLL_MS, null, { signal });
+    // The members that have joined meanwhile have histories too.
+    if (await wasStopped(agent, own)) return keepStopped(agent, own, signal);
     try {
       published = await agent.publish(document, keyAtStart(document));
     } catch (error) {
@@ -90,4 +88,13 @@ export async function publishAtStart(
   const run = published.run.spec.id;
   if (published.created) agent.log.info({ run }, "published the plan given with --publish");
   return run;
+}
+
+/** Stops the run if a member publishes it that has not seen this history, or is of an earlier release. */
+async function keepStopped(agent: Pick<Agent, "log"> & Stopper, own: PlanAtStart, signal: AbortSignal): Promise<null> {
+  const run = idAtStart(own);
+  agent.log.warn({ run }, "the plan given with --publish was stopped, and stays stopped until you change it");
+  while (!agent.runs().some((each) => each.run === run)) await sleep(POLL_MS, null, { signal });
+  await agent.stop(run);
+  return null;
 }

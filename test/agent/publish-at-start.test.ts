@@ -3,14 +3,15 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { Agent } from "../../node/agent/agent.ts";
-import { checkPlanAtStart, type PlanAtStart, publishAtStart } from "../../node/agent/publish-at-start.ts";
+import { checkPlanAtStart, publishAtStart } from "../../node/agent/publish-at-start.ts";
 import { KEY_SPENT, needsUpgrade, NoQuorumError } from "../../node/agent/refusals.ts";
+import { idAtStart, type PlanAtStart, stopBeforeStart } from "../../node/agent/stop-at-start.ts";
 import { parsePlan } from "../../node/plan/parse.ts";
 import type { Diagnostic } from "../../node/plan/types.ts";
 import "../../node/tools/table.ts";
 
-function planOf(minAgents: number): PlanAtStart {
-  const hits = { executor: "constant-arrival-rate", rate: 1, duration: "1s", flow: [{ get: "/" }] };
+function planOf(minAgents: number, duration = "1s"): PlanAtStart {
+  const hits = { executor: "constant-arrival-rate", rate: 1, duration, flow: [{ get: "/" }] };
   const text = JSON.stringify({ name: "p", target: "http://127.0.0.1:9", start: { minAgents }, scenarios: { hits } });
   const parsed = parsePlan(text);
   assert.ok(parsed.ok);
@@ -25,6 +26,7 @@ function agentThatSees(views: readonly (readonly string[])[], faults: readonly D
   const agent = {
     member: "me",
     log: { info: () => {}, error: (what: unknown) => errors.push(what) },
+    storedStates: async () => [],
     members: () => (left.length > 1 ? left.shift()! : left[0]!).map((id) => ({ id })),
     publish: async (_document: string, key: string | null) => {
       published.push(key);
@@ -58,6 +60,7 @@ describe("a plan given with --publish", () => {
     const agent = {
       member: "me",
       log: { info: () => {}, error: (what) => errors.push(what) },
+      storedStates: async () => [],
       members: () => members,
       publish: async () => {
         if (!members[0].outdated) return { ok: true, run: { spec: { id: "p-1" } }, created: true };
@@ -112,6 +115,32 @@ describe("a plan given with --publish", () => {
       refusals-- > 0 ? Promise.reject(new NoQuorumError("the plan was not published")) : publish(...args);
     assert.equal(await publishAtStart(agent, planOf(2), new AbortController().signal), "p-1");
     assert.deepEqual([published.length, warnings.length], [1, 1]);
+  });
+
+  for (const [duration, state, isRepeated] of [
+    ["1s", "finished", true],
+    ["1s", "stopped", false],
+    ["forever", "finished", false],
+  ])
+    it(`is ${isRepeated ? "repeated" : "kept stopped"} if its run of ${duration} is stored as ${state}`, async () => {
+      const own = planOf(2, duration);
+      const { agent, published } = agentThatSees([["me", "you"]]);
+      const stopped = [];
+      agent.log.warn = () => {};
+      agent.storedStates = async () => [state];
+      agent.runs = () => [{ run: idAtStart(own) }];
+      agent.stop = (run) => stopped.push(run);
+      await publishAtStart(agent, own, new AbortController().signal);
+      assert.deepEqual([published.length, stopped], isRepeated ? [1, []] : [0, [idAtStart(own)]]);
+    });
+
+  it("becomes a stopped run if a stop comes while it waits for agents", async () => {
+    const own = planOf(2);
+    const { agent, published } = agentThatSees([["me"]]);
+    Object.assign(agent, { runs: () => [], stop: async (run) => ({ stopped: [run] }) });
+    assert.deepEqual([await stopBeforeStart(agent, own.document, {}), published.length], [[idAtStart(own)], 1]);
+    agent.publish = () => Promise.reject(new NoQuorumError("the plan was not published"));
+    assert.equal(await stopBeforeStart(agent, own.document, {}), null);
   });
 
   it("logs a rejection without ending the agent, and logs nothing if its run ended long ago", async () => {

@@ -145,6 +145,15 @@ export class History {
     return this.#keepers.read(id);
   }
 
+  /** Returns how the stored runs with this id ended. This agent's own disk is awaited however slow it is. */
+  async statesOf(run: string): Promise<RunView["state"][]> {
+    const own = (await this.#store?.entries()) ?? [];
+    const kept = await this.#keepers.find(run);
+    return [...own, ...(kept === null ? [] : [kept.entry])]
+      .filter((each) => each.run === run)
+      .map(({ view }) => view.state);
+  }
+
   readOf(record: RunRecord): Promise<StoredRun | null> {
     return this.read(idOf(record));
   }

@@ -41,7 +41,7 @@ export const AGENT = [
     "publish",
     "string",
     "PLAN|SCRIPT",
-    "publish this plan or script once per swarm, as soon as its start.minAgents agents have joined",
+    "publish this plan or script in every new swarm of start.minAgents agents, unless the history shows it stopped",
   ),
   { ...MIN_AGENTS, help: "start the run of --publish when the swarm has N agents; a script needs this" },
   { ...ZONES, flagOnly: false, help: "divide the load of --publish among the agents' zones, as in eu=70,us=30" },

@@ -1,0 +1,59 @@
+// Makes a stop hold for the plan of `agent --publish`, both before it is published and in a later swarm.
+
+import { LoadswarmError } from "../common/errors.ts";
+import { keyedId } from "../core/runs/runs.ts";
+import { durationMs } from "../plan/schedule/duration.ts";
+import { isForever } from "../plan/syntax/forever.ts";
+import type { Plan } from "../plan/types.ts";
+import { keyAtStart, keyHash } from "./permission.ts";
+import { readPlan } from "./read-plan.ts";
+import type { RunView } from "./run-view.ts";
+import type { StopOptions, Stopped } from "./stop.ts";
+
+export interface PlanAtStart {
+  readonly plan: Plan;
+  /** This is the plan as canonical JSON. */
+  readonly document: string;
+}
+
+export interface Stopper {
+  runs(): RunView[];
+  storedStates(run: string): Promise<RunView["state"][]>;
+  publish(document: string, key: string): Promise<{ readonly ok: boolean }>;
+  stop(run: string, options?: StopOptions): Promise<Stopped>;
+}
+
+export function idAtStart({ plan, document }: PlanAtStart): string {
+  return keyedId(plan.name, keyHash(keyAtStart(document)));
+}
+
+export async function wasStopped(agent: Stopper, own: PlanAtStart): Promise<boolean> {
+  const states = await agent.storedStates(idAtStart(own));
+  // A stop is the normal end of a run without a duration.
+  return states.includes("stopped") || (isForever(durationMs(own.plan)) && states.includes("finished"));
+}
+
+/**
+ * Publishes and stops a plan that still waits for its agents, because only a run can tell later members of the stop.
+ * Resolves to the runs that it has stopped, or to null if the swarm takes no run now, so that the plan may still start.
+ */
+export async function stopBeforeStart(
+  agent: Stopper,
+  document: string,
+  options: StopOptions,
+): Promise<readonly string[] | null> {
+  const own = await readPlan(document);
+  if (!own.ok) return [];
+  const id = idAtStart(own);
+  const known = agent.runs().find(({ run }) => run === id);
+  if (known !== undefined) return known.state === "scheduled" ? (await agent.stop(id, options)).stopped : [];
+  if (await wasStopped(agent, own)) return [];
+  try {
+    const published = await agent.publish(document, keyAtStart(document));
+    if (published.ok) return (await agent.stop(id, options)).stopped;
+    return "needsUpgrade" in published || "needsZones" in published ? null : [];
+  } catch (error) {
+    if (!(error instanceof LoadswarmError)) throw error;
+    return error.code === "UNREACHABLE" ? null : [];
+  }
+}
