@@ -78,10 +78,16 @@ options: {}
 # LOADSWARM_REMOTE_WRITE_TOKEN_FILE: /etc/loadswarm/secrets/token.
 secrets: loadswarm-secrets
 
-# This YAML plan is published once, as soon as its start.minAgents agents have joined.
+# With this, a Job publishes "plan" or "script" once, during `helm install`. It needs "operators", "api" with the host
+# loadswarm-api, and the Secret loadswarm-operator with the keys token and operator.key.
+# Without it, the agents publish the test unsigned, and every new swarm repeats it, as when a node pool comes back. A test
+# that was stopped is repeated too, unless history.claim has kept its run.
+publishOnce: false
+
+# This YAML plan starts as soon as its start.minAgents agents have joined.
 plan: ""
 
-# In place of a plan, this k6 script is published once, and needs no signature: --set-file script.source=test.js
+# In place of a plan, this k6 script is published: --set-file script.source=test.js
 script:
   source: ""
   # The name ends in .ts for TypeScript.

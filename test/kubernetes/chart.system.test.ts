@@ -61,6 +61,17 @@ describe("the Helm chart", { skip }, () => {
     });
   }
 
+  it("leaves the test of publishOnce to a Job that only the installation runs", () => {
+    const test = { publishOnce: true, "script.source": "export default () => {}", "script.env": { A: "$(B)" } };
+    assert.throws(() => templated(test), /needs operators/);
+    const objects = templated({ ...test, operators: [OPERATOR], api: { enabled: true, hosts: ["loadswarm-api"] } });
+    const job = find(objects, "Job/loadswarm-publish");
+    assert.deepEqual([configOf(objects)["LOADSWARM_PUBLISH"], errorsOf(job)], [undefined, []]);
+    assert.equal(job.metadata.annotations["helm.sh/hook"], "post-install");
+    const { args } = job["spec"].template.spec.containers[0];
+    assert.deepEqual(args.slice(1, 4), ["/etc/loadswarm/plan/script.js", "--min-agents=2", "--env=A=$$(B)"]);
+  });
+
   it("gives an agent the default memory for its cores", () => {
     for (const cores of [1, 3, 16])
       assert.equal(

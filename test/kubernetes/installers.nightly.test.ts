@@ -198,7 +198,7 @@ function otherManifests(): void {
   });
 
   step("runs a locustfile from a ConfigMap once", async () => {
-    await bed.type("kubectl -n loadswarm delete daemonset,deployment --all");
+    await bed.type("kubectl -n loadswarm delete job,daemonset,deployment -l loadswarm.io/agent");
     await bed.cluster.run(
       `cp -r k8s/components/locust my; sed -i 's|newName: |&${REGISTRY}/|' my/locust/kustomization.yaml`,
     );

@@ -8,12 +8,11 @@
 {{- with .Values.zone }}{{ $_ := set $data "LOADSWARM_ZONE" . }}{{ end }}
 {{- with (.Values.mesh).join }}{{ $_ := set $data "LOADSWARM_JOIN" (join "," .) }}{{ end }}
 {{- with .Values.target.url }}{{ $_ := set $data "LOADSWARM_TARGET_URL" . }}{{ end }}
-{{- if .Values.plan }}{{ $_ := set $data "LOADSWARM_PUBLISH" "/etc/loadswarm/plan/plan.yaml" }}{{ end }}
+{{- if and (or .Values.plan .Values.script.source) (not .Values.publishOnce) }}{{ $_ := set $data "LOADSWARM_PUBLISH" (include "loadswarm.planFile" .) }}{{ end }}
 {{- if or .Values.allowScripts .Values.script.source (.Values.locust).enabled (.Values.jmeter).enabled }}{{ $_ := set $data "LOADSWARM_ALLOW_SCRIPTS" "true" }}{{ end }}
 {{- if (.Values.locust).enabled }}{{ $_ := set $data "LOADSWARM_PYTHON" .Values.locust.python }}{{ end }}
 {{- if (.Values.jmeter).enabled }}{{ $_ := set $data "LOADSWARM_JMETER" .Values.jmeter.home }}{{ end }}
 {{- if .Values.script.source }}
-{{- $_ := set $data "LOADSWARM_PUBLISH" (printf "/etc/loadswarm/plan/%s" .Values.script.name) }}
 {{- $_ := set $data "LOADSWARM_MIN_AGENTS" (toString .Values.script.minAgents) }}
 {{- $lines := list }}
 {{- range $name, $value := .Values.script.env }}{{ $lines = append $lines (printf "%s=%s" $name $value) }}{{ end }}
@@ -31,7 +30,11 @@
 {{- toYaml $data -}}
 {{- end -}}
 
-{{/* Renders the data of the ConfigMap loadswarm-plan, or nothing if the agents publish no test themselves. */}}
+{{- define "loadswarm.planFile" -}}
+/etc/loadswarm/plan/{{ empty .Values.plan | ternary .Values.script.name "plan.yaml" }}
+{{- end -}}
+
+{{/* Renders the data of the ConfigMap loadswarm-plan, or nothing if the release has no test. */}}
 {{- define "loadswarm.plan" -}}
 {{- if and .Values.plan .Values.script.source }}{{ fail "set either plan or script.source, because agents publish one of them" }}{{ end }}
 {{- if .Values.plan }}

@@ -1,5 +1,5 @@
-# This publishes plan.yaml once, as soon as its start.minAgents agents have joined. Copy the folder and put your plan in
-# it.
+# Every new swarm publishes plan.yaml again, as soon as its start.minAgents agents have joined. Copy the folder and put
+# your plan in it.
 apiVersion: kustomize.config.k8s.io/v1alpha1
 kind: Component
 configMapGenerator:

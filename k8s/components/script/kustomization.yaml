@@ -1,4 +1,4 @@
-# This publishes script.js once, as soon as LOADSWARM_MIN_AGENTS agents have joined. It needs no signature. Copy the
+# Every new swarm publishes script.js again, unsigned, as soon as LOADSWARM_MIN_AGENTS agents have joined. Copy the
 # folder, put your script in it, and list the modules and files that the script reads.
 apiVersion: kustomize.config.k8s.io/v1alpha1
 kind: Component

@@ -39,9 +39,13 @@ export async function command(
   const { key } = values;
   checkKey(key);
   const publication = { file, plan, key, operator };
+  const isOwn = values["own-run"];
+  const publish = isOwn ? publishOwnRun : publishPlan;
   if (values.detach) {
     warnIfUnfollowed(plan, io);
-    const published = await publishPlan(clientOf(values, io), publication, io);
+    const client = clientOf(values, io);
+    if (isOwn) await untilReachable(client);
+    const published = await publish(client, publication, io);
     const { response, joined } = published;
     if (joined !== null) io.stderr.write(`${joinedText(published)}\n`);
     const json = JSON.stringify({ ...response, created: joined === null });
@@ -51,13 +55,12 @@ export async function command(
   const following = followOptionsOf(file, plan, values, adaptation);
   let note = (text: string): void => void io.stderr.write(`${text}\n`);
   const client = watchingClient(values, io, (text) => note(text));
-  const isOwn = values["own-run"];
   if (isOwn) await untilReachable(client).then(() => checkNotLate(client, io));
   const swarm = { members: async () => (await fetchMembers(client)).members };
   const choice = { out: values.out, pushesK6Series: true, swarm, python: values.python };
   const { loaded, finish, note: noteInProgress } = await followerOf(plan, choice, { ...following, client }, io);
   note = noteInProgress;
-  const published = await (isOwn ? publishOwnRun : publishPlan)(client, { ...publication, plan: loaded }, io);
+  const published = await publish(client, { ...publication, plan: loaded }, io);
   const { run, startsAt, members } = published.response;
   const followed = bounded(swarmSource(client, run, plan.plan.name), io, note);
   if (published.joined !== null) {
