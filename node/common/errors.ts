@@ -31,6 +31,7 @@ const CODES = {
   RUN_UNKNOWN: EXIT.invalid,
   RUN_FIXED: EXIT.invalid,
   UNAUTHORIZED: EXIT.invalid,
+  STOPPED: EXIT.stoppedByPerson,
   SCRIPT_FAILED: EXIT.scriptFailed,
   SCRIPT_ABORTED: EXIT.abortedByThreshold,
   UNREACHABLE: EXIT.unreachable,

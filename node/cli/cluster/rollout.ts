@@ -7,6 +7,7 @@ import { kubectlText, loadswarmText } from "../../client/kubernetes/failures.ts"
 import type { Kubectl } from "../../client/kubernetes/kubectl.ts";
 import { podDirectory } from "../../client/kubernetes/pod-directory.ts";
 import { whyNotReady } from "../../client/kubernetes/pods.ts";
+import { jobDeletion } from "../../client/kubernetes/test-job.ts";
 import { LoadswarmError } from "../../common/errors.ts";
 import type { Io } from "../../common/io.ts";
 import { missingAgents } from "./missing-agents.ts";
@@ -75,7 +76,7 @@ export function swarmClient({ place }: Pick<Kubectl, "place">, io: Io, name?: st
 
 /** Waits until the pods form one swarm. `missing` says why some nodes have no agent. @throws LoadswarmError UNREACHABLE */
 export async function untilOneSwarm(waiting: Waiting): Promise<Formed & { readonly missing: readonly string[] }> {
-  const { kubectl, timeoutMs, say, signal } = waiting;
+  const { kubectl, timeoutMs, say, signal, job } = waiting;
   /** Records when each progress message and each kind of problem was first seen. Repeats do not count as progress. */
   const seenAtMs = new Map<string, number>();
   let progress = "";
@@ -84,6 +85,10 @@ export async function untilOneSwarm(waiting: Waiting): Promise<Formed & { readon
       if (!(error instanceof LoadswarmError && error.code === "UNREACHABLE")) throw error;
       return { progress, problem: { text: error.message, hint: error.hint, limitMs: Infinity } };
     });
+    if (job !== undefined && (await jobDeletion(kubectl, job)) !== null) {
+      const message = `the test was stopped before it began, because its Job ${job} was deleted`;
+      throw new LoadswarmError("STOPPED", message, "No load was sent. `loadswarm stop --all` deletes such a Job too.");
+    }
     const { problem, formed, acceptAfterMs = Infinity, observed } = state;
     const nowMs = performance.now();
     const isNew = problem !== null && !seenAtMs.has(problem.hint);

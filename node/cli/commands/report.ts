@@ -1,10 +1,11 @@
 // `loadswarm report` writes the summary of a run as text, HTML, JSON or JUnit XML.
 
 import { fetchSummary } from "../../client/client.ts";
-import type { FailoverClient } from "../../client/failover.ts";
 import { EXIT } from "../../common/errors.ts";
+import type { Io } from "../../common/io.ts";
 import type { Summary } from "../../core/summary-type.ts";
-import { summaryOf } from "../follow/summary-source.ts";
+import { allSwarms, findRuns, type Swarm } from "../follow/all-swarms.ts";
+import { isFile, summaryOf } from "../follow/summary-source.ts";
 import { clientOf, latestRun } from "../follow/swarm-source.ts";
 import type { Invocation } from "../invocation.ts";
 import { inputFiles } from "../output/input-files.ts";
@@ -14,12 +15,21 @@ import { checkOutputs, writeOutputs } from "../output/outputs.ts";
 export async function command({ values, positionals, io }: Invocation<"report">): Promise<number> {
   checkOutputs(values, [...positionals, ...inputFiles(values)], io);
   const [name] = positionals;
-  const connect = (): FailoverClient => clientOf(values, io);
-  const summary = await (name === undefined ? latestSummary(connect()) : summaryOf(name, connect));
+  const fromSwarm = async (): Promise<Summary> => {
+    const { client } = await choose(await allSwarms(values, io), name, io);
+    return fetchSummary(client, name ?? (await latestRun(client, true)).run);
+  };
+  const summary = await (name !== undefined && isFile(name)
+    ? summaryOf(name, () => clientOf(values, io))
+    : fromSwarm());
   await writeOutputs(summary, { ...values, keepsVerdict: true }, io);
   return EXIT.pass;
 }
 
-async function latestSummary(client: FailoverClient): Promise<Summary> {
-  return fetchSummary(client, (await latestRun(client, true)).run);
+/** Returns the swarm that has the run `wanted`, or else the run that started last. */
+async function choose(swarms: readonly Swarm[], wanted: string | undefined, io: Io): Promise<Swarm> {
+  if (swarms.length === 1) return swarms[0]!;
+  const found = await findRuns(swarms, wanted, true, (text) => io.stderr.write(`${text}\n`));
+  found.sort((a, b) => (b.run.startsAt ?? "").localeCompare(a.run.startsAt ?? ""));
+  return found[0]?.swarm ?? swarms[0]!;
 }

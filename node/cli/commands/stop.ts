@@ -1,13 +1,16 @@
 // `loadswarm stop` stops one run, or all runs, on every agent. It succeeds only if all agents have confirmed that.
 
 import { fetchRuns, RefusedError, sendStop, type StopResponse } from "../../client/client.ts";
+import { NoAgentsError } from "../../client/endpoint.ts";
 import { EXIT, LoadswarmError, usageError } from "../../common/errors.ts";
+import type { Io } from "../../common/io.ts";
 import { printable } from "../../common/printable.ts";
 import { hasEnded } from "../../summary/exit-code.ts";
 import { firstNames } from "../../summary/format.ts";
 import { unreachedText } from "../../summary/subject.ts";
 import { runText } from "../cluster/active-runs.ts";
-import { allSwarms, askAll, joined, type Swarm, swarmText } from "../follow/all-swarms.ts";
+import { allSwarms, type Answers, askAll, joined, type Swarm, swarmText } from "../follow/all-swarms.ts";
+import { clientOf } from "../follow/swarm-source.ts";
 import type { Invocation } from "../invocation.ts";
 import { warn } from "../warnings.ts";
 
@@ -20,21 +23,26 @@ export async function command({ values, positionals, io }: Invocation<"stop">): 
   if ((run === undefined) !== values.all) {
     throw usageError("stop needs either a run or --all", "See the runs: loadswarm status");
   }
-  const { answered, errors } = await askAll(await allSwarms(values, io), (swarm) => stop(swarm, run, values.graceful));
+  const { answered, errors, cancelled } = await stopEverywhere(run, values, io);
   // A run is in one swarm, so the others do not matter once it is found.
   const serious = errors.filter(({ code }) => code !== "RUN_UNKNOWN");
-  if (answered.length === 0) throw joined(serious.length > 0 ? serious : errors);
+  if (answered.length + cancelled.length === 0) throw joined(serious.length > 0 ? serious : errors);
   const failures = run === undefined ? [...errors] : [];
-  const all = (key: keyof StopResponse): string[] => answered.flatMap(({ value }) => value[key] ?? []).map(String);
+  const all = (key: keyof StopResponse): string[] => [
+    ...new Set(answered.flatMap(({ value }) => value[key] ?? []).map(String)),
+  ];
   for (const { swarm, value } of answered) {
     if (!value.unreached?.length) continue;
     const where = swarm.to === null ? "" : `in ${swarmText(swarm)}, `;
     failures.push(new LoadswarmError("UNREACHABLE", printable(where + unreachedText(value.unreached)), UNREACHED_HINT));
   }
   const stopped = all("stopped");
+  const names = [...stopped, ...cancelled.map((job) => `${job} while it was starting`)];
   if (values.json)
-    io.stdout.write(`${JSON.stringify({ stopped, unreached: all("unreached"), outdated: all("outdated") })}\n`);
-  else if (stopped.length > 0) io.stdout.write(`${printable(`stopped ${stopped.join(", ")}`)}\n`);
+    io.stdout.write(
+      `${JSON.stringify({ stopped, unreached: all("unreached"), outdated: all("outdated"), ...(cancelled.length > 0 && { cancelled }) })}\n`,
+    );
+  else if (names.length > 0) io.stdout.write(`${printable(`stopped ${names.join(", ")}`)}\n`);
   else if (failures.length === 0)
     io.stdout.write(`${printable(run === undefined ? "nothing was running" : `${run} had already ended`)}\n`);
   const older = answered.flatMap(
@@ -44,6 +52,34 @@ export async function command({ values, positionals, io }: Invocation<"stop">): 
     warn(`running iterations may finish, because of agents of an earlier release: ${firstNames(older, 3)}`, io);
   if (failures.length > 0) throw joined(failures);
   return EXIT.pass;
+}
+
+/** Stops the runs of all swarms. In Kubernetes, --all also cancels the tests that have no run yet. */
+async function stopEverywhere(
+  run: string | undefined,
+  values: Invocation<"stop">["values"],
+  io: Io,
+): Promise<Answers<StopResponse> & { readonly cancelled: readonly string[] }> {
+  const stopRuns = async () => askAll(await allSwarms(values, io), (swarm) => stop(swarm, run, values.graceful));
+  const [, namespace, wanted] = /^k8s:\/\/([^/]+)\/?(.+)?$/.exec(values.to[0] ?? "") ?? [];
+  if (run !== undefined || namespace === undefined) return { ...(await stopRuns()), cancelled: [] };
+  const cancel = async () => {
+    const lasting = clientOf(values, io);
+    const { Kubectl } = await import("../../client/kubernetes/kubectl.ts");
+    const { cancelStartingTests } = await import("../cluster/starting-tests.ts");
+    return cancelStartingTests(await Kubectl.open(namespace, values["kube-context"], io), wanted, lasting, io);
+  };
+  // Neither may delay the other, or end the command before the other is done.
+  const both = [stopRuns(), cancel()] as const;
+  await Promise.allSettled(both);
+  const [first, { cancelled, active, errors }] = await Promise.all(both);
+  const stopped = first.answered.flatMap(({ value }) => value.stopped);
+  if (cancelled.length === 0 && active.every((each) => stopped.includes(each)))
+    return { ...first, errors: [...first.errors, ...errors], cancelled };
+  // A test may have been published since the first stop.
+  const second = await stopRuns();
+  const remaining = second.errors.filter((error) => cancelled.length === 0 || !(error instanceof NoAgentsError));
+  return { answered: [...first.answered, ...second.answered], errors: [...remaining, ...errors], cancelled };
 }
 
 /** If the user may only read, the error says whose runs go on, so that the user knows whom to ask. */

@@ -1,11 +1,10 @@
 // `loadswarm watch` follows a run through any live agent. Ctrl-C detaches without stopping the run.
 
-import { fetchRuns } from "../../client/client.ts";
 import { commandText } from "../../client/command-text.ts";
 import { printable } from "../../common/printable.ts";
 import { hasEnded } from "../../summary/exit-code.ts";
 import { runText } from "../cluster/active-runs.ts";
-import { allSwarms, askAll, joined, type Swarm, swarmText } from "../follow/all-swarms.ts";
+import { allSwarms, findRuns, type Swarm, swarmText } from "../follow/all-swarms.ts";
 import { bounded } from "../follow/bounded-source.ts";
 import { follower } from "../follow/follow.ts";
 import { latestRun, swarmSource, watchingClient } from "../follow/swarm-source.ts";
@@ -27,13 +26,7 @@ async function choose(
   wanted: string | undefined,
   note: (text: string) => void,
 ): Promise<Swarm> {
-  const { answered, errors } = await askAll(swarms, ({ client }) => fetchRuns(client, wanted !== undefined));
-  const found = answered.flatMap(({ swarm, value }) => {
-    const run = value.find((each) => (wanted ?? each.run) === each.run);
-    return run === undefined ? [] : [{ swarm, run }];
-  });
-  if (found.length === 0 && errors.length > 0) throw joined(errors);
-  for (const { message } of errors) note(printable(`warning: cannot see the runs of ${message}`));
+  const found = await findRuns(swarms, wanted, wanted !== undefined, note);
   const [chosen = found[0], ...others] = found.filter(({ run }) => !hasEnded(run));
   if (chosen === undefined) return swarms[0]!;
   note(printable(`following run ${chosen.run.run} in ${swarmText(chosen.swarm)}`));

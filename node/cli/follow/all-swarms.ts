@@ -1,7 +1,10 @@
 // Lets a command ask every swarm that its --to stands for. A namespace may hold several, such as those of `up --rm`.
 
+import type { RunView } from "../../agent/run-view.ts";
+import { fetchRuns } from "../../client/client.ts";
 import type { FailoverClient } from "../../client/failover.ts";
 import { LoadswarmError } from "../../common/errors.ts";
+import { printable } from "../../common/printable.ts";
 import type { IoWithSwarm } from "./own-swarm.ts";
 import { clientOf } from "./swarm-source.ts";
 import type { ClientValues } from "./token.ts";
@@ -51,6 +54,23 @@ export async function askAll<T>(swarms: readonly Swarm[], ask: (swarm: Swarm) =>
     answered: outcomes.flatMap((each) => (each instanceof LoadswarmError ? [] : [each])),
     errors: outcomes.filter((each) => each instanceof LoadswarmError),
   };
+}
+
+/** Returns the run `wanted`, or else the latest run, of each swarm that has one. */
+export async function findRuns(
+  swarms: readonly Swarm[],
+  wanted: string | undefined,
+  withStored: boolean,
+  note: (text: string) => void,
+): Promise<{ readonly swarm: Swarm; readonly run: RunView }[]> {
+  const { answered, errors } = await askAll(swarms, ({ client }) => fetchRuns(client, withStored));
+  const found = answered.flatMap(({ swarm, value }) => {
+    const run = value.find((each) => (wanted ?? each.run) === each.run);
+    return run === undefined ? [] : [{ swarm, run }];
+  });
+  if (found.length === 0 && errors.length > 0) throw joined(errors);
+  for (const { message } of errors) note(printable(`warning: cannot see the runs of ${message}`));
+  return found;
 }
 
 export function swarmText({ to, owner }: Swarm): string {

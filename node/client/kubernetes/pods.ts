@@ -171,7 +171,7 @@ export function swarmsOf(objects: readonly PodObject[]): FoundSwarm[] {
 }
 
 /** A pod that is terminating or not ready may still send load, unless its containers have not started or have ended. */
-function mayRun({ status = {} }: PodObject): boolean {
+export function mayRun({ status = {} }: Pick<PodObject, "metadata" | "status">): boolean {
   const { phase = "Running", containerStatuses = [] } = status;
   const isWaiting =
     containerStatuses.length > 0 && containerStatuses.every(({ state }) => state?.waiting !== undefined);

@@ -38,6 +38,7 @@ function change() {
 }
 
 function get() {
+  if (kind === "jobs.batch" && flag("selector")) return print({ items: [] });
   if (kind.includes(",") || ["events", "nodes", "cronjobs.batch"].includes(kind)) {
     const isWanted = (object) => kind.includes(object.kind.toLowerCase().replace(/y$/, "ie"));
     return print({ items: cluster.objects.filter(isWanted) });
