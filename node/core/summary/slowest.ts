@@ -2,14 +2,14 @@
 
 import { MAX_SLOWEST } from "../../metrics/series/traces.ts";
 import type { Plan } from "../../plan/types.ts";
-import type { MemberId, MemberRecord } from "../records.ts";
+import type { Members } from "../membership/members.ts";
 import type { Summary } from "../summary-type.ts";
 import type { Merged } from "./merge-reports.ts";
 import { round } from "./metrics.ts";
 
 export function slowestOf(
   { trace }: Plan,
-  members: { get(id: MemberId): Pick<MemberRecord, "name"> | undefined },
+  members: Members,
   { readings }: Merged,
 ): Pick<Summary, "slowest" | "traceLink"> {
   if (trace === undefined) return {};
