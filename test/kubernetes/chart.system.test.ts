@@ -66,7 +66,7 @@ describe("the Helm chart", { skip }, () => {
     assert.throws(() => templated(test), /needs operators/);
     const objects = templated({ ...test, operators: [OPERATOR], api: { enabled: true, hosts: ["loadswarm-api"] } });
     const job = find(objects, "Job/loadswarm-publish");
-    assert.deepEqual([configOf(objects)["LOADSWARM_PUBLISH"], errorsOf(job)], [undefined, []]);
+    assert.equal(configOf(objects)["LOADSWARM_PUBLISH"], undefined);
     assert.equal(job.metadata.annotations["helm.sh/hook"], "post-install");
     const { args } = job["spec"].template.spec.containers[0];
     assert.deepEqual(args.slice(1, 4), ["/etc/loadswarm/plan/script.js", "--min-agents=2", "--env=A=$$(B)"]);
