@@ -21,10 +21,10 @@ class Visitor(HttpUser):
 it("plan-capacity and up --for size a locustfile by Locust's cost", LOCUST_2, async () => {
   const place = { python: LOCUST_2.python, cwd: folderWith(FILES) };
   const estimate = await ours("plan-capacity plan.yaml --node-cores 3", place);
-  assert.match(estimate.stdout, /13 agents of 2 processes.*not to sleep.*FastHttpUser/s, estimate.stderr);
+  assert.match(estimate.stdout, /16 agents of 2 processes.*not to sleep.*FastHttpUser/s, estimate.stderr);
   const up = await ours("up k8s://load --dry-run --for plan.yaml --cpu 2", place);
   assert.equal(up.code, 0, up.stderr);
   const { replicas, template } = find(objectsOf(up.stdout), "Deployment/loadswarm").spec;
-  assert.equal(replicas, 13);
+  assert.equal(replicas, 16);
   assert.match(template.spec.containers[0].image, /^loadswarm-locust:/);
 });
