@@ -7,7 +7,7 @@ import { Bag, type Bagged } from "./bag.ts";
 import { RequestError } from "./outcome.ts";
 
 /** Iterations open their connections a little after they start, so they are shed at this part of the limit. */
-const SHEDDING_FRACTION = 0.95;
+export const SHEDDING_FRACTION = 0.95;
 
 const ERRORS: Readonly<Record<Resource, RequestError>> = {
   memory: new RequestError("generator", REASON.noMemory, "ENOMEM"),
@@ -20,13 +20,22 @@ export interface Connection {
   destroy(error: Error): void;
 }
 
+export interface IdleCloser {
+  /** Closes a connection that carries no request. Returns false if it has found none. */
+  closeOne(): boolean;
+}
+
 export class ThreadBudget {
+  /** Without these, the connections that a stalled target has left idle would keep other hosts from getting any. */
+  readonly idleClosers = new Set<IdleCloser>();
   readonly #budget: Budget;
   readonly #thread: number;
   readonly #open = new Bag<Bagged & { readonly connection: Connection }>();
   /** The thread may hold this many even while a resource is short. */
   #safeIterations = 1;
   #safeConnections = 1;
+  /** True if the next connection takes the place of one that is still counted, so that their sum is not known to be safe. */
+  #isReplacing = false;
   /** The limit on bodies, and the measurement from which it was derived. */
   #bodies = { freeBytes: Number.POSITIVE_INFINITY, maxBytes: MAX_KEPT_BODIES_BYTES };
 
@@ -50,20 +59,24 @@ export class ThreadBudget {
     return lacking === null;
   }
 
-  /** Returns why no further connection may be opened, or null. */
+  /** Returns why no further connection may be opened, or null. At a limit, it closes an idle one to make room. */
   refusalOfConnection(): RequestError | null {
     const budget = this.#budget;
     // Until memory is critical, each iteration that was admitted gets its connection.
     const safe = Math.max(this.#safeConnections, budget.isCritical() ? 0 : this.#safeIterations);
-    if (budget.connections >= budget.maxConnections) return this.#errorFor("files");
-    return budget.spareBytes < 0 && this.#open.size >= safe ? this.#errorFor("memory") : null;
+    const lacksFiles = budget.connections >= budget.maxConnections;
+    if (!lacksFiles && (budget.spareBytes >= 0 || this.#open.size < safe)) return null;
+    const error = this.#errorFor(lacksFiles ? "files" : "memory");
+    this.#isReplacing = this.idleClosers.values().some((closer) => closer.closeOne());
+    return this.#isReplacing ? null : error;
   }
 
   /** Counts a connection until the returned function is called. */
   hold(connection: Connection): () => void {
     const entry = { connection, bagIndex: -1 };
     this.#open.add(entry);
-    this.#safeConnections = Math.max(this.#safeConnections, this.#open.size);
+    if (!this.#isReplacing) this.#safeConnections = Math.max(this.#safeConnections, this.#open.size);
+    this.#isReplacing = false;
     this.#budget.setConnections(this.#thread, this.#open.size);
     return () => {
       this.#open.delete(entry);

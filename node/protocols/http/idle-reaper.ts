@@ -2,13 +2,19 @@
 
 import type { Bagged } from "../../engine/base/bag.ts";
 import { monotonicMs } from "../../engine/base/clock.ts";
+import { type IdleCloser, threadBudget } from "../../engine/base/thread-budget.ts";
 import type { IdleTracker } from "./idle-timeout.ts";
 import { MAX_CLOSES_PER_TICK, CLOSING_TICK_MS, IDLE_SCAN_MS } from "./limits.ts";
+
+/** On average, `closeOne` looks at no more connections than this. More would slow a thread whose connections all wait. */
+const MAX_SEARCHED_PER_CALL = 1000;
 
 /** The part of a connection that the idle reaper needs. */
 export interface ReapableConnection extends Bagged {
   /** The number of requests that the connection carries. */
   readonly load: number;
+  /** True while it sends the rest of a request that has already been answered. */
+  readonly isFinishing?: boolean;
   /** Set to true when the reaper's scan finds the connection idle, and to false when a request is assigned to it. */
   wasIdle: boolean;
   readonly idle: Pick<IdleTracker, "isWanted">;
@@ -28,9 +34,12 @@ export interface Pool {
  * Closes the surplus connections that a burst of concurrent requests leaves behind. Each scan sets `wasIdle` on idle
  * connections, and closes those that still have it from the last scan. A request only has to clear that flag.
  */
-export class IdleReaper {
+export class IdleReaper implements IdleCloser {
   readonly #pools: () => Iterable<Pool>;
   #toClose: ReapableConnection[] = [];
+  /** The connections that were idle at the last search of `closeOne`. */
+  #spare: ReapableConnection[] = [];
+  #callsUntilSearch = 0;
   #timer: NodeJS.Timeout | null = null;
 
   constructor(pools: () => Iterable<Pool>) {
@@ -40,6 +49,23 @@ export class IdleReaper {
   /** Starts the periodic scan if it is not running. Clients call this whenever they open a connection. */
   watch(): void {
     this.#timer ??= this.#schedule(IDLE_SCAN_MS);
+    threadBudget.idleClosers.add(this);
+  }
+
+  closeOne(): boolean {
+    const nowMs = monotonicMs();
+    const isSpare = ({ bagIndex, load, isFinishing, idle }: ReapableConnection): boolean =>
+      bagIndex >= 0 && load === 0 && isFinishing !== true && !idle.isWanted(nowMs);
+    this.#spare.length = this.#spare.findLastIndex(isSpare) + 1;
+    this.#callsUntilSearch--;
+    if (this.#spare.length === 0 && this.#callsUntilSearch <= 0) {
+      const open = Array.from(this.#pools(), (pool) => pool.connections());
+      this.#spare = open.flatMap((connections) => connections.filter(isSpare));
+      this.#callsUntilSearch = open.reduce((sum, { length }) => sum + length, 0) / MAX_SEARCHED_PER_CALL;
+    }
+    const connection = this.#spare.pop();
+    connection?.close();
+    return connection !== undefined;
   }
 
   /** Stops scanning when the client is closed. */
@@ -47,6 +73,8 @@ export class IdleReaper {
     if (this.#timer !== null) clearTimeout(this.#timer);
     this.#timer = null;
     this.#toClose = [];
+    this.#spare = [];
+    threadBudget.idleClosers.delete(this);
   }
 
   /** Schedules the next tick. The timer is unreferenced, because the connections keep the process alive. */
@@ -68,6 +96,7 @@ export class IdleReaper {
       areOpen ||= pool.connections().length > 0;
     }
     if (areOpen) this.watch();
+    else this.stop();
   }
 
   #scan(): void {

@@ -57,6 +57,18 @@ test("an admitted iteration gets a connection until memory is critical, and then
   assert.equal(thread.refusalOfConnection(), null);
 });
 
+test("replacing an idle connection does not raise the number that is safe", () => {
+  const { budget, thread } = setUp();
+  const [close] = open(thread, 50);
+  budget.setFree(SHORT_BYTES);
+  thread.idleClosers.add({ closeOne: () => true });
+  assert.equal(thread.refusalOfConnection(), null);
+  open(thread, 1);
+  close();
+  thread.idleClosers.clear();
+  assert.equal(thread.refusalOfConnection()?.errorCode, "ENOMEM");
+});
+
 test("halving closes the largest connections, and they are not replaced", () => {
   const { budget, thread } = setUp();
   const closed = [];

@@ -102,6 +102,10 @@ export class Connection implements Carrier, ReapableConnection, Renewable {
     return openingTimeoutOf(this.#socket) ?? TIMED_OUT.queued;
   }
 
+  get isFinishing(): boolean {
+    return this.#finishing !== null;
+  }
+
   get address(): string | undefined {
     return this.#socket.remoteAddress;
   }
