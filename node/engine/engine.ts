@@ -235,10 +235,11 @@ export class LoadEngine {
     const { run, plan } = assignment;
     const { cost, engine } = ENGINE_TOOLS.of(plan);
     const vuBytes = 1024 * ((cost?.vuKiB ?? 0) + tlsKiBOf(plan));
+    const maxConnections = connectionsWithin(this.#machine.files, this.#options.workers, plan.runsInSandbox);
     this.#memory.measure();
     const texts = [
       plan.runsInSandbox ? null : memoryWarning(assignment, vuBytes, this.#budget.spareBytes),
-      engine === undefined ? connectionsWarning(assignment, this.#budget.maxConnections) : null,
+      engine === undefined ? connectionsWarning(assignment, maxConnections) : null,
     ];
     // Log in a microtask, because the caller may be the core, which is not re-entrant.
     for (const text of texts)

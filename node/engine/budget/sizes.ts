@@ -17,6 +17,8 @@ const THREAD_FILES = 12;
 
 /** Up to this many descriptors, and a quarter of a low limit, are kept for the mesh, the API and the reports. */
 const MAX_RESERVED_FILES = 256;
+/** A sandbox has descriptors of its own and serves nobody, so it keeps only these, for lookups and for loading code. */
+const SANDBOX_RESERVED_FILES = 16;
 
 export interface Limits {
   readonly memoryBytes: number;
@@ -40,8 +42,9 @@ export function threadsWithin({ memoryBytes, files }: Limits, wanted: number): n
 }
 
 /** Returns the connections to targets that a process with so many load threads may have open. */
-export function connectionsWithin(files: number, threads: number): number {
-  return files - Math.min(MAX_RESERVED_FILES, Math.ceil(files / 4)) - PROCESS_FILES - THREAD_FILES * threads;
+export function connectionsWithin(files: number, threads: number, isSandbox = false): number {
+  const reserved = isSandbox ? SANDBOX_RESERVED_FILES : Math.min(MAX_RESERVED_FILES, Math.ceil(files / 4));
+  return files - reserved - PROCESS_FILES - THREAD_FILES * threads;
 }
 
 /** Returns the memory that a pod gets by default. Each further core has room for its thread and 1,000 VUs with TLS. */

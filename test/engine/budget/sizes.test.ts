@@ -24,6 +24,10 @@ test("connections leave descriptors for the agent, and even the lowest limit has
   for (const threads of [1, 8, 64]) assert.ok(connectionsWithin(minLimitsFor(threads).files, threads) > threads);
 });
 
+test("a sandbox keeps no descriptors for the mesh or the API", () => {
+  assert.equal(connectionsWithin(1024, 2, true), 952);
+});
+
 test("the reserve is a part of a small memory, and follows the threads in a large one", () => {
   for (const [limitMiB, threads, reserveMiB] of [
     [512, 2, 32],
