@@ -263,6 +263,21 @@ test("the result names a silent target before the load that full agents dropped,
   assert.match(summaryText(healthy(full)), /add\s+agents/);
 });
 
+test("a target that filled the agents is named first, even if it recovered before any timeout", () => {
+  const headline = ({ max = 3500, p50 = 1, dropped = { no_connection: 500 } }) => {
+    const { series, metrics } = healthy();
+    const summary = healthy({
+      iterations: { ...counts(0), scheduled: 1000, dropped },
+      series: [50, 0, 0, 0, 150].map((count, t) => ({ ...series[0], t, target: 50, requests: count, p50 })),
+      metrics: { ...metrics, http_req_duration: { type: "trend", max } },
+    });
+    return verdictOf(summary).headline;
+  };
+  assert.equal(headline({}), "the target stopped answering; 50.00% of the load was not sent");
+  for (const change of [{ max: 20 }, { p50: 3000 }, { dropped: { late: 500 } }])
+    assert.doesNotMatch(headline(change), /target/);
+});
+
 test("the share of a script's failed handshakes is a number, although they are no requests", () => {
   for (const kind of ["generator", "blocked"]) {
     const summary = healthy({ requests: NO_REQUESTS, errors: [{ kind, count: 30 }] });
