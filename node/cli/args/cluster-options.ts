@@ -45,7 +45,12 @@ export const UP = {
       "CORES",
       "cores of each agent; a fraction such as 0.25 or 250m is reserved, and rounded up for the CPU limit if the namespace allows (default: 2, 250m on a laptop, or what fits)",
     ),
-    flag("memory", "size", "SIZE", "memory of each agent (default: 1GiB, 768MiB on a laptop, or what fits)"),
+    flag(
+      "memory",
+      "size",
+      "SIZE",
+      "memory of each agent (default: 1GiB and 128MiB for each core above two, 768MiB on a laptop, or what fits)",
+    ),
     flag("patch", "string", "FILE", "apply this strategic merge patch to the agents' pod template; '' removes it"),
     flag("secret", "list", "NAME", "give the agents the keys of this Secret as their secrets; may be repeated"),
     flag("allow-target", "list", "HOST,…", "hosts, addresses and CIDR blocks that may receive load (default: none)"),
