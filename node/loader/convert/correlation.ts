@@ -7,9 +7,10 @@
 //
 // Names can mislead, so every id in a write is a doubt unless it comes from the response that made its object.
 
+import { crc32 } from "node:zlib";
 import { isCredentialName } from "../../plan/syntax/secrets.ts";
 import { findValues, type GivenValue, type RecordedResponse, tokenIn } from "./given-values.ts";
-import { isIdName, isStrictIdName, Names, singularOf, subjectOf, wordsOf } from "./names.ts";
+import { createdBy, isIdName, isStrictIdName, Names, singularOf, subjectOf, wordsOf } from "./names.ts";
 import { commented, literal } from "./plan-text.ts";
 import type { Values } from "./recorded.ts";
 import { type SentValue, wholeValue, wordsIn } from "./sent-values.ts";
@@ -34,7 +35,9 @@ export type Part = "URL" | "body" | "headers" | "cookies";
 interface Offer {
   readonly exchange: Exchange;
   readonly given: GivenValue;
-  /** True if the value is the id of an object that the exchange has made. */
+  /** True if the value is an id that first appears in the response to a write. */
+  readonly isFresh?: boolean;
+  /** True if that write is also shown to create such an object, because a change or a search returns an id too. */
   readonly isMade?: boolean;
   variable?: string | null;
 }
@@ -42,6 +45,8 @@ interface Offer {
 /** Only so many sources of one value are kept, and only so many of the latest responses are searched for a token. */
 const MAX_OFFERS = 50;
 const MAX_SEARCHED = 50;
+/** The words of the requests are kept as hashes in a table of this size. A smaller one would keep more unused values. */
+const WORD_SLOTS = 4 * 1024 * 1024;
 const PASSWORD = /^(?:pass(?:phrase|code)?|pwd?|\w*passw(?:or)?d)\d*$/;
 /** A password inside a longer value: an element of XML, or an argument in GraphQL. */
 const INNER_PASSWORD = /(?<=<[\w:]{0,40}password>)[^<]+|(?<=password: ?\\?")[^"\\]+/gi;
@@ -76,8 +81,8 @@ function looksLikeId({ name, value }: Named): boolean {
 }
 
 const isSameSubject = (a: Named, b: Named): boolean => subjectOf(a.name, a.place) === subjectOf(b.name, b.place);
-const isFollowed = ({ isMade, variable, given }: Offer): boolean =>
-  isMade === true || (Boolean(variable) && looksLikeId(given));
+const isFollowed = ({ isFresh, variable, given }: Offer): boolean =>
+  isFresh === true || (Boolean(variable) && looksLikeId(given));
 
 /** Returns true if the names or the places of a short value say that it is the same thing. */
 function agrees(sent: SentValue, offer: Offer, isKnownId: boolean): boolean {
@@ -108,13 +113,13 @@ export class Correlation {
   /** The fields of each request by which a target may find an existing object instead of making one. */
   readonly #keys = new Map<Exchange, string[]>();
   readonly #logins = new Set<Exchange>();
-  readonly #sentWords = new Set<string>();
+  readonly #sentWords = new Uint8Array(WORD_SLOTS);
 
   /** `sent` has all texts of all requests. A value of a response is kept only if they hold each of its words. */
   constructor(sent: Iterable<string>) {
     for (const text of sent)
       for (const form of [text, text.replace(/%(?:25)*[\da-f]{2}|\\u[\da-f]{4}|\\./gi, " ")])
-        for (const [word] of form.matchAll(/[a-z\d]+/gi)) this.#sentWords.add(word);
+        for (const [word] of form.matchAll(/[a-z\d]+/gi)) this.#sentWords[crc32(word) % WORD_SLOTS] = 1;
   }
 
   /** Call this for each response in order, after `templateOf` for all texts of its request. */
@@ -123,18 +128,23 @@ export class Correlation {
     const mayCreate =
       exchange.isWrite && (response.status === 201 || (response.status < 400 && !this.#logins.has(exchange)));
     const subjects = mayCreate ? wordsOf(response.path).map(singularOf) : [];
+    const created =
+      response.method !== "POST"
+        ? null
+        : (createdBy(response.path) ?? (response.status === 201 ? subjects.at(-1) : null));
     findValues(response, (given) => {
       const { value, name, place, isListed } = given;
-      if (value === "" || value.match(/[a-z\d]+/gi)?.some((word) => !this.#sentWords.has(word))) return;
+      if (value === "" || value.match(/[a-z\d]+/gi)?.some((word) => !this.#sentWords[crc32(word) % WORD_SLOTS])) return;
       const offers = this.#offers.getOrInsert(value, []);
-      const isMade =
+      const isFresh =
         mayCreate &&
         !isListed &&
         looksLikeId(given) &&
         subjects.includes(subjectOf(name, place)) &&
         this.#isNew(exchange, given, offers);
+      const isMade = isFresh && subjectOf(name, place) === created;
       // The first source of a long value is the one that made it, and for a short one the latest are the likeliest.
-      if (offers.push({ exchange, given, isMade }) <= MAX_OFFERS) return;
+      if (offers.push({ exchange, given, isFresh, isMade }) <= MAX_OFFERS) return;
       offers.splice(
         offers.findIndex((each, i) => i >= MAX_OFFERS / 2 && !isFollowed(each)),
         1,
@@ -196,8 +206,8 @@ export class Correlation {
     if (isDistinctive(value) && offers.length === 0) return this.#search(value);
     if (isDistinctive(value)) return offers;
     // A request that has made something is its best source, and a URL there says more than a field does.
-    const rank = ({ exchange, given, variable, isMade }: Offer): number =>
-      (isMade ? 8 : 0) + (exchange.isWrite ? 4 : 0) + (variable ? 2 : 0) + (given.name === sent.name ? 1 : 0);
+    const rank = ({ exchange, given, variable, isFresh }: Offer): number =>
+      (isFresh ? 8 : 0) + (exchange.isWrite ? 4 : 0) + (variable ? 2 : 0) + (given.name === sent.name ? 1 : 0);
     const agreeing = offers.filter((offer) => agrees(sent, offer, offers.some(isFollowed)));
     return agreeing.reverse().sort((a, b) => rank(b) - rank(a));
   }
@@ -256,7 +266,7 @@ export class Correlation {
     const shown = `${name === "" ? "" : `${name}=`}${value.slice(0, MAX_SHOWN_CHARS)}`;
     if (source === undefined) {
       if (KEY.test(wordsOf(name).at(-1) ?? "") && value !== "") this.#keys.getOrInsert(exchange, []).push(shown);
-      if (exchange.isWrite ? this.#mayBeId(sent, offers) : offers.some(({ isMade }) => isMade))
+      if (exchange.isWrite ? this.#mayBeId(sent, offers) : offers.some(({ isFresh }) => isFresh))
         exchange.doubts.add(`${shown} stays as recorded`);
       return;
     }
@@ -266,12 +276,12 @@ export class Correlation {
       source.given.name !== name &&
       source.given.name !== "" &&
       offers.some(
-        ({ exchange: other, isMade, given }) =>
-          isMade && other === source.exchange && ![source.given.name, ""].includes(given.name),
+        ({ exchange: other, isFresh, given }) =>
+          isFresh && other === source.exchange && ![source.given.name, ""].includes(given.name),
       );
     if (source.isMade && !isAmbiguous) {
       source.exchange.isOwn = true;
-      exchange.isOwn ||= where === "URL";
+      exchange.isOwn ||= where === "URL" && isSameSubject(sent, { ...sent, name: "" });
       const keys = this.#keys.get(source.exchange)?.slice(0, MAX_SHOWN_KEYS).join(" and ");
       if (exchange.isWrite && keys)
         exchange.doubts.add(

@@ -12,7 +12,8 @@ export interface RecordedResponse {
   /** Names the response in a message. */
   readonly shown: string;
   readonly status: number;
-  /** The route of the request. */
+  /** The method and the route of the request. */
+  readonly method: string;
   readonly path: string;
   /** The names are in lower case. */
   readonly headers: readonly (readonly [name: string, value: string])[];

@@ -8,7 +8,7 @@ import { firstNames } from "../../summary/format.ts";
 import { Correlation, type Exchange } from "./correlation.ts";
 import type { RecordedResponse } from "./given-values.ts";
 import { isReadMethod, isTransportHeader } from "./http.ts";
-import { collectionOf, isActionName, secretsNote } from "./names.ts";
+import { collectionOf, createdBy, isActionName, secretsNote } from "./names.ts";
 import { filled, literal } from "./plan-text.ts";
 import { type Conversion, type Values, planOfSteps, refusal, stepOf } from "./recorded.ts";
 import { routeOf, valuesInBody, valuesInHeader, valuesInUrl, wholeValue } from "./sent-values.ts";
@@ -17,8 +17,9 @@ import { routeOf, valuesInBody, valuesInHeader, valuesInUrl, wholeValue } from "
 const MIN_THINK_MS = 100;
 /** The maximum number of HAR entries that one note lists. */
 const MAX_LISTED = 5;
-/** Requests of a larger size in all give a plan far above its limit, and writing it would take much memory. */
+/** Steps of a larger size in all give a plan far above its limit, and writing it would take much memory. */
 const MAX_SENT_CHARS = 2 * 1024 * 1024;
+const SIZE_HINT = "Record a shorter visit, or remove entries. A step can send a large body with bodyFile.";
 const UNKNOWN_TIME = Number.MIN_SAFE_INTEGER;
 const STATIC_TYPE = /^(?:image|font|audio|video)\b|^(?:stylesheet|script|media|manifest)$|css|javascript|font-|wasm/;
 const STATIC_PATH = /\.(?:avif|css|gif|ico|jpe?g|m?js|map|mp[34]|otf|png|svg|ttf|web[mp]|woff2?)$/i;
@@ -89,11 +90,14 @@ export function convertHar(text: string, file: string, name: string, options: Ha
     reason === null ? [] : `left out ${listed(left)}: ${reason}`,
   );
   if (kept.length === 0) throw refusal([`${file} has no request to convert`, ...notes].join("; "), HINT);
-  refuseTooLarge(kept, file);
+  if (kept.length > LIMITS.requests)
+    throw refusal(`${file} has ${kept.length} requests, and a plan may have ${LIMITS.requests}`, SIZE_HINT);
+  const countSize = sizeCounter(file);
   const jar = new Map<string, string | null>();
   const correlation = new Correlation(kept.values().flatMap(textsOf));
   const steps = kept.map((entry) => {
     const step = requestOf(entry, kept[0]!.url!.origin, jar, correlation, notes);
+    countSize(entry, step);
     correlation.addResponse(entry, responseOf(entry, file));
     return step;
   });
@@ -111,14 +115,20 @@ export function convertHar(text: string, file: string, name: string, options: Ha
   return { plan, notes: notes.map((note) => `${file}: ${note}`) };
 }
 
-function refuseTooLarge(entries: readonly Entry[], file: string): void {
-  const sizeOf = ({ request }: Entry): number => request.url.length + (request.postData?.text?.length ?? 0);
-  const hint = "Record a shorter visit, or remove entries. A step can send a large body with bodyFile.";
-  if (entries.length > LIMITS.requests)
-    throw refusal(`${file} has ${entries.length} requests, and a plan may have ${LIMITS.requests}`, hint);
-  if (entries.reduce((sum, entry) => sum + sizeOf(entry), 0) <= MAX_SENT_CHARS) return;
-  const largest = entries.reduce((a, b) => (sizeOf(b) > sizeOf(a) ? b : a));
-  throw refusal(`the requests of ${file} are too large for a plan, and the largest is ${listed([largest])}`, hint);
+/** Steps are counted and not requests, because a captured value such as a form's state takes no room in a plan. */
+function sizeCounter(file: string): (entry: Entry, step: Values) => void {
+  let totalChars = 0;
+  let largest = { number: 0, sizeChars: 0 };
+  return ({ number }, { headers: _mostlyShared, ...step }) => {
+    const sizeChars = JSON.stringify(step).length;
+    if (sizeChars > largest.sizeChars) largest = { number, sizeChars };
+    totalChars += sizeChars;
+    if (totalChars > MAX_SENT_CHARS)
+      throw refusal(
+        `the requests of ${file} up to entry ${number} are too large for a plan, and the largest is entry ${largest.number}`,
+        SIZE_HINT,
+      );
+  };
 }
 
 function textsOf({ request: { url, headers, cookies, postData } }: Entry): string[] {
@@ -148,7 +158,8 @@ function ownershipNotes(entries: readonly Entry[]): string[] {
     const step = `${request.method} ${routeOf(url!)}`;
     if (doubts.size > 0)
       return `${step} may ${isWrite ? "change" : "read"} an object that its iteration has not made: ${firstNames([...doubts], 4 * MAX_LISTED)}`;
-    const creates = request.method === "POST" && response.status === 201;
+    // Some frameworks answer every POST with 201.
+    const creates = request.method === "POST" && response.status === 201 && createdBy(routeOf(url!)) !== null;
     return isWrite && !isOwn && !creates ? `${step} is repeated, and may change what was there before` : null;
   };
   return [...Map.groupBy(entries, noteOf)].flatMap(([note, same]) => (note === null ? [] : `${listed(same)}: ${note}`));
@@ -171,11 +182,15 @@ function correlationNotes(entries: readonly Entry[], { unexplained, secrets }: C
   ];
 }
 
-function responseOf({ number, url, response: { status, headers, content } }: Entry, file: string): RecordedResponse {
+function responseOf(
+  { number, url, request, response: { status, headers, content } }: Entry,
+  file: string,
+): RecordedResponse {
   const text = content.text ?? "";
   return {
     shown: `entry ${number} of ${file}`,
     status,
+    method: request.method,
     path: routeOf(url!),
     headers: headers.map(({ name, value }) => [name.toLowerCase(), value]),
     contentType: content.mimeType,

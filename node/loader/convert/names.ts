@@ -9,6 +9,10 @@ const VERB = /^(?:add|new|create|edit|change|update|save|show|view|delete|remove
 /** Nothing but its name can show that a GET changes something. */
 const ACTION =
   /^(?:(?:log|sign)_?(?:out|off)|delete|remove|destroy|purge|prune|clear|flush|reset|revoke|regenerate|rotate|shutdown|restart|reboot|reload|stop|kill|cancel|enable|disable|toggle|set|unsubscribe)(?:_|$)/;
+/** These verbs are hardly ever nouns, so they also count at the end of a name. */
+const LAST_ACTION =
+  /_(?:(?:log|sign)_?(?:out|off)|delete|remove|destroy|purge|clear|flush|shutdown|restart|reboot)$|^(?:clear|flush|purge|delete)(?:caches?|all)$/;
+const CREATION = /^(?:add|new|create)$/;
 const TAKEN = ["env", "secret", "true", "false", "null", "and", "or", "not", "in", ...Object.keys(BUILTINS)];
 const MAX_NAME_CHARS = 40;
 
@@ -32,7 +36,15 @@ export function isStrictIdName(name: string): boolean {
 }
 
 export function isActionName(name: string): boolean {
-  return ACTION.test(wordsOf(name).join("_"));
+  const text = wordsOf(name).join("_");
+  return ACTION.test(text) || (LAST_ACTION.test(text) && !/^(?:get|list|can|is|last)_/.test(text));
+}
+
+/** Returns what a path says that a POST makes: `order` for `/orders`, `/order/new` and `/createOrder`, but not for `/order`. */
+export function createdBy(path: string): string | null {
+  const words = wordsOf(path.replace(/\.\w+$/, "").replace(/\/\d+(?=\/|$)/g, "/id"));
+  const noun = words.findLast((word) => !CREATION.test(word)) ?? "";
+  return singularOf(noun) !== noun || words.slice(-2).some((word) => CREATION.test(word)) ? singularOf(noun) : null;
 }
 
 /** Returns what an id belongs to: `order` for `orderId`, and for `id` in a `place` such as `orders`. */

@@ -1,9 +1,9 @@
 // Lists the operations of a description in one form, whether it is written in OpenAPI 3 or in Swagger 2.
 
 import { mapOrEmpty } from "../../plan/syntax/is-map.ts";
-import { isActionName } from "./names.ts";
+import { isActionName, wordsOf } from "./names.ts";
 import type { Values } from "./recorded.ts";
-import { listOf } from "./schemas.ts";
+import { flattened, listOf } from "./schemas.ts";
 
 export interface Operation {
   readonly method: string;
@@ -45,21 +45,32 @@ export function operationsOf(description: Values, from: URL | null): Operation[]
       );
       const parameters = [...byName.values()].filter(({ name }) => typeof name === "string");
       const servers = [operation, item].map((each) => listOf(each["servers"])).find(({ length }) => length > 0);
+      const responses = responsesOf(operation);
       return {
         method,
         path: path.replace(/#.*/s, ""),
         server: serverOf(servers === undefined ? description : { servers }, from),
-        isNamedAsAction: [...path.replace(/\{[^{}]*\}/g, "").split(/[/.:]/), String(operation["operationId"])].some(
-          isActionName,
-        ),
+        isNamedAsAction: isNamedAsAction(path, String(operation["operationId"]), responses.result),
         tags: listOf(operation["tags"]),
         parameters,
         body: bodyOf(operation, parameters, listOf(operation["consumes"] ?? description["consumes"])),
-        ...responsesOf(operation),
+        ...responses,
         security: securityOf(description, listOf(operation["security"] ?? description["security"])),
       };
     });
   });
+}
+
+/** `stop` and `set` are also nouns. They are taken so if the operation reads, unless the path ends in the bare word. */
+function isNamedAsAction(path: string, id: string, result: unknown): boolean {
+  if (/\}[/:](?:run|start|trigger|execute)\/?$|\/(?:stop|set)\/?$/i.test(path)) return true;
+  const reads =
+    /_Get(?![a-z])/.test(id) ||
+    /^(?:get|list) | (?:list|read|retrieve)$/.test(wordsOf(id).join(" ")) ||
+    "items" in flattened(result);
+  return [...path.replace(/\{[^{}]*\}/g, "").split(/[/.:]/), id].some((name) =>
+    isActionName(reads ? name.replace(/^(?:stop|set)/i, "") : name),
+  );
 }
 
 function bodyOf(operation: Values, parameters: readonly Values[], consumes: readonly unknown[]): Operation["body"] {

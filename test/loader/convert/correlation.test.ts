@@ -202,3 +202,30 @@ it("a page that is nested too deeply is refused, and deep JSON is passed over", 
   });
   assert.equal(notesOf(["GET /", {}, { body: `${"[".repeat(50_000)}1${"]".repeat(50_000)}` }]), "");
 });
+
+it("an id from the response to a change, a search or a part's creation is not taken for a new object's", () => {
+  for (const [request, body, status] of [
+    ["PATCH /user", '{"id":7}'],
+    ["PUT /users", '{"id":7}'],
+    ["POST /user", '{"id":7}'],
+    ["POST /users/update", '{"id":7}', 201],
+    ["POST /users/lookup", '{"user":{"id":7}}'],
+    ["POST /user/notes", '{"user_id":7}', 201],
+  ])
+    assert.match(notesOf([request, {}, { body, status }], ["DELETE /users/7", {}]), /DELETE .*: 7 is taken/, request);
+  assert.equal(notesOf(["POST /user/create", {}, { body: '{"id":7}' }], ["DELETE /users/7", {}]), "");
+});
+
+it("neither the status 201 nor a new id in the query hides a write to something else", () => {
+  assert.match(notesOf(["POST /me/password", {}, { status: 201 }]), /password is repeated/);
+  const made = ["POST /notes", {}, { body: '{"id":7}' }];
+  assert.match(notesOf(made, ["PUT /settings?note_id=7", {}]), /settings is repeated/);
+  assert.equal(notesOf(made, ["PUT /notes?id=7", {}]), "");
+});
+
+it("only what stays in the plan counts towards the size of the requests", () => {
+  const body = JSON.stringify({ state: "a1b2".repeat(25_000) });
+  const posts = Array(22).fill(["POST /form", { body }]);
+  assert.doesNotThrow(() => notesOf(["GET /form", {}, { body }], ...posts));
+  assert.throws(() => notesOf(...posts), /too large for a plan/);
+});

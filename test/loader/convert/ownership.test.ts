@@ -87,3 +87,22 @@ it("an object that a POST returns is deleted only if the status and the list say
   );
   assert.match(got[1], /"resource":"t\w{9}","name":"t\w{9}","size":1234567890123456789\}/);
 });
+
+it("a GET is left out if its name ends in an action, and kept if it reads stops or sets", async () => {
+  const actions = ["/doLogout", "/cache_clear", "/clearcache", "/jobs/{id}/run", "/stop/{id}"];
+  const reads = {
+    "/stop-times": { get: LIST },
+    "/StopPoint": { get: { operationId: "StopPoint_Get" } },
+    "/stops": { get: { operationId: "stop_list" } },
+    "/set/{id}": { get: { operationId: "getSet" } },
+  };
+  const { steps } = await convert({
+    ...reads,
+    ...Object.fromEntries(actions.map((path) => [path, { get: {} }])),
+    "/pets/stop": { get: { ...LIST, operationId: "getPetsStop" } },
+  });
+  assert.deepEqual(
+    steps.map(({ name }) => name.slice(4)),
+    Object.keys(reads),
+  );
+});
