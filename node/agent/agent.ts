@@ -613,6 +613,8 @@ export class Agent {
         ...ownerOf(run.control),
         ...targetOf(run.spec.plan.targets.map(maskUrl)),
         ...(this.#shell.machine.runsInOtherSwarm(run) && isActive(run, now) && { otherSwarm: true as const }),
+        ...(run.control.stopAtMs === null &&
+          run.control.interruptedAtMs !== undefined && { stoppedAfterEnd: true as const }),
       },
       run.spec.publishedAtMs,
     ]);

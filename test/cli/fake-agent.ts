@@ -26,6 +26,8 @@ export class FakeAgent {
   silent = false;
   /** Summary responses are delayed by this long. */
   gatherMs = 0;
+  /** The run has these further fields in the list. */
+  listed: object = {};
   stopped = false;
   /** This is the bound URL, which stays set after the agent has died. */
   url = "";
@@ -73,7 +75,9 @@ export class FakeAgent {
       case "GET /api/v1/runs":
         return {
           status: 200,
-          body: { runs: [{ run: "r1", plan: "movies", state: "running", startsAt: null, factor: 0.5 }] },
+          body: {
+            runs: [{ run: "r1", plan: "movies", state: "running", startsAt: null, factor: 0.5, ...this.listed }],
+          },
         };
       case "GET /api/v1/runs/r1":
         return { status: 200, body: this.summaryOf(this.#asked++) };

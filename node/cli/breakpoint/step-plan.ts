@@ -39,8 +39,9 @@ export class StepPlan {
   }
 
   /** Returns the plan document for one step. `rate` is the total iterations per second, or the number of users. */
-  at(rate: number, durationMs: number): string {
+  at(rate: number, durationMs: number, delayMs = 0): string {
     const document = structuredClone(this.#document);
+    if (delayMs > 0) document["start"] = { delay: formatDuration(Math.ceil(delayMs)) };
     const { withUsers } = toolOf(this.#plan).hooks?.() ?? {};
     if (withUsers !== undefined) return JSON.stringify(withUsers(document, rate, durationMs));
     replaceExecutors(document, this.#plan, (weights, i) => ({

@@ -2,12 +2,14 @@
 // or on a swarm.
 
 import { setTimeout as sleep } from "node:timers/promises";
+import { fetchRuns } from "../../client/client.ts";
 import { readKeyFile } from "../../client/permit.ts";
 import { EXIT, usageError } from "../../common/errors.ts";
 import { printableLines } from "../../common/printable.ts";
 import type { Summary } from "../../core/summary-type.ts";
 import { type LoadedPlan, parseOrThrow } from "../../loader/files/plan-file.ts";
 import type { Loaded } from "../../loader/load.ts";
+import { phaseTimeoutMs } from "../../plan/phase-limits.ts";
 import { customMetricsOf } from "../../plan/script-settings.ts";
 import { maskUrl } from "../../plan/syntax/secrets.ts";
 import { METRICS, type MetricName } from "../../plan/syntax/thresholds.ts";
@@ -42,7 +44,8 @@ const MAX_REPEATS = 4;
 /** Exit codes of a step's run that count as a pass or a failure. Any other exit code ends the search. */
 const JUDGED: readonly number[] = [EXIT.pass, EXIT.thresholdsFailed, EXIT.rateNotMet];
 
-type Start = (document: string) => Promise<RunSource>;
+/** Resolves to null if the swarm has been stopped since the last step. */
+type Start = (document: string) => Promise<RunSource | null>;
 
 export async function command(invocation: Invocation<"breakpoint">): Promise<number> {
   const { values, io } = invocation;
@@ -98,10 +101,21 @@ async function withGenerator(
   }
   const client = watchingClient({ ...values, to: values.to }, io, (note) => warn(note, io));
   const operator = values["operator-key"] === null ? null : readKeyFile(values["operator-key"]);
+  let last: string | null = null;
+  const wasStopped = async (): Promise<boolean> =>
+    last !== null &&
+    (await fetchRuns(client)).some(
+      ({ run, state, stoppedAfterEnd }) => run === last && (stoppedAfterEnd || state === "stopped"),
+    );
   return use(async (document) => {
+    if (await wasStopped()) return null;
     const plan = { ...parseOrThrow(document, file, null), blobs: loaded.blobs };
     const { response } = await publishPlan(client, { file, plan, key: null, operator }, io);
-    return bounded(swarmSource(client, response.run), io, (note) => warn(note, io));
+    const source = bounded(swarmSource(client, response.run), io, (note) => warn(note, io));
+    // A stop may have come while the step was being published.
+    if (await wasStopped()) await source.stop();
+    last = response.run;
+    return source;
   });
 }
 
@@ -122,16 +136,22 @@ async function search(
   for (const threshold of stepPlan.leftOut)
     warn(`the threshold ${threshold} is left out, because it asks for a certain amount of load`, io);
   const observe = values.observe.length > 0 ? await observerOf(values, io) : null;
+  // On a swarm the next step waits as a scheduled run, which a stop finds. A setup would run before that wait, while the
+  // target still recovers.
+  const pausesInSwarm = values.to !== null && phaseTimeoutMs(plan, "setup") === null;
   const stopping = new AbortController();
   const undo = io.onInterrupt(() => (stopping.signal.aborted ? process.exit(EXIT.interrupted) : stopping.abort()));
   try {
     let repeats = 0;
     for (let rate: number | null = range.start; rate !== null; rate = nextLoad(steps, range)) {
-      const pauseMs = steps.at(-1)?.passed === false ? recoveryMs : Math.min(recoveryMs, MAX_PAUSE_AFTER_PASS_MS);
-      if (steps.length > 0 || repeats > 0) await sleep(pauseMs, null, { signal: stopping.signal }).catch(() => {});
+      const neededMs = steps.at(-1)?.passed === false ? recoveryMs : Math.min(recoveryMs, MAX_PAUSE_AFTER_PASS_MS);
+      const pauseMs = steps.length + repeats === 0 ? 0 : neededMs;
+      if (!pausesInSwarm) await sleep(pauseMs, null, { signal: stopping.signal }).catch(() => {});
       if (stopping.signal.aborted) return EXIT.stoppedByPerson;
       using observing = observe?.();
-      const summary = await untilEnded(await start(stepPlan.at(rate, durationMs)), stopping.signal);
+      const run = await start(stepPlan.at(rate, durationMs, pausesInSwarm ? pauseMs : 0));
+      if (run === null) return EXIT.stoppedByPerson;
+      const summary = await untilEnded(run, stopping.signal);
       const isAbortedByThreshold = summary.state === "aborted" && summary.abort === undefined;
       if (
         !(JUDGED.includes(exitCode(summary)) || isAbortedByThreshold) ||
