@@ -45,6 +45,8 @@ async function startAgent(t, memoryMiB, workers, descriptors = 20_000, flags = [
   const args = `agent --listen 127.0.0.1:0 --api 127.0.0.1:0 --workers ${workers} --allow-scripts --json`.split(" ");
   const child = spawn(...cgroup.command([process.execPath, MAIN, ...args, ...flags], descriptors), {
     env,
+    // Linux shares the cores between sessions first, so that 63 threads cannot starve the target.
+    detached: true,
     stdio: ["ignore", "pipe", "ignore", "ipc"],
   });
   const { api } = JSON.parse((await once(createInterface(child.stdout), "line"))[0]);
