@@ -119,12 +119,14 @@ export class ArrivalRateLoad implements ScenarioLoad {
 
   nextAtMs(): number {
     if (this.#waiting.length > 0) return this.#nowMs;
-    const { openUntilMs } = this.#late;
+    const { openUntilMs, oldest } = this.#late;
+    // A slot stays due while no VU is free, which must not keep the thread from sleeping.
+    const retryMs = this.#nowMs + (oldest && !this.#hasVuFor(oldest.k) ? TIMER_ERROR_MS : 0);
     // `turn` must also run when this thread's part of the load changes, to close connections that move elsewhere.
     return Math.min(
       this.#nextDueMs(),
       this.#nowMs < openUntilMs ? openUntilMs : Number.POSITIVE_INFINITY,
-      this.#late.size > 0 ? Math.min(this.#late.nextAtMs(this.#nowMs), this.#nowMs + BACKLOG_TICK_MS) : Infinity,
+      oldest ? Math.min(Math.max(retryMs, this.#late.nextAtMs(this.#nowMs)), this.#nowMs + BACKLOG_TICK_MS) : Infinity,
       this.#vus.bindsArrivals ? this.#stripeUntilMs : Number.POSITIVE_INFINITY,
     );
   }
@@ -135,10 +137,8 @@ export class ArrivalRateLoad implements ScenarioLoad {
   }
 
   retarget({ factors, segments, endAtMs, hardEndMs, late }: Retarget, nowMs: number, lease: Lease): void {
-    const { executor, gracefulStopMs, span } = this.#options;
-    const turns = turnsOfArrivals(this.#options);
     this.#advanceTo(nowMs);
-    this.#curve = curveOf(scaled(executor, factors));
+    this.#curve = curveOf(scaled(this.#options.executor, factors));
     this.#schedule.retarget(segments, this.#curve);
     // An end that has moved into the past drops what is overdue, unless this agent is leaving and hands that over.
     const isStop = endAtMs < this.#endMs && endAtMs <= nowMs && late?.handsOver !== true;
@@ -149,17 +149,7 @@ export class ArrivalRateLoad implements ScenarioLoad {
       while (this.#nextDueMs() < endAtMs) this.#drop("stopped", this.#takeDue());
     }
     this.#noteResumeTime();
-    this.#late.retarget({
-      executor,
-      turns,
-      factors,
-      segments,
-      ...span,
-      endMs: endAtMs,
-      hardEndMs,
-      gracefulStopMs,
-      late,
-    });
+    this.#late.retarget({ factors, segments, endMs: endAtMs, hardEndMs, late });
     this.#segments = segments;
     this.#stripeUntilMs = Number.NEGATIVE_INFINITY;
   }
@@ -265,10 +255,12 @@ export class ArrivalRateLoad implements ScenarioLoad {
     return this.#options.inFlight.size < this.#slots && this.#vus.isFreeFor(k);
   }
 
-  #areVusTooFew(atMs: number): boolean {
+  #areVusTooFew(atMs: number, busySinceMs = Number.POSITIVE_INFINITY): boolean {
     const { inFlight, span } = this.#options;
-    const areAllBusy = inFlight.size > 0 && inFlight.size >= this.#ownVus();
-    return this.#demand?.areVusTooFew(this.#nowMs - span.startMs, this.#roundMsAt(atMs), areAllBusy) === true;
+    const demand = this.#demand;
+    if (demand === null) return false;
+    const areAllBusy = inFlight.size >= Math.max(1, this.#ownVus()) && !demand.wasFreeAfter(busySinceMs - span.startMs);
+    return demand.areVusTooFew(this.#nowMs - span.startMs, this.#roundMsAt(atMs), areAllBusy);
   }
 
   #roundMsAt(atMs: number): number {
@@ -332,8 +324,7 @@ export class ArrivalRateLoad implements ScenarioLoad {
     if (this.#isBehind) this.#followStripe();
     // The iterations of a thread that is short of CPU are slow through no fault of the target.
     const isOverloaded = worker.isSaturated === true || this.#options.awaitsSpreading?.() === true;
-    if (!isOverloaded)
-      while (late.size > 0 && this.#areVusTooFew(late.oldest!.atMs)) this.#dropKept([late.shift()], "max_vus");
+    if (!isOverloaded) while (late.size > 0 && this.#lacksVu(late.oldest!)) this.#dropKept([late.shift()], "max_vus");
     const isClosed = late.isClosed(this.#nowMs) || (worker.isSaturated === true && this.#nowMs >= this.#endMs);
     // A late arrival follows its VU to another thread, so that no user logs in twice.
     if (isClosed || this.#mayHaveMoved) this.#release(late.remove(({ k }) => isClosed || this.#vus.hasMoved(k)));
@@ -346,6 +337,12 @@ export class ArrivalRateLoad implements ScenarioLoad {
       arena.waited(scenario, startMs - clock.monotonicOf(arrival.atMs));
       this.#start(arrival, startMs, null);
     }
+  }
+
+  /** A target that hangs only later says nothing about a late arrival. After the end, that costs one for each slot. */
+  #lacksVu({ atMs }: Arrival): boolean {
+    if (this.#areVusTooFew(atMs, atMs)) return true;
+    return this.#nowMs >= this.#endMs && this.#areVusTooFew(atMs) && this.#late.claimSlot(this.#nowMs);
   }
 
   #release(arrivals: readonly Arrival[]): void {

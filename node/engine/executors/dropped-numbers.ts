@@ -11,17 +11,14 @@ export class DroppedNumbers {
   #older: number[] = [];
   readonly #newer: number[] = [];
 
-  get #size(): number {
-    return this.#older.length + this.#newer.length;
-  }
-
   add(k: number): void {
-    if (this.#size < MAX_KEPT) this.#newer.push(k);
+    if (this.#older.length + this.#newer.length < MAX_KEPT) this.#newer.push(k);
   }
 
   /** Returns the number with which arrival `k` starts. If that is an older one, `k` is kept for a later iteration. */
   exchange(k: number): number {
-    if (this.#size === 0) return k;
+    // An arrival that is made up may be older than all of them.
+    if (k <= (this.#older.at(-1) ?? this.#newer[0] ?? k)) return k;
     this.#newer.push(k);
     if (this.#older.length === 0) this.#older = this.#newer.splice(0).reverse();
     return this.#older.pop()!;

@@ -75,6 +75,11 @@ export class VuDemand {
     return this.#unpausedMs > roundMs * this.#ended || (areAllBusy && this.#ranMsOf(this.#latest, nowMs) > roundMs);
   }
 
+  /** Until an iteration has ended, a VU that starts one is merely unused so far. */
+  wasFreeAfter(atMs: number): boolean {
+    return this.#ended > 0 && this.#latest.beganMs > atMs;
+  }
+
   /** Call this once for each drop. Arrivals beyond what all VUs can carry would be dropped by one k6 too. */
   wasFreeElsewhere(nowMs: number, roundMs: number): boolean {
     const meanMs = (this.#endedMs + this.#running * nowMs - this.#beganMs) / this.#ended;

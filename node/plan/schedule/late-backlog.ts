@@ -108,9 +108,9 @@ export class LateBacklog {
     return nowMs < (late.handsOver ? startMs + this.#curve.durationMs + gracefulStopMs / 2 : this.openUntilMs);
   }
 
-  retarget(schedule: BacklogSchedule): void {
-    this.#schedule = { ...schedule, segments: mergeSegments(this.#schedule.segments, schedule.segments) };
-    this.#curve = curveOf(scaled(schedule.executor, schedule.factors));
+  retarget(next: Pick<BacklogSchedule, "factors" | "segments" | "endMs" | "hardEndMs" | "late">): void {
+    this.#schedule = { ...this.#schedule, ...next, segments: mergeSegments(this.#schedule.segments, next.segments) };
+    this.#curve = curveOf(scaled(this.#schedule.executor, next.factors));
     this.#slots = null;
   }
 
@@ -174,7 +174,7 @@ export class LateBacklog {
   /** Returns when `claimSlot` may next succeed or the deadline passes, or Infinity if the backlog is empty. */
   nextAtMs(nowMs: number): number {
     if (this.size === 0) return Number.POSITIVE_INFINITY;
-    if (this.#fitsAtOnce(nowMs)) return nowMs;
+    if (this.#fitsLowRate(this.oldest!.atMs, nowMs)) return nowMs;
     return Math.min(this.#slotsFrom(nowMs).peek()?.atMs ?? this.#schedule.endMs, this.deadlineMs);
   }
 
@@ -186,7 +186,7 @@ export class LateBacklog {
   /** Returns true if the oldest late arrival may start now. This uses up a start slot, so call it only if able to send. */
   claimSlot(nowMs: number): boolean {
     if (this.size === 0) return false;
-    if (this.#fitsAtOnce(nowMs)) return true;
+    if (this.#fitsLowRate(this.oldest!.atMs, nowMs)) return true;
     const slots = this.#slotsFrom(nowMs);
     slots.skipUntil(nowMs - MAX_SLOT_DELAY_MS);
     for (let slot = slots.peek(); slot !== null && slot.atMs <= nowMs; slot = slots.peek()) {
@@ -228,14 +228,9 @@ export class LateBacklog {
   }
 
   /**
-   * Returns true if the oldest arrival may start at once, without waiting for a start slot. Slots are rare at low
-   * rates. But a second may have 1.05 times the rate, rounded up, so at a rate of 1/s an arrival may be a whole second
-   * late.
+   * Returns true if an arrival may start at once, without waiting for a start slot. Slots are rare at low rates. But a
+   * second may have 1.05 times the rate, rounded up, so at a rate of 1/s an arrival may be a whole second late.
    */
-  #fitsAtOnce(nowMs: number): boolean {
-    return this.#fitsLowRate(this.oldest!.atMs, nowMs);
-  }
-
   #fitsLowRate(atMs: number, nowMs: number): boolean {
     const rate = this.#curve.rateAt(atMs - this.#schedule.startMs);
     return rate < LOW_RATE && 1 + (nowMs - atMs) / 1000 < Math.ceil(rate * (1 + LATE_LIMIT_MS / 1000)) / rate;

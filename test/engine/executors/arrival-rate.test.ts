@@ -738,6 +738,7 @@ for (const [what, more, starts] of [
     load.adopt(0, nowMs);
     load.turn(nowMs, 64, UNBOUNDED);
     assert.deepEqual([ks.length, arena.backlog()], [starts, 1 - starts]);
+    if (more.size) assert.ok(load.nextAtMs() > nowMs, "the thread sleeps while its VUs are busy");
   });
 }
 
@@ -747,4 +748,48 @@ test("an arrival that is adopted or passed too long after the end counts as drop
   load.turn(END.endAtMs + 5_000, 64, UNBOUNDED);
   load.adopt(0, END.endAtMs + 5_000);
   assert.deepEqual([ks, drops()], [[], { late: 2 }]);
+});
+
+/** Runs one VU of a script at 5/s for 10 s, and pauses it from 2.5 s to 4 s. Returns when it was over, too. */
+function pausedOnce(durationMsAt: (elapsedMs: number) => number) {
+  let nowMs = START;
+  let endsAtMs = Infinity;
+  const executor = { ...rate(5, 5, 10_000, 1), preAllocatedVUs: 1 };
+  const { load, inFlight, ks, ends, drops } = setUp(executor, { nowMs: () => nowMs });
+  for (; !load.isOver(nowMs); nowMs += nowMs === START + 2500 ? 1500 : 2) {
+    if (nowMs >= endsAtMs) {
+      inFlight.size = 0;
+      endsAtMs = Infinity;
+      ends.pop()({ vu: 0 }, nowMs);
+    }
+    load.turn(nowMs, 1, UNBOUNDED);
+    if (ends.length > inFlight.size) endsAtMs = nowMs + durationMsAt(nowMs - START);
+    inFlight.size = ends.length;
+  }
+  return { ks, drops: drops(), overMs: nowMs - START };
+}
+
+for (const slowAtMs of [6000, 10_200])
+  test(`a slow iteration at ${slowAtMs} ms costs the arrivals of its own time, and not those of an earlier pause`, () => {
+    const { ks, drops } = pausedOnce((atMs) => (Math.abs(atMs - slowAtMs) < 100 ? 500 : 10));
+    assert.deepEqual([ks.length, drops], [48, { max_vus: 2 }]);
+  });
+
+test("a target that hangs keeps no late arrival waiting for longer than the pause", () => {
+  for (const [fromMs, maxOverMs] of [
+    [2000, 10_000],
+    [6000, 11_500],
+  ]) {
+    const { drops, overMs } = pausedOnce((atMs) => (atMs >= fromMs ? Infinity : 10));
+    assert.deepEqual(Object.keys(drops), ["max_vus"]);
+    assert.ok(overMs <= maxOverMs, `${overMs}`);
+  }
+});
+
+test("a script's iteration numbers have no gaps after drops and a pause", () => {
+  const { ks } = pausedOnce((atMs) => (atMs === 0 ? 900 : 10));
+  assert.deepEqual(
+    ks.toSorted((a, b) => a - b),
+    range(0, 46),
+  );
 });
