@@ -52,13 +52,14 @@ export function blocksOf(
   lowest = 0,
 ): IdBlock[] {
   const blocks: IdBlock[] = [];
-  for (const each of scenarios) {
+  // k6 hands out VUs as scenarios start. Agents that know no places go by the order in the plan.
+  for (const each of scenarios.toSorted((a, b) => (a.firstPlace === undefined ? 0 : a.startTimeMs - b.startTimeMs))) {
     const size = sizeOf(each);
     const taken = blocks.filter(({ of }) => overlap(of, each));
     let first = lowest;
     for (const block of taken.sort((a, b) => a.first - b.first))
       if (block.first < first + size) first = Math.max(first, block.end);
-    blocks.push({ of: each, first, end: first + size });
+    blocks[scenarios.indexOf(each)] = { of: each, first, end: first + size };
   }
   return blocks;
 }

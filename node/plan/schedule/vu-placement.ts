@@ -27,7 +27,8 @@ function withPlaces(plan: Plan): Plan {
     "curve" in executor && executor.maxVUs !== null && (executor.preAllocatedVUs ?? executor.connections) === undefined;
   // Locust and JMeter divide their users themselves.
   if (plan.program !== undefined || (plan.scenarios.length === 1 && !plan.scenarios.some(hasMaxVus))) return plan;
-  const blocks = blocksOf(plan.scenarios, ({ executor }) => Math.max(1, initialVus(executor)));
+  const placed = plan.scenarios.map((each) => ({ ...each, firstPlace: 0 }));
+  const blocks = blocksOf(placed, ({ executor }) => Math.max(1, initialVus(executor)));
   // The borders of zones are fitted to places that begin at 0 (zone-stripes.ts). Without a fixed number of VUs, the
   // arrivals are divided instead.
   const isShifted = ({ executor }: Scenario): boolean =>

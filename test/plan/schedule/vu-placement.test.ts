@@ -42,3 +42,11 @@ test("spare VUs get their ids after all initial ones, unless an older agent shar
   assert.deepEqual(idsIn(placed(plan)), ["1 7 8 10", "2 3 9 11", "4 5 6 12"]);
   assert.deepEqual(idsIn(plan), ["1 2 3 10", "4 5 6 11", "7 8 9 12"]);
 });
+
+test("a scenario that is written first but starts later reuses ids and places, unless an older agent shares the run", () => {
+  const at = (startTimeMs, count) => vus(count, { startTimeMs, gracefulStopMs: 0 });
+  const plan = planWith(at(0, 1), at(1700, 1), at(1000, 1), at(500, 1));
+  const idsIn = (one) => [0, 1, 2, 3].map((index) => vuIdsOf(one, index)(0)).join(" ");
+  assert.deepEqual([idsIn(placed(plan)), idsIn(plan)], ["1 2 1 2", "1 1 2 3"]);
+  assert.deepEqual(placesOf(plan), [0, 1, 0, 1]);
+});
