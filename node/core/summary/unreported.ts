@@ -27,7 +27,12 @@ export function unreportedOf(
   const known = new Set(silent.map(({ id }) => id));
   const forgotten = snapshots
     .filter(({ member, done }) => isFinal && !done && !known.has(member))
-    .map(({ member }) => ({ id: member, name: members.nameOf(member), fromMs: startAtMs, untilMs: endAtMs }));
+    .map(({ member }) => ({
+      id: member,
+      name: members.nameOf(member),
+      fromMs: startAtMs,
+      untilMs: members.get(member)?.untilMs ?? endAtMs,
+    }));
   const unreported = [...silent.filter(isLost), ...forgotten]
     .map(({ id, name, fromMs, untilMs }) => {
       const afterMs = Math.max(startAtMs, fromMs, reportedMs.get(id) ?? 0);

@@ -116,3 +116,9 @@ it("the lost agents of a former swarm keep their names", () => {
   const { unreported } = summarise(RUN, members.withoutRecords(), [DONE, snapshot("b", 1, { atMs: NOW })], OVERDUE);
   assert.equal(unreported[0].agent, "pod-b");
 });
+
+it("no results are missing of an agent that ran the setup and left before the load", () => {
+  const reports = [{ ...DONE, atMs: END }, snapshot("b", 1, { atMs: NOW - 2000 })];
+  const { agents, unreported } = summarise(RUN, membersOf(member("a"), ...left(NOW - 500)), reports, OVERDUE);
+  assert.deepEqual([agents.lost, unreported], [0, undefined]);
+});
