@@ -21,7 +21,15 @@ import { Gossip, type Origin } from "./gossip/gossip.ts";
 import { OlderPeers } from "./gossip/older-peers.ts";
 import type { Peer } from "./gossip/peer.ts";
 import { TimeSync } from "./gossip/time-sync.ts";
-import { DISSOLVE_MS, DISSOLVE_PREPARING_MS, FOLLOW_WINDOWS, MAX_ROUND_TRIP_MS, NEVER, windowOf } from "./limits.ts";
+import {
+  DISSOLVE_MS,
+  DISSOLVE_PREPARING_MS,
+  FOLLOW_WINDOWS,
+  MAX_ROUND_TRIP_MS,
+  NEVER,
+  STALL_MS,
+  windowOf,
+} from "./limits.ts";
 import type { Members, Tables } from "./membership/members.ts";
 import { Membership } from "./membership/membership.ts";
 import { type Heard, Outbox } from "./outbox.ts";
@@ -141,6 +149,7 @@ export class SwarmMachine {
     const pausedMs = input.kind === "frame" ? this.#gossip.catchUp(input.from, input.frame, localMs) : 0;
     this.#nowMs = Math.max(this.#time.swarmMs(localMs), this.#nowMs);
     const dueMs = this.#wakeAtMs - pausedMs;
+    if (localMs - dueMs > STALL_MS) this.#results.noteStall(this.#nowMs - (localMs - dueMs), this.#nowMs);
     if (this.#membership.agreement.view.size > 1 || this.#out.links.size > 0)
       this.#lateness.note(localMs - dueMs, localMs);
     // Membership frames are frequent, so only other inputs trigger a check of runs and results.

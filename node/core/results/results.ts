@@ -17,6 +17,7 @@ import type { Heard, Outbox } from "../outbox.ts";
 import type { MemberId, MemberRecord, RunControl, RunId, RunRecord } from "../records.ts";
 import { isActive } from "../runs/run-record.ts";
 import type { Summary } from "../summary-type.ts";
+import type { AddedUp } from "../summary/merge-reports.ts";
 import { summarise } from "../summary/summary.ts";
 import type { ToolFields } from "../summary/tools.ts";
 import { isWithin } from "../view/bitset.ts";
@@ -46,6 +47,7 @@ export class Results {
   readonly #gathered = new Map<RunId, { readonly sizeBytes: number; readonly atMs: number }>();
   /** For each run, the size of the last results collected in full detail, and how many of their series could be merged. */
   readonly #whole = new Map<RunId, { readonly sizeBytes: number; readonly foldable: number }>();
+  #stall: AddedUp["stall"];
 
   /**
    * `isKnown` checks whether this agent knows a run; reports on unknown runs are not kept. `roundTripMs` returns the
@@ -88,6 +90,10 @@ export class Results {
     const { run } = snapshot;
     if (!this.#reports.add({ since: this.#reports.sequence(run, this.#self), snapshot })) return;
     this.#replication.replicate(run);
+  }
+
+  noteStall(fromMs: number, untilMs: number): void {
+    this.#stall = { fromMs, untilMs };
   }
 
   /** Called when the load has been redivided. This agent may have been partitioned, so its reports may need replicating. */
@@ -251,6 +257,7 @@ export class Results {
       done: new Set(view.idsOf(collected.done)),
       atMs,
       living,
+      stall: this.#stall,
     };
     const single = this.#reports.of(run.spec.id, reported, params.isFolded);
     return summarise(run, this.#membersFor(run), single, nowMs, others, askedAtMs, this.#toolFieldsOf);

@@ -42,6 +42,8 @@ export interface AddedUp {
   readonly atMs: number;
   /** The members that are known to be alive. The summary waits for their final reports. */
   readonly living?: ReadonlySet<MemberId>;
+  /** The latest time during which this agent was kept from running, and so could receive no report. */
+  readonly stall?: { readonly fromMs: number; readonly untilMs: number } | undefined;
 }
 
 export const NOTHING_ADDED_UP: AddedUp = {

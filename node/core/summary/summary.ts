@@ -238,7 +238,10 @@ function waitOf(
   };
   const reported = [...rest.reported, ...snapshots.map(({ member }) => member)];
   const isWorking = reported.some((id) => !done.has(id) && isLiving(id));
-  return { isAwaited: isStranger || isWorking, isClosed: nowMs >= closedAtMs(run) + (isWorking ? LATE_REPORT_MS : 0) };
+  const dueMs = closedAtMs(run) + (isWorking ? LATE_REPORT_MS : 0);
+  // If the deadline passed during a pause, the load threads were paused too and have yet to report.
+  const resumedMs = rest.stall !== undefined && rest.stall.fromMs < dueMs ? rest.stall.untilMs : -Infinity;
+  return { isAwaited: isStranger || isWorking, isClosed: nowMs >= Math.max(dueMs, resumedMs + SILENT_MS) };
 }
 
 function verdictOfThresholds(thresholds: Summary["thresholds"]): Summary["verdict"] {

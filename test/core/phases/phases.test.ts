@@ -52,6 +52,23 @@ describe("a run with phases", () => {
     assert.deepEqual([...outcomeOf(slow), ...outcomeOf(stuck)], ["finished", 0, "finished", 1]);
   });
 
+  it("waits for the last report after a pause that is longer than the run, and stays finished after a later one", () => {
+    const [paused, stuck] = [new Solo(plan(2, 1)), new Solo(plan(2, 1))];
+    for (const solo of [paused, stuck]) {
+      solo.wait(500);
+      solo.nowMs += 60_000;
+      assert.equal(solo.summary().state, "running");
+      solo.wait(1000);
+    }
+    paused.report();
+    const { state, agents, iterations } = paused.summary();
+    assert.deepEqual([state, agents.lost, iterations.started], ["finished", 0, 2]);
+    stuck.wait(5000);
+    assert.equal(stuck.summary().state, "finished");
+    stuck.nowMs += 60_000;
+    assert.equal(stuck.summary().state, "finished");
+  });
+
   it("leaves a plan that needs no preparation alone", () => {
     const solo = new Solo(plan(1, 1));
     assert.deepEqual([solo.of("prepare"), solo.of("assign").length], [[], 1]);
