@@ -20,7 +20,8 @@ final class Starts {
       Optional.ofNullable(JMeterUtils.getProperty("loadswarm.lateLimitMs")).map(Double::valueOf).orElse(null);
   private long next;
   private boolean isAsking;
-  private double limitMs;
+  /** The agent gives this with the times, but the first turn may already be late. */
+  private double limitMs = Objects.requireNonNullElse(lateLimitMs, 0.0);
   private double delayedAtMs = Double.NEGATIVE_INFINITY;
 
   Starts(Group group) {
