@@ -258,7 +258,7 @@ describe("an agent that is too slow", () => {
     assert.ok(max <= 1 + 1e-6 && min >= 1 - 1e-6, `${min} to ${max}`);
     const kept = 0.6 * 0.95;
     assert.ok(
-      Math.abs(swarm.of("c").offered(swarm.nowMs) - kept / (2 + kept)) < 1e-3,
+      Math.abs(swarm.of("c").offered(swarm.nowMs) - kept / 3) < 1e-3,
       String(swarm.of("c").offered(swarm.nowMs)),
     );
   });

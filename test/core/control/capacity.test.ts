@@ -21,7 +21,7 @@ class Engine {
   readonly capacity = new Capacity("a", FULL);
   readonly run: string;
   nowMs = NOW;
-  share = 0.5;
+  share = 0.2;
   view = among("bc", 100);
   #scheduled = 0;
   readonly #dropped = DROP_REASONS.map(() => 0);
@@ -55,7 +55,7 @@ const LOWERED = Math.round(100 * 0.5 * CAPACITY.margin);
 function lowered(): Engine {
   const engine = new Engine();
   assert.equal(engine.seconds(CAPACITY.badReports, 0.5).length, 1);
-  engine.share = 0.3;
+  engine.share = 0.12;
   return engine;
 }
 
@@ -116,6 +116,12 @@ describe("a weight decrease", () => {
     it(`lowers the weight ${name}`, () => near(new Engine().seconds(CAPACITY.badReports, lateRate)[0], FULL * kept));
   }
 
+  it("brings a large share down to what was sent in one step", () => {
+    const engine = Object.assign(new Engine(), { share: 1 / 3 });
+    const [weight] = engine.seconds(CAPACITY.badReports, 0.5);
+    near(weight / (weight + 2 * FULL), (0.5 * CAPACITY.margin) / 3);
+  });
+
   it("is followed by a pause in which it takes effect", () => {
     const engine = lowered();
     const seconds = CAPACITY.pauseMs / 1000;
@@ -125,9 +131,9 @@ describe("a weight decrease", () => {
 
   it("is not repeated if it was futile because the other members are saturated too", () => {
     const engine = lowered();
-    Object.assign(engine, { share: 0.5, view: among("bc", LOWERED) });
+    Object.assign(engine, { share: 0.2, view: among("bc", LOWERED) });
     assert.deepEqual(engine.seconds(CAPACITY.retryMs / 1000 - 1, 0.5), []);
-    engine.share = 0.3;
+    engine.share = 0.12;
     assert.equal(
       engine.seconds(CAPACITY.pauseMs / 1000 + CAPACITY.badReports, 0.5).length,
       1,
