@@ -11,8 +11,9 @@ import { MAX_RANGE_WAIT_MS } from "../limits.ts";
 export class ScriptNumbers {
   readonly #table: Pick<RangeTable, "take" | "askForMore">;
   #next = -1;
-  /** The swarm time since which the table has had no number, or Infinity. */
-  #emptySinceMs = Number.POSITIVE_INFINITY;
+  /** How long the table has had no number, as of the swarm time `#askedAtMs`, which is Infinity if it had one. */
+  #emptyMs = 0;
+  #askedAtMs = Number.POSITIVE_INFINITY;
 
   constructor(table: Pick<RangeTable, "take" | "askForMore">) {
     this.#table = table;
@@ -23,10 +24,11 @@ export class ScriptNumbers {
     if (this.#next < 0) this.#next = this.#table.take();
     while (isSpare(this.#next)) this.#next = this.#table.take();
     if (this.#next < 0) this.#table.askForMore();
-    // Only NONE_LEFT starts the timeout. With LIMITED, the numbers exist and only wait for another agent's
-    // confirmation.
-    this.#emptySinceMs = this.#next === NONE_LEFT ? Math.min(this.#emptySinceMs, nowMs) : Number.POSITIVE_INFINITY;
-    return this.#next < 0 && nowMs < this.#emptySinceMs + MAX_RANGE_WAIT_MS;
+    // With LIMITED, the numbers exist and only wait for a confirmation. No number can arrive during a pause.
+    const sinceMs = Math.min(MAX_RANGE_WAIT_MS / 4, Math.max(0, nowMs - this.#askedAtMs));
+    this.#emptyMs = this.#next === NONE_LEFT ? this.#emptyMs + sinceMs : 0;
+    this.#askedAtMs = this.#next === NONE_LEFT ? nowMs : Number.POSITIVE_INFINITY;
+    return this.#next < 0 && this.#emptyMs < MAX_RANGE_WAIT_MS;
   }
 
   /** True if `take` would have to return a fallback number from `spareNumber`. */

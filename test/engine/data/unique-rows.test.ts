@@ -126,8 +126,9 @@ test("a script's VU waits for numbers that may be on their way, and then uses sp
   const table = new RangeTable(pool, allocateRanges(pool, 1));
   const numbers = new ScriptNumbers(table);
   assert.deepEqual(
-    [0, 1_999, 2_000].map((nowMs) => numbers.mustWait(nowMs)),
-    [true, true, false],
+    [-9_000, 500, 1_000, 1_500, 1_999, 2_000].map((nowMs) => numbers.mustWait(nowMs)),
+    [true, true, true, true, true, false],
+    "a pause does not use up the wait",
   );
   assert.equal(numbers.take(0), 1e7);
   table.add({ pool: 0, vu: 1, from: 5, to: 100 }, 0);
