@@ -24,7 +24,16 @@ export function scenariosOf(options: Readonly<Entries>, functions: readonly stri
   const given = usesShortcuts(options) ? { default: fromShortcuts(options, warn) } : (options.scenarios as Entries);
   if (!usesShortcuts(options) && "vus" in options) warn("vus has no effect, because each scenario sets its own VUs");
   const whole = mapValues(given, (scenario, name) => planned(name, scenario as Entries, functions, warn));
-  return inSegment(whole as Record<string, Entries>, options);
+  return inSegment(withVus(whole as Record<string, Entries>, warn), options);
+}
+
+/** Scripts turn a scenario off by giving it no VUs. If that leaves none, all stay, so that the plan's check refuses them. */
+function withVus(scenarios: Record<string, Entries>, warn: Warn): Record<string, Entries> {
+  const kindOf = ([, each]: [string, Entries]) => (each.maxVUs === 0 && each.preAllocatedVUs === 0 ? "off" : "on");
+  const { on, off = [] } = Object.groupBy(Object.entries(scenarios), kindOf);
+  if (on === undefined) return scenarios;
+  for (const [name] of off) warn(`scenario ${name} has no VUs, so it does not run`);
+  return Object.fromEntries(on);
 }
 
 /** @throws OptionError if the options set the load in two ways */
