@@ -76,7 +76,8 @@ export function isHeldUpByTarget(summary: Summary): boolean {
     agents.lost === 0 &&
     isTooMuch(vuTime.lostSeconds, vuTime.plannedSeconds, MIN_SILENT_FRACTION);
   const hasShed = shedCount(summary) > 0;
-  return silentCount(summary) > 0 ? hasShed || hasIdleVus : hasShed && gapMsOf(summary) > 0;
+  if (!hasShed && !hasIdleVus) return false;
+  return silentCount(summary) > 0 || (hasShed && gapMsOf(summary) > 0);
 }
 
 /** Describes the silence if it has cost load, or if the failed requests do not show it. */

@@ -8,7 +8,7 @@ import { configOf } from "../agent/support.ts";
 
 it("serves a page without inline code, whose files are compressed, small and cacheable", async (t) => {
   const { apiUrl, leave } = await startAgent(configOf());
-  t.after(leave);
+  t.after(() => leave());
   const page = await (await fetch(apiUrl!, { headers: { accept: "text/html" } })).text();
   assert.doesNotMatch(page, /<style|<script(?![^>]* src=)/);
   const paths = Array.from(page.matchAll(/(?:src|href)="(?!data:)([^"]+)"/g), ([, path]) => path);

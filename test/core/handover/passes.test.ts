@@ -11,7 +11,8 @@ import { NOW } from "../support.ts";
 import { turnsRun } from "./support.ts";
 
 const PASS = { run: "r", scenario: 0, place: 1, arrivals: [{ k: 7, passes: 1, busyVus: 1 }] };
-const RUNS = { get: () => turnsRun() };
+const RUN = turnsRun();
+const RUNS = { get: () => ({ ...RUN, spec: { ...RUN.spec, level: 0 } }) };
 
 it("takes each pass of a member once, and none of a stranger", () => {
   const out = new Outbox();

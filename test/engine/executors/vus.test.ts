@@ -108,8 +108,7 @@ test("a script's VU without a range gets one spare number in each millisecond", 
     gateOf(),
     new ScriptNumbers({ take: () => -1, askForMore() {} }),
   );
-  turn(0);
-  turn(2_100);
+  for (const atMs of [0, 500, 1_000, 1_500, 2_100]) turn(atMs);
   end(0);
   turn(2_100.5);
   assert.equal(rows.length, 1);
