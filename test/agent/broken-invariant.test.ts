@@ -27,14 +27,15 @@ it("an agent logs a broken invariant, stops even a load that ignores the lease, 
   t.after(() => target.close());
   const args = ["agent", "--json", "--listen", "127.0.0.1:0", "--api", "127.0.0.1:0", "--workers", "1"];
   // The agent's shutdown is held up, so that only closing the engine can have stopped the load.
-  const slowLeave = ["../agent/agent.ts", "async leave(): Promise<void> {", "async leave() { await sleep(2000);"];
+  const slowLeave = ["../agent/agent.ts", "await phase?.untilOver();", "await sleep(2000);"];
   const env = { ...PRIVATE_FOLDERS, MUTATIONS: JSON.stringify([FAULT, slowLeave]) };
   const agent = spawn(process.execPath, ["--import", HOOK, MAIN, ...args], { env });
   t.after(() => agent.kill("SIGKILL"));
   const closed = once(agent, "close");
   let log = "";
   agent.stderr.on("data", (chunk) => (log += chunk));
-  const { api } = JSON.parse(String((await once(agent.stdout, "data"))[0]));
+  const [line] = await Promise.race([once(agent.stdout, "data"), closed.then(() => assert.fail(log))]);
+  const { api } = JSON.parse(String(line));
   const send = (method, path, body) => fetch(api + path, { method, ...withJson(body) });
   const published = await send("POST", "/api/v1/runs", {
     name: "p",

@@ -84,6 +84,7 @@ function writeTests(url, scenario, { thinkS = 0, bodyBytes = 1, pool = "shared" 
 for (const cores of [2, 15, 31, 63])
   it(`an agent of ${cores} cores runs 5,000 VUs with TLS, as plan-capacity predicts`, { skip }, async (t) => {
     const agent = await startAgent(t, memoryFor(1000 * cores, DEFAULTS), cores);
+    const misses = [];
     for (const file of ["plan.yaml", "script.js", "plan.yaml", "script.js"]) {
       const { seen, url } = await startTarget(t);
       writeTests(url, { executor: "per-vu-iterations", vus: VUS, iterations: 2 }, { thinkS: 6, pool: "per-vu" });
@@ -93,8 +94,9 @@ for (const cores of [2, 15, 31, 63])
       const { connections, usedMemoryMiB } = estimate.json.perAgent;
       const ratios = [connections / seen.connections, (usedMemoryMiB * MIB) / (1e6 * json.generator.memoryMb)];
       t.diagnostic(`${file}: predicted over measured connections and memory: ${ratios.map((one) => one.toFixed(2))}`);
-      assert.ok(ratios.every((ratio) => ratio >= 1 && ratio <= 1.25));
+      misses.push(...ratios.filter((ratio) => !(ratio >= 1 && ratio <= 1.25)));
     }
+    assert.deepEqual(misses, []);
   });
 
 for (const [limit, descriptors, bodyBytes] of [
