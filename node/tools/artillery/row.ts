@@ -13,7 +13,7 @@ export const artillery: Tool = {
   cost: {
     requestsPerCore: 800,
     benchmark: "an Artillery file with a small processor",
-    runMiB: 140,
+    runMiB: 115,
     workerMiB: 26,
     vuKiB: 24,
     pool: "per-iteration",

@@ -12,7 +12,7 @@ export const flow: Tool = {
   cost: {
     requestsPerCore: 9000,
     benchmark: "a request with a template and a check",
-    runMiB: 0,
+    runMiB: 25,
     workerMiB: 29,
     vuKiB: 14,
     pool: "shared",

@@ -20,7 +20,7 @@ export const k6: Tool = {
   cost: {
     requestsPerCore: 11_000,
     benchmark: "a simple recorded script",
-    runMiB: 140,
+    runMiB: 115,
     workerMiB: 26,
     vuKiB: 24,
     pool: "per-vu",
