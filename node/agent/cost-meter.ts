@@ -10,6 +10,8 @@ import { COST, type CostPart, MEMORY, type Series } from "../metrics/series/seri
 
 /** The cost is that of the last seconds, because an iteration gets cheaper as code is optimised and the rate rises. */
 const WINDOW_MS = 10_000;
+/** Child processes tell their usage once a second, so a shorter window may see none. */
+const MIN_WINDOW_MS = 1000;
 /** The first seconds go into compiling and connecting, so they count only if the run ends within `WINDOW_MS`. */
 const WARM_UP_MS = 5000;
 /** A window with this part of the most iterations still counts as the peak of the load. */
@@ -49,7 +51,9 @@ export class CostMeter {
     const fresh = { firstMs: atMs, samples: [], peak: null, maxIterations: 0, maxBytes: 0 };
     const run = this.#runs.getOrInsert(snapshot.run, fresh);
     const isWarm = atMs - run.firstMs >= WINDOW_MS;
-    const fromMs = Math.max(atMs - WINDOW_MS, run.firstMs + (isWarm ? WARM_UP_MS : 0));
+    const usualFromMs = Math.max(atMs - WINDOW_MS, run.firstMs + (isWarm ? WARM_UP_MS : 0));
+    // The reports of an overloaded agent may be further apart than a window.
+    const fromMs = Math.min(usualFromMs, run.samples.findLast((one) => atMs - one.atMs >= MIN_WINDOW_MS)?.atMs ?? atMs);
     // The usage is that of the whole agent, so it says nothing about one of several runs.
     const isAlone = this.#runs.size === 1;
     run.samples = isAlone ? [...run.samples.filter((one) => one.atMs >= fromMs), { ...usage, atMs, iterations }] : [];
@@ -69,8 +73,7 @@ export class CostMeter {
 
 function windowOf(samples: readonly Sample[], cores: number): Window | null {
   const gain = (key: keyof Sample): number => Math.max(0, samples.at(-1)![key] - samples[0]![key]);
-  // Child processes tell their usage once a second, so a shorter window may see none.
-  if (samples.length === 0 || gain("atMs") < 1000) return null;
+  if (samples.length === 0 || gain("atMs") < MIN_WINDOW_MS) return null;
   return {
     iterations: gain("iterations"),
     loadMs: gain("loadMs"),
