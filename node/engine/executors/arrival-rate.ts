@@ -165,14 +165,10 @@ export class ArrivalRateLoad implements ScenarioLoad {
   takePassed(arrivals: readonly Passed[], isFromThread: boolean): void {
     const { clock, arena, scenario } = this.#options;
     const nowMs = clock.swarmOf(clock.monotonicMs());
+    const from = isFromThread ? "thread" : "agent";
     const due = arrivals.map((passed): Due => {
       arena.deferred(scenario);
-      return {
-        k: passed.k,
-        atMs: this.#late.dueMsOf(passed.k, nowMs),
-        passed,
-        from: isFromThread ? "thread" : "agent",
-      };
+      return { k: passed.k, atMs: this.#late.dueMsOf(passed.k, nowMs), passed, from };
     });
     this.#waiting = due.concat(this.#waiting);
   }
@@ -450,11 +446,8 @@ export class ArrivalRateLoad implements ScenarioLoad {
 }
 
 /** `connections` take turns too, but cannot take each other's arrivals. */
-function turnsOfArrivals({
-  executor: { connections },
-  turns = null,
-  firstPlace = 0,
-}: ArrivalRateLoadOptions): Turns | null {
+function turnsOfArrivals({ executor, turns = null, firstPlace = 0 }: ArrivalRateLoadOptions): Turns | null {
+  const { connections } = executor;
   return connections === undefined ? turns : { vus: connections, groups: connections, firstPlace };
 }
 
