@@ -6,7 +6,7 @@ import { CostMeter } from "../../node/agent/cost-meter.ts";
 import { COST } from "../../node/metrics/series/series.ts";
 
 /** Reports each second's iterations and CPU time, and returns the cost of an iteration in each report. */
-function costs(seconds, meter = new CostMeter(), run = "a", ends = true) {
+function costs(seconds, meter = new CostMeter(), run = "a", ends = true, stepMs = 1000) {
   const usage = { loadMs: 0, baseMs: 0, memoryBytes: 1 };
   let started = 0;
   return seconds.map(([iterations, loadMs], i) => {
@@ -14,7 +14,7 @@ function costs(seconds, meter = new CostMeter(), run = "a", ends = true) {
     usage.loadMs += loadMs;
     const snapshot = {
       run,
-      atMs: 1000 * i,
+      atMs: stepMs * i,
       done: ends && i === seconds.length - 1,
       totals: { scenarios: [{ started }] },
     };
@@ -35,4 +35,8 @@ it("measures a short run as a whole, and no run beside another", () => {
   assert.equal(costs(times(3, [10, 50]), meter).at(-1), 5);
   costs([[1, 1]], meter, "other", false);
   assert.equal(costs(times(20, [10, 50]), meter, "b").at(-1), undefined);
+});
+
+it("measures a run whose reports are further apart than a window", () => {
+  assert.equal(costs(times(3, [10, 50]), new CostMeter(), "a", true, 15_000).at(-1), 5);
 });

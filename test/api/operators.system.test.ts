@@ -144,7 +144,7 @@ describe("an agent with operators", () => {
   it("publishes the plan from its own configuration without a signature", async () => {
     const { signal } = new AbortController();
     const published = await publishAtStart(
-      { ...view(strict), publish: strict.agent.publish.bind(strict.agent) },
+      { ...view(strict), storedStates: async () => [], publish: strict.agent.publish.bind(strict.agent) },
       atStart,
       signal,
     );
