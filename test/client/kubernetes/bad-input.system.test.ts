@@ -158,7 +158,7 @@ describe("--to k8s:// explains", { concurrency: 2 }, () => {
   for (const [what, [{ env, ...state }, args, exitCode, cause, remedy]] of Object.entries(ROWS)) {
     it(what, async () => {
       const { code, out, err } = await runCli(
-        [what.startsWith("several swarms") ? "report" : "status", ...args],
+        [...(what.startsWith("several swarms") ? ["scale", "r", "--vus", "2"] : ["status"]), ...args],
         new FakeIo({ ...new FakeCluster(state).env, ...env }),
       );
       const [first, ...rest] = err.trimEnd().split("\n");

@@ -6,6 +6,7 @@ import { once } from "node:events";
 import { createServer } from "node:http";
 import { describe, it } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
+import { SHEDDING_TEXTS } from "../../../node/engine/budget/budget.ts";
 import { MAX_LOG_BURST_LINES } from "../../../node/engine/limits.ts";
 import { startTarget, swarmNow } from "../support.ts";
 import { planOfScript, prepared, until } from "./support.ts";
@@ -49,8 +50,10 @@ describe("a script in the engine", { concurrency: 4 }, () => {
       const { started, completed, interrupted } = totals.scenarios[0];
       assert.deepEqual([target.seen.length, started, completed, interrupted], [3, 4, 3, 1], run.lines.join("\n"));
       assert.equal(countOf(totals.series, "failures"), 2, "the iteration and the crash are a failure each");
-      assert.match(run.lines[0], /interrupted 1 iteration/);
-      assert.match(run.lines[0], why);
+      // The budget may shed load before the memory is exhausted.
+      const line = run.lines.find((each) => each !== SHEDDING_TEXTS.memory);
+      assert.match(line, /interrupted 1 iteration/);
+      assert.match(line, why);
     });
   }
 
