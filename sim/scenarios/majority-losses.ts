@@ -21,7 +21,11 @@ function withVus(prefix: string, executor: NonNullable<Scenario["executor"]>): S
     loadS: 16,
     timeline: [{ atS: [4, 6], fault: { kind, who: MOST } }],
     // The survivors form a new swarm only when the run has ended, up to 12 s after the fault.
-    guarantees: [VU_TIME, { name: "one view", withinMs: 12_000 + ONE_VIEW_MS }],
+    // A last report counts whole iterations, and VU time up to its meter's last tick. They differ by up to 0.2 s of the 16.
+    guarantees: [
+      { name: "vu time", within: 0.0125 },
+      { name: "one view", withinMs: 12_000 + ONE_VIEW_MS },
+    ],
   });
   return [
     {
