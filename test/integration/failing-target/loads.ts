@@ -3,7 +3,7 @@
 import { readFileSync } from "node:fs";
 
 /** A cell stops its load once the agents are at a limit, so only a cell that fails takes this long. */
-export const MAX_LOAD_SECONDS = 45;
+export const MAX_LOAD_SECONDS = 90;
 export const HEALTHY_REQUESTS = 12;
 const RATE = 1200;
 const PROTO = { "test.proto": readFileSync(new URL("../../support/protos/test.proto", import.meta.url), "utf8") };

@@ -31,6 +31,7 @@ const FAULTS = [
 const MIB = 2 ** 20;
 /** The load goes on for this long at the limit. With less, an agent whose memory still grows there could survive. */
 const AT_LIMIT_MS = 2000;
+const FLOOD_SECONDS = 15;
 const env = { ...process.env, ...PRIVATE_FOLDERS, ...MALLOC };
 
 function lineReader(child) {
@@ -143,12 +144,14 @@ async function overload(t, { fault, tool, protocol }, descriptors) {
     assert.ok(!command.hasEnded(), command.output.text);
     return (await swarm.ask("runs")).runs.find(({ state }) => state === "running");
   });
+  // An Artillery user discards the messages that come while it thinks, so they use up the CPU and nothing else.
+  const keepsNothing = tool === TOOLS.Artillery && protocol === "WebSocket" && fault === "sends without end";
   for (let isFull = false; !isFull; await sleep(isFull ? AT_LIMIT_MS : 500)) {
     const live = await swarm.ask(`runs/${run}`);
     const isOver = command.hasEnded() || live.durationSeconds >= MAX_LOAD_SECONDS;
     assertNoCrash(live);
     assert.ok(!isOver, `no limit was reached: ${JSON.stringify(live.iterations)}\n${command.output.text}`);
-    isFull = isAtLimit(live);
+    isFull = isAtLimit(live) || (keepsNothing && live.durationSeconds >= FLOOD_SECONDS);
   }
   t.diagnostic(
     `The agents hold ${swarm.agents.map(({ cgroup }) => Math.round(cgroup.usedBytes / MIB)).join(", ")} MiB.`,
