@@ -14,7 +14,7 @@ export const artillery: Tool = {
     requestsPerCore: 800,
     benchmark: "an Artillery file with a small processor",
     runMiB: 115,
-    workerMiB: 26,
+    workerMiB: 30,
     vuKiB: 24,
     pool: "per-iteration",
   },

@@ -21,7 +21,7 @@ export const k6: Tool = {
     requestsPerCore: 11_000,
     benchmark: "a simple recorded script",
     runMiB: 115,
-    workerMiB: 26,
+    workerMiB: 30,
     vuKiB: 24,
     pool: "per-vu",
   },
