@@ -20,10 +20,10 @@ function withVus(prefix: string, executor: NonNullable<Scenario["executor"]>): S
     seconds: 28,
     loadS: 16,
     timeline: [{ atS: [4, 6], fault: { kind, who: MOST } }],
-    // The survivors form a new swarm only when the run has ended, up to 12 s after the fault.
-    // A last report counts whole iterations, and VU time up to its meter's last tick. They differ by up to 0.2 s of the 16.
     guarantees: [
+      // A last report counts whole iterations, but VU time only up to the meter's last tick. That is up to 0.2 s of 16 s.
       { name: "vu time", within: 0.0125 },
+      // The survivors form a new swarm only when the run has ended, up to 12 s after the fault.
       { name: "one view", withinMs: 12_000 + ONE_VIEW_MS },
     ],
   });

@@ -141,7 +141,7 @@ export type Guarantee =
   | { readonly name: "no forks" }
   /** No running agent loses its lease. */
   | { readonly name: "no false stops" }
-  /** No running agent is reported as lost. */
+  /** No running agent is reported as lost, or at most `except` of them. */
   | { readonly name: "no false losses"; readonly except?: number }
   /**
    * No zone offers more than 1.05 times its share in any second or sends another zone's work, and every summary adds up by

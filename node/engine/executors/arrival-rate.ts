@@ -335,7 +335,8 @@ export class ArrivalRateLoad implements ScenarioLoad {
     }
   }
 
-  /** A target that hangs only later says nothing about a late arrival. After the end, that costs one for each slot. */
+  // VUs that became busy only after a late arrival was due are no reason to drop it. After the end, each slot that finds
+  // them busy is used up and drops one arrival, so that the run does not wait for them.
   #lacksVu({ atMs }: Arrival): boolean {
     if (this.#areVusTooFew(atMs, atMs)) return true;
     return this.#nowMs >= this.#endMs && this.#areVusTooFew(atMs) && this.#late.claimSlot(this.#nowMs);

@@ -24,7 +24,7 @@ export class ScriptNumbers {
     if (this.#next < 0) this.#next = this.#table.take();
     while (isSpare(this.#next)) this.#next = this.#table.take();
     if (this.#next < 0) this.#table.askForMore();
-    // With LIMITED, the numbers exist and only wait for a confirmation. No number can arrive during a pause.
+    // With LIMITED, the numbers exist and only wait for a confirmation. Most of a long pause is not counted.
     const sinceMs = Math.min(MAX_RANGE_WAIT_MS / 4, Math.max(0, nowMs - this.#askedAtMs));
     this.#emptyMs = this.#next === NONE_LEFT ? this.#emptyMs + sinceMs : 0;
     this.#askedAtMs = this.#next === NONE_LEFT ? nowMs : Number.POSITIVE_INFINITY;

@@ -75,7 +75,7 @@ export class VuDemand {
     return this.#unpausedMs > roundMs * this.#ended || (areAllBusy && this.#ranMsOf(this.#latest, nowMs) > roundMs);
   }
 
-  /** Until an iteration has ended, a VU that starts one is merely unused so far. */
+  /** Returns true if an iteration began after `atMs`. Until one has ended, that would also hold for a target that hangs. */
   wasFreeAfter(atMs: number): boolean {
     return this.#ended > 0 && this.#latest.beganMs > atMs;
   }
