@@ -165,7 +165,7 @@ it("plan-capacity says what it assumes about a script, and takes the real figure
   assert.match(await estimate(), /at peak: 100 requests.*note: an iteration is taken to send one request/s);
   const told = await estimate("--requests-per-iteration", "4", "--think-time", "1600ms");
   assert.match(told, /at peak: 20 requests.*benchmark of a simple recorded script/s);
-  assert.match(told, /memory limit 1,024 MiB.*load threads +6\.7 +165,000/s);
+  assert.match(told, /memory limit 1,152 MiB.*load threads +6\.7 +165,000/s);
   assert.match(await estimate("--requests-per-core", "100"), /load threads +33 +1,500/);
   assert.doesNotMatch(told, /is taken to/);
 });
