@@ -695,10 +695,10 @@ export function startOf(window: number): number {
 
 /** These values control when an overloaded agent lowers its weight and when it raises it again. */
 export const CAPACITY = {
-  /** Reports are accumulated until they cover this many scheduled iterations, because fewer are not significant. */
+  /** A report is judged with as many earlier ones as it takes to cover this many arrivals. Fewer are not significant. */
   minArrivals: 20,
   /**
-   * Reports are accumulated for at most this long. An agent with too few arrivals in that time is never found to be
+   * Those reports reach back about this long. An agent with too few arrivals in that time is never found to be
    * overloaded.
    */
   accumulateMs: 5000,

@@ -16,10 +16,15 @@ interface Counted {
   readonly late: number;
 }
 
-/** A run's totals at the last report that was evaluated. */
-interface Seen extends Counted {
+/** A run's totals in one report. */
+interface Reported extends Counted {
   readonly atMs: number;
-  /** The number of consecutive reports in which too many arrivals were late. */
+}
+
+interface Seen {
+  /** The reports of the last `CAPACITY.accumulateMs`, and the one before them, oldest first. */
+  readonly reports: Reported[];
+  /** The number of reports with new late arrivals since there have been too many. */
   bad: number;
 }
 
@@ -57,16 +62,22 @@ export class Capacity {
    * from an earlier view. Returns the new weight, or null if it does not change.
    */
   report(snapshot: Snapshot, plan: Plan, share: number, view: AgreedView, nowMs: number): number | null {
-    const seen = this.#seen.get(snapshot.run) ?? { scheduled: 0, late: 0, atMs: nowMs, bad: 0 };
-    this.#seen.set(snapshot.run, seen);
-    const fresh = freshArrivals(snapshot, plan, seen, nowMs);
-    if (fresh.scheduled < CAPACITY.minArrivals) return null;
-    const lateRate = fresh.late / fresh.scheduled;
+    const seen = this.#seen.getOrInsert(snapshot.run, { reports: [{ scheduled: 0, late: 0, atMs: nowMs }], bad: 0 });
+    const { reports } = seen;
+    const { scheduled, late } = arrivalsOf(snapshot, plan);
+    const hasNewLate = late > reports.at(-1)!.late;
+    reports.push({ scheduled, late, atMs: nowMs });
+    while (reports[1]!.atMs <= nowMs - CAPACITY.accumulateMs) reports.shift();
+    const lateRate = lateRateOf(reports, CAPACITY.minArrivals);
+    if (lateRate === null) return null;
     if (lateRate > CAPACITY.badRate) this.#goodSinceMs = Number.POSITIVE_INFINITY;
     else if (this.#goodSinceMs === Number.POSITIVE_INFINITY) this.#goodSinceMs = nowMs;
-    seen.bad = lateRate > CAPACITY.badRate ? seen.bad + 1 : 0;
+    // At a low rate the periods overlap, and one stall must not count in each of them.
+    seen.bad = lateRate > CAPACITY.badRate ? seen.bad + Number(hasNewLate) : 0;
     if (nowMs < this.#notBeforeMs) return null;
-    if (seen.bad >= CAPACITY.badReports) return this.#lower(lateRate, share, view, nowMs);
+    // The first bad report understates an overload, so the size of the decrease comes from the newer half.
+    const newerRate = lateRateOf(reports, CAPACITY.minArrivals / 2)!;
+    if (seen.bad >= CAPACITY.badReports) return this.#lower(newerRate, share, view, nowMs);
     return nowMs >= this.#goodSinceMs + CAPACITY.goodMs ? this.#raise(nowMs) : null;
   }
 
@@ -129,11 +140,15 @@ function weightFactor(kept: number, share: number): number {
   return share <= 0.2 || share >= 1 ? kept : (kept * (1 - share)) / (1 - share * kept);
 }
 
-/**
- * Returns the arrivals that have not been evaluated yet. Only arrival-rate scenarios count, because other scenarios
- * have no schedule and are never late.
- */
-function freshArrivals({ totals }: Snapshot, plan: Plan, seen: Seen, nowMs: number): Counted {
+/** Returns the late fraction in the newest reports that cover `minArrivals`, or null if all together have fewer. */
+function lateRateOf(reports: readonly Counted[], minArrivals: number): number | null {
+  const { scheduled, late } = reports.at(-1)!;
+  const since = reports.findLast((earlier) => scheduled - earlier.scheduled >= minArrivals);
+  return since === undefined ? null : (late - since.late) / (scheduled - since.scheduled);
+}
+
+/** Only arrival-rate scenarios count, because other scenarios have no schedule and are never late. */
+function arrivalsOf({ totals }: Snapshot, plan: Plan): Counted {
   let scheduled = 0;
   let late = 0;
   plan.scenarios.forEach(({ executor }, i) => {
@@ -143,8 +158,5 @@ function freshArrivals({ totals }: Snapshot, plan: Plan, seen: Seen, nowMs: numb
     scheduled += scenario.scheduled;
     late += scenario.dropped[LATE] ?? 0;
   });
-  const fresh = { scheduled: scheduled - seen.scheduled, late: late - seen.late };
-  const isComplete = fresh.scheduled >= CAPACITY.minArrivals || nowMs >= seen.atMs + CAPACITY.accumulateMs;
-  if (isComplete) Object.assign(seen, { scheduled, late, atMs: nowMs });
-  return fresh;
+  return { scheduled, late };
 }

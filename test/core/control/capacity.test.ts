@@ -75,6 +75,7 @@ describe("a weight decrease", () => {
 
   const nothing: readonly [string, (engine: Engine) => (number | null)[]][] = [
     ["a single hiccup", (engine) => [engine.second(0.5), engine.second(0), engine.second(0.5), engine.second(0)]],
+    ["one stall at a low rate", (engine) => [0, 0, 0, 1, 0, 0, 0].map((rate) => engine.second(rate, { arrivals: 5 }))],
     ["a late rate exactly at the limit", (engine) => engine.seconds(10, CAPACITY.badRate)],
     [
       "too few arrivals",
@@ -96,7 +97,7 @@ describe("a weight decrease", () => {
     );
     assert.deepEqual(
       weights.map((weight) => weight !== null),
-      [false, false, false, true],
+      [false, false, true, false],
     );
   });
 
@@ -115,6 +116,12 @@ describe("a weight decrease", () => {
   for (const [name, lateRate, kept] of sizes) {
     it(`lowers the weight ${name}`, () => near(new Engine().seconds(CAPACITY.badReports, lateRate)[0], FULL * kept));
   }
+
+  it("is not made smaller by the second in which the overload began", () => {
+    const engine = new Engine();
+    const weights = [0, 0.125, 0.5].map((rate) => engine.second(rate, { arrivals: 16 }));
+    near(weights[2], FULL * 0.5 * CAPACITY.margin);
+  });
 
   it("brings a large share down to what was sent in one step", () => {
     const engine = Object.assign(new Engine(), { share: 1 / 3 });
