@@ -214,11 +214,7 @@ export class RunHandover {
       if (this.readsNumbers && now.staysHere) this.#requestBehind(now, nowMs);
     }
     reservation.repeat(nowMs);
-    const mayAdd = (range: Range): boolean =>
-      isCurrent &&
-      isReady &&
-      !this.isClosed &&
-      (this.#blocks.isBlock(range) || now.isInOwnZone(placeOfRange(this.#pools, range)));
+    const mayAdd = (range: Range): boolean => isCurrent && isReady && !this.isClosed && this.#mayRun(range, run, now);
     const add = this.#route(destinationOf, mayAdd);
     // Drop iterations that no member can take, or the last agent of a zone would wait in vain before it exits.
     if (run.spec.plan.zones !== undefined && !keepsBackup && this.isClosed) this.#loose = this.#loose.filter(moves);
@@ -236,6 +232,18 @@ export class RunHandover {
   }
 
   /**
+   * Returns true if the engine may be given a range. After a removal, one VU's iterations can be split between two agents,
+   * and only its owner is told whether it still runs elsewhere. So any other agent keeps them for the owner of the next
+   * view, except with `hold`, where that view may never come.
+   */
+  #mayRun(range: Range, { spec }: RunRecord, owners: Owners): boolean {
+    if (this.#blocks.isBlock(range)) return true;
+    const place = placeOfRange(this.#pools, range);
+    const needsOwner = this.#pools[range.pool]!.kind === "iterations" && spec.plan.onMinority !== "hold";
+    return needsOwner ? owners.ownerOf(place) === this.#membership.self : owners.isInOwnZone(place);
+  }
+
+  /**
    * Returns a function that gives the member to which a range should move, or null if it stays. Fixed iterations move
    * together with their VU. Iteration numbers and table rows can be used by any VU, so they move earlier, and a
    * newcomer's VUs need not wait for them. They move early only if this agent keeps some for its own VUs.
@@ -250,13 +258,14 @@ export class RunHandover {
       )
         early.add(pool);
     }
+    const loose = new Set(this.#loose);
     return (range) => {
       const { pool } = range;
       const place = placeOfRange(this.#pools, range);
       if (this.#blocks.isBlock(range)) return this.#blocks.requesterOf(range);
-      // Move a VU that has its own table row only if it cannot run here, because it would log in again on another
-      // agent.
-      if (this.#pools[pool]!.hasVuRows === true && now.staysHere && now.isInOwnZone(place)) return null;
+      // A running VU that has its own table row moves only if it must, because it would log in again on another agent.
+      const isLoggedIn = this.#pools[pool]!.hasVuRows === true && !loose.has(range);
+      if (isLoggedIn && now.staysHere && now.isInOwnZone(place)) return null;
       return (early.has(pool) ? soon : now).destinationOf(place);
     };
   }

@@ -144,16 +144,26 @@ describe("the sender of a transfer", () => {
     assert.deepEqual(a.turn(1500).sent(), [["b", range(1)]]);
   });
 
-  it("keeps a range whose owner is leaving", () => {
+  it("keeps a range whose owner is leaving, and runs it only once it owns the VU", () => {
     const a = new Agent();
     a.swarm.amend("b", { state: "left" });
-    assert.deepEqual(
-      a
-        .report({ released: [range(1)] })
-        .turn()
-        .ordered("add"),
-      [range(1)],
-    );
+    a.report({ released: [range(4)] }).turn();
+    assert.deepEqual([a.ordered("add"), a.sent()], [[], []]);
+    a.swarm.adopt("b");
+    assert.deepEqual(a.turn().ordered("add"), [range(4)]);
+  });
+
+  it("does not wait for that view with `hold`", () => {
+    const a = new Agent(vuRun({ onMinority: "hold" }));
+    a.swarm.amend("b", { state: "left" });
+    a.report({ released: [range(4)] }).turn();
+    assert.deepEqual(a.ordered("add"), [range(4)]);
+  });
+
+  it("passes a VU with a unique row on to its owner if it has not run here", () => {
+    const a = new Agent(vuRun({ data: { users: { order: "unique" } } }, { vuTables: ["users"] }));
+    a.hear("c", "transfer", [range(1)]).turn();
+    assert.deepEqual([a.ordered("add"), a.sent()], [[], [["b", range(1)]]]);
   });
 
   it("gives nothing to a member that is left out of the run", () => {
