@@ -173,6 +173,7 @@ export class Agent {
     this.#engine = new LoadEngine({
       member,
       workers: config.workers,
+      hasMesh: config.listen !== null,
       clockBaseMs: this.#clock.baseMs,
       guard: config.guard,
       scriptMemoryBytes: config.scriptMemoryBytes ?? undefined,

@@ -33,6 +33,8 @@ export interface EngineOptions
   member: string;
   /** The number of load threads. */
   workers: number;
+  /** If true, file descriptors are kept for the links to other agents. */
+  hasMesh?: boolean;
   /** Local time is monotonic milliseconds plus this base (clock.ts). */
   clockBaseMs: number;
   guard: GuardPolicy;
@@ -87,9 +89,10 @@ export class LoadEngine {
         options.onSnapshot(snapshot);
       },
     };
-    const { workers } = options;
+    const { workers, hasMesh = false } = options;
     const { memoryBytes, files } = this.#machine;
-    this.#budget = Budget.allocate(workers, reserveBytesOf(memoryBytes, workers), connectionsWithin(files, workers));
+    const maxConnections = connectionsWithin(files, workers, hasMesh);
+    this.#budget = Budget.allocate(workers, reserveBytesOf(memoryBytes, workers), maxConnections);
     this.#flows = new ThreadEngine(
       { ...this.#options, clock: this.#clock, budget: this.#budget, runsScripts: false, compile: checkPlan },
       (pool) => new ThreadPool(pool, spawn),
@@ -235,7 +238,9 @@ export class LoadEngine {
     const { run, plan } = assignment;
     const { cost, engine } = ENGINE_TOOLS.of(plan);
     const vuBytes = 1024 * ((cost?.vuKiB ?? 0) + tlsKiBOf(plan));
-    const maxConnections = connectionsWithin(this.#machine.files, this.#options.workers, plan.runsInSandbox);
+    const { workers, hasMesh = false } = this.#options;
+    // A sandbox is a process of its own, so the mesh takes none of its descriptors.
+    const maxConnections = connectionsWithin(this.#machine.files, workers, hasMesh && !plan.runsInSandbox);
     this.#memory.measure();
     const texts = [
       plan.runsInSandbox ? null : memoryWarning(assignment, vuBytes, this.#budget.spareBytes),

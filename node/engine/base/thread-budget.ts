@@ -6,8 +6,11 @@ import { MAX_KEPT_BODIES_BYTES, MIN_HELD, MIN_KEPT_BODIES_BYTES } from "../limit
 import { Bag, type Bagged } from "./bag.ts";
 import { RequestError } from "./outcome.ts";
 
-/** Iterations open their connections a little after they start, so they are shed at this part of the limit. */
-export const SHEDDING_FRACTION = 0.95;
+/**
+ * An iteration opens its connection a little after it starts, so up to this part of the descriptors is kept for those
+ * that have none yet. More would be wasted if iterations share connections. With less, they would start and then fail.
+ */
+const MAX_EXPECTED_FRACTION = 0.05;
 
 const ERRORS: Readonly<Record<Resource, RequestError>> = {
   memory: new RequestError("generator", REASON.noMemory, "ENOMEM"),
@@ -52,8 +55,13 @@ export class ThreadBudget {
 
   admitsIteration(inFlight: number): boolean {
     if (inFlight < this.#safeIterations) return true;
-    const { spareBytes, connections, maxConnections } = this.#budget;
-    const lacking = spareBytes < 0 ? "memory" : connections >= SHEDDING_FRACTION * maxConnections ? "files" : null;
+    const { spareBytes, connections, maxConnections, threads } = this.#budget;
+    // The other threads are taken to have as many iterations without a connection as this one.
+    const expected = Math.min(
+      MAX_EXPECTED_FRACTION * maxConnections,
+      threads * Math.max(0, inFlight - this.#open.size),
+    );
+    const lacking = spareBytes < 0 ? "memory" : connections + expected >= maxConnections ? "files" : null;
     if (lacking === null) this.#safeIterations = inFlight + 1;
     else this.#budget.noteReached(lacking);
     return lacking === null;

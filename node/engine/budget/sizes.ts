@@ -15,10 +15,14 @@ export const TLS_KIB = 48;
 const PROCESS_FILES = 32;
 const THREAD_FILES = 12;
 
-/** Up to this many descriptors, and a quarter of a low limit, are kept for the mesh, the API and the reports. */
-const MAX_RESERVED_FILES = 256;
-/** A sandbox has descriptors of its own and serves nobody, so it keeps only these, for lookups and for loading code. */
-const SANDBOX_RESERVED_FILES = 16;
+/** Every process keeps these descriptors from the load. With fewer, a lookup, an output or a teardown could fail. */
+const SPARE_FILES = 16;
+/**
+ * A process with a mesh also keeps a sixteenth of its limit, within these bounds. The lower one covers two connections
+ * to each of ten neighbours, and the clients of the API. The upper one also covers many agents that join at once.
+ */
+const MIN_MESH_FILES = 48;
+const MAX_MESH_FILES = 256;
 
 export interface Limits {
   readonly memoryBytes: number;
@@ -42,8 +46,10 @@ export function threadsWithin({ memoryBytes, files }: Limits, wanted: number): n
 }
 
 /** Returns the connections to targets that a process with so many load threads may have open. */
-export function connectionsWithin(files: number, threads: number, isSandbox = false): number {
-  const reserved = isSandbox ? SANDBOX_RESERVED_FILES : Math.min(MAX_RESERVED_FILES, Math.ceil(files / 4));
+export function connectionsWithin(files: number, threads: number, hasMesh: boolean): number {
+  const meshFiles = hasMesh ? Math.min(MAX_MESH_FILES, Math.max(MIN_MESH_FILES, files / 16)) : 0;
+  // The whole reserve would leave nothing of the lowest limits.
+  const reserved = Math.ceil(Math.min(files / 4, SPARE_FILES + meshFiles));
   return files - reserved - PROCESS_FILES - THREAD_FILES * threads;
 }
 

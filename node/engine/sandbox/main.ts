@@ -87,7 +87,7 @@ function sendUsage(): void {
 
 function budgetOf({ workers, limits }: EngineSettings, memoryBytes: number): Budget {
   const reserveBytes = reserveBytesOf(Math.min(limits.memoryBytes, memoryBytes), workers);
-  return Budget.allocate(workers, reserveBytes, connectionsWithin(limits.files, workers, true));
+  return Budget.allocate(workers, reserveBytes, connectionsWithin(limits.files, workers, false));
 }
 
 /** Watches the resident memory, because V8's limit on the heap does not cover the contents of ArrayBuffers. */

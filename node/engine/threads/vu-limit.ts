@@ -5,7 +5,6 @@ import type { Assignment } from "../../plan/schedule/schedule.ts";
 import { CIRCLE } from "../../plan/schedule/stripe.ts";
 import type { Plan, Scenario } from "../../plan/types.ts";
 import { isOverTls } from "../base/hosts.ts";
-import { SHEDDING_FRACTION } from "../base/thread-budget.ts";
 import { TLS_KIB } from "../budget/sizes.ts";
 import { MAX_IN_FLIGHT_PER_WORKER, MIN_HELD } from "../limits.ts";
 
@@ -40,10 +39,9 @@ export function memoryWarning(assignment: Assignment, vuBytes: number, freeBytes
 /** Returns a warning if this agent's part of the VUs cannot have a connection each. */
 export function connectionsWarning(assignment: Assignment, maxConnections: number): string | null {
   const vus = ownVus(assignment);
-  const admitted = Math.ceil(SHEDDING_FRACTION * maxConnections);
-  if (vus <= admitted) return null;
+  if (vus <= maxConnections) return null;
   return (
-    `this agent has ${vus.toLocaleString("en")} VUs, but file descriptors for ${admitted.toLocaleString("en")} ` +
+    `this agent has ${vus.toLocaleString("en")} VUs, but file descriptors for ${maxConnections.toLocaleString("en")} ` +
     "connections; if each VU needs one, raise ulimit -n or use more agents"
   );
 }

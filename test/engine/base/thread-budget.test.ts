@@ -45,6 +45,13 @@ test("the threads share the descriptors, and shed iterations before connections 
   assert.equal(thread.refusalOfConnection(), null);
 });
 
+test("iterations that have their connections may use every descriptor", () => {
+  const { thread } = setUp(200);
+  let inFlight = 0;
+  for (; thread.admitsIteration(inFlight); inFlight++) open(thread, 1);
+  assert.equal(inFlight, 200);
+});
+
 test("an admitted iteration gets a connection until memory is critical, and then only in place of a closed one", () => {
   const { budget, thread } = setUp();
   admitted(thread);

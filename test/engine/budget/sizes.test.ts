@@ -18,14 +18,14 @@ test("the default memory holds a thread for each core", () => {
 
 test("connections leave descriptors for the agent, and even the lowest limit has some for each thread", () => {
   assert.deepEqual(
-    [256, 65_536, Infinity].map((files) => connectionsWithin(files, 2)),
-    [136, 65_224, Infinity],
+    [256, 1024, 65_536, Infinity].map((files) => connectionsWithin(files, 2, true)),
+    [136, 888, 65_208, Infinity],
   );
-  for (const threads of [1, 8, 64]) assert.ok(connectionsWithin(minLimitsFor(threads).files, threads) > threads);
+  for (const threads of [1, 8, 64]) assert.ok(connectionsWithin(minLimitsFor(threads).files, threads, true) > threads);
 });
 
-test("a sandbox keeps no descriptors for the mesh or the API", () => {
-  assert.equal(connectionsWithin(1024, 2, true), 952);
+test("a process without a mesh keeps no descriptors for one", () => {
+  assert.equal(connectionsWithin(1024, 2, false), 952);
 });
 
 test("the reserve is a part of a small memory, and follows the threads in a large one", () => {
