@@ -29,7 +29,7 @@ agents:
 # These are both the requests and the limits of every agent. Use whole cores, since there is one load thread per core.
 resources:
   cpu: 2
-  # If this is empty, it is 1Gi for two cores, and 128Mi more for each further one.
+  # If this is empty, it is 1Gi for two cores, and 128Mi more for each further one. Less than 128Mi is refused.
   memory: ""
 
 # This Secret must exist and hold swarm.key, which `loadswarm keygen` creates.

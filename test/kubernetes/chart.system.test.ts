@@ -5,7 +5,7 @@ import assert from "node:assert/strict";
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, it } from "node:test";
-import { defaultMemoryMiB } from "../../node/engine/budget/sizes.ts";
+import { defaultMemoryMiB, MIB, minLimitsFor } from "../../node/engine/budget/sizes.ts";
 import { newOperator } from "../../node/wire/permit.ts";
 import { runCli } from "../cli/fake-io.ts";
 import { VERSION } from "../docs/version.ts";
@@ -78,6 +78,12 @@ describe("the Helm chart", { skip }, () => {
         memoryMiBOf(agentOf(templated({ "resources.cpu": cores })).resources.limits),
         defaultMemoryMiB(cores),
       );
+  });
+
+  it("refuses the memory that an agent would refuse, and names the least", () => {
+    const leastMiB = minLimitsFor(1).memoryBytes / MIB;
+    assert.doesNotThrow(() => templated({ "resources.memory": `${leastMiB}Mi` }));
+    assert.throws(() => templated({ "resources.memory": `${leastMiB - 1}Mi` }), new RegExp(`at least ${leastMiB}Mi`));
   });
 
   it("renders what the components for a script, secrets, the API and the ingress render", () => {

@@ -101,6 +101,9 @@
 {{- $_ := set $agent "imagePullPolicy" $values.image.pullPolicy -}}
 {{- $usualMemory := le (int $values.resources.cpu) 2 | ternary "1Gi" (printf "%dMi" (add 768 (mul 128 $values.resources.cpu))) -}}
 {{- $resources := dict "cpu" (toString $values.resources.cpu) "memory" ($values.resources.memory | default $usualMemory) -}}
+{{- if and (hasSuffix "Mi" $resources.memory) (lt (trimSuffix "Mi" $resources.memory | atoi) 128) -}}
+{{- fail (printf "resources.memory is %s, but an agent needs at least 128Mi; leave it empty to get %s" $resources.memory $usualMemory) -}}
+{{- end -}}
 {{- $_ := set $agent "resources" (dict "requests" $resources "limits" $resources) -}}
 {{- range $agent.env -}}
 {{- if eq .name "LOADSWARM_JOIN_DNS" -}}

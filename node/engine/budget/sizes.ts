@@ -7,6 +7,12 @@ export const MIB = 2 ** 20;
 export const AGENT_MIB = 160;
 const THREAD_MIB = 28;
 
+/**
+ * An agent with one thread runs a small plan within this limit, because the kernel can drop the program's code from the
+ * resident memory. With 100 MiB it is killed. The chart has the same number.
+ */
+const MIN_LIMIT_MIB = 128;
+
 /** A connection with its request, and what TLS adds to that, mostly for the buffers of OpenSSL and Node. */
 export const CONNECTION_KIB = 10;
 export const TLS_KIB = 48;
@@ -29,10 +35,10 @@ export interface Limits {
   readonly files: number;
 }
 
-/** Returns the least that so many load threads need. A thread is useful only if as much again is left for its VUs. */
+/** Returns the least that so many load threads need. Several are useful only if as much again is left for their VUs. */
 export function minLimitsFor(threads: number): Limits {
   return {
-    memoryBytes: (AGENT_MIB + 2 * THREAD_MIB * threads) * MIB,
+    memoryBytes: (threads === 1 ? MIN_LIMIT_MIB : AGENT_MIB + 2 * THREAD_MIB * threads) * MIB,
     files: 2 * (PROCESS_FILES + THREAD_FILES * threads),
   };
 }

@@ -20,6 +20,10 @@ test("the tighter limit lowers the threads, and the warning says what all would 
   }
 });
 
+test("128 MiB hold one thread", () => {
+  assert.equal(threadsFor(2, { memoryBytes: 128 * MIB, files: 1024 }).workers, 1);
+});
+
 test("limits that hold no thread are refused", () => {
   const least = minLimitsFor(1);
   for (const [key, message] of [
