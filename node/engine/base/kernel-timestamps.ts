@@ -42,13 +42,15 @@ export interface KernelTimestamps {
   hasClosed(fd: number): boolean;
   /** Returns false if `hasClosed` is false for every socket that is watched. */
   hasAnyClosed(): boolean;
+  /** Makes the socket's close a reset, which discards what is still unsent. Node cannot do that for TLS. */
+  resetAtClose(fd: number): void;
   /** Returns how long this thread has waited for a core since it began, or 0 if the kernel does not tell. */
   runQueueMs(): number;
 }
 
 // These values are the same on x64 and arm64.
 const [AF_INET, SOCK_DGRAM, CLOEXEC, CLOCK_REALTIME, CLOCK_MONOTONIC_COARSE] = [2, 2, 0x80000, 0, 6];
-const [SOL_SOCKET, SO_TIMESTAMPNS, IPPROTO_TCP, TCP_INFO] = [1, 35, 6, 11];
+const [SOL_SOCKET, SO_LINGER, SO_TIMESTAMPNS, IPPROTO_TCP, TCP_INFO] = [1, 13, 35, 6, 11];
 const [EPOLL_CTL_ADD, EPOLL_CTL_MOD, EPOLLIN_EDGE_TRIGGERED] = [1, 3, 1 | (1 << 31)];
 const [EPOLLERR, POLLHUP, POLLRDHUP] = [0x8, 0x10, 0x2000];
 const MSG_PEEK_TRUNC_DONTWAIT = 0x2 | 0x20 | 0x40;
@@ -202,6 +204,13 @@ class Timestamps implements KernelTimestamps {
     // The lower half asks for events, and the upper half gets those that have happened.
     memory[POLLFD + 1] = POLLRDHUP;
     return this.#libc.poll(this.#at.pollfd, 1, 0) > 0 && ((memory[POLLFD + 1]! >> 16) & (POLLRDHUP | POLLHUP)) !== 0;
+  }
+
+  resetAtClose(fd: number): void {
+    // A `struct linger` is two integers, which here mean "on" and "0 seconds".
+    this.#memory[INTEGER] = 1;
+    this.#memory[INTEGER + 1] = 0;
+    this.#libc.setsockopt(fd, SOL_SOCKET, SO_LINGER, this.#at.integer, 8);
   }
 
   hasAnyClosed(): boolean {

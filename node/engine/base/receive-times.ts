@@ -238,6 +238,11 @@ function areAllOpen(asked: KernelTimestamps): boolean {
   return true;
 }
 
+/** Makes the socket's close a reset, if this thread can ask the kernel. */
+export function resetAtClose(socket: Socket): void {
+  kernel?.resetAtClose(fdOf(socket));
+}
+
 /** Returns the descriptor of a socket's connection, or -1 if it has none, as on Windows. */
 export function fdOf(socket: Socket): number {
   return connectionOf(socket)?.fd ?? -1;

@@ -20,7 +20,7 @@ import { type Address, addressOf, isOverTls, mapped } from "./hosts.ts";
 import type { Network } from "./network.ts";
 import { RequestError } from "./outcome.ts";
 import type { ProxyServer } from "./proxy-choice.ts";
-import { fdOf, hasClosed, SocketReads } from "./receive-times.ts";
+import { fdOf, hasClosed, resetAtClose, SocketReads } from "./receive-times.ts";
 import { trustSystem } from "./system-trust.ts";
 import { threadBudget } from "./thread-budget.ts";
 import { tlsOfferOf } from "./tls-offer.ts";
@@ -34,6 +34,11 @@ let proxies: typeof import("./proxy-socket.ts") | null = null;
  * overloaded target has dropped. Only the request's timeout may end a slow connect.
  */
 const NO_TIMEOUT_MS = 2 ** 31 - 1;
+/**
+ * A target's kernel takes this much even if the target does not read. A lower value would reset connections that leave
+ * nothing behind, and with a higher one they could.
+ */
+const MAX_ALWAYS_TAKEN_BYTES = 32 * 1024;
 const HTTP_1_1 = ["http/1.1"];
 const UDP_BEHIND_PROXY = new RequestError("other", "not sent: UDP cannot pass through an HTTP proxy");
 
@@ -146,8 +151,24 @@ export function openSocket(
   // A socket gets its descriptor only after the lookup, and the drivers handle this like any other failed connect.
   if (refusal !== null)
     return connectPlain({ host: "none", port: 1, lookup: (_, __, done) => setImmediate(done, refusal, "") });
-  const socket = connect(endpoint, reader, protocols, reads);
-  return socket.on("close", threadBudget.hold(socket));
+  return budgeted(connect(endpoint, reader, protocols, reads));
+}
+
+/**
+ * Counts a socket in the thread's budget until it is destroyed. Its "close" event would be too late, because the
+ * connection that replaces it is often opened before that.
+ */
+export function budgeted(socket: Socket): Socket {
+  const release = threadBudget.hold(socket);
+  const { _destroy: destroy } = socket;
+  socket._destroy = (error, done) => {
+    release();
+    // After a usual close, the kernel keeps what the target has not read for minutes, and cgroup v2 charges us for it.
+    if (threadBudget.isShortOfMemory && !socket.writableEnded && socket.bytesWritten > MAX_ALWAYS_TAKEN_BYTES)
+      resetAtClose(innerOf(socket));
+    destroy.call(socket, error, done);
+  };
+  return socket;
 }
 
 function connect(

@@ -24,7 +24,7 @@ export interface Connection {
 }
 
 export interface IdleCloser {
-  /** Closes a connection that carries no request. Returns false if it has found none. */
+  /** Destroys a connection that carries no request. Returns false if it has found none. */
   closeOne(): boolean;
 }
 
@@ -37,8 +37,6 @@ export class ThreadBudget {
   /** The thread may hold this many even while a resource is short. */
   #safeIterations = 1;
   #safeConnections = 1;
-  /** True if the next connection takes the place of one that is still counted, so that their sum is not known to be safe. */
-  #isReplacing = false;
   /** The limit on bodies, and the measurement from which it was derived. */
   #bodies = { freeBytes: Number.POSITIVE_INFINITY, maxBytes: MAX_KEPT_BODIES_BYTES };
 
@@ -53,15 +51,19 @@ export class ThreadBudget {
     this.#safeIterations = this.#safeConnections = MIN_HELD;
   }
 
+  get isShortOfMemory(): boolean {
+    return this.#budget.spareBytes < 0;
+  }
+
   admitsIteration(inFlight: number): boolean {
     if (inFlight < this.#safeIterations) return true;
-    const { spareBytes, connections, maxConnections, threads } = this.#budget;
+    const { connections, maxConnections, threads } = this.#budget;
     // The other threads are taken to have as many iterations without a connection as this one.
     const expected = Math.min(
       MAX_EXPECTED_FRACTION * maxConnections,
       threads * Math.max(0, inFlight - this.#open.size),
     );
-    const lacking = spareBytes < 0 ? "memory" : connections + expected >= maxConnections ? "files" : null;
+    const lacking = this.isShortOfMemory ? "memory" : connections + expected >= maxConnections ? "files" : null;
     if (lacking === null) this.#safeIterations = inFlight + 1;
     else this.#budget.noteReached(lacking);
     return lacking === null;
@@ -73,18 +75,16 @@ export class ThreadBudget {
     // Until memory is critical, each iteration that was admitted gets its connection.
     const safe = Math.max(this.#safeConnections, budget.isCritical() ? 0 : this.#safeIterations);
     const lacksFiles = budget.connections >= budget.maxConnections;
-    if (!lacksFiles && (budget.spareBytes >= 0 || this.#open.size < safe)) return null;
+    if (!lacksFiles && (!this.isShortOfMemory || this.#open.size < safe)) return null;
     const error = this.#errorFor(lacksFiles ? "files" : "memory");
-    this.#isReplacing = this.idleClosers.values().some((closer) => closer.closeOne());
-    return this.#isReplacing ? null : error;
+    return this.idleClosers.values().some((closer) => closer.closeOne()) ? null : error;
   }
 
   /** Counts a connection until the returned function is called. */
   hold(connection: Connection): () => void {
     const entry = { connection, bagIndex: -1 };
     this.#open.add(entry);
-    if (!this.#isReplacing) this.#safeConnections = Math.max(this.#safeConnections, this.#open.size);
-    this.#isReplacing = false;
+    this.#safeConnections = Math.max(this.#safeConnections, this.#open.size);
     this.#budget.setConnections(this.#thread, this.#open.size);
     return () => {
       this.#open.delete(entry);

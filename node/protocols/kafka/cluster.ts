@@ -10,7 +10,7 @@ import { monotonicMs } from "../../engine/base/clock.ts";
 import type { PreparedRequest } from "../../engine/base/driver.ts";
 import { type Address, authorityOf, mapped } from "../../engine/base/hosts.ts";
 import { RequestError } from "../../engine/base/outcome.ts";
-import { type Endpoint, tlsOptionsOf } from "../../engine/base/socket.ts";
+import { budgeted, type Endpoint, tlsOptionsOf } from "../../engine/base/socket.ts";
 import { threadBudget } from "../../engine/base/thread-budget.ts";
 import { codeOf, kafkaErrorOf } from "./errors.ts";
 import { bindSource, Connection } from "./library.ts";
@@ -187,7 +187,7 @@ export class Cluster {
       // Ignore socket errors here. The interrupted request reports them.
       connection.on("error", () => {});
       const connecting = connection.connect(addresses[i]!, port);
-      connection.socket.on("close", threadBudget.hold(connection.socket));
+      budgeted(connection.socket);
       const hasReached = this.#watch(key, connection);
       if (source !== undefined) bindSource(connection, source, addresses[i]!);
       try {

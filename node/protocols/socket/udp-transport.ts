@@ -15,6 +15,7 @@ export class UdpTransport implements Transport {
   readonly openingTimeout = TIMED_OUT.resolving;
   #socket: Socket | null = null;
   #isClosed = false;
+  #release: (() => void) | null = null;
 
   constructor({ host, port, addresses, network }: Endpoint, events: TransportEvents) {
     addresses.lookup(host, {}, (error, address, family) => {
@@ -36,6 +37,7 @@ export class UdpTransport implements Transport {
 
   destroy(): void {
     this.#isClosed = true;
+    this.#release?.();
     this.#socket?.close();
     this.#socket = null;
   }
@@ -46,7 +48,7 @@ export class UdpTransport implements Transport {
     const refusal = threadBudget.refusalOfConnection();
     if (refusal !== null) return void setImmediate(() => this.#isClosed || events.onLost(refusal));
     const socket = (this.#socket = createSocket(type));
-    socket.on("close", threadBudget.hold({ destroy: (error) => socket.emit("error", error) }));
+    this.#release = threadBudget.hold({ destroy: (error) => socket.emit("error", error) });
     socket.on("error", (error) => events.onLost(errorOf(error)));
     socket.on("message", (bytes) => {
       events.onBytes(bytes.length);

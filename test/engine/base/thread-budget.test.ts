@@ -68,10 +68,14 @@ test("replacing an idle connection does not raise the number that is safe", () =
   const { budget, thread } = setUp();
   const [close] = open(thread, 50);
   budget.setFree(SHORT_BYTES);
-  thread.idleClosers.add({ closeOne: () => true });
+  thread.idleClosers.add({
+    closeOne() {
+      close();
+      return true;
+    },
+  });
   assert.equal(thread.refusalOfConnection(), null);
   open(thread, 1);
-  close();
   thread.idleClosers.clear();
   assert.equal(thread.refusalOfConnection()?.errorCode, "ENOMEM");
 });
