@@ -1,5 +1,5 @@
-// Limits an agent's memory use. A flood of frames creates garbage, and by default V8 grows the heap instead of
-// collecting it.
+// Limits the memory of an agent or a command. A flood of frames or a large file creates garbage, and by default V8 grows
+// the heap instead of collecting it.
 
 import { setFlagsFromString } from "node:v8";
 import { limitHeapGrowth } from "../engine/threads/garbage.ts";

@@ -13,6 +13,7 @@ import { formatDiagnostics } from "../../plan/syntax/diagnostics.ts";
 import { maskUrl } from "../../plan/syntax/secrets.ts";
 import { isOnlyInYamlComments } from "../../plan/syntax/source.ts";
 import { ARTILLERY_OPTIONS } from "../../tools/flags.ts";
+import { boundHeap } from "../heap.ts";
 import type { Invocation } from "../invocation.ts";
 import { COMMAND_TOOLS } from "../tools.ts";
 import { warn } from "../warnings.ts";
@@ -47,6 +48,8 @@ export async function command(invocation: Invocation<"convert">): Promise<number
   }
   if (kind === "a HAR file") {
     const { convertHar } = await import("../../loader/convert/har.ts");
+    // V8 would otherwise let the garbage of a recording grow to several times the size of its file.
+    boundHeap();
     const name = plainName(file === "-" ? "" : basename(file, extname(file)), "visit");
     return print(convertHar(text, file, name, { hosts: values.host, keepsStatic: values.static }), io);
   }
