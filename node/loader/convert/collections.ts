@@ -23,11 +23,15 @@ export class Collections {
   /** The shapes of the collections by what they hold, such as `pet` for `/pets`. */
   readonly subjects = new Map<string, Set<string>>();
   readonly #byShape: Map<string, Operation[]>;
+  /** The names of the collections whose objects have a DELETE that needs no parent. */
+  readonly #deletable = new Set<string>();
 
   constructor(operations: readonly Operation[]) {
     this.#byShape = Map.groupBy(operations, (operation) => shapeOf(operation));
     for (const each of operations) {
       const paths = parametersIn(each.path).map(({ before }) => before);
+      if (each.method === "delete" && /^[^{]*(?:\/\{\})+$/.test(shapeOf(each)))
+        this.#deletable.add(collectionOf(each.path));
       for (const path of this.#listsIds(each) ? [...paths, each.path] : paths)
         this.subjects.getOrInsert(subjectOf("", collectionOf(path)), new Set()).add(shapeOf(each, path));
     }
@@ -51,6 +55,11 @@ export class Collections {
     if (keys.length === 0 && this.#byShape.get(shapeOf(operation))!.some((each) => this.#listsIds(each)))
       keys.push("id");
     return keys.some((key) => this.captureOf(operation, key) !== null) ? keys : [];
+  }
+
+  /** An object with a path of its own, such as `/repos/{id}` for `POST /orgs/{org}/repos`, may outlast or block its parent's DELETE. */
+  isDeletedElsewhere(post: Operation): boolean {
+    return this.#onItemsOf(post).length === 0 && this.#deletable.has(collectionOf(post.path));
   }
 
   /** Returns the capture that gets `key` of the new object from the response to a POST, or null. */

@@ -17,7 +17,7 @@ import { type SentValue, wholeValue, wordsIn } from "./sent-values.ts";
 
 /** A recorded request, as far as the correlation knows it. */
 export interface Exchange {
-  /** It counts the entries in the order of the file, from 1. */
+  /** The position of its entry in the file, from 1. */
   readonly number: number;
   readonly isWrite: boolean;
   /** The `capture` of its step, which later requests add to. */

@@ -19,7 +19,7 @@ const MAX_FILES = 1000;
 const MAX_LISTED = 3;
 /** Each schema in a chain of references takes three levels. Far more would overflow the stack. */
 const MAX_DEPTH = 1500;
-/** A number may not hold such an integer. That does no harm to a `minimum` or a `maximum`. */
+/** Parsing may round an integer of 16 digits or more. A `minimum` or `maximum` is not matched, because rounding it does no harm. */
 const LONG_INTEGER = /[\s:,[]-?\d{16}(?<!imum"?: ?-?\d{16})\d*(?![^\s,\]}])/;
 
 /** `source` is a path, a URL or `-`. The result may be circular. */

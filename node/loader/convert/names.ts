@@ -71,7 +71,7 @@ export class Names {
   take(name: string, place = ""): string {
     const words = wordsOf(name);
     const isBare = words.every((word) => ID_WORD.test(word));
-    const all = isBare ? [subjectOf(name, place), words.at(-1) ?? "id"] : words;
+    const all = isBare ? [subjectOf(place, place), words.at(-1) ?? "id"] : words;
     const wanted = all.filter(Boolean).join("_").slice(0, MAX_NAME_CHARS);
     const count = (this.#counts.get(wanted) ?? 0) + 1;
     this.#counts.set(wanted, count);

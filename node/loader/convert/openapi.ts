@@ -21,6 +21,7 @@ export interface OpenApiOptions {
 /** More comments on what is left out could take a plan beyond its size limit. */
 const MAX_COMMENTS = 2000;
 const MAX_LISTED = 5;
+const ENV_COMMENT = "Set these here, or with -e NAME=VALUE. An empty one skips its steps, and the others are guesses.";
 const FALLBACK_TARGET = "http://127.0.0.1:8080";
 
 /** `source` is the path or the URL of the text, and `shown` the same for messages. */
@@ -42,6 +43,9 @@ export async function convertOpenApi(
     notes.push(`operations that change data are left out (--writes keeps those on the plan's own objects)`);
   if (flow.steps.length === 0) throw refusal([`${shown} has no operation to convert`, ...notes].join("; "), "");
   const env = Object.fromEntries(flow.steps.flatMap(({ writer }) => [...writer.env]));
+  const awaited = flow.awaitedKeys();
+  for (const key of awaited) env[key] = "";
+  const skipped = flow.steps.filter(({ writer }) => !awaited.isDisjointFrom(writer.env)).length;
   const secrets = new Set(flow.steps.flatMap(({ writer }) => [...writer.secrets]));
   const marked = flow.steps.filter(({ writer }) => writer.unknown.size > 0).length;
   const kept = flow.steps.map(({ operation }) => operation);
@@ -61,11 +65,13 @@ export async function convertOpenApi(
     notes.push(`it names no host, so change the plan's target from ${FALLBACK_TARGET}, or run it with --target`);
   if (marked > 0)
     notes.push(`${marked} of ${flow.steps.length} steps need a value that it does not give, and a comment marks each`);
+  if (skipped > 0)
+    notes.push(`the plan skips ${skipped} of them until its env or -e gives ${firstNames([...awaited], MAX_LISTED)}`);
   const name = plainName(String(mapOrEmpty(description["info"])["title"] ?? ""), "api");
   const plan = {
     name,
     target: others.length === 0 ? (origin ?? FALLBACK_TARGET) : [origin ?? FALLBACK_TARGET, ...others],
-    ...filled("env", commented(env, "These values are guesses. Change them here, or with -e NAME=VALUE.")),
+    ...filled("env", commented(env, ENV_COMMENT)),
     ...filled("defaults", flow.takeDefaults()),
     scenarios: { [name]: { executor: "shared-iterations", vus: 1, iterations: 1, flow: flow.guarded() } },
     thresholds: THRESHOLDS,

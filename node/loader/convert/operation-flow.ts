@@ -115,6 +115,10 @@ export class Flow {
     const alwaysCreates = operation.statuses.includes(201) && !operation.statuses.includes(200) && !values?.hasCode;
     if (method === "post" && !values!.hasRandom && sources.length === 0 && !alwaysCreates)
       return "it sends no new name, so it may change or return an existing object";
+    if (method === "post" && writer.isBodyEmptied && sources.length === 0)
+      return "the description does not say which members its body needs";
+    if (method === "post" && this.#collections.isDeletedElsewhere(operation))
+      return "what it makes would stay, because the API deletes such objects under another path";
     return { operation, step, writer, credentials: writer.credentials(), sources };
   }
 
@@ -133,7 +137,17 @@ export class Flow {
       if (source !== undefined) sources.push(source);
       return source?.variable;
     };
-    return new WriteValues({ keys, subject: subjectIn(operation), subjects: this.#collections.subjects, variableOf });
+    // The last source of a change is its own object, and the first capture of that says which member the path holds.
+    const [, variable, capture] = (operation.method !== "post" && sources.at(-1)?.captures[0]) || [];
+    const member = /[\w-]+(?=\W*$)/.exec(String(capture?.["json"] ?? keys[0]))?.[0];
+    const address = variable === undefined ? null : { member, variable };
+    return new WriteValues({
+      keys,
+      address,
+      subject: subjectIn(operation),
+      subjects: this.#collections.subjects,
+      variableOf,
+    });
   }
 
   /** A target may answer a POST with an object that it had, so the status and the list must agree that it is new. */
@@ -190,15 +204,26 @@ export class Flow {
     return defaults;
   }
 
+  /** Returns the keys of `env` without which their steps are skipped. There are none if that would skip every step. */
+  awaitedKeys(): Set<string> {
+    const keys = new Set(this.steps.flatMap(({ writer }) => [...writer.idKeys]));
+    const hasFreeStep = this.steps.some(
+      ({ writer, sources }) => sources.length === 0 && keys.isDisjointFrom(writer.env),
+    );
+    return hasFreeStep ? keys : new Set();
+  }
+
   /** Puts each run of steps that need the same ids under one condition, and numbers the names that repeat. */
   guarded(): Values[] {
     const flow: Values[] = [];
     const counts = new Map<unknown, number>();
-    for (const { step, sources } of this.steps) {
+    const awaited = this.awaitedKeys();
+    for (const { step, sources, writer } of this.steps) {
       const count = (counts.get(step["name"]) ?? 0) + 1;
       counts.set(step["name"], count);
       if (count > 1) step["name"] += ` (${count})`;
-      const condition = [...new Set(sources.map((source) => source.condition))].join(" and ");
+      const given = [...writer.env.keys()].filter((key) => awaited.has(key)).map((key) => `env.${key} != ''`);
+      const condition = [...given, ...new Set(sources.map((source) => source.condition))].join(" and ");
       if (condition === "") flow.push(step);
       else if (flow.at(-1)?.["if"] === condition) (flow.at(-1)!["flow"] as Values[]).push(step);
       else flow.push({ if: condition, flow: [step] });

@@ -1,7 +1,7 @@
 // Writes the step for one operation of a description. Every text of the description passes through `literal`, so that
 // none becomes a template.
 
-import { isMap } from "../../plan/syntax/is-map.ts";
+import { isMap, mapOrEmpty } from "../../plan/syntax/is-map.ts";
 import { isTransportHeader } from "./http.ts";
 import { isJson } from "./json-values.ts";
 import { isStrictIdName, Names, wordsOf } from "./names.ts";
@@ -32,6 +32,10 @@ export class StepWriter {
   readonly secrets = new Set<string>();
   /** What the step needs a value for. */
   readonly unknown = new Set<string>();
+  /** The keys of `env` that must name something which exists, so that a guess would fail. */
+  readonly idKeys = new Set<string>();
+  /** True if the body is described with members, and none of them is sent. */
+  isBodyEmptied = false;
   readonly #operation: Operation;
   readonly #values: WriteValues | null;
 
@@ -123,6 +127,9 @@ export class StepWriter {
     const key = new Names().take(name, place);
     this.unknown.add(isMap(value) ? name : `env.${key}`);
     if (isMap(value)) return parameterText(parameter, value, encode);
+    const isIdInQuery =
+      where === "query" && this.#values === null && (isStrictIdName(name) || /(?:token|cursor)$/i.test(name));
+    if (where === "path" || isIdInQuery) this.idKeys.add(key);
     this.env.set(key, value === 0 ? "1" : withoutControls(textOf([value].flat()[0] ?? "")) || "string");
     return around(`{{ env.${key} }}`);
   }
@@ -147,6 +154,11 @@ export class StepWriter {
       return {};
     }
     const value = this.#values.of(example, media["schema"], [], key === "json" ? " | json" : "") as Values;
+    this.isBodyEmptied =
+      Object.keys(value).length === 0 &&
+      Object.values(mapOrEmpty(flattened(media["schema"])["properties"])).some(
+        (each) => flattened(each)["readOnly"] !== true,
+      );
     const isPlain = type === "application/json" || type.includes("*");
     if (key === "json")
       return { json: value, ...(!isPlain && { headers: { "content-type": literal(plainText(type)) } }) };

@@ -61,7 +61,7 @@ export function operationsOf(description: Values, from: URL | null): Operation[]
   });
 }
 
-/** `stop` and `set` are also nouns. They are taken so if the operation reads, unless the path ends in the bare word. */
+/** `stop` and `set` count as nouns if the operation's id or result shows a read, unless the path ends in the bare word. */
 function isNamedAsAction(path: string, id: string, result: unknown): boolean {
   if (/\}[/:](?:run|start|trigger|execute)\/?$|\/(?:stop|set)\/?$/i.test(path)) return true;
   const reads =

@@ -111,7 +111,9 @@ export function idPathIn(
   };
   if (items !== undefined) return isList ? inner(0, items, false) : null;
   const keys = Object.keys(mapOrEmpty(properties));
-  const field = isList ? undefined : fieldFor(keys, parameter, collection);
+  // A member such as `owner` may hold a whole object, which cannot stand in a path.
+  const isScalar = (key: string): boolean => flattened(mapOrEmpty(properties)[key])["type"] !== "object";
+  const field = isList ? undefined : fieldFor(keys.filter(isScalar), parameter, collection);
   if (field !== undefined) return [field];
   const subject = subjectOf("", collection);
   const wrappers = keys.filter((key) => WRAPPER.test(key) || subjectOf(key, "") === subject).slice(0, MAX_ITEMS);

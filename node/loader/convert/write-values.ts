@@ -12,16 +12,25 @@ import { flattened, isLabel, listOf } from "./schemas.ts";
 /** A shorter random text could be the name of an existing object by chance. */
 const MIN_RANDOM_CHARS = 6;
 const RANDOM_CHARS = 10;
+/** A number whose maximum is at most this is no id. A higher value would reach the range of a 16-bit key. */
+const MAX_SCALE = 10_000;
 /** A target accepts only certain values for a date, a decimal, a colour, a currency, a language or a media type. */
 const CODE =
   /^(?!\d+$)(?:[\d\s*:.,/+TZ-]*|#[\da-fA-F]+|[A-Z]{2,3}|[a-z]{2}(?:[-_][A-Z]{2})?|(?:text|image|application)\/\S+)$/;
 
+/** Such a member says nothing about its content. */
+const WRAPPER = /^(?:data|attributes)$/;
 /** A number under such a name is an id, although the name does not say of what. */
 const RELATION = /^(?:parent|owner|author|assignee|source|target|from|to|into|by)s?$/;
+/** A number with such a word at the end of its name measures something. */
+const QUANTITY =
+  /^(?:count|quantity|qty|amount|total|price|cost|cent|stock|size|length|width|height|weight|age|year|month|day|hour|minute|second|ms|time|timestamp|duration|timeout|interval|ttl|limit|max|min|capacity|byte|port|priority|rating|score|percent|percentage|rate)$/;
 
 export interface Owner {
   /** The names under which the API addresses the object that is written. */
   readonly keys: readonly string[];
+  /** For a change, the member that its path holds. A new value would rename the object, which later steps would miss. */
+  readonly address: { readonly member: string | undefined; readonly variable: string } | null;
   /** What the object is, and all that the API has ids for. */
   readonly subject: string;
   readonly subjects: ReadonlyMap<string, unknown>;
@@ -50,9 +59,12 @@ export class WriteValues {
     if (typeof example === "boolean") return (schema["const"] ?? schema["default"]) === true;
     if (example === null) return null;
     const name = path.at(-1) ?? "";
-    const { subject: own, subjects, keys } = this.#owner;
-    const subject =
-      subjectOf(name, path.findLast((each) => subjects.has(subjectOf(each, ""))) ?? path.at(-2) ?? "") || own;
+    const { subject: own, subjects, keys, address } = this.#owner;
+    const templateOf = (variable: string): string => `{{ ${variable}${typeof example === "string" ? "" : filter} }}`;
+    // The `id` in `pet.category` is the category's, even if the API has no collection of those.
+    const holder = path.slice(0, -1).findLast((each) => !WRAPPER.test(each));
+    const subject = subjectOf(name, holder ?? path.at(-2) ?? "") || own;
+    if (name === address?.member && (holder === undefined || subject === own)) return templateOf(address.variable);
     const isFree = typeof example === "string" && (schema["enum"] ?? schema["const"]) === undefined;
     const isId = isStrictIdName(name) || schema["format"] === "uuid";
     const words = wordsOf(name);
@@ -64,8 +76,13 @@ export class WriteValues {
     const isReference = subject !== own && subjects.has(subject) && schema["enum"] === undefined;
     const variable =
       isId || isReference ? this.#owner.variableOf(subject, isIdName(name) ? name : "id", isFree && !isId) : undefined;
-    if (variable !== undefined) return `{{ ${variable}${typeof example === "string" ? "" : filter} }}`;
+    if (variable !== undefined) return templateOf(variable);
     const identifies = isId || isKey || isReference || mayRefer;
+    if (!identifies && mayBeId(example, schema, words)) {
+      // Databases count their rows from 1, so 0 names none.
+      if (!allowsZero(schema)) this.foreign.push(name);
+      return 0;
+    }
     const isCode = CODE.test(String(example)) || example === schema["default"];
     const isName = isFree && (identifies || isLabel(name) || !isCode);
     const random = isName && !(isId && subject !== own) ? randomLike(example, schema) : null;
@@ -84,14 +101,38 @@ export class WriteValues {
       const isOptional = !required.includes(name);
       if (flattened(member)["readOnly"] === true || (isOptional && required.length > 0 && !isLabel(name))) return [];
       const count = this.foreign.length;
+      const { hasRandom, hasCode } = this;
       const value = this.of(each, member, [...path, name], filter);
       const mayBeEmpty = Array.isArray(each) && !flattened(member)["minItems"];
-      if ((isOptional || mayBeEmpty) && this.foreign.splice(count).length > 0)
+      if ((isOptional || mayBeEmpty) && this.foreign.splice(count).length > 0) {
+        // What is not sent cannot show that the object is new.
+        Object.assign(this, { hasRandom, hasCode });
         return isOptional ? [] : [[literal(name), []]];
+      }
+      if (isOptional && value === 0 && each !== 0) return [];
       return [[literal(name), value]];
     });
     return Object.fromEntries(members);
   }
+}
+
+/** Any whole number above 0 may be an id, unless the API itself has chosen it, or it is shown to be a quantity. */
+function mayBeId(example: unknown, schema: Values, words: readonly string[]): boolean {
+  const isWhole = typeof example === "bigint" || Number.isInteger(example);
+  const isChosen = (schema["enum"] ?? schema["const"]) !== undefined || example === schema["default"];
+  const last = words.at(-1) ?? "";
+  const isQuantity =
+    QUANTITY.test(last) ||
+    QUANTITY.test(singularOf(last)) ||
+    /^(?:max|min|num)$/.test(words[0] ?? "") ||
+    Number(schema["maximum"]) <= MAX_SCALE;
+  return isWhole && Number(example) > 0 && !isChosen && !isQuantity;
+}
+
+/** In OpenAPI 3.0, `exclusiveMinimum` is a flag on `minimum`. */
+function allowsZero({ minimum, exclusiveMinimum }: Values): boolean {
+  const excluded = exclusiveMinimum === true ? minimum : exclusiveMinimum;
+  return !(Number(minimum) > 0 || (typeof excluded === "number" && excluded >= 0));
 }
 
 /** Returns a template for a new text of the same kind, or null if the schema leaves no room for one. */

@@ -47,9 +47,9 @@ async function sentFor(t, description, flags = [], creationStatus = 201) {
   return { got, ...converted };
 }
 
-it("only safe methods are sent, with an id from the list, and a step without a value is marked", async (t) => {
+it("only safe methods are sent, with an id from the list, and a step without a value is marked and skipped", async (t) => {
   const { got, out, err } = await sentFor(t, JSON.stringify(PETS));
-  assert.deepEqual(got, ["GET /v1/pets Bearer T", "GET /v1/pets/5 Bearer T", "GET /v1/owners/string"]);
+  assert.deepEqual(got, ["GET /v1/pets Bearer T", "GET /v1/pets/5 Bearer T"]);
   assert.match(out, /# Needs a value: env\.owner_name\n +- name: GET \/owners\/\{name\}/);
   assert.match(err, /--writes keeps those[^]*1 of 3 steps need a value[^]*the secret token/);
 });

@@ -16,6 +16,7 @@ const post = (example = { name: "Rex" }, responses = { 201: json(THING) }) => ({
   requestBody: json({ required: Object.keys(example) }, example),
   responses,
 });
+const postOf = (schema) => ({ ...post(), requestBody: json(schema) });
 const pets = (creation = post()) => ({
   "/pets": { get: LIST, post: creation },
   "/pets/{id}": { get: { responses: { 200: json(THING) } }, delete: {} },
@@ -40,6 +41,28 @@ for (const [what, name, paths] of [
   ["a part of another's object", "POST /files/{path}/copies", { "/files/{path}/copies": { get: LIST, post: post() } }],
   ["a reference by id", "POST /pets", pets(post({ name: "a", shopId: 1 }))],
   ["a reference by noun", "POST /pets", { ...pets(post({ name: "a", shop: 1 })), "/shops": { get: LIST } }],
+  [
+    "a number that cannot be 0",
+    "POST /pets",
+    pets(postOf({ required: ["x"], properties: { x: { type: "integer", minimum: 1 } } })),
+  ],
+  ["a body of which nothing is known", "POST /pets", pets(postOf({ properties: { shopId: {} } }))],
+  [
+    "a random name that is not sent",
+    "POST /pets",
+    pets({
+      requestBody: json(
+        { properties: { home: { required: ["name", "shopId"] } } },
+        { size: 1, home: { name: "Rex", shopId: 1 } },
+      ),
+      responses: { 200: json(THING) },
+    }),
+  ],
+  [
+    "an object that is deleted elsewhere",
+    "POST /pets/{id}/toys",
+    { "/pets/{id}/toys": { get: LIST, post: post() }, "/toys/{id}": { delete: {} } },
+  ],
   ["a chosen id", "POST /pets", pets(post({ name: "a", id: 1 }))],
   ["a fixed key", "POST /pets", pets(post({ day: "2024-01-01" }))],
   ["a list", "POST /pets", pets(post([{ name: "a" }]))],
@@ -62,6 +85,31 @@ it("an object is made after those that it refers to and deleted before them, and
     { id: "{{ shop_id | json }}", isDefault: false },
   ]);
   assert.deepEqual(Object.keys(plan.thresholds), ["http_req_failed", "checks"]);
+});
+
+it("a whole number is sent only if it is shown to be a quantity", async () => {
+  const { steps } = await convert(pets(post({ keeper: 7, quantity: 2, ratio: 1.5 })));
+  assert.deepEqual(steps[1].json, { keeper: 0, quantity: 2, ratio: 1.5 });
+});
+
+it("an object's own id is not sent as the id of one of its members", async () => {
+  const put = post({ pet: { id: 1, category: { id: 2 } } });
+  const { steps } = await convert({ ...pets(), "/pets/{id}": { put } });
+  assert.deepEqual(steps.at(-1).json, { pet: { id: "{{ pet_id | json }}", category: {} } });
+});
+
+it("a change keeps the name by which later steps find the object", async () => {
+  const creation = post(undefined, { 201: json({ properties: { name: {} } }) });
+  const { steps } = await convert({ "/pets": { post: creation }, "/pets/{pet}": { patch: post() } });
+  assert.deepEqual([steps[1].patch, steps[1].json], ["/pets/{{ pet }}", { name: "{{ pet }}" }]);
+});
+
+it("a read waits for an id that no step gives, unless the plan would then send nothing", async () => {
+  const unknown = { "/shops/{owner}": { get: {} } };
+  const get = { responses: { 200: json({ items: { properties: { owner: { type: "object" } } } }) } };
+  const { plan } = await convert({ "/shops": { get }, ...unknown });
+  assert.deepEqual([plan.env, plan.scenarios.api.flow[1].if], [{ owner: "" }, "env.owner != ''"]);
+  assert.deepEqual((await convert(unknown)).plan.env, { owner: "string" });
 });
 
 it("an object that a POST returns is deleted only if the status and the list say that it is new", async (t) => {
