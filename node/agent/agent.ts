@@ -6,7 +6,7 @@ import type { PlanDiagnostic } from "../common/diagnostic.ts";
 import type { LoadswarmError } from "../common/errors.ts";
 import { isJoinKey } from "../common/join-key.ts";
 import { timeText } from "../common/time-text.ts";
-import type { SwarmEvent } from "../core/events.ts";
+import type { Reply, SwarmEvent } from "../core/events.ts";
 import type { MemberId, RunRecord } from "../core/records.ts";
 import { ownerOf } from "../core/runs/actions.ts";
 import { needsPreparation } from "../core/runs/phase-record.ts";
@@ -47,6 +47,7 @@ import { AgentMetrics } from "./metrics/agent-metrics.ts";
 import { type Push, startPushes } from "./metrics/push.ts";
 import { AgentSamples } from "./metrics/samples.ts";
 import { operatorsOf } from "./operators.ts";
+import { PendingLoad } from "./pending-load.ts";
 import { checkFactor, checkPublishRequest, factorOf, rampOf } from "./permission.ts";
 import type { PhaseWait } from "./phase-wait.ts";
 import { QuorumWarning } from "./quorum-warning.ts";
@@ -71,7 +72,6 @@ import type { RunSupport } from "./runs/support.ts";
 import { SwarmClock } from "./runtime/clock.ts";
 import { Shell, type ShellOptions } from "./runtime/shell.ts";
 import type { StateFile } from "./runtime/state-file.ts";
-import { stopBeforeStart } from "./stop-at-start.ts";
 import { type StopOptions, type Stopped, stopRuns } from "./stop.ts";
 import { survivingRun } from "./surviving-run.ts";
 import { refusedTargets } from "./target-check.ts";
@@ -130,6 +130,7 @@ export class Agent {
   readonly samples: AgentSamples;
   readonly messages: AgentMessages;
   readonly #values: SharedValues;
+  readonly #pending: PendingLoad;
   readonly #operators: Operators;
   readonly #startLeadMs: number;
   readonly #shell: Shell;
@@ -220,6 +221,17 @@ export class Agent {
     this.samples = new AgentSamples(network.samples, this.#shell.machine);
     this.messages = new AgentMessages(network.messages, this.#shell.machine);
     this.#values = new SharedValues(network.values, this.#shell.machine);
+    this.#pending = this.#createPendingLoad(config);
+  }
+
+  #createPendingLoad({ name, planAtStart }: CheckedConfig): PendingLoad {
+    const { machine } = this.#shell;
+    const peers = () =>
+      machine
+        .memberShares()
+        .filter(({ member, state }) => state !== "left" && member.id !== this.member)
+        .map(({ member }) => ({ ...member, name: member.name || member.id, level: machine.levelOf(member.id) }));
+    return new PendingLoad({ agent: this, name, planAtStart, network: this.#network.stops, peers });
   }
 
   /**
@@ -250,7 +262,7 @@ export class Agent {
     const owner = { id: mesh.self, key: mesh.key, boundTo: mesh.boundTo };
     const stateFile = config.stateDir === null ? null : StateFile.open(config.stateDir, owner, log);
     const agent = new Agent(config, apiUrl, mesh, mesh.self, log, operators, stateFile);
-    const services = [agent.samples, agent.messages, agent.#values];
+    const services = [agent.samples, agent.messages, agent.#values, agent.#pending];
     await Promise.all([agent.support(), agent.#loadHistory(), ...services.map((one) => one.serve())]).catch(
       async (cause: unknown) => {
         await agent.close();
@@ -287,7 +299,8 @@ export class Agent {
    * Publishes a plan (YAML or JSON) to the swarm, or returns all of its errors. Publishing again with the same
    * idempotency `key` returns the same run. Throws KEY_MISSING if this agent requires a permit and has no valid one,
    * and a NoQuorumError if the run would be new and no quorum responds. `origins` lists the origins that a script is
-   * known to send requests to. Throws TARGET_REFUSED if one of them is not allowed.
+   * known to send requests to. Throws TARGET_REFUSED if one of them is not allowed. `after` is the run that this one
+   * continues, so that a stop between the two holds.
    */
   async publish(
     text: string,
@@ -295,6 +308,7 @@ export class Agent {
     permit: string | null = null,
     origins: readonly string[] = [],
     by?: string,
+    after: string | null = null,
   ): Promise<Published> {
     const parsed = await readPlan(text);
     if (!parsed.ok) return parsed;
@@ -342,23 +356,26 @@ export class Agent {
       level,
       ...(permit === null ? {} : { permit }),
     });
-    if (reply.kind === "noQuorum") throw new NoQuorumError("the plan was not published");
-    if (reply.kind === "tooManyRuns") return { ok: false, faults: [TOO_MANY_RUNS] };
-    if (reply.kind === "keySpent") return { ok: false, faults: [KEY_SPENT] };
-    if (reply.kind === "missingZones")
-      return { ok: false, faults: [zonesRefusal(reply.zones, this.members())], needsZones: true };
-    if (reply.kind === "needsUpgrade") {
-      const names = reply.members.map((id) => this.#shell.machine.members.get(id)?.name || id);
-      return { ok: false, faults: [needsUpgrade(features, names)], needsUpgrade: true };
-    }
-    if (reply.kind !== "published") throw unexpected(reply);
+    if (reply.kind !== "published") return this.#refusalOf(reply, features);
     if (reply.run.spec.planHash !== hash) return { ok: false, faults: [KEY_REUSED] };
     rememberPlan(hash, reply.run.spec.plan);
+    if (after !== null && reply.created) await this.#pending.follow(after, reply.run.spec.id);
     const askMembers = () => this.#gather(reply.run.spec.id);
     const { run, created } = joins
       ? await survivingRun(reply, this.#shell.machine.runs, askMembers, () => this.#clock.nowMs())
       : reply;
     return { ok: true, run, created, warnings };
+  }
+
+  #refusalOf(reply: Reply, features: readonly string[]): Published {
+    if (reply.kind === "noQuorum") throw new NoQuorumError("the plan was not published");
+    if (reply.kind === "tooManyRuns") return { ok: false, faults: [TOO_MANY_RUNS] };
+    if (reply.kind === "keySpent") return { ok: false, faults: [KEY_SPENT] };
+    if (reply.kind === "missingZones")
+      return { ok: false, faults: [zonesRefusal(reply.zones, this.members())], needsZones: true };
+    if (reply.kind !== "needsUpgrade") throw unexpected(reply);
+    const names = reply.members.map((id) => this.#shell.machine.members.get(id)?.name || id);
+    return { ok: false, faults: [needsUpgrade(features, names)], needsUpgrade: true };
   }
 
   /**
@@ -511,13 +528,21 @@ export class Agent {
 
   /** Stops one run, or every run if `run` is "all". Throws RUN_UNKNOWN. */
   async stop(run: string, options: StopOptions = {}): Promise<Stopped> {
-    const stopped = await stopRuns(this.#shell, run, options, this.#clock.nowMs());
-    if (stopped === null) throw this.#unknownRun(run);
-    const { planAtStart, name } = this.#config;
-    if (run !== "all" || planAtStart === null) return stopped;
-    const early = await stopBeforeStart(this, planAtStart, options);
-    if (early === null) return { ...stopped, unreached: [...stopped.unreached, name] };
-    return { ...stopped, stopped: [...stopped.stopped, ...early] };
+    const [ofRuns, pending] = await Promise.all([
+      stopRuns(this.#shell, run, options, this.#clock.nowMs()),
+      run === "all" ? this.#pending.stop(options) : null,
+    ]);
+    if (ofRuns === null) throw this.#unknownRun(run);
+    const both = (key: "stopped" | "unreached"): string[] => [
+      ...ofRuns[key],
+      ...new Set(pending?.[key]).difference(new Set(ofRuns[key])),
+    ];
+    return { ...ofRuns, stopped: both("stopped"), unreached: both("unreached") };
+  }
+
+  /** True once a stop of all runs has reached this agent. */
+  get wasAllStopped(): boolean {
+    return this.#pending.wasStopped;
   }
 
   /**
@@ -614,8 +639,6 @@ export class Agent {
         ...ownerOf(run.control),
         ...targetOf(run.spec.plan.targets.map(maskUrl)),
         ...(this.#shell.machine.runsInOtherSwarm(run) && isActive(run, now) && { otherSwarm: true as const }),
-        ...(run.control.stopAtMs === null &&
-          run.control.interruptedAtMs !== undefined && { stoppedAfterEnd: true as const }),
       },
       run.spec.publishedAtMs,
     ]);

@@ -29,13 +29,13 @@ export function checkPlanAtStart({ plan }: PlanAtStart): void {
  * Publishes the plan once the swarm has `start.minAgents` members. Only the first member publishes, so that 200 agents
  * starting together do not send the plan 200 times. An agent that becomes first later, or restarts, finds the existing
  * run. Resolves to the run's id, or to null if the swarm has forgotten that run or rejected the plan. A rejection is
- * logged. A plan that a history shows as stopped is not published.
+ * logged. A plan is not published after a stop of all runs, or if a history shows it as stopped.
  *
  * If there is no quorum, or if some members are too old for the plan, the agent logs that once and keeps trying,
  * because exiting would stall the upgrade that the plan is waiting for.
  */
 export async function publishAtStart(
-  agent: Pick<Agent, "member" | "members" | "publish" | "log"> & Stopper,
+  agent: Pick<Agent, "member" | "members" | "publish" | "log" | "wasAllStopped"> & Stopper,
   own: PlanAtStart,
   signal: AbortSignal,
 ): Promise<string | null> {
@@ -67,9 +67,9 @@ export async function publishAtStart(
       while (agent.members().some(isTooOld)) await sleep(POLL_MS, null, { signal });
       published = null;
     }
-    while (!shouldPublish()) await sleep(POLL_MS, null, { signal });
+    while (!agent.wasAllStopped && !shouldPublish()) await sleep(POLL_MS, null, { signal });
     // The members that have joined meanwhile have histories too.
-    if (await wasStopped(agent, own)) return keepStopped(agent, own, signal);
+    if ((await wasStopped(agent, own)) || agent.wasAllStopped) return keepStopped(agent, own, signal);
     try {
       published = await agent.publish(document, keyAtStart(document));
     } catch (error) {
@@ -90,7 +90,7 @@ export async function publishAtStart(
   return run;
 }
 
-/** Stops the run if a member publishes it that has not seen this history, or is of an earlier release. */
+/** Stops the run if a member publishes it that has not seen the stop, or is of an earlier release. */
 async function keepStopped(agent: Pick<Agent, "log"> & Stopper, own: PlanAtStart, signal: AbortSignal): Promise<null> {
   const run = idAtStart(own);
   agent.log.warn({ run }, "the plan given with --publish was stopped, and stays stopped until you change it");

@@ -17,8 +17,6 @@ export interface RunView {
   readonly target?: string;
   /** Set while the run is active in a swarm that this agent does not belong to. */
   readonly otherSwarm?: true;
-  /** Set if a stop came within the `gracefulStop` after the run's end, and found no iteration to end. */
-  readonly stoppedAfterEnd?: true;
   /** The next six fields are set once the final summary is known. `p95` refers to the request duration in milliseconds. */
   readonly verdict?: Summary["verdict"];
   readonly outcome?: Outcome;

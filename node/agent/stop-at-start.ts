@@ -6,7 +6,6 @@ import { durationMs } from "../plan/schedule/duration.ts";
 import { isForever } from "../plan/syntax/forever.ts";
 import type { Plan } from "../plan/types.ts";
 import { keyAtStart, keyHash } from "./permission.ts";
-import { readPlan } from "./read-plan.ts";
 import type { RunView } from "./run-view.ts";
 import type { StopOptions, Stopped } from "./stop.ts";
 
@@ -35,21 +34,19 @@ export async function wasStopped(agent: Stopper, own: PlanAtStart): Promise<bool
 
 /**
  * Publishes and stops a plan that still waits for its agents, because only a run can tell later members of the stop.
- * Resolves to the runs that it has stopped, or to null if the swarm takes no run now, so that the plan may still start.
+ * Resolves to the runs that it has stopped, or to null if the swarm takes no run now, so that the stop is not recorded.
  */
 export async function stopBeforeStart(
   agent: Stopper,
-  document: string,
+  own: PlanAtStart,
   options: StopOptions,
 ): Promise<readonly string[] | null> {
-  const own = await readPlan(document);
-  if (!own.ok) return [];
   const id = idAtStart(own);
   const known = agent.runs().find(({ run }) => run === id);
   if (known !== undefined) return known.state === "scheduled" ? (await agent.stop(id, options)).stopped : [];
   if (await wasStopped(agent, own)) return [];
   try {
-    const published = await agent.publish(document, keyAtStart(document));
+    const published = await agent.publish(own.document, keyAtStart(own.document));
     if (published.ok) return (await agent.stop(id, options)).stopped;
     return "needsUpgrade" in published || "needsZones" in published ? null : [];
   } catch (error) {

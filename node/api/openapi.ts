@@ -67,7 +67,6 @@ const LISTED_RUN = {
   failed: NUMBER,
   p95: { ...NUMBER, description: "The p95 of the request duration in milliseconds" },
   stored: { type: "boolean", description: "Present if the run is on an agent's disk" },
-  stoppedAfterEnd: { type: "boolean", description: "Present if a stop came just after the run had finished" },
   archived: { type: "boolean", description: "Present if the run is only on disks, so that it has no logs" },
 };
 const VERDICT = {

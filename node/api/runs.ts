@@ -26,6 +26,11 @@ const PUBLISH_HEADERS = {
       description: "A permit signed by an operator; required by agents started with --operators",
     },
     "loadswarm-user": { type: "string", description: "The user who is stated as the owner, percent-encoded" },
+    "loadswarm-after": {
+      type: "string",
+      description:
+        "An earlier run; if all runs have been stopped since its publication, the new one is stopped before it begins",
+    },
     "loadswarm-origins": {
       type: "string",
       description: "The origins that a script will use, separated by spaces; the agent must allow them",
@@ -81,6 +86,7 @@ export function runRoutes(server: FastifyInstance, agent: () => Agent, targetUrl
         header("loadswarm-permit"),
         originsOf(header("loadswarm-origins")),
         userOf(request),
+        header("loadswarm-after"),
       );
       if (!published.ok) return reply.code(422).send(refusalBody(published, text));
       return reply.code(201).send(publishedBody(agent(), published));

@@ -59,6 +59,7 @@ export class Mesh implements Network {
   readonly values: Calls;
   readonly messages: Calls;
   readonly pushes: Calls;
+  readonly stops: Calls;
   readonly #host: Host;
   readonly #options: MeshOptions;
   readonly #links: Links;
@@ -111,6 +112,7 @@ export class Mesh implements Network {
     this.calls = new Calls(host, streamEvents);
     this.samples = new Calls(host, streamEvents, "/loadswarm/samples/1");
     this.values = new Calls(host, streamEvents, "/loadswarm/values/1");
+    this.stops = new Calls(host, streamEvents, "/loadswarm/stops/1");
     this.messages = new Calls(host, streamEvents, "/loadswarm/messages/1");
     const wasMember = (peer: string): boolean => this.#events?.wasMember(peer) ?? false;
     this.pushes = new Calls(host, { ...streamEvents, isMember: wasMember }, "/loadswarm/pushes/1");

@@ -24,6 +24,8 @@ export interface Network {
   readonly messages: StreamNetwork;
   /** Carries metric pushes that a leaving agent could not deliver. It accepts former members as senders. */
   readonly pushes: CallNetwork;
+  /** Carries a stop to the members that may have load without a run. */
+  readonly stops: CallNetwork;
   /** Sends a frame to a member, dialling it first if there is no link. Never throws; lost frames are counted. */
   send(to: Reachable, frame: Frame): void;
   broadcast(frame: Frame): void;
@@ -148,6 +150,7 @@ export const SOLO: Network = {
   values: NO_CALLS,
   messages: { ...NO_CALLS, accept: () => Promise.resolve(), open: () => Promise.reject(new Error("it has no peers")) },
   pushes: NO_CALLS,
+  stops: NO_CALLS,
   send() {},
   broadcast() {},
   hold() {},

@@ -134,13 +134,21 @@ describe("a plan given with --publish", () => {
       assert.deepEqual([published.length, stopped], isRepeated ? [1, []] : [0, [idAtStart(own)]]);
     });
 
+  it("is not published after a stop that the swarm could not record", async () => {
+    const own = planOf(2);
+    const { agent, published } = agentThatSees([["me", "you"]]);
+    Object.assign(agent, { wasAllStopped: true, log: { warn() {} }, runs: () => [{ run: idAtStart(own) }], stop() {} });
+    await publishAtStart(agent, own, new AbortController().signal);
+    assert.deepEqual(published, []);
+  });
+
   it("becomes a stopped run if a stop comes while it waits for agents", async () => {
     const own = planOf(2);
     const { agent, published } = agentThatSees([["me"]]);
     Object.assign(agent, { runs: () => [], stop: async (run) => ({ stopped: [run] }) });
-    assert.deepEqual([await stopBeforeStart(agent, own.document, {}), published.length], [[idAtStart(own)], 1]);
+    assert.deepEqual([await stopBeforeStart(agent, own, {}), published.length], [[idAtStart(own)], 1]);
     agent.publish = () => Promise.reject(new NoQuorumError("the plan was not published"));
-    assert.equal(await stopBeforeStart(agent, own.document, {}), null);
+    assert.equal(await stopBeforeStart(agent, own, {}), null);
   });
 
   it("logs a rejection without ending the agent, and logs nothing if its run ended long ago", async () => {

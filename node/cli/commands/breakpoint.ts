@@ -2,7 +2,6 @@
 // or on a swarm.
 
 import { setTimeout as sleep } from "node:timers/promises";
-import { fetchRuns } from "../../client/client.ts";
 import { readKeyFile } from "../../client/permit.ts";
 import { EXIT, usageError } from "../../common/errors.ts";
 import { printableLines } from "../../common/printable.ts";
@@ -20,6 +19,7 @@ import { summaryText } from "../../summary/text.ts";
 import { breakpointPage, breakpointText, stepLine } from "../breakpoint/report.ts";
 import { type Range, nextLoad, rangeOf } from "../breakpoint/search.ts";
 import { StepPlan } from "../breakpoint/step-plan.ts";
+import { StopMarker } from "../breakpoint/stop-marker.ts";
 import { type Step, breakpointOf, stepOf, whyDisturbed } from "../breakpoint/verdict.ts";
 import { bounded } from "../follow/bounded-source.ts";
 import type { RunSource } from "../follow/follow.ts";
@@ -101,20 +101,20 @@ async function withGenerator(
   }
   const client = watchingClient({ ...values, to: values.to }, io, (note) => warn(note, io));
   const operator = values["operator-key"] === null ? null : readKeyFile(values["operator-key"]);
-  let last: string | null = null;
-  const wasStopped = async (): Promise<boolean> =>
-    last !== null &&
-    (await fetchRuns(client)).some(
-      ({ run, state, stoppedAfterEnd }) => run === last && (stoppedAfterEnd || state === "stopped"),
-    );
-  return use(async (document) => {
-    if (await wasStopped()) return null;
+  await using marker = new StopMarker(client, async (document, key) => {
+    const plan = { ...parseOrThrow(document, file, null), blobs: new Map() };
+    return (await publishPlan(client, { file, plan, key, operator }, io)).response.run;
+  });
+  let after: string | undefined;
+  return await use(async (document) => {
+    await marker.renew(loaded, io);
+    if (await marker.wasStopped()) return null;
     const plan = { ...parseOrThrow(document, file, null), blobs: loaded.blobs };
-    const { response } = await publishPlan(client, { file, plan, key: null, operator }, io);
+    const { response } = await publishPlan(client, { file, plan, key: null, operator, after }, io);
+    after = response.run;
     const source = bounded(swarmSource(client, response.run), io, (note) => warn(note, io));
     // A stop may have come while the step was being published.
-    if (await wasStopped()) await source.stop();
-    last = response.run;
+    if (await marker.wasStopped()) await source.stop();
     return source;
   });
 }
@@ -136,8 +136,8 @@ async function search(
   for (const threshold of stepPlan.leftOut)
     warn(`the threshold ${threshold} is left out, because it asks for a certain amount of load`, io);
   const observe = values.observe.length > 0 ? await observerOf(values, io) : null;
-  // On a swarm the next step waits as a scheduled run, which a stop finds. A setup would run before that wait, while the
-  // target still recovers.
+  // On a swarm the next step waits as a scheduled run, so that `status` and `stop` show the search. A test with a setup
+  // waits here instead, because its setup would run at once, while the target still recovers.
   const pausesInSwarm = values.to !== null && phaseTimeoutMs(plan, "setup") === null;
   const stopping = new AbortController();
   const undo = io.onInterrupt(() => (stopping.signal.aborted ? process.exit(EXIT.interrupted) : stopping.abort()));

@@ -69,7 +69,7 @@ async function stopEverywhere(
     const { cancelStartingTests } = await import("../cluster/starting-tests.ts");
     return cancelStartingTests(await Kubectl.open(namespace, values["kube-context"], io), wanted, lasting, io);
   };
-  // Neither may delay the other, or end the command before the other is done.
+  // A slow API server must not delay the stop, and a failure of either must not end the command while the other works.
   const both = [stopRuns(), cancel()] as const;
   await Promise.allSettled(both);
   const [first, { cancelled, active, errors }] = await Promise.all(both);

@@ -36,6 +36,8 @@ export interface Publication {
   readonly key: string | null;
   /** The key that signs the plan. If it is null and the swarm is in Kubernetes, the swarm's operator key is used. */
   readonly operator: KeyObject | null;
+  /** The run that this one continues. The agent stops the new run if all runs have been stopped in between. */
+  readonly after?: string | undefined;
 }
 
 export interface Published {
@@ -115,7 +117,7 @@ export function transferMs(sizeBytes: number): number {
 
 async function post(
   caller: Caller,
-  { file, plan, key }: Publication,
+  { file, plan, key, after }: Publication,
   permit: string | null,
   address: SwarmAddress,
 ): Promise<PublishResponse> {
@@ -123,6 +125,7 @@ async function post(
     "content-type": "application/json",
     ...(key === null ? {} : { "idempotency-key": key }),
     ...(permit === null ? {} : { "loadswarm-permit": permit }),
+    ...(after === undefined ? {} : { "loadswarm-after": after }),
     ...(plan.origins?.length ? { "loadswarm-origins": plan.origins.slice(0, LIMITS.targets).join(" ") } : {}),
   };
   try {

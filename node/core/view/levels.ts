@@ -9,6 +9,8 @@ import type { AgreedView } from "./view.ts";
 
 /** The protocol level of this release. Raise it when agents get a plan feature, or divide a run differently. */
 export const PROTOCOL_LEVEL = 7;
+/** From this level on, a stop of all runs also covers the load that has no run yet. */
+export const PENDING_LOAD_LEVEL = 7;
 
 /** This value is part of the protocol. At ten new incarnations a second, an agent would overflow it after 13 years. */
 const INCARNATIONS_PER_LEVEL = 2 ** 32;

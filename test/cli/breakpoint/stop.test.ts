@@ -6,20 +6,25 @@ import { fullSummary } from "../../summary/summaries.ts";
 import { FakeAgent } from "../fake-agent.ts";
 import { runCli } from "../fake-io.ts";
 
-async function search(t, listed) {
+async function search(t, settings) {
   const agent = await new FakeAgent().start(t);
-  agent.listed = listed;
+  Object.assign(agent, settings);
   agent.summaryOf = (asked) => ({ ...fullSummary(), state: asked === 0 ? "finished" : "stopped" });
   const { code, err } = await runCli(["breakpoint", agent.url, "--recovery", "50ms", "--to", agent.url]);
   assert.equal(code, 105, err);
   const published = agent.received.filter(({ method, path }) => method === "POST" && path === "/api/v1/runs");
-  return published.map(({ body }) => JSON.parse(body).start?.delay);
+  return published.map(({ body, headers }) => [JSON.parse(body).start, headers["loadswarm-after"]]);
 }
 
-it("a search pauses as a scheduled run, which a stop can find", async (t) => {
-  assert.deepEqual(await search(t, {}), [undefined, "50ms"]);
+it("a search pauses as a scheduled run, which names the step before it", async (t) => {
+  assert.deepEqual(await search(t, {}), [
+    [undefined, undefined],
+    [{ delay: "50ms" }, "r1"],
+  ]);
 });
 
-it("a search publishes no further step if a stop came just after the last one", async (t) => {
-  assert.equal((await search(t, { stoppedAfterEnd: true })).length, 1);
+it("a search on agents of 0.7 publishes no step once its waiting run is stopped", async (t) => {
+  assert.deepEqual(await search(t, { protocolLevel: 6, listed: { state: "stopped" } }), [
+    [{ minAgents: 100_000 }, undefined],
+  ]);
 });
