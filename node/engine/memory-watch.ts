@@ -41,7 +41,9 @@ export class MemoryWatch {
     const ownBytes = engines.reduce((sum, engine) => sum + engine.usage().residentBytes, residentBytes());
     const freeBytes = this.#machine.freeBytes(ownBytes) - budget.reserveBytes;
     const nowMs = monotonicMs();
-    const fallBytesPerMs = (budget.freeBytes - freeBytes) / Math.max(budget.intervalMs, nowMs - this.#measuredAtMs);
+    // The first measurement has no earlier one to compare with.
+    const fallBytes = Number.isFinite(budget.freeBytes) ? budget.freeBytes - freeBytes : 0;
+    const fallBytesPerMs = fallBytes / Math.max(budget.intervalMs, nowMs - this.#measuredAtMs);
     this.#measuredAtMs = nowMs;
     if (budget.setFree(freeBytes)) flows.freeMemory();
 

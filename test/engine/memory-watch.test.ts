@@ -28,7 +28,7 @@ function setUp(t, hasChild, freeMiB = 200) {
     await pass(afterMs);
     return calls;
   };
-  return { flows, callsAt, measurements: freeBytes.mock };
+  return { flows, calls, callsAt, measurements: freeBytes.mock };
 }
 
 test("threads free memory when it is short, and are replaced when it is exhausted", async (t) => {
@@ -49,6 +49,10 @@ test("critical memory ends another process only if it falls fast", async (t) => 
   const { callsAt } = setUp(t, true, 50);
   assert.deepEqual(await callsAt(45), []);
   assert.deepEqual(await callsAt(35, 10), ["end child"]);
+});
+
+test("memory that is critical at the first measurement has not fallen", (t) => {
+  assert.deepEqual(setUp(t, true, 40).calls, ["free"]);
 });
 
 test("the memory of another process counts as the agent's", (t) => {

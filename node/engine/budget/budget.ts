@@ -16,8 +16,8 @@
 
 import { MIB } from "./sizes.ts";
 
-/** Memory is short or critical when less than this many times the reserve is left beside the reserve. */
-export const SHORT_RESERVES = 3;
+/** Memory is short or critical when `freeBytes` is below this many reserves. */
+const SHORT_RESERVES = 3;
 const CRITICAL_RESERVES = 1.5;
 
 /** The threads are asked to free memory each time that it has fallen by this part of the reserve while it is short. */
@@ -28,6 +28,7 @@ const MAX_BYTES_PER_MS = 2 * MIB;
 const MIN_INTERVAL_MS = 10;
 const MAX_INTERVAL_MS = 1000;
 
+// These are the places of the numbers in the shared memory.
 const FREE_BYTES = 0;
 const RESERVE_BYTES = 1;
 const MAX_CONNECTIONS = 2;

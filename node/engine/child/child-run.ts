@@ -127,7 +127,7 @@ export class ChildRun implements RunControl {
     return { cpuSeconds: this.#pastCpuSeconds + sum("cpuSeconds"), residentBytes: sum("residentBytes") };
   }
 
-  /** They are started again, as after a crash. */
+  /** Kills the run's processes, which are then started again as after a crash. */
   killProcesses(why: string): void {
     for (const worker of this.#workers) void worker?.process.kill(why);
   }

@@ -163,7 +163,7 @@ function freeMemory(): void {
     threadBudget.halve(deps.worker.inFlight);
     setTimeout(shrinkHeap, CLOSED_AFTER_MS);
   }
-  // Requests that came meanwhile were based on measurements from before this.
+  // Further calls to free memory are ignored until then, because their measurements do not show what this has freed.
   setTimeout(() => (freeing = null), CLOSED_AFTER_MS);
 }
 
