@@ -143,7 +143,10 @@ export class VuClaims {
     const groups = hasJustSpread ? groupPlacesOf(run, stripe) : [];
     return [...new Set([changeMs, ...recentMs])].flatMap((ms) => {
       const owners = new Owners(this.#membership, run, false, ms - 1);
-      return [...owners.ownersOf(stripe), ...groups.flatMap((place) => owners.ownerOf(place) ?? [])];
+      const ids = [...owners.ownersOf(stripe), ...groups.flatMap((place) => owners.ownerOf(place) ?? [])];
+      // An owner from before the run's start has run those VUs only if it missed a view. It is cheap to ask, but waiting
+      // for one that has crashed would keep the VUs of living members idle.
+      return ms > this.#changes!.startAtMs ? ids : ids.filter((id) => this.#membership.agreement.view.has(id));
     });
   }
 

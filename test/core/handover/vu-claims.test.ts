@@ -11,7 +11,7 @@ import { NOW } from "../support.ts";
 import { vuRun } from "./support.ts";
 
 /** Agent c joins a and b at NOW, so VU 4 moves from a to b, and VU 3 from b to c. Times count from NOW. */
-function agent(self, changeMs = 0) {
+function agent(self, changeMs = 0, startMs = -60_000) {
   const [swarm, out, run] = [stubMembership(self, "ab"), new Outbox(), vuRun()];
   swarm.adopt("", "c");
   const claims = new VuClaims(swarm, out);
@@ -19,9 +19,9 @@ function agent(self, changeMs = 0) {
     fromMs,
     stripe: swarm.agreement.chain.at(i + 1).stripeOf(self),
   }));
-  let waits = claims.assign(NOW - 60_000, segments);
+  let waits = claims.assign(NOW + startMs, segments);
   const turn = (ms) => {
-    if (claims.turn(run, NOW + ms)) waits = claims.assign(NOW - 60_000, segments);
+    if (claims.turn(run, NOW + ms)) waits = claims.assign(NOW + startMs, segments);
     return waits;
   };
   return {
@@ -51,6 +51,16 @@ it("asks the earlier owner until it has an answer that covers the change", () =>
 
 it("asks the owner of an earlier view if it gains its stripe late", () => {
   assert.deepEqual(agent("c", 9000).sent(9000, "askedMs"), { b: NOW + 9000 });
+});
+
+it("waits for a crashed owner of an earlier view only if the run had started by then", () => {
+  const waitsFromMs = [-1000, 1000].map((startMs) => {
+    const c = agent("c", 5000, startMs);
+    c.swarm.adopt("b", "", NOW + 5000);
+    c.swarm.agreement.isHolder = () => true;
+    return c.turn(5000).fromMs;
+  });
+  assert.deepEqual(waitsFromMs, [NOW + 5000, Infinity]);
 });
 
 it("lets only a newer message end a claim", () => {
