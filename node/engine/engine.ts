@@ -162,8 +162,9 @@ export class LoadEngine {
     if (isNew) this.#checkVus(assignment);
   }
 
-  /** Takes arrivals for which another agent had no free VU. Only scripts pass any. */
+  /** Takes arrivals for which another agent had no free VU. An engine ignores those of a run that it does not have. */
   takePass(pass: Pass): void {
+    this.#flows.takePass(pass);
     this.#scripts?.takePass(pass);
   }
 
