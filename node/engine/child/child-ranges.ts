@@ -9,6 +9,7 @@ import type { Range, RangeReport } from "../../plan/schedule/pools.ts";
 import { type Assignment, mergeSegments, type Segment, stripeAt } from "../../plan/schedule/schedule.ts";
 import { EMPTY_STRIPE } from "../../plan/schedule/stripe.ts";
 import { monotonicMs } from "../base/clock.ts";
+import { PolledWait } from "../base/polled-wait.ts";
 import { startsOf, type Upcoming } from "./child-arrivals.ts";
 import type { MessageProcess } from "./process.ts";
 
@@ -43,8 +44,8 @@ export class ChildRanges {
   /** The history of this agent's share of the load in the run. It includes old shares that assignments no longer list. */
   #shares: readonly Segment[] = [];
   #worker: Worker | null = null;
-  /** The requests that could not be answered yet, with the time of each. */
-  readonly #waiting = new Map<Request, number>();
+  /** The requests that could not be answered yet, each with its wait for rows of its own. */
+  readonly #waiting = new Map<Request, PolledWait>();
   readonly #borrowing = new Set<number>();
   #isDealt = false;
   #isRecalling = false;
@@ -89,7 +90,8 @@ export class ChildRanges {
     else if (message.kind === "unused") {
       this.#batches.giveBack(message.numbers);
       if (message.running !== undefined) this.#apply(message.running);
-    } else if (this.#isRecalling || !this.#answer(message, 0)) this.#waiting.set(message, monotonicMs());
+    } else if (this.#isRecalling || !this.#answer(message, false))
+      this.#waiting.set(message, new PolledWait(BORROW_AFTER_MS));
   }
 
   /** Notes that the process has nothing left to do after the "ranges" of this `version`, or with -1 that it is busy. */
@@ -131,8 +133,8 @@ export class ChildRanges {
     if (orders.some(({ release }) => release.length > 0)) this.#borrowing.clear();
     if (ranges !== undefined && this.#batches.apply(ranges, running)) this.#host.reportSoon();
     this.#tell(orders.flatMap(({ add }) => add));
-    for (const [request, sinceMs] of this.#waiting)
-      if (this.#answer(request, monotonicMs() - sinceMs)) this.#waiting.delete(request);
+    for (const [request, wait] of this.#waiting)
+      if (this.#answer(request, wait.isOver(monotonicMs()))) this.#waiting.delete(request);
   }
 
   /** Tells the process which VUs have iterations here, and which have just been given numbers. */
@@ -144,24 +146,24 @@ export class ChildRanges {
   }
 
   /** Returns false if the request must wait. */
-  #answer(request: Request, waitedMs: number): boolean {
+  #answer(request: Request, mayBorrow: boolean): boolean {
     const pools = request.kind === "want" ? request.pools : [request.pool];
     const tables = pools.map((pool) => this.#batches.ranges.tables[pool]!);
     // Iterations that are sent after "end" might arrive too late to be given back.
     if (this.#worker?.isEnding && tables[0]!.pool.kind === "iterations") return true;
     const wasLimited = tables.some(({ isLimited }) => isLimited);
-    const answer = request.kind === "want" ? this.#numbers(request, waitedMs) : this.#starts(request);
+    const answer = request.kind === "want" ? this.#numbers(request, mayBorrow) : this.#starts(request);
     if (!wasLimited && tables.some(({ isLimited }) => isLimited)) this.#host.reportSoon();
     if (answer !== null) this.#worker?.process.send(answer);
     return answer !== null;
   }
 
-  #numbers(want: Want & { readonly id: number }, waitedMs: number): object | null {
+  #numbers(want: Want & { readonly id: number }, mayBorrow: boolean): object | null {
     const pool = want.pools[0]!;
     const table = this.#batches.ranges.tables[pool]!;
     const numbers = this.#batches.take(want);
     if (want.vu === null && !table.hasAny()) {
-      if (waitedMs >= BORROW_AFTER_MS) this.#borrowing.add(pool);
+      if (mayBorrow) this.#borrowing.add(pool);
       if (this.#borrowing.has(pool)) table.askForMore();
     }
     const isOver = table.pool.kind === "iterations" && table.left(want.vu!) === 0;

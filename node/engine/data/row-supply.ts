@@ -13,6 +13,7 @@ import { allocateRanges, RangeTable } from "../../plan/schedule/range-table.ts";
 import { owns } from "../../plan/schedule/stripe.ts";
 import { plannedVus } from "../../plan/schedule/vu-ids.ts";
 import type { Scenario } from "../../plan/types.ts";
+import { PolledWait } from "../base/polled-wait.ts";
 import { MAX_RANGE_WAIT_MS } from "../limits.ts";
 
 export const NO_ROW = -1;
@@ -30,8 +31,7 @@ export class RowSupply {
   /** Tracks the rows that were divided at the start. If rows move with their VUs, all threads share this table. */
   readonly #table: RangeTable;
   readonly #isOwnTable: boolean;
-  /** The swarm time at which a VU first found `#table` empty and began to wait for rows. */
-  #awaitedSinceMs = Number.POSITIVE_INFINITY;
+  readonly #handover = new PolledWait(MAX_RANGE_WAIT_MS);
   #nextReserved: number;
 
   constructor(
@@ -62,9 +62,11 @@ export class RowSupply {
 
   /** True if the thread got no rows at the start but expects some, so the data table does not count as used up yet. */
   get isFillingUp(): boolean {
-    if (this.#firstRows().vus().length > 0) return false;
-    this.#awaitedSinceMs = Math.min(this.#awaitedSinceMs, this.#nowMs());
-    const mayBeHandedOver = !this.#isOwnTable && this.#nowMs() < this.#awaitedSinceMs + MAX_RANGE_WAIT_MS;
+    if (this.#firstRows().vus().length > 0) {
+      this.#handover.reset();
+      return false;
+    }
+    const mayBeHandedOver = !this.#isOwnTable && !this.#handover.isOver(this.#nowMs());
     return mayBeHandedOver || this.#nextReserved < this.#count;
   }
 

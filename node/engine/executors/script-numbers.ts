@@ -2,6 +2,7 @@
 
 import { NONE_LEFT, type RangeTable } from "../../plan/schedule/range-table.ts";
 import { isSpare, spareNumber } from "../../plan/schedule/spare-numbers.ts";
+import { PolledWait } from "../base/polled-wait.ts";
 import { MAX_RANGE_WAIT_MS } from "../limits.ts";
 
 /**
@@ -11,9 +12,7 @@ import { MAX_RANGE_WAIT_MS } from "../limits.ts";
 export class ScriptNumbers {
   readonly #table: Pick<RangeTable, "take" | "askForMore">;
   #next = -1;
-  /** How long the table has had no number, as of the swarm time `#askedAtMs`, which is Infinity if it had one. */
-  #emptyMs = 0;
-  #askedAtMs = Number.POSITIVE_INFINITY;
+  readonly #wait = new PolledWait(MAX_RANGE_WAIT_MS);
 
   constructor(table: Pick<RangeTable, "take" | "askForMore">) {
     this.#table = table;
@@ -24,11 +23,9 @@ export class ScriptNumbers {
     if (this.#next < 0) this.#next = this.#table.take();
     while (isSpare(this.#next)) this.#next = this.#table.take();
     if (this.#next < 0) this.#table.askForMore();
-    // With LIMITED, the numbers exist and only wait for a confirmation. Most of a long pause is not counted.
-    const sinceMs = Math.min(MAX_RANGE_WAIT_MS / 4, Math.max(0, nowMs - this.#askedAtMs));
-    this.#emptyMs = this.#next === NONE_LEFT ? this.#emptyMs + sinceMs : 0;
-    this.#askedAtMs = this.#next === NONE_LEFT ? nowMs : Number.POSITIVE_INFINITY;
-    return this.#next < 0 && this.#emptyMs < MAX_RANGE_WAIT_MS;
+    // With LIMITED, the numbers exist and only wait for a confirmation.
+    if (this.#next !== NONE_LEFT) this.#wait.reset();
+    return this.#next === NONE_LEFT ? !this.#wait.isOver(nowMs) : this.#next < 0;
   }
 
   /** True if `take` would have to return a fallback number from `spareNumber`. */

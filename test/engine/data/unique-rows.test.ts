@@ -2,6 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { RowSupply } from "../../../node/engine/data/row-supply.ts";
 import { UniqueRows } from "../../../node/engine/data/unique-rows.ts";
 import { ScriptNumbers } from "../../../node/engine/executors/script-numbers.ts";
 import { UNBOUNDED } from "../../../node/plan/schedule/lease.ts";
@@ -183,4 +184,18 @@ test("the rows of scenarios do not overlap, whether there are too few or some to
       upTo(count),
     );
   }
+});
+
+test("a pause does not use up the wait for rows, and a thread that has had rows waits anew", () => {
+  let [nowMs, vus] = [0, []];
+  const supply = new RowSupply(10, { executor: constant(2) }, null, () => nowMs, { vus: () => vus });
+  const waitsAt = (atMs) => {
+    nowMs = atMs;
+    return supply.isFillingUp;
+  };
+  assert.deepEqual([0, 5000, 5500, 6000, 6500].map(waitsAt), [true, true, true, true, false]);
+  vus = [0];
+  assert.equal(waitsAt(7000), false);
+  vus = [];
+  assert.equal(waitsAt(8000), true);
 });
