@@ -1,5 +1,5 @@
 // Composes this agent's reports on one run from the snapshots of its load engine and from what the engine does not
-// count: the series of setup and teardown, observations of the target, and the reason why the agent is not ready.
+// count: the series of setup and teardown, the busy VUs, observations of the target, and why the agent is not ready.
 
 import { highestObserved, mergeRefusals, NO_TOTALS, type Observed } from "../../metrics/merge.ts";
 import {

@@ -110,8 +110,6 @@ export class Phases {
     const subscribes = requestsOf(run.spec.plan).some(({ step }) => step.method === "SUBSCRIBE");
     const { report, logs, director, zoneReport } = this.#track(run.spec.id);
     zoneReport.noteEmptyZones(run, nowMs);
-    if (!needsPreparation(run.spec) && run.spec.plan.observe === undefined && !subscribes)
-      return this.#deps.results.own(zoneReport.addTo(snapshot, run));
     if (snapshot.done) {
       logs.flush(nowMs);
       director.hurry(nowMs);

@@ -5,7 +5,7 @@ import { describe, it } from "node:test";
 import { LATE_REPORT_MS, NOT_AFTER_GRACE_MS, PHASE_SLACK_MS } from "../../../node/core/limits.ts";
 import { MAX_SETUP_DATA_BYTES } from "../../../node/plan/phase-limits.ts";
 import { exitCode } from "../../../node/summary/exit-code.ts";
-import { NOW, plan } from "../support.ts";
+import { NOW, plan, point } from "../support.ts";
 import { scriptPlan, series, Solo } from "./solo.ts";
 
 const counted = (sum) => [series("logins", {}, { type: "counter", sum })];
@@ -160,4 +160,11 @@ describe("a run with phases", () => {
     assert.deepEqual(summary.unready, [{ agent: "a", reason: "the secret key is missing" }]);
     assert.deepEqual([exitCode(summary), phasesOf(solo), solo.of("assign")], [104, [], []]);
   });
+});
+
+it("a plan without phases reports its busy VUs too", () => {
+  const solo = new Solo(plan(2, 10));
+  solo.wait(500);
+  solo.report({ done: false, started: 5, completed: 2, points: [point(0, 5)] });
+  assert.equal(solo.summary().series[0].vus, 3);
 });
