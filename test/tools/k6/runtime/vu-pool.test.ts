@@ -8,7 +8,7 @@ import { overlap, vuIdsOf } from "../../../../node/plan/schedule/vu-ids.ts";
 import { runtime } from "../../../../node/tools/k6/runtime/runtime.ts";
 import { VuPool } from "../../../../node/tools/k6/runtime/vu-pool.ts";
 import { VuIds } from "../../../../node/tools/k6/runtime/vu/ids.ts";
-import { ALL, startTarget } from "../../../engine/support.ts";
+import { ALL, rate, startTarget } from "../../../engine/support.ts";
 import { forSeeds } from "../../../support/random.ts";
 import { load } from "./support.ts";
 
@@ -50,6 +50,26 @@ test("a later scenario takes the ids that have become free before it takes highe
     [0, 1, 2, 3, 4].map((vu) => ids.idOf({ scenario: 2, vu })),
     [6, 7, 8, 1, 2],
   );
+});
+
+test("a placed run uses only as many ids as it needs at once, and its spare VUs come right after those", () => {
+  forSeeds(1000, (random) => {
+    const scenarios = [...randomScenarios(random), ...randomScenarios(random)].map((one) => ({
+      ...one,
+      firstPlace: 0,
+    }));
+    const spare = { ...scenarios[0], executor: { ...rate(1, 1, 1000, 1), preAllocatedVUs: 0 } };
+    const ids = new VuIds({ scenarios: [...scenarios, spare] });
+    const running = [0, 1000, 2000, 3000].map((atMs) =>
+      usesOf(scenarios)
+        .filter((use) => overlap(scenarios[use.scenario], scenarioOf("", 1, atMs)))
+        .map((use) => ids.idOf(use)),
+    );
+    for (const some of running) assert.equal(new Set(some).size, some.length);
+    const needed = Math.max(...running.map(({ length }) => length));
+    assert.equal(Math.max(...running.flat()), needed);
+    assert.equal(ids.idOf({ scenario: scenarios.length, vu: 0 }), needed + 1);
+  });
 });
 
 test("each VU runs in one thread of its agent, which is the same in all scenarios", () => {

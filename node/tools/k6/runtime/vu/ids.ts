@@ -1,6 +1,6 @@
 // Assigns the `__VU` ids of a script's VUs, and reports which scenarios use each id.
 
-import { type IdBlock, idBlocksOf, overlap, vuIdsOf } from "../../../../plan/schedule/vu-ids.ts";
+import { type IdBlock, idBlocksOf, initialVus, overlap, vuIdsOf } from "../../../../plan/schedule/vu-ids.ts";
 import type { Plan, Scenario } from "../../../../plan/types.ts";
 
 /** Identifies a VU by the index of its scenario and its number within that scenario. */
@@ -16,32 +16,24 @@ interface Piece extends IdBlock {
 
 /**
  * Assigns `__VU` ids. k6 creates only as many VUs as its scenarios need at once, and scripts index data by `__VU`. So
- * if a scenario's range of ids goes above that number, the excess VUs get lower ids that are free at the time. Other
- * ids stay the same. All agents of a run must compute the same ids.
+ * if a scenario's range of ids goes above that number, the excess VUs get lower ids that are free at the time.
+ * All agents of a run must compute the same ids.
  */
 export class VuIds {
   readonly #scenarios: readonly Scenario[];
-  /** The id ranges of all scenarios, in the order in which the scenarios start. */
-  readonly #pieces: Piece[] = [];
+  /** The id ranges of all scenarios. Those that share an id are in the order in which the scenarios start. */
+  readonly #pieces: readonly Piece[];
   readonly #unplanned: readonly ((vu: number) => number)[];
 
   constructor({ scenarios }: Pick<Plan, "scenarios">) {
     this.#scenarios = scenarios;
     this.#unplanned = scenarios.map((_, scenario) => vuIdsOf({ scenarios }, scenario));
     const { initial, spare } = idBlocksOf(scenarios);
-    const blocks = initial.toSorted((a, b) => a.of.startTimeMs - b.of.startTimeMs);
-    const needed = Math.max(...scenarios.map((scenario) => neededAtStartOf(scenario, blocks)));
-    for (const block of blocks) {
-      const taken = [...blocks, ...this.#pieces].filter(({ of }) => of === block.of || overlap(of, block.of));
-      let { end } = block;
-      for (const [first, gapEnd] of gapsBelow(needed, taken)) {
-        const count = Math.min(gapEnd - first, end - Math.max(needed, block.first));
-        if (count <= 0) break;
-        end -= count;
-        this.#pieces.push({ of: block.of, first, end: first + count, firstVu: end - block.first });
-      }
-      this.#pieces.push({ ...block, end, firstVu: 0 });
-      this.#pieces.push({ ...spare[scenarios.indexOf(block.of)]!, firstVu: block.end - block.first });
+    const needed = neededBy(initial);
+    if (scenarios[0]?.firstPlace === undefined) this.#pieces = lowered(initial, needed);
+    else {
+      const firstSpareVu = ({ executor }: Scenario): number => initialVus(executor);
+      this.#pieces = [...packed(initial, 0, () => 0), ...packed(spare, needed, firstSpareVu)];
     }
   }
 
@@ -71,13 +63,62 @@ export class VuIds {
   }
 }
 
-function neededAtStartOf(scenario: Scenario, blocks: readonly IdBlock[]): number {
-  const running = blocks.filter(({ of }) => of.startTimeMs <= scenario.startTimeMs && overlap(of, scenario));
-  return running.reduce((sum, { first, end }) => sum + end - first, 0);
+const byStart = (blocks: readonly IdBlock[]): IdBlock[] =>
+  blocks.toSorted((a, b) => a.of.startTimeMs - b.of.startTimeMs);
+
+/** Returns the most ids that are in use at once. */
+function neededBy(blocks: readonly IdBlock[]): number {
+  const neededAtStartOf = ({ of: scenario }: IdBlock): number => {
+    const running = blocks.filter(({ of }) => of.startTimeMs <= scenario.startTimeMs && overlap(of, scenario));
+    return running.reduce((sum, { first, end }) => sum + end - first, 0);
+  };
+  return Math.max(...blocks.map(neededAtStartOf));
 }
 
-function* gapsBelow(limit: number, taken: readonly IdBlock[]): Generator<[first: number, end: number]> {
-  let first = 0;
+/**
+ * Uses only as many ids above `lowest` as are needed at once. A VU keeps the id of its block where it can, because its
+ * place then matches that of the id's earlier use, and it keeps its variables.
+ */
+function packed(blocks: readonly IdBlock[], lowest: number, firstVuOf: (scenario: Scenario) => number): Piece[] {
+  const limit = lowest + neededBy(blocks);
+  const pieces: Piece[] = [];
+  for (const block of byStart(blocks)) {
+    const { of } = block;
+    const vuOf = (id: number): number => firstVuOf(of) + id - block.first;
+    const taken = (): Piece[] => pieces.filter((piece) => piece.of === of || overlap(piece.of, of));
+    const free = [...gapsIn(block.first, Math.min(block.end, limit), taken())];
+    const kept = free.map(([first, end]) => ({ of, first, end, firstVu: vuOf(first) }));
+    pieces.push(...kept);
+    for (const [from, to] of gapsIn(block.first, block.end, kept))
+      for (let id = from; id < to;) {
+        const [first, gapEnd] = gapsIn(lowest, Infinity, taken()).next().value!;
+        const count = Math.min(gapEnd - first, to - id);
+        pieces.push({ of, first, end: first + count, firstVu: vuOf(id) });
+        id += count;
+      }
+  }
+  return pieces;
+}
+
+/** Runs below `PLACEMENT_LEVEL` give the excess only ids that are in no block beside it, as their older agents do. */
+function lowered(blocks: readonly IdBlock[], needed: number): Piece[] {
+  const pieces: Piece[] = [];
+  for (const block of byStart(blocks)) {
+    const taken = [...blocks, ...pieces].filter(({ of }) => of === block.of || overlap(of, block.of));
+    let { end } = block;
+    for (const [first, gapEnd] of gapsIn(0, needed, taken)) {
+      const count = Math.min(gapEnd - first, end - Math.max(needed, block.first));
+      if (count <= 0) break;
+      end -= count;
+      pieces.push({ of: block.of, first, end: first + count, firstVu: end - block.first });
+    }
+    pieces.push({ ...block, end, firstVu: 0 });
+  }
+  return pieces;
+}
+
+function* gapsIn(from: number, limit: number, taken: readonly IdBlock[]): Generator<[first: number, end: number]> {
+  let first = from;
   for (const block of [...taken.toSorted((a, b) => a.first - b.first), { first: limit, end: limit }]) {
     const end = Math.min(block.first, limit);
     if (first < end) yield [first, end];
