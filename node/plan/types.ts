@@ -26,6 +26,8 @@ export interface Traits {
   readonly stragglerMs?: number;
   /** The VUs may all stop before their time is over, which ends the run. */
   readonly mayEndEarly?: boolean;
+  /** The scenarios may depend on running in the same process, so the places of each begin at 0. */
+  readonly sharesPlaces?: boolean;
   /** The load cannot be scaled during the run. */
   readonly hasFixedLoad?: true;
 }
@@ -227,6 +229,8 @@ export interface ArrivalRateExecutor {
   readonly lateLimitMs?: number;
   /** Each stage's `maxVUs` and its end, counted from the scenario's start. Absent if no stage sets `maxVUs`. */
   readonly stageVUs?: readonly { readonly untilMs: number; readonly maxVUs: number | null }[];
+  /** If true, arrivals follow the VUs that their stage allows. Like `firstPlace`, this is set for a run. */
+  readonly hasStageTurns?: true;
   /** The arrivals with these numbers come at random intervals. The bounds may be fractional. */
   readonly poisson?: readonly (readonly [from: number, to: number])[];
 }

@@ -8,7 +8,7 @@
 // that ends at the first number beyond its data would skip their rows. So once a second each agent tells two neighbours
 // which round it has reached, and gets blocks from their ranges that are behind.
 
-import { keyOf, type Pool, type Range, type RangeReport } from "../../plan/schedule/pools.ts";
+import { keyOf, placeOfRange, type Pool, type Range, type RangeReport } from "../../plan/schedule/pools.ts";
 import type { Handover } from "../frame.ts";
 import { HANDOVER } from "../limits.ts";
 import type { MemberId } from "../records.ts";
@@ -92,8 +92,8 @@ export class Blocks {
     for (const pool of this.#wanted.filter((wanted) => !own.some((range) => range.pool === wanted))) {
       const sequence = this.#requests++;
       const { recipients } = owners;
-      const member =
-        owners.destinationOf(sequence % this.#pools[pool]!.vus) ?? recipients[sequence % recipients.length];
+      const place = placeOfRange(this.#pools, { pool, vu: sequence % this.#pools[pool]!.vus });
+      const member = owners.destinationOf(place) ?? recipients[sequence % recipients.length];
       if (member === undefined) continue;
       this.#requestedAtMs = nowMs;
       const ranges = [{ pool, vu: 0, from: 0, to: this.#block }];

@@ -42,7 +42,9 @@ export class Passes {
     if (pass === undefined) return;
     const { chain } = this.#membership.agreement;
     const run = this.#runs.get(pass.run);
-    if (run === undefined || !chain.remembers(from) || turnsOf(run.spec.plan, pass.scenario) === null) return;
+    if (run === undefined || !chain.remembers(from)) return;
+    const executor = run.spec.plan.scenarios[pass.scenario]?.executor ?? {};
+    if (turnsOf(run.spec.plan, pass.scenario) === null && !("hasStageTurns" in executor)) return;
     if (pass.sequence <= (this.#heard.get(from) ?? 0)) return;
     for (const id of this.#heard.keys()) if (!chain.remembers(id)) this.#heard.delete(id);
     this.#heard.set(from, pass.sequence);

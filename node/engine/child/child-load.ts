@@ -296,6 +296,7 @@ export class ChildLoad {
         startMs,
         isLate: this.#isLate || part.isReplaced,
         isRestarted: part.isReplaced,
+        firstPlaces: this.#assignment.plan.scenarios.map(({ firstPlace = 0 }) => firstPlace),
         ...wanted,
       });
     }
@@ -335,7 +336,10 @@ export class ChildLoad {
       const inPlan = this.#assignment.plan.scenarios.findIndex(({ name }) => name === scenario.name);
       const blocked = (): number =>
         part.worker === null ? Number.POSITIVE_INFINITY : (part.worker.last?.blockedUsers?.[inPlan] ?? 0);
-      meters.push(new VuMeter({ scenario, index: meters.length, arena, blocked, ...times }, share));
+      const firstPlace = this.#assignment.plan.scenarios[inPlan]?.firstPlace ?? 0;
+      meters.push(
+        new VuMeter({ scenario: { ...scenario, firstPlace }, index: meters.length, arena, blocked, ...times }, share),
+      );
     }
     return meters;
   }

@@ -7,7 +7,8 @@
 //
 // "users" also says when the stripe last changed (`sinceMs`). The process starts only users that are in the stripe `open`
 // and not in `held`, because the others may still be running elsewhere. It answers each change with "holds": that
-// `sinceMs`, and the users that it still runs outside its stripe (plan/schedule/moving-vus.ts).
+// `sinceMs`, and the users that it still runs outside its stripe (plan/schedule/moving-vus.ts). `firstPlaces` has the
+// place of each scenario's first user (plan/schedule/vu-placement.ts).
 //
 // If agents divide iteration numbers among themselves (plan/schedule/pools.ts), the test must have one process. That
 // process gets "ranges", which lists its VUs. It fetches "numbers" with "want", or the "starts" of arrivals with "upcoming",

@@ -92,7 +92,7 @@ export class ArrivalRateLoad implements ScenarioLoad {
     this.#segments = segments;
     this.#endMs = span.endMs;
     this.#curve = curveOf(scaled(executor, factors));
-    this.#schedule = new OwnArrivals(this.#curve, span.startMs, segments, fromMs, walkOfTurns(turns));
+    this.#schedule = new OwnArrivals(this.#curve, span.startMs, segments, fromMs, walkOfTurns(turns, executor));
     this.#noteResumeTime();
   }
 
@@ -435,8 +435,9 @@ export class ArrivalRateLoad implements ScenarioLoad {
     this.#slots = isUnbounded ? Number.POSITIVE_INFINITY : Math.max(1, ownedBelow(stripe, maxVUs));
     this.#maxVUs = executor.connections ?? maxVUs;
     this.#hasLoad = stripe.width > 0;
-    this.#vus.follow(stripe, () => inFlight.vus());
-    this.#overflow.follow(stripe, maxVUs);
+    const stageTurns = executor.hasStageTurns && maxVUs < Infinity ? { vus: maxVUs, groups: maxVUs } : turns;
+    this.#vus.follow(stripe, () => inFlight.vus(), stageTurns);
+    this.#overflow.follow(stripe, maxVUs, stageTurns);
     this.#showFree();
     this.#mayHaveMoved = true;
     this.#stripeUntilMs = Math.min(

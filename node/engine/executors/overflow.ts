@@ -36,8 +36,8 @@ export class Overflow {
     this.#options = options;
   }
 
-  follow(stripe: Stripe, maxVUs: number): void {
-    const { turns, executor } = this.#options;
+  follow(stripe: Stripe, maxVUs: number, turns: Turns | null | undefined): void {
+    const { executor } = this.#options;
     const agent = stripe.within ?? stripe;
     if (executor.preAllocatedVUs !== undefined && executor.maxVUs !== null)
       this.#agentVus = turns ? vusIn(agent, turns).length : ownedBelow(agent, maxVUs);

@@ -367,7 +367,8 @@ function loadOf(executor: Executor, common: CommonOptions, start: StartMessage):
     case "constant-arrival-rate":
     case "ramping-arrival-rate": {
       const { plan, freeVus, thread, fromMs, late } = start;
-      const isShared = freeVus !== undefined && executor.maxVUs !== null && executor.connections === undefined;
+      const isLimited = executor.maxVUs !== null || executor.hasStageTurns === true;
+      const isShared = freeVus !== undefined && isLimited && executor.connections === undefined;
       const free = isShared ? new FreeVus(freeVus[scenario]!, thread) : undefined;
       const turns = turnsOf(plan, scenario);
       const { firstPlace } = plan.scenarios[scenario]!;

@@ -97,7 +97,7 @@ const ARRIVAL_VUS = {
   ),
   maxVUs: optional(
     integer(
-      "The maximum number of iterations in flight across the whole swarm. With zones or `stages[].maxVUs`, every load thread gets at least one. " +
+      "The maximum number of iterations in flight across the whole swarm. With zones, every load thread gets at least one if whole VUs cannot meet the weights, or a stage has its own limit. " +
         "Default: as many as the agents can hold.",
       1,
       LIMITS.vus,

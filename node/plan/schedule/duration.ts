@@ -5,18 +5,9 @@ import { hasFixedIterations } from "./iteration-shares.ts";
 
 /** Returns the length of the period in which an executor starts iterations. */
 export function executorDurationMs(executor: Executor): number {
-  switch (executor.kind) {
-    case "constant-arrival-rate":
-    case "ramping-arrival-rate":
-      return executor.curve.stages.reduce((sum, stage) => sum + stage.durationMs, 0);
-    case "ramping-vus":
-      return executor.stages.reduce((sum, stage) => sum + stage.durationMs, 0);
-    case "constant-vus":
-      return executor.durationMs;
-    case "shared-iterations":
-    case "per-vu-iterations":
-      return executor.maxDurationMs;
-  }
+  if (hasFixedIterations(executor)) return executor.maxDurationMs;
+  if (executor.kind === "constant-vus") return executor.durationMs;
+  return ("curve" in executor ? executor.curve : executor).stages.reduce((sum, stage) => sum + stage.durationMs, 0);
 }
 
 function lastStartMs({ startTimeMs, executor }: Scenario): number {

@@ -146,11 +146,11 @@ export class LateBacklog {
 
   /** Queues a late arrival. Returns false if the backlog is full or the deadline has passed. */
   add(arrival: Arrival, nowMs: number): boolean {
-    const { segments, startMs, turns } = this.#schedule;
-    // A narrow stripe may hold up to two groups of VUs more than its width suggests.
+    const { executor, segments, startMs, turns } = this.#schedule;
+    // A narrow stripe may hold up to two groups of VUs more than its width suggests, or all those of a stage.
     const stripe = stripeAt(segments, arrival.atMs);
     const share = stripe.width / CIRCLE + (turns ? 2 / turnsIn(stripe, turns).groups : 0);
-    const perSecond = this.#curve.rateAt(arrival.atMs - startMs) * Math.min(1, share);
+    const perSecond = this.#curve.rateAt(arrival.atMs - startMs) * (executor.hasStageTurns ? 1 : Math.min(1, share));
     const capacity = Math.min(MAX_BACKLOG, Math.max(MIN_BACKLOG, BACKLOG_SECONDS * perSecond));
     return this.#push(arrival, capacity, nowMs);
   }
@@ -265,6 +265,6 @@ export class LateBacklog {
     // An agent that joins after the end has nothing to make up, so it takes no slots from those that have.
     const hadShare = stripeAt(segments, endMs).width > 0;
     const own = hadShare ? segments.filter(({ fromMs }, i) => i === 0 || fromMs <= endMs) : segments;
-    return (this.#slots = new OwnArrivals(curve, startMs, own, nowMs, walkOfTurns(turns)));
+    return (this.#slots = new OwnArrivals(curve, startMs, own, nowMs, walkOfTurns(turns, executor)));
   }
 }

@@ -42,8 +42,10 @@ export function arrivalOfRange(plan: Plan, { pool, vu, from }: Range): LateArriv
   return { scenario, k: turnsOf(plan, scenario) ? from : vu + vusOf(plan, scenario) * from };
 }
 
-/** Returns the number of VUs that share a scenario's arrivals: one per connection if set, or else one per arrival. */
+/** Returns how many VUs share the arrivals: the connections, those that every stage allows, or one for each arrival. */
 function vusOf(plan: Plan, scenario: number): number {
   const { executor } = plan.scenarios[scenario]!;
-  return ("curve" in executor ? executor.connections : undefined) ?? MAX_SCRIPT_NUMBER;
+  if (!("curve" in executor)) return MAX_SCRIPT_NUMBER;
+  const limits = executor.hasStageTurns ? [executor, ...executor.stageVUs!] : [];
+  return executor.connections ?? Math.min(MAX_SCRIPT_NUMBER, ...limits.map(({ maxVUs }) => maxVUs ?? Infinity));
 }

@@ -32,7 +32,8 @@ const MAX_CHECK_MS = 250;
 
 /** Returns false for an arrival rate without a limit whose VUs have no rows or setup. Their numbers mean nothing. */
 export function hasLastingVus({ executor, vuTables = [], vuSetup }: Scenario): boolean {
-  return !("curve" in executor) || executor.maxVUs !== null || vuTables.length > 0 || vuSetup !== undefined;
+  const isLimited = !("curve" in executor) || executor.maxVUs !== null || executor.hasStageTurns === true;
+  return isLimited || vuTables.length > 0 || vuSetup !== undefined;
 }
 
 /** Remembers the instants after a run's start at which the stripe of a thread or agent has changed, or will. */

@@ -12,8 +12,8 @@ export function usersOf(stripe: Stripe, users: number, firstPlace = 0): number[]
 export class RoundRobinWalk implements Walk {
   readonly #users: number;
   readonly #own: readonly number[];
-  #round = 0;
-  #turn = 0;
+  /** The number of own arrivals that come before the next one. */
+  #count = 0;
 
   constructor(stripe: Stripe, users: number, own = usersOf(stripe, users)) {
     this.#users = users;
@@ -21,23 +21,14 @@ export class RoundRobinWalk implements Walk {
   }
 
   seek(from: number): number {
-    this.#round = Math.floor(from / this.#users);
-    const first = from % this.#users;
-    this.#turn = this.#own.findIndex((v) => v >= first);
-    return this.#at();
+    const earlierInRound = 1 + this.#own.findLastIndex((vu) => vu < from % this.#users);
+    this.#count = Math.floor(from / this.#users) * this.#own.length + earlierInRound;
+    return this.next();
   }
 
   next(): number {
-    this.#turn++;
-    return this.#at();
-  }
-
-  #at(): number {
-    if (this.#own.length === 0) return Number.POSITIVE_INFINITY;
-    if (this.#turn < 0 || this.#turn === this.#own.length) {
-      this.#turn = 0;
-      this.#round++;
-    }
-    return this.#own[this.#turn]! + this.#users * this.#round;
+    const { length } = this.#own;
+    const count = this.#count++;
+    return length === 0 ? Infinity : this.#own[count % length]! + this.#users * Math.floor(count / length);
   }
 }

@@ -116,7 +116,7 @@ export class OwnArrivals {
   #segments: readonly Segment[];
   #segment = -1;
   #walk: Walk | null = null;
-  readonly #walkOf: (stripe: Stripe) => Walk;
+  readonly #walkOf: (stripe: Stripe, curve: RateCurve) => Walk;
   /** The number of the next segment's first arrival. `#walk`, which iterates over the current segment, stops there. */
   #endK = 0;
   #k = Number.POSITIVE_INFINITY;
@@ -132,7 +132,7 @@ export class OwnArrivals {
     startAtMs: number,
     segments: readonly Segment[],
     nowMs: number,
-    walkOf = (stripe: Stripe): Walk => new StripeWalk(stripe),
+    walkOf = (stripe: Stripe, _curve: RateCurve): Walk => new StripeWalk(stripe),
   ) {
     this.#curve = curve;
     this.#startAtMs = startAtMs;
@@ -207,7 +207,7 @@ export class OwnArrivals {
       const beginK = i === 0 ? 0 : this.#firstAtOrAfter(segment.fromMs);
       const endK = next === undefined ? total : Math.min(total, this.#firstAtOrAfter(next.fromMs));
       if (endK <= this.#passedK || segment.stripe.width === 0) continue;
-      const walk = this.#walkOf(segment.stripe);
+      const walk = this.#walkOf(segment.stripe, this.#curve);
       const k = walk.seek(Math.max(beginK, this.#passedK));
       if (k >= endK) continue;
       this.#segment = i;

@@ -27,6 +27,8 @@ export class VuNumbers implements ThreadVus {
   readonly bindsArrivals = false;
   readonly #options: VuNumbersOptions;
   #stripe: Stripe | null = null;
+  /** The VUs from this number on are not started, but keep their state for a later stage. */
+  #limit = Number.POSITIVE_INFINITY;
   /** The latest stripe, even if it was ignored. After an empty one, the idle VUs may be running elsewhere. */
   #latest: Stripe | null = null;
   /** Yields the thread's numbers in ascending order, and then Infinity. */
@@ -58,14 +60,15 @@ export class VuNumbers implements ThreadVus {
    * Switches to a new `stripe`, this thread's part of the VU numbers. `inUse` returns the active VUs. Without `turns`, an
    * empty stripe is ignored, so that a thread that has lost all its load can still number the VUs of its last iterations.
    */
-  follow(stripe: Stripe, inUse: () => readonly number[]): void {
-    const { turns } = this.#options;
+  follow(stripe: Stripe, inUse: () => readonly number[], turns = this.#options.turns): void {
+    const limit = turns?.vus ?? Number.POSITIVE_INFINITY;
     const before = this.#latest;
     this.#latest = stripe;
     if (stripe.width === 0 && !turns) return;
-    const isSameInterval = before?.low === stripe.low && before.width === stripe.width;
-    if (isSameInterval && (turns?.spread === undefined || isSpread(before) === isSpread(stripe))) return;
+    const isSame = before?.low === stripe.low && before.width === stripe.width && limit === this.#limit;
+    if (isSame && (turns?.spread === undefined || isSpread(before) === isSpread(stripe))) return;
     this.#stripe = stripe;
+    this.#limit = limit;
     if (turns) {
       const own = vusIn(stripe, turns);
       const numbers = own.values();
@@ -73,6 +76,7 @@ export class VuNumbers implements ThreadVus {
       this.#following = () => numbers.next().value ?? Number.POSITIVE_INFINITY;
       this.#next = this.#following();
     } else {
+      this.size = Number.POSITIVE_INFINITY;
       const walk = new StripeWalk(stripe);
       this.#following = () => walk.next();
       this.#next = walk.seek(0);
@@ -130,7 +134,7 @@ export class VuNumbers implements ThreadVus {
     const wasCarriedOver = this.#carriedOver.delete(vu);
     if (!this.#owns(vu)) this.#leave([vu]);
     // A number at or above `#next` is not idle yet, because `#following` will reach it later.
-    else if (vu >= this.#next) return;
+    else if (vu >= Math.min(this.#next, this.#limit)) return;
     else if (wasCarriedOver) this.#offer(vu);
     else this.#idle.push(vu);
   }
@@ -144,12 +148,13 @@ export class VuNumbers implements ThreadVus {
 
   /** Moves `#next` past the VUs that are running, here or elsewhere. */
   #skipTaken(): void {
-    const { mayStart, isHeld, maxVUs = null } = this.#options;
+    const { mayStart, isHeld } = this.#options;
+    const maxVUs = this.#options.maxVUs ?? this.#limit;
     for (this.#isBlocked = false; this.#next < Number.POSITIVE_INFINITY; this.#next = this.#following()) {
       const vu = this.#next;
       if (this.#carriedOver.has(vu)) continue;
       const isFree = mayStart?.(vu) !== false;
-      if (maxVUs === null) this.#isBlocked = !isFree && isHeld?.(vu) !== true;
+      if (maxVUs === Number.POSITIVE_INFINITY) this.#isBlocked = !isFree && isHeld?.(vu) !== true;
       else this.#isBlocked = vu >= maxVUs && (!isFree || this.#awaited.length > 0);
       if (isFree || this.#isBlocked) return;
       this.#awaited.push(vu);

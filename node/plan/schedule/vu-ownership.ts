@@ -30,6 +30,7 @@
 // either. The VUs of the other executors have a place each (vu-placement.ts), and need only step 5.
 
 import type { Stripe } from "./stripe.ts";
+import type { Turns } from "./vu-turns.ts";
 
 /** Why an arrival gets no VU: those that would do are "busy" here, or one of them may still be running "elsewhere". */
 export type NoVu = "busy" | "elsewhere";
@@ -43,8 +44,8 @@ export interface ThreadVus {
   readonly bindsArrivals: boolean;
   /** The number of VUs that the thread owns, or Infinity if it is not known here. */
   readonly size: number;
-  /** Takes the thread's new stripe. `inUse` returns the VUs that are running. */
-  follow(stripe: Stripe, inUse: () => readonly number[]): void;
+  /** Takes the thread's new stripe, and the turns of the present stage. `inUse` returns the VUs that are running. */
+  follow(stripe: Stripe, inUse: () => readonly number[], turns?: Turns | null): void;
   /** Tries the VUs again that may have been running elsewhere. */
   recheck(): void;
   isFreeFor(k: number): boolean;

@@ -7,6 +7,7 @@
 import type { Plan, Scenario } from "../types.ts";
 import { owns, type Stripe, StripeWalk } from "./stripe.ts";
 import { blocksOf, initialVus, plannedVus } from "./vu-ids.ts";
+import { firstPlaceInZones } from "./zone-stripes.ts";
 
 /** Agents below this protocol level place each scenario by itself, and give every thread a VU of a plan's `maxVUs`. */
 export const PLACEMENT_LEVEL = 7;
@@ -24,16 +25,19 @@ export function planAtLevel(plan: Plan, level = 0): Plan {
 
 function withPlaces(plan: Plan): Plan {
   const hasMaxVus = ({ executor }: Scenario): boolean =>
-    "curve" in executor && executor.maxVUs !== null && (executor.preAllocatedVUs ?? executor.connections) === undefined;
-  // Locust and JMeter divide their users themselves.
-  if (plan.program !== undefined || (plan.scenarios.length === 1 && !plan.scenarios.some(hasMaxVus))) return plan;
+    "curve" in executor &&
+    (executor.stageVUs ?? executor.maxVUs) !== null &&
+    (executor.preAllocatedVUs ?? executor.connections) === undefined;
+  if (plan.sharesPlaces || (plan.scenarios.length === 1 && !plan.scenarios.some(hasMaxVus))) return plan;
   const placed = plan.scenarios.map((each) => ({ ...each, firstPlace: 0 }));
   const blocks = blocksOf(placed, ({ executor }) => Math.max(1, initialVus(executor)));
-  // The borders of zones are fitted to places that begin at 0 (zone-stripes.ts). Without a fixed number of VUs, the
-  // arrivals are divided instead.
-  const isShifted = ({ executor }: Scenario): boolean =>
-    plan.zones === undefined && plannedVus(executor) > 0 && !("curve" in executor && executor.stageVUs);
-  return { ...plan, scenarios: blocks.map(({ of, first }) => ({ ...of, firstPlace: isShifted(of) ? first : 0 })) };
+  const scenarios = blocks.map(({ of, of: { executor }, first }): Scenario => {
+    if ("stageVUs" in executor) return plan.zones ? of : { ...of, executor: { ...executor, hasStageTurns: true } };
+    // Without a fixed number of VUs, the arrivals are divided instead. With zones, they may be despite `maxVUs`.
+    const vus = plan.zones && "curve" in executor ? executor.connections : plannedVus(executor);
+    return vus ? { ...of, firstPlace: firstPlaceInZones(plan, vus, first) } : of;
+  });
+  return { ...plan, scenarios };
 }
 
 /** Returns the places that a VU had in the scenarios that used it before, beginning with the earliest. */

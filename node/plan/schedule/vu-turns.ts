@@ -3,7 +3,8 @@
 // With V VUs, arrival k goes to the owner of VU k mod V, which is the order in which k6 takes them. An owner of n VUs gets
 // n of any V consecutive arrivals, so it has a free VU for each as long as no iteration outlasts V arrivals.
 
-import type { Plan, Scenario } from "../types.ts";
+import type { ArrivalRateExecutor, Plan, Scenario } from "../types.ts";
+import type { RateCurve } from "./curve.ts";
 import { RoundRobinWalk, usersOf } from "./round-robin.ts";
 import { peakRateOf } from "./scaling.ts";
 import { CIRCLE, isSpread, owns, type Stripe, StripeWalk, type Walk } from "./stripe.ts";
@@ -56,17 +57,15 @@ export function turnsOf(plan: Plan, scenario: number): Turns | null {
 function computeTurns(plan: Plan, { executor, firstPlace: ownPlace }: Scenario, vusBefore: number): Turns | null {
   if (!("curve" in executor)) return null;
   const { preAllocatedVUs, maxVUs: vus, curve } = executor;
-  if (vus === null) return null;
-  if (preAllocatedVUs === undefined) {
-    const isDivided = ownPlace !== undefined && (plan.zones ?? executor.stageVUs ?? executor.connections) === undefined;
-    return isDivided ? { vus, groups: vus, firstPlace: ownPlace } : null;
-  }
-  const step = Math.max(1, preAllocatedVUs);
+  const isDivided = ownPlace !== undefined && (executor.stageVUs ?? executor.connections) === undefined;
+  if (vus === null || (preAllocatedVUs === undefined && !isDivided)) return null;
+  const step = Math.max(1, preAllocatedVUs ?? vus);
   const needed = Math.max(vus / MAX_GROUP_VUS, peakRateOf(curve) / MAX_GROUP_RATE);
   const withGroups = (groups: number, firstPlace = 0): Turns | null => {
     if (plan.zones !== undefined) return inZones([...stripesOfZones(plan).values()], vus, groups, step, firstPlace);
     return { vus, groups, ...(firstPlace > 0 && { firstPlace }) };
   };
+  if (preAllocatedVUs === undefined) return withGroups(vus, ownPlace);
   const turns = withGroups(Math.min(vus, step * Math.ceil(needed / step)), ownPlace);
   const shift = vus <= MAX_SHIFTED_VUS ? vusBefore : (ownPlace ?? 0);
   if (turns === null || (turns.groups === vus && shift === (ownPlace ?? 0))) return turns;
@@ -127,7 +126,27 @@ export function ownsVu(stripe: Stripe, vu: number, turns: Turns | null | undefin
   return owns(stripe, placeOf(vu, turnsIn(stripe, turns)));
 }
 
-/** Returns how a stripe's arrivals are found, for `OwnArrivals`. */
-export function walkOfTurns(turns: Turns | null | undefined): ((stripe: Stripe) => Walk) | undefined {
+/** Tells `OwnArrivals` how a stripe's arrivals are found. */
+type WalkOf = (stripe: Stripe, curve: RateCurve) => Walk;
+
+export function walkOfTurns(turns: Turns | null | undefined, executor?: ArrivalRateExecutor): WalkOf | undefined {
+  if (executor?.hasStageTurns) return (stripe, curve) => walkOfStages(executor, stripe, curve);
   return turns ? (stripe) => new RoundRobinWalk(stripe, turns.vus, vusIn(stripe, turns)) : undefined;
+}
+
+/** Each stage has turns of its own. The last one has no end, because late arrivals are made up after it. */
+function walkOfStages({ stageVUs = [], maxVUs }: ArrivalRateExecutor, stripe: Stripe, curve: RateCurve): Walk {
+  function* arrivalsFrom(fromK: number): Generator<number, undefined> {
+    for (const stage of stageVUs) {
+      const endK = stage === stageVUs.at(-1) ? Infinity : curve.firstAtOrAfter(stage.untilMs);
+      if (endK <= fromK) continue;
+      const vus = Math.min(stage.maxVUs ?? Infinity, maxVUs ?? Infinity);
+      const walk = vus === Infinity ? new StripeWalk(stripe) : new RoundRobinWalk(stripe, vus);
+      for (let k = walk.seek(fromK); k < endK; k = walk.next()) yield k;
+      fromK = endK;
+    }
+  }
+  let arrivals = arrivalsFrom(0);
+  const next = (): number => arrivals.next().value ?? Infinity;
+  return { next, seek: (from) => (arrivals = arrivalsFrom(from)).next().value ?? Infinity };
 }

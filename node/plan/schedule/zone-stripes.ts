@@ -1,10 +1,10 @@
 // Gives each zone of a plan a fixed stripe, its part of the load, so that load never moves between zones.
 
 import type { Plan } from "../types.ts";
-import { CIRCLE, cut, position, type Stripe } from "./stripe.ts";
+import { CIRCLE, cut, ownedBelow, position, type Stripe } from "./stripe.ts";
 import { plannedVus } from "./vu-ids.ts";
 
-/** `alignedTo` is skipped above this many VUs, because an error of two or three VUs is not worth sorting them all. */
+/** Zones are fitted to at most this many VUs or places, because an error of two or three VUs is not worth more work. */
 const MAX_ALIGNED_VUS = 10_000;
 
 const known = new WeakMap<Plan, ReadonlyMap<string, Stripe>>();
@@ -20,6 +20,14 @@ export function stripesOfZones(plan: Plan): ReadonlyMap<string, Stripe> {
     const stripes = counts.size === 1 ? alignedTo([...counts][0]!, proportional) : proportional;
     return new Map(stripes.map((stripe, i) => [zones[i]!.name, stripe]));
   });
+}
+
+/** Returns the first place from `from` on that gives each zone as many VUs as 0 does. A single VU may go to any zone. */
+export function firstPlaceInZones(plan: Plan, vus: number, from: number): number {
+  const zones = [...stripesOfZones(plan).values()];
+  for (let first = from; (first - from) * vus < MAX_ALIGNED_VUS; first++)
+    if (vus === 1 || zones.every((zone) => ownedBelow(zone, vus, first) === ownedBelow(zone, vus))) return first;
+  return 0;
 }
 
 /**

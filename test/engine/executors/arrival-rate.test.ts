@@ -139,6 +139,20 @@ test("the maxVUs of a stage holds only during that stage", () => {
   assert.deepEqual([ks, drops()], [[0, 1, 4, 5], { max_vus: 2 }]);
 });
 
+test("many workers together keep to the maxVUs of each stage, and pass on what finds their VUs busy", () => {
+  const stageVUs = [1, 3, null].map((maxVUs, i) => ({ untilMs: 1_000 * (i + 1), maxVUs }));
+  const executor = { ...rate(10, 10, 3_000, null), stageVUs, hasStageTurns: true };
+  const places = new Set();
+  const onPassedToAgent = (place) => places.add(place);
+  const workers = cut([1, 1, 1, 1, 1, 1]).map((stripe) => setUp(executor, { stripe }, { onPassedToAgent }));
+  const started = stageVUs.map(({ untilMs }) => {
+    for (let atMs = untilMs - 1_000; atMs < untilMs; atMs += 100)
+      for (const { load } of workers) load.turn(START + atMs, 64, UNBOUNDED);
+    return workers.flatMap(({ ks }) => ks).length;
+  });
+  assert.deepEqual([started, places], [[1, 3, 13], new Set([0, 1, 2])]);
+});
+
 test("the workers of a swarm use distinct VU numbers, which together are the numbers below maxVUs", () => {
   const executor = rate(1_000, 1_000, 1_000, 20) as ArrivalRateExecutor;
   const workers = cut([1, 1, 2]).map((stripe) => setUp(executor, { stripe }));

@@ -8,14 +8,16 @@ import { parsePlan } from "../../../node/plan/parse.ts";
 import { durationMs, minDurationMs } from "../../../node/plan/schedule/duration.ts";
 import { poolsOf } from "../../../node/plan/schedule/pools.ts";
 import { whyNotScaled } from "../../../node/plan/schedule/scaling.ts";
+import { PLACEMENT_LEVEL, planAtLevel } from "../../../node/plan/schedule/vu-placement.ts";
 import { vusNow } from "../../../node/plan/schedule/vu-time.ts";
+import { WRITES_FILES } from "../../../node/tools/jmeter/plan/types.ts";
 
 const group = (more) => ({ name: "users", threads: 4, curve: [[0, 4]], endsEarly: false, sequences: 0, ...more });
 
-function parsed(groups, { serial = false, file = "plan.jmx" } = {}) {
+function parsed(groups, { serial = false, file = "plan.jmx", ...more } = {}) {
   const files = { [file]: { sha256: "0".repeat(64), sizeBytes: 1 } };
   const layout = { serial, setup: false, teardown: false, groups };
-  return parsePlan(JSON.stringify({ name: "plan", files, jmeter: { file, layout } }));
+  return parsePlan(JSON.stringify({ name: "plan", files, jmeter: { file, layout, ...more } }));
 }
 
 it("timed groups that run one after another have fixed starts", () => {
@@ -55,4 +57,12 @@ it("--late-limit reaches JMeter, and needs an Open Model group", () => {
   };
   assert.deepEqual(argsWith({ arrivals: 8 }), ["-Jloadswarm.lateLimitMs=2000"]);
   assert.throws(() => argsWith({}), { code: "USAGE" });
+});
+
+it("groups get places of their own, unless they may need the same JVM", () => {
+  const secondPlaceOf = (more) =>
+    planAtLevel(parsed([group({ loops: 1 }), group({ loops: 1 })], more).plan, PLACEMENT_LEVEL).scenarios[1]
+      .firstPlace ?? 0;
+  const settings = [{}, { serial: true }, { sharesValues: true }, { acceptsLocal: true }, { args: [WRITES_FILES] }];
+  assert.deepEqual(settings.map(secondPlaceOf), [4, 0, 0, 0, 0]);
 });

@@ -10,7 +10,7 @@ import { includedVariables } from "../../../loader/options/environment.ts";
 import type { SourceValues } from "../../../loader/options/source-options.ts";
 import type { Context, Reader } from "../../../loader/source.ts";
 import { LIMITS } from "../../../plan/defaults.ts";
-import { type Feature, ROOT } from "../plan/types.ts";
+import { type Feature, ROOT, WRITES_FILES } from "../plan/types.ts";
 import { findJmeter, startVariables } from "../runtime/find-jmeter.ts";
 import { inspect, type Inspection, type LocalPlan } from "../runtime/inspect.ts";
 import { flagsIn } from "../runtime/java.ts";
@@ -19,7 +19,14 @@ import { filesInTexts, filesOfElements, type Folders, foldersIn } from "./data-f
 import { isScript, jarsOf, pathProperties } from "./data-files.ts";
 import { type Element, propertyOf, readElements } from "./elements.ts";
 import { FILE_FLAGS, type Flag, propertiesOf } from "./properties.ts";
-import { lateGroupsOf, readsOfListeners, refuseSharedState, remoteWritesOf, sharedStateOf } from "./shared-state.ts";
+import {
+  lateGroupsOf,
+  mayShareFiles,
+  readsOfListeners,
+  refuseSharedState,
+  remoteWritesOf,
+  sharedStateOf,
+} from "./shared-state.ts";
 
 export interface Options extends SourceValues {
   /** `agents` is set by commands that start agents, and `to` by commands that connect to a swarm. */
@@ -94,10 +101,13 @@ export const read: Reader = async (input, context) => {
       .slice(0, LIMITS.files)
       .map(nameOf);
   const acceptsLocal = options["per-process-locks"] ?? false;
+  // Agents identify a `--publish` plan by its hash, so a further argument would make an upgrade start a second run.
+  const sharesFiles =
+    isRemote && context.origin === "user" && mayShareFiles(project.elements, inspection.layout, project.codeIn);
   const jmeter = {
     file: nameOf(file),
     cwd: nameOf(cwd),
-    args: argsOf([...flags, ...moved], cwd),
+    args: [...argsOf([...flags, ...moved], cwd), ...(sharesFiles ? [WRITES_FILES] : [])],
     jars: local.jars.map(nameOf),
     env: context.origin === "user" ? variablesReadBy(texts, project.env, options) : {},
     results: options.resultsFile !== undefined,

@@ -86,6 +86,17 @@ export function sharedStateOf(
   return { refused: [...new Set(sentences)], usesValues };
 }
 
+/** Returns true if a thread group writes a file, which a group beside it would find only on the same agent. */
+export function mayShareFiles(
+  elements: readonly Element[],
+  { serial, groups }: Layout,
+  codeIn: (element: Element) => string,
+): boolean {
+  return (
+    !serial && groups.length > 1 && elements.some((each) => !isOutsideLoad(each.group) && writesFiles(codeIn(each)))
+  );
+}
+
 const sentenceOf = ({ name, place }: Element, reason: string): string =>
   `"${name}" (${place.file}:${place.line}) ${reason}`;
 

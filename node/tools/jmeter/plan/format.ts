@@ -7,7 +7,7 @@ import type { Problem } from "../../../plan/syntax/diagnostics.ts";
 import { dictionary, flag, integer, leaf, list, optional, readMatch } from "../../../plan/syntax/schema-kit.ts";
 import { readText, type Schema, struct } from "../../../plan/syntax/schema-kit.ts";
 import { scenariosOf, startsOf } from "./scenarios.ts";
-import { FEATURES, type JmeterPlan, type JmeterSettings, settingsOf } from "./types.ts";
+import { FEATURES, type JmeterPlan, type JmeterSettings, settingsOf, WRITES_FILES } from "./types.ts";
 
 /** The timeout for setUp and tearDown groups. JMeter has none, but the swarm needs one in case an agent hangs. */
 const PHASE_TIMEOUT_MS = 3_600_000;
@@ -88,6 +88,8 @@ function read(document: Readonly<Record<string, unknown>>, problems: Problem[]):
   return {
     jmeter,
     scenarios: scenariosOf(layout),
+    // A value reaches other agents only after a moment, and a lock or a file does not reach them during the load.
+    sharesPlaces: layout.serial || jmeter.sharesValues || jmeter.acceptsLocal || jmeter.args.includes(WRITES_FILES),
     hasMessages: true,
     hasLiveVus: isOpenEnded,
     mayEndEarly: isOpenEnded,

@@ -28,6 +28,9 @@ export type Feature = keyof typeof FEATURES;
 /** In `args`, this stands for the folder of the run's files. */
 export const ROOT = "${loadswarm.root}";
 
+/** In `args`, this says that one thread group may read what another writes. The last release would refuse a new key. */
+export const WRITES_FILES = "-Jloadswarm.writesFiles=true";
+
 /** An agent's messages to the command have one of these in place of the number of a process. */
 export const CHANNELS = { results: 0, files: 1, backends: 2 } as const;
 /** The command sends this to the agents when it gets "StopTestNow" from stoptest.sh. */

@@ -28,6 +28,8 @@ final class Group {
   Schedule schedule;
   /** The index of the scenario, or -1 for a group of setup or teardown. */
   int scenario = -1;
+  /** The place of thread 0 (plan/schedule/vu-placement.ts). */
+  volatile int firstPlace;
   boolean endsEarly;
   /** False if this process runs all threads: in setup, in teardown, or if their number is decided during the run. */
   boolean isDivided;
@@ -170,8 +172,8 @@ final class Group {
   }
 
   /** Returns true if the thread hashes into `part`, a part of the load (plan/schedule/stripe.ts). */
-  private static boolean owns(JsonNode part, int thread) {
-    long offset = (thread * 2654435769L & 0xffffffffL) - part.get("low").asLong();
+  private boolean owns(JsonNode part, int thread) {
+    long offset = ((firstPlace + thread) * 2654435769L & 0xffffffffL) - part.get("low").asLong();
     return offset >= 0 && offset < part.get("width").asLong();
   }
 

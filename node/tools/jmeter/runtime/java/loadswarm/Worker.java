@@ -240,6 +240,7 @@ final class Worker {
       // Arrivals that were due before this process joined belonged to another process.
       if (isFirst && message.get("isLate").asBoolean() && !startMs.isNull())
         group.ownedSinceMs = sinceMs - startMs.asDouble();
+      group.firstPlace = message.get("firstPlaces").get(group.scenario).asInt();
       group.own(message.get("stripe"), message.get("open"), message.get("held").path(group.scenario));
       group.isOver = message.get("isOver").get(group.scenario).asBoolean();
     }
