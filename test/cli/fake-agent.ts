@@ -28,7 +28,6 @@ export class FakeAgent {
   gatherMs = 0;
   /** The run has these further fields in the list. */
   listed: object = {};
-  protocolLevel: number | undefined;
   stopped = false;
   /** This is the bound URL, which stays set after the agent has died. */
   url = "";
@@ -102,14 +101,5 @@ export class FakeAgent {
 }
 
 function memberOf(peer: FakeAgent, i: number): object {
-  return {
-    id: `m${i}`,
-    name: `agent-${i}`,
-    zone: "",
-    state: "alive",
-    weight: 1,
-    share: 0.5,
-    api: peer.url,
-    protocolLevel: peer.protocolLevel,
-  };
+  return { id: `m${i}`, name: `agent-${i}`, zone: "", state: "alive", weight: 1, share: 0.5, api: peer.url };
 }

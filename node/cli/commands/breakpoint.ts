@@ -2,6 +2,7 @@
 // or on a swarm.
 
 import { setTimeout as sleep } from "node:timers/promises";
+import { fetchRuns } from "../../client/client.ts";
 import { readKeyFile } from "../../client/permit.ts";
 import { EXIT, usageError } from "../../common/errors.ts";
 import { printableLines } from "../../common/printable.ts";
@@ -19,7 +20,6 @@ import { summaryText } from "../../summary/text.ts";
 import { breakpointPage, breakpointText, stepLine } from "../breakpoint/report.ts";
 import { type Range, nextLoad, rangeOf } from "../breakpoint/search.ts";
 import { StepPlan } from "../breakpoint/step-plan.ts";
-import { StopMarker } from "../breakpoint/stop-marker.ts";
 import { type Step, breakpointOf, stepOf, whyDisturbed } from "../breakpoint/verdict.ts";
 import { bounded } from "../follow/bounded-source.ts";
 import type { RunSource } from "../follow/follow.ts";
@@ -101,20 +101,18 @@ async function withGenerator(
   }
   const client = watchingClient({ ...values, to: values.to }, io, (note) => warn(note, io));
   const operator = values["operator-key"] === null ? null : readKeyFile(values["operator-key"]);
-  await using marker = new StopMarker(client, async (document, key) => {
-    const plan = { ...parseOrThrow(document, file, null), blobs: new Map() };
-    return (await publishPlan(client, { file, plan, key, operator }, io)).response.run;
-  });
   let after: string | undefined;
-  return await use(async (document) => {
-    await marker.renew(loaded, io);
-    if (await marker.wasStopped()) return null;
+  // Agents of 0.7 ignore `after`, so only the state of the last step can show a stop there.
+  const wasStopped = async (): Promise<boolean> =>
+    after !== undefined && (await fetchRuns(client)).some(({ run, state }) => run === after && state === "stopped");
+  return use(async (document) => {
+    if (await wasStopped()) return null;
     const plan = { ...parseOrThrow(document, file, null), blobs: loaded.blobs };
     const { response } = await publishPlan(client, { file, plan, key: null, operator, after }, io);
-    after = response.run;
     const source = bounded(swarmSource(client, response.run), io, (note) => warn(note, io));
     // A stop may have come while the step was being published.
-    if (await marker.wasStopped()) await source.stop();
+    if (await wasStopped()) await source.stop();
+    after = response.run;
     return source;
   });
 }

@@ -23,8 +23,6 @@ it("a search pauses as a scheduled run, which names the step before it", async (
   ]);
 });
 
-it("a search on agents of 0.7 publishes no step once its waiting run is stopped", async (t) => {
-  assert.deepEqual(await search(t, { protocolLevel: 6, listed: { state: "stopped" } }), [
-    [{ minAgents: 100_000 }, undefined],
-  ]);
+it("a search publishes no further step once its last one is listed as stopped", async (t) => {
+  assert.equal((await search(t, { listed: { state: "stopped" } })).length, 1);
 });
