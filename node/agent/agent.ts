@@ -226,12 +226,14 @@ export class Agent {
 
   #createPendingLoad({ name, planAtStart }: CheckedConfig): PendingLoad {
     const { machine } = this.#shell;
-    const peers = () =>
+    const others = () =>
       machine
         .memberShares()
-        .filter(({ member, state }) => state !== "left" && member.id !== this.member)
-        .map(({ member }) => ({ ...member, name: member.name || member.id, level: machine.levelOf(member.id) }));
-    return new PendingLoad({ agent: this, name, planAtStart, network: this.#network.stops, peers });
+        .filter(({ member }) => member.id !== this.member)
+        .map(({ member }) => ({ id: member.id, name: member.name || member.id, level: machine.levelOf(member.id) }));
+    const hasLeft = (id: MemberId) => machine.members.get(id)?.state === "left";
+    const peer = (id: MemberId) => (this.#shell.isMember(id) && !hasLeft(id) ? machine.members.get(id) : undefined);
+    return new PendingLoad({ agent: this, name, planAtStart, network: this.#network.stops, others, peer, hasLeft });
   }
 
   /**
@@ -540,9 +542,9 @@ export class Agent {
     return { ...ofRuns, stopped: both("stopped"), unreached: both("unreached") };
   }
 
-  /** True once a stop of all runs has reached this agent. */
-  get wasAllStopped(): boolean {
-    return this.#pending.wasStopped;
+  /** The last stop of all runs that came while the plan of `--publish` had no run. */
+  get stopOfOwnPlan(): StopOptions | undefined {
+    return this.#pending.stopOfOwnPlan;
   }
 
   /**

@@ -1,130 +1,128 @@
 // Extends a stop of all runs to the load that has no run yet: the next step of a search, and the plan of `agent --publish`.
 // No record of the swarm describes such load, so the agent that gets the stop passes it to every member.
 
-import { setTimeout as sleep } from "node:timers/promises";
 import * as v from "valibot";
 import { PENDING_LOAD_LEVEL } from "../core/view/levels.ts";
 import type { CallNetwork, Reachable } from "../mesh/network.ts";
+import { CallTree } from "./call-tree.ts";
 import { readPlan } from "./read-plan.ts";
-import { idAtStart, stopBeforeStart, type Stopper } from "./stop-at-start.ts";
+import { idAtStart, stopBeforeStart, stopIfActive, type Stopper } from "./stop-at-start.ts";
 import type { StopOptions, Stopped } from "./stop.ts";
 
-/** A member has this long to confirm. A higher value would delay `stop` while one is silent. */
-const CONFIRM_MS = 2500;
+/** The members have this long to confirm. A higher value would delay `stop` while one is silent. */
+const MIN_CONFIRM_MS = 2500;
+/** A large swarm needs further hops. With a lower value, `stop` would name healthy members there. */
+const CONFIRM_PER_MEMBER_MS = 15;
+/** With `RECORD_MS`, this must stay below the 60 s for which a command waits. */
+const MAX_CONFIRM_MS = 10_000;
 /** Recording a stop publishes the plan, which starts load threads and copies files. A lower value would fail on a busy machine. */
 const RECORD_MS = 20_000;
-const RETRY_MS = 200;
-/** A call may need a new connection, and more handshakes at once would delay this agent's heartbeats. */
-const MAX_CALLS = 32;
 
-/** With `records`, the member turns its own plan into a stopped run. */
-const REQUEST = v.object({ by: v.optional(v.string()), isGraceful: v.optional(v.boolean()), records: v.boolean() });
+const REQUEST = v.object({
+  options: v.object({ by: v.optional(v.string()), isGraceful: v.optional(v.boolean(), false) }),
+  /** The runs that the first agent knew, and stops by itself. A request that arrives late thus ends no later search. */
+  runs: v.array(v.string()),
+  /** If true, the member turns its own plan into a stopped run. */
+  records: v.boolean(),
+});
 /** `unrecorded` is the id of the member's own plan, if later members could not learn that it has been stopped. */
 const RESPONSE = v.object({ stopped: v.array(v.string()), unrecorded: v.nullable(v.string()) });
-type Request = v.InferOutput<typeof REQUEST>;
 type Response = v.InferOutput<typeof RESPONSE>;
 
-interface Peer extends Reachable {
+interface Member {
+  readonly id: string;
   readonly name: string;
   readonly level: number;
 }
 
 export interface PendingLoadOptions {
-  readonly agent: Stopper & { slowdown(): number };
+  readonly agent: Stopper & { readonly member: string; slowdown(): number };
   readonly name: string;
   readonly planAtStart: string | null;
   readonly network: CallNetwork;
-  /** Returns the other members, without those that are leaving. */
-  peers(): readonly Peer[];
+  /** Returns the other members. */
+  others(): readonly Member[];
+  /** Returns undefined for an agent that is no member, or is leaving. */
+  peer(id: string): Reachable | undefined;
+  hasLeft(id: string): boolean;
 }
 
 export class PendingLoad {
+  /** The last stop of all runs that came while this agent's own plan had no run. */
+  stopOfOwnPlan: StopOptions | undefined;
+  #lastStop: StopOptions = {};
   readonly #options: PendingLoadOptions;
-  /** The last stop of all runs, with the runs that this agent knew then. */
-  #last: { readonly options: StopOptions; readonly runs: ReadonlySet<string> } | null = null;
-  /** The runs that were published here to follow another. A stop on another agent may come before their records do. */
-  #successors = new Set<string>();
+  readonly #calls: CallTree<Response>;
+  /** The runs that existed at a stop of all runs, and that no run may follow. */
+  #beforeStop = new Set<string>();
+  /** Maps a run that was published here to the one that it follows. A stop on another agent may come before its record does. */
+  readonly #previous = new Map<string, string>();
 
   constructor(options: PendingLoadOptions) {
     this.#options = options;
-  }
-
-  get wasStopped(): boolean {
-    return this.#last !== null;
+    this.#calls = new CallTree({ ...options, response: RESPONSE });
   }
 
   serve(): Promise<void> {
-    return this.#options.network.serve(async (bytes) =>
-      Buffer.from(JSON.stringify(await this.#stopHere(v.parse(REQUEST, JSON.parse(String(bytes)))))),
-    );
+    return this.#calls.serve((request) => this.#stopHere(request));
   }
 
   /** Stops a new run before it begins, if all runs have been stopped since the one that it follows was published. */
   async follow(previous: string, run: string): Promise<void> {
-    this.#successors = new Set([...this.#waitingSuccessors(), run]);
-    if (this.#last?.runs.has(previous)) await this.#options.agent.stop(run, this.#last.options);
+    const known = this.#knownRuns();
+    for (const each of this.#previous.keys()) if (!known.has(each)) this.#previous.delete(each);
+    this.#previous.set(run, previous);
+    if (this.#beforeStop.has(previous)) await this.#options.agent.stop(run, this.#lastStop);
   }
 
   async stop(options: StopOptions): Promise<Pick<Stopped, "stopped" | "unreached">> {
-    const stopped: string[] = [];
-    const unreached: string[] = [];
+    const { agent, name, others, hasLeft } = this.#options;
+    const asked = others().filter(({ level }) => level >= PENDING_LOAD_LEVEL);
+    const ids = asked.map(({ id }) => id);
+    const request = { options, runs: [...this.#knownRuns()], records: false };
+    const neededMs = Math.max(MIN_CONFIRM_MS, CONFIRM_PER_MEMBER_MS * ids.length) * agent.slowdown();
+    const confirmed = await this.#ask([agent.member, ...ids], request, Math.min(MAX_CONFIRM_MS, neededMs));
     // One member records each plan, so that 200 agents do not all send it to the swarm.
-    const recorded = new Set<string>();
-    const stopAt = async (name: string, ask: (request: Request) => Promise<Response | null>): Promise<void> => {
-      const first = await ask({ ...options, records: false });
-      if (first === null) return void unreached.push(name);
-      stopped.push(...first.stopped);
-      if (first.unrecorded === null || recorded.has(first.unrecorded)) return;
-      recorded.add(first.unrecorded);
-      const second = await ask({ ...options, records: true });
-      stopped.push(...(second?.stopped ?? []));
-      if (second?.unrecorded !== null) unreached.push(name);
+    const recorders = new Map<string, string>();
+    for (const [id, { unrecorded }] of confirmed) if (unrecorded !== null) recorders.set(unrecorded, id);
+    const recorded = await this.#ask([...recorders.values()], { ...request, records: true }, RECORD_MS);
+    const failed = new Set(recorders.values().filter((id) => recorded.get(id)?.unrecorded !== null));
+    // A member that the swarm has given up meanwhile is named too, because it may only be paused.
+    const unreached = [{ id: agent.member, name }, ...asked].filter(
+      ({ id }) => failed.has(id) || (!confirmed.has(id) && !hasLeft(id)),
+    );
+    return {
+      stopped: [...confirmed.values(), ...recorded.values()].flatMap(({ stopped }) => stopped),
+      unreached: unreached.map((member) => member.name),
     };
-    const peers = this.#options
-      .peers()
-      .filter(({ level }) => level >= PENDING_LOAD_LEVEL)
-      .values();
-    const callPeers = async (): Promise<void> => {
-      for (const peer of peers) await stopAt(peer.name, (request) => this.#ask(peer, request));
-    };
-    const own = stopAt(this.#options.name, (request) => this.#stopHere(request));
-    await Promise.all([own, ...Array.from({ length: MAX_CALLS }, callPeers)]);
-    return { stopped, unreached };
   }
 
-  /** Resolves to null if the peer stays a member and does not respond. */
-  async #ask(peer: Peer, request: Request): Promise<Response | null> {
-    const { agent, network, peers } = this.#options;
-    const untilMs = performance.now() + (request.records ? RECORD_MS : CONFIRM_MS) * agent.slowdown();
-    while (peers().some(({ id }) => id === peer.id)) {
-      const leftMs = untilMs - performance.now();
-      if (leftMs <= 0) return null;
-      const call = network
-        .call(peer, Buffer.from(JSON.stringify(request)))
-        .then((bytes) => v.parse(RESPONSE, JSON.parse(String(bytes))))
-        .catch(() => sleep(RETRY_MS, null));
-      const response = await Promise.race([call, sleep(leftMs, null, { ref: false })]);
-      if (response !== null) return response;
-    }
-    return { stopped: [], unrecorded: null };
+  async #ask(ids: readonly string[], request: unknown, timeoutMs: number): Promise<Map<string, Response>> {
+    const { member } = this.#options.agent;
+    const others = ids.filter((id) => id !== member);
+    const [own, responses] = await Promise.all([
+      ids.includes(member) ? this.#stopHere(request) : null,
+      this.#calls.ask(others, request, timeoutMs),
+    ]);
+    return own === null ? responses : responses.set(member, own);
   }
 
-  async #stopHere({ records, by, isGraceful = false }: Request): Promise<Response> {
+  async #stopHere(request: unknown): Promise<Response> {
+    const { options, runs, records } = v.parse(REQUEST, request);
     const { agent, planAtStart } = this.#options;
-    const options = { by, isGraceful };
-    this.#last = { options, runs: new Set(agent.runs().map(({ run }) => run)) };
-    const stopped = this.#waitingSuccessors();
-    await Promise.all(stopped.map((run) => agent.stop(run, options)));
+    this.#lastStop = options;
+    this.#beforeStop = this.#beforeStop.intersection(this.#knownRuns()).union(new Set(runs));
+    const missed = [...this.#previous].filter(([run, previous]) => runs.includes(previous) && !runs.includes(run));
+    const stopped = (await Promise.all(missed.map(([run]) => stopIfActive(agent, run, options)))).flat();
     const own = planAtStart === null ? null : await readPlan(planAtStart);
-    if (!own?.ok) return { stopped, unrecorded: null };
+    if (!own?.ok || runs.includes(idAtStart(own))) return { stopped, unrecorded: null };
+    this.stopOfOwnPlan = options;
     const id = idAtStart(own);
-    const isKnown = agent.runs().some(({ run }) => run === id);
-    const early = records || isKnown ? await stopBeforeStart(agent, own, options) : null;
+    const early = records || this.#knownRuns().has(id) ? await stopBeforeStart(agent, own, options) : null;
     return { stopped: [...stopped, ...(early ?? [])], unrecorded: early === null ? id : null };
   }
 
-  #waitingSuccessors(): string[] {
-    const runs = this.#options.agent.runs();
-    return runs.flatMap(({ run, state }) => (state === "scheduled" && this.#successors.has(run) ? run : []));
+  #knownRuns(): Set<string> {
+    return new Set(this.#options.agent.runs().map(({ run }) => run));
   }
 }

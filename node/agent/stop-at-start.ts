@@ -32,6 +32,12 @@ export async function wasStopped(agent: Stopper, own: PlanAtStart): Promise<bool
   return states.includes("stopped") || (isForever(durationMs(own.plan)) && states.includes("finished"));
 }
 
+/** A second stop of a run would query the whole swarm again, and could interrupt what a graceful one lets finish. */
+export async function stopIfActive(agent: Stopper, id: string, options?: StopOptions): Promise<readonly string[]> {
+  const state = agent.runs().find(({ run }) => run === id)?.state;
+  return state === "scheduled" || state === "running" ? (await agent.stop(id, options)).stopped : [];
+}
+
 /**
  * Publishes and stops a plan that still waits for its agents, because only a run can tell later members of the stop.
  * Resolves to the runs that it has stopped, or to null if the swarm takes no run now, so that the stop is not recorded.
@@ -42,8 +48,7 @@ export async function stopBeforeStart(
   options: StopOptions,
 ): Promise<readonly string[] | null> {
   const id = idAtStart(own);
-  const known = agent.runs().find(({ run }) => run === id);
-  if (known !== undefined) return known.state === "scheduled" ? (await agent.stop(id, options)).stopped : [];
+  if (agent.runs().some(({ run }) => run === id)) return stopIfActive(agent, id, options);
   if (await wasStopped(agent, own)) return [];
   try {
     const published = await agent.publish(own.document, keyAtStart(own.document));

@@ -6,6 +6,7 @@ import { PendingLoad } from "../../node/agent/pending-load.ts";
 import { idAtStart } from "../../node/agent/stop-at-start.ts";
 import { parsePlan } from "../../node/plan/parse.ts";
 import "../../node/tools/table.ts";
+import { until } from "../support/until.ts";
 
 const hits = { executor: "shared-iterations", vus: 1, iterations: 1, flow: [{ get: "/" }] };
 const OWN = parsePlan(JSON.stringify({ name: "p", target: "http://127.0.0.1:9", scenarios: { hits } }));
@@ -14,10 +15,14 @@ const OWN = parsePlan(JSON.stringify({ name: "p", target: "http://127.0.0.1:9", 
 function swarmOf(...plans) {
   const members = plans.map((planAtStart, id) => {
     const states = new Map([["first", "aborted"]]);
-    const member = { id, name: `agent-${id}`, level: 7, states, slowdown: 10 };
+    const member = { id: String(id), name: `agent-${id}`, level: 7, called: new Set(), states, slowdown: 10 };
     const agent = {
+      member: member.id,
       slowdown: () => member.slowdown,
-      runs: () => Array.from(states, ([run, state]) => ({ run, state })),
+      runs() {
+        member.wasAsked = true;
+        return Array.from(states, ([run, state]) => ({ run, state }));
+      },
       storedStates: async () => [],
       publish: async () => ({ ok: true }),
       async stop(run) {
@@ -25,9 +30,21 @@ function swarmOf(...plans) {
         return { stopped: [run] };
       },
     };
-    const network = { serve: (respond) => (member.respond = respond), call: (to, bytes) => to.respond(bytes) };
-    const peers = () => members.filter((each) => each !== member);
-    member.pending = new PendingLoad({ agent, name: member.name, planAtStart, network, peers });
+    const network = {
+      serve: (respond) => (member.respond = respond),
+      call: (to, bytes) => member.called.add(to) && to.respond(bytes),
+    };
+    const peer = (wanted) => (members[wanted].isLost ? undefined : members[wanted]);
+    const others = () => members.filter((each) => each !== member);
+    member.pending = new PendingLoad({
+      agent,
+      name: member.name,
+      planAtStart,
+      network,
+      others,
+      peer,
+      hasLeft: () => false,
+    });
     void member.pending.serve();
     return member;
   });
@@ -51,7 +68,7 @@ it("a stop ends the next step on another agent, whichever comes first, but no la
 it("a stop through an agent without --publish reaches all that have it, and one records it", async () => {
   const members = swarmOf(null, OWN.document, OWN.document);
   assert.deepEqual(await members[0].pending.stop({}), { stopped: [idAtStart(OWN)], unreached: [] });
-  assert.ok(members.every(({ pending }) => pending.wasStopped));
+  assert.ok(members.slice(1).every(({ pending }) => pending.stopOfOwnPlan));
 });
 
 it("a stop names a member that does not confirm it, unless that is too old to be asked", async () => {
@@ -60,4 +77,34 @@ it("a stop names a member that does not confirm it, unless that is too old to be
   others[0].level = 6;
   for (const other of others) other.respond = async () => Buffer.from("{}");
   assert.deepEqual((await asked.pending.stop({})).unreached, ["agent-2"]);
+});
+
+it("a stop that reaches a member late ends no search that began after it", async () => {
+  const [asked, late] = swarmOf(null, null);
+  const { respond } = late;
+  late.respond = async (bytes) => {
+    late.states.set("new", "finished").set("next", "scheduled");
+    await late.pending.follow("new", "next");
+    return respond(bytes);
+  };
+  assert.deepEqual(await asked.pending.stop({}), { stopped: [], unreached: [] });
+});
+
+it("a stop reaches 600 members, and no agent connects to most of them", async () => {
+  const members = swarmOf(...Array(600).fill(null));
+  assert.deepEqual((await members[0].pending.stop({})).unreached, []);
+  assert.ok(members.every(({ wasAsked, called }) => wasAsked && called.size < 300));
+});
+
+it("a stop gets past members that do not forward it, and names one that is lost without a response", async () => {
+  const members = swarmOf(...Array(80).fill(null));
+  const [asked, silent, failing] = members;
+  const { respond } = failing;
+  failing.respond = (bytes) => (failing.wasAsked ? Promise.reject(new Error("reset")) : respond(bytes));
+  silent.respond = async () => {
+    await until("all others", () => members.every((each) => each === silent || each.wasAsked));
+    silent.isLost = true;
+    throw new Error("reset");
+  };
+  assert.deepEqual((await asked.pending.stop({})).unreached, [silent.name]);
 });

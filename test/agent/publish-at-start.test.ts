@@ -128,7 +128,7 @@ describe("a plan given with --publish", () => {
       const stopped = [];
       agent.log.warn = () => {};
       agent.storedStates = async () => [state];
-      agent.runs = () => [{ run: idAtStart(own) }];
+      agent.runs = () => [{ run: idAtStart(own), state: "running" }];
       agent.stop = (run) => stopped.push(run);
       await publishAtStart(agent, own, new AbortController().signal);
       assert.deepEqual([published.length, stopped], isRepeated ? [1, []] : [0, [idAtStart(own)]]);
@@ -137,9 +137,34 @@ describe("a plan given with --publish", () => {
   it("is not published after a stop that the swarm could not record", async () => {
     const own = planOf(2);
     const { agent, published } = agentThatSees([["me", "you"]]);
-    Object.assign(agent, { wasAllStopped: true, log: { warn() {} }, runs: () => [{ run: idAtStart(own) }], stop() {} });
+    Object.assign(agent, { stopOfOwnPlan: {}, log: { warn() {} }, runs: () => [{ run: idAtStart(own) }], stop() {} });
     await publishAtStart(agent, own, new AbortController().signal);
     assert.deepEqual(published, []);
+  });
+
+  it("is not interrupted after a graceful stop, whether or not the run's record has that stop yet", async () => {
+    const own = planOf(2);
+    const { agent } = agentThatSees([["her", "me"]]);
+    const stops = [];
+    Object.assign(agent, {
+      stopOfOwnPlan: { isGraceful: true },
+      log: { warn() {} },
+      stop: (_, how) => stops.push(how),
+    });
+    for (const state of ["running", "stopped"]) {
+      agent.runs = () => [{ run: idAtStart(own), state }];
+      await publishAtStart(agent, own, new AbortController().signal);
+    }
+    assert.deepEqual(stops, [{ isGraceful: true }]);
+  });
+
+  it("is stopped if a stop comes while it is being published", async () => {
+    const { agent, published } = agentThatSees([["me", "you"]]);
+    const stopped = [];
+    Object.defineProperty(agent, "stopOfOwnPlan", { get: () => (published.length > 0 ? {} : undefined) });
+    Object.assign(agent, { runs: () => [{ run: "p-1", state: "scheduled" }], stop: (run) => stopped.push(run) });
+    await publishAtStart(agent, planOf(2), new AbortController().signal);
+    assert.deepEqual(stopped, ["p-1"]);
   });
 
   it("becomes a stopped run if a stop comes while it waits for agents", async () => {
