@@ -66,7 +66,9 @@ export async function convertOpenApi(
   if (marked > 0)
     notes.push(`${marked} of ${flow.steps.length} steps need a value that it does not give, and a comment marks each`);
   if (skipped > 0)
-    notes.push(`the plan skips ${skipped} of them until its env or -e gives ${firstNames([...awaited], MAX_LISTED)}`);
+    notes.push(
+      `the plan skips ${skipped} of its steps until its env or -e gives ${firstNames([...awaited], MAX_LISTED)}`,
+    );
   const name = plainName(String(mapOrEmpty(description["info"])["title"] ?? ""), "api");
   const plan = {
     name,

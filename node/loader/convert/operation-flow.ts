@@ -59,14 +59,20 @@ export class Flow {
         if (!this.#add(post)) continue;
         waiting.delete(post);
         const list = lists.get(shapeOf(post));
-        // The list goes before the creation, so that it shows what was there.
-        if (list !== undefined && waiting.delete(list)) this.#add(list, this.steps.length - 1);
+        if (list !== undefined && waiting.delete(list)) this.#addBeforeCreation(list);
       }
     }
     const shapes = [...this.#creations.keys()].map((shape) => `${shape}/{}`);
     const deletes = take("delete").sort((a, b) => shapes.indexOf(shapeOf(b)) - shapes.indexOf(shapeOf(a)));
     const others = [...waiting].filter(({ method }) => method !== "post" && method !== "delete");
     for (const operation of [...others, ...deletes]) this.#add(operation);
+  }
+
+  /** The list shows what was there before the last step, so that step is skipped whenever the list lacks a value. */
+  #addBeforeCreation(list: Operation): void {
+    const creation = this.steps.at(-1)!;
+    if (!this.#add(list, this.steps.length - 1)) return;
+    for (const [key, value] of this.steps.at(-2)!.writer.env) creation.writer.env.getOrInsert(key, value);
   }
 
   #add(operation: Operation, at = this.steps.length): boolean {

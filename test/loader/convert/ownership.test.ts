@@ -112,6 +112,13 @@ it("a read waits for an id that no step gives, unless the plan would then send n
   assert.deepEqual((await convert(unknown)).plan.env, { owner: "string" });
 });
 
+it("a creation is skipped with its list, without which an existing object could count as new", async () => {
+  const get = { ...LIST, parameters: [{ name: "shopId", in: "query", required: true }] };
+  const { plan } = await convert({ ...pets(), "/pets": { get, post: post() }, "/health": { get: {} } });
+  const [first] = plan.scenarios.api.flow;
+  assert.deepEqual([first.if, first.flow.map(({ name }) => name)], ["env.shop_id != ''", ["GET /pets", "POST /pets"]]);
+});
+
 it("an object that a POST returns is deleted only if the status and the list say that it is new", async (t) => {
   const answers = { new: [201, 9], listed: [201, 5], found: [200, 9], refused: [409, 9], empty: [201, ""] };
   const got = [];
