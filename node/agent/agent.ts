@@ -136,7 +136,7 @@ export class Agent {
   readonly #shell: Shell;
   readonly #network: Network;
   readonly #engine: LoadEngine;
-  readonly #clock: SwarmClock;
+  readonly #clock = new SwarmClock();
   readonly #guard: TargetGuard;
   readonly #config: CheckedConfig;
   readonly #stateFile: StateFile | null;
@@ -168,7 +168,6 @@ export class Agent {
     this.#operators = operators;
     this.#startLeadMs = config.listen === null ? SOLO_START_LEAD_MS : START_LEAD_MS;
     this.#network = network;
-    this.#clock = new SwarmClock();
     this.#guard = new TargetGuard(config.guard);
     const [quorumWarning, refusalWarning] = [new QuorumWarning(log, this.#clock), new RefusalWarning(log)];
     this.#engine = new LoadEngine({
