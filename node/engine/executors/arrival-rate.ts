@@ -64,6 +64,8 @@ export class ArrivalRateLoad implements ScenarioLoad {
   /** The scenario's limit on VUs, and this thread's part of it unless `#vus` itself limits them. */
   #maxVUs = Number.POSITIVE_INFINITY;
   #slots = Number.POSITIVE_INFINITY;
+  /** The agent's part of a stage's limit. Iterations of earlier stages count against it, whichever thread runs them. */
+  #agentSlots = Number.POSITIVE_INFINITY;
   /** A thread without load has only VUs that belong to others by now, so it must be passed no arrivals. */
   #hasLoad = true;
   /** The next swarm time at which those must be updated, as the stage or this thread's share changes. */
@@ -122,12 +124,14 @@ export class ArrivalRateLoad implements ScenarioLoad {
     const { openUntilMs, oldest } = this.#late;
     // A slot stays due while no VU is free, which must not keep the thread from sleeping.
     const retryMs = this.#nowMs + (oldest && !this.#hasVuFor(oldest.k) ? TIMER_ERROR_MS : 0);
-    // `turn` must also run when this thread's part of the load changes, to close connections that move elsewhere.
+    // `turn` must also run when this thread's part of the load changes, to close connections that move elsewhere,
+    // and when a stage begins, to show the other threads its free VUs.
+    const hasStages = this.#options.executor.hasStageTurns === true && this.#nowMs < this.#endMs;
     return Math.min(
       this.#nextDueMs(),
       this.#nowMs < openUntilMs ? openUntilMs : Number.POSITIVE_INFINITY,
       oldest ? Math.min(Math.max(retryMs, this.#late.nextAtMs(this.#nowMs)), this.#nowMs + BACKLOG_TICK_MS) : Infinity,
-      this.#vus.bindsArrivals ? this.#stripeUntilMs : Number.POSITIVE_INFINITY,
+      this.#vus.bindsArrivals || hasStages ? this.#stripeUntilMs : Number.POSITIVE_INFINITY,
     );
   }
 
@@ -236,11 +240,10 @@ export class ArrivalRateLoad implements ScenarioLoad {
   }
 
   #vuStateFor({ k, atMs }: Arrival, nowMs: number): VuState {
-    const { inFlight, executor } = this.#options;
+    const { executor } = this.#options;
     if (this.#ownVus() === 0) return "none";
     if (this.#hasVuFor(k)) return "free";
-    if (inFlight.size < this.#slots && this.#vus.take(k) === "elsewhere")
-      return this.#areVusTooFew(atMs) ? "busy" : "delayed";
+    if (this.#hasSlot() && this.#vus.take(k) === "elsewhere") return this.#areVusTooFew(atMs) ? "busy" : "delayed";
     const delayMs = this.#demand!.delayMs(executor.connections === undefined ? null : k % executor.connections);
     // If the VUs are too few, each arrival that waits would delay the next, for as long as the test lasts.
     const maxWaitMs = this.#areVusTooFew(atMs) ? Math.min(delayMs, TIMER_ERROR_MS) : delayMs;
@@ -248,14 +251,20 @@ export class ArrivalRateLoad implements ScenarioLoad {
   }
 
   #hasVuFor(k: number): boolean {
-    return this.#options.inFlight.size < this.#slots && this.#vus.isFreeFor(k);
+    return this.#hasSlot() && this.#vus.isFreeFor(k);
+  }
+
+  #hasSlot(): boolean {
+    const { inFlight, free } = this.#options;
+    return inFlight.size < this.#slots && (this.#agentSlots === Infinity || (free?.busy() ?? 0) < this.#agentSlots);
   }
 
   #areVusTooFew(atMs: number, busySinceMs = Number.POSITIVE_INFINITY): boolean {
     const { inFlight, span } = this.#options;
     const demand = this.#demand;
     if (demand === null) return false;
-    const areAllBusy = inFlight.size >= Math.max(1, this.#ownVus()) && !demand.wasFreeAfter(busySinceMs - span.startMs);
+    const isFull = inFlight.size >= Math.max(1, this.#ownVus()) || !this.#hasSlot();
+    const areAllBusy = isFull && !demand.wasFreeAfter(busySinceMs - span.startMs);
     return demand.areVusTooFew(this.#nowMs - span.startMs, this.#roundMsAt(atMs), areAllBusy);
   }
 
@@ -368,7 +377,8 @@ export class ArrivalRateLoad implements ScenarioLoad {
   }
 
   #showFree(): void {
-    this.#options.free?.set(this.#hasLoad ? this.#ownVus() - this.#options.inFlight.size : 0);
+    const { free, inFlight } = this.#options;
+    free?.set(this.#hasLoad ? this.#ownVus() - inFlight.size : 0, inFlight.size);
   }
 
   /** True if the thread has yet to follow a change of its stripe. */
@@ -435,7 +445,9 @@ export class ArrivalRateLoad implements ScenarioLoad {
     this.#slots = isUnbounded ? Number.POSITIVE_INFINITY : Math.max(1, ownedBelow(stripe, maxVUs));
     this.#maxVUs = executor.connections ?? maxVUs;
     this.#hasLoad = stripe.width > 0;
-    const stageTurns = executor.hasStageTurns && maxVUs < Infinity ? { vus: maxVUs, groups: maxVUs } : turns;
+    const hasStageLimit = executor.hasStageTurns === true && maxVUs < Infinity;
+    this.#agentSlots = hasStageLimit ? Math.max(1, ownedBelow(stripe.within ?? stripe, maxVUs)) : Infinity;
+    const stageTurns = hasStageLimit ? { vus: maxVUs, groups: maxVUs } : turns;
     this.#vus.follow(stripe, () => inFlight.vus(), stageTurns);
     this.#overflow.follow(stripe, maxVUs, stageTurns);
     this.#showFree();

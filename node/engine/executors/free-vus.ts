@@ -4,6 +4,7 @@
 const WORDS = 16;
 const FREE = 0;
 const ENDED = 1;
+const BUSY = 2;
 
 export function allocateFreeVus(scenarios: number, threads: number): SharedArrayBuffer[] {
   return Array.from({ length: scenarios }, () => new SharedArrayBuffer(4 * WORDS * threads));
@@ -19,8 +20,16 @@ export class FreeVus {
     this.#own = WORDS * thread;
   }
 
-  set(free: number): void {
+  set(free: number, busy = 0): void {
     this.#words[this.#own + FREE] = free;
+    this.#words[this.#own + BUSY] = busy;
+  }
+
+  /** Returns the number of iterations that all threads have in flight. */
+  busy(): number {
+    let busy = 0;
+    for (let at = BUSY; at < this.#words.length; at += WORDS) busy += Atomics.load(this.#words, at);
+    return busy;
   }
 
   /** Returns the other thread that has the most free VUs, and counts one of them as taken. Returns -1 if none has any. */

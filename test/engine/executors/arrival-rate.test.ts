@@ -153,6 +153,39 @@ test("many workers together keep to the maxVUs of each stage, and pass on what f
   assert.deepEqual([started, places], [[1, 3, 13], new Set([0, 1, 2])]);
 });
 
+/** Returns the two threads of an agent, for stages of one second with these limits. The first thread has VU 0. */
+function threadsWithStages(limits) {
+  const stageVUs = limits.map((maxVUs, i) => ({ untilMs: 1_000 * (i + 1), maxVUs }));
+  const executor = { ...rate(2, 2, 1_000 * limits.length, null), stageVUs, hasStageTurns: true };
+  const [memory] = allocateFreeVus(1, 2);
+  return cut([1, 1]).map((stripe, i) => {
+    const thread = setUp(executor, { stripe: { ...stripe, within: ALL } }, { free: new FreeVus(memory, i) });
+    Object.defineProperty(thread.inFlight, "size", { get: () => thread.vus.length });
+    const end = (atMs) => thread.ends.pop()({ vu: thread.vus.pop() }, START + atMs);
+    return { ...thread, end, turn: (atMs) => thread.load.turn(START + atMs, 64, UNBOUNDED) };
+  });
+}
+
+test("an iteration of an earlier stage counts against a lower maxVUs in the agent's other threads", () => {
+  const [first, second] = threadsWithStages([2, 1]);
+  first.turn(0);
+  first.end(100);
+  second.turn(500);
+  first.turn(1_000);
+  second.turn(1_000);
+  second.end(1_200);
+  first.turn(1_500);
+  assert.deepEqual([first.ks, second.ks, first.drops()], [[0, 3], [1], { max_vus: 1 }]);
+});
+
+test("a thread wakes when a stage begins, so that it offers its new VUs before its first arrival", () => {
+  const [, second] = threadsWithStages([1, 2]);
+  second.turn(0);
+  assert.equal(second.load.nextAtMs(), START + 1_000);
+  for (const atMs of [1_000, 1_500, 2_000]) second.turn(atMs);
+  assert.equal(second.load.nextAtMs(), Infinity);
+});
+
 test("the workers of a swarm use distinct VU numbers, which together are the numbers below maxVUs", () => {
   const executor = rate(1_000, 1_000, 1_000, 20) as ArrivalRateExecutor;
   const workers = cut([1, 1, 2]).map((stripe) => setUp(executor, { stripe }));
