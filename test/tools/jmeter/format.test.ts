@@ -66,3 +66,8 @@ it("groups get places of their own, unless they may need the same JVM", () => {
   const settings = [{}, { serial: true }, { sharesValues: true }, { acceptsLocal: true }, { args: [WRITES_FILES] }];
   assert.deepEqual(settings.map(secondPlaceOf), [4, 0, 0, 0, 0]);
 });
+
+it("groups that may compete for the same rows or numbers share their places", () => {
+  const sharesPlaces = (counts) => parsed(counts.map((sequences) => group({ sequences }))).plan.sharesPlaces;
+  assert.deepEqual([sharesPlaces([1, 1]), sharesPlaces([2, 0])], [true, false]);
+});

@@ -85,11 +85,14 @@ function read(document: Readonly<Record<string, unknown>>, problems: Problem[]):
   const isOpenEnded = layout.groups.some(
     ({ loops, endsEarly }, i) => loops === undefined && (endsEarly || starts[i] === null),
   );
+  // A value reaches other agents only after a moment, and a lock or a file does not reach them during the load.
+  const sharesState = jmeter.sharesValues || jmeter.acceptsLocal || jmeter.args.includes(WRITES_FILES);
+  // A fast group takes the rows and numbers that a slow one leaves, but only in the same JVM (Sequence.java).
+  const mayCompete = layout.groups.filter(({ sequences }) => sequences > 0).length > 1;
   return {
     jmeter,
     scenarios: scenariosOf(layout),
-    // A value reaches other agents only after a moment, and a lock or a file does not reach them during the load.
-    sharesPlaces: layout.serial || jmeter.sharesValues || jmeter.acceptsLocal || jmeter.args.includes(WRITES_FILES),
+    sharesPlaces: layout.serial || sharesState || mayCompete,
     hasMessages: true,
     hasLiveVus: isOpenEnded,
     mayEndEarly: isOpenEnded,
