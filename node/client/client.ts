@@ -31,6 +31,7 @@ export interface PublishResponse {
   readonly acceptedBy: string;
   /** This is false if the run existed before the request. */
   readonly created: boolean;
+  readonly warnings?: readonly PlanDiagnostic[];
 }
 
 export interface MembersResponse {

@@ -54,12 +54,12 @@ export async function publishPlan(client: FailoverClient, given: Publication, io
   if (loadThreads > 0) warnAboutVus(given.plan.plan, loadThreads, io);
   const plan = withAuthorities(given.plan, io.env);
   try {
-    return await send(client, caller, { ...given, plan });
+    return await send(client, caller, { ...given, plan }, io);
   } catch (error) {
     if (plan === given.plan || !(error instanceof PlanError)) throw error;
   }
   // The authorities change the plan's hash, by which agents know their own script and the plan of an idempotency key.
-  const published = await send(client, caller, given);
+  const published = await send(client, caller, given, io);
   warn("the swarm takes this test only without the certificate authorities that this machine has added", io);
   return published;
 }
@@ -74,7 +74,7 @@ async function callEvenIfSlow(client: FailoverClient, request: Call): ReturnType
   }
 }
 
-async function send(client: FailoverClient, caller: Caller, publication: Publication): Promise<Published> {
+async function send(client: FailoverClient, caller: Caller, publication: Publication, io: Io): Promise<Published> {
   const { plan, key } = publication;
   const operator = publication.operator ?? (await client.operatorKey());
   await upload(caller, plan.blobs);
@@ -90,6 +90,8 @@ async function send(client: FailoverClient, caller: Caller, publication: Publica
     const message = `the server at ${client.current} is not an agent`;
     throw new LoadswarmError("UNREACHABLE", message, "Give the URL of an agent with --to URL.");
   }
+  // The command has found the other warnings by itself.
+  for (const { path, message } of response.warnings ?? []) if (path === "zones") warn(message, io);
   const isOurs = response.created === true;
   const known = isOurs ? undefined : runsBefore?.find(({ run }) => run === response.run);
   const hasLostRace = response.created === false && client.failures === failuresBefore;

@@ -7,8 +7,9 @@ import { isJoinKey } from "../../../node/common/join-key.ts";
 import { plan } from "../../core/support.ts";
 import { FakeIo } from "../fake-io.ts";
 
-async function publish({ key = null, created = true, runs = [], lostResponses = 0, blobs = new Map() }) {
+async function publish({ key = null, created = true, runs = [], lostResponses = 0, blobs = new Map(), warnings = [] }) {
   let sent;
+  const io = new FakeIo();
   const client = {
     failures: 1,
     operatorKey: async () => null,
@@ -17,12 +18,12 @@ async function publish({ key = null, created = true, runs = [], lostResponses = 
       if (method !== "POST") return {};
       sent = headers["idempotency-key"];
       client.failures += lostResponses;
-      return { run: "r", created };
+      return { run: "r", created, warnings };
     },
   };
   const loaded = { plan: plan(1, 1), document: "{}", blobs };
-  const { joined } = await publishPlan(client, { file: "p.yml", plan: loaded, key, operator: null }, new FakeIo());
-  return { joined, sent };
+  const { joined } = await publishPlan(client, { file: "p.yml", plan: loaded, key, operator: null }, io);
+  return { joined, sent, stderr: io.stderr.text };
 }
 
 it("each command sends an idempotency key of its own, unless the user has given one", async () => {
@@ -45,3 +46,8 @@ for (const [name, swarm, joined] of [
   it(`a command ${joined ? "joins" : "owns"} a run that ${name}`, async () =>
     assert.equal((await publish(swarm)).joined, joined));
 }
+
+it("prints the swarm's warnings about zones, and not those that it has printed before", async () => {
+  const warnings = ["zones", "scenarios.a"].map((path) => ({ path, message: `about ${path}` }));
+  assert.equal((await publish({ warnings })).stderr, "warning: about zones\n");
+});
