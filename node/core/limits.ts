@@ -766,6 +766,11 @@ export const HANDOVER = {
    */
   earlyMs: 1000,
   /**
+   * After its share has ended, a leaving agent waits this long for its backup to acknowledge the last list. A lower value
+   * would lose iterations on a busy machine, and a higher one would leave too little of `DRAIN_MS` to hand them over.
+   */
+  lastAckMs: 2500,
+  /**
    * After a leaving agent has stopped, the others wait this long for its overdue iterations. A leave is announced 2 s
    * ahead, which is longer, so the others learn of it before their engines finish. A higher value would delay the run's
    * end.

@@ -86,7 +86,9 @@ export class Reservation {
   follow(nowMs: number): Range[] {
     if (this.#pair === null) return [];
     const { agreement } = this.#membership;
-    const removed = firstRemoved(this.#pair, agreement, nowMs);
+    // The backup may have dropped its list already. If this agent gave up those rounds too, nobody would run them.
+    const awaitsAck = this.#pending !== null && this.#membership.own().state === "left";
+    const removed = firstRemoved(this.#pair, agreement, nowMs - (awaitsAck ? HANDOVER.lastAckMs : 0));
     const sent = this.#sent();
     const hasExpired = sent.length > 0 && nowMs > sent.at(-1)!.untilMs + HANDOVER.voidAfterMs;
     if (removed === "neither" && !(hasExpired && agreement.isMember() && agreement.hasLease(nowMs))) return [];
@@ -97,7 +99,7 @@ export class Reservation {
     return removed === "primary" || removed === "unknown" ? sent.flatMap(({ ranges }) => [...ranges.values()]) : [];
   }
 
-  /** Resends the list of iterations until the backup peer acknowledges it. The peer does so only if it has the same `view`. */
+  /** Resends the list of iterations until the backup peer acknowledges it. The peer does so only once it knows `view`. */
   repeat(nowMs: number): void {
     const pending = this.#pending;
     if (pending === null || nowMs < pending.sentAtMs + HANDOVER.retryMs) return;

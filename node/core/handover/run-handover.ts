@@ -135,12 +135,13 @@ export class RunHandover {
       this.#blocks.received(ranges);
       return this.#send(from, { kind: "received", ...reply });
     }
-    const { agreement } = this.#membership;
-    const { view, lineage } = agreement;
-    if (message.view !== view.number || !view.has(from) || !agreement.isMember()) return;
+    const { agreement, self } = this.#membership;
+    const view = agreement.chain.at(message.view);
+    const pair = { primary: from, backup: self, lineage: agreement.lineage.id, view: message.view };
+    // The view that removes a leaving agent may overtake its last list, so a list counts until that view is in effect.
+    if (!view?.has(from) || !view.has(self) || firstRemoved(pair, agreement, nowMs) !== "neither") return;
     if (sequence < (this.#backups.get(from)?.message.sequence ?? 0)) return;
-    const backup = this.#membership.self;
-    this.#backups.set(from, { primary: from, backup, lineage: lineage.id, view: view.number, message });
+    this.#backups.set(from, { ...pair, message });
     this.#send(from, { kind: "stored", ...reply });
   }
 

@@ -241,6 +241,19 @@ describe("a primary", () => {
     assert.deepEqual(a.turn().sent(), [["b", range(0, 1, 2)]]);
   });
 
+  it("waits for a late acknowledgement when it leaves, and otherwise hands over only its reserved rounds", () => {
+    const [answered, unanswered] = [new Agent(), new Agent()];
+    for (const a of [answered, unanswered]) {
+      a.backUp(0).swarm.amend("a", { state: "left" });
+      a.turn().report({ released: [range(0, 1)] }, true);
+      a.swarm.adopt("a");
+      assert.deepEqual(a.turn(1000).sent(), []);
+    }
+    answered.hear("b", "stored", [], { sequence: 2 });
+    assert.deepEqual(answered.turn(1000).sent(), [["b", range(0, 1)]]);
+    assert.deepEqual(unanswered.turn(HANDOVER.lastAckMs).sent(), [["b", range(0, 1, 2)]]);
+  });
+
   it("also forfeits listed rounds that have already left the engine", () => {
     const a = new Agent().backUp(0).report({ released: [range(0, 1)] }, true);
     a.swarm.adopt("a");
@@ -292,10 +305,20 @@ describe("a backup", () => {
       assert.deepEqual([a.turn(afterMs).ordered("add"), a.sent()], [[], []]);
     });
 
-  it("stores a list only if both are members of the same view", () => {
+  it("drops the list of a leaving primary until its removal is in effect", () => {
+    const a = backup();
+    a.sent();
+    a.swarm.adopt("b", "", NOW + 2000);
+    assert.deepEqual(a.hear("b", "backup", [], { sequence: 3 }).sent("stored"), [["b"]]);
+    assert.deepEqual(a.turn(2000).ordered("add"), []);
+  });
+
+  it("stores a list only if both have been members since its view", () => {
     for (const [removed, view, replies] of [
       ["c", 2, 1],
-      ["c", 1, 0],
+      ["c", 1, 1],
+      ["b", 1, 0],
+      ["a", 1, 0],
       ["c", 3, 0],
       ["b", 2, 0],
       ["a", 2, 0],

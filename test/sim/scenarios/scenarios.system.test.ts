@@ -71,6 +71,16 @@ it("a VU that has used up its shared iterations stops on its former agent when i
   assertGuarantees({ ...scenarioNamed("fixed-mixture"), executor: "shared-iterations" }, 20, 17);
 });
 
+it("agents that leave lose no fixed iteration although frames take up to 1.5 s", () => {
+  const leave = { atS: [3, 4], fault: { kind: "leave", who: { count: 1 } } };
+  const timeline = [{ atS: [2, 3], fault: { kind: "network", change: { extraMs: [0, 1500] }, forS: 8 } }, leave, leave];
+  const scenario = { ...scenarioNamed("fixed-leave"), loadS: 10, seconds: 35, timeline };
+  for (const seed of [2, 3, 17]) {
+    const { findings } = runScenario({ scenario, agents: 3, seed });
+    assert.ok(findings.find(({ promise }) => promise === "each once").held, `seed ${seed}`);
+  }
+});
+
 it("a loss that takes three view changes is taken over within 7 s", () => {
   assertGuarantees(scenarioNamed("silent-minority"), 21, 221);
 });
