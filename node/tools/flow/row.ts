@@ -12,8 +12,8 @@ export const flow: Tool = {
   cost: {
     requestsPerCore: 9000,
     benchmark: "a request with a template and a check",
-    runMiB: 25,
-    workerMiB: 29,
+    runMiB: 35,
+    workerMiB: 28,
     vuKiB: 14,
     pool: "shared",
   },
