@@ -219,9 +219,10 @@ export class RunHandover {
     const add = this.#route(destinationOf, mayAdd);
     // Drop iterations that no member can take, or the last agent of a zone would wait in vain before it exits.
     if (run.spec.plan.zones !== undefined && !keepsBackup && this.isClosed) this.#loose = this.#loose.filter(moves);
-    // Also release VUs that move but have no iterations left here, because their new owner may be given more iterations
-    // for them.
-    const usedUp = isCurrent ? this.#usedUp.filter((range) => isNeeded(range) && moves(range)) : [];
+    // A VU without iterations of its own takes those of the others here, also of a range that is added only now. So it is
+    // released too if it has moved, because its new owner may be given more iterations for it.
+    const open = new Set([...this.#held, ...add].map(({ pool }) => pool));
+    const usedUp = isCurrent ? this.#usedUp.filter((range) => open.has(range.pool) && moves(range)) : [];
     this.#order([...moving.filter((range) => !reservation.covers(range)), ...usedUp], add);
     for (const [sequence, transfer] of this.#transfers) {
       const { to, ranges, sentAtMs } = transfer;

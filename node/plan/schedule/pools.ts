@@ -77,7 +77,7 @@ export interface RangeReport {
   /** The `sequence` of the last `Order` that was applied. */
   readonly applied: number;
   readonly held: readonly Range[];
-  /** Lists, as empty ranges, the VUs that have used up their shared iterations and now take those of other local VUs. */
+  /** Lists, as empty ranges, the VUs that have used up their shared iterations and may take those of other local VUs. */
   readonly usedUp?: readonly Range[];
   /** The ranges that the load engine gives back. Each is reported once, and the engine then forgets it. */
   readonly released: readonly Range[];

@@ -93,7 +93,7 @@ export class RunRanges {
         const rounds = table.roundsOf(vu);
         if (state === "done") this.#release(pool, vu);
         else if (rounds.from < rounds.to) held.push({ pool, vu, ...rounds });
-        else if (this.#isShared[pool] && table.hasAny()) usedUp.push({ pool, vu, ...rounds });
+        else if (this.#isShared[pool]) usedUp.push({ pool, vu, ...rounds });
       }
     });
     const isLimited = this.tables.map((table) => table.isLimited);

@@ -74,6 +74,13 @@ describe("the recipient of a transfer", () => {
     assert.deepEqual([a.ordered("add"), a.sent("received").flat()], [[range(2)], [..."bbc"]]);
   });
 
+  it("releases an idle VU that has moved before that could take the new iterations", () => {
+    const a = new Agent().report({ usedUp: [range(1, 100), range(2, 100)] }).turn();
+    assert.deepEqual(a.ordered("release"), []);
+    a.hear("b", "transfer", [range(0)]).turn();
+    assert.deepEqual([a.ordered("release"), a.ordered("add")], [[range(1, 100)], [range(0)]]);
+  });
+
   it("ignores rounds that the plan does not have", () => {
     for (const wrong of [range(6, 0, 1), range(0, 5, 5), range(0, 0, 101), { ...range(0), pool: 9 }])
       assert.deepEqual(new Agent().hear("b", "transfer", [range(2), wrong]).sent("received"), []);

@@ -55,7 +55,7 @@ test("a lower limit is confirmed, and without a lease only the numbers below it 
   }
 });
 
-test("a VU without iterations of its own is reported while it can take those of others", () => {
+test("a VU without iterations of its own is reported, even while there are no others to take", () => {
   const { ranges, table } = setUp();
   ranges.apply(order(1, { add: [range(1, 9, 10)] }));
   table.takeOf(1);
@@ -66,7 +66,7 @@ test("a VU without iterations of its own is reported while it can take those of 
   table.release(0);
   assert.deepEqual(
     [ranges.report("idle").usedUp, ranges.hasIterationsFor(0), ranges.expectsMore],
-    [undefined, false, true],
+    [[range(1, 10, 10)], false, true],
   );
 });
 
