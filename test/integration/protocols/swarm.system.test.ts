@@ -1,4 +1,5 @@
 // Runs the cases of every protocol, concurrently, on swarms of three agents.
+// Kind: real-time, because beside other tests, preparing so many plans can cost an agent its lease, and with it its VUs.
 
 import assert from "node:assert/strict";
 import { readdirSync } from "node:fs";
