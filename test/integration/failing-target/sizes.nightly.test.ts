@@ -94,8 +94,8 @@ for (const cores of [2, 15, 31, 63])
       const { connections, usedMemoryMiB } = estimate.json.perAgent;
       const ratios = [connections / seen.connections, (usedMemoryMiB * MIB) / (1e6 * json.generator.memoryMb)];
       t.diagnostic(`${file}: predicted over measured connections and memory: ${ratios.map((one) => one.toFixed(2))}`);
-      // A script's thread takes less memory if it has few VUs, and the estimate must not be too low for 15 threads.
-      const maxRatio = cores === 63 && file === "script.js" ? 1.35 : 1.25;
+      // Memory grows more slowly than the threads, and a lower estimate could be too low for 15 of them.
+      const maxRatio = cores === 63 ? 1.35 : 1.25;
       misses.push(...ratios.filter((ratio) => !(ratio >= 1 && ratio <= maxRatio)));
     }
     assert.deepEqual(misses, []);
