@@ -698,7 +698,7 @@ export const CAPACITY = {
   /** A report is judged with as many earlier ones as it takes to cover this many arrivals. Fewer are not significant. */
   minArrivals: 20,
   /**
-   * Those reports reach back about this long. An agent with too few arrivals in that time is never found to be
+   * Earlier reports are kept for about this long. An agent with too few arrivals in that time is never found to be
    * overloaded.
    */
   accumulateMs: 5000,

@@ -24,7 +24,7 @@ interface Reported extends Counted {
 interface Seen {
   /** The reports of the last `CAPACITY.accumulateMs`, and the one before them, oldest first. */
   readonly reports: Reported[];
-  /** The number of reports with new late arrivals since there have been too many. */
+  /** Counts the reports that brought new late arrivals while the late rate has stayed above `CAPACITY.badRate`. */
   bad: number;
 }
 

@@ -219,8 +219,8 @@ export class RunHandover {
     const add = this.#route(destinationOf, mayAdd);
     // Drop iterations that no member can take, or the last agent of a zone would wait in vain before it exits.
     if (run.spec.plan.zones !== undefined && !keepsBackup && this.isClosed) this.#loose = this.#loose.filter(moves);
-    // A VU without iterations of its own takes those of the others here, also of a range that is added only now. So it is
-    // released too if it has moved, because its new owner may be given more iterations for it.
+    // A VU that has used up its shared iterations takes those of other VUs here, including the ones in `add`. If it has
+    // moved, it must be released first, because its new owner may be running it.
     const open = new Set([...this.#held, ...add].map(({ pool }) => pool));
     const usedUp = isCurrent ? this.#usedUp.filter((range) => open.has(range.pool) && moves(range)) : [];
     this.#order([...moving.filter((range) => !reservation.covers(range)), ...usedUp], add);

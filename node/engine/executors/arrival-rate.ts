@@ -434,7 +434,8 @@ export class ArrivalRateLoad implements ScenarioLoad {
   /**
    * Updates the VU limit for the stage and for this thread's `stripe`, its part of the load. The thread gets the VUs
    * below `maxVUs` that lie in `stripe`, and at least one, because no other thread can run its iterations. With
-   * `connections` or `turns` no limit is needed, because the thread gets only the arrivals of its own VUs.
+   * `connections` or `turns` no limit is needed, because the thread gets only the arrivals of its own VUs. With
+   * `hasStageTurns`, the same holds within each stage, so a thread may have no VU.
    */
   #followStripe(): void {
     const { executor, turns, inFlight, span } = this.#options;

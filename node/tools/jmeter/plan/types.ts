@@ -28,7 +28,7 @@ export type Feature = keyof typeof FEATURES;
 /** In `args`, this stands for the folder of the run's files. */
 export const ROOT = "${loadswarm.root}";
 
-/** In `args`, this says that one thread group may read what another writes. The last release would refuse a new key. */
+/** In `args`, this says that one thread group may read what another writes. Agents of 0.7 would refuse a new key. */
 export const WRITES_FILES = "-Jloadswarm.writesFiles=true";
 
 /** An agent's messages to the command have one of these in place of the number of a process. */
