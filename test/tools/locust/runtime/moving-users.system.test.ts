@@ -31,6 +31,9 @@ it("users with any client wait for the lease, and end only if they have moved me
   assert.deepEqual([first.start, lapsed.stop], [6, undefined]);
   assert.ok(Math.max(...Object.values(lapsed)) <= 1, `only what had begun may arrive: ${JSON.stringify(lapsed)}`);
   assert.deepEqual(Object.keys(renewed).sort(), ["child", "fast", "http", "native", "raw", "tasks"]);
-  // As in Locust, a greenlet outlives the user that has spawned it.
-  assert.deepEqual(moved, { stop: 6, child: 1 });
+  // As in Locust, a greenlet outlives the user that has spawned it. It has one request left, unless the lease ended
+  // during that request.
+  const { child = 0, ...others } = moved;
+  assert.ok(child <= 1, `the greenlet sent ${child} requests`);
+  assert.deepEqual(others, { stop: 6 });
 });
