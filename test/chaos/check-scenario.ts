@@ -1,4 +1,4 @@
-// Runs a chaos scenario as a test, with as many agents as two cores carry.
+// Runs a chaos scenario as a test.
 
 import assert from "node:assert/strict";
 import { it } from "node:test";
@@ -11,11 +11,11 @@ import { violations, TABLE_HEAD, tableLine } from "./verdict.ts";
 const missing = chaosMissing();
 const skip = process.env["CI"] === undefined && missing !== null ? missing : false;
 
-export function checkScenario(scenario: Scenario): void {
+export function checkScenario(scenario: Scenario, agents = 12): void {
   const faults = scenario.phases.map(({ name }) => name).join("; ");
   it(`real agents keep their guarantees (${scenario.name}: ${faults})`, { skip }, async (t) => {
     assert.equal(missing, null, "CI must have namespaces, nftables and nginx");
-    const testbed = await openTestbed(agentsWanted(12));
+    const testbed = await openTestbed(agentsWanted(agents));
     t.after(() => testbed.close());
     await measure(async (timed) => {
       const rows = await runScenario(scenario, testbed);
