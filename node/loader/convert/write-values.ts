@@ -15,8 +15,9 @@ const RANDOM_CHARS = 10;
 /** A number whose maximum is at most this is no id. A higher value would reach the range of a 16-bit key. */
 const MAX_SCALE = 10_000;
 /** A target accepts only certain values for a date, a decimal, a colour, a currency, a language or a media type. */
-const CODE =
-  /^(?!\d+$)(?:[\d\s*:.,/+TZ-]*|#[\da-fA-F]+|[A-Z]{2,3}|[a-z]{2}(?:[-_][A-Z]{2})?|(?:text|image|application)\/\S+)$/;
+const CODE = /^(?:[\d\s*:.,/+TZ-]*|#[\da-fA-F]+|[A-Z]{2,3}|[a-z]{2}(?:[-_][A-Z]{2})?|(?:text|image|application)\/\S+)$/;
+/** Text such as "7", "1,2" or "1-5" may select objects by their ids. A date begins with its year and month. */
+const ID_LIST = /^(?!\d{4}-\d\d\b)\d[\d\s,-]*$/;
 
 /** Such a member says nothing about its content. */
 const WRAPPER = /^(?:data|attributes)$/;
@@ -83,12 +84,13 @@ export class WriteValues {
       if (!allowsZero(schema)) this.foreign.push(name);
       return 0;
     }
-    const isCode = CODE.test(String(example)) || example === schema["default"];
+    const mayListIds = ID_LIST.test(String(example));
+    const isCode = (CODE.test(String(example)) && !mayListIds) || example === schema["default"];
     const isName = isFree && (identifies || isLabel(name) || !isCode);
     const random = isName && !(isId && subject !== own) ? randomLike(example, schema) : null;
     this.hasRandom ||= random !== null;
     if (random !== null) return random;
-    if (identifies || (isName && isLabel(name))) this.foreign.push(name);
+    if (identifies || (isName && (isLabel(name) || mayListIds))) this.foreign.push(name);
     this.hasCode ||= isFree;
     if (typeof example === "bigint") return filter === "" ? String(example) : `{{ '${example}' | parseJson | json }}`;
     return typeof example === "string" ? literal(example) : example;

@@ -161,3 +161,14 @@ it("a GET is left out if its name ends in an action, and kept if it reads stops 
     Object.keys(reads),
   );
 });
+
+it("a write sends a date as it is, but no text that may list ids", async () => {
+  const lists = { a: "1,2", b: "1, 2", c: "3 4", d: "1-5,9" };
+  const codes = { e: "2026-01", f: "2026-01-31", g: "12.50", h: "08:30" };
+  const { steps } = await convert(pets(post({ name: "Rex", ...lists, ...codes })));
+  const sent = steps.find(({ name }) => name === "POST /pets").json;
+  for (const name of Object.keys(lists)) assert.match(sent[name], /randomString/);
+  assert.partialDeepStrictEqual(sent, codes);
+  const short = { properties: { name: { type: "string" }, a: { example: "1,2", maxLength: 5 } } };
+  assert.doesNotMatch((await convert(pets(postOf(short)))).out, /1,2/);
+});
