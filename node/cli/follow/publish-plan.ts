@@ -90,8 +90,9 @@ async function send(client: FailoverClient, caller: Caller, publication: Publica
     const message = `the server at ${client.current} is not an agent`;
     throw new LoadswarmError("UNREACHABLE", message, "Give the URL of an agent with --to URL.");
   }
-  // The command has found the other warnings by itself.
-  for (const { path, message } of response.warnings ?? []) if (path === "zones") warn(message, io);
+  // The command has found the other warnings by itself. A search shows these at its first step.
+  const warnings = publication.after === undefined ? response.warnings : [];
+  for (const { path, message } of warnings ?? []) if (path === "zones") warn(message, io);
   const isOurs = response.created === true;
   const known = isOurs ? undefined : runsBefore?.find(({ run }) => run === response.run);
   const hasLostRace = response.created === false && client.failures === failuresBefore;
