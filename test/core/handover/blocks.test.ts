@@ -37,3 +37,13 @@ it("tells two partners the mean round, and lends half of what is more than a rou
   const behind = (from) => blocks.cutBehind("b", { pool: 0, from }, HELD).map(({ vu, to }) => `${vu}: ${to}`);
   assert.deepEqual([8, 9, 15].map(behind), [[], ["1: 1", "3: 1"], ["1: 4", "3: 4", "2: 4", "0: 3"]]);
 });
+
+it("asks the owner of a VU's place for numbers, also if the scenario's places do not begin at 0", () => {
+  const asked = [];
+  const pool = { kind: "numbers", scenario: 1, vus: 2, total: 2 ** 40, isMovable: true, firstPlace: 5 };
+  const blocks = new Blocks([pool], (to) => asked.push(to));
+  blocks.report({ isLimited: [true], released: [] });
+  const owners = { staysHere: true, recipients: [], destinationOf: (place) => `owner of ${place}` };
+  for (const nowMs of [0, 60_000, 120_000]) blocks.request([], owners, nowMs);
+  assert.deepEqual(asked, ["owner of 5", "owner of 6", "owner of 5"]);
+});
