@@ -5,12 +5,17 @@
 import { realpathSync } from "node:fs";
 import { dirname, resolve, sep } from "node:path";
 import { fileURLToPath, pathToFileURL } from "node:url";
-import { $RefParser, type JSONParserErrorGroup } from "@apidevtools/json-schema-ref-parser";
+import {
+  $RefParser,
+  getJsonSchemaRefParserDefaultOptions,
+  type JSONParserErrorGroup,
+} from "@apidevtools/json-schema-ref-parser";
 import { parseDocument, visit } from "yaml";
 import { isMap } from "../../plan/syntax/is-map.ts";
 import { readText } from "../files/plan-file.ts";
 import { download, MAX_DESCRIPTION_BYTES } from "./download.ts";
 import { isJson } from "./json-values.ts";
+import { applyMergeKeys } from "./merge-keys.ts";
 import { refusal, type Values } from "./recorded.ts";
 
 const HINT = "Give a description in OpenAPI 3.0, 3.1 or Swagger 2.0, as JSON or YAML.";
@@ -43,7 +48,9 @@ export async function readDescription(text: string, source: string, shown: strin
   try {
     const own = { order: 1, canRead: true, read };
     const exact = { order: 1, canParse: ({ data }: File) => LONG_INTEGER.test(String(data)), parse: withLongIntegers };
-    const parse = { exact, text: false, binary: false, json: { canParse: true }, yaml: { canParse: true } };
+    const usual = getJsonSchemaRefParserDefaultOptions().parse.yaml as { parse(file: File): Promise<unknown> };
+    const yaml = { canParse: true, parse: async (file: File) => applyMergeKeys(await usual.parse(file)) };
+    const parse = { exact, text: false, binary: false, json: { canParse: true }, yaml };
     await parser.dereference(base.href, {
       parse,
       resolve: { file: false, http: false, own },
@@ -85,7 +92,7 @@ function withLongIntegers({ data }: File): unknown {
   if (document.errors.length > 0) throw document.errors[0];
   visit(document, { Scalar: (_, node) => void (node.value = exact(node.value, node.source)) });
   // An alias is not copied, and every walk through a schema has a budget.
-  return document.toJS({ maxAliasCount: -1 });
+  return applyMergeKeys(document.toJS({ maxAliasCount: -1 }));
 }
 
 async function contentOf(wanted: URL, base: URL): Promise<string | null> {

@@ -2,6 +2,7 @@
 
 import assert from "node:assert/strict";
 import { it } from "node:test";
+import { parse } from "yaml";
 import { readDescription } from "../../../node/loader/convert/description.ts";
 import { jsonValues } from "../../../node/loader/convert/json-values.ts";
 import { parameterText } from "../../../node/loader/convert/parameter-text.ts";
@@ -76,4 +77,24 @@ it("lists and objects are written in each style", () => {
 it("a long integer in YAML keeps its digits", async () => {
   const { example } = await readDescription("openapi: 3.0.0\rexample: [1234567890123456789, 7]", "-", "-", []);
   assert.deepEqual(example, [1234567890123456789n, 7]);
+});
+
+const readLines = (lines) => readDescription(["openapi: 3.0.0", ...lines].join("\n"), "-", "-", []);
+
+it("merge keys give what the yaml package gives, before references are followed", async () => {
+  const maps = ["a: &a {x: 1, y: 1}", "b: &b {y: 2, <<: *a, z: 2}", "c: {<<: [*b, {z: 3, w: 3}], x: {n: 3}}"];
+  // A long integer selects the other parser.
+  for (const integer of [1n, 10n ** 18n]) {
+    const { a, b, c, d } = await readLines([...maps, "d: {$ref: '#/c/w'}", `e: ${integer}`]);
+    assert.deepEqual([{ a, b, c }, d], [parse(maps.join("\n"), { merge: true }), 3]);
+  }
+});
+
+it("nested merge keys are read, and too many copies are refused", async () => {
+  const chain = (length) => [
+    "m0: &m0 {k: 0}",
+    ...Array.from({ length }, (_, i) => `m${i + 1}: &m${i + 1} {<<: [*m${i}, *m${i}], k${i}: 0}`),
+  ];
+  assert.equal(Object.keys((await readLines(chain(60))).m60).length, 61);
+  await assert.rejects(readLines(chain(1100)), /merge keys \(<<\) copy more than 1000000 members/);
 });
