@@ -2,7 +2,7 @@
 
 import type { RunState } from "../core/events.ts";
 import type { Summary } from "../core/summary-type.ts";
-import type { Outcome } from "../summary/outcome.ts";
+import type { Outcome } from "../summary/judging/outcome.ts";
 
 export interface RunView {
   /** The run's id. A stored run is listed as `ID~TIME` if a later run has reused its id. */

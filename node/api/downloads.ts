@@ -2,7 +2,7 @@
 
 import type { FastifyInstance } from "fastify";
 import type { Agent } from "../agent/agent.ts";
-import { RENDERERS } from "../summary/renderers.ts";
+import { RENDERERS } from "../summary/rendering/renderers.ts";
 import { RUN_PARAMS } from "./runs.ts";
 
 const FILES = {

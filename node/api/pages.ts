@@ -7,8 +7,8 @@ import { NO_QUORUM_ADVICE, TWO_SWARMS, TWO_SWARMS_ADVICE } from "../common/swarm
 import { withoutSamples } from "../summary/failures.ts";
 import { percent } from "../summary/format.ts";
 import { html, type Markup } from "../summary/markup.ts";
-import { bad, table } from "../summary/page-parts.ts";
-import { summaryPage } from "../summary/page.ts";
+import { bad, table } from "../summary/rendering/page-parts.ts";
+import { summaryPage } from "../summary/rendering/page.ts";
 import { assets } from "./console/assets.ts";
 import { RUN_PARAMS } from "./runs.ts";
 

@@ -68,6 +68,7 @@ const LAYERS: Record<string, string[]> = {
     "args output source/allowed-targets.ts",
     ".",
   ],
+  "node/summary": ["rendering", "comparing", "judging", "."],
   "node/client": ["kubernetes", "."],
   "node/loader": [
     "upload",

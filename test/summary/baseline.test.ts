@@ -2,16 +2,16 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { judge } from "../../node/summary/baseline.ts";
-import { compare } from "../../node/summary/comparison.ts";
-import { exitCode } from "../../node/summary/exit-code.ts";
-import { junit } from "../../node/summary/junit.ts";
+import { judge } from "../../node/summary/comparing/baseline.ts";
+import { compare } from "../../node/summary/comparing/comparison.ts";
+import { whySpoiled } from "../../node/summary/comparing/run-figures.ts";
+import { studentQuantile } from "../../node/summary/comparing/statistics.ts";
+import { runTrend } from "../../node/summary/comparing/trend.ts";
+import { exitCode } from "../../node/summary/judging/exit-code.ts";
+import { verdictOf, withOutcome } from "../../node/summary/judging/verdict.ts";
 import { readSummary } from "../../node/summary/read.ts";
-import { whySpoiled } from "../../node/summary/run-figures.ts";
-import { studentQuantile } from "../../node/summary/statistics.ts";
-import { trendMarkdown, trendPage } from "../../node/summary/trend-report.ts";
-import { runTrend } from "../../node/summary/trend.ts";
-import { verdictOf, withOutcome } from "../../node/summary/verdict.ts";
+import { junit } from "../../node/summary/rendering/junit.ts";
+import { trendMarkdown, trendPage } from "../../node/summary/rendering/trend-report.ts";
 import { runMaker } from "./noisy-runs.ts";
 
 const many = (count, make) => Array.from({ length: count }, make);

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { parse } from "csv-parse/sync";
-import { csv, failuresCsv, seriesCsv } from "../../node/summary/csv.ts";
+import { csv, failuresCsv, seriesCsv } from "../../node/summary/rendering/csv.ts";
 
 const trend = { count: 4, avg: 2, min: 1, med: 2, max: 9, "p(90)": 3, "p(95)": 4, "p(99)": 5, "p(99.9)": 6 };
 const step = { requests: 4, failed: 1, duration: trend, latency: trend, waiting: trend };

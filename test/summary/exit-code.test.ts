@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Summary } from "../../node/core/summary-type.ts";
 import { PROCESS_CRASH } from "../../node/metrics/series/series.ts";
-import { asPartial, exitCode, whyRateNotMet } from "../../node/summary/exit-code.ts";
+import { asPartial, exitCode, whyRateNotMet } from "../../node/summary/judging/exit-code.ts";
 import { fullSummary } from "./summaries.ts";
 
 const BROKEN = [{ metric: "http_req_duration", expression: "p(95)<1", ok: false, value: 2 }];

@@ -3,13 +3,13 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
-import { compare } from "../../node/summary/comparison.ts";
+import { compare } from "../../node/summary/comparing/comparison.ts";
 import { withoutSamples } from "../../node/summary/failures.ts";
-import { hintFor } from "../../node/summary/hints.ts";
-import { junit } from "../../node/summary/junit.ts";
-import { summaryPage } from "../../node/summary/page.ts";
+import { hintFor } from "../../node/summary/judging/hints.ts";
 import { readSummary } from "../../node/summary/read.ts";
-import { summaryText } from "../../node/summary/text.ts";
+import { junit } from "../../node/summary/rendering/junit.ts";
+import { summaryPage } from "../../node/summary/rendering/page.ts";
+import { summaryText } from "../../node/summary/rendering/text.ts";
 import { HOSTILE, RAW_CONTROL } from "../support/controls.ts";
 import { unwrapped } from "../support/unwrapped.ts";
 import { fullSummary } from "./summaries.ts";

@@ -2,9 +2,9 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { judgeByLast } from "../../node/summary/last-runs.ts";
+import { judgeByLast } from "../../node/summary/comparing/last-runs.ts";
+import { verdictOf, withOutcome } from "../../node/summary/judging/verdict.ts";
 import { readSummary } from "../../node/summary/read.ts";
-import { verdictOf, withOutcome } from "../../node/summary/verdict.ts";
 import { runMaker } from "./noisy-runs.ts";
 
 const many = (count, make) => Array.from({ length: count }, make);

@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { it } from "node:test";
 import { emptySummary } from "../../node/cli/follow/last-known.ts";
-import { verdictOf } from "../../node/summary/verdict.ts";
+import { verdictOf } from "../../node/summary/judging/verdict.ts";
 
 const [AGENTS, RATE] = [30, 3000];
 const names = (count) => Array.from({ length: count }, (_, i) => `a${i}`);

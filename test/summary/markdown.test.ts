@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { markdown } from "../../node/summary/markdown.ts";
+import { markdown } from "../../node/summary/rendering/markdown.ts";
 import { Random } from "../../sim/base/random.ts";
 import { fullSummary } from "./summaries.ts";
 

@@ -3,8 +3,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { SeriesPoint, Summary } from "../../node/core/summary-type.ts";
-import { summaryPage } from "../../node/summary/page.ts";
-import { timelineOf } from "../../node/summary/timeline.ts";
+import { summaryPage } from "../../node/summary/rendering/page.ts";
+import { timelineOf } from "../../node/summary/rendering/timeline.ts";
 import { fullSummary } from "./summaries.ts";
 import { summaryWithZones } from "./zone-summaries.ts";
 

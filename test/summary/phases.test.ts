@@ -2,12 +2,12 @@
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { exitCode } from "../../node/summary/exit-code.ts";
-import { junit } from "../../node/summary/junit.ts";
-import { markdown } from "../../node/summary/markdown.ts";
-import { summaryPage } from "../../node/summary/page.ts";
+import { exitCode } from "../../node/summary/judging/exit-code.ts";
 import { readSummary } from "../../node/summary/read.ts";
-import { summaryText } from "../../node/summary/text.ts";
+import { junit } from "../../node/summary/rendering/junit.ts";
+import { markdown } from "../../node/summary/rendering/markdown.ts";
+import { summaryPage } from "../../node/summary/rendering/page.ts";
+import { summaryText } from "../../node/summary/rendering/text.ts";
 import { fullSummary } from "./summaries.ts";
 
 const OUTPUTS = {

@@ -4,10 +4,10 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
 import { wantsColour } from "../../node/common/io.ts";
-import { exitCode } from "../../node/summary/exit-code.ts";
 import { bytes, duration, percent } from "../../node/summary/format.ts";
-import { junit } from "../../node/summary/junit.ts";
-import { summaryText, supplementText } from "../../node/summary/text.ts";
+import { exitCode } from "../../node/summary/judging/exit-code.ts";
+import { junit } from "../../node/summary/rendering/junit.ts";
+import { summaryText, supplementText } from "../../node/summary/rendering/text.ts";
 import { runMaker } from "./noisy-runs.ts";
 import { fullSummary } from "./summaries.ts";
 

@@ -2,8 +2,8 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { summaryPage } from "../../node/summary/page.ts";
-import { summaryText } from "../../node/summary/text.ts";
+import { summaryPage } from "../../node/summary/rendering/page.ts";
+import { summaryText } from "../../node/summary/rendering/text.ts";
 import { unwrapped } from "../support/unwrapped.ts";
 import { fullSummary } from "./summaries.ts";
 

@@ -3,13 +3,13 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { widthOf } from "../../node/summary/columns.ts";
-import { asPartial, exitCode } from "../../node/summary/exit-code.ts";
-import { junit } from "../../node/summary/junit.ts";
-import { markdown } from "../../node/summary/markdown.ts";
-import { summaryPage } from "../../node/summary/page.ts";
+import { asPartial, exitCode } from "../../node/summary/judging/exit-code.ts";
+import { verdictOf, withOutcome } from "../../node/summary/judging/verdict.ts";
 import { readSummary } from "../../node/summary/read.ts";
-import { summaryText } from "../../node/summary/text.ts";
-import { verdictOf, withOutcome } from "../../node/summary/verdict.ts";
+import { junit } from "../../node/summary/rendering/junit.ts";
+import { markdown } from "../../node/summary/rendering/markdown.ts";
+import { summaryPage } from "../../node/summary/rendering/page.ts";
+import { summaryText } from "../../node/summary/rendering/text.ts";
 import { fullSummary } from "./summaries.ts";
 
 const HELD = { metric: "http_req_failed", expression: "rate<0.01", ok: true, value: 0 };

@@ -5,9 +5,9 @@ import * as v from "valibot";
 import { SUMMARY } from "../../common/summary-schema.ts";
 import { decodeText } from "../../common/text-encoding.ts";
 import type { Summary } from "../../core/summary-type.ts";
-import { hasEnded } from "../../summary/exit-code.ts";
+import { hasEnded } from "../../summary/judging/exit-code.ts";
+import { outcomeOf } from "../../summary/judging/outcome.ts";
 import { trendOf } from "../../summary/metrics.ts";
-import { outcomeOf } from "../../summary/outcome.ts";
 import { checkedSummary, DAMAGED_BASELINE } from "../../summary/read.ts";
 import { targetOf } from "../run-view.ts";
 

@@ -3,7 +3,7 @@
 import { setImmediate as yieldToOthers } from "node:timers/promises";
 import type { ObservedSource } from "../../core/summary-type.ts";
 import { maskUrl } from "../../plan/syntax/secrets.ts";
-import { mean, varianceOf } from "../../summary/statistics.ts";
+import { mean, varianceOf } from "../../summary/comparing/statistics.ts";
 import { SAMPLE } from "./scrape.ts";
 
 /** With `MAX_SCRAPES`, these take 5 MB. The limit for each metric keeps one with many labels from crowding out the others. */

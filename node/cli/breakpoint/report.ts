@@ -2,10 +2,10 @@
 
 import { printable } from "../../common/printable.ts";
 import type { Colour, Line } from "../../summary/chart.ts";
+import { MOVED_TITLE, movedCharts, movedLines } from "../../summary/comparing/moved.ts";
 import { duration, percent, trim } from "../../summary/format.ts";
 import { html } from "../../summary/markup.ts";
-import { MOVED_TITLE, movedCharts, movedLines } from "../../summary/moved.ts";
-import { bad, badge, chartGrid, chartSection, good, pageOf, table } from "../../summary/page-parts.ts";
+import { bad, badge, chartGrid, chartSection, good, pageOf, table } from "../../summary/rendering/page-parts.ts";
 import { textTable } from "../output/text-table.ts";
 import { highestPassOf } from "./search.ts";
 import type { Breakpoint, Step } from "./verdict.ts";

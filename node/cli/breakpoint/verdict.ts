@@ -2,14 +2,14 @@
 
 import type { MovedSeries, Summary } from "../../core/summary-type.ts";
 import { peakAgents } from "../../summary/agents.ts";
-import { sharedPauses } from "../../summary/busy-machine.ts";
-import { hasTooFewVus, maxUsefulAgents } from "../../summary/cost.ts";
-import { isFailing, whyRateNotMet } from "../../summary/exit-code.ts";
+import { sharedPauses } from "../../summary/comparing/busy-machine.ts";
+import { movedSeries } from "../../summary/comparing/moved.ts";
 import { causeOf } from "../../summary/failures.ts";
 import { percent, trim } from "../../summary/format.ts";
+import { hasTooFewVus, maxUsefulAgents } from "../../summary/judging/cost.ts";
+import { isFailing, whyRateNotMet } from "../../summary/judging/exit-code.ts";
+import { MAX_MISSED_FRACTION } from "../../summary/judging/missing-load.ts";
 import { baseName, trendOf } from "../../summary/metrics.ts";
-import { MAX_MISSED_FRACTION } from "../../summary/missing-load.ts";
-import { movedSeries } from "../../summary/moved.ts";
 import { endpointsOf, type NamedStep } from "../../summary/selection.ts";
 import { type Bounds, type Tried, boundsOf, highestPassOf, limitRangeOf, triesAt, wasBusy } from "./search.ts";
 

@@ -2,9 +2,9 @@
 
 import type { Summary } from "../../core/summary-type.ts";
 import type { Plan } from "../../plan/types.ts";
-import { IDLE_CORES, isSaturated, loadCoresOf, MAX_ROOM, maxUsefulAgents } from "../../summary/cost.ts";
-import { mean } from "../../summary/statistics.ts";
-import { completePoints } from "../../summary/timeline.ts";
+import { mean } from "../../summary/comparing/statistics.ts";
+import { IDLE_CORES, isSaturated, loadCoresOf, MAX_ROOM, maxUsefulAgents } from "../../summary/judging/cost.ts";
+import { completePoints } from "../../summary/rendering/timeline.ts";
 import { peakRate } from "./demand.ts";
 import { maxVusPerAgent, MIN_MEASURED_VUS } from "./measured.ts";
 

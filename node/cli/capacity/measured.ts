@@ -4,7 +4,7 @@ import type { FailoverClient } from "../../client/failover.ts";
 import { usageError } from "../../common/errors.ts";
 import type { Summary } from "../../core/summary-type.ts";
 import { AGENT_MIB } from "../../engine/budget/sizes.ts";
-import { MIN_MEASURED_SECONDS, overheadCoresOf } from "../../summary/cost.ts";
+import { MIN_MEASURED_SECONDS, overheadCoresOf } from "../../summary/judging/cost.ts";
 import { trendOf } from "../../summary/metrics.ts";
 import { summaryOf } from "../follow/summary-source.ts";
 import type { Cost } from "./cost.ts";

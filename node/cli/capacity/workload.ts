@@ -5,7 +5,7 @@ import type { Summary } from "../../core/summary-type.ts";
 import { tlsKiBOf } from "../../engine/threads/vu-limit.ts";
 import { requestsOf } from "../../plan/requests.ts";
 import type { Plan } from "../../plan/types.ts";
-import { costTexts } from "../../summary/cost.ts";
+import { costTexts } from "../../summary/judging/cost.ts";
 import type { Workload } from "./capacity.ts";
 import type { Cost } from "./cost.ts";
 import { peakDemand } from "./demand.ts";

@@ -5,17 +5,23 @@ import { EXIT, LoadswarmError, usageError } from "../../common/errors.ts";
 import type { Io } from "../../common/io.ts";
 import { printable, printableLines } from "../../common/printable.ts";
 import type { Change, Summary } from "../../core/summary-type.ts";
-import { judge, judgeBy } from "../../summary/baseline.ts";
 import { CHANGE_COLUMNS, changeCells, changeText, selectChanges } from "../../summary/change-view.ts";
-import { changesOfSums, compare } from "../../summary/comparison.ts";
-import { baselineCode } from "../../summary/exit-code.ts";
+import { judge, judgeBy } from "../../summary/comparing/baseline.ts";
+import { changesOfSums, compare } from "../../summary/comparing/comparison.ts";
+import { movedLines } from "../../summary/comparing/moved.ts";
+import { LAST_RUNS } from "../../summary/comparing/noise.ts";
+import { isSameLoad } from "../../summary/comparing/same-test.ts";
+import { type RunTrend, runTrend } from "../../summary/comparing/trend.ts";
 import { duration } from "../../summary/format.ts";
-import { movedLines } from "../../summary/moved.ts";
-import { LAST_RUNS } from "../../summary/noise.ts";
-import { isSameLoad } from "../../summary/same-test.ts";
-import { TREND_COLUMNS, trendFindings, trendMarkdown, trendPage, trendRows } from "../../summary/trend-report.ts";
-import { type RunTrend, runTrend } from "../../summary/trend.ts";
-import { warningsOf, warningText } from "../../summary/warnings.ts";
+import { baselineCode } from "../../summary/judging/exit-code.ts";
+import { warningsOf, warningText } from "../../summary/judging/warnings.ts";
+import {
+  TREND_COLUMNS,
+  trendFindings,
+  trendMarkdown,
+  trendPage,
+  trendRows,
+} from "../../summary/rendering/trend-report.ts";
 import { summaryOf } from "../follow/summary-source.ts";
 import { clientOf } from "../follow/swarm-source.ts";
 import type { Invocation } from "../invocation.ts";

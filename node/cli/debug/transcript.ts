@@ -10,7 +10,7 @@ import { allRequestsOf } from "../../plan/requests.ts";
 import { formatDuration } from "../../plan/syntax/units.ts";
 import type { Check, Plan, RequestStep, Step } from "../../plan/types.ts";
 import { counted } from "../../summary/format.ts";
-import { hintFor } from "../../summary/hints.ts";
+import { hintFor } from "../../summary/judging/hints.ts";
 import type { Style } from "./body-lines.ts";
 import { checkLine, shortened } from "./check-line.ts";
 import { requestLines, responseLines, timingsOf } from "./exchange-lines.ts";

@@ -9,8 +9,8 @@ import { BYSTANDER, entriesOf } from "../../common/folders.ts";
 import type { Io } from "../../common/io.ts";
 import type { Summary } from "../../core/summary-type.ts";
 import { describesMachine } from "../../loader/options/environment.ts";
-import { hasEnded } from "../../summary/exit-code.ts";
 import { firstNames } from "../../summary/format.ts";
+import { hasEnded } from "../../summary/judging/exit-code.ts";
 import { warn } from "../warnings.ts";
 
 /** In a Job, this variable names the file with the salt and the hashes. */

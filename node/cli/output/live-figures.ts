@@ -2,9 +2,9 @@
 
 import type { SeriesPoint, Summary } from "../../core/summary-type.ts";
 import { peakAgents } from "../../summary/agents.ts";
-import { isFailing } from "../../summary/exit-code.ts";
 import { causeOf } from "../../summary/failures.ts";
 import { counted, duration, percent, trim } from "../../summary/format.ts";
+import { isFailing } from "../../summary/judging/exit-code.ts";
 import { measuredText, nounOf } from "../../summary/metrics.ts";
 import { MIN_RATE_FRACTION } from "./live-shortfall.ts";
 

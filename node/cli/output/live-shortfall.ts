@@ -3,11 +3,11 @@
 import type { SeriesPoint, Summary } from "../../core/summary-type.ts";
 import { PROCESS_CRASH, THREAD_CRASH } from "../../metrics/series/series.ts";
 import { listedAgentsText } from "../../summary/agents.ts";
-import { hasTooFewVus } from "../../summary/cost.ts";
 import { onOneLine } from "../../summary/failures.ts";
 import { counted } from "../../summary/format.ts";
-import { LATE_LIMIT_ADVICE } from "../../summary/missing-load.ts";
-import { isHeldUpByTarget } from "../../summary/silence.ts";
+import { hasTooFewVus } from "../../summary/judging/cost.ts";
+import { LATE_LIMIT_ADVICE } from "../../summary/judging/missing-load.ts";
+import { isHeldUpByTarget } from "../../summary/judging/silence.ts";
 
 /** A rate below this fraction of the planned rate is too slow. Callers also allow one iteration for rounding. */
 export const MIN_RATE_FRACTION = 0.95;

@@ -5,9 +5,9 @@ import { type Io, wantsColour } from "../../common/io.ts";
 import { printableLines } from "../../common/printable.ts";
 import type { Summary } from "../../core/summary-type.ts";
 import { withoutSamples } from "../../summary/failures.ts";
-import { RENDERERS } from "../../summary/renderers.ts";
-import type { TextOptions } from "../../summary/text.ts";
-import { verdictOf, withOutcome } from "../../summary/verdict.ts";
+import { verdictOf, withOutcome } from "../../summary/judging/verdict.ts";
+import { RENDERERS } from "../../summary/rendering/renderers.ts";
+import type { TextOptions } from "../../summary/rendering/text.ts";
 import { unguarded } from "./guarded-stream.ts";
 import { checkFiles, type OutputFile, standardStream, writeFiles } from "./output-files.ts";
 
@@ -83,7 +83,7 @@ export async function writeOutputs(whole: Summary, options: OutputOptions, io: I
   const judged = whole.outcome === undefined ? withOutcome(whole) : whole;
   const ofRun = options["no-samples"] ? withoutSamples(judged) : judged;
   let summary = ofRun;
-  const { reasonsText, summaryText, supplementText } = await import("../../summary/text.ts");
+  const { reasonsText, summaryText, supplementText } = await import("../../summary/rendering/text.ts");
   const listsAll = options["all-steps"] ?? false;
   const text = textStream(options, io);
   const outputs = requested(options).map(({ format, ...output }) => ({

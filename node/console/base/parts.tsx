@@ -2,7 +2,7 @@
 
 import type { ComponentChildren, VNode } from "preact";
 import type { Diagnostic } from "../../common/diagnostic.ts";
-import type { Outcome } from "../../summary/outcome.ts";
+import type { Outcome } from "../../summary/judging/outcome.ts";
 import { sentence } from "../../summary/words.ts";
 
 export type Tone = Outcome["tone"] | "live";

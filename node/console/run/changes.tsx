@@ -3,7 +3,7 @@
 import type { VNode } from "preact";
 import type { Baseline, Change } from "../../core/summary-type.ts";
 import { changeRow } from "../../summary/change-view.ts";
-import { MOVED_TITLE, movedCharts } from "../../summary/moved.ts";
+import { MOVED_TITLE, movedCharts } from "../../summary/comparing/moved.ts";
 import { heading } from "../../summary/words.ts";
 import { Chart } from "../base/chart.tsx";
 import { Badge } from "../base/parts.tsx";

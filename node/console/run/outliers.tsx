@@ -3,7 +3,7 @@
 import type { VNode } from "preact";
 import { printable } from "../../common/printable.ts";
 import type { Summary } from "../../core/summary-type.ts";
-import { PART_COLUMNS, type PartRow, partTables } from "../../summary/outliers.ts";
+import { PART_COLUMNS, type PartRow, partTables } from "../../summary/judging/outliers.ts";
 import { heading } from "../../summary/words.ts";
 import { Table } from "../base/table.tsx";
 

@@ -3,11 +3,11 @@
 import type { VNode } from "preact";
 import { useRef } from "preact/hooks";
 import type { Summary, Trend } from "../../core/summary-type.ts";
-import { hasEnded } from "../../summary/exit-code.ts";
 import { duration, percent } from "../../summary/format.ts";
+import { hasEnded } from "../../summary/judging/exit-code.ts";
 import { protocolOf, protocolsOf, trendOf } from "../../summary/metrics.ts";
+import { currentOf } from "../../summary/rendering/timeline.ts";
 import { endpointsOf } from "../../summary/selection.ts";
-import { currentOf } from "../../summary/timeline.ts";
 import { number } from "../../summary/words.ts";
 import { Bar, Empty, Notice } from "../base/parts.tsx";
 import { figures, Table } from "../base/table.tsx";

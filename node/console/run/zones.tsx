@@ -3,8 +3,8 @@
 import type { VNode } from "preact";
 import { printable } from "../../common/printable.ts";
 import type { Summary } from "../../core/summary-type.ts";
+import { selectZones, zoneColumns, type ZoneRow } from "../../summary/rendering/zones.ts";
 import { heading } from "../../summary/words.ts";
-import { selectZones, zoneColumns, type ZoneRow } from "../../summary/zones.ts";
 import { Bar } from "../base/parts.tsx";
 import { type Column, Table } from "../base/table.tsx";
 

@@ -3,12 +3,12 @@
 import type { VNode } from "preact";
 import type { SeriesPoint, Summary } from "../../core/summary-type.ts";
 import { agentCountText } from "../../summary/agents.ts";
-import { compare } from "../../summary/comparison.ts";
-import { hasEnded } from "../../summary/exit-code.ts";
+import { compare } from "../../summary/comparing/comparison.ts";
+import { isSameLoad } from "../../summary/comparing/same-test.ts";
 import { duration } from "../../summary/format.ts";
-import { outcomeOf } from "../../summary/outcome.ts";
-import { isSameLoad } from "../../summary/same-test.ts";
-import { completePoints } from "../../summary/timeline.ts";
+import { hasEnded } from "../../summary/judging/exit-code.ts";
+import { outcomeOf } from "../../summary/judging/outcome.ts";
+import { completePoints } from "../../summary/rendering/timeline.ts";
 import { clock, counted, dateText, number } from "../../summary/words.ts";
 import { runPath } from "../base/api.ts";
 import { linkTo, useTitle } from "../base/browser.ts";

@@ -3,7 +3,7 @@
 import type { VNode } from "preact";
 import { useState } from "preact/hooks";
 import { duration, percent } from "../../summary/format.ts";
-import type { Outcome } from "../../summary/outcome.ts";
+import type { Outcome } from "../../summary/judging/outcome.ts";
 import { clock, dateText } from "../../summary/words.ts";
 import { linkTo, useTitle } from "../base/browser.ts";
 import { Badge, Empty, Problems } from "../base/parts.tsx";

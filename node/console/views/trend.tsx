@@ -3,8 +3,15 @@
 import type { VNode } from "preact";
 import { useEffect, useMemo, useRef, useState } from "preact/hooks";
 import type { Summary } from "../../core/summary-type.ts";
+import {
+  lastingText,
+  markOf,
+  runTrend,
+  trendCharts,
+  trendNotes,
+  type TrendRun,
+} from "../../summary/comparing/trend.ts";
 import { duration, percent } from "../../summary/format.ts";
-import { lastingText, markOf, runTrend, trendCharts, trendNotes, type TrendRun } from "../../summary/trend.ts";
 import { dateText, number, sentence } from "../../summary/words.ts";
 import { problemsOf, runPath, send } from "../base/api.ts";
 import { linkTo, useTitle } from "../base/browser.ts";

@@ -6,7 +6,7 @@ import { History } from "../../../node/agent/history/history.ts";
 import { checkJudgement, Judgements } from "../../../node/agent/history/judgements.ts";
 import { Store } from "../../../node/agent/history/store.ts";
 import { entryOf } from "../../../node/agent/history/stored-run.ts";
-import { withOutcome } from "../../../node/summary/verdict.ts";
+import { withOutcome } from "../../../node/summary/judging/verdict.ts";
 import "../../../node/tools/table.ts";
 import { NOW, plan, runOf } from "../../core/support.ts";
 import { fullSummary } from "../../summary/summaries.ts";

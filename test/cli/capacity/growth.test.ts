@@ -5,7 +5,7 @@ import { writeFileSync } from "node:fs";
 import { it } from "node:test";
 import { agentsWanted, startsNearPeak } from "../../../node/cli/capacity/growth.ts";
 import { parsePlan } from "../../../node/plan/parse.ts";
-import { costTexts, overheadCoresOf } from "../../../node/summary/cost.ts";
+import { costTexts, overheadCoresOf } from "../../../node/summary/judging/cost.ts";
 import "../../../node/tools/table.ts";
 import { runMaker } from "../../summary/noisy-runs.ts";
 import { temporaryFolder } from "../../support/cli.ts";

@@ -12,7 +12,7 @@ import { emptySummary } from "../../../node/cli/follow/last-known.ts";
 import { Misses } from "../../../node/engine/recording/misses.ts";
 import { seriesKey } from "../../../node/engine/session/keys.ts";
 import { packed, unpacked } from "../../../node/plan/own-files.ts";
-import { withOutcome } from "../../../node/summary/verdict.ts";
+import { withOutcome } from "../../../node/summary/judging/verdict.ts";
 import { temporaryFolder } from "../../support/cli.ts";
 import { Random } from "../../support/random.ts";
 

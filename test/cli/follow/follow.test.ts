@@ -5,7 +5,7 @@ import { it } from "node:test";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { pollIntervalMs, follower, type RunSource } from "../../../node/cli/follow/follow.ts";
 import type { Summary } from "../../../node/core/summary-type.ts";
-import { withOutcome } from "../../../node/summary/verdict.ts";
+import { withOutcome } from "../../../node/summary/judging/verdict.ts";
 import { fullSummary } from "../../summary/summaries.ts";
 import { unwrapped } from "../../support/unwrapped.ts";
 import { FakeIo } from "../fake-io.ts";

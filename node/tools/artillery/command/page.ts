@@ -10,7 +10,7 @@ import type { Io } from "../../../common/io.ts";
 import { printable } from "../../../common/printable.ts";
 import type { Outcome, SeriesPoint, Summary, Trend } from "../../../core/summary-type.ts";
 import { readText } from "../../../loader/files/plan-file.ts";
-import { summaryPage } from "../../../summary/page.ts";
+import { summaryPage } from "../../../summary/rendering/page.ts";
 import { ARTILLERY_EXIT } from "./exit-codes.ts";
 import { PERIOD_MS } from "./report.ts";
 

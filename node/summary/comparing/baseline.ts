@@ -1,0 +1,174 @@
+// Gives a run its verdict against earlier runs, its baselines, and says how far that verdict can be trusted.
+
+import type { Baseline, Change, Regression, Summary } from "../../core/summary-type.ts";
+import { changeText, selectChanges, sizeOf, sizeText } from "../change-view.ts";
+import { counted } from "../format.ts";
+import { endpointsOf } from "../selection.ts";
+import { whyBusier } from "./busy-machine.ts";
+import { type Compared, compareWith, type Earlier, ENOUGH_RUNS, regressionOf } from "./comparison.ts";
+import { movedSeries } from "./moved.ts";
+import { LAST_RUNS, medianOf } from "./noise.ts";
+import { whySpoiled, whyUnlike } from "./run-figures.ts";
+
+/** Noise does not excuse a change of twice the limit, if that is also this much above the limit. */
+const MIN_UNEXCUSED = 0.15;
+/** A comparison is stored with its run, so it lists at most this many figures of each kind. */
+const MAX_FIGURES = 100;
+const MAX_CHANGES = 250;
+/** A failure is narrow unless a time has doubled or a rate has halved, which runs on shared machines seldom do by chance. */
+const MAX_NARROW_RISE = Math.log(2);
+
+const MEDIAN = "http_req_duration med";
+
+/** Compares a run with the comparable runs in `named`. `maxWorse` is in percent, and if null the run cannot fail. */
+export function judge(summary: Summary, named: readonly Summary[], maxWorse: number | null): Baseline {
+  const baselines = named.filter((one) => whyUnlike(one, summary) === null);
+  return judgeBy(summary, { baselines, ofNoise: [baselines] }, maxWorse, notesOnNamed(summary, named));
+}
+
+/**
+ * Compares a run with the comparable runs that came before it. An accepted run begins a new level. A narrow failure never
+ * sets the level, but shows the noise. Until a later run passes, it may be a regression, so its distance from the
+ * baselines does not count yet.
+ */
+export function judgeAfter(summary: Summary, history: readonly Summary[], maxWorse: number | null): Baseline {
+  const isBaseline = ({ accepted, baseline }: Summary): boolean => accepted ?? !baseline?.narrow;
+  const acceptedAt = history.findLastIndex(({ accepted }) => accepted);
+  const from = Math.max(0, acceptedAt);
+  const to = history.findLastIndex(isBaseline) + 1;
+  const ofNoise = [history.slice(0, from), history.slice(from, to), history.slice(to)];
+  return judgeBy(summary, { baselines: history.slice(from).filter(isBaseline), ofNoise, isHistory: true }, maxWorse);
+}
+
+export function judgeBy(summary: Summary, earlier: Earlier, maxWorse: number | null, onRuns: string[] = []): Baseline {
+  const { baselines, ofNoise, isHistory } = earlier;
+  const runs = isHistory ? baselines.slice(-LAST_RUNS) : baselines;
+  const limit = (maxWorse ?? 0) / 100;
+  const { changes, judged: all } = compareWith(summary, earlier);
+  const judged = all.filter(({ now }) => now.value > 0);
+  const worse = judged.filter(({ change }) => change.isWorse && !change.isChance && sizeOf(change) > limit);
+  const suspects = worse.length > 0 ? worse : judged.filter((one) => isUnexcused(one, limit));
+  const looksWorse = suspects.length > 0;
+  const spoiled = whySpoiled(summary);
+  const suspected = suspects.map(({ change }) => change);
+  const busy = whyBusier(summary, runs, suspected);
+  // A few calm nights must not leave every usual night without a verdict.
+  const asBusy = baselines.filter((one) => whyBusier(summary, [one], suspected) === null);
+  if (busy !== null && asBusy.length > 0) {
+    const again = judgeBy(summary, { ...earlier, baselines: asBusy, ofNoise: [asBusy] }, maxWorse, onRuns);
+    if (again.result === "passed")
+      return { ...again, notes: [...again.notes, "runs on a calmer machine were left out"] };
+  }
+  const isTrusted = spoiled === null && busy === null;
+  const ofWorse = worse.length > 0 && isTrusted ? "failed" : "incomplete";
+  const result = judged.length === 0 ? "incomplete" : looksWorse ? ofWorse : "passed";
+  const areFew = ofNoise.flat().length < ENOUGH_RUNS;
+  const isSmall = suspects.every(({ now, rise }) => !now.isShare && rise < MAX_NARROW_RISE);
+  const isNarrow = maxWorse !== null && looksWorse && isTrusted && areFew && isSmall;
+  const levels = isHistory ? driftOf(judged, baselines, limit) : {};
+  const moved = looksWorse ? movedSeries(runs, summary) : [];
+
+  const notes: string[] = [];
+  if (busy !== null) notes.push(`the machine was busier than before, which slows a target on it: ${busy}`);
+  else if (spoiled !== null) notes.push(`this run ${spoiled}, so its figures may not be the target's`);
+  if (runs.length === 0) notes.push("there is no earlier run to compare with");
+  else if (judged.length === 0) notes.push("the runs share no figure with enough samples");
+  const [doubt] = worse.length > 0 ? [] : listed(suspected);
+  if (maxWorse !== null) notes.push(...notesOnNoise(judged, doubt, limit, areFew));
+  if (maxWorse !== null && isHistory && !looksWorse) notes.push(...notesOnReturn(judged, limit));
+  if (levels.drift !== undefined) notes.push(`in small steps, ${changeText(levels.drift[0]!)}`);
+  if (runs.length > 0) notes.push(...notesOnSteps(summary, changes));
+  notes.push(...onRuns.slice(0, MAX_FIGURES));
+  if (runs.length > 0 && areFew) notes.push(`it takes ${ENOUGH_RUNS} baselines to know how much runs differ by chance`);
+  return {
+    result: maxWorse === null ? "none" : result,
+    runs: runs.map(({ run }) => run),
+    worse: listed(worse.map(({ change }) => change)),
+    notes,
+    ...(changes.length > 0 && { changes: [...selectChanges(changes, MAX_CHANGES).shown] }),
+    ...(moved.length > 0 && { moved }),
+    ...(busy !== null && { busyMachine: true }),
+    ...(isNarrow && { narrow: true }),
+    ...levels,
+  };
+}
+
+const isOfPart = ({ metric }: Regression): boolean => metric.includes("{");
+
+/** Puts steps and other parts first, because they say where a change comes from. */
+function listed(changes: readonly Regression[]): Regression[] {
+  return changes
+    .map(({ metric, statistic, before, after, change, noise }) => ({ metric, statistic, before, after, change, noise }))
+    .sort((a, b) => Number(isOfPart(b)) - Number(isOfPart(a)) || sizeOf(b) - sizeOf(a))
+    .slice(0, MAX_FIGURES);
+}
+
+function isUnexcused({ key, now, change, rise, ofSampling }: Compared, limit: number): boolean {
+  // A small step's percentiles often differ widely for lack of samples, which says nothing about the gate.
+  if (now.isShare || rise <= (key === MEDIAN ? 0 : ofSampling)) return false;
+  return sizeOf(change) > Math.max(2 * limit, limit + MIN_UNEXCUSED);
+}
+
+/** Finds the best median that five runs in a row have had, and how far the last five have moved from it beyond noise. */
+function driftOf(
+  judged: readonly Compared[],
+  baselines: readonly Summary[],
+  limit: number,
+): Pick<Baseline, "best" | "drift"> {
+  // Each comparison passes the best levels on to the next, so that a drift shows although old runs are removed.
+  const passedOn = baselines.findLast(({ accepted, baseline }) => !accepted && baseline?.best)?.baseline?.best;
+  const bests: [string, number][] = [];
+  const drift: Regression[] = [];
+  for (const { key, now, before, margin } of judged) {
+    const medians = before.slice(LAST_RUNS - 1).map((_, i) => medianOf(before.slice(i, i + LAST_RUNS)).value);
+    const known = medians.concat(passedOn?.[key] ?? []);
+    if (now.isShare || known.length === 0) continue;
+    const best = now.isHigherBetter ? Math.max(...known) : Math.min(...known);
+    bests.push([key, best]);
+    const { value } = medianOf([...before.slice(1 - LAST_RUNS), now]);
+    const rise = Math.log(now.isHigherBetter ? best / value : value / best);
+    const change = regressionOf({ ...now, value }, best, margin);
+    if (medians.length > 0 && rise > margin && sizeOf(change) > limit) drift.push(change);
+  }
+  return {
+    ...(drift.length > 0 && { drift: listed(drift) }),
+    ...(bests.length > 0 && { best: Object.fromEntries(bests.slice(0, MAX_FIGURES)) }),
+  };
+}
+
+function notesOnNoise(judged: readonly Compared[], doubt: Regression | undefined, limit: number, areFew: boolean) {
+  if (doubt) return [`${changeText(doubt)}, but the runs are so noisy that ${sizeText(doubt.noise!)} may be chance`];
+  const noise = judged.find(({ key }) => key === MEDIAN)?.change.noise ?? 0;
+  if (noise <= limit) return [];
+  const noisy = areFew ? "few or so noisy" : "noisy";
+  return [`the runs are so ${noisy} that the median must rise by ${sizeText(noise)} to count as worse`];
+}
+
+/** A return to the old level looks the same after an outlier and after an improvement, so it can only be reported. */
+function notesOnReturn(judged: readonly Compared[], limit: number): string[] {
+  const returns = judged.flatMap(({ now, before, rise, margin }) => {
+    const last = before.at(-1)!;
+    const oldLevel = now.level - Math.max(0, rise);
+    return !now.isShare && oldLevel - last.level > margin ? [regressionOf(now, last.value, margin)] : [];
+  });
+  const [lost] = listed(returns.filter((one) => sizeOf(one) > limit));
+  if (lost === undefined) return [];
+  return [`since the last run, ${changeText(lost)}; that passes only because one fast run may be an outlier`];
+}
+
+function notesOnSteps(summary: Summary, changes: readonly Change[]): string[] {
+  const compared = new Set(changes.filter(({ isChance }) => isChance !== null).map(({ metric }) => metric));
+  const left = Object.keys(endpointsOf(summary)).filter((name) => !compared.has(`http_req_duration{name:${name}}`));
+  if (left.length === 0) return [];
+  return [`the times of ${counted(left.length, "step")}, such as ${left[0]}, are new or too few to compare`];
+}
+
+function notesOnNamed(summary: Summary, named: readonly Summary[]): string[] {
+  return named.flatMap((one) => {
+    const why = whyUnlike(one, summary);
+    if (why !== null) return [`run ${one.run} was left out, because it ${why}`];
+    if (one.plan !== summary.plan) return [`run ${one.run} is of another test, ${one.plan}`];
+    const isElsewhere = one.targets?.length && !one.targets.some((target) => summary.targets?.includes(target) ?? true);
+    return isElsewhere ? [`run ${one.run} had another target, ${one.targets![0]}`] : [];
+  });
+}

@@ -1,0 +1,101 @@
+// Implements `--baseline last`: chooses a run's baselines from the history of its test.
+
+import type { Baseline, Summary } from "../../core/summary-type.ts";
+import { verdictOf } from "../judging/verdict.ts";
+import { judgeAfter } from "./baseline.ts";
+import { LAST_RUNS } from "./noise.ts";
+import { whySpoiled, whyUnlike } from "./run-figures.ts";
+import { isSameLoad, isSameTest } from "./same-test.ts";
+
+/** "unjudged" runs passed without a limit or a baseline. "unusable" ones failed for a reason of their own. */
+type Role = "baseline" | "unjudged" | "narrow" | "rejected" | "unusable";
+
+/**
+ * How many runs of each role a test needs. Roles are counted apart, so that no number of failed runs pushes out a
+ * baseline. More baselines would estimate the noise better, but from older runs.
+ */
+const KEPT: Readonly<Record<Role, number>> = { baseline: 20, unjudged: 20, narrow: 5, rejected: 5, unusable: 5 };
+
+const NO_BASELINE_LEFT = "its last run did not pass its baselines, and those are no longer stored";
+
+function roleOf(summary: Summary): Role {
+  const result = summary.baseline?.result;
+  if (whySpoiled(summary) !== null) return "unusable";
+  if (summary.accepted) return "baseline";
+  if (summary.baseline?.narrow) return "narrow";
+  if (result === "failed" || result === "incomplete") return "rejected";
+  if (verdictOf(summary).word !== "PASSED") return "unusable";
+  return result === "passed" ? "baseline" : "unjudged";
+}
+
+/** Collects the earlier runs that can matter to the verdict of one run, and judges it by them. */
+export class LastRuns {
+  readonly #summary: Summary;
+  /** The runs of the same test and load, oldest first. */
+  readonly #runs: { readonly one: Summary; readonly role: Role }[] = [];
+  /** Says why the newest run of the same name belongs to another test or load. */
+  #note: string | null = null;
+
+  constructor(summary: Summary) {
+    this.#summary = summary;
+  }
+
+  /** True if older runs can change nothing. */
+  get isComplete(): boolean {
+    return this.#count("baseline") >= KEPT.baseline;
+  }
+
+  /** Takes the earlier runs, newest first. Returns false for a run of this test and load that is no longer needed. */
+  add(one: Summary): boolean {
+    const isSame = isSameTest(one, this.#summary);
+    if (!isSame || !isSameLoad(one, this.#summary)) {
+      const why = isSame ? "had another load" : "is of another test with the same name";
+      this.#note ??= `run ${one.run} was left out, because it ${why}`;
+      return true;
+    }
+    const role = roleOf(one);
+    if (this.isComplete || this.#count(role) >= KEPT[role]) return false;
+    this.#runs.unshift({ one, role });
+    return true;
+  }
+
+  /** `maxWorse` is in percent, and if null the run cannot fail. */
+  judge(maxWorse: number | null): Baseline {
+    const chosen: Summary[] = [];
+    let hasFailed = false;
+    // If older unjudged runs were cut off, nothing is left to judge the first ones by.
+    let trusted = this.#count("unjudged") < KEPT.unjudged ? 1 : LAST_RUNS;
+    for (const { one, role } of this.#runs) {
+      hasFailed ||= role === "rejected" || role === "narrow";
+      if (role === "narrow" && chosen.length > 0) chosen.push(one);
+      if (role === "baseline") trusted = 0;
+      if (role === "baseline" || (role === "unjudged" && !hasFailed && trusted-- > 0)) chosen.push(one);
+      // Runs of earlier releases, and runs without a limit, have no verdict of their own, so they are judged here.
+      else if (role === "unjudged" && chosen.length > 0 && isPassing(judgeAfter(one, chosen, maxWorse)))
+        chosen.push(one);
+    }
+    const baseline = judgeAfter(this.#summary, chosen, maxWorse);
+    const spoiled = this.#runs.slice(-LAST_RUNS).flatMap(({ one }) => {
+      const why = whyUnlike(one, this.#summary);
+      return why === null ? [] : [`run ${one.run} was left out, because it ${why}`];
+    });
+    const notes = [...baseline.notes, ...spoiled, ...(chosen.length === 0 && this.#note !== null ? [this.#note] : [])];
+    if (chosen.length > 0) return { ...baseline, notes };
+    // Only a first run passes without a baseline. Otherwise a regression would pass once the history is full of it.
+    if (hasFailed && maxWorse !== null) return { ...baseline, result: "incomplete", notes: [NO_BASELINE_LEFT] };
+    return { ...baseline, result: "none", notes };
+  }
+
+  #count(role: Role): number {
+    return this.#runs.filter((run) => run.role === role).length;
+  }
+}
+
+const isPassing = ({ result }: Baseline): boolean => result === "passed" || result === "none";
+
+/** Judges a run against the last runs of its test in `history`, which begins with the oldest run. */
+export function judgeByLast(summary: Summary, history: readonly Summary[], maxWorse: number | null): Baseline {
+  const last = new LastRuns(summary);
+  for (const one of history.toReversed()) last.add(one);
+  return last.judge(maxWorse);
+}

@@ -1,0 +1,68 @@
+// Explains why a test did not run as it does on the user's machine, and says what to add to the command.
+
+import { printable } from "../../common/printable.ts";
+import type { Summary } from "../../core/summary-type.ts";
+import { firstNames } from "../format.ts";
+import type { Reason } from "./missing-load.ts";
+import { isHeldUpByTarget } from "./silence.ts";
+
+type Kind = NonNullable<Summary["differences"]>[number]["kind"];
+
+/** A message lists this many names. It gives the flags for all of them. */
+const MAX_NAMES = 3;
+
+function listed(names: readonly string[]): string {
+  return printable(firstNames(names, MAX_NAMES));
+}
+
+function flags(flag: string, values: readonly string[]): string {
+  const quoted = (text: string): string => (/^[\w./-]+$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`);
+  return printable(Array.from(new Set(values), (value) => `${flag} ${quoted(value)}`).join(" "));
+}
+
+/** Returns the file's folder, as a test that needs one file there will need the next. It never returns the whole project. */
+function patternOf(name: string): string {
+  const folder = name.includes("/") ? name.slice(0, name.lastIndexOf("/")) || "/" : ".";
+  return /(^|\/)\.\.?$/.test(folder) ? name : folder;
+}
+
+const EXPLAINERS: Record<Kind, (names: readonly string[], summary: Summary) => Reason> = {
+  file(names) {
+    const [fixed, movable] = [true, false].map((is) => names.filter((name) => /^[/~]/.test(name) === is));
+    const hints = [
+      ...(movable!.length > 0 ? [`add ${flags("--include", movable!.map(patternOf))}`] : []),
+      ...(fixed!.length > 0 ? [`name ${listed(fixed!)} by a relative path, and send it with --include`] : []),
+    ];
+    const brief = `the agents lack ${listed(names)}`;
+    return { brief, text: `${brief}, which the test looked for and this machine has; ${hints.join("; ")}` };
+  },
+  variable(names) {
+    const brief = `the agents lack the variable ${listed(names)}`;
+    return { brief, text: `${brief}, which the test read and your shell has; add ${flags("--include-env", names)}` };
+  },
+  "shared file": (names) => ({
+    brief: `each agent has its own ${listed(names)}`,
+    text:
+      `one agent wrote ${listed(names)} and another read it, but each has a copy of its own; write it before the ` +
+      "load, run the test on one agent, or add --per-process-locks if each agent may have its own files",
+  }),
+  target: (names) => ({
+    brief: `the agents could not reach ${listed(names)}`,
+    text: `the agents could not reach ${listed(names)}, which may be reachable from here; check their DNS and network`,
+  }),
+  load(_names, summary) {
+    const brief = "the agents were overloaded, so their VUs sent less than they should";
+    return { brief, text: isHeldUpByTarget(summary) ? brief : `${brief}; add agents or cores` };
+  },
+};
+
+export function differencesOf(summary: Summary): Reason[] {
+  return Array.from(
+    Map.groupBy(summary.differences ?? [], ({ kind }) => kind),
+    ([kind, all]) =>
+      EXPLAINERS[kind](
+        all.map(({ name }) => name),
+        summary,
+      ),
+  );
+}

@@ -1,0 +1,202 @@
+// Suggests what to do about the common causes of a failure.
+
+import { REASON } from "../../common/reasons.ts";
+import type { Failure, Summary } from "../../core/summary-type.ts";
+import { sentence } from "../words.ts";
+import { isHeldUpByTarget } from "./silence.ts";
+
+type Cause = Pick<Failure, "kind" | "status" | "reason">;
+
+const HELD_UP = "Requests that wait for the target hold connections and memory. A shorter timeout frees them sooner.";
+const BROKER_REFUSED = "The broker was reached, and refused this. Its log may say more.";
+const BROKER_CREDENTIALS = "The broker rejects the credentials. Check the user name and the password.";
+
+/** Hints that are chosen by the failure's kind and the text of its reason. The first match wins. */
+const BY_REASON: readonly (readonly [kinds: RegExp, reason: RegExp | string, hint: string])[] = [
+  [
+    /^tls$/,
+    /ALTNAME|altnames|HOSTNAME_MISMATCH/i,
+    "The certificate is for another host. Use a name that it lists in the URL, or as `tls.serverName` in the plan.",
+  ],
+  [
+    /^tls$/,
+    /CERT_HAS_EXPIRED|CERT_NOT_YET_VALID|has expired|not yet valid/i,
+    "The certificate is not valid at this time. Renew it, or correct the agents' clocks.",
+  ],
+  [
+    /^tls$/,
+    /SELF.SIGNED|UNABLE.TO.(VERIFY|GET)|CERT_UNTRUSTED|INVALID_CA/i,
+    "The certificate is not trusted. Give its issuer's certificate as `tls: { ca: FILE }` in the plan, or to every " +
+      "agent as NODE_EXTRA_CA_CERTS=FILE. To skip the verification, use `tls: { insecure: true }` or -k.",
+  ],
+  [
+    /^tls$/,
+    /WRONG.VERSION.NUMBER|PACKET.LENGTH.TOO.LONG|EPROTO\b/i,
+    "The port does not seem to speak TLS. Use http:// instead of https://, or the target's TLS port.",
+  ],
+  [
+    /^tls$/,
+    /CERTIFICATE.REQUIRED|BAD.CERTIFICATE/i,
+    "The target requires a client certificate that it trusts. Set `tls.cert` and `tls.key` in the plan.",
+  ],
+  [
+    /^refused$/,
+    new RegExp(`^${REASON.proxy}.*\\b407\\b`),
+    "The proxy wants credentials. Put them into its URL, as in http://user:password@proxy:3128.",
+  ],
+  [
+    /^refused$/,
+    new RegExp(`^${REASON.proxy}`),
+    "The proxy did not open a tunnel. Check its address, and that it may connect to the target.",
+  ],
+  [
+    /^generator$/,
+    /\bE[MN]FILE\b/,
+    "The agent has run out of file descriptors. Raise its limit (ulimit -n), or add agents.",
+  ],
+  [
+    /^generator$/,
+    REASON.noSourceAddress,
+    "Every agent must have each source address. Add it to an interface (ip address add), or take it off the list.",
+  ],
+  [/^generator$/, REASON.bodyTooLarge, 'Do not check or capture this body (in a script: responseType "none").'],
+  [
+    /^generator$/,
+    REASON.bodiesInFlight,
+    "Discard the bodies that nothing reads (in a script: discardResponseBodies), or add load threads or agents.",
+  ],
+  [
+    /^generator$/,
+    /\bEADDR(NOTAVAIL|INUSE)\b/,
+    "The agent has run out of local ports. Reuse connections, widen net.ipv4.ip_local_port_range, or add agents.",
+  ],
+  [
+    /^refused$/,
+    /\bE(HOST|NET)UNREACH\b/,
+    "The agent has no route to the target. Check the address and the agents' network.",
+  ],
+  [
+    /^other$/,
+    new RegExp(`${REASON.forbiddenCharacter}|invalid \\S+ header`),
+    "A header may not contain line breaks, control characters or characters beyond Latin-1. Check the data or the " +
+      "capture that fills it in.",
+  ],
+  [/./, REASON.plainToTls, "The port speaks TLS. Use https:// instead of http://."],
+  [
+    /^reset$/,
+    REASON.closedNew,
+    "The target closes new connections at once. If the port speaks TLS, use https:// instead of http://. Otherwise " +
+      "it may have reached its limit of connections.",
+  ],
+  [/^refused$/, /^CONNACK (?:[45]|13[45])\b/, BROKER_CREDENTIALS],
+  [/^refused$/, /^CONNACK/, "The broker rejects the connection. Its log should say why."],
+  [
+    /^refused$/,
+    new RegExp(`${REASON.noStream}|HTTP/2`),
+    "The target takes no more streams. Lower `http.streams`, or raise the target's limit.",
+  ],
+  [
+    /^blocked$/,
+    REASON.notAllowed,
+    "Allow the address on every agent with --allow-target. In Kubernetes, give that flag to `loadswarm up`, or set " +
+      "the chart's allowTargets.",
+  ],
+  [
+    /^timeout$/,
+    new RegExp(`${REASON.connecting}|^ETIMEDOUT`),
+    "The target does not accept connections in time. A firewall may drop them, or its listen queue is full.",
+  ],
+  [
+    /^timeout$/,
+    REASON.unanswered,
+    "The target left requests waiting far longer than those that it answered. It may hang or be overloaded.",
+  ],
+  [/^refused$/, /^DISCONNECT 142\b/, "Another client has connected with the same client id."],
+  [
+    /^refused$/,
+    /^(?:PUB(?:ACK|REC|COMP)|SUBACK|DISCONNECT) /,
+    "The broker refuses this. Check its access rules and limits, and its log.",
+  ],
+  [
+    /^refused$/,
+    /Authorization Violation|\b(?:ACCESS_REFUSED: Login|SASL_AUTHENTICATION_FAILED|WRONGPASS|NOAUTH)\b/,
+    BROKER_CREDENTIALS,
+  ],
+  [
+    /^refused$/,
+    REASON.notAllowed,
+    "The broker advertises this address. Allow it with --allow-target, or map it with `hosts`.",
+  ],
+  [/^refused$/, /\bNO_ROUTE\b/, "No queue has this name or is bound to this key. Create it, or set `declare: true`."],
+  [
+    /^refused$/,
+    /^(?!E[A-Z]+\b(?<!\bERR|\bEXECABORT))(?:-ERR|[A-Z_]{3,}|503|JetStream \d+|basic\.nack)\b/,
+    BROKER_REFUSED,
+  ],
+  [/^refused$/, REASON.previousFailed, BROKER_REFUSED],
+];
+
+const BY_KIND: Readonly<Record<string, string>> = {
+  refused: "Nothing listens at this address. Check the port, and that the target runs and the agents can reach it.",
+  dns: "The host name does not resolve. Check its spelling, and that the agents' name server knows it.",
+  timeout: "No complete response arrived in time. The target is overloaded or unreachable, or `timeout` is too short.",
+  reset:
+    "The target closed the connection. It may be overloaded or restarting, or the port may speak TLS and need https://. " +
+    "If it closes connections after a response without announcing that, set `http: { close: close }` in a plan, or " +
+    "`noConnectionReuse` in a script.",
+  capture: "The request was not sent, because an earlier step did not capture a variable. Fix that step first.",
+  unknown: "Agents of an earlier release ran these requests or forwarded their results. Upgrade all agents.",
+  exception: "An exception ends its iteration only. Run one iteration with `loadswarm debug` to see what led to it.",
+  data_exhausted: "A table with `order: unique` gives each row once. Add rows, shorten the run or use another order.",
+  repeated: "As k6 does, the script sent the request again. Check the target's keep-alive timeout, and for restarts.",
+  missing_capture: "The response gave no value to capture. Look at the whole response with `loadswarm debug`.",
+};
+
+/** Explanations for the error kinds that point to a problem in the plan rather than to overload. */
+const ADVICE: Readonly<Record<string, string>> = {
+  blocked: "not sent, because a URL or a redirect leads outside the plan's targets",
+  idle_close:
+    "the target closed idle connections just as requests were sent; it did not receive them, and they are not its " +
+    "failures; set `http.idleTimeout` below its keep-alive timeout",
+  capture: "not sent, because it needs a variable that could not be captured from an earlier response",
+  version: "the target offers only HTTP/1.1; set `http: { version: auto }` to let it choose, or use version 1.1",
+};
+
+/** Returns the explanation of an error kind, or null if it has none. */
+export function adviceFor(kind: string): string | null {
+  return Object.hasOwn(ADVICE, kind) ? ADVICE[kind]! : null;
+}
+
+/** Returns an error kind with its explanation in parentheses, if it has one. */
+export function explained(kind: string): string {
+  return Object.hasOwn(ADVICE, kind) ? `${kind} (${ADVICE[kind]})` : kind;
+}
+
+const PROXY = "This status often comes from a proxy or load balancer whose backend is down, overloaded or too slow.";
+
+const BY_STATUS: Readonly<Record<number, string>> = {
+  401: "The target wants credentials. Check the authorization header or cookie, and that the token has not expired.",
+  403: "The target denies access. Check the user's rights, and whether a firewall blocks the agents.",
+  404: "The target does not know this path. Check the URL and the values filled into it with `loadswarm debug`.",
+  415: "The target rejects the type of the body. Set the content-type header, or send the body with `json` or `form`.",
+  429: "The target limits the rate. Raise its limit for the agents' addresses, or lower the load.",
+  502: PROXY,
+  503: PROXY,
+  504: PROXY,
+};
+
+/** Returns what to do about a failure, or null if its cause is not a common one. */
+export function hintFor({ kind, status, reason }: Cause, summary?: Summary): string | null {
+  if (kind === "generator" && summary !== undefined && isHeldUpByTarget(summary)) return HELD_UP;
+  if (kind === "check" || kind === "iteration_failed" || kind === "test_fail") return null;
+  // gRPC's NOT_FOUND has the status 404, but the hint about unknown paths does not fit it.
+  if (kind === "status" && /^NOT_FOUND\b/.test(reason)) return null;
+  const has = (part: RegExp | string): boolean =>
+    typeof part === "string" ? reason.includes(part) : part.test(reason);
+  const match = BY_REASON.find(([kinds, part]) => kind !== "missing_capture" && kinds.test(kind) && has(part));
+  if (match !== undefined) return match[2];
+  if (kind === "status") return BY_STATUS[status] ?? null;
+  if (Object.hasOwn(BY_KIND, kind)) return BY_KIND[kind]!;
+  const advice = adviceFor(kind);
+  return advice === null ? null : sentence(advice);
+}

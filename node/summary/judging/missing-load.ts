@@ -1,0 +1,253 @@
+// Finds the planned load that the generator failed to send, and explains it.
+
+import { printable } from "../../common/printable.ts";
+import type { Summary } from "../../core/summary-type.ts";
+import { isTooMuch } from "../../metrics/self-diagnosis.ts";
+import { PROCESS_CRASH, THREAD_CRASH } from "../../metrics/series/series.ts";
+import { listedAgentsText } from "../agents.ts";
+import { intervalS } from "../chart.ts";
+import { clipped, MIN_WORD_COLUMNS } from "../columns.ts";
+import { onOneLine, timesText } from "../failures.ts";
+import { duration, percent, trim } from "../format.ts";
+import { followsK6 } from "../k6-conventions.ts";
+import { type LossCause, mainCause } from "./loss-causes.ts";
+import { starvation } from "./own-delay.ts";
+import { attemptsOf, errorCount, isHeldUpByTarget } from "./silence.ts";
+
+/** The generator may miss this fraction of the iterations, VU time or requests before the rate counts as not met. */
+export const MAX_MISSED_FRACTION = 0.01;
+/**
+ * A stricter limit on dropped iterations, which applies if the generator was diagnosed as the `bottleneck`. The
+ * diagnosis uses the same limit (node/metrics/self-diagnosis.ts).
+ */
+const MAX_BOTTLENECK_DROPPED_FRACTION = 0.001;
+/**
+ * These drop reasons come from limits in the plan. Every other reason counts against the generator, including any that
+ * a later version adds.
+ */
+export const PLAN_LIMIT_REASONS: ReadonlySet<string> = new Set(["max_vus", "max_duration"]);
+
+/** Beside a longer cause, the words "of the load" would push its end out of the verdict's line. */
+const MAX_CAUSE_COLUMNS = 22;
+
+/** This is given for all late drops, because pauses that are too rare for `generator.pauses` cost load too. */
+export const LATE_LIMIT_ADVICE = "if it was only paused, raise --late-limit";
+
+const LOST_CAUSES =
+  "agents that crashed, were too old for the plan or had no quorum (could not reach a majority of the swarm)";
+
+const AT_LIMIT = "at their limit of memory, file descriptors or iterations in flight";
+
+/** `brief` is the text without its details. `fraction` is the part of the load that was not sent, if that is known. */
+export interface Reason {
+  readonly text: string;
+  readonly brief: string;
+  readonly fraction?: number;
+}
+
+const because = (what: string, detail: string, brief = what): Reason[] => [{ text: `${what}: ${detail}`, brief }];
+
+/** Shortens a name for the headline. `shortened` clips only single words, so it would miss a long name with spaces. */
+const briefName = (name: string): string => clipped(printable(name), MIN_WORD_COLUMNS);
+
+function unsent(fraction: number, text: string, cause: LossCause | null = null): Reason[] {
+  const share = `${percent(fraction)} of the load`;
+  if (cause === null) return [{ text, brief: `the generator did not send ${share}`, fraction }];
+  const brief = cause.isSole
+    ? `${cause.text}, so ${share} was not sent`
+    : `${cause.text.length > MAX_CAUSE_COLUMNS ? percent(fraction) : share} was not sent; main cause: ${cause.text}`;
+  return [{ text, brief, fraction }];
+}
+
+/** Describes load that agents gave up at a limit. After the target's silence, the headline has room only for the share. */
+function shed(summary: Summary, fraction: number, text: string): Reason[] {
+  const share = `${percent(fraction)} of the load was not sent`;
+  if (!isHeldUpByTarget(summary)) return [{ text, brief: `agents were at a limit, so ${share}`, fraction }];
+  return [{ text: `${text}; requests that wait for the target use these up`, brief: share, fraction }];
+}
+
+/** Describes the main cause of lost load. If that is lost agents or is unknown, the text `usual` is used instead. */
+function explained(cause: LossCause | null, usual: string): string {
+  return `${cause === null || cause.kind === "agents" ? usual : `main cause: ${cause.text}`}: see the agents' logs`;
+}
+
+export function missingLoad(summary: Summary): string[] {
+  return shortfallsOf(summary).map(({ text }) => text);
+}
+
+/** Returns one explanation for each way in which the generator missed more load than is tolerated. */
+export function shortfallsOf(summary: Summary): Reason[] {
+  const isFinished = summary.state === "finished";
+  if (isFinished && summary.startedAt === null) return because("the run never started", "too few agents joined");
+  const reasons = [
+    ...refusals(summary),
+    ...emptyZones(summary),
+    ...crashedThreads(summary),
+    ...exhaustedData(summary),
+    ...[...missedIterations(summary), ...lostVuTime(summary), ...starvedVus(summary), ...unsentRequests(summary)].sort(
+      (a, b) => (b.fraction ?? 1) - (a.fraction ?? 1),
+    ),
+  ];
+  const isEmpty = isFinished && summary.iterations.started === 0 && !summary.stoppedByTest;
+  return reasons.length === 0 && isEmpty
+    ? because("the run sent no load", "it did not start a single iteration")
+    : reasons;
+}
+
+function refusals({ refusals = [] }: Summary): Reason[] {
+  return [...Map.groupBy(refusals, ({ target }) => target)].flatMap(([target, all]) => {
+    const agents = `${all.length === 1 ? "agent" : "agents"} ${all.map(({ agent }) => agent).join(", ")}`;
+    return because(
+      `${agents} refused the target ${target}`,
+      "allow it on every agent with --allow-target, which `loadswarm up` takes too (in the chart: allowTargets)",
+      `${listedAgentsText(refusals, all)} refused the target ${target}`,
+    );
+  });
+}
+
+/** Reports zones that lost all their agents. There is no minimum loss, as a small zone may have under 1 % of the load. */
+function emptyZones({ zones = {}, iterations, vuTime }: Summary): Reason[] {
+  if (iterations.started >= iterations.scheduled && !vuTime?.lostSeconds) return [];
+  const lost = (zone: string): string => `the zone ${zone} lost all its agents`;
+  return Object.entries(zones).flatMap(([zone, { withoutAgents }]) =>
+    withoutAgents ? because(lost(onOneLine(zone)), "no other zone sends its load", lost(briefName(zone))) : [],
+  );
+}
+
+/** Reports a thread crash if any load was missed, because even drops at the plan's limits may result from the crash. */
+function crashedThreads({ failures = [], iterations, vuTime }: Summary): Reason[] {
+  const crashes = failures.filter(({ kind }) => kind === THREAD_CRASH);
+  if (crashes.length === 0 || (iterations.completed >= iterations.scheduled && !vuTime?.lostSeconds)) return [];
+  const times = timesText(crashes.reduce((sum, { count }) => sum + count, 0));
+  return because(`a load thread crashed ${times}, and load was lost`, onOneLine(crashes[0]!.reason));
+}
+
+function exhaustedData({ failedIterations, failures = [] }: Summary): Reason[] {
+  if (!failedIterations?.dataExhausted) return [];
+  const tables = new Set(failures.filter(({ kind }) => kind === "data_exhausted").map(({ name }) => name));
+  return because(
+    `the unique rows of ${[...tables].join(", ")} ran out, so the rest of the load was not sent`,
+    "add rows",
+    `the unique rows of ${briefName([...tables].join(", "))} ran out`,
+  );
+}
+
+function missedIterations(summary: Summary): Reason[] {
+  const { iterations, generator, state, refusals } = summary;
+  const { scheduled, lost } = iterations;
+  // A run that was ended early drops its remaining iterations on purpose.
+  const isExcused = (reason: string): boolean =>
+    PLAN_LIMIT_REASONS.has(reason) ||
+    (reason === "stopped" && (state !== "finished" || summary.stoppedByTest === true));
+  const dropped = Object.entries(iterations.dropped).reduce(
+    (sum, [reason, count]) => (isExcused(reason) ? sum : sum + count),
+    0,
+  );
+  const missed = dropped + lost;
+  const isBottleneck =
+    generator.verdict === "bottleneck" && isTooMuch(dropped, scheduled, MAX_BOTTLENECK_DROPPED_FRACTION);
+  if (!isBottleneck && !isTooMuch(missed, scheduled, MAX_MISSED_FRACTION)) return [];
+  const reason = `${missed} of ${scheduled} iterations (${percent(missed / scheduled)}) were dropped or lost by the generator`;
+  if (refusals?.length) return unsent(missed / scheduled, reason);
+  if (2 * (iterations.dropped["vus_elsewhere"] ?? 0) > missed)
+    return unsent(missed / scheduled, `${reason}: the free VUs were on other agents; raise maxVUs or use fewer agents`);
+  if (2 * (iterations.dropped["no_connection"] ?? 0) > missed)
+    return shed(summary, missed / scheduled, `${reason}: agents were ${AT_LIMIT} (see the run's log)`);
+  const cause = mainCause(summary, {
+    dropped,
+    lost,
+    loadIn: ({ target, started }) => [target, Math.max(0, target - started)],
+  });
+  const isMostlyLate = 2 * (iterations.dropped["late"] ?? 0) > missed;
+  const advice = isMostlyLate ? `; ${LATE_LIMIT_ADVICE} to send overdue arrivals at once` : "";
+  if (lost <= dropped && cause === null) return unsent(missed / scheduled, reason + advice);
+  const why = explained(cause, `lost iterations belonged to ${LOST_CAUSES}`);
+  return unsent(missed / scheduled, `${reason}${advice}; ${why}`, cause);
+}
+
+function lostVuTime(summary: Summary): Reason[] {
+  const { vuTime, refusals, failedIterations, failures = [], agents } = summary;
+  if (vuTime === undefined) return [];
+  const { lostSeconds, plannedSeconds } = vuTime;
+  if (!isTooMuch(lostSeconds, plannedSeconds, MAX_MISSED_FRACTION)) return [];
+  const fraction = lostSeconds / plannedSeconds;
+  const share = `${trim(lostSeconds)} of ${trim(plannedSeconds)} VU-seconds (${percent(fraction)})`;
+  const crashes = failures.filter(({ kind }) => kind === PROCESS_CRASH);
+  if (crashes.length > 0) {
+    const { name, reason } = crashes[0]!;
+    const count = crashes.reduce((sum, one) => sum + one.count, 0);
+    const others = agents.lost > 0 ? ", some of them by agents that were lost" : "";
+    const what = `${name} ${count > 1 ? "kept ending" : "ended"} (${onOneLine(reason)})`;
+    return because(what, `that happened ${timesText(count)}, and ${share} were not run${others}`);
+  }
+  // A VU waits when a `unique` data table has no row left, so that table is the likely cause, and not the agents.
+  if (failedIterations?.dataExhausted) return unsent(fraction, `${share} were not run`);
+  const reason = `${share} were lost by the generator`;
+  const causes = followsK6(summary) ? `${LOST_CAUSES}, or to load threads that the script blocked` : LOST_CAUSES;
+  if (refusals?.length) return unsent(fraction, reason);
+  const cause = mainCause(summary, {
+    dropped: 0,
+    lost: lostSeconds,
+    loadIn: ({ plannedVUs = 0, lostVUs = 0 }) => [plannedVUs, lostVUs],
+  });
+  const isAtLimit = (summary.iterations.dropped["no_connection"] ?? 0) + errorCount(summary, "generator") > 0;
+  if (agents.lost === 0 && (isAtLimit || (cause === null && isHeldUpByTarget(summary))))
+    return shed(
+      summary,
+      fraction,
+      `${reason}: agents ${isAtLimit ? "were" : "may have been"} ${AT_LIMIT} (see the run's log)`,
+    );
+  const usual = `lost VU time belonged to ${causes}${cause === null ? `, or to agents ${AT_LIMIT}` : ""}`;
+  return unsent(fraction, `${reason}; ${explained(cause, usual)}`, cause);
+}
+
+export function hasRunOutOfResources(summary: Summary): boolean {
+  const count = errorCount(summary, "generator");
+  return isTooMuch(count, attemptsOf(summary, count), MAX_MISSED_FRACTION);
+}
+
+function starvedVus(summary: Summary): Reason[] {
+  const why = starvation(summary);
+  return why === null ? [] : because("the generator was kept from running, so its VUs sent too little", why);
+}
+
+/** Reports iterations that count as started although their requests never left the agent. */
+function unsentRequests(summary: Summary): Reason[] {
+  const countOf = (kind: string): number => errorCount(summary, kind);
+  const { total, bytesSent } = summary.requests;
+  if (hasRunOutOfResources(summary)) {
+    const exhausted = countOf("generator");
+    const all = attemptsOf(summary, exhausted);
+    const share = `${exhausted} of ${all} requests (${percent(exhausted / all)})`;
+    return shed(
+      summary,
+      exhausted / all,
+      `${share} were given up, because an agent ran out of ports, file descriptors or memory`,
+    );
+  }
+  // Check `bytesSent`, because a request that the target redirected elsewhere also counts as blocked.
+  if (countOf("blocked") === 0 || countOf("blocked") + countOf("capture") < total || bytesSent > 0) return [];
+  return because(
+    "the run sent no load",
+    "its requests were blocked by the plan's targets or by the agents' --allow-target",
+  );
+}
+
+/** Only this many periods are listed, so that a swarm that keeps losing agents does not flood the summary. */
+const MAX_SPANS = 10;
+
+/** Returns one text, such as `up to 10 from 7s to 25s`, for each period in which VUs were lost. */
+export function lostVuSpans({ series, durationSeconds }: Summary): string[] {
+  const widthS = intervalS(series.map(({ t }) => t));
+  const spans: { fromS: number; toS: number; max: number }[] = [];
+  for (const { t, lostVUs = 0 } of series) {
+    if (lostVUs === 0) continue;
+    const last = spans.at(-1);
+    if (last === undefined || t - last.toS > widthS / 2) spans.push({ fromS: t, toS: t + widthS, max: lostVUs });
+    else Object.assign(last, { toS: t + widthS, max: Math.max(last.max, lostVUs) });
+  }
+  const texts = spans.slice(0, MAX_SPANS).map(({ fromS, toS, max }) => {
+    return `up to ${trim(max)} from ${duration(fromS * 1000)} to ${duration(Math.min(toS, durationSeconds) * 1000)}`;
+  });
+  return spans.length > MAX_SPANS ? [...texts, `and ${spans.length - MAX_SPANS} more periods`] : texts;
+}

@@ -1,0 +1,71 @@
+// Prepares the results by instance and by agent for display. core/summary/outliers.ts decides which of them stand out.
+
+import type { Part, Summary } from "../../core/summary-type.ts";
+import { duration, percent } from "../format.ts";
+
+/** A warning names this many, so that it stays short if a whole rack is slow. The tables have the others. */
+const MAX_NAMED = 3;
+
+export interface PartRow extends Part {
+  /** The name, with the node of an agent, or with the origin if instances of several origins are listed. */
+  readonly label: string;
+  /** Says how it stands out, as in "has a med of 210ms, where the others have 4ms". It is null if it does not. */
+  readonly finding: string | null;
+}
+
+export const PART_COLUMNS: readonly { title: string; value(row: Part): number; text(row: Part): string }[] = [
+  { title: "count", value: (row) => row.requests, text: (row) => String(row.requests) },
+  {
+    title: "failed",
+    value: (row) => row.failed / (row.requests || 1),
+    text: (row) => (row.failed === 0 ? "-" : percent(row.failed / row.requests)),
+  },
+  ...(["med", "p(95)", "p(99)"] as const).map((title) => ({
+    title,
+    value: (row: Part) => row.duration[title],
+    text: (row: Part) => (row.duration.count === 0 ? "-" : duration(row.duration[title])),
+  })),
+];
+
+function findingOf({ problem }: Part): string | null {
+  if (problem === undefined) return null;
+  if (problem.kind === "unreached") return "got no load, because no connection to it could be opened";
+  if (problem.kind === "failing")
+    return `failed ${percent(problem.own)} of its requests, where the others failed ${percent(problem.others)}`;
+  return `has a ${problem.statistic} of ${duration(problem.own)}, where the others have ${duration(problem.others)}`;
+}
+
+export function instanceRows({ addresses = [] }: Summary): PartRow[] {
+  const hasOrigins = addresses.some(({ origin }) => origin !== addresses[0]!.origin);
+  return addresses.map((row) => ({
+    ...row,
+    label: hasOrigins ? `${row.name} of ${row.origin}` : row.name,
+    finding: findingOf(row),
+  }));
+}
+
+export function agentRows({ slowAgents = [] }: Summary): PartRow[] {
+  return slowAgents.map((row) => {
+    const { med, "p(95)": p95, "p(99)": p99 } = row.durationWithout;
+    const without = `without it the run has med ${duration(med)}, p(95) ${duration(p95)} and p(99) ${duration(p99)}`;
+    const label = row.node === undefined ? row.name : `${row.name} on node ${row.node}`;
+    return { ...row, label, finding: `${findingOf(row)}; ${without}` };
+  });
+}
+
+/** Returns the warnings about the rows that stand out. */
+export function findingsOf(rows: readonly PartRow[]): string[] {
+  const named = rows.filter(({ finding }) => finding !== null).map(({ label, finding }) => `${label} ${finding}`);
+  return named.length > MAX_NAMED + 1
+    ? [...named.slice(0, MAX_NAMED), `${named.length - MAX_NAMED} more stand out`]
+    : named;
+}
+
+/** Returns the tables that have rows, each with its title and the heading of its first column. */
+export function partTables(summary: Summary): { title: string; noun: string; rows: PartRow[] }[] {
+  const tables = [
+    { title: "Instances", noun: "instance", rows: instanceRows(summary) },
+    { title: "Agents that stand out", noun: "agent", rows: agentRows(summary) },
+  ];
+  return tables.filter(({ rows }) => rows.length > 0);
+}

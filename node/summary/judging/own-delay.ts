@@ -1,0 +1,91 @@
+// Says how the generator's own delays have affected a run. core/summary/generator.ts decides which of them matter.
+
+import type { Summary } from "../../core/summary-type.ts";
+import { MAX_PACING_ERROR_MS } from "../../metrics/self-diagnosis.ts";
+import { duration } from "../format.ts";
+import { hasTooFewVus } from "./cost.ts";
+
+/** VUs count as starved if the generator did not get to run for this part of their time. The estimate is too rough for less. */
+const MIN_STARVED_FRACTION = 0.5;
+/** A shorter run can lose half of its time to one stall of the machine. */
+const MIN_STARVED_SECONDS = 3;
+
+const TIMING = {
+  kernel: "responses were timed by their arrival",
+  read: "responses were timed when they were read",
+  mixed: "some responses were timed by their arrival, and some when they were read",
+};
+
+const share = (fraction: number): string => `${Math.round(100 * fraction)}%`;
+const wholeMs = (ms: number): string => duration(Math.round(ms));
+
+/** Returns how much the generator may have added to the durations, as in "up to 9ms to p(95) and 12ms to p(99)". */
+export function addedText({ addedDelay, readDelay }: Summary["generator"]): string {
+  if (addedDelay === undefined) return `up to about ${wholeMs(readDelay?.med ?? 0)}`;
+  const atP95 = addedDelay["p(95)"] === 0 ? "" : `${wholeMs(addedDelay["p(95)"])} to p(95) and `;
+  const of = readDelay?.sparesDurations ? " of the times of first bytes and events" : "";
+  return `up to ${atP95}${wholeMs(addedDelay["p(99)"])} to p(99)${of}`;
+}
+
+/** Returns the verdict on the generator, with the size of each error that has led to it. */
+export function generatorText({ generator, metrics }: Summary): string {
+  const { verdict, addedDelay, readDelay, pauses } = generator;
+  const pacing = metrics["pacing_error"];
+  const lateMs = pacing?.type === "trend" ? pacing["p(99)"] : 0;
+  return [
+    verdict,
+    ...(verdict === "bottleneck" ? ["it limited the test at times"] : []),
+    ...(readDelay !== undefined || addedDelay?.["p(99)"] ? [`it added ${addedText(generator)}`] : []),
+    ...(pauses === undefined ? [] : [`it was paused ${share(pauses.fraction)} of the time`]),
+    ...(verdict !== "ok" && lateMs > MAX_PACING_ERROR_MS
+      ? [`1% of the iterations started ${wholeMs(lateMs)} late or more`]
+      : []),
+  ].join("; ");
+}
+
+export function timingText({ generator: { timing } }: Summary): string[] {
+  return timing === undefined ? [] : [`${timing}; ${TIMING[timing]}`];
+}
+
+export function inflatedTimings(summary: Summary): string[] {
+  const { generator, requests } = summary;
+  const { readDelay, timing } = generator;
+  if (readDelay === undefined) return [];
+  if (readDelay.sparesDurations)
+    return [
+      `the generator was busy or paused while ${readDelay.requests} responses were arriving, which may have added ` +
+        `${addedText(generator)}; the durations are not inflated; for exact times, give the test more cores or agents`,
+    ];
+  const where = timing === "kernel" ? " in handshakes, uploads, large bodies or shared connections" : "";
+  const more = hasTooFewVus(summary) ? "a higher maxVUs and more cores" : "more cores or agents";
+  return [
+    `the generator was busy or paused and held up ${readDelay.requests} of ${requests.total} requests${where}, which added ` +
+      `${addedText(generator)}; this is not the target's time, so give the test ${more}`,
+  ];
+}
+
+export function bursts({ generator: { pauses } }: Summary): string[] {
+  if (pauses === undefined) return [];
+  return [
+    `the generator was kept from running ${share(pauses.fraction)} of the time and for up to ${wholeMs(pauses.maxMs)} ` +
+      "at once, and sent what had fallen due together; a CPU limit or other work on its machine does that",
+  ];
+}
+
+/**
+ * Returns why the VUs sent far less than they should, or null. VUs have no schedule, so no dropped iteration shows that
+ * their generator did not get to run.
+ */
+export function starvation(summary: Summary): string | null {
+  const { generator, vuTime, requests, durationSeconds } = summary;
+  const { pauses, starved = 0 } = generator;
+  if (!vuTime?.plannedSeconds || durationSeconds < MIN_STARVED_SECONDS) return null;
+  if (starved >= MIN_STARVED_FRACTION)
+    return `its process needed a core and got under a quarter of one for ${share(starved)} of the time`;
+  if (pauses === undefined) return null;
+  // A moment that falls into a pause waits for half of it on average. A pause within a VU's think time costs nothing, so
+  // each request counts for one pause at most.
+  const pauseSeconds = (2 * pauses.avgWaitMs) / pauses.fraction / 1000;
+  const lost = Math.min(pauses.fraction, (requests.total * pauseSeconds) / vuTime.plannedSeconds);
+  return lost >= MIN_STARVED_FRACTION ? `its pauses took about ${share(lost)} of their time` : null;
+}

@@ -1,0 +1,92 @@
+// Finds out whether the target stopped answering. Requests that wait fill the agents, so the result must name the
+// target before the load that they could not send, and must not advise more of them.
+
+import type { Summary } from "../../core/summary-type.ts";
+import { isTooMuch } from "../../metrics/self-diagnosis.ts";
+import { counted, duration } from "../format.ts";
+import { nounOf } from "../metrics.ts";
+
+/** With a lower share, a few stray timeouts would blame the target for agents that are simply too small. */
+const MIN_SILENT_FRACTION = 0.01;
+
+/** A time without responses must be this long, and this many times the usual wait. Less would blame a slow target. */
+const MIN_GAP_MS = 2000;
+const MIN_GAP_WAITS = 5;
+
+export function errorCount({ errors }: Summary, wanted: string): number {
+  return errors.find(({ kind }) => kind === wanted)?.count ?? 0;
+}
+
+/**
+ * Returns the requests and handshakes that were attempted, of which `part` are to be given as a share. A script's
+ * handshakes are no requests, and those of gRPC are counted only if they fail.
+ */
+export function attemptsOf({ requests, metrics, steps }: Summary, part: number): number {
+  const sessions = metrics["ws_sessions"];
+  const areRequests = Object.values(steps).some(({ protocol }) => protocol === "ws");
+  const handshakes = sessions?.type === "counter" && !areRequests ? sessions.count : 0;
+  return Math.max(part, requests.total + requests.unanswered + handshakes);
+}
+
+/** Returns the iterations and requests that the agents gave up at one of their limits. */
+function shedCount(summary: Summary): number {
+  return (summary.iterations.dropped["no_connection"] ?? 0) + errorCount(summary, "generator");
+}
+
+/** Returns how many requests and handshakes got no answer, or 0 if they are too few to matter. */
+function silentCount(summary: Summary): number {
+  const { total, unanswered } = summary.requests;
+  // What a stop interrupts is never a timeout, but a healthy target has answered more requests than are in flight.
+  const interrupted = unanswered - errorCount(summary, "generator") - errorCount(summary, "idle_close");
+  const count = errorCount(summary, "timeout") + (interrupted > total ? interrupted : 0);
+  // A short outage is a small part of a long run, so it is also compared with the load that was given up.
+  const whole = Math.min(attemptsOf(summary, count), shedCount(summary) || Infinity);
+  return isTooMuch(count, whole, MIN_SILENT_FRACTION) ? count : 0;
+}
+
+/**
+ * Returns the longest time in which arrivals were due and no response came, or 0. A target that recovers before the
+ * requests time out leaves no errors, although it has filled the agents.
+ */
+function gapMsOf({ series, metrics }: Summary): number {
+  const waits = metrics["http_req_duration"];
+  const maxWaitMs = waits?.type === "trend" ? waits.max : 0;
+  let longestMs = 0;
+  let usualMs = Number.POSITIVE_INFINITY;
+  let sinceSeconds: number | null = null;
+  for (const { t, target, requests, p50 } of series) {
+    if (requests === 0) {
+      if (target > 0) sinceSeconds ??= t;
+      continue;
+    }
+    const gapMs = 1000 * (t - (sinceSeconds ?? t));
+    // If no request has waited that long, the agents had sent none.
+    if (gapMs >= Math.max(MIN_GAP_MS, MIN_GAP_WAITS * usualMs, longestMs) && gapMs <= maxWaitMs) longestMs = gapMs;
+    usualMs = p50;
+    sinceSeconds = null;
+  }
+  return longestMs;
+}
+
+/** Returns true if the agents sent less than planned while the target left requests waiting. */
+export function isHeldUpByTarget(summary: Summary): boolean {
+  const { vuTime, agents } = summary;
+  const hasIdleVus =
+    vuTime !== undefined &&
+    agents.lost === 0 &&
+    isTooMuch(vuTime.lostSeconds, vuTime.plannedSeconds, MIN_SILENT_FRACTION);
+  const hasShed = shedCount(summary) > 0;
+  if (!hasShed && !hasIdleVus) return false;
+  return silentCount(summary) > 0 || (hasShed && gapMsOf(summary) > 0);
+}
+
+/** Describes the silence if it has cost load, or if the failed requests do not show it. */
+export function silenceOf(summary: Summary): { text: string; brief: string }[] {
+  const count = silentCount(summary);
+  const hasHandshakes = errorCount(summary, "timeout") > summary.requests.failed;
+  if (!(count > 0 && hasHandshakes) && !isHeldUpByTarget(summary)) return [];
+  const attempts = counted(attemptsOf(summary, count), hasHandshakes ? "attempt" : nounOf(summary));
+  const brief = summary.requests.bytesReceived > 0 ? "the target stopped answering" : "the target did not answer";
+  if (count === 0) return [{ brief, text: `${brief}: no response came for at least ${duration(gapMsOf(summary))}` }];
+  return [{ brief, text: `${brief}: ${count} of ${attempts} got no response in time` }];
+}

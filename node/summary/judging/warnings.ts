@@ -1,0 +1,330 @@
+// Lists what a reader must know before trusting a summary. Every output shows the same warnings.
+
+import type { Summary } from "../../core/summary-type.ts";
+import { isTooMuch } from "../../metrics/self-diagnosis.ts";
+import { OTHER } from "../../metrics/series/series.ts";
+import { BY_SCENARIO_ONLY, LLM_METRICS } from "../../plan/syntax/thresholds.ts";
+import { changeText as worseText } from "../change-view.ts";
+import { failedIterationCounts, onOneLine, timesText, withoutPrefix } from "../failures.ts";
+import { counted, duration, firstNames, percent } from "../format.ts";
+import { followsK6 } from "../k6-conventions.ts";
+import { baseName, measuredText, nounOf } from "../metrics.ts";
+import { hasTooFewVus } from "./cost.ts";
+import { differencesOf } from "./differences.ts";
+import { hasEnded, isFailing } from "./exit-code.ts";
+import { MAX_MISSED_FRACTION, missingLoad, PLAN_LIMIT_REASONS } from "./missing-load.ts";
+import { agentRows, findingsOf, instanceRows } from "./outliers.ts";
+import { bursts, inflatedTimings } from "./own-delay.ts";
+import { attemptsOf, isHeldUpByTarget, silenceOf } from "./silence.ts";
+
+export interface Warning {
+  readonly topic: keyof typeof EXPLAINERS;
+  readonly text: string;
+}
+
+/** With these errors a request or its redirect never reached the target. */
+const UNSENT_KINDS: ReadonlySet<string> = new Set(["blocked", "capture", "idle_close"]);
+/** These errors are not the target's failures. */
+const UNFAILED_KINDS: ReadonlySet<string> = new Set(["idle_close", "generator"]);
+
+/** Maps each topic to a function that returns its warnings, if any. The most serious topics come last. */
+const EXPLAINERS = {
+  baseline: baselineNotes,
+  "load changed": loadChanges,
+  "too many series": overflow,
+  "warn threshold": warnThresholds,
+  "uneven agent": (summary) => findingsOf(agentRows(summary)),
+  "uneven instance": (summary) => findingsOf(instanceRows(summary)),
+  "sent in bursts": bursts,
+  "timings inflated": inflatedTimings,
+  "not measured": (summary) => [
+    ...unmeasuredSelectors(summary),
+    ...absentHeader(summary),
+    ...unmeasuredTokens(summary),
+  ],
+  "tokens missing": (summary) => [...agentsWithoutTokens(summary), ...streamsWithoutUsage(summary)],
+  "not observed": (summary) => [...failedScrapes(summary), ...unobservedTexts(summary)],
+  "from another run": foreignMessages,
+  "not followed": unobservedMessages,
+  "short of CPU": shortOfCpu,
+  "results missing": unreportedResults,
+  "not ready": unreadyAgents,
+  "numbers skipped": unusedNumbers,
+  "iterations failed": failedIterations,
+  "limited by the plan": planLimits,
+  "too few VUs": tooFewVus,
+  "setup repeated": (summary) => repeatedPhase(summary, "setup"),
+  "teardown repeated": (summary) => repeatedPhase(summary, "teardown"),
+  "sent again": repeatedRequests,
+  "error events": errorEvents,
+  "not counted": uncountedFailures,
+  "not sent": unsentRequests,
+  "no success": noSuccess,
+  "no answer": (summary) => silenceOf(summary).map(({ text }) => text),
+  "rate not met": missingLoad,
+  "variable not sent": unsentVariables,
+  "marked as failed": ({ markedFailed }) =>
+    markedFailed === undefined ? [] : [withoutPrefix(markedFailed.reason) || "by the script"],
+  "not started": ({ abort }) => (abort?.cause === "unready" ? [abort.reason] : []),
+  "setup failed": ({ abort }) => (abort?.cause === "setup" ? [`${onOneLine(abort.reason)}; no load was sent`] : []),
+  aborted,
+  "teardown failed": ({ teardown }) =>
+    teardown?.outcome === "failed" ? [onOneLine(teardown.error ?? "it gave no reason")] : [],
+  "not as on this machine": (summary) => differencesOf(summary).map(({ text }) => text),
+  "no quorum": noQuorum,
+  partial,
+} as const satisfies Record<string, (summary: Summary) => string[]>;
+
+export function warningsOf(summary: Summary): Warning[] {
+  const topics = Object.keys(EXPLAINERS) as Warning["topic"][];
+  return topics.flatMap((topic) => EXPLAINERS[topic](summary).map((text) => ({ topic, text })));
+}
+
+export function warningText({ topic, text }: Warning): string {
+  return `${topic}: ${text}`;
+}
+
+function repeatedPhase(summary: Summary, phase: "setup" | "teardown"): string[] {
+  const attempts = summary[phase]?.attempts ?? 0;
+  if (attempts < 2) return [];
+  const rest = phase === "setup" ? "; what an earlier attempt created may be left on the target" : "";
+  return [`it began ${timesText(attempts)}, because its agent was lost, paused or told to leave${rest}`];
+}
+
+/** Describes a scaling step, as in "set to 10 VUs" or "paused". */
+export function changeText({ factor, vus }: NonNullable<Summary["changes"]>[number]): string {
+  if (vus !== undefined) return `set to ${counted(vus, "VU")}`;
+  return factor === 0 ? "paused" : `scaled to ${factor} x the plan`;
+}
+
+function loadChanges({ changes = [] }: Summary): string[] {
+  const all = changes.map((change) => `${changeText(change)} at ${duration(change.atSeconds * 1000)}`);
+  return all.length === 0 ? [] : [all.join(", ")];
+}
+
+/** Returns the baseline's notes and regressions. Regressions that fail the run are omitted, as the verdict lists them. */
+function baselineNotes({ baseline }: Summary): string[] {
+  if (baseline === undefined) return [];
+  return [
+    ...baseline.notes,
+    ...(baseline.result === "failed" ? [] : baseline.worse.slice(0, MAX_NAMED).map(worseText)),
+  ];
+}
+
+function overflow({ overflow }: Summary): string[] {
+  if (overflow === undefined) return [];
+  return [
+    `the tag "${overflow.tag}" has too many values, so some are counted together as ${OTHER}; totals and thresholds ` +
+      "are still exact",
+  ];
+}
+
+function warnThresholds(summary: Summary): string[] {
+  return summary.thresholds
+    .filter((result) => !result.ok && !isFailing(result))
+    .map((result) => `${result.metric} '${result.expression}' is not met: ${measuredText(result, summary)}`);
+}
+
+/** Warns if a k6 threshold's tags matched nothing on a per-scenario metric. Those metrics lack many of k6's tags. */
+function unmeasuredSelectors(summary: Summary): string[] {
+  if (!followsK6(summary) || !hasEnded(summary) || summary.iterations.completed === 0) return [];
+  const selectors = summary.thresholds
+    .filter(({ metric, noData }) => noData && metric.includes("{") && BY_SCENARIO_ONLY.includes(baseName(metric)))
+    .map(({ metric }) => metric);
+  return [...new Set(selectors)].map((selector) => `${selector} matched nothing, because no sample had these tags`);
+}
+
+function agentsWithoutTokens({ agents: { withoutTokens, reported } }: Summary): string[] {
+  if (withoutTokens === undefined) return [];
+  return [
+    `tokens and errors within streams are missing for ${withoutTokens} of ${counted(reported, "agent")}; ` +
+      "upgrade those that `loadswarm status` marks as outdated",
+  ];
+}
+
+function streamsWithoutUsage(summary: Summary): string[] {
+  const streams = summary.metrics["llm_streams_without_usage"];
+  if (streams?.type !== "counter" || streams.count === 0) return [];
+  return [
+    `the tokens of ${counted(streams.count, "stream")} are not counted, because no usage was read; ask for it with ` +
+      '"stream_options": {"include_usage": true} in the request, and read each stream to its end',
+  ];
+}
+
+function unmeasuredTokens(summary: Summary): string[] {
+  const unmeasured = summary.thresholds.find(
+    ({ metric, noData }) => noData && baseName(metric).startsWith("llm_time_") && LLM_METRICS.has(baseName(metric)),
+  );
+  if (unmeasured === undefined || !hasEnded(summary)) return [];
+  return [`${unmeasured.metric} has a threshold, but no successful stream of a model server gave it a value`];
+}
+
+function errorEvents(summary: Summary): string[] {
+  const count = countOfKinds(summary, (kind) => kind === "error_event");
+  if (count === 0) return [];
+  return [
+    `streams sent ${counted(count, "event")} of the type error; a plan can expect one with until: { event: error }`,
+  ];
+}
+
+export function absentHeader(summary: Summary): string[] {
+  const isAbsent = summary.addresses?.length === 0 && hasEnded(summary) && summary.requests.total > 0;
+  return isAbsent ? ["no response had the header of --backend-header, so there are no results by instance"] : [];
+}
+
+function failedScrapes({ observed }: Summary): string[] {
+  if (observed?.error === undefined || observed.failed === 0) return [];
+  return [`${observed.failed} of ${observed.scrapes} scrapes of the target's metrics failed: ${observed.error}`];
+}
+
+/** Returns at most one warning for each URL. */
+export function unobservedTexts({ observed }: Pick<Summary, "observed">): string[] {
+  return (observed?.sources ?? []).flatMap(({ url, scrapes, failed, error, leftOut }) => {
+    const why = "they are too many or too long, or the run was too short for two scrapes";
+    const problems = [
+      ...(failed > 0 ? [`${failed} of ${scrapes} scrapes failed (${error})`] : []),
+      ...(leftOut > 0 ? [`${leftOut} series were left out, because ${why}`] : []),
+    ];
+    return problems.length === 0 ? [] : [`${url}: ${problems.join("; ")}`];
+  });
+}
+
+function foreignMessages({ delivery = {} }: Summary): string[] {
+  return Object.entries(delivery).flatMap(([name, { foreign = 0 }]) =>
+    foreign > 0
+      ? [`${name} got ${counted(foreign, "message")} with the stamp of another run, not counted as received`]
+      : [],
+  );
+}
+
+function unobservedMessages(summary: Summary): string[] {
+  const rows = hasEnded(summary) ? Object.entries(summary.delivery ?? {}) : [];
+  return rows
+    .filter(([, { unobserved }]) => unobserved > 0)
+    .map(
+      ([name, { unobserved }]) =>
+        `${name} did not get ${unobserved} messages that do not count as missing, because a subscriber joined after the first message or left too soon after the last`,
+    );
+}
+
+function unreadyAgents({ unready = [] }: Summary): string[] {
+  return [...Map.groupBy(unready, ({ reason }) => reason)].map(([reason, all]) => {
+    return `${all.length === 1 ? "agent" : "agents"} ${all.map(({ agent }) => agent).join(", ")}: ${reason}`;
+  });
+}
+
+/** A warning names this many agents, so that it stays short in a large swarm. */
+const MAX_NAMED = 10;
+
+function shortOfCpu({ agents: { shortOfCpu: names = [] } }: Summary): string[] {
+  if (names.length === 0) return [];
+  const who = `${names.length === 1 ? "agent" : "agents"} ${firstNames(names, MAX_NAMED)}`;
+  return [`${who} had to wait for a core; taking over from a lost agent was slower meanwhile`];
+}
+
+function unreportedResults({ unreported = [] }: Summary): string[] {
+  if (unreported.length === 0) return [];
+  const periods = unreported
+    .slice(0, MAX_NAMED)
+    .map(
+      ({ agent, afterSeconds, maxSeconds }) =>
+        `up to ${duration(1000 * maxSeconds)} of ${agent} after ${duration(1000 * afterSeconds)}`,
+    );
+  const more = unreported.length > MAX_NAMED ? `, and those of ${unreported.length - MAX_NAMED} more` : "";
+  return [`requests that lost agents sent after their last report are not counted: ${periods.join(", ")}${more}`];
+}
+
+/** Skips iterations that ended because a table ran out, which `missingLoad` reports. */
+function failedIterations({ failedIterations, iterations: { started } }: Summary): string[] {
+  const counts = failedIterationCounts(failedIterations && { ...failedIterations, dataExhausted: 0 });
+  return counts.map(([why, count]) => `${count} of ${started} were ended by ${why}`);
+}
+
+function unsentVariables({ unsentVariables: names = [], differences = [] }: Summary): string[] {
+  if (names.length === 0 || differences.some(({ kind }) => kind === "variable")) return [];
+  return [
+    `the test read ${names.join(", ")}, which your shell has but the agents did not get; pass each with --include-env`,
+  ];
+}
+
+function aborted({ abort, teardown }: Summary): string[] {
+  const reasons = [
+    abort?.cause === "script" && abort.reason,
+    teardown?.outcome === "aborted" && (teardown.error ?? ""),
+  ];
+  return reasons
+    .filter((reason) => reason !== false)
+    .map((reason) => withoutPrefix(reason) || "the script called test.abort()");
+}
+
+function planLimits({ iterations: { dropped, scheduled } }: Summary): string[] {
+  const reasons = [...PLAN_LIMIT_REASONS].filter((reason) => (dropped[reason] ?? 0) > 0);
+  const count = reasons.reduce((sum, reason) => sum + dropped[reason]!, 0);
+  if (!isTooMuch(count, scheduled, MAX_MISSED_FRACTION)) return [];
+  const share = `${count} of ${scheduled} iterations (${percent(count / scheduled)})`;
+  return [`${share} were dropped as ${reasons.join(" or ")}; a threshold on dropped_iterations can fail such a run`];
+}
+
+function tooFewVus(summary: Summary): string[] {
+  if (summary.generator.verdict !== "bottleneck" || !hasTooFewVus(summary) || isHeldUpByTarget(summary)) return [];
+  return ["the generator was overloaded, but a VU uses at most one core, so more agents cannot help; raise maxVUs"];
+}
+
+function unusedNumbers({ scenarios, agents }: Summary): string[] {
+  return Object.entries(scenarios).flatMap(([name, { unusedNumbers: count }]) => {
+    if (count === undefined) return [];
+    // A lost agent may have used numbers after its last report.
+    const numbers = `${agents.lost > 0 ? "up to " : ""}${count} ${count === 1 ? "was" : "were"} never used`;
+    return [`${numbers} in the scenario ${name}, so a script that picks rows by iterationInTest has skipped as many`];
+  });
+}
+
+function unsentRequests(summary: Summary): string[] {
+  const { errors, steps } = summary;
+  const unsent = errors.filter(({ kind }) => UNSENT_KINDS.has(kind));
+  const count = unsent.reduce((sum, error) => sum + error.count, 0);
+  const total = attemptsOf(summary, count);
+  if (!isTooMuch(count, total, MAX_MISSED_FRACTION)) return [];
+  const kinds = unsent.map(({ kind }) => kind).join(" or ");
+  return [`${count} of ${total} ${nounOf({ steps })}s (${percent(count / total)}) ended with the error ${kinds}`];
+}
+
+function countOfKinds({ failures = [] }: Summary, isWanted: (kind: string) => boolean): number {
+  return failures.reduce((sum, { kind, count }) => sum + (isWanted(kind) ? count : 0), 0);
+}
+
+function repeatedRequests(summary: Summary): string[] {
+  const count = countOfKinds(summary, (kind) => kind === "repeated");
+  if (count === 0) return [];
+  return [
+    `${counted(count, "request")} met a kept connection that the target closed, and may have arrived twice, as in k6`,
+  ];
+}
+
+/** As in k6, `http_req_failed` leaves out a script's event streams, WebSockets and requests without a callback. */
+function uncountedFailures(summary: Summary): string[] {
+  if (!followsK6(summary) || summary.requests.failed > 0) return [];
+  const isError = (kind: string): boolean => summary.errors.some((error) => error.kind === kind);
+  const count = countOfKinds(summary, (kind) => kind === "status" || (isError(kind) && !UNFAILED_KINDS.has(kind)));
+  if (count === 0) return [];
+  return [`streams, WebSockets or requests failed ${timesText(count)}, which http_req_failed leaves out, as in k6`];
+}
+
+function noSuccess({ state, steps, requests: { total, failed, unanswered } }: Summary): string[] {
+  const isOnlyInterrupted = total === 0 && (state === "stopped" || state === "aborted");
+  if (total + unanswered === 0 || failed < total || isOnlyInterrupted) return [];
+  return [`every ${nounOf({ steps })} failed${unanswered === 0 ? "" : " or was left unanswered"}`];
+}
+
+function noQuorum(summary: Summary): string[] {
+  if (!summary.noQuorum || hasEnded(summary)) return [];
+  return ["the agent cannot reach a majority of the swarm, so load and results may be missing"];
+}
+
+function partial(summary: Summary): string[] {
+  if (!summary.partial) return [];
+  const after = duration(summary.durationSeconds * 1000);
+  return [
+    `the agents stopped sending results; these are the last known results, after ${after}, and the outcome is unknown`,
+  ];
+}

@@ -1,0 +1,85 @@
+// Writes a summary as CSV (RFC 4180) for spreadsheets: its steps, its points over time, or its failures.
+
+import { printable } from "../../common/printable.ts";
+import type { SeriesPoint, Summary, Trend } from "../../core/summary-type.ts";
+import { protocolOf, trendOf } from "../metrics.ts";
+
+type Cell = string | number | undefined;
+
+const STATISTICS = ["avg", "min", "med", "max", "p(90)", "p(95)", "p(99)", "p(99.9)"] as const;
+
+/** Returns one row for each step, and a last one named "Aggregated" for the whole run. */
+export function csv(summary: Summary): string {
+  const { durationSeconds, requests, steps } = summary;
+  const rateOf = (count: number): number =>
+    durationSeconds === 0 ? 0 : Math.round((count / durationSeconds) * 1000) / 1000;
+  const figures = (count: number, failed: number, duration: Trend | undefined, latency: Trend | undefined): Cell[] => [
+    count,
+    failed,
+    rateOf(count),
+    rateOf(failed),
+    ...STATISTICS.map((one) => (duration?.count ? duration[one] : undefined)),
+    latency?.count ? latency["p(99)"] : undefined,
+  ];
+  const [duration, latency] = ["http_req_duration", "http_req_latency"].map((name) => trendOf(summary, name));
+  return linesOf([
+    [
+      "Protocol",
+      "Name",
+      "Requests",
+      "Failures",
+      "Requests/s",
+      "Failures/s",
+      ...STATISTICS.map((one) => `${one} ms`),
+      "latency p(99) ms",
+    ],
+    ...Object.entries(steps).map(([name, step]) => [
+      protocolOf(step),
+      name,
+      ...figures(step.requests, step.failed, step.duration, step.latency),
+    ]),
+    ["", "Aggregated", ...figures(requests.total, requests.failed, duration ?? undefined, latency ?? undefined)],
+  ]);
+}
+
+const SERIES_COLUMNS: readonly (readonly [string, keyof SeriesPoint])[] = [
+  ["Seconds", "t"],
+  ["Planned iterations/s", "target"],
+  ["Iterations/s", "started"],
+  ["Requests/s", "requests"],
+  ["Failures/s", "failed"],
+  ["VUs", "vus"],
+  ["med ms", "p50"],
+  ["p(95) ms", "p95"],
+  ["p(99) ms", "p99"],
+  ["Agents", "agents"],
+  ["Generator", "generator"],
+  ["Target CPU %", "targetCpu"],
+  ["Target memory bytes", "targetMemory"],
+];
+
+export function seriesCsv({ series }: Summary): string {
+  const rows = series.map((point) => SERIES_COLUMNS.map(([, field]) => point[field]));
+  return linesOf([SERIES_COLUMNS.map(([title]) => title), ...rows]);
+}
+
+export function failuresCsv({ failures = [] }: Summary): string {
+  return linesOf([
+    ["Name", "Kind", "Status", "Reason", "Count", "Sample"],
+    ...failures.map(({ name, kind, status, reason, count, sample }) => [name, kind, status, reason, count, sample]),
+  ]);
+}
+
+function linesOf(rows: readonly (readonly Cell[])[]): string {
+  return rows.map((cells) => `${cells.map(fieldOf).join(",")}\r\n`).join("");
+}
+
+/**
+ * Prevents formula injection. A spreadsheet runs a cell that starts with `=`, `+`, `-` or `@`, even in quotes, unless
+ * an apostrophe comes first. Text after a semicolon is protected too, because some locales split cells there.
+ */
+function fieldOf(cell: Cell): string {
+  if (typeof cell !== "string") return String(cell ?? "");
+  const text = printable(cell).replace(/(^|;)(?=[\s"]*[=+\-@＝＋－＠])/g, "$1'");
+  return /[",;]/.test(text) ? `"${text.replaceAll('"', '""')}"` : text;
+}

@@ -1,0 +1,315 @@
+// Renders a summary as a self-contained HTML page. The page needs no scripts and no network, so any CI server can
+// archive and show it.
+
+import { traceUrlOf } from "../../common/trace-link.ts";
+import type { Change, Metric, Summary } from "../../core/summary-type.ts";
+import { peakNote } from "../agents.ts";
+import { CHANGE_COLUMNS, changeCells, changeRow, medianChangeOf, selectChanges } from "../change-view.ts";
+import { MOVED_TITLE, movedCharts } from "../comparing/moved.ts";
+import { causeOf, failedIterationCounts, sampleOf } from "../failures.ts";
+import { bytes, duration, percent } from "../format.ts";
+import { hasEnded, isFailing } from "../judging/exit-code.ts";
+import { explained, hintFor } from "../judging/hints.ts";
+import { outcomeOf } from "../judging/outcome.ts";
+import { PART_COLUMNS, partTables } from "../judging/outliers.ts";
+import { bannerOf } from "../judging/verdict.ts";
+import { warningText } from "../judging/warnings.ts";
+import { html, type Markup } from "../markup.ts";
+import { figuresOf, isCustom, isTrend, measuredText, nounOf, protocolOf, protocolsOf, trendValue } from "../metrics.ts";
+import {
+  byGravity,
+  leftOutText,
+  select,
+  selectCaptures,
+  selectChecks,
+  selectFailures,
+  type Selection,
+  selectSteps,
+} from "../selection.ts";
+import { heading, number, sentence } from "../words.ts";
+import { barChartsOf } from "./bars.ts";
+import { bad, badge, chartGrid, chartSection, good, pageOf, table } from "./page-parts.ts";
+import { factsOf } from "./subject.ts";
+import { tilesOf } from "./tiles.ts";
+import { timelineOf } from "./timeline.ts";
+import { selectZones, zoneColumns } from "./zones.ts";
+
+/** The most rows of a table. Slow rendering would block the agent's main thread, which keeps the load running. */
+const MAX_ROWS = 100;
+
+const LATENCY_NOTE =
+  "p99 is the response time that 99 in 100 requests stayed within, counted from their actual start. Latency p99 " +
+  "counts from the time when a request was due, so it also includes any delay in starting it.";
+
+/**
+ * Returns the page of a run. Until the run ends, the browser reloads it every `refreshS` seconds unless that is null.
+ * Long tables are cut down to the rows that matter most, unless `listsAll` is set.
+ */
+export function summaryPage(summary: Summary, refreshS: number | null = null, listsAll = false): string {
+  const limit = listsAll ? Number.POSITIVE_INFINITY : MAX_ROWS;
+  const { text, tone } = outcomeOf(summary);
+  const title = html`${summary.plan} ${badge(text, tone)}`;
+  const sections = [
+    head(summary, title),
+    thresholds(summary),
+    timeline(summary),
+    bars(summary),
+    chartSection(MOVED_TITLE, movedCharts(summary.baseline?.moved)),
+    zones(summary, limit),
+    parts(summary),
+    failures(summary, limit),
+    slowest(summary),
+    endpoints(summary, limit),
+    changes(summary, limit),
+    checks(summary, limit),
+    failedCaptures(summary, limit),
+    metrics(summary, limit),
+    ledger(summary),
+  ];
+  return pageOf(`${summary.plan}: ${text}`, hasEnded(summary) || summary.partial ? null : refreshS, sections.flat());
+}
+
+function head(summary: Summary, title: Markup): Markup {
+  const { word, tone, headline, reasons, warnings } = bannerOf(summary);
+  const list = (texts: readonly string[]): Markup[] => texts.map((text) => html`<li>${text}</li>`);
+  const facts = factsOf(summary).map(
+    ([label, entries]) =>
+      html`<div><dt class="faint">${heading(label)}</dt>${entries.map((text) => html`<dd>${text}</dd>`)}</div>`,
+  );
+  const tiles = tilesOf(summary).map(
+    ({ name, value, note, tone = "" }) =>
+      html`<div class="tile"><dt>${name}</dt><dd class="figure ${tone}">${value}</dd><dd class="faint">${note}</dd></div>`,
+  );
+  const notices = list(warnings.map((warning) => sentence(warningText(warning))));
+  return html`<div class="verdict ${tone}"><p><strong>${word}</strong>: ${headline}</p>${reasons.length === 0 ? "" : html`<ul>${list(reasons)}</ul>`}</div>
+<div class="heading"><h1>${title}</h1></div><dl class="facts">${facts}</dl>
+<dl class="tiles">${tiles}</dl>${notices.length === 0 ? "" : html`<ul class="notice problems warn">${notices}</ul>`}`;
+}
+
+function ticked(name: string, isGood: boolean): Markup {
+  return html`${isGood ? good("✓") : bad("✗")} ${name}`;
+}
+
+function thresholds(summary: Summary): Markup[] {
+  const isFinal = hasEnded(summary) && !summary.partial;
+  const rows = byGravity(summary.thresholds).map((result) => {
+    const ofOk = isFinal ? badge("passed", "good") : badge("met so far", "");
+    const state = result.ok ? ofOk : isFailing(result) ? badge("failed", "bad") : badge("warning", "warn");
+    return [result.metric, result.expression, measuredText(result, summary), state];
+  });
+  return table("Thresholds", ["metric", "must be", "is", "result"], rows);
+}
+
+function timeline(summary: Summary): Markup[] {
+  const { charts, key } = timelineOf(summary);
+  const entries = key.map(({ swatch, text }) => html`<li><span class="swatch ${swatch}"></span>${text}</li>`);
+  return [chartGrid(charts), ...(key.length === 0 ? [] : [html`<ul class="key">${entries}</ul>`])];
+}
+
+function bars(summary: Summary): Markup {
+  const charts = barChartsOf(summary).map(({ title, rows }) => {
+    const items = rows.map(
+      ({ label, text, tone, sizes }) =>
+        html`<li class="${tone}"><span>${label}</span><span>${text}</span>${sizes.map(barOf)}</li>`,
+    );
+    return html`<section class="card bars"><h2>${title}</h2><ul>${items}</ul></section>`;
+  });
+  return html`<div class="charts">${charts}</div>`;
+}
+
+const barOf = (percent: number): Markup => html`<span class="bar"><span style="width:${percent}%"></span></span>`;
+
+function changes({ baseline }: Summary, limit: number): Markup[] {
+  return tableOf(
+    "Against the baseline",
+    "figure",
+    CHANGE_COLUMNS,
+    selectChanges(baseline?.changes ?? [], limit),
+    (one) => {
+      const { verdict, tone } = changeRow(one);
+      return [...changeCells(one).slice(0, -1), badge(verdict, tone)];
+    },
+  );
+}
+
+function baselineCell(one: Change | undefined): string | Markup {
+  if (one === undefined) return "–";
+  const { before, change, tone } = changeRow(one);
+  return html`${before} ${badge(change, tone)}`;
+}
+
+const STATISTICS = ["avg", "min", "med", "p(90)", "p(95)", "p(99)", "p(99.9)", "max"] as const;
+
+/** Returns the table of the selected entries, and says how many were left out. */
+function tableOf<T>(
+  title: string,
+  noun: string,
+  columns: readonly string[],
+  { shown, leftOut }: Selection<T>,
+  rowOf: (entry: T) => (string | Markup)[],
+  notes: readonly string[] = [],
+): Markup[] {
+  return table(title, columns, shown.map(rowOf), leftOut === 0 ? notes : [leftOutText(leftOut, noun), ...notes]);
+}
+
+/** Returns the table of zones, with a bar that compares their p(95). */
+function zones(summary: Summary, limit: number): Markup[] {
+  const columns = zoneColumns(summary, ["avg", "med", "p(95)"]);
+  const selection = selectZones(summary, limit);
+  return tableOf("Zones", "zone", ["zone", ...columns.map(({ title }) => title)], selection, (zone) => {
+    const tone = zone.problems[0]?.tone ?? "";
+    const notes = zone.problems.map(
+      ({ tone, text }) => html`<p class="${tone}">${tone === "bad" ? "✗" : "!"} ${text}</p>`,
+    );
+    const figures = columns.map(({ title, text }) => (title === "count" ? number(zone.requests.total) : text(zone)));
+    const bar = barOf(Math.round(100 * zone.relativeP95));
+    return [
+      html`${zone.label}${notes}`,
+      ...figures.slice(0, -1),
+      html`<span class="with-bar ${tone}">${figures.at(-1)!}${bar}</span>`,
+    ];
+  });
+}
+
+function parts(summary: Summary): Markup[] {
+  return partTables(summary).flatMap(({ title, noun, rows }) =>
+    tableOf(title, noun, [noun, ...PART_COLUMNS.map(({ title }) => title)], { shown: rows, leftOut: 0 }, (row) => [
+      html`${row.label}${row.finding === null ? [] : [html`<p class="warn">! ${row.finding}</p>`]}`,
+      ...PART_COLUMNS.map(({ title, text }) => (title === "count" ? number(row.requests) : text(row))),
+    ]),
+  );
+}
+
+function failures(summary: Summary, limit: number): Markup[] {
+  const given = new Set<string | null>([null]);
+  return tableOf(
+    "Failures",
+    "failure",
+    ["name, reason and sample", "count"],
+    selectFailures(summary, limit),
+    (failure) => {
+      const [sample, hint] = [sampleOf(failure), hintFor(failure, summary)];
+      const notes = [
+        ...(sample === null ? [] : [html`<code class="sample">${sample}</code>`]),
+        ...(failure.traceId === undefined ? [] : [html`<p>trace ${trace(summary, failure.traceId)}</p>`]),
+        ...(given.has(hint) ? [] : [html`<p class="faint">${hint!}</p>`]),
+      ];
+      given.add(hint);
+      return [html`${failure.name}: ${bad(causeOf(failure))}${notes}`, number(failure.count)];
+    },
+  );
+}
+
+function slowest(summary: Summary): Markup[] {
+  const rows = (summary.slowest ?? []).map(({ name, durationMs, agent, traceId }) => [
+    html`${name}<p>${trace(summary, traceId)}</p>`,
+    agent,
+    duration(durationMs),
+  ]);
+  return table("Slowest sampled requests", ["name and trace", "agent", "duration"], rows);
+}
+
+function trace({ traceLink }: Summary, traceId: string): Markup {
+  const url = traceUrlOf(traceLink, traceId);
+  return url === null ? html`<code>${traceId}</code>` : html`<a href="${url}" rel="noreferrer">${traceId}</a>`;
+}
+
+function endpoints(summary: Summary, limit: number): Markup[] {
+  const hasProtocol = protocolsOf(summary).some((protocol) => protocol !== "HTTP");
+  const noun = `${nounOf(summary)}s`;
+  const isCompared = summary.baseline?.changes !== undefined;
+  const times = ["med", "p(95)", "p(99)", "avg", "max"] as const;
+  const columns = [
+    "name",
+    ...(hasProtocol ? ["type"] : []),
+    noun,
+    "failures",
+    ...(isCompared ? ["baseline median"] : []),
+    ...times,
+    "latency p99",
+    "average RPS",
+  ];
+  const rowOf = ([name, step]: [string, Summary["steps"][string]]): (string | Markup)[] => {
+    const { requests, failed, duration: trend, latency } = step;
+    return [
+      name,
+      ...(hasProtocol ? [protocolOf(step)] : []),
+      number(requests),
+      failed === 0 ? "–" : bad(`${number(failed)} (${percent(failed / requests)})`),
+      ...(isCompared ? [baselineCell(medianChangeOf(summary, name))] : []),
+      ...[...times.map((time) => trend[time]), latency["p(99)"]].map((ms) => (trend.count === 0 ? "–" : duration(ms))),
+      number(requests / (summary.durationSeconds || 1)),
+    ];
+  };
+  return tableOf("Endpoints", "step", columns, selectSteps(summary, limit), rowOf, [LATENCY_NOTE]);
+}
+
+function checks(summary: Summary, limit: number): Markup[] {
+  const selection = selectChecks(summary, limit);
+  return tableOf("Checks", "check", ["name", "passed", "failed"], selection, ([name, { passes, fails }]) => {
+    if (passes + fails === 0) return [name, "never ran", "–"];
+    return [ticked(name, fails === 0), number(passes), fails === 0 ? "–" : bad(number(fails))];
+  });
+}
+
+function failedCaptures(summary: Summary, limit: number): Markup[] {
+  const columns = ["step: variable", "found nothing"];
+  return tableOf("Failed captures", "capture", columns, selectCaptures(summary, limit), ([name, count]) => [
+    ticked(name, false),
+    bad(number(count)),
+  ]);
+}
+
+/** Returns the tables of the built-in trends, of the custom ones, and of the metrics of the other types. */
+function metrics(summary: Summary, limit: number): Markup[] {
+  const all = Object.entries<Metric>(summary.metrics);
+  const scenarios = Object.entries(summary.scenarios);
+  if (scenarios.length > 1)
+    for (const [name, scenario] of scenarios) {
+      const selector = `iteration_duration{scenario:${name}}`;
+      if (!Object.hasOwn(summary.metrics, selector)) all.push([selector, scenario.iteration_duration]);
+    }
+  const trends = all.flatMap(([name, metric]) =>
+    isTrend(metric) && metric.count > 0 ? [[name, ...STATISTICS.map((one) => trendValue(name, metric[one]))]] : [],
+  );
+  const others = all.flatMap(([name, metric]) =>
+    isTrend(metric) ? [] : [[name, metric.type, figuresOf(name, metric).join(", ")]],
+  );
+  const listed = (title: string, columns: readonly string[], rows: string[][]): Markup[] => {
+    const selection = select(rows, limit, ([name]) => Number(!name!.includes("{")));
+    return tableOf(title, "metric", ["name", ...columns], selection, (row) => row);
+  };
+  const { times = [], custom = [] } = Object.groupBy(trends, ([name]) => (isCustom(name!) ? "custom" : "times"));
+  return [
+    ...listed("Times", STATISTICS, times),
+    ...listed("Custom trends", STATISTICS, custom),
+    ...listed("Counters, gauges and rates", ["type", "value"], others),
+  ];
+}
+
+/** Returns the table of the remaining counts: iterations, VU time, status codes, errors and bytes. */
+function ledger(summary: Summary): Markup[] {
+  const { iterations, failedIterations, vuTime, status, errors, requests, agents } = summary;
+  const { scheduled, started, madeUp, completed, dropped, lost } = iterations;
+  const reasons = Object.entries(dropped).filter(([, count]) => count > 0);
+  const rows: (readonly [string, string | number])[] = [
+    ["Iterations scheduled", scheduled],
+    ["Iterations started", started],
+    ...(madeUp === undefined ? [] : [["Iterations started late and made up", madeUp] as const]),
+    ["Iterations completed", completed],
+    ...reasons.map(([reason, count]) => [`Iterations dropped: ${reason}`, count] as const),
+    ["Iterations lost", lost],
+    ...failedIterationCounts(failedIterations).map(([why, count]) => [`Iterations ended by ${why}`, count] as const),
+    ...(vuTime === undefined
+      ? []
+      : [["VU-seconds planned", vuTime.plannedSeconds] as const, ["VU-seconds lost", vuTime.lostSeconds] as const]),
+    ...Object.entries(status).map(([code, count]) => [`Status ${code}`, count] as const),
+    ...errors.map(({ kind, count }) => [`Errors: ${explained(kind)}`, count] as const),
+    ...(requests.unanswered === 0 ? [] : [["Requests without a response", requests.unanswered] as const]),
+    ["Received", bytes(requests.bytesReceived)],
+    ["Sent", bytes(requests.bytesSent)],
+    ["Agents that reported", `${number(agents.reported)} of ${number(agents.planned)}${peakNote(summary)}`],
+  ];
+  const cells = rows.map(([name, value]) => [name, typeof value === "number" ? number(value) : value]);
+  return table("Counts", ["name", "value"], cells);
+}

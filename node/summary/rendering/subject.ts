@@ -1,0 +1,57 @@
+// Says what a run tested: its targets, its load, its time and its cost. Every report has these facts.
+
+import type { Summary } from "../../core/summary-type.ts";
+import { counted, duration, firstNames } from "../format.ts";
+import { costTexts } from "../judging/cost.ts";
+import { hasEnded } from "../judging/exit-code.ts";
+import { phasesOf, phaseText } from "../metrics.ts";
+
+/** Only this many targets and scenarios are named, so that the results stay in view. */
+const MAX_NAMED = 4;
+
+/** Returns each fact as a label and its entries. Where there is room, each entry should get its own line. */
+export function subjectOf(summary: Summary): [label: string, entries: string[]][] {
+  const { targets = [], startedAt, durationSeconds } = summary;
+  const scenarios = Object.entries(summary.scenarios);
+  // Summaries of earlier releases do not describe the load.
+  const loads = scenarios.map(
+    ([name, { load, executor }]) => (scenarios.length > 1 ? `${name}: ` : "") + (load ?? executor),
+  );
+  const start = startedAt?.replace(/T([\d:]*).*/, " $1 UTC");
+  const time =
+    start === undefined
+      ? hasEnded(summary)
+        ? "never started"
+        : "not started yet"
+      : `${duration(durationSeconds * 1000)} from ${start}`;
+  const all: [string, string[]][] = [
+    [targets.length > 1 ? "targets" : "target", firstOf(targets, "target")],
+    ["load", firstOf(loads, "scenario")],
+    ["time", [time]],
+    ["owner", summary.owner === undefined ? [] : [summary.owner]],
+    ["changes", firstOf((summary.actions ?? []).map(actionText).reverse(), "change")],
+    ["cost", hasEnded(summary) ? costTexts(summary) : []],
+    ["against", summary.baseline?.runs.length ? [summary.baseline.runs.join(", ")] : []],
+  ];
+  return all.filter(([, entries]) => entries.length > 0);
+}
+
+/** Returns the facts below the title of a page. */
+export function factsOf(summary: Summary): ReturnType<typeof subjectOf> {
+  const phases = phasesOf(summary).map(([name, phase]): [string, string[]] => [name, [phaseText(phase)]]);
+  return [...subjectOf(summary), ...phases, ["run", [summary.run]]];
+}
+
+export function actionText({ kind, by, atSeconds }: NonNullable<Summary["actions"]>[number]): string {
+  return `${kind} after ${duration(Math.round(atSeconds) * 1000)} by ${by}`;
+}
+
+function firstOf(all: readonly string[], noun: string): string[] {
+  if (all.length <= MAX_NAMED) return [...all];
+  return [...all.slice(0, MAX_NAMED - 1), `and ${counted(all.length - MAX_NAMED + 1, `more ${noun}`)}`];
+}
+
+/** Says that a stop has reached only a part of a swarm. */
+export function unreachedText(agents: readonly string[]): string {
+  return `these agents have not confirmed the stop, and may still be sending load: ${firstNames(agents, 10)}`;
+}

@@ -1,0 +1,342 @@
+// Renders the text summary, with the verdict as its first and last line. The full form has k6's layout (thresholds,
+// checks, custom metrics, requests, execution, network), then the failures, iteration counts, errors and warnings.
+
+import { printable } from "../../common/printable.ts";
+import type { Metric, Summary } from "../../core/summary-type.ts";
+import { READ_DELAY_METRIC } from "../../plan/syntax/thresholds.ts";
+import { agentCountText, peakNote } from "../agents.ts";
+import { packed, wrapped } from "../columns.ts";
+import { movedLines } from "../comparing/moved.ts";
+import { failedIterationCounts } from "../failures.ts";
+import { bytes, duration, percent, perSecond, trim } from "../format.ts";
+import { adviceFor } from "../judging/hints.ts";
+import { lostVuSpans } from "../judging/missing-load.ts";
+import { stateText } from "../judging/outcome.ts";
+import { generatorText, timingText } from "../judging/own-delay.ts";
+import { crossedReasons, verdictOf } from "../judging/verdict.ts";
+import { absentHeader, warningsOf, warningText } from "../judging/warnings.ts";
+import { followsK6 } from "../k6-conventions.ts";
+import { baseName, isCustom, isOfDelivery, phasesOf, phaseText, protocolsOf } from "../metrics.ts";
+import { select } from "../selection.ts";
+import { subjectOf } from "./subject.ts";
+import { compactResults, compactThresholds } from "./text-compact.ts";
+import {
+  captureLines,
+  checkLines,
+  failureLines,
+  markedThresholds,
+  partLines,
+  slowestLines,
+  stepLines,
+  zoneLines,
+} from "./text-lists.ts";
+import { leftOutLines, line, metricLines, type NamedMetric, shareOf, type Style, styleOf } from "./text-parts.ts";
+
+export interface TextOptions extends Pick<Style, "trendCells"> {
+  /** Enables ANSI colours. */
+  readonly colour?: boolean;
+  /** Long lists are cut down to the entries that matter most, unless this is set. */
+  readonly listsAll?: boolean;
+  readonly mode?: "compact" | "full";
+}
+
+/** Returns the text of the summary, ending with a line feed. */
+export function summaryText(untrusted: Summary, options: TextOptions = {}): string {
+  const { colour = false, listsAll = false, mode = "compact" } = options;
+  const summary = withPrintableNames(untrusted);
+  const style = { ...styleOf(colour, listsAll, mode === "compact"), trendCells: options.trendCells };
+  const { word, tone, headline, reasons } = verdictOf(untrusted);
+  const verdict = style[tone](style.strong(printable(`${word}: ${headline}`)));
+  const warnings = warningsOf(untrusted)
+    // In compact mode, omit "warn" thresholds here. They are already listed, and would distract from failed ones.
+    .filter(({ topic }) => (mode === "full" || topic !== "warn threshold") && !topic.startsWith("uneven"))
+    .map((warning) => style[warning.topic === "warn threshold" ? "warn" : "bad"](printable(warningText(warning))));
+  // List only the reasons that the verdict, the thresholds and the warnings do not already show.
+  const said = [verdict, ...warnings].join("\n");
+  const crossed = new Set(crossedReasons(untrusted).map(printable));
+  const unsaid = reasons.map(printable).filter((text) => !crossed.has(text) && !said.includes(text));
+  const listed = select(unsaid, style.limit);
+  const sections = [
+    [
+      verdict,
+      ...listed.shown.map((text) => `  - ${text}`),
+      ...leftOutLines(listed, "reason", style),
+      ...unevenLines(untrusted, style),
+    ],
+    movedLines(summary.baseline?.moved).map((text) => `  ${text}`),
+    ...(mode === "full" ? fullSections : compactSections)(summary, style, untrusted),
+    warnings,
+    [verdict],
+  ];
+  return textOf(sections, style);
+}
+
+/** Returns a verdict's reasons in full, one per line, for a command that prints no summary. */
+export function reasonsText(summary: Summary): string {
+  const { word, reasons } = verdictOf(summary);
+  const unsent = warningsOf(summary).filter(({ topic }) => topic === "variable not sent");
+  const start = word === "FAILED" ? "the run failed" : "the run is incomplete";
+  const all = word === "PASSED" ? unsent.map(warningText) : reasons.map((text) => `${start}: ${text}`);
+  const style = styleOf(false, false, false);
+  const listed = select(all, style.limit);
+  return [...listed.shown.map(printable), ...leftOutLines(listed, "reason", style)].map((text) => `${text}\n`).join("");
+}
+
+/** Returns what another tool's summary lacks: who changed the run, its cost, instances, agents, zones and slowest requests. */
+export function supplementText(untrusted: Summary, { colour = false, listsAll = false }: TextOptions): string {
+  const style = styleOf(colour, listsAll, false);
+  const facts = subjectOf(untrusted).filter(([label]) => label === "changes" || label === "cost");
+  const ofDivision = warningsOf(untrusted).filter(
+    ({ topic }) => topic === "numbers skipped" || topic === "too few VUs",
+  );
+  const notes = [...absentHeader(untrusted), ...ofDivision.map(warningText)];
+  return textOf(
+    [
+      subject(facts, style),
+      [...unevenLines(untrusted, style), ...notes.map((text) => style.warn(`  ! ${printable(text)}`))],
+      ...partLines(untrusted, style),
+      zoneLines(untrusted, style),
+      slowestLines(untrusted, style),
+    ],
+    style,
+  );
+}
+
+/** The instances and agents that stand out say where it is slow, so they follow the verdict at once. */
+function unevenLines(untrusted: Summary, style: Style): string[] {
+  const uneven = warningsOf(untrusted).filter(({ topic }) => topic.startsWith("uneven"));
+  return uneven.map((warning) => style.warn(`  ! ${printable(warningText(warning))}`));
+}
+
+function textOf(sections: readonly string[][], style: Style): string {
+  return sections
+    .filter((lines) => lines.length > 0)
+    .map((lines) => lines.map((each) => `${wrapped(each, style.columns).join("\n")}\n`).join(""))
+    .join("\n");
+}
+
+function fullSections(summary: Summary, style: Style, untrusted: Summary): string[][] {
+  return [
+    [...header(summary, style), ...subject(subjectOf(summary), style)],
+    thresholds(summary, style),
+    [`  ${style.strong("█ TOTAL RESULTS")}`],
+    checks(summary, style),
+    custom(summary, style),
+    requests(summary, style),
+    stepLines(summary, style),
+    ...partLines(untrusted, style),
+    zoneLines(untrusted, style),
+    execution(summary, style),
+    network(summary, style),
+    byPrefix(summary, style, "WEBSOCKET", "ws_"),
+    byPrefix(summary, style, "SERVER-SENT EVENTS", "sse_"),
+    byPrefix(summary, style, "TOKENS", "llm_"),
+    byPrefix(summary, style, "TARGET", "target_"),
+    failureLines(untrusted, style),
+    slowestLines(untrusted, style),
+    ledger(summary, style),
+    errors(summary, style),
+    captureLines(summary, style),
+  ];
+}
+
+function compactSections(summary: Summary, style: Style, untrusted: Summary): string[][] {
+  const failures = failureLines(untrusted, style);
+  const { iterations, agents, vuTime } = summary;
+  const isExact = iterations.started === iterations.scheduled && (vuTime?.lostSeconds ?? 0) < 1;
+  const isWell = agents.lost === 0 && agents.coverage === 1;
+  const run: [string, string[]][] = isWell
+    ? [["run", [`${summary.run}, on ${agentCountText(summary)}`]]]
+    : [
+        ["run", [summary.run]],
+        ["agents", [agentsText(summary, style, "")]],
+      ];
+  // The list of failures shows every error, so the "errors" line is needed only if it adds advice about the plan.
+  const isExplained = failures.length > 0 && summary.errors.every(({ kind }) => adviceFor(kind) === null);
+  return [
+    subject([...run, ...subjectOf(summary)], style),
+    compactThresholds(summary, style),
+    compactResults(summary, style),
+    stepLines(summary, style),
+    ...partLines(untrusted, style),
+    zoneLines(untrusted, style),
+    failures,
+    slowestLines(untrusted, style),
+    isExact ? [] : ledger(summary, style),
+    isExplained ? [] : errors(summary, style),
+    captureLines(summary, style),
+  ];
+}
+
+function subject(facts: ReturnType<typeof subjectOf>, style: Style): string[] {
+  return facts.flatMap(([label, entries]) =>
+    entries.map((entry, i) => `  ${style.faint((i === 0 ? label : "").padEnd(7))} ${style.name(entry)}`),
+  );
+}
+
+/** Returns a copy with control characters escaped in every string and key, so that only our colour codes remain. */
+function withPrintableNames<T>(value: T): T {
+  if (typeof value === "string") return printable(value) as T;
+  if (Array.isArray(value)) return value.map(withPrintableNames) as T;
+  if (typeof value !== "object" || value === null) return value;
+  const entries = new Map<string, unknown>();
+  for (const [key, each] of Object.entries(value)) {
+    let name = printable(key);
+    // Two keys can be equal after escaping, so append a space to keep both entries.
+    while (entries.has(name)) name += " ";
+    entries.set(name, withPrintableNames(each));
+  }
+  return Object.fromEntries(entries) as T;
+}
+
+function header(summary: Summary, style: Style): string[] {
+  const lasted = duration(summary.durationSeconds * 1000);
+  const state = summary.partial ? `${style.bad("partial")}, last seen ${stateText(summary)}` : stateText(summary);
+  const run = `run ${style.strong(summary.run)}`;
+  return packed("  ", [run, `plan ${summary.plan}`, `${state} after ${lasted}`, agentsText(summary, style, "agents ")]);
+}
+
+function agentsText(summary: Summary, style: Style, label: string): string {
+  const { planned, reported, lost, coverage } = summary.agents;
+  const agents = `${label}${reported} of ${planned} reported${peakNote(summary)}`;
+  const notes = [lost > 0 ? `${lost} lost` : "", coverage < 1 ? `coverage ${percent(coverage)}` : ""].filter(Boolean);
+  return notes.length === 0 ? agents : style.bad([agents, ...notes].join(", "));
+}
+
+function thresholds(summary: Summary, style: Style): string[] {
+  if (summary.thresholds.length === 0) return [];
+  const selection = markedThresholds(summary, style);
+  const lines = [...Map.groupBy(selection.shown, ({ metric }) => metric)].flatMap(([metric, results]) => [
+    "",
+    `    ${style.name(metric)}`,
+    ...results.map(({ mark, text }) => `    ${mark} ${text}`),
+  ]);
+  return [`  ${style.strong("█ THRESHOLDS")}`, ...lines, ...leftOutLines(selection, "passed threshold", style)];
+}
+
+/** Returns the entries of `metrics` whose metric, without any tags, matches. */
+function metricsOf({ metrics }: Summary, matches: (name: string) => boolean): NamedMetric[] {
+  return Object.entries<Metric>(metrics).filter(([selector]) => matches(baseName(selector)));
+}
+
+/** Returns the lines of a total such as `http_reqs`, followed by those of its submetrics, such as `http_reqs{name:x}`. */
+function total(summary: Summary, style: Style, name: string, ...figures: string[]): string[] {
+  const tagged = metricsOf(summary, (each) => each === name).filter(([selector]) => selector !== name);
+  return [...line(name, ...figures), ...metricLines(tagged, style, name)];
+}
+
+function checks(summary: Summary, style: Style): string[] {
+  const all = Object.values(summary.checks);
+  if (all.length === 0) return [];
+  const passes = all.reduce((sum, check) => sum + check.passes, 0);
+  const count = all.reduce((sum, check) => sum + check.passes + check.fails, 0);
+  const tagged = metricsOf(summary, (name) => name === "checks").filter(([selector]) => selector !== "checks");
+  return [
+    ...line("checks_total", String(count), perSecond(count, summary.durationSeconds)),
+    ...line("checks_succeeded", shareOf(passes, count)),
+    ...metricLines(tagged, style, "checks"),
+    ...line("checks_failed", shareOf(count - passes, count)),
+    "",
+    ...checkLines(summary, style),
+  ];
+}
+
+function custom(summary: Summary, style: Style): string[] {
+  const section = (title: string, isListed: (name: string) => boolean): string[] => {
+    const lines = metricLines(metricsOf(summary, isListed), style);
+    return lines.length === 0 ? [] : [`    ${style.strong(title)}`, ...lines];
+  };
+  const [own, delivery] = [
+    section("CUSTOM", (name) => isCustom(name) && !isOfDelivery(name)),
+    section("DELIVERY", isOfDelivery),
+  ];
+  return [...own, ...(own.length > 0 && delivery.length > 0 ? [""] : []), ...delivery];
+}
+
+/** The heading names the run's protocols. The metrics keep their `http_` names, which thresholds use too. */
+function requests(summary: Summary, style: Style): string[] {
+  const { total: count, failed, unanswered } = summary.requests;
+  const isListed = (name: string): boolean => !isCustom(name) && /^(http_req_(?!failed)|grpc_|messages)/.test(name);
+  const status = Object.entries(summary.status).map(([code, each]) => `${code}: ${each}`);
+  const failures = shareOf(failed, count);
+  return [
+    `    ${style.strong(protocolsOf(summary).join(", "))}`,
+    ...metricLines(metricsOf(summary, isListed), style),
+    ...total(summary, style, "http_req_failed", failed > 0 ? style.bad(failures) : failures),
+    ...total(summary, style, "http_reqs", String(count), perSecond(count, summary.durationSeconds)),
+    ...(unanswered === 0 ? [] : line("http_reqs_unanswered", style.bad(String(unanswered)))),
+    ...(status.length === 0 ? [] : line("http_status", ...status)),
+  ];
+}
+
+function execution(summary: Summary, style: Style): string[] {
+  const { started, completed, dropped } = summary.iterations;
+  const ofScript = summary.metrics["dropped_iterations"] as { count: number } | undefined;
+  const droppedTotal = followsK6(summary)
+    ? (ofScript?.count ?? 0)
+    : Object.values(dropped).reduce((sum, count) => sum + count, 0);
+  const droppedText = style.bad(`${droppedTotal}   ${perSecond(droppedTotal, summary.durationSeconds)}`);
+  const { verdict } = summary.generator;
+  const lostVUs = lostVuSpans(summary);
+  const trends = metricsOf(summary, (name) =>
+    ["group_duration", "iteration_duration", "pacing_error", READ_DELAY_METRIC].includes(name),
+  );
+  const failed = failedIterationCounts(summary.failedIterations).map(([why, count]) => style.bad(`${count} by ${why}`));
+  return [
+    `    ${style.strong("EXECUTION")}`,
+    ...(droppedTotal === 0 ? [] : total(summary, style, "dropped_iterations", droppedText)),
+    ...metricLines(trends, style),
+    ...total(summary, style, "iterations", String(completed), perSecond(completed, summary.durationSeconds)),
+    ...(started > completed ? line("iterations_interrupted", String(started - completed)) : []),
+    ...(failed.length === 0 ? [] : line("iterations_ended_early", ...failed)),
+    ...metricLines(
+      metricsOf(summary, (name) => name === "vus" || name === "vus_max"),
+      style,
+    ),
+    ...phasesOf(summary).flatMap(([name, phase]) => line(name, phaseText(phase))),
+    ...(lostVUs.length === 0 ? [] : line("vus_lost", style.bad(lostVUs.join(", ")))),
+    ...line("generator", (verdict === "ok" ? style.good : style.bad)(generatorText(summary))),
+    ...timingText(summary).flatMap((text) => line("timing", text)),
+  ];
+}
+
+function network(summary: Summary, style: Style): string[] {
+  const { bytesReceived, bytesSent } = summary.requests;
+  const lines = (name: string, sizeBytes: number): string[] => {
+    const rate = summary.durationSeconds === 0 ? 0 : sizeBytes / summary.durationSeconds;
+    return total(summary, style, name, bytes(sizeBytes), `${bytes(rate)}/s`);
+  };
+  return [`    ${style.strong("NETWORK")}`, ...lines("data_received", bytesReceived), ...lines("data_sent", bytesSent)];
+}
+
+function byPrefix(summary: Summary, style: Style, title: string, prefix: string): string[] {
+  const metrics = metricsOf(summary, (name) => name.startsWith(prefix) && !isCustom(name));
+  return metrics.length === 0 ? [] : [`    ${style.strong(title)}`, ...metricLines(metrics, style)];
+}
+
+/** Prints scheduled = started + dropped + lost with the drop reasons, so that every due iteration is accounted for. */
+function ledger(summary: Summary, style: Style): string[] {
+  const { scheduled, started, madeUp, dropped, lost } = summary.iterations;
+  const reasons = Object.entries(dropped).filter(([, count]) => count > 0);
+  const sum = reasons.reduce((total, [, count]) => total + count, 0);
+  const named = reasons.length === 0 ? "" : ` (${reasons.map(([reason, count]) => `${count} ${reason}`).join(", ")})`;
+  return [
+    `  ${style.strong("ledger")}  scheduled ${scheduled} = started ${started}${madeUp ? ` (${madeUp} made up)` : ""} + dropped ${sum}${named} + lost ${lost}`,
+    ...(summary.vuTime === undefined ? [] : [`          ${vuTimeText(summary.vuTime)}`]),
+  ];
+}
+
+/** Formats the planned, run and lost VU time of the `constant-vus` and `ramping-vus` scenarios. */
+export function vuTimeText({ plannedSeconds, lostSeconds }: NonNullable<Summary["vuTime"]>): string {
+  return `VU-seconds planned ${trim(plannedSeconds)} = run ${trim(plannedSeconds - lostSeconds)} + lost ${trim(lostSeconds)}`;
+}
+
+function errors(summary: Summary, style: Style): string[] {
+  if (summary.errors.length === 0) return [];
+  const all = summary.errors.toSorted((a, b) => b.count - a.count).map(({ kind, count }) => `${kind}: ${count}`);
+  const advice = summary.errors.flatMap(({ kind }) => {
+    const text = adviceFor(kind);
+    return text === null ? [] : [`          ${kind}: ${text}`];
+  });
+  return [...packed(`  ${style.bad("errors")}  `, all, undefined, style.columns), ...advice];
+}

@@ -1,0 +1,97 @@
+// Chooses the key figures of a run for the console and the HTML report: the current ones while the run is active, and
+// those of the whole run afterwards.
+
+import type { Summary } from "../../core/summary-type.ts";
+import { peakAgents } from "../agents.ts";
+import { duration, percent } from "../format.ts";
+import { hasEnded, isFailing } from "../judging/exit-code.ts";
+import type { Outcome } from "../judging/outcome.ts";
+import { nounOf, trendOf } from "../metrics.ts";
+import { counted, number } from "../words.ts";
+import { completePoints, currentOf } from "./timeline.ts";
+
+export interface Tile {
+  readonly name: string;
+  readonly value: string;
+  readonly note: string;
+  readonly tone?: Outcome["tone"];
+}
+
+const GENERATOR = { ok: "", strained: "generator strained", bottleneck: "generator was the limit" };
+
+const orDash = (value: number | null | undefined, format = number): string => (value == null ? "–" : format(value));
+
+export function tilesOf(summary: Summary): Tile[] {
+  const { requests, iterations, durationSeconds, scenarios } = summary;
+  const isLive = !hasEnded(summary) && !summary.partial;
+  const points = completePoints(summary);
+  const last = points.at(-1);
+  const trend = trendOf(summary, "http_req_duration");
+  const overall = trend?.count ? trend : null;
+  const mean = (count: number) => (durationSeconds === 0 ? null : count / durationSeconds);
+  const started = isLive ? currentOf(summary, "started") : mean(iterations.started);
+  const planned = isLive ? currentOf(summary, "target") : mean(iterations.scheduled);
+  const hasPlannedRate = planned !== null && points.some(({ target }) => target > 0);
+  const peakVus = points.reduce((max, { vus = 0 }) => Math.max(max, vus), 0);
+  const users = {
+    name: "Users (VUs)",
+    value: orDash(isLive && peakVus > 0 ? (last!.vus ?? 0) : peakVus || null),
+    note: !isLive ? "at the peak" : peakVus > 0 ? `at most ${number(peakVus)} so far` : "",
+  };
+  // Hide VUs for arrival rates, where `vus` samples the iterations in flight and is often 0 against a fast target.
+  const hasUsers = Object.values(scenarios).some(({ executor }) => !executor.endsWith("arrival-rate"));
+  return [
+    {
+      name: nounOf(summary) === "message" ? "Messages per second" : "Requests per second",
+      value: orDash(isLive ? currentOf(summary, "requests") : requests.rate),
+      note: `${number(requests.total)} in total`,
+    },
+    {
+      name: "Failures",
+      value: requests.total === 0 ? "–" : percent(requests.failed / requests.total),
+      note: counted(requests.failed, nounOf(summary)),
+      tone: requests.failed > 0 ? "bad" : "",
+    },
+    {
+      name: "Response time, p95",
+      value: orDash(isLive ? last?.p95 || null : overall?.["p(95)"], duration),
+      note: isLive ? `${orDash(overall?.["p(95)"], duration)} overall` : `median ${orDash(overall?.med, duration)}`,
+    },
+    {
+      name: "Iterations per second",
+      value: orDash(started),
+      note: hasPlannedRate ? `of ${number(planned)} planned` : `${number(iterations.completed)} completed`,
+      tone: hasPlannedRate && started! < 0.95 * planned - 1 ? "bad" : "",
+    },
+    ...tokenTile(summary),
+    ...(hasUsers ? [users] : []),
+    ...agentTile(summary, isLive ? (summary.current ?? last)?.agents : undefined),
+    ...thresholdTile(summary),
+  ];
+}
+
+function tokenTile({ metrics }: Summary): Tile[] {
+  const tokens = metrics["llm_output_tokens"];
+  if (tokens?.type !== "counter") return [];
+  return [{ name: "Output tokens per second", value: number(tokens.rate), note: "mean of the run" }];
+}
+
+function agentTile(summary: Summary, current = peakAgents(summary)): Tile[] {
+  const { agents, generator, partial } = summary;
+  // A report made from an Artillery result file has no agents.
+  if (agents.planned === 0) return [];
+  const missing = agents.coverage < 1 ? `${number(agents.reported)} reported` : "";
+  const trouble = [agents.lost > 0 ? `${number(agents.lost)} lost` : missing, GENERATOR[generator.verdict]];
+  const note = trouble.filter(Boolean).join(", ") || (partial ? "" : hasEnded(summary) ? "kept up" : "keeping up");
+  const tone = trouble[0] !== "" || generator.verdict === "bottleneck" ? "bad" : trouble[1] === "" ? "" : "warn";
+  return [{ name: "Agents", value: number(current), note, tone }];
+}
+
+function thresholdTile(summary: Summary): Tile[] {
+  const { thresholds } = summary;
+  if (thresholds.length === 0) return [];
+  const isFinal = hasEnded(summary) && !summary.partial;
+  const met = thresholds.filter(({ ok }) => ok).length;
+  const tone = thresholds.some(isFailing) ? "bad" : met < thresholds.length ? "warn" : isFinal ? "good" : "";
+  return [{ name: "Thresholds", value: `${met} of ${thresholds.length}`, note: isFinal ? "met" : "met so far", tone }];
+}

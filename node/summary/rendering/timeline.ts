@@ -1,0 +1,192 @@
+// Derives the current figures and the charts of the console and the HTML report from a run's time series.
+
+import type { SeriesPoint, Summary } from "../../core/summary-type.ts";
+import { type Band, type ChartProps, type Colour, intervalS, type Line, type Mark } from "../chart.ts";
+import { mean } from "../comparing/statistics.ts";
+import { bytes, duration, trim } from "../format.ts";
+import { hasEnded } from "../judging/exit-code.ts";
+import { nounOf } from "../metrics.ts";
+import { clock, counted, number } from "../words.ts";
+
+/** While a run is in progress, the agents' reports are up to one second old. */
+const REPORT_AGE_S = 1;
+/** Current rates are averaged over this time. A lower value would make low rates jump around. */
+const CURRENT_S = 3;
+/** The charts mark every event, such as a lost agent, but their legend lists only this many of the latest. */
+const MAX_LISTED_MARKS = 12;
+/** A low rate is averaged over about this many requests. With fewer, one more or less would look like a change. */
+const REQUESTS_PER_WINDOW = 5;
+
+type Field = Exclude<keyof SeriesPoint, "generator">;
+
+/**
+ * Returns the points without the incomplete last ones, which would look like a drop in the rate. While a long run is
+ * active, its last minutes have a point for each second.
+ */
+export function completePoints(summary: Summary): SeriesPoint[] {
+  const { series, durationSeconds, current, recent = [] } = summary;
+  if (current !== undefined) {
+    const before = series.filter(({ t }) => (recent.length > 0 ? t < recent[0]!.t : t <= current.t));
+    // The target's CPU and memory exist only in `series`, so copy them to the per-second points.
+    const observed = (t: number): Partial<SeriesPoint> => {
+      const { targetCpu, targetMemory } = series.findLast((point) => point.t <= t) ?? {};
+      return { ...(targetCpu !== undefined && { targetCpu }), ...(targetMemory !== undefined && { targetMemory }) };
+    };
+    return [...before, ...recent.map((point) => ({ ...point, ...observed(point.t) }))];
+  }
+  const untilS = durationSeconds - (hasEnded(summary) ? 0 : REPORT_AGE_S) - intervalS(series.map(({ t }) => t));
+  const whole = series.filter(({ t }) => t - untilS < 0.001);
+  return whole.length === 0 && hasEnded(summary) ? series : whole;
+}
+
+/** Returns the current mean of a field, or null if there is no point yet or the points lack the field. */
+export function currentOf(summary: Summary, field: "requests" | "failed" | "started" | "target"): number | null {
+  const points = completePoints(summary);
+  const recent = points.filter(({ t }) => t > points.at(-1)!.t - CURRENT_S).flatMap((point) => point[field] ?? []);
+  return recent.length === 0 ? null : recent.reduce((sum, value) => sum + value) / recent.length;
+}
+
+function marksOf({ series, changes = [] }: Summary): Mark[] {
+  const scaled = changes.map(({ atSeconds: atS, factor, vus }): Mark => {
+    if (vus !== undefined)
+      return { atS, label: counted(vus, "user"), text: `set to ${counted(vus, "user")}`, colour: "purple" };
+    if (factor === 0) return { atS, label: "paused", text: "paused", colour: "purple" };
+    return { atS, label: `×${trim(factor)}`, text: `scaled to ${trim(factor)} × the plan`, colour: "purple" };
+  });
+  const members = series.flatMap(({ t: atS, joined = 0, left = 0, lost = 0 }) => {
+    const all = [
+      [lost, "−", "lost", "red"],
+      [left, "−", "left", "faint"],
+      [joined, "+", "joined", "green"],
+    ] as const;
+    return all
+      .filter(([count]) => count > 0)
+      .map(([count, sign, verb, colour]): Mark => {
+        return { atS, label: sign + counted(count, "agent"), text: `${counted(count, "agent")} ${verb}`, colour };
+      });
+  });
+  return [...scaled, ...members].sort((a, b) => a.atS - b.atS);
+}
+
+/** Returns the spans in which a load generator was the limit, in red, or close to it, in amber. */
+function bandsOf(points: readonly SeriesPoint[]): Band[] {
+  const widthS = intervalS(points.map(({ t }) => t));
+  const bands: Band[] = [];
+  for (const { t, generator = "ok" } of points) {
+    if (generator === "ok") continue;
+    const colour = generator === "bottleneck" ? "red" : "amber";
+    const fromS = t - widthS / 2;
+    const continues = bands.at(-1)?.colour === colour && bands.at(-1)!.toS >= fromS;
+    bands.push({ fromS: continues ? bands.pop()!.fromS : fromS, toS: t + widthS / 2, colour });
+  }
+  return bands;
+}
+
+/** Returns a run's charts and the legend for their marks and bands. `swatch` has the CSS classes of an entry's symbol. */
+export function timelineOf(summary: Summary): { charts: ChartProps[]; key: { swatch: string; text: string }[] } {
+  const points = completePoints(summary);
+  if (points.length === 0) return { charts: [], key: [] };
+  const axis = { atS: points.map(({ t }) => t), marks: marksOf(summary), bands: bandsOf(points) };
+  const earlier = axis.marks.length - MAX_LISTED_MARKS;
+  const band = (colour: Colour, state: string) =>
+    axis.bands.some((one) => one.colour === colour)
+      ? [{ swatch: `band ${colour}`, text: `the load generator was ${state}` }]
+      : [];
+  return {
+    charts: chartsOf(points, nounOf(summary), windowOf(summary, points)).map((chart) => ({ ...chart, ...axis })),
+    key: [
+      ...(earlier > 0 ? [{ swatch: "", text: counted(earlier, "earlier event") }] : []),
+      ...axis.marks
+        .slice(-MAX_LISTED_MARKS)
+        .map(({ atS, text, colour }) => ({ swatch: `mark ${colour}`, text: `${text} at ${clock(atS)}` })),
+      ...band("red", "the limit"),
+      ...band("amber", "strained"),
+    ],
+  };
+}
+
+/** Returns over how many points rates are averaged. With under one request in each, a rate would jump between 0 and 1. */
+function windowOf({ requests, iterations, durationSeconds }: Summary, points: readonly SeriesPoint[]): number {
+  const perSecond = Math.max(requests.total, iterations.scheduled) / durationSeconds;
+  const pointsPerRequest = 1 / (perSecond * intervalS(points.map(({ t }) => t)));
+  return requests.total > 0 && pointsPerRequest > 1.1
+    ? Math.min(points.length, Math.round(REQUESTS_PER_WINDOW * pointsPerRequest))
+    : 1;
+}
+
+function valuesOf(points: readonly SeriesPoint[], field: Field, window: number): number[] {
+  const values = points.map((point) => point[field] ?? 0);
+  // A point counts only the agents that started an iteration in it, so with none due, they are as many as before.
+  if (field === "agents") {
+    for (const [i, { started, target, lostVUs }] of points.entries())
+      if (i > 0 && started === 0 && target < 1 && lostVUs === undefined) values[i] ||= values[i - 1]!;
+  }
+  if (!["requests", "failed", "started", "target"].includes(field)) return values;
+  return values.map((_, i) => mean(values.slice(Math.max(0, i + 1 - window), Math.max(window, i + 1))));
+}
+
+function chartsOf(points: readonly SeriesPoint[], noun: string, window: number): Omit<ChartProps, "atS">[] {
+  const has = (field: Field) => points.some((point) => (point[field] ?? 0) > 0);
+  const line = (name: string, field: Field, colour: Colour, more: Partial<Line> = {}): Line[] => [
+    { name, colour, values: valuesOf(points, field, window), ...more },
+  ];
+  const ifAny: typeof line = (name, field, ...rest) => (has(field) ? line(name, field, ...rest) : []);
+  // An interval without responses has no duration, which the series reports as 0.
+  const quantile = (field: "p50" | "p95" | "p99", colour: Colour) =>
+    line(field, field, colour, {
+      isSparse: window > 1,
+      values: points.map((point) => (point.p99 === 0 ? null : point[field])),
+    });
+  const observed = (name: string, field: Field) => ifAny(name, field, "purple", { values: scraped(points, field) });
+  const averaged = window > 1 ? `, averaged over ${duration(1000 * window * intervalS(points.map(({ t }) => t)))}` : "";
+  const isFilled = true;
+  const isDashed = true;
+  const charts = [
+    {
+      title: `${noun === "message" ? "Messages" : "Requests"} per second${averaged}`,
+      lines: [...ifAny(`${noun}s`, "requests", "green", { isFilled }), ...line("failures", "failed", "red")],
+      format: number,
+    },
+    {
+      title: "Response times",
+      lines: [...quantile("p50", "blue"), ...quantile("p95", "amber"), ...quantile("p99", "purple")],
+      format: duration,
+    },
+    {
+      title: `Iterations per second${averaged}`,
+      lines: [
+        ...line("achieved", "started", "blue", { isFilled }),
+        ...ifAny("planned", "target", "faint", { isDashed }),
+      ],
+      format: number,
+    },
+    {
+      title: has("vus") || has("plannedVUs") || has("lostVUs") ? "Users (VUs) and agents" : "Agents",
+      lines: [
+        ...ifAny("users", "vus", "blue", { isFilled }),
+        ...ifAny("planned", "plannedVUs", "faint", { isDashed }),
+        ...ifAny("planned but not run", "lostVUs", "red"),
+        ...line("agents", "agents", "purple"),
+      ],
+      format: number,
+      isInteger: true,
+    },
+    {
+      title: "Target CPU",
+      lines: observed("of one core", "targetCpu"),
+      format: (value: number) => `${number(value)}%`,
+    },
+    { title: "Target memory", lines: observed("resident", "targetMemory"), format: bytes },
+  ];
+  return charts.filter(({ lines }) => lines.length > 0);
+}
+
+/** Repeats each scraped value until the next scrape, but for at most two scrape intervals, as the target may be down. */
+function scraped(points: readonly SeriesPoint[], field: Field): (number | null)[] {
+  const maxGapS = 2 * intervalS(points.flatMap((point) => (point[field] === undefined ? [] : [point.t])));
+  let last: SeriesPoint | undefined;
+  return points.map((point) => {
+    if (point[field] !== undefined) last = point;
+    return last !== undefined && point.t - last.t < maxGapS ? last[field]! : null;
+  });
+}
