@@ -158,10 +158,11 @@ spec:
           configMap:
             name: loadswarm-plan
             optional: true
+        # A locustfile or a JMeter plan gets its files, packages and plug-ins here. Only what is used counts as memory.
         - name: tmp
           emptyDir:
             medium: Memory
-            sizeLimit: 64Mi
+            sizeLimit: 512Mi
         # This volume holds the history of runs, unless components/history replaces it. It has no sizeLimit, because the
         # kubelet would evict a pod that exceeds it. The agent keeps to LOADSWARM_HISTORY_SIZE instead.
         - name: state
