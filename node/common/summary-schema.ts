@@ -371,7 +371,9 @@ export const SUMMARY = v.object({
   refusals: optional(v.array(v.object({ agent: v.string(), target: v.string() }))),
   /** Variables that the test read but that were not set, except those that a script names as `__ENV.NAME`. */
   unsetVariables: optional(v.array(v.string())),
-  /** The `unsetVariables` that are set in the user's shell but were not passed on. Added by the command line. */
+  /** Variables that only a library read and that were not set. An unsent one gives only a warning. */
+  unsetLibraryVariables: optional(v.array(v.string())),
+  /** The unset variables that are set in the user's shell but were not passed on. Added by the command line. */
   unsentVariables: optional(v.array(v.string())),
   /** Present beside the `unsetVariables` of a k6 script, for which an unsent one gives only a warning. */
   mayLackVariables: flag,

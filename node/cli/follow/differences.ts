@@ -29,6 +29,8 @@ const MIN_OVERLOAD_SECONDS = 30;
 export interface DifferenceOptions {
   /** The test's file. It is absent if the command only watches the run. */
   readonly source?: string;
+  /** True for a run on this machine, which a variable never stops. */
+  readonly isLocal?: boolean;
   /** Returns the files that one agent has written and another has read. */
   readonly sharedFiles?: ((hasEnded: boolean) => readonly string[]) | undefined;
 }
@@ -66,14 +68,17 @@ export class Differences {
   addTo(summary: Summary, isFinal = false): Summary {
     // LOADSWARM_* variables are never meant for a test.
     const isUnsent = (name: string): boolean => this.#env[name] !== undefined && !name.startsWith("LOADSWARM_");
-    const unsent = summary.unsetVariables?.filter(isUnsent) ?? [];
+    const ofTest = summary.unsetVariables?.filter(isUnsent) ?? [];
+    const ofLibraries = summary.unsetLibraryVariables?.filter((name) => isUnsent(name) && !describesMachine(name));
+    const unsent = [...ofTest, ...(ofLibraries ?? [])];
     const files = (summary.missedFiles ?? []).flatMap(
       ({ name, found }) => this.#files.getOrInsertComputed(name, () => this.#nameHere(name, found, summary)) ?? [],
     );
-    const counts = !summary.mayLackVariables || (isFinal && untested(summary).length > 0);
+    const isUntested = isFinal && untested(summary).length > 0;
+    const counts = !this.#options.isLocal && (!summary.mayLackVariables || isUntested);
     return adding(unsent.length === 0 ? summary : { ...summary, unsentVariables: unsent }, [
       ...all("file", files),
-      ...all("variable", counts ? unsent.filter((name) => !describesMachine(name)) : []),
+      ...all("variable", counts ? ofTest.filter((name) => !describesMachine(name)) : []),
       ...all("shared file", this.#options.sharedFiles?.(isFinal) ?? []),
     ]);
   }

@@ -131,7 +131,7 @@ export async function follower(options: FollowOptions, io: Io): Promise<Follower
     let known = source.plan === undefined ? null : emptySummary(source.run, source.plan);
     using observing = observe?.();
     const companion = options.beside?.(source);
-    const differences = new Differences(options, io.env);
+    const differences = new Differences({ ...options, isLocal: source.address === undefined }, io.env);
     const onSummary = (summary: Summary): void => {
       known = betterOf(known, differences.watch(summary, onInterrupt === "stop" ? source : null));
       companion?.update?.(summary);

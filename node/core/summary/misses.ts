@@ -1,6 +1,12 @@
 // Lists the variables and the files that a test has asked for and did not get.
 
-import { MAX_MISSED_FILES, MAX_UNSET_VARIABLES, MISSED_FILES, UNSET_VARIABLES } from "../../metrics/series/series.ts";
+import {
+  MAX_MISSED_FILES,
+  MAX_UNSET_VARIABLES,
+  MISSED_FILES,
+  UNSET_LIBRARY_VARIABLES,
+  UNSET_VARIABLES,
+} from "../../metrics/series/series.ts";
 import type { Plan } from "../../plan/types.ts";
 import type { Summary } from "../summary-type.ts";
 import type { Merged } from "./merge-reports.ts";
@@ -9,8 +15,11 @@ import { tagOf } from "./series-table.ts";
 export function missesOf(
   { readings }: Merged,
   { mayLackVariables }: Plan,
-): Pick<Summary, "unsetVariables" | "mayLackVariables" | "missedFiles"> {
-  const variables = [...readings.tableOf(UNSET_VARIABLES).by("name").keys()].sort().slice(0, MAX_UNSET_VARIABLES);
+): Pick<Summary, "unsetVariables" | "unsetLibraryVariables" | "mayLackVariables" | "missedFiles"> {
+  const namesOf = (metric: string): string[] =>
+    [...readings.tableOf(metric).by("name").keys()].sort().slice(0, MAX_UNSET_VARIABLES);
+  const variables = namesOf(UNSET_VARIABLES);
+  const ofLibraries = namesOf(UNSET_LIBRARY_VARIABLES).filter((name) => !variables.includes(name));
   const files = [...readings.tableOf(MISSED_FILES).by("name")].map(([name, all]) => ({
     name,
     found: Math.min(...all.map((series) => Number(tagOf(series, "found")) || 0)),
@@ -20,6 +29,7 @@ export function missesOf(
   files.sort((a, b) => (rankOf(a) < rankOf(b) ? -1 : 1));
   return {
     ...(variables.length > 0 && { unsetVariables: variables, ...(mayLackVariables && { mayLackVariables }) }),
+    ...(ofLibraries.length > 0 && { unsetLibraryVariables: ofLibraries }),
     ...(files.length > 0 && { missedFiles: files.slice(0, MAX_MISSED_FILES) }),
   };
 }

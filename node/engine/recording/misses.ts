@@ -2,7 +2,13 @@
 // user has them, so the command compares these names with its own machine (cli/follow/differences.ts).
 
 import { posix } from "node:path";
-import { MAX_MISSED_FILES, MAX_UNSET_VARIABLES, MISSED_FILES, UNSET_VARIABLES } from "../../metrics/series/series.ts";
+import {
+  MAX_MISSED_FILES,
+  MAX_UNSET_VARIABLES,
+  MISSED_FILES,
+  UNSET_LIBRARY_VARIABLES,
+  UNSET_VARIABLES,
+} from "../../metrics/series/series.ts";
 import type { Recorder } from "./recorder.ts";
 
 /** Only valid shell variable names are recorded, although a test may look up any string. */
@@ -10,12 +16,16 @@ const NAME = /^[A-Za-z_]\w{0,127}$/;
 /** Further names of one folder and extension become a pattern, so that a test that invents names cannot hide others. */
 const MAX_SIMILAR_FILES = 20;
 
+/** Libraries look at many variables that do not matter to a test, such as CI, so their misses do not stop a run. */
+export type Reader = "test" | "library";
+const METRIC_OF_READER = { test: UNSET_VARIABLES, library: UNSET_LIBRARY_VARIABLES } as const;
+
 export const LISTS_VARIABLES =
   "The test goes through all environment variables, so agents cannot tell which of yours it lacks. " +
   "`loadswarm validate` lists those that are sent, and --include-env adds others.";
 
 export class Misses {
-  readonly #variables = new Set<string>();
+  readonly #variables: Record<Reader, Set<string>> = { test: new Set(), library: new Set() };
   readonly #files = new Map<string, number>();
   readonly #similar = new Map<string, number>();
   readonly #countOf: (pattern: string) => number;
@@ -26,10 +36,11 @@ export class Misses {
     this.#countOf = countOf;
   }
 
-  noteVariable(name: string): void {
-    if (this.#variables.has(name) || this.#variables.size >= MAX_UNSET_VARIABLES || !NAME.test(name)) return;
-    this.#variables.add(name);
-    this.#record(UNSET_VARIABLES, { name });
+  noteVariable(name: string, reader: Reader = "test"): void {
+    const known = this.#variables[reader];
+    if (known.has(name) || known.size >= MAX_UNSET_VARIABLES || !NAME.test(name)) return;
+    known.add(name);
+    this.#record(METRIC_OF_READER[reader], { name });
   }
 
   noteFile(name: string): void {
@@ -50,7 +61,8 @@ export class Misses {
   recordIn(series: Recorder): void {
     if (series === this.#series) return;
     this.#series = series;
-    for (const name of this.#variables) this.#record(UNSET_VARIABLES, { name });
+    for (const name of this.#variables.test) this.#record(UNSET_VARIABLES, { name });
+    for (const name of this.#variables.library) this.#record(UNSET_LIBRARY_VARIABLES, { name });
     for (const [name, found] of this.#files) this.#record(MISSED_FILES, { found: String(found), name });
   }
 

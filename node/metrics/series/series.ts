@@ -163,6 +163,8 @@ export const MAX_ORIGINS = 20;
 
 /** A counter whose tag `name` lists the unset variables that a test has read, up to `MAX_UNSET_VARIABLES` of them. */
 export const UNSET_VARIABLES = "loadswarm.unset_variables";
+/** The same for the variables that a library has read. */
+export const UNSET_LIBRARY_VARIABLES = "loadswarm.unset_library_variables";
 export const MAX_UNSET_VARIABLES = 100;
 
 /**

@@ -120,3 +120,17 @@ it("packed files come out as they went in, or not at all", () => {
   for (const name of ["../up", "/root", "a//b", "a\\b"])
     assert.throws(() => unpacked(packed([[name, Buffer.of()]]), 5));
 });
+
+it("a variable stops a run only on a swarm, and only if the test's own code has read it", () => {
+  const env = { CI: "true", HOME: "/h" };
+  const judged = (more, isLocal) => {
+    let stops = 0;
+    const active = { ...ended(more), state: "running" };
+    const differences = new Differences({ source: "test", isLocal }, env);
+    const { unsentVariables } = differences.watch(active, { stop: async () => stops++ });
+    return [stops, withOutcome(differences.addTo(ended(more), true)).outcome.exitCode, unsentVariables];
+  };
+  assert.deepEqual(judged({ unsetVariables: ["CI"] }, false), [1, 111, ["CI"]]);
+  assert.deepEqual(judged({ unsetVariables: ["CI"] }, true), [0, 0, ["CI"]]);
+  assert.deepEqual(judged({ unsetLibraryVariables: ["CI", "HOME", "DEBUG"] }, false), [0, 0, ["CI"]]);
+});

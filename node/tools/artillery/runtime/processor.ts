@@ -41,7 +41,7 @@ export const MAX_CALLBACK_WAIT_MS = 600_000;
 /** How long a `setInterval` extends the wait for a hook's callback. It needs a limit, as it never ends by itself. */
 const MAX_POLLING_MS = 30_000;
 
-const FILENAME = "artillery-processor";
+export const FILENAME = "artillery-processor";
 const STACK_FRAME = /^\s+at (?:async )?(?:(.*) \()?artillery-processor:(\d+):(\d+)\)?$/gm;
 
 /** Node's globals that do no I/O. The processor gets them as parameters, which is much faster than a Proxy lookup. */

@@ -23,6 +23,7 @@ import type { Files } from "./files.ts";
 import { Networks } from "./networks.ts";
 import { type Fetch, Processor } from "./processor.ts";
 import { SocketLimit } from "./socket-limit.ts";
+import { readerFinder } from "./variable-reader.ts";
 
 /** Limits the step names for `fetch` and the logged warnings, because a processor can create any number of URLs. */
 const MAX_NAMES = 1000;
@@ -49,7 +50,11 @@ export function loadTest(plan: Plan, resources: RunResources, run: string, fetch
     return new Set(names.filter((name) => name.endsWith(ending))).size;
   });
   const files = { read, list, misses };
-  const env = watchUnset({ ...plan.script!.env, ...agentVariables(resources) }, (name) => misses.noteVariable(name));
+  const readerOf = readerFinder(bundle.processor);
+  const env = watchUnset({ ...plan.script!.env, ...agentVariables(resources) }, (name) => {
+    const reader = readerOf(name);
+    if (reader !== null) misses.noteVariable(name, reader);
+  });
   const processor = new Processor(bundle.processor, {
     env: warningIfListed(env, resources),
     files,

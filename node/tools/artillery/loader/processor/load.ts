@@ -19,6 +19,7 @@ import {
   type Variables,
 } from "../../../../loader/options/environment.ts";
 import type { Context } from "../../../../loader/source.ts";
+import { LIMITS } from "../../../../plan/defaults.ts";
 import { tlsFiles } from "../../../../plan/files.ts";
 import { parsePlan } from "../../../../plan/parse.ts";
 import { isMap } from "../../../../plan/syntax/is-map.ts";
@@ -88,6 +89,7 @@ export async function loadWithProcessor(
   if (entry === null) survey.checkVariables([script.values, variables]);
   noteUnavailable(compiled, code, configAt.below("processor"));
   const sent = picked(system, [
+    ...(entry !== null && isOnlyHere(flags) ? allOf(system) : []),
     ...init.read,
     ...includedVariables(flags, env),
     ...variablesIn(JSON.stringify(flows) + code),
@@ -270,6 +272,17 @@ function noteUnavailable({ refused, usesFs }: Compiled, code: string, at: Place)
     ? /\b(?:writeFile|appendFile|createWriteStream|mkdir)(?:Sync)?(?=\()/.exec(code)?.[0]
     : undefined;
   if (writer !== undefined) at.note(`calls ${writer}, which throws, because a processor cannot write files`);
+}
+
+/** The commands that start their own agents set `agents`. The console would show the variables of the plan. */
+function isOnlyHere({ agents, to, ui }: ArtilleryFlags & { agents?: number; to?: unknown; ui?: boolean }): boolean {
+  return agents !== undefined && !to && !ui;
+}
+
+/** On this machine a processor and its packages get the whole environment, as under Artillery, if a plan can hold it. */
+function allOf(system: Variables): string[] {
+  const names = Object.keys(system).filter((name) => name !== "" && name.length <= LIMITS.keyLength);
+  return names.length <= LIMITS.variables ? names : [];
 }
 
 /** Refuses machine-specific and random values, because agents that publish a file must all produce the same plan. */
