@@ -63,7 +63,6 @@ RUN echo "${JMETER_SHA512}  /jmeter.tgz" | sha512sum --check && mkdir /opt/jmete
   && rm -rf /opt/jmeter/docs /opt/jmeter/printable_docs
 
 FROM base AS jmeter
-# docs/from-jmeter.md shows how to add plug-ins.
 COPY --from=java /opt/java/openjdk /opt/java/openjdk
 COPY --from=java /opt/jmeter /opt/jmeter
 ENV LOADSWARM_JMETER=/opt/jmeter JAVA_HOME=/opt/java/openjdk PATH=/opt/java/openjdk/bin:${PATH}

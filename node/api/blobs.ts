@@ -1,10 +1,12 @@
-// Defines the route that uploads one file of a plan. The body goes straight into the agent's store as it arrives.
+// Defines the routes that upload a file of a plan, and those that say what an agent has already.
 
 import type { Readable } from "node:stream";
 import type { FastifyInstance } from "fastify";
 import type { Agent } from "../agent/agent.ts";
 import type { Draft } from "../agent/files/blob-store.ts";
 import { usageError } from "../common/errors.ts";
+import { LIMITS } from "../plan/defaults.ts";
+import type { BlobRef } from "../plan/types.ts";
 
 /** An upload that pauses for this long is aborted, because the memory reserved for it may be needed by runs. */
 const MAX_PAUSE_MS = 30_000;
@@ -14,7 +16,46 @@ const PARAMS = {
   properties: { sha256: { type: "string", pattern: "^[0-9a-f]{64}$", description: "The SHA-256 of the body" } },
 } as const;
 
-/** Registers the upload route. `server` must be a separate Fastify scope, because this removes its body parsers. */
+const FILES = {
+  type: "object",
+  required: ["files"],
+  properties: {
+    files: {
+      type: "array",
+      maxItems: LIMITS.files,
+      items: {
+        type: "object",
+        required: ["sha256", "sizeBytes"],
+        properties: { sha256: PARAMS.properties.sha256, sizeBytes: { type: "integer" } },
+      },
+    },
+  },
+} as const;
+
+export function holdingRoutes(server: FastifyInstance, agent: () => Agent): void {
+  server.post<{ Body: { files: BlobRef[] } }>(
+    "/api/v1/blobs/missing",
+    { schema: { summary: "List the files that must be uploaded, and keep the others for ten minutes", body: FILES } },
+    async ({ body: { files } }) => {
+      const { store } = await agent().support();
+      return { missing: files.filter((file) => !store.renew(file)).map(({ sha256 }) => sha256) };
+    },
+  );
+  server.get<{ Params: { program: string } }>(
+    "/api/v1/programs/:program",
+    { schema: { summary: "List what is installed beside this agent's `jmeter` or `python`" } },
+    async ({ params: { program } }) => {
+      const installed = await (await agent().support()).installed(program);
+      if (installed !== null) return { installed };
+      throw usageError(`this agent has no program ${JSON.stringify(program)}`, "start it with the flag of that name");
+    },
+  );
+}
+
+/**
+ * Registers the upload route, whose body goes straight into the agent's store. `server` must be a separate Fastify scope,
+ * because this removes its body parsers.
+ */
 export function blobRoutes(server: FastifyInstance, agent: () => Agent): void {
   server.removeAllContentTypeParsers();
   server.addContentTypeParser("*", (_request, _body, done) => done(null));

@@ -99,6 +99,7 @@ const SWARM = shape("Information about the swarm", {
   },
   view: shape("The membership view that the agents have agreed on", { members: NUMBER }),
   members: list(shape("An agent", MEMBER)),
+  timeZone: { ...TEXT, description: "The time zone of this agent, which a run with code may override" },
 });
 
 const PUBLISHED = shape("The published run", {
@@ -213,6 +214,13 @@ const ROUTE_DOCS: Readonly<Record<string, RouteDocs>> = {
   },
   "GET /api/v1/runs/:run/setup": {
     response: { 200: shape("The result of setup", { data: { description: "What setup returned, or null" } }) },
+  },
+  "POST /api/v1/blobs/missing": {
+    body: shape("The files of a plan", { files: list(shape("A file", { sha256: TEXT, sizeBytes: NUMBER })) }),
+    response: { 200: shape("What must be uploaded", { missing: { ...list(TEXT), description: "Their SHA-256" } }) },
+  },
+  "GET /api/v1/programs/:program": {
+    response: { 200: shape("The program", { installed: shape("A version or a hash for each name", {}) }) },
   },
   "PUT /api/v1/blobs/:sha256": {
     consumes: ["application/octet-stream"],

@@ -7,6 +7,7 @@ import type { StopOptions } from "../agent/stop.ts";
 import { LoadswarmError, usageError } from "../common/errors.ts";
 import { orElse } from "../common/or-else.ts";
 import { timeText } from "../common/time-text.ts";
+import { timeZoneOf } from "../engine/base/time-zone.ts";
 import { LIMITS } from "../plan/defaults.ts";
 import { SPAWN_RATES } from "../plan/schedule/scaling.ts";
 import { MAX_PLAN_BYTES } from "../wire/plan-hash.ts";
@@ -115,6 +116,7 @@ export function runRoutes(server: FastifyInstance, agent: () => Agent, targetUrl
         slowedBy: agent().slowdown(),
         view: { members: members.length },
         members,
+        timeZone: timeZoneOf(process.env),
       };
     },
   );

@@ -17,7 +17,7 @@ import { addAudit } from "./access/audit.ts";
 import { Authentication } from "./access/authentication.ts";
 import { type Certificate, keepRenewing, readCertificate } from "./access/certificate.ts";
 import { TokenFile } from "./access/tokens.ts";
-import { blobRoutes } from "./blobs.ts";
+import { blobRoutes, holdingRoutes } from "./blobs.ts";
 import { assetRoutes } from "./console/assets.ts";
 import { locustfileRoutes } from "./console/locustfile.ts";
 import { statusRoute } from "./console/status.ts";
@@ -101,6 +101,7 @@ export async function serveApi(
     samplesRoute(scope, up);
     messagesRoutes(scope, up);
     await scope.register(async (uploads) => blobRoutes(uploads, up));
+    holdingRoutes(scope, up);
     targetStatsRoute(scope, targetUrl, guard);
     eventRoutes(scope, up);
     pageRoutes(scope, up);

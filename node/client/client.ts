@@ -40,6 +40,8 @@ export interface MembersResponse {
   readonly quorum: boolean;
   readonly view: unknown;
   readonly members: readonly MemberView[];
+  /** The time zone of the agent that has responded. Agents of release 0.7 state none. */
+  readonly timeZone?: string;
 }
 
 const CODE_OF_STATUS: Readonly<Record<number, ErrorCode>> = {

@@ -4,6 +4,10 @@
 export const PACKED_FILES = "(packed files)";
 /** Holds the certificates of the authorities that the user has added, after a line with the variables that name them. */
 export const AUTHORITIES = "(authorities)";
+/** Holds the name of the user's time zone, and after that line its rules, as in /usr/share/zoneinfo. */
+export const TIME_ZONE = "(time zone)";
+/** This folder holds what is installed beside a test on the user's machine, such as JMeter's plug-ins. */
+export const INSTALLED = ".loadswarm/installed/";
 
 type Files = readonly (readonly [name: string, bytes: Uint8Array])[];
 

@@ -19,6 +19,11 @@ const MIN_COUNTED_BYTES = 4096;
  * store holds at most `maxBytes`, which is enough for many scripts and costs an idle agent little memory.
  */
 const KEPT = { maxBytes: 8 * 1024 * 1024, forMs: 86_400_000 };
+/**
+ * Plug-ins and packages are kept up to this further size, because they are large and the same in every run. A higher value
+ * would leave less memory for the next test of another kind.
+ */
+const MAX_KEPT_INSTALLED_BYTES = 128 * 1024 * 1024;
 
 /** Garbage collection is forced after this many bytes are dropped. A lower value would pause the thread more often. */
 const COLLECT_ABOVE_BYTES = 8 * 1024 * 1024;
@@ -49,6 +54,8 @@ export class BlobStore {
   readonly #held = new Map<string, Held>();
   /** Maps each owner, usually a run, to the hashes of the files that it needs, even files that have not arrived yet. */
   readonly #claims = new Map<string, ReadonlySet<string>>();
+  /** The hashes of the files that a run has listed as plug-ins or packages. */
+  readonly #installed = new Set<string>();
   #usedBytes = 0;
   #droppedBytes = 0;
   #collection: NodeJS.Timeout | null = null;
@@ -125,8 +132,9 @@ export class BlobStore {
   }
 
   /** Keeps these files, including those that arrive later, until the owner releases them. */
-  claim(owner: string, files: readonly BlobRef[]): void {
+  claim(owner: string, files: readonly BlobRef[], installed: readonly BlobRef[] = []): void {
     this.#claims.set(owner, new Set(files.map(({ sha256 }) => sha256)));
+    for (const { sha256 } of installed) this.#installed.add(sha256);
   }
 
   /**
@@ -137,6 +145,8 @@ export class BlobStore {
     const hashes = this.#claims.get(owner) ?? [];
     this.#claims.delete(owner);
     for (const sha256 of hashes) if (this.#held.get(sha256)?.expiry === null) this.#retire(sha256);
+    for (const sha256 of this.#installed)
+      if (!this.#held.has(sha256) && !this.#isClaimed(sha256)) this.#installed.delete(sha256);
   }
 
   /** Cancels the expiry timers of these files if a run has claimed them, so that they are dropped when the run ends. */
@@ -180,8 +190,21 @@ export class BlobStore {
   }
 
   #retire(sha256: string): void {
-    if (this.#usedBytes > this.#keptBytes || this.#isClaimed(sha256)) this.#dropUnclaimed(sha256);
+    const isInstalled = this.#installed.has(sha256);
+    // Those of earlier runs make room, because the next run is more likely to be like this one.
+    for (const older of isInstalled ? this.#installed : [])
+      if (this.#held.get(older)?.expiry && this.#installedBytes() > MAX_KEPT_INSTALLED_BYTES)
+        this.#dropUnclaimed(older);
+    const isTooMuch = isInstalled
+      ? this.#installedBytes() > MAX_KEPT_INSTALLED_BYTES
+      : this.#usedBytes - this.#installedBytes() > this.#keptBytes;
+    if (isTooMuch || this.#isClaimed(sha256)) this.#dropUnclaimed(sha256);
     else this.#keep(sha256, this.get(sha256)!, KEPT.forMs);
+  }
+
+  #installedBytes(): number {
+    const held = this.#installed.values().flatMap((sha256) => (this.#held.has(sha256) ? [this.get(sha256)!] : []));
+    return held.reduce((sum, { byteLength }) => sum + counted(byteLength), 0);
   }
 
   #keep(sha256: string, memory: SharedArrayBuffer, forMs = this.#unclaimedMs): void {

@@ -7,7 +7,7 @@ import type { RunSpec } from "../../core/records.ts";
 import { networkOf } from "../../engine/base/network.ts";
 import { NO_INPUTS, type RunInputs } from "../../engine/base/resources.ts";
 import type { LoadEngine } from "../../engine/engine.ts";
-import { AUTHORITIES } from "../../plan/own-files.ts";
+import { AUTHORITIES, INSTALLED } from "../../plan/own-files.ts";
 import { bundleOf } from "../../plan/script-settings.ts";
 import { secretNames } from "../../plan/secret-names.ts";
 import type { Plan } from "../../plan/types.ts";
@@ -81,7 +81,9 @@ export class Preparations {
     const preparation = { released: new AbortController(), inputs: NO_INPUTS };
     this.#runs.set(run, preparation);
     // Claim the files even if this agent will refuse the run, because other agents may fetch them from here.
-    this.#options.store.claim(run, Object.values(wanted.plan.files ?? {}));
+    const files = wanted.plan.files ?? {};
+    const installed = Object.entries(files).flatMap(([name, file]) => (name.startsWith(INSTALLED) ? [file] : []));
+    this.#options.store.claim(run, Object.values(files), installed);
     this.#untilReady(run, wanted, preparation).catch((err: unknown) => {
       if (!preparation.released.signal.aborted) this.#options.log.error({ run, err }, "a run could not be prepared");
     });

@@ -4,6 +4,8 @@
 import type { MemberRecord } from "../../core/records.ts";
 import { TargetGuard } from "../../engine/base/guard.ts";
 import { networkOf } from "../../engine/base/network.ts";
+import type { Installed } from "../../engine/base/program.ts";
+import { ENGINE_TOOLS } from "../../engine/threads/tools.ts";
 import type { Network } from "../../mesh/network.ts";
 import type { BlobRef, Plan } from "../../plan/types.ts";
 import type { CheckedConfig } from "../config/config.ts";
@@ -73,6 +75,13 @@ export class RunSupport {
   /** Copies an uploaded file to other agents, so that a plan that uses the file can be published at any agent. */
   async share(file: BlobRef): Promise<void> {
     if (!(await this.#files.spread(file))) this.#options.log.warn(file, "no other agent took a copy of an upload");
+  }
+
+  /** Lists what is installed beside one of this agent's programs. Resolves to null if it has no such program. */
+  async installed(program: string): Promise<Installed | null> {
+    const tool = ENGINE_TOOLS.all().find(({ traits }) => traits.program === program);
+    const path = tool && this.scripts.programs[program];
+    return path === undefined ? null : ((await tool!.installed?.(path)) ?? {});
   }
 
   /** Scrapes a run's target whenever this agent is the one chosen to do so, until `stopObserving` is called. */

@@ -17,6 +17,7 @@ const ACTIONS: Readonly<Record<string, string>> = {
   "POST /api/v1/start": "publish",
   "POST /api/v1/validate": "validate",
   "POST /tests": "publish",
+  "POST /api/v1/blobs/missing": "upload",
   "PUT /api/v1/blobs/:sha256": "upload",
   "PATCH /api/v1/runs/:run": "scale",
   "POST /api/v1/runs/:run/stop": "stop",

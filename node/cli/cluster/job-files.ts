@@ -7,10 +7,11 @@ import { LoadswarmError } from "../../common/errors.ts";
 import { addedAuthorities } from "../../engine/base/system-trust.ts";
 import { withAuthorities } from "../../loader/files/authorities.ts";
 import { load, type Loaded } from "../../loader/load.ts";
+import { LEFT_BEHIND } from "../../loader/options/environment.ts";
 import type { SourceValues } from "../../loader/options/source-options.ts";
 import type { Environment } from "../../loader/source.ts";
 import { programsIn } from "../../tools/flags.ts";
-import { LEFT_BEHIND, leftBehindText } from "../follow/left-behind.ts";
+import { leftBehindText } from "../follow/left-behind.ts";
 import { errorOf } from "../source/load-source.ts";
 
 /** The API server refuses a ConfigMap whose values add up to more than this. */

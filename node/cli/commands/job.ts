@@ -7,6 +7,7 @@ import { Kubectl } from "../../client/kubernetes/kubectl.ts";
 import { AGENT_SELECTOR } from "../../client/kubernetes/pods.ts";
 import { EXIT, LoadswarmError, usageError } from "../../common/errors.ts";
 import type { Io } from "../../common/io.ts";
+import { timeZoneOf, UTC } from "../../engine/base/time-zone.ts";
 import { givenVariables } from "../../loader/options/checks.ts";
 import { includedVariables, picked, systemVariables } from "../../loader/options/environment.ts";
 import type { OptionSpec } from "../../loader/options/spec.ts";
@@ -68,6 +69,7 @@ export async function command({ values: given, positionals, io }: Invocation<"jo
   const hashes = [resolve(source), [...files.contents.values()].join() || source].map((mark) =>
     checksumOf([targets, mark]).slice(0, 16),
   );
+  const zone = timeZoneOf(io.env);
   const objects = jobObjects({
     name,
     hashes,
@@ -78,7 +80,7 @@ export async function command({ values: given, positionals, io }: Invocation<"jo
     schedule: values.schedule,
     timeZone: values["time-zone"],
     secrets: values["env-from"],
-    variables: included.ofShell,
+    variables: { ...(loaded.hasCode && zone !== UTC && { TZ: zone }), ...included.ofShell },
     args: [source.replace(/^-/, "./-"), ...argumentsOf(values)],
     files,
   });

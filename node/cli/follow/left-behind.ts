@@ -8,13 +8,11 @@ import { dirname, extname, join, relative, resolve, sep } from "node:path";
 import { BYSTANDER, entriesOf } from "../../common/folders.ts";
 import type { Io } from "../../common/io.ts";
 import type { Summary } from "../../core/summary-type.ts";
-import { describesMachine } from "../../loader/options/environment.ts";
+import { describesMachine, LEFT_BEHIND } from "../../loader/options/environment.ts";
 import { firstNames } from "../../summary/format.ts";
 import { hasEnded } from "../../summary/judging/exit-code.ts";
 import { warn } from "../warnings.ts";
 
-/** In a Job, this variable names the file with the salt and the hashes. */
-export const LEFT_BEHIND = "JOB_LEFT_BEHIND";
 /** Each path takes 9 bytes of the ConfigMap. The nearest come first, and a miss of another gets a warning. */
 const MAX_PATHS = 5000;
 const OF_TOOLS = /^(\..*|node_modules|__pycache__|venv)$/;

@@ -17,8 +17,12 @@ import { LoadswarmError } from "../../common/errors.ts";
 import type { Io } from "../../common/io.ts";
 import { newJoinKey } from "../../common/join-key.ts";
 import type { RunState } from "../../core/events.ts";
+import { TIME_ZONE_LEVEL } from "../../core/view/levels.ts";
+import type { Installed } from "../../engine/base/program.ts";
+import { timeZoneOf } from "../../engine/base/time-zone.ts";
 import { withAuthorities } from "../../loader/files/authorities.ts";
 import type { LoadedPlan } from "../../loader/files/plan-file.ts";
+import { withTimeZone } from "../../loader/files/time-zone.ts";
 import { PlanError } from "../../loader/plan-error.ts";
 import { LIMITS } from "../../plan/defaults.ts";
 import { secretNames } from "../../plan/secret-names.ts";
@@ -27,6 +31,10 @@ import { warn } from "../warnings.ts";
 
 /** Publishing is retried for this long, which equals the delay before a swarm starts a new run. */
 const RETRY_FOR_MS = 2000;
+/** An agent may have to read hundreds of jars before it can list them. */
+const LISTING_MS = 60_000;
+/** Smaller files are uploaded about as fast as the agent can say that it has them. */
+const MIN_ASKED_BYTES = 256 * 1024;
 
 export interface Publication {
   /** The file name to show in errors about the plan. */
@@ -52,16 +60,38 @@ export async function publishPlan(client: FailoverClient, given: Publication, io
   const swarm = await fetchMembers(caller).catch(unlessRefused);
   const loadThreads = swarm?.members.reduce((sum, { weight }) => sum + weight, 0) ?? 0;
   if (loadThreads > 0) warnAboutVus(given.plan.plan, loadThreads, io);
-  const plan = withAuthorities(given.plan, io.env);
+  const complete = await withInstalled(caller, given.plan, io);
+  const trusted = withAuthorities(complete, io.env);
+  const plan = withTimeZone(trusted, io.env, swarm?.timeZone);
+  const isZoneNeeded = plan !== trusted && timeZoneOf(io.env) !== swarm?.timeZone;
+  // The additions change the plan's hash, by which agents know their own script and the plan of an idempotency key.
+  const plain = complete.blobs.size > given.plan.blobs.size ? complete : given.plan;
   try {
-    return await send(client, caller, { ...given, plan }, io);
+    const published = await send(client, caller, { ...given, plan }, io);
+    if (isZoneNeeded && swarm?.members.some(({ protocolLevel = 0 }) => protocolLevel < TIME_ZONE_LEVEL))
+      warn("agents of release 0.7 run the test in their own time zone", io);
+    return published;
   } catch (error) {
-    if (plan === given.plan || !(error instanceof PlanError)) throw error;
+    if (plan === plain || !(error instanceof PlanError)) throw error;
   }
-  // The authorities change the plan's hash, by which agents know their own script and the plan of an idempotency key.
-  const published = await send(client, caller, given, io);
-  warn("the swarm takes this test only without the certificate authorities that this machine has added", io);
+  const published = await send(client, caller, { ...given, plan: plain }, io);
+  if (trusted !== complete)
+    warn("the swarm takes this test only without the certificate authorities that this machine has added", io);
+  if (isZoneNeeded) warn("the swarm takes this test only in the agents' own time zone", io);
   return published;
+}
+
+async function withInstalled(caller: Caller, loaded: LoadedPlan, io: Io): Promise<LoadedPlan> {
+  if (loaded.withInstalled === undefined) return loaded;
+  const request = { method: "GET", path: `/api/v1/programs/${loaded.plan.program}`, timeoutMs: LISTING_MS };
+  try {
+    const { installed } = await caller.call(request);
+    return await loaded.withInstalled(loaded, installed as Installed, (text) => warn(text, io));
+  } catch (error) {
+    if (!(error instanceof RefusedError)) throw error;
+    // An agent that has the route but not the program refuses the plan next, and says more.
+    return error.status === 404 ? loaded.withInstalled(loaded, null, (text) => warn(text, io)) : loaded;
+  }
 }
 
 /** An agent that has responded before and still accepts connections may be short of CPU, so it gets more time. */
@@ -107,10 +137,22 @@ function unlessRefused(error: unknown): null {
 
 async function upload(caller: Caller, blobs: LoadedPlan["blobs"]): Promise<void> {
   const headers = { "content-type": "application/octet-stream" };
+  const missing = await missingOf(caller, blobs);
   for (const [sha256, body] of blobs) {
+    if (missing?.includes(sha256) === false) continue;
     const path = `/api/v1/blobs/${sha256}`;
     await caller.call({ method: "PUT", path, headers, body, timeoutMs: transferMs(body.length) });
   }
+}
+
+/** Returns null if all files are to be uploaded, as for an agent of release 0.7. */
+async function missingOf(caller: Caller, blobs: LoadedPlan["blobs"]): Promise<readonly string[] | null> {
+  const files = Array.from(blobs, ([sha256, { length }]) => ({ sha256, sizeBytes: length }));
+  if (files.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0) < MIN_ASKED_BYTES) return null;
+  const headers = { "content-type": "application/json" };
+  const request = { method: "POST", path: "/api/v1/blobs/missing", headers, body: JSON.stringify({ files }) };
+  const response = await caller.call({ ...request, timeoutMs: transferMs(0) }).catch(unlessRefused);
+  return Array.isArray(response?.["missing"]) ? response["missing"] : null;
 }
 
 /** Returns an upload's timeout. It assumes only 100 kB/s, because the agent first copies the files to its peers. */

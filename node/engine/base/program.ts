@@ -5,6 +5,9 @@ import { delimiter, resolve } from "node:path";
 
 export type Variables = Readonly<Record<string, string | undefined>>;
 
+/** What is installed beside a program, such as jars or packages. Each name has a version or a hash. */
+export type Installed = Readonly<Record<string, string>>;
+
 export interface ProgramSettings {
   readonly path: string;
   /** True if the agent runs inside a user's CLI command. The test then inherits the environment and working directory. */

@@ -7,9 +7,11 @@ import { dirname, join, relative, resolve } from "node:path";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { entriesMatching, isInside } from "../../common/folders.ts";
 import { LIMITS } from "../../plan/defaults.ts";
-import { AUTHORITIES, PACKED_FILES, unpacked } from "../../plan/own-files.ts";
+import { AUTHORITIES, PACKED_FILES, TIME_ZONE, unpacked } from "../../plan/own-files.ts";
 import { monotonicMs } from "../base/clock.ts";
+import type { Variables } from "../base/program.ts";
 import type { RunInputs } from "../base/resources.ts";
+import { timeZoneVariables } from "../base/time-zone.ts";
 import { LISTS_VARIABLES, Misses } from "../recording/misses.ts";
 import type { Recorder } from "../recording/recorder.ts";
 import { temporaryFolder } from "./process.ts";
@@ -37,6 +39,8 @@ export interface Uses {
   readonly appended?: readonly string[];
   /** The variables that were read in vain. "*" means that the test went through all of them. */
   readonly unset?: readonly string[];
+  /** The variables that a library, and not the test's own code, has read in vain. */
+  readonly unsetInLibraries?: readonly string[];
   /** True if the process may send nothing more. */
   readonly isFinal?: boolean;
 }
@@ -58,6 +62,8 @@ export class RunFolder {
   readonly cwd: string;
   /** The test's HOME. It lies outside `root`, so that the caches of libraries do not come back. */
   readonly home: string;
+  /** These give the test the time zone of its user. */
+  readonly variables: Variables;
   readonly files: RunFiles;
   /** Resolves when the files have been written. No process may read them earlier. */
   readonly ready: Promise<void>;
@@ -78,6 +84,7 @@ export class RunFolder {
     this.home = join(this.#temporary.path, "home");
     for (const path of [this.home, ...folders.map((name) => join(this.root, name))])
       mkdirSync(path, { recursive: true });
+    this.variables = timeZoneVariables(inputs, join(this.#temporary.path, "zoneinfo"));
     this.files = new RunFiles(this.root, mailbox, outputs, warn);
     this.ready = this.#write(inputs).then(() => this.files.begin());
   }
@@ -91,6 +98,7 @@ export class RunFolder {
     const misses = this.#misses;
     const nowMs = monotonicMs();
     for (const name of uses.unset ?? []) misses.noteVariable(name);
+    for (const name of uses.unsetInLibraries ?? []) misses.noteVariable(name, "library");
     if (uses.unset?.includes("*")) this.#warn(LISTS_VARIABLES);
     for (const pattern of uses.listed ?? []) misses.noteListing(this.#nameOf(pattern));
     for (const path of uses.missed ?? []) misses.noteFile(this.#nameOf(path));
@@ -140,7 +148,7 @@ export class RunFolder {
   async #write({ [PACKED_FILES]: pack, ...listed }: RunInputs["files"]): Promise<void> {
     const files = [
       ...Object.entries(listed).flatMap(([name, bytes]) =>
-        name === AUTHORITIES ? [] : [[name, new Uint8Array(bytes)] as const],
+        name === AUTHORITIES || name === TIME_ZONE ? [] : [[name, new Uint8Array(bytes)] as const],
       ),
       ...(pack === undefined ? [] : unpacked(Buffer.from(pack), LIMITS.packedFiles)),
     ];

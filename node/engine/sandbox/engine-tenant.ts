@@ -4,6 +4,7 @@ import type { Interval, Snapshot } from "../../metrics/results.ts";
 import type { Assignment } from "../../plan/schedule/schedule.ts";
 import { SharedClock } from "../base/clock.ts";
 import type { OpenCounts } from "../base/open-count.ts";
+import { timeZoneIn } from "../base/time-zone.ts";
 import { CONNECTION_KIB } from "../budget/sizes.ts";
 import type { Measured } from "../recording/report.ts";
 import { shrinkHeapRegularly } from "../threads/garbage.ts";
@@ -26,6 +27,7 @@ export class EngineTenant implements Tenant {
   #last: Snapshot | null = null;
   /** What one VU of the script needs, and what is left for all of them. Null once a warning has been given. */
   #vuMemory: { readonly bytes: number; readonly freeBytes: number } | null = null;
+  #hasTimeZone = false;
 
   constructor(settings: EngineSettings, host: TenantHost) {
     this.#settings = settings;
@@ -53,6 +55,7 @@ export class EngineTenant implements Tenant {
 
   receive(message: ToEngine | ToJob): void {
     const { files, send } = this.#host;
+    if (!this.#hasTimeZone) this.#takeTimeZone();
     switch (message.kind) {
       case "clock":
         return this.#setClock(message.words);
@@ -88,6 +91,17 @@ export class EngineTenant implements Tenant {
 
   openCounts(): OpenCounts {
     return this.#engine.openCounts();
+  }
+
+  /**
+   * A sandbox may be older than its run, so it cannot get the zone when it starts. A thread looks the zone up when it first
+   * needs local time, and none does so before it has the user's code.
+   */
+  #takeTimeZone(): void {
+    const zone = timeZoneIn(this.#host.files);
+    if (zone === null) return;
+    this.#hasTimeZone = true;
+    process.env["TZ"] = zone.name;
   }
 
   /**

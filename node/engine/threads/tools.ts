@@ -3,7 +3,7 @@
 import { Registry } from "../../common/registry.ts";
 import type { PlanTool } from "../../plan/tools.ts";
 import type { Plan } from "../../plan/types.ts";
-import type { Variables } from "../base/program.ts";
+import type { Installed, Variables } from "../base/program.ts";
 import type { EngineFactory } from "./process-engine.ts";
 import type { Runners, Runtime } from "./runners.ts";
 
@@ -14,6 +14,8 @@ export interface EngineTool extends Pick<PlanTool, "kind" | "traits"> {
   engine?(): EngineFactory;
   /** Returns the absolute path of `traits.program`, which the user may have named. @throws LoadswarmError CONFIG_INVALID */
   findProgram?(named: string | null, env: Variables): string;
+  /** Lists what is installed beside that program, so that a command can send what an agent lacks. */
+  installed?(path: string): Promise<Installed>;
 }
 
 interface Cost {

@@ -7,12 +7,14 @@ import type { PlanDiagnostic } from "../../common/diagnostic.ts";
 import { LoadswarmError } from "../../common/errors.ts";
 import { fileReason } from "../../common/file-errors.ts";
 import { EncodingError, decodeText, type IsOnlyInComments } from "../../common/text-encoding.ts";
+import type { Installed } from "../../engine/base/program.ts";
 import { LIMITS } from "../../plan/defaults.ts";
 import { fileReferences, hasIdentityRows } from "../../plan/files.ts";
 import { parsePlan } from "../../plan/parse.ts";
 import { readYaml } from "../../plan/syntax/source.ts";
 import type { Plan } from "../../plan/types.ts";
 import { PlanError } from "../plan-error.ts";
+import { withBlobs } from "./blobs.ts";
 import { readBoundedBytes } from "./bounded-file.ts";
 import { withEmbeddedProtos } from "./proto-embedding.ts";
 import { isOnlyInProtoComments } from "./proto-files.ts";
@@ -39,6 +41,18 @@ export interface LoadedPlan {
   readonly warnings: readonly PlanDiagnostic[];
   /** The base path of the target, if it has one. It is already part of the plan's URLs. */
   readonly basePath?: string;
+  /**
+   * Adds to `loaded` what is installed beside the test on this machine, and what the agents lack. `ofAgents` is null if
+   * they are too old to say.
+   */
+  withInstalled?(loaded: LoadedPlan, ofAgents: Installed | null, warn: (text: string) => void): Promise<LoadedPlan>;
+}
+
+/** Adds one of the files of plan/own-files.ts. */
+export function withOwnFile(loaded: LoadedPlan, name: string, bytes: Uint8Array): LoadedPlan {
+  const added = withBlobs(loaded.document, { [name]: bytes });
+  const { plan, document } = parseOrThrow(added.document, loaded.plan.name, null);
+  return { ...loaded, plan, document, blobs: new Map([...loaded.blobs, ...added.blobs]) };
 }
 
 export interface TextSource extends FileSource {

@@ -4,6 +4,9 @@ import { usageError } from "../../common/errors.ts";
 
 export type Variables = Readonly<Record<string, string>>;
 
+/** In a Kubernetes Job, this variable names the file that describes the user's folder (cli/follow/left-behind.ts). */
+export const LEFT_BEHIND = "JOB_LEFT_BEHIND";
+
 export interface VisibleUses {
   /** The variables that the script's source names explicitly. */
   readonly names: ReadonlySet<string>;

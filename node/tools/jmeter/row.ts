@@ -28,6 +28,7 @@ export const jmeter: Tool = {
   summary: () => (require("./summary.ts") as typeof import("./summary.ts")).vuGroupsOf,
   findProgram: (named, env) =>
     (require("./runtime/find-jmeter.ts") as typeof import("./runtime/find-jmeter.ts")).findJmeter(named, env),
+  installed: async (home) => (await import("./runtime/installed-jars.ts")).hashedJarsIn(home),
   hooks: () => (require("./command/hooks.ts") as typeof import("./command/hooks.ts")).hooks,
   command: {
     summary: "take JMeter's command line, and run the plan in your own JMeter",

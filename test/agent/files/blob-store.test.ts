@@ -97,3 +97,12 @@ it("small files outlast their run, so that it can be run again, and make room wh
   for (const fill of [2, 3]) await store.add(bytesOf(fill));
   assert.ok(!store.has(file));
 });
+
+it("plug-ins outlast their run although they are large, and leave the room of the small files", async () => {
+  const store = new BlobStore(100 * SIZE, undefined, 2 * SIZE);
+  const [plugIn, data, script] = await Promise.all([10, 9, 1].map((size) => store.add(bytesOf(size, size * SIZE))));
+  store.claim("run", [plugIn, data, script], [plugIn]);
+  store.settle([plugIn, data, script]);
+  store.release("run");
+  assert.deepEqual([store.has(plugIn), store.has(data), store.has(script)], [true, false, true]);
+});

@@ -2,7 +2,8 @@
 
 import assert from "node:assert/strict";
 import { it } from "node:test";
-import { LEFT_BEHIND, warnOfMisses } from "../../../node/cli/follow/left-behind.ts";
+import { warnOfMisses } from "../../../node/cli/follow/left-behind.ts";
+import { LEFT_BEHIND } from "../../../node/loader/options/environment.ts";
 
 it("a Job names the variables that its test read in vain, except those of a machine", () => {
   const lines = [];

@@ -6,11 +6,11 @@ import { LoadswarmError, usageError } from "../../../common/errors.ts";
 import { isInside } from "../../../common/folders.ts";
 import { type LoadedPlan, parseOrThrow } from "../../../loader/files/plan-file.ts";
 import { commonFolder, isFile, matching, planNameOf, withProjectFiles } from "../../../loader/files/project-files.ts";
-import { includedVariables } from "../../../loader/options/environment.ts";
+import { includedVariables, LEFT_BEHIND } from "../../../loader/options/environment.ts";
 import type { SourceValues } from "../../../loader/options/source-options.ts";
 import type { Context, Reader } from "../../../loader/source.ts";
 import { LIMITS } from "../../../plan/defaults.ts";
-import { type Feature, ROOT, WRITES_FILES } from "../plan/types.ts";
+import { type Feature, ROOT, UNKNOWN_FUNCTIONS, WRITES_FILES } from "../plan/types.ts";
 import { findJmeter, startVariables } from "../runtime/find-jmeter.ts";
 import { inspect, type Inspection, type LocalPlan } from "../runtime/inspect.ts";
 import { flagsIn } from "../runtime/java.ts";
@@ -18,6 +18,7 @@ import { codeOf, writesFiles } from "./code.ts";
 import { filesInTexts, filesOfElements, type Folders, foldersIn } from "./data-files.ts";
 import { isScript, jarsOf, pathProperties } from "./data-files.ts";
 import { type Element, propertyOf, readElements } from "./elements.ts";
+import { withJars } from "./plug-ins.ts";
 import { FILE_FLAGS, type Flag, propertiesOf } from "./properties.ts";
 import {
   lateGroupsOf,
@@ -107,7 +108,11 @@ export const read: Reader = async (input, context) => {
   const jmeter = {
     file: nameOf(file),
     cwd: nameOf(cwd),
-    args: [...argsOf([...flags, ...moved], cwd), ...(sharesFiles ? [WRITES_FILES] : [])],
+    args: [
+      ...argsOf([...flags, ...moved], cwd),
+      ...(sharesFiles ? [WRITES_FILES] : []),
+      ...unknownFunctionsOf(inspection, context),
+    ],
     jars: local.jars.map(nameOf),
     env: context.origin === "user" ? variablesReadBy(texts, project.env, options) : {},
     results: options.resultsFile !== undefined,
@@ -125,9 +130,32 @@ export const read: Reader = async (input, context) => {
   const hosts = [...inspection.hosts, ...given.filter(([flag]) => flag === "-H").map(([, host]) => host)];
   const origins = hosts.flatMap((host) => URL.parse(`http://${host}`)?.origin ?? []);
   const files = [...sources].filter(([path, source]) => path === source).map(([path]) => path);
-  const loaded: LoadedJmx = { ...parsed, files, blobs, origins, project: { ...project, root } };
+  const installed = {
+    home: local.home,
+    plugIns: inspection.plugIns.filter((jar) => isInside(local.home, jar)),
+    maxBytes,
+  };
+  const withInstalled: LoadedPlan["withInstalled"] = (loaded, ...rest) => withJars(loaded, installed, ...rest);
+  const loaded: LoadedJmx = { ...parsed, files, blobs, origins, withInstalled, project: { ...project, root } };
   return { loaded, document: JSON.parse(loaded.document) };
 };
+
+/**
+ * JMeter takes a call of an unknown function for text. On the user's machine that is what the user gets from JMeter too.
+ * Anywhere else it means that a plug-in has stayed behind. @throws LoadswarmError PLAN_INVALID
+ */
+function unknownFunctionsOf({ unknownFunctions: names }: Inspection, { origin, env, warn }: Context): string[] {
+  if (names.length === 0) return [];
+  const problem = `the plan calls ${names.join(", ")}, and no plug-in of this JMeter has such a function`;
+  if (origin !== "user" || env[LEFT_BEHIND] !== undefined)
+    throw new LoadswarmError(
+      "PLAN_INVALID",
+      problem,
+      "Put its jar into the image's JMeter, or name it with --include.",
+    );
+  warn(`${problem}, so the call is sent as text`);
+  return [UNKNOWN_FUNCTIONS + names.join(",")];
+}
 
 /** Reads the plan and its properties, and lets JMeter inspect it. */
 async function projectOf(file: string, context: Context) {

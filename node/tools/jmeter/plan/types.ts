@@ -31,6 +31,12 @@ export const ROOT = "${loadswarm.root}";
 /** In `args`, this says that one thread group may read what another writes. Agents of 0.7 would refuse a new key. */
 export const WRITES_FILES = "-Jloadswarm.writesFiles=true";
 
+/** In `args`, this precedes the jars that did not travel because one agent had them. A slash separates their names. */
+export const NEEDED_JARS = "-Jloadswarm.neededJars=";
+
+/** In `args`, this precedes the functions that the user's own JMeter takes for text too. PlugIns.java refuses others. */
+export const UNKNOWN_FUNCTIONS = "-Jloadswarm.unknownFunctions=";
+
 /** An agent's messages to the command have one of these in place of the number of a process. */
 export const CHANNELS = { results: 0, files: 1, backends: 2 } as const;
 /** The command sends this to the agents when it gets "StopTestNow" from stoptest.sh. */

@@ -9,10 +9,12 @@ import type { ChildTest } from "../../../engine/child/contract.ts";
 import { rootOfOriginals } from "../../../engine/child/process.ts";
 import { RunFolder } from "../../../engine/child/run-folder.ts";
 import type { EngineFactory, ToolEngineOptions } from "../../../engine/threads/process-engine.ts";
+import { INSTALLED } from "../../../plan/own-files.ts";
 import type { Plan } from "../../../plan/types.ts";
-import { CHANNELS, ROOT, sendsToCommand, settingsOf, STOP_NOW } from "../plan/types.ts";
+import { CHANNELS, NEEDED_JARS, ROOT, sendsToCommand, settingsOf, STOP_NOW } from "../plan/types.ts";
 import { BatchRecorder } from "./batches.ts";
 import { GroupStarts } from "./group-starts.ts";
+import { artifactOf, jarsIn } from "./installed-jars.ts";
 import { javaCommand, JVM_VARIABLES } from "./java.ts";
 import { lineOf } from "./log.ts";
 
@@ -22,10 +24,21 @@ const PASSED_ON = ["PATH", "JAVA_HOME", "TMPDIR", "TZ", ...JVM_VARIABLES];
 export const createEngine: EngineFactory = (options) =>
   new ChildEngine(options, (run, plan, inputs) => testOf(run, plan, inputs, options));
 
+/** The command has asked only one agent for its jars, and this one may have fewer. */
+function checkJars(home: string, args: readonly string[]): void {
+  const needed = args.find((arg) => arg.startsWith(NEEDED_JARS))?.slice(NEEDED_JARS.length);
+  if (!needed) return;
+  const own = new Set(jarsIn(home).map(artifactOf));
+  const missing = needed.split("/").filter((name) => !own.has(name));
+  if (missing.length === 0) return;
+  throw new Error(`its JMeter lacks ${missing.slice(0, 5).join(", ")}, unlike that of the agent that took the run`);
+}
+
 function testOf(run: string, plan: Plan, inputs: RunInputs, options: ToolEngineOptions): ChildTest {
   const jmeter = options.programs?.["jmeter"];
   if (jmeter === undefined) throw new Error("it has no JMeter");
   const { file, args, layout, results, acceptsLocal, features, outputs, jvm, ...settings } = settingsOf(plan);
+  checkJars(jmeter.path, args);
   const own = jmeter.isLocal ? rootOfOriginals(plan, settings.cwd, [file]) : null;
   const mailbox = options.mailboxOf?.(run) ?? null;
   const folder = new RunFolder({
@@ -45,6 +58,7 @@ function testOf(run: string, plan: Plan, inputs: RunInputs, options: ToolEngineO
     HOME: folder.home,
     LANG: "C.UTF-8",
     ...Object.fromEntries(PASSED_ON.map((name) => [name, process.env[name]])),
+    ...folder.variables,
   };
   const env = { ...(jmeter.isLocal ? process.env : fresh), ...settings.env, ...agentVariables(inputs) };
   const starts = new GroupStarts(plan, async () => (await options.gather?.(run)) as Summary | undefined);
@@ -61,7 +75,8 @@ function testOf(run: string, plan: Plan, inputs: RunInputs, options: ToolEngineO
     setup: () => ({
       file: join(root, file),
       args: args.map((arg) => arg.replace(ROOT, () => root)),
-      jars,
+      // JMeter searches these for plug-ins, which it would not do with a library in its own folder lib.
+      jars: jars.filter((jar) => !jar.includes(`/${INSTALLED}`) || jar.includes(`/${INSTALLED}lib/ext/`)),
       features,
       root: own === null ? root : null,
       outputs: outputs.map((name) => join(folder.root, name)),

@@ -6,7 +6,9 @@ import { homedir } from "node:os";
 import { delimiter, join, resolve } from "node:path";
 import type { Variables } from "../../../engine/base/program.ts";
 import type { Command } from "../../../engine/child/process.ts";
+import { INSTALLED } from "../../../plan/own-files.ts";
 import { findJava, startVariables } from "./find-jmeter.ts";
+import { isPlugIn, JAR_FOLDERS, jarsIn } from "./installed-jars.ts";
 
 export const SOURCES = join(import.meta.dirname, "java", "loadswarm");
 
@@ -75,8 +77,13 @@ export function jvmFlags(env: Variables, more: readonly string[] = []): string[]
   ];
 }
 
-export function classPathOf(home: string): string[] {
-  return ["bin/ApacheJMeter.jar", "lib/*", "lib/ext/*", "lib/junit/*"].map((entry) => join(home, entry));
+/** The jars that have come from the user's JMeter precede the plug-ins of this one, but never JMeter itself. */
+export function classPathOf(home: string, installed: readonly string[] = []): string[] {
+  const inHome = (entries: readonly string[]): string[] => entries.map((entry) => join(home, entry));
+  const all = inHome(["bin/ApacheJMeter.jar", ...JAR_FOLDERS.map((folder) => `${folder}/*`)]);
+  if (installed.length === 0) return all;
+  const own = inHome(["bin/ApacheJMeter.jar", ...jarsIn(home).filter((jar) => !isPlugIn(jar))]);
+  return [...new Set([...own, ...installed, ...all])];
 }
 
 /** @throws LoadswarmError CONFIG_INVALID */
@@ -87,7 +94,9 @@ export function javaCommand({ home, cwd, env: given, jars, jvm }: JavaOptions): 
   for (const name of readdirSync(SOURCES).sort()) hash.update(readFileSync(join(SOURCES, name)));
   const cache = process.env["XDG_CACHE_HOME"] || join(homedir(), ".cache");
   const classes = join(cache, "loadswarm", `jmeter-${hash.digest("hex").slice(0, 16)}`);
-  const path = [...classPathOf(home), ...jars.map((jar) => resolve(cwd, jar))].join(delimiter);
+  const paths = jars.map((jar) => resolve(cwd, jar));
+  const installed = paths.filter((jar) => jar.includes(`/${INSTALLED}`));
+  const path = [...new Set([...classPathOf(home, installed), ...paths])].join(delimiter);
   const flags = [
     "-XX:+ExitOnOutOfMemoryError",
     `-Djmeter.home=${home}`,

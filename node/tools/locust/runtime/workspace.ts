@@ -49,7 +49,7 @@ export function createWorkspace(
   const absolute = (names: readonly string[]): string[] => names.map((name) => join(root, name));
   return {
     cwd: join(root, locust.cwd),
-    env: { ...base, ...(folder && trustOf(files, folder.home)), ...variables },
+    env: { ...base, ...(folder && trustOf(files, folder.home)), ...folder?.variables, ...variables },
     withheld,
     settings: { ...locust, files: absolute(locust.files), pythonPath: absolute(locust.pythonPath) },
     shown: (text) => (own === null ? text.replaceAll(`${root}/`, "") : text),

@@ -31,7 +31,7 @@ export class Runs {
   }
 
   /** Runs plan.jmx in a new folder, for which @ stands in `args`. The target fails the paths that end in /fail. */
-  async run(way: "jmeter" | "alone" | "swarm", files, args = []) {
+  async run(way: "jmeter" | "alone" | "swarm", files, args = [], { home = JMETER.home, ...more } = {}) {
     const cwd = mkdtempSync(join(this.#folder, way));
     for (const [name, text] of Object.entries(files)) {
       mkdirSync(dirname(join(cwd, name)), { recursive: true });
@@ -41,7 +41,7 @@ export class Runs {
       response.writeHead(url.endsWith("/fail") ? 500 : 200).end("body"),
     );
     const to = way === "swarm" ? ["--to", await (this.#url ??= this.#startSwarm()), "--min-agents", "3"] : [];
-    const real = [findJava(env), ...QUICK, "-jar", join(JMETER.home, "bin/ApacheJMeter.jar"), "-j", "../jmeter.log"];
+    const real = [findJava(env), ...QUICK, "-jar", join(home, "bin/ApacheJMeter.jar"), "-j", "../jmeter.log"];
     const [program, ...words] = way === "jmeter" ? real : [process.execPath, MAIN, "jmeter", ...to];
     words.push(
       "-n",
@@ -51,8 +51,11 @@ export class Runs {
       ...args.map((arg) => arg.replace("@", cwd)),
     );
     const ended = await new Promise((done) =>
-      execFile(program, words, { cwd, env: { ...env, LATE: "shell" }, timeout: 240_000 }, (error, stdout, stderr) =>
-        done({ code: error === null ? 0 : error.code, output: stderr + stdout }),
+      execFile(
+        program,
+        words,
+        { cwd, env: { ...env, JMETER_HOME: home, LATE: "shell", ...more }, timeout: 240_000 },
+        (error, stdout, stderr) => done({ code: error === null ? 0 : error.code, output: stderr + stdout }),
       ),
     );
     const left = filesIn(cwd).map((path) => [relative(cwd, path), readFileSync(path, "utf8")]);

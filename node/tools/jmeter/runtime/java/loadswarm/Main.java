@@ -37,6 +37,7 @@ public final class Main {
         Guard.install(setup.get("guard"));
       }
       Script script = new Script(new File(setup.get("file").asText()), setup.path("features"));
+      if (kind.equals("setup")) script.plugIns.refuseUnknownFunctions();
       script.startScriptEngines();
       if (kind.equals("inspect")) Link.send(script.describe());
       else if (kind.equals("backends")) Backends.serve(script.backends);
@@ -91,8 +92,9 @@ public final class Main {
       } catch (IOException broken) {
         throw new Refusal(path.asText() + " is not a jar: " + broken.getMessage());
       }
-    if (!plugIns.isEmpty()) args.add("-Jsearch_paths=" + String.join(";", plugIns));
     flags.forEach(flag -> args.add(flag.asText()));
+    // This overrides the user's own search_paths, whose jars are among these.
+    if (!plugIns.isEmpty()) args.add("-Jsearch_paths=" + String.join(";", plugIns));
     System.setProperty(JMeter.JMETER_NON_GUI, "true");
     JMeter jmeter = new JMeter();
     PrintStream out = System.out;

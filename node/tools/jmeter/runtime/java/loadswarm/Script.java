@@ -5,7 +5,6 @@ package loadswarm;
 import com.fasterxml.jackson.databind.JsonNode;
 import java.io.File;
 import java.io.IOException;
-import java.lang.reflect.Field;
 import java.util.*;
 import java.util.function.Supplier;
 import java.util.regex.Pattern;
@@ -37,6 +36,7 @@ final class Script {
       + "|\\$\\{__\\w+\\([^}]*\\.(getT|t)hread(Num|Name)\\b");
 
   final HashTree tree;
+  final PlugIns plugIns;
   final boolean isSerial;
   final boolean tearsDownAfterStop;
   final List<Group> setup = new ArrayList<>();
@@ -73,6 +73,7 @@ final class Script {
     tree = JMeter.convertSubTree(written, true);
     if (tree.isEmpty() || !(tree.getArray()[0] instanceof TestPlan plan))
       throw new Main.Refusal("the file has no enabled test plan");
+    plugIns = new PlugIns(tree);
     compile();
     isSerial = plan.isSerialized();
     tearsDownAfterStop = plan.isTearDownOnShutdown();
@@ -150,7 +151,7 @@ final class Script {
     }
     return Link.object("kind", "inspected", "layout", layout(), "hosts", hosts, "files", files, "variables",
         variables(), "local", local, "results", Results.startAndEndOfFile(SampleSaveConfiguration.staticConfig()),
-        "outputs", outputs, "features", used);
+        "outputs", outputs, "features", used, "plugIns", plugIns.jars, "unknownFunctions", plugIns.unknownFunctions);
   }
 
   /** Returns the user-defined variables, with which every thread starts. */
@@ -161,11 +162,8 @@ final class Script {
     return texts;
   }
 
-  @SuppressWarnings("unchecked")
   private void compile() throws ReflectiveOperationException {
-    Field functions = CompoundVariable.class.getDeclaredField("functions");
-    functions.setAccessible(true);
-    ((Map<String, Class<?>>) functions.get(null)).put("__counter", Elements.CounterFunction.class);
+    PlugIns.functions().put("__counter", Elements.CounterFunction.class);
     SampleEvent.initSampleVariables();
     JMeterContextService.startTest();
     tree.traverse(new PreCompiler() {

@@ -19,6 +19,10 @@ final class Uses {
       "sun.nio.fs.UnixChannelFactory");
   private static final Set<String> LISTERS = Set.of("normalizedList", "newDirectoryStream");
   private static final Pattern SCRIPTING = Pattern.compile("groovy|^bsh\\.|jexl|javascript");
+  /** These classes lie between the code that reads a variable and this one. */
+  private static final Pattern OF_PLATFORM = Pattern.compile("(java|jdk|sun)\\.|loadswarm\\.Uses");
+  /** A script reads a variable through its engine or a class without a package, and the plan's text through a function. */
+  private static final Pattern OF_TEST = Pattern.compile(SCRIPTING.pattern() + "|^[^.]*$|\\.functions\\.");
   private static Uses installed;
 
   private record Use(String way, String name) {}
@@ -50,7 +54,7 @@ final class Uses {
     FieldUtils.writeField(System.getenv(), "m", new AbstractMap<String, String>() {
       @Override
       public String get(Object name) {
-        if (name instanceof String text && !real.containsKey(text)) uses.note("unset", text);
+        if (name instanceof String text && !real.containsKey(text)) uses.noteUnset(text);
         return real.get(name);
       }
 
@@ -78,6 +82,14 @@ final class Uses {
     // The outer map keeps its views of the one that was replaced.
     for (String view : List.of("entrySet", "keySet", "values")) FieldUtils.writeField(System.getenv(), view, null, true);
     installed = uses;
+  }
+
+  /** A script that asks in every loop pays for the look at the stack only once. */
+  private void noteUnset(String name) {
+    if (known.contains(new Use("unset", name))) return;
+    String reader = StackWalker.getInstance().walk(frames -> frames.map(StackWalker.StackFrame::getClassName)
+        .filter(className -> !OF_PLATFORM.matcher(className).lookingAt()).findFirst().orElse(""));
+    note(OF_TEST.matcher(reader).find() ? "unset" : "unsetInLibraries", name);
   }
 
   private static boolean isInScript() {

@@ -1,0 +1,99 @@
+// Adds those jars of the user's JMeter to a run that the agents lack.
+//
+// No jar can be left out as unused, because a script or a JDBC driver may load its classes at any time of the run.
+
+import { basename, join } from "node:path";
+import { LoadswarmError } from "../../../common/errors.ts";
+import type { Installed } from "../../../engine/base/program.ts";
+import { MAX_FILES_BYTES, readBlob, withBlobs } from "../../../loader/files/blobs.ts";
+import { statsOf } from "../../../loader/files/bounded-file.ts";
+import { type LoadedPlan, parseOrThrow } from "../../../loader/files/plan-file.ts";
+import { INSTALLED } from "../../../plan/own-files.ts";
+import { type JmeterSettings, NEEDED_JARS } from "../plan/types.ts";
+import { artifactOf, hashedJarsIn, isPlugIn } from "../runtime/installed-jars.ts";
+
+/** A refusal for size names this many jars. */
+const MAX_NAMED = 3;
+
+export interface UserJmeter {
+  readonly home: string;
+  /** The plug-ins that have the plan's elements and functions. */
+  readonly plugIns: readonly string[];
+  readonly maxBytes?: number | undefined;
+}
+
+export interface JarComparison {
+  readonly sent: readonly string[];
+  /** The agents use their own copies of these jars. Those in `differing` have another content there. */
+  readonly kept: readonly string[];
+  readonly differing: readonly string[];
+}
+
+/** A plug-in of the user replaces another version of it. A library does not, because it may be one of JMeter's own. */
+export function compareJars(ofUser: Installed, ofAgents: Installed): JarComparison {
+  const hashes = new Set(Object.values(ofAgents));
+  const byArtifact = new Map(Object.keys(ofAgents).map((path) => [artifactOf(path), path]));
+  const isSent = (path: string): boolean => {
+    const theirs = byArtifact.get(artifactOf(path));
+    return theirs === undefined || (isPlugIn(theirs) && !hashes.has(ofUser[path]!));
+  };
+  const kept = Object.keys(ofUser).filter((path) => !isSent(path));
+  return {
+    sent: Object.keys(ofUser).filter(isSent),
+    kept,
+    differing: kept.filter((path) => !hashes.has(ofUser[path]!)),
+  };
+}
+
+/** `ofAgents` is null for agents of release 0.7. @throws LoadswarmError PLAN_TOO_LARGE, PLAN_UNREADABLE */
+export async function withJars(
+  loaded: LoadedPlan,
+  { home, plugIns, maxBytes = MAX_FILES_BYTES }: UserJmeter,
+  ofAgents: Installed | null,
+  warn: (text: string) => void,
+): Promise<LoadedPlan> {
+  if (ofAgents === null) {
+    const hint = "they must have it in their JMeter, or get it with --include";
+    if (plugIns.length > 0)
+      warn(`the plan uses ${listOf(plugIns)}, and agents of release 0.7 get no plug-ins; ${hint}`);
+    return loaded;
+  }
+  const { sent, kept, differing } = compareJars(await hashedJarsIn(home), ofAgents);
+  // JMeter's own jars have other bytes in each build, also of the same version.
+  const libraries = differing.filter((path) => !basename(path).startsWith("ApacheJMeter"));
+  if (libraries.length > 0) warn(`the agents have other versions of ${listOf(libraries)}, and use their own`);
+  checkSize(loaded, home, sent, maxBytes);
+  const document = JSON.parse(loaded.document) as { jmeter: Partial<JmeterSettings> };
+  const { args = [], jars = [] } = document.jmeter;
+  const jmeter = {
+    ...document.jmeter,
+    args: [...args, NEEDED_JARS + [...new Set(kept.map(artifactOf))].join("/")],
+    jars: [...sent.map((path) => INSTALLED + path), ...jars],
+  };
+  const files = sent.map((path) => [INSTALLED + path, readBlob(join(home, path), "The agents lack it.", maxBytes)]);
+  const added = withBlobs(JSON.stringify({ ...document, jmeter }), Object.fromEntries(files), maxBytes);
+  const parsed = parseOrThrow(added.document, loaded.plan.name, null);
+  return { ...loaded, plan: parsed.plan, document: parsed.document, blobs: new Map([...loaded.blobs, ...added.blobs]) };
+}
+
+function listOf(paths: readonly string[]): string {
+  const names = paths.slice(0, MAX_NAMED).map((path) => basename(path));
+  return paths.length > MAX_NAMED ? `${names.join(", ")} and ${paths.length - MAX_NAMED} more jars` : names.join(", ");
+}
+
+function checkSize({ blobs }: LoadedPlan, home: string, sent: readonly string[], maxBytes: number): void {
+  const jars = sent.map((path) => ({ path, sizeBytes: statsOf(join(home, path))?.size ?? 0 }));
+  const jarBytes = jars.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0);
+  if (blobs.values().reduce((sum, { length }) => sum + length, jarBytes) <= maxBytes) return;
+  const inMiB = (bytes: number): string => `${Number((bytes / 2 ** 20).toFixed(1))} MiB`;
+  const largest = jars
+    .sort((a, b) => b.sizeBytes - a.sizeBytes)
+    .slice(0, MAX_NAMED)
+    .map(({ path, sizeBytes }) => `${path} (${inMiB(sizeBytes)})`);
+  throw new LoadswarmError(
+    "PLAN_TOO_LARGE",
+    `the agents lack ${inMiB(jarBytes)} of jars in ${home}, and all files of a run are limited to ${inMiB(maxBytes)}; ` +
+      `the largest are ${largest.join(", ")}`,
+    "Remove the jars that the plan does not need, put them into the agents' JMeter, or raise --max-files-size on both sides.",
+  );
+}

@@ -1,0 +1,81 @@
+// Tests that agents with a stock JMeter run a plan with the plug-ins, the libraries and the time zone of the user.
+
+import assert from "node:assert/strict";
+import { execFileSync } from "node:child_process";
+import { cpSync, mkdirSync, rmSync, writeFileSync } from "node:fs";
+import { dirname, join } from "node:path";
+import { after, before, describe, it } from "node:test";
+import { findJava } from "../../../node/tools/jmeter/runtime/find-jmeter.ts";
+import { temporaryFolder } from "../../support/cli.ts";
+import { JMETER } from "../../support/jmeter.ts";
+import { itNightly } from "../../support/nightly.ts";
+import { Runs } from "./generated/runs.ts";
+
+const SOURCES = {
+  "lib/signer-1.0.jar": [
+    "shop/Signer",
+    `package shop; public class Signer {
+      public static String sign() { System.getenv("CI_OF_TEST"); return "signed"; } }`,
+  ],
+  "lib/ext/badge.jar": [
+    "shop/functions/Badge",
+    `package shop.functions; import java.util.*; import org.apache.jmeter.samplers.*;
+    public class Badge extends org.apache.jmeter.functions.AbstractFunction {
+      public String execute(SampleResult result, Sampler sampler) { return "gold-" + shop.Signer.sign(); }
+      public void setParameters(Collection<org.apache.jmeter.engine.util.CompoundVariable> given) {}
+      public String getReferenceKey() { return "__badge"; }
+      public List<String> getArgumentDesc() { return List.of(); } }`,
+  ],
+};
+
+const property = (name, value) => `<stringProp name="${name}">${value}</stringProp>`;
+const element = (kind, content, children = "") =>
+  `<${kind} guiclass="TestBeanGUI" testclass="${kind}" testname="${kind}">${content}</${kind}><hashTree>${children}</hashTree>`;
+
+function planOf(path) {
+  const values = { domain: "127.0.0.1", port: "${__P(port)}", method: "GET", path };
+  const sampler = Object.entries(values).map(([name, value]) => property(`HTTPSampler.${name}`, value));
+  const loop = `<elementProp name="ThreadGroup.main_controller" elementType="LoopController">
+    <boolProp name="LoopController.continue_forever">false</boolProp>${property("LoopController.loops", 1)}</elementProp>`;
+  const threads = property("ThreadGroup.num_threads", 6) + property("ThreadGroup.ramp_time", 0);
+  const group = element("ThreadGroup", threads + loop, element("HTTPSamplerProxy", sampler.join("")));
+  const plan = element("TestPlan", "", group);
+  return { "plan.jmx": `<jmeterTestPlan version="1.2" properties="5.0"><hashTree>${plan}</hashTree></jmeterTestPlan>` };
+}
+
+describe("a JMeter with a plug-in and a library", { skip: JMETER.skip }, () => {
+  const folder = temporaryFolder();
+  const home = join(folder, "jmeter");
+  const runs = new Runs();
+  before(() => {
+    cpSync(JMETER.home, home, { recursive: true });
+    const java = (...args) =>
+      execFileSync(findJava(process.env), ["-XX:TieredStopAtLevel=1", ...args], { cwd: folder });
+    for (const [name, text] of Object.values(SOURCES)) {
+      mkdirSync(dirname(join(folder, name)), { recursive: true });
+      writeFileSync(join(folder, `${name}.java`), text);
+    }
+    const files = Object.values(SOURCES).map(([name]) => `${name}.java`);
+    java("com.sun.tools.javac.Main", "-proc:none", "-cp", "jmeter/lib/ext/ApacheJMeter_core-5.6.3.jar", ...files);
+    for (const [jar, [name]] of Object.entries(SOURCES))
+      java("sun.tools.jar.Main", "cf", join(home, jar), `${name}.class`);
+  });
+  after(async () => {
+    await runs.close();
+    rmSync(folder, { recursive: true });
+  });
+
+  it("sends the same from stock agents, in the user's time zone, and a library's variable is only a warning", async () => {
+    const plan = planOf("/${__badge()}/${__dateTimeConvert(0,,HH-mm,)}");
+    const env = { home, TZ: "Asia/Kolkata", CI_OF_TEST: "true" };
+    const { code, output, requests } = await runs.run("swarm", plan, ["-Jsearch_paths=nowhere"], env);
+    assert.deepEqual([code, requests], [0, Array(6).fill("/gold-signed/05-30")], output);
+    assert.match(output, /CI_OF_TEST/);
+  });
+
+  itNightly("a function that the user's JMeter does not know either is sent as text, with a warning", async () => {
+    const { code, output, requests } = await runs.run("swarm", planOf("/${__urlencode(${__nobody(1)})}"));
+    assert.deepEqual([code, requests], [0, Array(6).fill("/%24%7B__nobody%281%29%7D")], output);
+    assert.match(output, /calls __nobody/);
+  });
+});
