@@ -2,7 +2,7 @@
 
 import { PACKED_FILES } from "./own-files.ts";
 import { allRequestsOf } from "./requests.ts";
-import { customMetricsOf, k6OptionsOf } from "./script-settings.ts";
+import { customMetricsOf, k6OptionsOf, usesPackages } from "./script-settings.ts";
 import { LLM_METRICS } from "./syntax/thresholds.ts";
 import type { Plan } from "./types.ts";
 
@@ -22,6 +22,7 @@ export interface Feature {
 
 /** The features whose level is above `MIN_PROTOCOL_LEVEL`. Remove a feature once the minimum reaches its level. */
 const FEATURES: readonly Feature[] = [
+  { name: "packages for Node or loadswarm/script", level: 7, isUsedBy: usesPackages },
   { name: "several client certificates", level: 6, isUsedBy: (plan) => "certificatesByHost" in k6OptionsOf(plan) },
   { name: "more files than a plan may list", level: 6, isUsedBy: (plan) => plan.files?.[PACKED_FILES] !== undefined },
   {

@@ -14,6 +14,11 @@ export function customMetricsOf({ script }: Settings): ScriptSettings["metrics"]
   return script?.metrics ?? {};
 }
 
+/** Returns true if the user's code imports a package that needs Node, one of Node's modules or `loadswarm/script`. */
+export function usesPackages(settings: Settings): boolean {
+  return k6OptionsOf(settings)["usesPackages"] === true;
+}
+
 /** Returns true if the agents keep every raw k6 sample, so that the CLI can fetch them for `--out`. */
 export function keepsSamples({ script }: Settings): boolean {
   return script?.samples === true;

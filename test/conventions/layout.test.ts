@@ -76,7 +76,7 @@ const LAYERS: Record<string, string[]> = {
     "foreign.ts",
     "overridden.ts tools.ts",
     "convert source.ts",
-    "files overrides.ts",
+    "files overrides.ts packages",
     "options",
     ".",
   ],
@@ -98,7 +98,8 @@ const LAYERS: Record<string, string[]> = {
     "child",
     "threads",
     "executors",
-    "javascript session",
+    "javascript",
+    "session",
     "data recording",
     "base",
     "budget",
@@ -193,10 +194,10 @@ const LOADED_BY_COMMANDS = ["examples/target/", "sim/"];
 /** These files of the simulator are programs of their own, so they need arguments, threads and files. */
 const SIMULATOR_PROGRAMS = ["sim/soak.ts", "sim/resume-file.ts", "sim/histories/main.ts"];
 
-/** Users start or import these files. The bundler finds the modules in node/tools/k6/loader/jslib by their URLs. */
+/** Users start or import these files. The bundler finds those in jslib and extensions of k6's loader by their paths. */
 const ENTRY_POINTS = [
   ...TABLE_IMPORTERS.map((file) => `node/${file}`),
-  ...["launcher.mjs", "library.mjs", "library.d.mts", "bundle.mjs", "in-bundle.mjs"].map(
+  ...["launcher.mjs", "library.mjs", "library.d.mts", "script.d.mts", "bundle.mjs", "in-bundle.mjs"].map(
     (file) => `node/package/${file}`,
   ),
 ];
@@ -272,7 +273,7 @@ describe("imports", () => {
   it("reach every module of node/", () => {
     const used = new Set([...ENTRY_POINTS, ...LOCAL_IMPORTS.map((each) => each.to)]);
     assert.deepEqual(
-      CODE_FILES.filter((file) => /^node\/(?!tools\/k6\/loader\/jslib\/)/.test(file) && !used.has(file)),
+      CODE_FILES.filter((file) => /^node\/(?!tools\/k6\/loader\/(?:jslib|extensions)\/)/.test(file) && !used.has(file)),
       [],
     );
   });

@@ -6,11 +6,11 @@ import { CHECKS, type Counter, GROUP_DURATION, OTHER, type Rate, SCRAPES } from 
 import { EMPTY_SKETCH, quantile, sketchCount, type SketchData } from "../../metrics/sketch.ts";
 import { customMetricsOf, k6OptionsOf } from "../../plan/script-settings.ts";
 import { subMetricsOf } from "../../plan/sub-metrics.ts";
-import { GRPC_METRICS, WS_METRICS } from "../../plan/syntax/thresholds.ts";
+import { CALL_METRICS, GRPC_METRICS, WS_METRICS } from "../../plan/syntax/thresholds.ts";
 import type { Plan } from "../../plan/types.ts";
 import type { Metric, Summary, Trend } from "../summary-type.ts";
 import type { Merged } from "./merge-reports.ts";
-import { countOf, type Quantile, quantileFor, type Reading, sketchOf } from "./readings.ts";
+import { countOf, isMeasuredCall, type Quantile, type Reading, sketchOf } from "./readings.ts";
 import { compareText, type SeriesOf, tagOf } from "./series-table.ts";
 import { sum } from "./sums.ts";
 import { selectorOf } from "./thresholds.ts";
@@ -90,7 +90,10 @@ export function metricsOf({ readings }: Merged, plan: Plan, seconds: number): Su
     return reading !== null && (metric !== "dropped_iterations" || (reading as Counter).sum > 0);
   };
   const stats = percentilesOf(k6OptionsOf(plan)["summaryTrendStats"]);
-  const names = [...BUILT_IN_TRENDS, ...(countsAsK6 ? K6_METRICS : []), ...readings.customMetrics()];
+  const isWanted = (metric: string): boolean =>
+    readings.requests.all.some(isMeasuredCall) || thresholds.some((one) => one.metric === metric);
+  const ofCalls = [...CALL_METRICS.keys()].filter((metric) => readings.isOfCalls(metric) && isWanted(metric));
+  const names = [...BUILT_IN_TRENDS, ...(countsAsK6 ? K6_METRICS : []), ...ofCalls, ...readings.customMetrics()];
   const selectors = [
     ...names.filter(isListed).map((metric) => ({ metric, tags: {} })),
     ...(countsAsK6 ? [{ metric: "http_req_duration", tags: { expected_response: "true" } }] : []),
@@ -105,7 +108,9 @@ export function metricsOf({ readings }: Merged, plan: Plan, seconds: number): Su
         return [[selectorOf(selector), { type: "counter", count: 0, rate: 0, noData: true }]];
       const reading = recorded ?? (type && EMPTY[type]);
       if (reading === undefined && type === "gauge") return [[selectorOf(selector), UNSET_GAUGE]];
-      return reading === undefined ? [] : [[selectorOf(selector), metricOf(source, reading, seconds, stats)]];
+      return reading === undefined
+        ? []
+        : [[selectorOf(selector), metricOf(readings.quantileFor(source), reading, seconds, stats)]];
     }),
   );
 }
@@ -118,7 +123,7 @@ function percentilesOf(stats: unknown): [name: string, q: number][] {
   });
 }
 
-function metricOf(metric: string, reading: Reading, seconds: number, stats: readonly [string, number][]): Metric {
+function metricOf(quantileOf: Quantile, reading: Reading, seconds: number, stats: readonly [string, number][]): Metric {
   switch (reading.type) {
     case "counter":
       return { type: "counter", count: round(reading.sum), rate: seconds === 0 ? 0 : round(reading.sum / seconds) };
@@ -129,7 +134,6 @@ function metricOf(metric: string, reading: Reading, seconds: number, stats: read
       return { type: "rate", rate: total === 0 ? 0 : round(hits / total), passes: hits, fails: total - hits };
     }
     case "trend": {
-      const quantileOf = quantileFor(metric);
       const more = Object.fromEntries(stats.map(([name, q]) => [name, round(quantileOf(reading.sketch, q))]));
       return { type: "trend", ...trendOf(reading.sketch, quantileOf), ...more };
     }
@@ -167,7 +171,7 @@ export function groupsOf({ readings }: Merged): Pick<Summary, "groups" | "groupD
   const groups = [...readings.tableOf(GROUP_DURATION).by("group").keys()].filter((group) => group !== "").sort();
   const durations = groups.slice(0, MAX_TIMED_GROUPS).flatMap((group) => {
     const reading = readings.read(GROUP_DURATION, { group });
-    return reading?.type === "trend" ? [[group, trendOf(reading.sketch, quantileFor(GROUP_DURATION))]] : [];
+    return reading?.type === "trend" ? [[group, trendOf(reading.sketch, readings.quantileFor(GROUP_DURATION))]] : [];
   });
   return groups.length === 0 ? {} : { groups, groupDurations: Object.fromEntries(durations) };
 }

@@ -14,13 +14,19 @@ import type {
   Trend,
   Traces,
 } from "../../metrics/series/series.ts";
-import { INTERNAL_PREFIX, READ_DELAY } from "../../metrics/series/series.ts";
+import { CALL_PROTOCOL, INTERNAL_PREFIX, READ_DELAY } from "../../metrics/series/series.ts";
 import { trendQuantile } from "../../metrics/series/trend.ts";
 import { EMPTY_SKETCH, quantile, type SketchData } from "../../metrics/sketch.ts";
 import { protocolsFor } from "../../plan/protocols/protocols.ts";
 import { scenarioTags, type Tags } from "../../plan/requests.ts";
 import { k6OptionsOf } from "../../plan/script-settings.ts";
-import { BY_SCENARIO_ONLY, type DeclaredMetrics, METRICS, READ_DELAY_METRIC } from "../../plan/syntax/thresholds.ts";
+import {
+  BY_SCENARIO_ONLY,
+  CALL_METRICS,
+  type DeclaredMetrics,
+  METRICS,
+  READ_DELAY_METRIC,
+} from "../../plan/syntax/thresholds.ts";
 import type { Plan, Scenario } from "../../plan/types.ts";
 import { reservedTags, type SeriesOf, SeriesTable, tagOf } from "./series-table.ts";
 import { mergeAll, sum } from "./sums.ts";
@@ -79,6 +85,13 @@ const REQUEST_METRICS = new Map<string, (all: RequestSeries) => Reading>([
   ["messages", (all) => counter(countOf(all, "count"))],
 ]);
 
+/** The same for the calls that a script has measured. */
+const OF_CALLS = new Map<string, (all: RequestSeries) => Reading>([
+  ["calls", REQUEST_METRICS.get("http_reqs")!],
+  ["call_duration", REQUEST_METRICS.get("http_req_duration")!],
+  ["call_failed", REQUEST_METRICS.get("http_req_failed")!],
+]);
+
 /** Converts a scenario's totals into series, so that tag selectors work on them as on any other metric. */
 export function scenarioSeries(plan: Plan, scenario: Scenario, totals: ScenarioTotals, isStopped: boolean): Series[] {
   // As in k6, fixed iterations left over by a stop or abort are not `dropped_iterations`. `totals` still counts them.
@@ -132,7 +145,18 @@ export class Readings {
 
   /** Returns the type of a metric, which is unknown for a custom metric that was neither declared nor recorded. */
   typeOf(metric: string): Reading["type"] | undefined {
-    return builtInType(metric) ?? this.#declared.get(metric) ?? this.#tables.get(metric)?.all[0]!.value.type;
+    const own = this.#declared.get(metric) ?? this.#tables.get(metric)?.all[0]!.value.type;
+    return builtInType(metric) ?? own ?? CALL_METRICS.get(metric);
+  }
+
+  /** Returns true for a metric of measured calls, unless the script has its own metric of that name. */
+  isOfCalls(metric: string): boolean {
+    return CALL_METRICS.has(metric) && !this.#declared.has(metric) && !this.#tables.has(metric);
+  }
+
+  /** Returns the quantile function for a trend. Built-in trends use latency buckets, and custom trends use other buckets. */
+  quantileFor(metric: string): Quantile {
+    return builtInType(metric) === undefined && !this.isOfCalls(metric) ? trendQuantile : quantile;
   }
 
   /** Returns the names of the custom metrics in alphabetical order. */
@@ -150,7 +174,8 @@ export class Readings {
 
   /** Returns the requests that match the tags. For a protocol-specific metric, only that protocol's requests count. */
   requestsOf(metric: string, tags: Tags): RequestSeries {
-    return ofProtocols(metric, this.requests.select(tags));
+    const all = this.requests.select(tags);
+    return CALL_METRICS.has(metric) && !this.isOfCalls(metric) ? all : ofProtocols(metric, all);
   }
 
   /**
@@ -178,7 +203,7 @@ export class Readings {
   }
 
   #readTagged(metric: string, tags: Tags): Reading | null {
-    const presented = REQUEST_METRICS.get(metric);
+    const presented = (this.isOfCalls(metric) ? OF_CALLS : REQUEST_METRICS).get(metric);
     if (presented === undefined) return this.#once(metric, this.tableOf(metric).select(tags), sumOf);
     const isOfIterations = this.#tagsTrafficByIteration && (metric === "data_sent" || metric === "data_received");
     const requests = isOfIterations
@@ -231,10 +256,16 @@ export function zoneKeyOf(metric: string, tags: Tags): SeriesKey {
 
 /** Keeps the requests that count towards a metric: all protocols by default, or only those that the metric belongs to. */
 function ofProtocols(metric: string, series: RequestSeries): RequestSeries {
-  // As in k6, the HTTP metrics of a script leave out its gRPC calls.
-  if (metric.startsWith("http_") && series.some(isCallOfScript)) series = series.filter((one) => !isCallOfScript(one));
+  if (CALL_METRICS.has(metric)) return series.filter(isMeasuredCall);
+  // As in k6, the HTTP metrics of a script leave out its gRPC calls and what its extensions do.
+  const isOther = (one: RequestRow): boolean => isCallOfScript(one) || isMeasuredCall(one);
+  if (metric.startsWith("http_") && series.some(isOther)) series = series.filter((one) => !isOther(one));
   const protocols: string[] = protocolsFor(metric);
   return protocols.length === 0 ? series : series.filter((one) => protocols.includes(tagOf(one, "protocol")));
+}
+
+export function isMeasuredCall(series: RequestRow): boolean {
+  return tagOf(series, "protocol") === CALL_PROTOCOL;
 }
 
 function isCallOfScript(series: RequestSeries[number]): boolean {
@@ -246,11 +277,6 @@ function builtInType(metric: string): Reading["type"] | undefined {
 }
 
 export type Quantile = (sketch: SketchData, q: number, count?: number) => number;
-
-/** Returns the quantile function for a trend. Built-in trends use latency buckets, and custom trends use other buckets. */
-export function quantileFor(metric: string): Quantile {
-  return builtInType(metric) === undefined ? trendQuantile : quantile;
-}
 
 function isEmpty(reading: Reading): boolean {
   return reading.type === "rate" ? reading.total === 0 : reading.type === "trend" && reading.sketch.index.length === 0;

@@ -7,7 +7,7 @@ import { OBSERVED_METRICS } from "../../plan/syntax/thresholds.ts";
 import type { Aggregator, Threshold } from "../../plan/types.ts";
 import type { ThresholdResult } from "../summary-type.ts";
 import type { Merged } from "./merge-reports.ts";
-import { countOf, type Quantile, quantileFor, type Reading, type Readings, type RequestSeries } from "./readings.ts";
+import { countOf, type Quantile, type Reading, type Readings, type RequestSeries } from "./readings.ts";
 
 /** The data against which a threshold is evaluated. */
 export interface ThresholdInput {
@@ -36,11 +36,13 @@ export function evaluateThreshold(threshold: Threshold, input: ThresholdInput): 
   const isCounter = (readings.typeOf(metric) ?? (aggregator === "count" ? "counter" : null)) === "counter";
   const value = valueOf(
     reading ?? (isCounter ? { type: "counter", sum: 0 } : null),
-    { metric: source, aggregator },
+    aggregator,
     input.seconds,
+    readings.quantileFor(source),
   );
   // If the metric's type has no such aggregator, the threshold can never be checked, so it must not pass.
-  const isMistyped = reading !== null && value === null && valueOf(reading, threshold, 1) === null;
+  const isMistyped =
+    reading !== null && value === null && valueOf(reading, aggregator, 1, readings.quantileFor(metric)) === null;
   const ok = !isMistyped && holds(threshold, value, isCounter, input);
   const result = { metric: selectorOf(threshold), expression, ok, value };
   return { ...result, ...(reading === null ? { noData: true } : {}), ...(level === "warn" && { level }) };
@@ -124,11 +126,7 @@ function zoneHasNoResponses(zone: string, readings: Readings): boolean {
 }
 
 /** Returns the value to compare, or null if there is no data or the metric's type has no such aggregator. */
-function valueOf(
-  reading: Reading | null,
-  { metric, aggregator }: Pick<Threshold, "metric" | "aggregator">,
-  seconds: number,
-): number | null {
+function valueOf(reading: Reading | null, aggregator: Aggregator, seconds: number, quantile: Quantile): number | null {
   switch (reading?.type) {
     case undefined:
       return null;
@@ -140,7 +138,7 @@ function valueOf(
     case "rate":
       return aggregator === "rate" ? reading.hits / reading.total : null;
     case "trend":
-      return ofTrend(reading.sketch, aggregator, quantileFor(metric));
+      return ofTrend(reading.sketch, aggregator, quantile);
   }
 }
 

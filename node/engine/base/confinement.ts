@@ -7,12 +7,16 @@ import { syncBuiltinESMExports } from "node:module";
 import { isIP, Socket, type SocketConnectOpts } from "node:net";
 import { getSystemErrorMap } from "node:util";
 import { type GuardPolicy, TargetGuard } from "./guard.ts";
+import type { RequestError } from "./outcome.ts";
 
 /** The prototype of the native objects below Node's sockets. Its methods return 0 or an error number of libuv. */
 type Handles = Record<string, (...args: unknown[]) => number>;
 type Allows = (address: string) => boolean;
 
 const [EACCES] = [...getSystemErrorMap()].find(([, [name]]) => name === "EACCES")!;
+
+/** These are told of each address that a socket was refused, in the asynchronous context of the code that tried. */
+export const refusalListeners = new Set<(address: string, refusal: RequestError) => void>();
 
 /** Permanently patches this thread's sockets, so that traffic to an address that is not allowed fails with EACCES. */
 export function confine(policy: GuardPolicy): void {
@@ -21,7 +25,9 @@ export function confine(policy: GuardPolicy): void {
   const allows: Allows = (address) => {
     const refusal = guard.refusalOfHost(address);
     if (refusal === null) return isIP(address) !== 0;
-    return named.has(address) && refusal.errorCode === "NOT_ALLOWED";
+    if (named.has(address) && refusal.errorCode === "NOT_ALLOWED") return true;
+    for (const listener of refusalListeners) process.nextTick(listener, address, refusal);
+    return false;
   };
   const [tcp, udp] = [streamHandles({ host: "none", port: 1, lookup() {} }), datagramHandles()];
   for (const family of ["", "6"]) {

@@ -233,7 +233,7 @@ export function refusalOfProxy(refusal: RequestError): RequestError {
   return new RequestError("blocked", REASON.proxy + reason, code, refusal.message);
 }
 
-type Refusal = { readonly errorCode?: string | undefined; reason(): string };
+export type Refusal = { readonly errorCode?: string | undefined; reason(): string };
 
 /** Describes a refused request. Returns the refused host, and the text that follows "sends to" in the log message. */
 export function describeRefusal(

@@ -136,6 +136,10 @@ export function endpointOf(
   };
 }
 
+/** The options of our own sockets have this key. Any other socket in a sandbox is taken to be a package's. */
+export const OF_DRIVER = Symbol("of a driver");
+const DRIVERS_OWN = { [OF_DRIVER]: true };
+
 /**
  * Opens a socket whose reads are timed by `reads`. If `reader` is null, the socket emits "data" events.
  * `protocols` lists the ALPN protocols to offer,
@@ -150,7 +154,12 @@ export function openSocket(
   const refusal = threadBudget.refusalOfConnection();
   // A socket gets its descriptor only after the lookup, and the drivers handle this like any other failed connect.
   if (refusal !== null)
-    return connectPlain({ host: "none", port: 1, lookup: (_, __, done) => setImmediate(done, refusal, "") });
+    return connectPlain({
+      ...DRIVERS_OWN,
+      host: "none",
+      port: 1,
+      lookup: (_, __, done) => setImmediate(done, refusal, ""),
+    });
   return budgeted(connect(endpoint, reader, protocols, reads));
 }
 
@@ -183,6 +192,7 @@ function connect(
   const onread = reader === null || !isDirect ? null : reads.around(reader);
   const localAddress = network?.rules?.nextLocalAddress();
   const options: TcpNetConnectOpts = {
+    ...DRIVERS_OWN,
     host,
     port,
     lookup: endpoint.addresses.lookup,

@@ -149,6 +149,10 @@ export class InFlight {
     if (vus.length > 0) this.#runner.release(vus, haveMoved);
   }
 
+  close(): void {
+    this.#runner.close?.();
+  }
+
   /** Returns the numbers of the VUs that have an iteration in flight. */
   vus(): number[] {
     return this.#active.all().map(({ vu }) => vu);

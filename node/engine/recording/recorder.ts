@@ -197,6 +197,9 @@ export class Recorder {
   /** Passes a request of a step to the sampler, if there is one. `exchange` is null if it was never sent. */
   sampleRequest(_slot: number, _exchange: Exchange | null, _isFailed: boolean): void {}
 
+  /** Passes a measured call to the sampler, if there is one. `durationMs` is null if it was not timed. */
+  sampleCall(_slot: number, _durationMs: number | null, _isFailed: boolean): void {}
+
   /** Counts a failure, and returns true if `setSample` has not been called for its series yet. */
   failure(slot: number): boolean {
     this.#numbers[slot + VALUE]!++;

@@ -6,6 +6,7 @@ import { type MetricType, runTagsOf } from "../../metrics/samples/sample.ts";
 import { ENDPOINT } from "../../metrics/series/endpoints.ts";
 import { CHECKS, GROUP_DURATION, type Tag } from "../../metrics/series/series.ts";
 import { k6OptionsOf } from "../../plan/script-settings.ts";
+import { CALL_METRICS } from "../../plan/syntax/thresholds.ts";
 import { monotonicMs } from "../base/clock.ts";
 import type { Exchange } from "../base/driver.ts";
 import type { ArenaShape } from "./arena-layout.ts";
@@ -113,6 +114,7 @@ class SamplingRecorder extends Recorder {
   override readonly sampler: Sampler;
   readonly #memory: SharedArrayBuffer;
   readonly #traffic = new Map<string, Traffic>();
+  readonly #calls = new Map<number, SeriesHandle[]>();
   readonly #slots = new Map<number, Slot>();
 
   constructor(memory: SharedArrayBuffer, sampler: Sampler, tagsWithoutScenario: Tags) {
@@ -163,6 +165,21 @@ class SamplingRecorder extends Recorder {
     if (series.text.startsWith('["http_reqs"')) this.sampler.request(series, exchange, isFailed ? 1 : 0);
     else if (exchange !== null)
       this.sampler.add(series, rounded(exchange.endMs - exchange.startMs), "", exchange.endMs);
+  }
+
+  override sampleCall(slot: number, durationMs: number | null, isFailed: boolean): void {
+    const { sampler } = this;
+    const [calls, duration, failed] = this.#calls.getOrInsertComputed(slot, () => {
+      const { tags: list } = parseKey(new SeriesView(this.#memory).text(2 * slot + KEY));
+      const { protocol: _, ...tags } = {
+        group: "",
+        ...Object.fromEntries(list.map(({ name, value }) => [name, value])),
+      } as Tags;
+      return Array.from(CALL_METRICS, ([metric, type]) => sampler.seriesOf(metric, type, tags));
+    });
+    sampler.add(calls!, 1, sampler.metadata);
+    if (durationMs !== null) sampler.add(duration!, rounded(durationMs), sampler.metadata);
+    sampler.add(failed!, Number(isFailed), sampler.metadata);
   }
 
   trafficOf(scenario: string, tags: Tags): Traffic {

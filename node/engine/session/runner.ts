@@ -33,4 +33,6 @@ export interface Runner {
    * `haveMoved` is true, the VUs that had state are counted in the metric `vus_moved`.
    */
   release(vus: readonly number[], haveMoved: boolean): void;
+  /** Closes the connections that the user's code has left open. It is called when the run has ended in this thread. */
+  close?(): void;
 }

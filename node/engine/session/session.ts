@@ -9,6 +9,7 @@ import { pulse } from "../base/pulse.ts";
 import { concealedOf } from "../recording/concealed.ts";
 import { type Caller, type CallOwner, SessionCall } from "./call.ts";
 import { type SessionContext, scenarioKeyOf } from "./context.ts";
+import { type CallSeries, MeasuredCall } from "./measured-call.ts";
 import type { Operation } from "./operation.ts";
 
 /** This tells why a request cannot or must not be sent. */
@@ -31,6 +32,7 @@ export class Session implements CallOwner {
   readonly #scenarioKey: string;
   readonly #trustsLoopback: boolean;
   #calls: SessionCall[] = [];
+  #measured: Set<MeasuredCall> | null = null;
   #cookies: CookieJar | null = null;
   #startMs = Number.NaN;
   #excludedMs = 0;
@@ -104,6 +106,15 @@ export class Session implements CallOwner {
     else this.context.gate.wait(call);
   }
 
+  /** Starts to time a call that the test makes with a client of its own. */
+  measure(series: CallSeries): MeasuredCall {
+    const intendedMs = this.#isFirstRequest ? this.#intendedMs : Number.NaN;
+    this.#isFirstRequest = false;
+    this.#measured ??= new Set();
+    if (this.#measured.size === 0) pulse();
+    return new MeasuredCall(series, intendedMs, this.#measured);
+  }
+
   /** Counts a request that is not sent as failed, along with all of its checks. */
   refuse(operation: Operation, { kind, reason }: Unsendable, nowMs: number): void {
     const { observer } = this.context;
@@ -134,11 +145,16 @@ export class Session implements CallOwner {
   }
 
   onRefused(caller: Caller, origin: string, refusal: Exchange): void {
+    this.drop(origin);
+    caller.onCutShort(monotonicMs(), true, refusal);
+  }
+
+  /** Ends the iteration and counts it as dropped, because the allow-list has refused this origin. */
+  drop(origin: string): void {
     const { arena, scenario, targets, intervalOf } = this.context;
     this.abortCalls();
     arena.refused(scenario, intervalOf(this.#startMs), targets.indexOf(origin));
     this.context.protocols.endIteration(this.#scenarioKey, this.vu);
-    caller.onCutShort(monotonicMs(), true, refusal);
   }
 
   #idleCall(): SessionCall {
@@ -154,6 +170,7 @@ export class Session implements CallOwner {
     const calls = this.#calls;
     this.#calls = [];
     for (const call of calls) call.abort();
+    for (const call of this.#measured ?? []) call.abort();
   }
 }
 

@@ -255,6 +255,7 @@ export class RunLoad {
   /** Flushes the log and the samples. The thread calls this before it reports that the run has finished. */
   close(): void {
     this.#stopWatchingPauses?.();
+    for (const { inFlight } of this.#parts) inFlight.close();
     this.#resources.flush();
     if (this.#arena instanceof SamplingArena) this.#arena.close();
   }

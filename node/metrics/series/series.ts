@@ -124,6 +124,9 @@ export interface Series extends SeriesKey {
  */
 export const REQUESTS = "http_reqs";
 
+/** The `protocol` of the calls that a test times with `measure`. They have no `status` and no `method`. */
+export const CALL_PROTOCOL = "call";
+
 /** A rate metric. It has the tag `check`, plus its step's tags except `status` and `expected_response`. */
 export const CHECKS = "checks";
 
@@ -156,6 +159,9 @@ export const TARGET_MEMORY = "target_memory";
 
 /** This counter has the tag `host`. It counts the requests of a script to a host that the allow-list refused. */
 export const REFUSED_HOSTS = "loadswarm.refused_hosts";
+
+/** This counter counts the sockets that packages have opened. What they send counts as a request only in `measure`. */
+export const PACKAGE_SOCKETS = "loadswarm.package_sockets";
 
 /** A counter whose tag `origin` shows where a script has sent load. A summary lists up to `MAX_ORIGINS` origins. */
 export const ORIGINS = "loadswarm.origins";

@@ -8,6 +8,7 @@ import { writtenSteps } from "../syntax/step-tree.ts";
 import {
   type DeclaredMetrics,
   ITERATION_FAILED,
+  CALL_METRICS,
   LLM_METRICS,
   METRICS,
   OBSERVED_METRICS,
@@ -52,7 +53,8 @@ export function declaredMetrics(document: Values): DeclaredMetrics {
     ]);
   }
   const own = mapOrEmpty(script["metrics"]) as ScriptSettings["metrics"];
-  return new Map([[READ_DELAY_METRIC, "trend"], ...LLM_METRICS, ...Object.entries(own), ...SCRIPT_METRICS]);
+  const ofCalls = mapOrEmpty(script["options"])["usesPackages"] === true ? CALL_METRICS : [];
+  return new Map([[READ_DELAY_METRIC, "trend"], ...LLM_METRICS, ...ofCalls, ...Object.entries(own), ...SCRIPT_METRICS]);
 }
 
 function readScript(written: Values, { files }: Settings, problems: Problem[]): ScriptSettings {

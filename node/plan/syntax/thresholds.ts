@@ -74,6 +74,13 @@ export const LLM_METRICS: DeclaredMetrics = new Map([
   ["llm_streams_without_usage", "counter"],
 ]);
 
+/** The calls that a script times with `measure` have these metrics. A script's own metric keeps such a name. */
+export const CALL_METRICS: DeclaredMetrics = new Map([
+  ["calls", "counter"],
+  ["call_duration", "trend"],
+  ["call_failed", "rate"],
+]);
+
 /** gRPC streams have these metrics of k6, in plans and in scripts. */
 export const GRPC_METRICS = {
   grpc_streams: "counter",

@@ -1,5 +1,7 @@
 // The contract between the loader of an Artillery file and the code that runs it.
 
+import type { PackageBundle } from "../../../engine/javascript/package-bundle.ts";
+
 // An Artillery file is free-form, and hooks may put anything into its requests.
 // oxlint-disable-next-line typescript/no-explicit-any
 export type Loose = Record<string, any>;
@@ -24,6 +26,8 @@ export interface CompiledProcessor {
   readonly map: string;
   /** The working directory of the command that started the run. Relative paths are resolved against it. */
   readonly cwd: string;
+  /** Set if the processor imports packages that need Node, further modules of Node, or `loadswarm/script`. */
+  readonly packages?: PackageBundle | undefined;
 }
 
 export interface Payload {
@@ -51,6 +55,5 @@ export interface Bundle {
 }
 
 export function refusedModuleText(name: string): string {
-  const allowed = COMPUTING_MODULES.filter((each) => !each.includes("/")).join(", ");
-  return `Node's module ${name} is not available to a processor, which has ${allowed} and fs for reading`;
+  return `Node's module ${name} is not available to a package that runs on the processor's fetch`;
 }

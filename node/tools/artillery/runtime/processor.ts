@@ -1,35 +1,45 @@
 // Evaluates a compiled processor once per thread, and maps its errors to positions in the original source files.
 
-import { AsyncLocalStorage } from "node:async_hooks";
 import crypto from "node:crypto";
+import { createRequire } from "node:module";
 import { format, promisify } from "node:util";
 import { compileFunction } from "node:vm";
 import { LEAST_UPPER_BOUND, originalPositionFor, TraceMap } from "@jridgewell/trace-mapping";
 import type { LogLine } from "../../../engine/base/resources.ts";
 import { hardenRealm } from "../../../engine/javascript/hardening.ts";
+import { type Owner as PackageOwner, owners } from "../../../engine/javascript/owners.ts";
+import { isPackageKey, SCRIPT_MODULE } from "../../../engine/javascript/package-bundle.ts";
+import type { Packages } from "../../../engine/javascript/packages.ts";
 import { ARTILLERY_VERSION } from "../plan/names.ts";
 import { COMPUTING_MODULES, type CompiledProcessor, HOST, type Loose, refusedModuleText } from "./bundle.ts";
 import { type Files, fsModule } from "./files.ts";
 import { pathModules } from "./paths.ts";
+import { type Measurer, scriptModule } from "./script-module.ts";
 import { chunksOf } from "./streamed-body.ts";
 
+const require = createRequire(import.meta.url);
+
 /** The virtual user for which processor code runs. `owners` tracks it across timers and promises. */
-export interface Owner {
+export interface Owner extends PackageOwner, Measurer {
   /**
    * Maps each pending timer to a `performance.now()` deadline. Until then, a hook that has not called its callback is
    * assumed to be waiting for that timer.
    */
   readonly timers: Map<unknown, number>;
-  /** Called when processor code throws and nothing catches the error. */
-  onUncaught(error: unknown): void;
 }
 
-export const owners = new AsyncLocalStorage<Owner>();
+/** Returns undefined for the top-level code, and for what that code has started. */
+function currentUser(): Owner | undefined {
+  const owner = owners.getStore();
+  return owner !== undefined && "timers" in owner ? (owner as Owner) : undefined;
+}
 
 export type Fetch = (owner: Owner, input: unknown, init: unknown) => Promise<Response>;
 
 export interface Surroundings {
   readonly env: Record<string, string>;
+  /** The same variables for packages, which list them without a warning. The default is `env`. */
+  readonly envOfPackages?: Record<string, string>;
   readonly files: Files;
   log(line: LogLine): void;
   /** Undefined while the loader inspects the processor, because no virtual user exists then. */
@@ -61,6 +71,8 @@ export class Processor {
   isReady = false;
   /** Resolves once the processor has loaded, or rejects if its top-level code throws. */
   readonly ready: Promise<void>;
+  /** Null unless the processor imports packages that need Node, or `loadswarm/script`. */
+  readonly packages: Packages | null;
   readonly #compiled: CompiledProcessor;
   readonly #surroundings: Surroundings;
   readonly #descriptions = new Map<string, string>();
@@ -71,11 +83,17 @@ export class Processor {
     this.#surroundings = surroundings;
     hardenRealm();
     process.on("unhandledRejection", (error) => this.#onUncaught(error));
-    process.on("uncaughtException", (error) => {
-      if (!String(error?.stack).includes(FILENAME)) throw error;
-      this.#onUncaught(error);
+    const packages = (this.packages = this.#loadPackages());
+    if (packages === null) {
+      process.on("uncaughtException", (error) => {
+        if (!String(error?.stack).includes(FILENAME)) throw error;
+        this.#onUncaught(error);
+      });
+    }
+    this.ready = new Promise((resolve, reject) => {
+      if (packages !== null) packages.onInitBlocked = reject;
+      (packages === null ? this.#evaluate() : owners.run(packages, () => this.#evaluate())).then(resolve, reject);
     });
-    this.ready = Promise.try(() => this.#evaluate());
     this.ready.catch(() => {});
   }
 
@@ -103,6 +121,21 @@ export class Processor {
     });
   }
 
+  #loadPackages(): Packages | null {
+    const { packages: bundle, cwd } = this.#compiled;
+    if (bundle === undefined) return null;
+    const { env, envOfPackages = env, files, log, fetch } = this.#surroundings;
+    const { path } = pathModules(cwd);
+    const readFile = (given: string): Uint8Array | null => {
+      // What a package finds while it is inspected is sent to the agents, so it must not find the user's credentials.
+      const isOutside = /^(?:\.|[a-z]:)/i.test(path.relative(cwd, given));
+      return fetch === undefined && isOutside ? null : files.read(path.resolve(given));
+    };
+    const { Packages } =
+      require("../../../engine/javascript/packages.ts") as typeof import("../../../engine/javascript/packages.ts");
+    return new Packages(bundle, { env: envOfPackages, readFile, log });
+  }
+
   #locate(line: number, column: number): string {
     const map = (this.#map ??= new TraceMap(this.#compiled.map));
     let found = originalPositionFor(map, { line, column });
@@ -113,7 +146,7 @@ export class Processor {
   }
 
   #onUncaught(error: unknown): void {
-    const owner = owners.getStore();
+    const owner = currentUser();
     if (owner === undefined) this.#surroundings.log({ level: "error", text: this.describe(error) });
     else owner.onUncaught(error);
   }
@@ -134,8 +167,11 @@ export class Processor {
     const fs = fsModule(this.#surroundings.files, paths);
     const substitutes: Loose = { ...paths, fs, "fs/promises": fs["promises"], process: globals["process"] };
     const host = {
-      module: (name: string): unknown =>
-        substitutes[name] ?? (COMPUTING_MODULES.includes(name) ? process.getBuiltinModule(name) : refused(name)),
+      module: (name: string): unknown => {
+        if (isPackageKey(name)) return this.packages!.load(name);
+        if (name === SCRIPT_MODULE) return scriptModule(currentUser);
+        return substitutes[name] ?? (COMPUTING_MODULES.includes(name) ? process.getBuiltinModule(name) : refused(name));
+      },
       chunksOf,
       // As under Artillery, the members of a default export count as exports.
       done: (exported: Loose): void => {
@@ -168,7 +204,7 @@ export class Processor {
       artillery: { log: info, version: ARTILLERY_VERSION },
       process: { ...PROCESS, env, cwd: () => this.#compiled.cwd, stdout: { write: info }, stderr: { write: error } },
       fetch: async (input: unknown, init: unknown) => {
-        const owner = owners.getStore();
+        const owner = currentUser();
         if (owner === undefined) throw new Error("fetch works only in the functions of a processor; use `before`");
         return this.#surroundings.fetch!(owner, input, init);
       },
@@ -182,10 +218,13 @@ export class Processor {
   }
 
   #timers(): Loose {
+    // A client queues what it is given, so with packages the timers wait while the run may not send.
+    const { setTimeout, setInterval, clearTimeout } = (this.packages?.timerFunctions ??
+      globalThis) as typeof globalThis;
     const start =
       (native: typeof setTimeout) =>
       (callback: (...args: unknown[]) => void, delayMs?: number, ...args: unknown[]): NodeJS.Timeout => {
-        const timers = owners.getStore()?.timers;
+        const timers = currentUser()?.timers;
         const timer: NodeJS.Timeout = native(() => {
           if (native === setTimeout) timers?.delete(timer);
           try {
@@ -200,7 +239,7 @@ export class Processor {
         return timer;
       };
     const clear = (timer: NodeJS.Timeout): void => {
-      owners.getStore()?.timers.delete(timer);
+      currentUser()?.timers.delete(timer);
       clearTimeout(timer);
     };
     const once = start(setTimeout);

@@ -75,6 +75,10 @@ export class ArtilleryRunner implements Runner {
     for (const vu of vus) this.#sessions.delete(vu);
     context.protocols.forget(scenarioKeyOf(context), vus);
   }
+
+  close(): void {
+    this.#scope.test.processor.packages?.connections.close();
+  }
 }
 
 /** Runs `before` as setup and `after` as teardown. It never rejects, and the caller enforces the timeout. */
@@ -97,6 +101,7 @@ export async function runArtilleryPhase(
   );
   user.begin(null, monotonicMs());
   await promise;
+  user.connections?.close();
   if (user.error !== null) return { outcome: "failed", data: null, error: user.error };
   const { $env: _, $processEnvironment: __, ...vars } = user.context.vars;
   for (const { name, order } of scope.test.bundle.payloads) if (order === "all") delete vars[name!];

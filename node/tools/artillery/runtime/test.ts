@@ -1,7 +1,7 @@
 // Defines `Test`, the state that a thread's virtual users share, and `Scope`, the state of one scenario or phase.
 
 import type { Exchange, PreparedRequest } from "../../../engine/base/driver.ts";
-import { describeRefusal } from "../../../engine/base/guard.ts";
+import { describeRefusal, type Refusal } from "../../../engine/base/guard.ts";
 import { type Network, networkOf } from "../../../engine/base/network.ts";
 import { type RunResources, agentVariables } from "../../../engine/base/resources.ts";
 import { LISTS_VARIABLES, Misses, watchUnset } from "../../../engine/recording/misses.ts";
@@ -9,10 +9,12 @@ import type { SessionContext } from "../../../engine/session/context.ts";
 import { NO_EVALUATION } from "../../../engine/session/evaluation.ts";
 import { StepFailures } from "../../../engine/session/failures.ts";
 import { reservedTags, seriesKey } from "../../../engine/session/keys.ts";
+import { CallSeries } from "../../../engine/session/measured-call.ts";
 import { Operation } from "../../../engine/session/operation.ts";
 import { AnyTarget } from "../../../engine/session/targets.ts";
 import { ENDPOINT, endpointOf } from "../../../metrics/series/endpoints.ts";
-import { CHECKS, REFUSED_HOSTS, type Tag } from "../../../metrics/series/series.ts";
+import { CHECKS, OTHER, REFUSED_HOSTS, type Tag } from "../../../metrics/series/series.ts";
+import { maskUrl } from "../../../plan/syntax/secrets.ts";
 import { ITERATION_FAILED } from "../../../plan/syntax/thresholds.ts";
 import type { Plan } from "../../../plan/types.ts";
 import { ARTILLERY_BUNDLE } from "../plan/bundle.ts";
@@ -57,6 +59,7 @@ export function loadTest(plan: Plan, resources: RunResources, run: string, fetch
   });
   const processor = new Processor(bundle.processor, {
     env: warningIfListed(env, resources),
+    envOfPackages: env,
     files,
     log: resources.log,
     fetch,
@@ -116,6 +119,7 @@ export class Scope {
   readonly skipsThinking: boolean;
   readonly #failures = new Map<string, StepFailures>();
   readonly #madeUp = new Map<string, Step>();
+  readonly #calls = new Map<string, CallSeries>();
   readonly #failedSlot: number;
   readonly #warnings = new Set<string>();
 
@@ -157,6 +161,16 @@ export class Scope {
     return this.#madeUp.getOrInsertComputed(name, () => new Step(...this.baseOf(name, "http", {}, false)));
   }
 
+  /** Returns the series of the calls that the processor measures under this name. */
+  callsOf(given: string): CallSeries {
+    const name = this.#calls.has(given) || this.#calls.size < MAX_NAMES ? given : OTHER;
+    return this.#calls.getOrInsertComputed(name, () => {
+      const ofScenario = this.plan.scenarios.find((each) => each.name === this.name)?.tags;
+      const tags = reservedTags({ ...ofScenario, scenario: this.name });
+      return new CallSeries(this.context, [...tags, { name: "name", value: maskUrl(name), isReserved: false }]);
+    });
+  }
+
   /** Returns the recorder of failures for the step or processor function called `name`. */
   failuresOf(name: string): StepFailures {
     const { series } = this.context.arena;
@@ -169,7 +183,7 @@ export class Scope {
   }
 
   /** Counts and logs a host that the agent's allow-list refused, and returns the logged message. */
-  recordRefusal(origin: string, refusal: Exchange): string {
+  recordRefusal(origin: string, refusal: Refusal): string {
     const { host, text: rest } = describeRefusal(origin, refusal, this.plan);
     const { series } = this.context.arena;
     series.add(

@@ -3,13 +3,15 @@
 
 import { monotonicMs } from "../../../engine/base/clock.ts";
 import type { Exchange, PreparedRequest } from "../../../engine/base/driver.ts";
+import type { Refusal } from "../../../engine/base/guard.ts";
 import { wakeInTurn } from "../../../engine/base/wake-ups.ts";
+import { type Connections, owners } from "../../../engine/javascript/owners.ts";
 import type { Operation } from "../../../engine/session/operation.ts";
 import type { Iteration, OnEnded } from "../../../engine/session/runner.ts";
 import type { Session } from "../../../engine/session/session.ts";
 import { UNCAUGHT } from "../plan/names.ts";
 import type { Loose } from "./bundle.ts";
-import { MAX_CALLBACK_WAIT_MS, type Owner, owners } from "./processor.ts";
+import { MAX_CALLBACK_WAIT_MS, type Owner } from "./processor.ts";
 import { SocketLimit } from "./socket-limit.ts";
 import type { TemplateContext } from "./templates.ts";
 import type { Scope } from "./test.ts";
@@ -66,7 +68,7 @@ export class User implements Iteration, Owner {
   error: string | null = null;
   readonly #flow: Task;
   readonly #onEnd: OnEnded;
-  readonly #requests = new Set<Promise<Exchange>>();
+  readonly #requests = new Set<Promise<unknown>>();
   /** The timers of the user's pauses and callback timeouts. */
   readonly #waits = new Set<NodeJS.Timeout>();
   /** One function for each connection that the user holds or waits for. Calling it gives up that connection. */
@@ -93,7 +95,13 @@ export class User implements Iteration, Owner {
     return (this.#timers ??= new Map());
   }
 
+  /** As under Artillery, a connection outlasts the user that has opened it, because it may belong to a shared pool. */
+  get connections(): Connections | null {
+    return this.scope.test.processor.packages?.connections ?? null;
+  }
+
   begin(intendedMs: number | null, startMs: number): void {
+    this.scope.test.processor.packages?.activate(this.scope);
     this.#startMs = startMs;
     this.session.begin(intendedMs, startMs);
     void owners.run(this, () => this.#run());
@@ -110,10 +118,36 @@ export class User implements Iteration, Owner {
   }
 
   onUncaught(error: unknown): void {
+    // Clients report that the end of the run has closed their connections.
+    if (this.connections?.isClosed === true) return;
     const failure = error instanceof Failure ? error : this.#threw(this.#called, error);
     if (failure !== error) this.scope.metrics.count(UNCAUGHT);
     if (this.isOver) this.scope.logOnce(failure.stack ?? failure.reason, "error");
     else this.#finish(failure);
+  }
+
+  onRefused(origin: string, refusal: Refusal): void {
+    const text = this.scope.recordRefusal(origin, refusal);
+    if (this.isOver) return;
+    this.isRefused = true;
+    this.session.drop(origin);
+    this.#stop(text);
+    setImmediate(() => this.#end());
+  }
+
+  /** Times a call of a package. The user does not end before the call has. */
+  measure(name: string, fn: () => unknown): Promise<unknown> {
+    const call = this.session.measure(this.scope.callsOf(name));
+    const result = Promise.try(fn);
+    const recorded: Promise<unknown> = result
+      .then(
+        () => call.succeed(),
+        (error) => call.fail(error),
+      )
+      .then(() => this.#requests.delete(recorded));
+    this.#requests.add(recorded);
+    // A new promise is returned, so that a failure which the processor ignores is still an unhandled rejection.
+    return result.then();
   }
 
   /** Resolves when the request has ended. Never settles once the user has ended, which stops the user's flow. */
@@ -200,7 +234,8 @@ export class User implements Iteration, Owner {
     const watch = (messages: number): void => {
       cancel = this.after(Math.max(MIN_CALLBACK_WAIT_MS, this.scope.timeoutSeconds * 1000), () => {
         const hasTimer = this.timers.values().some((untilMs) => untilMs > performance.now());
-        const isBusy = hasTimer || this.#requests.size > 0 || this.messages > messages;
+        const isBusy =
+          hasTimer || this.#requests.size > 0 || this.messages > messages || Boolean(this.connections?.size);
         if (isBusy && monotonicMs() - startMs < MAX_CALLBACK_WAIT_MS) watch(this.messages);
         else settle(this.#neverCalledBack(name));
       });

@@ -1,4 +1,5 @@
-// Compiles a script and runs its init code, repeating both until the bundle has every module that the code requires.
+// Compiles a script and runs its init code, repeating both until the bundle has every module that the code requires,
+// and Node for the packages that cannot be loaded without it.
 
 import { LoadswarmError } from "../../../common/errors.ts";
 import type { LogLine } from "../../../engine/base/resources.ts";
@@ -17,10 +18,13 @@ export interface Steps<Result> {
   /** Runs the init code in the job, and reports what it logs to `log`. */
   run(job: InitJob, compiled: CompiledScript, log: (line: LogLine) => void): Promise<Result>;
   log(line: LogLine): void;
+  /** Returns the error for init code that has thrown. */
+  failure(text: string): Error;
 }
 
 export async function initialise<Result extends { readonly init: InitOutput }>(steps: Steps<Result>): Promise<Result> {
   const required: string[] = [];
+  const lackingNode: string[] = [];
   let shownLines = 0;
   while (required.length <= MAX_COMPUTED_MODULES) {
     // Create the job first, so that the sandbox starts up while the script is compiled.
@@ -28,7 +32,7 @@ export async function initialise<Result extends { readonly init: InitOutput }>(s
     try {
       const { compileScript: compile } = await import("./compile/compile.ts");
       const compiled = await steps.compile((file, options) =>
-        compile(file, { ...options, required, mustRepeat: steps.mustRepeat }),
+        compile(file, { ...options, required, lackingNode, mustRepeat: steps.mustRepeat }),
       );
       let lines = 0;
       const result = await steps.run(job, compiled, (line) => {
@@ -37,8 +41,11 @@ export async function initialise<Result extends { readonly init: InitOutput }>(s
         shownLines = lines;
         steps.log(line);
       });
-      if (result.init.missing.length === 0) return result;
-      required.push(...result.init.missing);
+      const { missing, lack } = result.init;
+      if (missing.length > 0) required.push(...missing);
+      else if (lack === undefined) return result;
+      else if (lackingNode.includes(lack.file)) throw steps.failure(lack.error);
+      else lackingNode.push(lack.file);
     } finally {
       job.cancel();
     }

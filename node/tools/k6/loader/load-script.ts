@@ -94,7 +94,7 @@ export async function loadScript(
       warnOf,
       opened.maxBytes,
     );
-    const parts = { name, env, options, functions, metrics, ...withRows };
+    const parts = { name, env, options, functions, metrics, usesPackages: bundle.packages !== undefined, ...withRows };
     const loaded = planOf(file, parts, warnOf);
     checkExtensions([
       ...loaded.plan.scenarios.map(({ exec }) => exec ?? "default"),
@@ -145,6 +145,7 @@ export async function initScript(
     compile: (compileScript) => archive?.compile(compileScript) ?? compileScript(file, compiling),
     mustRepeat,
     log: context.log,
+    failure: (text) => initFailed(file, text),
     async run(job, compiled, onEvent) {
       const uses = usesOf(compiled.bundle.code);
       const matched = all.filter(

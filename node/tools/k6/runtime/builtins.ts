@@ -1,6 +1,7 @@
 // The table that builds each built-in module for a VU. Every VU has its own objects, because scripts patch them.
 
 import { createRequire } from "node:module";
+import { isPackageKey } from "../../../engine/javascript/package-bundle.ts";
 import { httpModule } from "./http/module.ts";
 import type { BuiltInModule } from "./modules.ts";
 import { dataModule, sharedArray } from "./modules/data.ts";
@@ -8,6 +9,7 @@ import { executionModule } from "./modules/execution.ts";
 import { addGlobals, openablePath, webCryptoOf } from "./modules/globals.ts";
 import { k6Module } from "./modules/k6.ts";
 import { metricsModule } from "./modules/metrics.ts";
+import { addNodeGlobals, packageModule } from "./modules/packages.ts";
 import { secretsModule } from "./modules/secrets.ts";
 import { timersModule } from "./modules/timers.ts";
 import { CAPTURES } from "./program/turns.ts";
@@ -49,14 +51,17 @@ const MODULES: Readonly<Record<BuiltInModule, (vu: Vu) => object>> = {
   "k6/ws": (vu) => (require("./ws/ws.ts") as typeof import("./ws/ws.ts")).wsModule(vu),
   "k6/x/faker": (vu) => (require("./modules/faker.ts") as typeof import("./modules/faker.ts")).fakerModule(vu),
   "k6/x/sse": (vu) => (require("./modules/sse.ts") as typeof import("./modules/sse.ts")).sseModule(vu),
+  "loadswarm/script": (vu) => (require("./modules/script.ts") as typeof import("./modules/script.ts")).scriptModule(vu),
 };
 
 export const BUILTINS: Builtins = {
   addGlobals(vu) {
     addGlobals(vu);
+    if (vu.script.packages !== null) addNodeGlobals(vu);
     if (vu.script.options.keepsMetricContext) CAPTURES.set(vu, () => captureContext(vu));
   },
   moduleOf(specifier, vu) {
+    if (isPackageKey(specifier)) return packageModule(specifier, vu);
     if (!Object.hasOwn(MODULES, specifier)) throw new Error(`The module "${specifier}" is not available.`);
     const exports = MODULES[specifier as BuiltInModule](vu);
     return { default: exports, ...exports };

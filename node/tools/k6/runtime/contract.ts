@@ -1,5 +1,7 @@
 // The contract between the compiler of k6 scripts, the compiled code, and the k6 modules that it imports.
 
+import type { PackageBundle } from "../../../engine/javascript/package-bundle.ts";
+
 /** A compiled script. Its JSON text is the file that `ScriptSettings.bundle` names. */
 export interface Bundle {
   readonly format: 1;
@@ -10,6 +12,8 @@ export interface Bundle {
   readonly modules: readonly string[];
   /** True if the compiler has rewritten the spreads (program/spreads.ts). */
   readonly listsSpreads?: boolean;
+  /** Set if the script imports packages that need Node, or `loadswarm/script`. `modules` has the packages' keys. */
+  readonly packages?: PackageBundle;
 }
 
 /** Everything that one VU's script can access, apart from the standard objects of JavaScript. */
@@ -25,7 +29,12 @@ export interface VuHost {
   unsupported(error: Error): void;
   /** Collects the modules that the script requires but the bundle lacks. Set only when the loader runs the init code. */
   readonly missingModules?: Set<string> | undefined;
+  /** Returns a promise that settles like the given one, once the script may continue. Set only if it has packages. */
+  readonly follow?: (<T>(promise: Promise<T>) => Promise<T>) | undefined;
 }
+
+/** The module of a package has its `module.exports` under this key, which is what `require` returns. */
+export const COMMON_JS_EXPORTS = Symbol("module.exports");
 
 /** The global in which the bundle stores the loaders of modules that are required by a computed name. */
 export const REQUIRED_MODULES = "__k6RequiredModules";

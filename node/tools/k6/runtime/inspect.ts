@@ -5,6 +5,7 @@ import type { CustomMetricType } from "../../../plan/types.ts";
 import { BUILTINS } from "./builtins.ts";
 import type { Bundle } from "./contract.ts";
 import { NO_RESOURCES } from "./load-script.ts";
+import { lastLack } from "./program/support.ts";
 import { Script } from "./vu/script.ts";
 import { outcomeOf, Vu } from "./vu/vu.ts";
 
@@ -28,6 +29,8 @@ export interface Inspection {
   readonly abortReason: string | null;
   /** Required modules that the bundle lacks. If there are any, this result is incomplete and the caller recompiles. */
   readonly missing: readonly string[];
+  /** Set if the init code failed because this file needs Node. The caller recompiles, or reports `error`. */
+  readonly lack?: { readonly file: string; readonly error: string };
 }
 
 /**
@@ -63,7 +66,10 @@ export async function inspectScript(
   });
   const vu = new Vu(script, 0, BUILTINS);
   const outcome = await outcomeOf((listener) => vu.init(listener));
-  if (outcome.kind === "threw" && missingModules.size === 0) throw new Error(outcome.text);
+  const isLack =
+    outcome.kind === "threw" && lastLack.error !== null && outcome.text === script.describe(lastLack.error);
+  const file = isLack ? script.program.fileOf(lastLack.error!) : null;
+  if (outcome.kind === "threw" && missingModules.size === 0 && file === null) throw new Error(outcome.text);
   const exports = outcome.kind === "returned" ? vu.exports : {};
   const metrics = [...script.metrics];
   const inspection = {
@@ -75,6 +81,7 @@ export async function inspectScript(
     arraysOfAgents,
     abortReason: outcome.kind === "returned" ? null : outcome.text,
     missing: [...missingModules],
+    ...(outcome.kind === "threw" && file !== null && { lack: { file, error: outcome.text } }),
   };
   const mayDiffer = script.mentions("SharedArray") && script.mentions("__VU") && outcome.kind === "returned";
   if (triesFirstVu && mayDiffer && performance.now() - sinceMs < MAX_REPEATED_INIT_MS) {

@@ -24,6 +24,7 @@ const NAMES = [
   "k6/websockets",
   "k6/ws",
   ...EXTENSIONS,
+  "loadswarm/script",
 ] as const;
 
 export type BuiltInModule = (typeof NAMES)[number];

@@ -66,6 +66,8 @@ async function callOnce(script: Script, scope: Scope, name: string, argument: un
     vu.run(name, argument, name === "handleSummary" ? "" : `::${name}`, listener),
   );
   vu.session?.abortCalls();
+  vu.connections?.close();
+  script.packages?.connections.close();
   return outcome;
 }
 

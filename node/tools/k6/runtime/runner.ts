@@ -59,7 +59,10 @@ export class ScriptRunner implements Runner {
     const { context, scenario, script } = this.#scope;
     const seats = vus.flatMap((vu) => this.#seats.get(vu) ?? []);
     const initialised = seats.filter(({ vu }) => vu !== null).length;
-    for (const seat of seats) this.#pool.release(seat);
+    for (const seat of seats) {
+      seat.vu?.connections?.close();
+      this.#pool.release(seat);
+    }
     for (const vu of vus) this.#seats.delete(vu);
     script.counts.vusInitialized -= initialised;
     if (haveMoved && initialised > 0) {
@@ -70,10 +73,15 @@ export class ScriptRunner implements Runner {
     context.protocols.forget(scenarioKeyOf(context), vus);
   }
 
+  close(): void {
+    for (const { vu } of this.#seats.values()) vu?.connections?.close();
+    this.#scope.script.packages?.connections.close();
+  }
+
   /** Runs the init code for a few more VUs, unless a first estimate shows that even all VUs need little memory. */
   measureVu(): number {
     const vus = peakVus(this.#scope.plan, true);
-    if (vus < MIN_MEASURED_VUS) return 0;
+    if (vus < MIN_MEASURED_VUS || this.#scope.script.packages !== null) return 0;
     const kept: Vu[] = [];
     const startBytes = usedBytes();
     kept.push(this.#mutedVu());
@@ -91,12 +99,14 @@ export class ScriptRunner implements Runner {
   /**
    * Runs the init code once as VU 0 before the run starts, so that no iteration waits for a module or a SharedArray.
    * Logs and errors are ignored: the logs were shown when the script was loaded, and the real VUs report exceptions.
+   * With packages, only those are loaded. A package may keep the first client that is made, and VU 0 never connects.
    */
   #prepare(): void {
     const { script } = this.#scope;
     if (script.isPrepared) return;
     script.isPrepared = true;
-    this.#mutedVu();
+    if (script.packages === null) this.#mutedVu();
+    else script.packages.preload();
   }
 
   #mutedVu(): Vu {

@@ -142,7 +142,7 @@ describe("a processor", { concurrency: 2 }, () => {
     const { code, stderr } = await test.run("--agents", "3");
     const expected = Array.from({ length: 12 }, (_, n) => `/row/${2 * n}/${n % 2 === 0 ? "even" : "odd"}`);
     assert.deepEqual([code, test.urls.toSorted()], [0, expected.toSorted()], stderr);
-    assert.match(stderr, /the package numbers imports Node's module os/);
+    assert.doesNotMatch(stderr, /imports Node's module/);
     const { aggregate, intermediate } = test.report();
     const inPeriods = intermediate.reduce((sum, { counters }) => sum + (counters["rows.sum"] ?? 0), 0);
     assert.deepEqual([aggregate.counters["rows.sum"], inPeriods], [66, 66]);

@@ -4,13 +4,20 @@ import { existsSync, readFileSync, realpathSync, statSync } from "node:fs";
 import { isBuiltin } from "node:module";
 import { dirname, extname, join, relative, resolve, sep } from "node:path";
 import { pathToFileURL } from "node:url";
-import { type BuildFailure, type OnLoadResult, type Plugin, transform } from "esbuild";
+import { type BuildFailure, type BuildOptions, type OnLoadResult, type Plugin, transform } from "esbuild";
 import { checkNesting, CodeSize, isOverLimit } from "../../../../common/code-limits.ts";
 import { PlacedError } from "../../../../common/diagnostic.ts";
 import { LoadswarmError } from "../../../../common/errors.ts";
 import { build } from "../../../../common/esbuild.ts";
 import { decodeText } from "../../../../common/text-encoding.ts";
-import { COMPUTING_MODULES, HOST, refusedModuleText, SUBSTITUTED_MODULES } from "../../runtime/bundle.ts";
+import {
+  addonText,
+  type PackageBundle,
+  packageOf,
+  SCRIPT_MODULE,
+} from "../../../../engine/javascript/package-bundle.ts";
+import { isBare, NodeSide, refusalOfModule } from "../../../../loader/packages/node-side.ts";
+import { COMPUTING_MODULES, HOST, SUBSTITUTED_MODULES } from "../../runtime/bundle.ts";
 
 export interface Compiled {
   readonly code: string;
@@ -22,11 +29,28 @@ export interface Compiled {
   /** Maps each forbidden Node module that a package imports to the name of that package. */
   readonly refused: ReadonlyMap<string, string>;
   readonly usesFs: boolean;
+  readonly packages?: PackageBundle | undefined;
+}
+
+/** What the builds of one processor have in common. */
+interface Setting {
+  readonly folder: string;
+  readonly isConfined: boolean;
+  readonly nodeSide: NodeSide;
 }
 
 type Texts = Map<string, string>;
 
 const EXTENSIONS = [".js", ".cjs", ".mjs", ".ts", ".cts", ".mts"];
+const FOR_NODE = { platform: "neutral", conditions: ["node"], mainFields: ["main", "module"] } satisfies BuildOptions;
+const FOR_BROWSERS = {
+  platform: "browser",
+  conditions: ["browser"],
+  mainFields: ["browser", "main", "module"],
+} satisfies BuildOptions;
+/** These clients are bundled in their form for browsers, because requests through `fetch` count in the results. */
+const FETCH_CLIENTS = ["axios", "cross-fetch", "isomorphic-fetch", "isomorphic-unfetch", "node-fetch"];
+const OWN_MODULES = [...COMPUTING_MODULES, ...SUBSTITUTED_MODULES];
 const OWN_PLACE = /\b__(?:dir|file)name\b|\bimport\.meta\b/;
 
 /**
@@ -53,27 +77,47 @@ export async function compileProcessor(entry: string | null, folder: string, isC
     const unused = { refused: new Map(), usesFs: false };
     return { code: `${HOST}.done({});`, map, sources: new Map(), paths: [], ...unused };
   }
-  const forNode = await bundle(entry, folder, isConfined, "node");
-  if (forNode.refused.size === 0) return forNode;
-  // Try the packages' browser builds, which may need no forbidden Node modules, as is the case for axios.
-  const forBrowsers = await bundle(entry, folder, isConfined, "browser").catch(() => forNode);
-  return forBrowsers.refused.size < forNode.refused.size ? forBrowsers : forNode;
+  const nodeSide = new NodeSide(folder, {
+    options: FOR_BROWSERS,
+    skipped: ["form-data"],
+    fetchClients: FETCH_CLIENTS,
+    works: (...builds) => builds.some(({ modules }) => modules.values().every((name) => OWN_MODULES.includes(name))),
+    refusalOf: (path) => (isConfined ? refusalOf(path, folder) : null),
+  });
+  const setting = { folder, isConfined, nodeSide };
+  let compiled = await bundle(entry, setting, FOR_NODE);
+  if (compiled.refused.size > 0) {
+    // The packages that have stayed with the processor work in their builds for browsers, as axios does.
+    const forBrowsers = await bundle(entry, setting, FOR_BROWSERS).catch(() => compiled);
+    if (forBrowsers.refused.size < compiled.refused.size) compiled = forBrowsers;
+  }
+  if (nodeSide.isEmpty && !compiled.code.includes(moduleCall(SCRIPT_MODULE))) return compiled;
+  const { bundle: packages, files } = await nodeSide.bundle().catch((failure) => explain(failure, folder));
+  return { ...compiled, packages, paths: [...compiled.paths, ...files] };
 }
 
-async function bundle(entry: string, folder: string, isConfined: boolean, host: string): Promise<Compiled> {
+function moduleCall(name: string): string {
+  return `${HOST}.module(${JSON.stringify(name)})`;
+}
+
+function refusalOf(path: string, folder: string): string | null {
+  const isOutside = relative(realpathSync(folder), path).split(sep)[0] === "..";
+  return isOutside ? "An uploaded processor may import only files that were uploaded with it" : null;
+}
+
+async function bundle(entry: string, setting: Setting, resolution: BuildOptions): Promise<Compiled> {
+  const { folder, isConfined } = setting;
   const sources = new Map<string, string>();
   const refused = new Map<string, string>();
   const contents = `import * as all from ${JSON.stringify(entry)}; ${HOST}.done(all);`;
   const { outputFiles, metafile } = await build({
+    ...resolution,
     stdin: { contents, resolveDir: folder },
     absWorkingDir: folder,
     outfile: join(folder, "bundle.out.js"),
     bundle: true,
     write: false,
     format: "esm",
-    platform: host === "node" ? "neutral" : "browser",
-    conditions: [host],
-    mainFields: host === "node" ? ["main", "module"] : ["browser", "main", "module"],
     resolveExtensions: [...EXTENSIONS, ".json"],
     // Keep NODE_ENV as it is. In a browser build, esbuild would otherwise replace it with a constant.
     define: { "process.env.NODE_ENV": "process.env.NODE_ENV" },
@@ -85,7 +129,7 @@ async function bundle(entry: string, folder: string, isConfined: boolean, host: 
     sourcemap: "external",
     sourcesContent: false,
     metafile: true,
-    plugins: [importsPlugin(folder, isConfined, sources, refused)],
+    plugins: [packagesPlugin(setting.nodeSide), importsPlugin(setting, sources, refused)],
   }).catch((failure) => explain(failure, folder));
   const textOf = (extension: string): string => outputFiles.find(({ path }) => path.endsWith(extension))!.text;
   const inputs = Object.keys(metafile.inputs);
@@ -97,19 +141,38 @@ async function bundle(entry: string, folder: string, isConfined: boolean, host: 
   return { code, map: textOf(".map"), sources, paths, refused, usesFs };
 }
 
+/** Replaces the import of a package that needs Node, or of a module that the processor lacks, with a call at run time. */
+function packagesPlugin(nodeSide: NodeSide): Plugin {
+  const setup: Plugin["setup"] = (plugin) => {
+    plugin.onResolve({ filter: /^[^./]/ }, async ({ path, importer, resolveDir, namespace, kind }) => {
+      if (namespace === "node:import") return { path, namespace: "node" };
+      if (path === SCRIPT_MODULE) return { path, namespace: "node" };
+      if (namespace !== "file" || !isBare(path) || OWN_MODULES.includes(path.replace(/^node:/, ""))) return undefined;
+      if (nodeSide.stays(importer) || packageOf(importer) === "form-data") return undefined;
+      const refusal = refusalOfModule(path);
+      if (refusal !== null) return { errors: [{ text: refusal.text, detail: refusal }] };
+      const key = isBuiltin(path) ? nodeSide.addModule(path) : await nodeSide.addPackage(path, importer, resolveDir);
+      return key === null ? undefined : { path: key, namespace: kind === "require-call" ? "node" : "node:import" };
+    });
+    // In an .mjs file, esbuild would take all exports of a package for its default export.
+    plugin.onLoad({ filter: /./, namespace: "node:import" }, ({ path }) => ({
+      contents: `export * from ${JSON.stringify(path)}; const all = ${moduleCall(path)};
+        export default all?.__esModule && "default" in all ? all.default : all;`,
+    }));
+  };
+  return { name: "packages", setup };
+}
+
 /** The plugin adds to `sources` and `refused`, which become the fields of `Compiled`. */
-function importsPlugin(folder: string, isConfined: boolean, sources: Texts, refused: Texts): Plugin {
+function importsPlugin({ folder, isConfined }: Setting, sources: Texts, refused: Texts): Plugin {
   const size = new CodeSize();
   const setup: Plugin["setup"] = (plugin) => {
     plugin.onResolve({ filter: /^[a-z_:/\d]+$/ }, ({ path, importer }) => {
       if (!isBuiltin(path)) return undefined;
       const name = path.replace(/^node:/, "");
-      if (![...COMPUTING_MODULES, ...SUBSTITUTED_MODULES].includes(name)) {
-        const owner = packageOf(importer);
-        if (owner === null) return { errors: [{ text: refusedModuleText(name), detail: "refused" }] };
-        // Do not report form-data, because only its `submit` method uses the network.
-        if (owner !== "form-data") refused.set(name, owner);
-      }
+      const owner = packageOf(importer) ?? importer;
+      // Do not report form-data, because only its `submit` method uses the network.
+      if (!OWN_MODULES.includes(name) && owner !== "form-data") refused.set(name, owner);
       return { path: name, namespace: "node" };
     });
     plugin.onResolve({ filter: /^form-data$/ }, async ({ kind, resolveDir }) => {
@@ -121,12 +184,12 @@ function importsPlugin(folder: string, isConfined: boolean, sources: Texts, refu
       resolveDir: path,
     }));
     plugin.onLoad({ filter: /./, namespace: "node" }, ({ path }) => ({
-      contents: `module.exports = ${HOST}.module(${JSON.stringify(path)});`,
+      contents: `module.exports = ${moduleCall(path)};`,
     }));
     plugin.onLoad({ filter: /./, namespace: "file" }, ({ path }) => {
-      if (isConfined && relative(realpathSync(folder), path).split(sep)[0] === "..")
-        return { errors: [{ text: "An uploaded processor may import only files that were uploaded with it" }] };
-      if (extname(path) === ".node") return { errors: [{ text: "A processor cannot load a native addon" }] };
+      const refusal = isConfined ? refusalOf(path, folder) : null;
+      if (refusal !== null) return { errors: [{ text: refusal }] };
+      if (extname(path) === ".node") return { errors: [{ text: addonText(`the package ${packageOf(path) ?? path}`) }] };
       size.add(relative(".", path), statSync(path).size);
       return loadModule(path, isConfined, sources);
     });
@@ -157,21 +220,15 @@ async function loadModule(path: string, isConfined: boolean, sources: Texts): Pr
   );
 }
 
-function packageOf(path: string): string | null {
-  return /.*[\\/]node_modules[\\/]((?:@[^\\/]+[\\/])?[^\\/]+)/.exec(path)?.[1] ?? null;
-}
-
 function explain(failure: unknown, folder: string): never {
   const [first] = (failure as Partial<BuildFailure>).errors ?? [];
   if (first === undefined) throw failure;
   const { location, text, detail } = first;
   if (isOverLimit(detail)) throw detail;
-  const code = detail === "refused" ? "PLAN_INVALID" : "SCRIPT_FAILED";
+  const code = detail?.hint === undefined ? "SCRIPT_FAILED" : "PLAN_INVALID";
   const hint = /^Could not resolve "[^.]/.test(text)
     ? "Install the package beside the processor, as Artillery needs it."
-    : detail === "refused"
-      ? "A processor runs in a sandbox. It can send requests with fetch()."
-      : "Correct the processor.";
+    : (detail?.hint ?? "Correct the processor.");
   const reason = text.replace(/\.?$/, ".");
   if (location === null || location.file === "<stdin>") throw new LoadswarmError(code, reason, hint);
   const file = relative(".", resolve(folder, location.file));

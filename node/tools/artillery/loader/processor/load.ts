@@ -30,7 +30,7 @@ import { ARTILLERY_BUNDLE } from "../../plan/bundle.ts";
 import { timeoutSecondsOf } from "../../plan/client-options.ts";
 import { durationMsOf } from "../../plan/names.ts";
 import { type Values, listOf, mapOf } from "../../plan/values.ts";
-import { type Bundle, type Loose, TEST_ID_MARK } from "../../runtime/bundle.ts";
+import { type Bundle, type CompiledProcessor, type Loose, TEST_ID_MARK } from "../../runtime/bundle.ts";
 import { fill, FUNCTIONS } from "../../runtime/templates.ts";
 import { errorOf, notesOf, placed, throwRefusals } from "../diagnostics.ts";
 import { CustomMetrics, endpointOf, thresholdsOf } from "../ensure.ts";
@@ -81,8 +81,8 @@ export async function loadWithProcessor(
   const mediaTypes = addListedFiles(config["includeFiles"], flags, survey, files, configAt.below("includeFiles"));
   const tls = tlsWithFiles(config, script.file, files, configAt);
   throwRefusals(script, at.notes);
-  const usesFakeData = "fake-data" in mapOf(config["plugins"]);
-  const { compiled, init } = await inspect(entry, folder, { system, usesFakeData }, files, context);
+  const input = { system, usesFakeData: "fake-data" in mapOf(config["plugins"]) };
+  const { compiled, init } = await inspect(entry, folder, input, files, context);
   survey.checkFunctions(init.functions, entry && basename(entry));
   const code = [...compiled.sources.values()].join("\n");
   checkTemplateCalls(flows, init.fakes, code, at.below("scenarios"));
@@ -99,21 +99,21 @@ export async function loadWithProcessor(
   const thresholds = flags.command === undefined ? thresholdsFor(written, env, load.users, custom, configAt) : {};
   const bundle: Bundle = {
     ...flows,
-    processor: { code: compiled.code, map: compiled.map, cwd: process.cwd() },
+    processor: processorOf(compiled),
     config: Object.fromEntries(Object.entries(config).filter(([key]) => !OF_THE_LOADER.includes(key))),
     payloads,
     variables: { target: config["target"], ...variables },
     mediaTypes,
   };
-  const timeout = `${LONGEST_USER_MS}ms`;
   const plan = {
     name: nameOf(script.file),
     tls,
     script: {
       bundle: ARTILLERY_BUNDLE,
       env: sent,
-      ...(flows.before && { setupTimeout: timeout }),
-      ...(flows.after && { teardownTimeout: timeout }),
+      ...(compiled.packages && { options: { usesPackages: true } }),
+      ...(flows.before && { setupTimeout: `${LONGEST_USER_MS}ms` }),
+      ...(flows.after && { teardownTimeout: `${LONGEST_USER_MS}ms` }),
       metrics: { ...custom.types, ...(ITERATION_FAILED in thresholds && { [ITERATION_FAILED]: "rate" }) },
     },
     scenarios: {
@@ -128,6 +128,10 @@ export async function loadWithProcessor(
   // With a processor the origins are unknown, because a hook may rewrite any URL.
   const origins = needsJavaScript(script) ? [] : survey.originsWith({ $env: system, $processEnvironment: system });
   return { ...loaded, origins, files: [...script.otherFiles, ...paths, ...compiled.paths, ...files.contents.keys()] };
+}
+
+function processorOf({ code, map, packages }: Compiled): CompiledProcessor {
+  return { code, map, cwd: process.cwd(), packages };
 }
 
 /** Returns how long the run waits for its last user. Without a processor, this is estimated from the steps. */
@@ -246,7 +250,7 @@ async function inspect(
   };
   try {
     const compiled = await compileProcessor(entry, folder, origin === "upload");
-    const processor = { code: compiled.code, map: compiled.map, cwd: process.cwd() };
+    const processor = processorOf(compiled);
     const init = await job
       .run({ ...input, processor }, { timeoutMs: INIT_TIMEOUT_MS, onEvent: log, open })
       .catch((error: Error) => {

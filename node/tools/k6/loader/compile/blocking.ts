@@ -7,6 +7,7 @@ export const BLOCKING_EXPORTS: Readonly<Record<string, readonly string[]>> = {
   "k6/http": ["batch", "del", "get", "head", "options", "patch", "post", "put", "query", "request"],
   "k6/ws": ["connect"],
   "k6/x/sse": ["open"],
+  "loadswarm/script": ["blockOn"],
 };
 
 /** The methods of k6's objects that block. They are matched by name alone, on any object. */
@@ -22,6 +23,7 @@ export const BLOCKING_METHODS: ReadonlySet<string> = new Set([
 export const CALLING_EXPORTS: Readonly<Record<string, readonly string[]>> = {
   k6: ["check", "group"],
   "k6/data": ["SharedArray"],
+  "loadswarm/script": ["measure"],
 };
 
 const FIRST =

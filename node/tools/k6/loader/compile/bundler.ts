@@ -7,16 +7,17 @@ import { isOverLimit } from "../../../../common/code-limits.ts";
 import { PlacedError } from "../../../../common/diagnostic.ts";
 import { LoadswarmError } from "../../../../common/errors.ts";
 import { build } from "../../../../common/esbuild.ts";
+import { type PackageBundle, SCRIPT_MODULE } from "../../../../engine/javascript/package-bundle.ts";
 import { inOrderOfImports } from "./evaluation-order.ts";
-import { Imports, type Repairs, type Sources } from "./imports.ts";
+import { isBuiltInFile } from "./extensions.ts";
+import { Imports, RESOLUTION, type Repairs, type Sources } from "./imports.ts";
 import { SHARED_GLOBALS } from "./jslib.ts";
 import type { BundledModule } from "./transform.ts";
 
 const COMMON = {
   bundle: true,
   write: false,
-  platform: "neutral",
-  mainFields: ["browser", "module", "main"] as string[],
+  ...RESOLUTION,
   legalComments: "none",
   logLevel: "silent",
   // Ignore tsconfig.json, as k6 does.
@@ -43,7 +44,7 @@ const WITHOUT_FIELDS = Object.fromEntries(
   ]),
 );
 
-type Bundled = BundledModule & { files: string[] };
+type Bundled = BundledModule & { files: string[]; packages: PackageBundle | undefined };
 
 export async function bundle(entry: string, sources: Sources, lowersFields = false): Promise<Bundled> {
   const repairs: Repairs = new Map();
@@ -86,6 +87,9 @@ async function bundleWith(imports: Imports, entry: string, lowersFields: boolean
   const map = JSON.parse(textOf(".map")) as { sources: string[] };
   map.sources = map.sources.map((source) => (source.startsWith("url:") ? source.slice(4) : unescapePath(source)));
   const shared = [...imports.libraries].sort().map(async ([key, file]) => [key, await bundleLibrary(file)] as const);
+  const usesPackages = !imports.nodeSide.isEmpty || imports.modules.has(SCRIPT_MODULE);
+  const packages = usesPackages ? await imports.nodeSide.bundle() : undefined;
+  const inputs = Object.keys(metafile.inputs).filter((input) => !/^(url|jslib):/.test(input));
   return {
     code: inOrderOfImports(textOf(".js"), metafile, basename(entry))
       .replace(/^#!/, "//")
@@ -94,10 +98,10 @@ async function bundleWith(imports: Imports, entry: string, lowersFields: boolean
     root: pathToFileURL(join(folder, sep)).href,
     modules: [...imports.modules].sort(),
     libraries: new Map(await Promise.all(shared)),
-    files: Object.keys(metafile.inputs)
-      .filter((input) => !/^(url|jslib):/.test(input))
-      .map((input) => resolve(folder, input))
-      .filter((file) => !imports.texts.has(file)),
+    packages: packages?.bundle,
+    files: [...inputs.map((input) => resolve(folder, input)), ...imports.manifests, ...(packages?.files ?? [])].filter(
+      (file) => !imports.texts.has(file) && !isBuiltInFile(file) && !imports.nodeSide.isShipped(file),
+    ),
   };
 }
 

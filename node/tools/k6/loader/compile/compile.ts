@@ -45,9 +45,16 @@ export async function compileScript(file: string, options: CompileOptions = {}):
     const transformed = bundled.code.length > MIN_LARGE_LENGTH ? await inLittleMemory(work) : work();
     if (transformed === null) return compile(true);
     const { code, map, checkExtensions } = transformed;
-    const { modules, files } = bundled;
+    const { modules, files, packages } = bundled;
     return {
-      bundle: { format: 1, code, map, modules, ...(!mustRepeat && { listsSpreads: true }) },
+      bundle: {
+        format: 1,
+        code,
+        map,
+        modules,
+        ...(!mustRepeat && { listsSpreads: true }),
+        ...(packages && { packages }),
+      },
       files,
       checkExtensions,
     };

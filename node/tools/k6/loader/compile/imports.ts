@@ -1,17 +1,21 @@
-// Decides what each import of a script stands for: a module of k6, a built-in library, a download or a file.
+// Decides what each import of a script stands for: a module of k6, an extension, a package that needs Node, a
+// built-in library, a download or a file.
 
 import { readFile, stat } from "node:fs/promises";
 import { isBuiltin } from "node:module";
 import { basename, dirname, extname, isAbsolute, join, relative, resolve } from "node:path";
 import { fileURLToPath } from "node:url";
-import type { Message, OnLoadResult, OnResolveArgs, OnResolveResult, Plugin, PluginBuild } from "esbuild";
+import type { BuildOptions, Message, OnLoadResult, OnResolveArgs, OnResolveResult, Plugin, PluginBuild } from "esbuild";
 import { checkNesting, CodeSize, isOverLimit } from "../../../../common/code-limits.ts";
 import { LoadswarmError } from "../../../../common/errors.ts";
 import { fileReason } from "../../../../common/file-errors.ts";
 import { decodeText } from "../../../../common/text-encoding.ts";
+import { SCRIPT_MODULE } from "../../../../engine/javascript/package-bundle.ts";
+import { isBare, NodeSide, refusalOfModule } from "../../../../loader/packages/node-side.ts";
 import { REQUIRED_MODULES } from "../../runtime/contract.ts";
 import { absenceOf, BUILT_IN_MODULES } from "../../runtime/modules.ts";
 import type { Download } from "./download.ts";
+import { findExtension, isBuiltInFile } from "./extensions.ts";
 import { jslibAt, readJslib, sharedFile } from "./jslib.ts";
 import { throwingModule, withThrowingAssignments } from "./mistakes.ts";
 
@@ -19,6 +23,8 @@ import { throwingModule, withThrowingAssignments } from "./mistakes.ts";
 const MAX_DOWNLOADS = 500;
 
 const REQUIRE_OF_PATTERN = /(?<![\w$.])require\((?=\s*(?:`\.\.?\/[^`]*\$\{|["']\.\.?\/[^"']*["']\s*\+))/g;
+
+export const RESOLUTION = { platform: "neutral", mainFields: ["browser", "module", "main"] } satisfies BuildOptions;
 
 export type FetchUrl = (url: string) => Promise<Download>;
 
@@ -32,6 +38,8 @@ export interface Sources {
   readonly root?: string | undefined;
   /** The modules that the init code required by a computed name. Paths are relative to the entry script's folder. */
   readonly required?: readonly string[];
+  /** The files whose init code has failed for lack of Node. Paths are relative to the entry script's folder. */
+  readonly lackingNode?: readonly string[];
 }
 
 function problem(code: "PLAN_INVALID" | "SCRIPT_FAILED", text: string, hint: string): OnResolveResult & OnLoadResult {
@@ -48,6 +56,9 @@ export class Imports implements Plugin {
   readonly libraries = new Map<string, string>();
   /** The contents of modules that do not exist on disk, keyed by a made-up path. */
   readonly texts = new Map<string, Uint8Array>();
+  /** The files named package.json that have supplied an extension. */
+  readonly manifests = new Set<string>();
+  readonly nodeSide: NodeSide;
   /** These modules are evaluated before the script. */
   readonly injected: string[] = [];
   /** True if a file calls `require` with a partly computed path, such as `"./" + name`. */
@@ -55,6 +66,7 @@ export class Imports implements Plugin {
   readonly #sources: Sources;
   readonly #hidesPatterns: boolean;
   readonly #folder: string;
+  readonly #lackingNode: readonly string[];
   readonly #size = new CodeSize();
   #downloads = 0;
   readonly #entry: string;
@@ -70,6 +82,13 @@ export class Imports implements Plugin {
     this.#repairs = repairs;
     this.#folder = dirname(entry);
     this.#hidesPatterns = hidesPatterns;
+    this.#lackingNode = (sources.lackingNode ?? []).map((file) => resolve(this.#folder, file));
+    this.nodeSide = new NodeSide(this.#folder, {
+      options: { ...RESOLUTION, preserveSymlinks: true },
+      // Many libraries require Node's modules in branches that never run here. They stay, so their callbacks may block.
+      works: ({ importsModule, files }) => !importsModule && !files.some((file) => this.#lackingNode.includes(file)),
+      isOwnFolder: isBuiltInFile,
+    });
     if (text !== undefined) this.texts.set(entry, text);
     if (required.length === 0) return;
     // Inside `try`, a missing module does not fail the build. It throws at run time, where the script can catch it.
@@ -128,7 +147,8 @@ export class Imports implements Plugin {
     if (kind === "entry-point") return { path };
     // Skip `import()` here. A later pass refuses it, once its line number is known.
     if (kind === "dynamic-import") return { external: true };
-    if (/^k6(\/|$)/.test(path)) return this.#builtIn(path);
+    if (/^k6(\/|$)/.test(path) || path === SCRIPT_MODULE)
+      return (await this.#extension(args, build)) ?? this.#builtIn(path);
     if (namespace === "jslib") {
       this.libraries.set(`shared:${path}`, sharedFile(path));
       return { path: `shared:${path}`, external: true };
@@ -141,19 +161,42 @@ export class Imports implements Plugin {
       const file = isAbsolute(path) ? resolve(path) : fileURLToPath(path);
       return { path: root === undefined ? file : join(root, file) };
     }
+    if (namespace === "file" && isBare(path) && !path.startsWith("node:")) {
+      const key = isBuiltin(path) ? null : await this.nodeSide.addPackage(path, args.importer, resolveDir);
+      if (key !== null) return this.#external(key);
+    }
     if (namespace === "file" && !path.startsWith("node:")) {
       const found = await build.resolve(path, { kind, resolveDir, pluginData: this });
       // If a package's `browser` field replaces the module with an empty one, let esbuild resolve the import.
       if (found.errors.length === 0) return found.namespace === "file" ? { path: found.path } : undefined;
       if (kind !== "require-call" && (path.startsWith(".") || isAbsolute(path))) return undefined;
     }
+    if (isBuiltin(path) && (kind !== "require-call" || this.#lackingNode.includes(args.importer))) {
+      const refusal = refusalOfModule(path);
+      if (refusal !== null && kind !== "require-call") return problem("PLAN_INVALID", refusal.text, refusal.hint);
+      return this.#external(this.nodeSide.addModule(path));
+    }
     // Let a `require` fail at run time instead: libraries require Node's modules in branches that never run in k6.
     if (kind === "require-call") return { external: true };
-    if (isBuiltin(path)) {
-      return problem("PLAN_INVALID", `"${path}" is a module of Node.js`, "Scripts have k6's modules only, as in k6.");
-    }
     const hint = "Import a module of k6, an https URL, an installed package, or a file by a path that begins with ./";
     return problem("SCRIPT_FAILED", `the module "${path}" cannot be found`, hint);
+  }
+
+  #external(key: string): OnResolveResult {
+    this.modules.add(key);
+    return { path: key, external: true };
+  }
+
+  /** Returns the file that stands for an extension, if there is one. */
+  async #extension({ path, kind }: OnResolveArgs, build: PluginBuild): Promise<OnResolveResult | undefined> {
+    const extension = findExtension(path, this.#folder, this.#sources.root);
+    if (extension === null) return undefined;
+    const { target, folder, manifest } = extension;
+    if (manifest !== null) this.manifests.add(manifest);
+    const found = await build.resolve(target, { kind, resolveDir: folder, pluginData: this });
+    if (found.errors.length === 0) return { path: found.path };
+    const text = `${manifest} gives "${target}" for "${path}", but there is no such file or package`;
+    return problem("PLAN_INVALID", text, "Write the path from the folder of package.json, and begin it with ./");
   }
 
   #builtIn(path: string): OnResolveResult {

@@ -7,6 +7,7 @@ import { absenceOf } from "../../runtime/modules.ts";
 import { aroundSpread, withListedSpreads } from "../../runtime/program/spreads.ts";
 import { Analysis, type Refuse } from "./analysis.ts";
 import { Edits } from "./edits.ts";
+import { exampleOf } from "./extensions.ts";
 import { rewriteFirstIterationTest } from "./first-iteration.ts";
 import { LinkingRewriter } from "./linking.ts";
 import { iterationHelpers, loopAround, lowerIteration, lowerLoop, lowerParameters, mappingHelper } from "./lowering.ts";
@@ -120,8 +121,10 @@ function rewrite(bundled: BundledModule, analysed: Analysed, mustRepeat: boolean
   const checkExtensions = (exports: readonly string[]): void => {
     const found = findExtension?.(exports);
     if (found === undefined) return;
-    const hint = "Run only the scenarios that do not use it, or see whether a plan has the protocol.";
-    refuse(found.source, `${found.source.raw} is an extension of k6, and extensions are not supported`, hint);
+    const hint =
+      `Write it as a script file around a client from npm, and name that file in package.json: ` +
+      `${exampleOf(String(found.source.value))}. Or run only the scenarios that do not use it.`;
+    refuse(found.source, `${found.source.raw} is an extension of k6 that is not built in`, hint);
   };
   return {
     code: code.slice(0, code.length - unusedLength) + innerTail + outerTail + loaders.join(""),

@@ -19,6 +19,7 @@ export interface ScriptParts {
   readonly options: Readonly<Entries>;
   readonly functions: readonly string[];
   readonly metrics: Readonly<Record<string, CustomMetricType>>;
+  readonly usesPackages?: boolean;
 }
 
 export interface ScriptDocument {
@@ -55,7 +56,12 @@ export function documentOf(parts: ScriptParts, warn: Warn): ScriptDocument {
     setupTimeout: timeoutOf("setup", options.noSetup),
     teardownTimeout: timeoutOf("teardown", options.noTeardown),
     metrics,
-    options: { ...visible, certificatesByHost, rampsAsK6: hasRamp(scenarios) || undefined },
+    options: {
+      ...visible,
+      certificatesByHost,
+      rampsAsK6: hasRamp(scenarios) || undefined,
+      usesPackages: parts.usesPackages || undefined,
+    },
   };
   const hosts = unlessEmpty((options.hosts ?? {}) as Entries);
   return { document: { name, script, files: Object.fromEntries(files), scenarios, tls, hosts, thresholds }, blobs };

@@ -92,7 +92,7 @@ export class AsyncFrame extends Frame {
     const { turns } = this;
     const unawaited = turns.findUnawaited();
     if (unawaited !== undefined) throw unawaited;
-    const awaited = Promise.resolve(operand);
+    const awaited = turns.followed(Promise.resolve(operand));
     const context = turns.capture?.();
     const resumed = new Promise((resolve, reject) => {
       const inTurn = (settle: (outcome: unknown) => void) => (outcome: unknown) => {

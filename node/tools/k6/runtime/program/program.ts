@@ -49,6 +49,11 @@ export class Instance {
     return this.#turns.call(fn as (...args: unknown[]) => unknown, args);
   }
 
+  /** Lets the VU's other code run until the promise has settled. The code that calls this must wait for the result. */
+  yieldUntil<T>(promise: Promise<T>): Promise<T> {
+    return this.#turns.without(promise);
+  }
+
   /** Waits until all pending promise callbacks have run. Returns undefined if there are none. */
   idle(): Promise<void> | undefined {
     return this.#turns.idle();
@@ -102,6 +107,12 @@ export class Program {
       // The script's own toString() or getter threw.
       return "The script threw a value that cannot be shown.";
     }
+  }
+
+  /** Returns the file in which an error was made, relative to the entry script's folder, or null. */
+  fileOf(error: Error): string | null {
+    const places = this.#callsIn(String(error.stack)).map(({ line, column }) => this.#locate({ line, column }));
+    return places.find((place) => place !== "")?.replace(/:\d+:\d+$/, "") ?? null;
   }
 
   #describeThrown(value: unknown): string {

@@ -1,8 +1,9 @@
 // Provides the runtime helpers that one VU's compiled code calls. A bundle may not come from our compiler, so no public
 // member may expose more than a script can access anyway.
 
+import { isBuiltin } from "node:module";
 import { posix } from "node:path";
-import { andThen, type Callable, suspension, type VuHost } from "../contract.ts";
+import { andThen, type Callable, COMMON_JS_EXPORTS, suspension, type VuHost } from "../contract.ts";
 import { AsyncFrame, Frame } from "./frame.ts";
 import { codeMakersOf } from "./generated-code.ts";
 import { listed } from "./listing.ts";
@@ -15,6 +16,11 @@ const { then, catch: otherwise, finally: lastly } = Promise.prototype;
 
 /** The last thrown value that was not an Error, and its line in the compiled code, since such values have no stack. */
 export const lastThrown = { value: undefined as unknown, line: 0 };
+
+/** The last error about a module or a global of Node that the script lacked. The loader then gives Node to that code. */
+export const lastLack = { error: null as Error | null };
+
+const NODE_GLOBALS = /^(?:Buffer|URL|URLSearchParams|__dirname|__filename|process|setImmediate)$/;
 
 export class Support {
   exports: Record<string, unknown> = {};
@@ -44,11 +50,16 @@ export class Support {
   /** Returns the script's `require`. It only loads built-in modules, because the script's files are already bundled. */
   requireOf(modules: readonly string[]): (specifier: string) => unknown {
     return (specifier) => {
-      if (modules.includes(specifier)) return this.#host.require(specifier);
-      throw new Error(
+      if (modules.includes(specifier)) {
+        const module = this.#host.require(specifier);
+        return Reflect.get(module, COMMON_JS_EXPORTS) ?? module;
+      }
+      const error = new Error(
         `The module "${specifier}" is not available. ` +
           "require() loads k6's modules and files that exist. A computed name must be the same for every VU.",
       );
+      if (isBuiltin(specifier)) lastLack.error = error;
+      throw error;
     };
   }
 
@@ -125,7 +136,9 @@ export class Support {
   }
 
   missing(name: string): never {
-    throw new ReferenceError(`${name} is not defined`);
+    const error = new ReferenceError(`${name} is not defined`);
+    if (NODE_GLOBALS.test(name)) lastLack.error = error;
+    throw error;
   }
 
   /** Returns the script's `open`. As in k6, a path is relative to the module that is being loaded. */
@@ -209,7 +222,7 @@ export class Support {
         turns.release();
       }, context);
     };
-    then.call(promise, inTurn(onValue, resolve), inTurn(onError, reject));
+    then.call(turns.followed(promise as Promise<unknown>), inTurn(onValue, resolve), inTurn(onError, reject));
     turns.outstanding++;
     return next;
   }

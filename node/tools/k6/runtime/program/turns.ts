@@ -11,7 +11,8 @@ export class UnawaitedCallError extends Error {
   constructor(line: number) {
     super(
       "A blocking call, such as http.get() or sleep(), was reached from code that cannot wait for it, such as " +
-        "toString(), eval() or a function made from text. Make the call in an ordinary function or method.",
+        "toString(), eval(), a function made from text or a package's listener. Make the call in an ordinary " +
+        "function or method, or wrap the listener in handler() of loadswarm/script.",
     );
     this.line = line;
   }
@@ -72,6 +73,23 @@ export class Turns {
     if (this.#onFree === undefined) return;
     for (const wake of this.#onFree) wake();
     this.#onFree = undefined;
+  }
+
+  /** Returns the promise that an `await` or a `then` of the script must wait for. */
+  followed<T>(promise: Promise<T>): Promise<T> {
+    return this.#host.follow?.(promise) ?? promise;
+  }
+
+  /** Gives up the turn until the promise has settled, which may need other code of the VU to run. */
+  without<T>(promise: Promise<T>): Promise<T> {
+    const context = this.#leave === undefined ? undefined : this.capture?.();
+    this.release();
+    return new Promise((resolve, reject) => {
+      promise.then(
+        (value) => this.take(() => resolve(value), context),
+        (error) => this.take(() => reject(error), context),
+      );
+    });
   }
 
   /** Calls `fn` when no other code of the VU is running. The result is a promise if `fn` blocks or has to wait. */

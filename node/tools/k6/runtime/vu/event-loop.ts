@@ -4,17 +4,20 @@
 import { monotonicMs } from "../../../../engine/base/clock.ts";
 import { beginLoading, endLoading } from "../../../../engine/base/pulse.ts";
 import { type Sleeper, wakeInTurn } from "../../../../engine/base/wake-ups.ts";
+import { type Owner, owners } from "../../../../engine/javascript/owners.ts";
 import { andThen } from "../contract.ts";
 import type { Instance } from "../program/program.ts";
-import { MAX_DELAY_MS } from "./limits.ts";
+import { MAX_DELAY_MS, MAX_WAITING_HANDLERS } from "./limits.ts";
 
-export interface LoopOwner {
+export interface LoopOwner extends Owner {
   /** Called when the function and all its callbacks have finished. `result` is the function's awaited return value. */
   onDrained(result: unknown): void;
   /** Called on an uncaught exception, after the script's pending timers and operations have been cancelled. */
   onThrown(error: unknown): void;
   /** Called on an unhandled rejection that cannot be attributed to the function that is currently running. */
   onStrayRejection(error: unknown): void;
+  /** Called when a handler's call is dropped, because too many are waiting. */
+  onHandlerDropped(): void;
 }
 
 /** A delay that never ends early. Node's timers can, because they start from a time that is rounded down. */
@@ -63,11 +66,14 @@ export class EventLoop {
   #result: unknown;
   #sleep: Delay | null = null;
   #delays: Set<Delay> | null = null;
+  #cancellations = 0;
+  /** What packages have delivered since the last run. It runs at the start of the next one. */
+  #waiting: (() => void)[] | null = null;
 
   constructor(instance: Instance, owner: LoopOwner) {
     this.#instance = instance;
     this.#owner = owner;
-    if (latest === null) process.on("unhandledRejection", (error) => latest!.#onRejection(error));
+    if (latest === null) process.on("unhandledRejection", EventLoop.#onUnhandled);
     this.markActive();
   }
 
@@ -78,6 +84,7 @@ export class EventLoop {
   /** Calls a function of the script. The owner is notified when it ends, possibly before this method returns. */
   run(fn: (argument: unknown) => unknown, argument: unknown): void {
     this.#begin();
+    if (this.#waiting !== null) this.#deliverWaiting();
     this.call(() => andThen(fn(argument), this.#onReturned));
   }
 
@@ -107,9 +114,50 @@ export class EventLoop {
     });
   }
 
+  /** Runs a script callback on behalf of a package. If the loop is idle, the callback waits for the next run. */
+  handle(task: () => unknown): void {
+    if (this.#isRunning) this.call(task);
+    else if (this.#owner.connections!.isClosed) return;
+    else if ((this.#waiting ??= []).length < MAX_WAITING_HANDLERS) this.#waiting.push(() => this.handle(task));
+    else this.#owner.onHandlerDropped();
+  }
+
+  /**
+   * Returns a promise that settles like that of a package, but only while the loop runs. It never settles if the loop
+   * is cancelled first, so that the rest of a failed iteration does not run in the next one.
+   */
+  follow<T>(promise: Promise<T>): Promise<T> {
+    const cancellations = this.#cancellations;
+    return new Promise((resolve, reject) => {
+      const settle = (report: (outcome: never) => void, outcome: unknown): void => {
+        if (cancellations !== this.#cancellations) return;
+        if (this.#isRunning) report(outcome as never);
+        else (this.#waiting ??= []).push(() => settle(report, outcome));
+      };
+      promise.then(
+        (value) => settle(resolve, value),
+        (error) => settle(reject, error),
+      );
+    });
+  }
+
+  /** Returns the promise with which a blocking call waits for a package. */
+  blockOn(value: unknown): Promise<unknown> {
+    return this.#instance.yieldUntil(this.track(Promise.resolve(value)));
+  }
+
+  /** Fails the current run with an error that nothing has caught. Returns false if the loop is idle. */
+  failWith(error: unknown): boolean {
+    if (error instanceof Halt) return true;
+    if (!this.#isRunning) return false;
+    this.#fail(this.#epoch, error);
+    return true;
+  }
+
   /** Drops whatever is pending. No code of the script runs until the next run, not even its `finally` blocks. */
   cancel(): void {
     this.#instance.halt(CANCELLED);
+    this.#cancellations++;
     this.#stop();
     this.#sleep?.cancel();
     this.#sleep = null;
@@ -159,11 +207,11 @@ export class EventLoop {
   /** Resolves after the delay, unless the loop stops first. Sleeping blocks the VU, so only one sleep can be pending. */
   sleep(delayMs: number): Promise<void> {
     return new Promise((resolve) => {
-      const wake = (): void => {
+      const wake = this.#pausable(() => {
         this.#sleep = null;
         this.markActive();
         resolve();
-      };
+      });
       if (delayMs > 0) this.#sleep = new Delay(delayMs, wake);
       else this.later(wake);
     });
@@ -171,12 +219,13 @@ export class EventLoop {
 
   /** Runs script code after a delay, and keeps the loop running until then. */
   schedule(delayMs: number, task: () => unknown): Delay {
-    const delay = new Delay(delayMs, () => {
+    const fire = this.#pausable(() => {
       const epoch = this.#epoch;
-      this.#delays!.delete(delay);
+      if (!this.#delays!.delete(delay)) return;
       this.call(task);
       if (epoch === this.#epoch) this.release();
     });
+    const delay = new Delay(delayMs, fire);
     this.hold();
     (this.#delays ??= new Set()).add(delay);
     return delay;
@@ -186,6 +235,24 @@ export class EventLoop {
     if (this.#delays?.delete(delay) !== true) return;
     delay.cancel();
     this.release();
+  }
+
+  /** A client queues what the script gives it, so a script with packages stands still while the run may not send. */
+  #pausable(callback: () => void): () => void {
+    const { connections } = this.#owner;
+    if (connections === null) return callback;
+    const epoch = this.#epoch;
+    return () => connections.unlessPaused(() => epoch === this.#epoch && callback());
+  }
+
+  #deliverWaiting(): void {
+    const [epoch, waiting] = [this.#epoch, this.#waiting!];
+    this.#waiting = null;
+    this.hold();
+    queueMicrotask(() => {
+      for (const deliver of waiting) deliver();
+      if (epoch === this.#epoch) this.release();
+    });
   }
 
   #begin(): void {
@@ -209,7 +276,7 @@ export class EventLoop {
     this.#holds++;
     this.markActive();
     try {
-      pending = start();
+      pending = this.#owner.connections === null ? start() : owners.run(this.#owner, start);
     } catch (error) {
       return this.#fail(epoch, error);
     }
@@ -221,12 +288,15 @@ export class EventLoop {
     } else if (epoch === this.#epoch) this.release();
   }
 
-  /** Keeps the function's result. As in k6, a returned promise does not by itself keep the loop running. */
+  /**
+   * Keeps the function's result. As in k6, a returned promise does not by itself keep the loop running. With packages it
+   * does, because the loop cannot see what they have in flight.
+   */
   readonly #onReturned = (result: unknown): void => {
     if (!(result instanceof Promise)) return void (this.#result = result);
     const epoch = this.#epoch;
     this.#hasPromises = true;
-    result.then(
+    (this.#owner.connections === null ? result : this.track(result)).then(
       (value) => void (epoch === this.#epoch && (this.#result = value)),
       (error) => this.#fail(epoch, error),
     );
@@ -246,6 +316,12 @@ export class EventLoop {
     if (epoch !== this.#epoch) return;
     this.cancel();
     this.#owner.onThrown(error);
+  }
+
+  static #onUnhandled(error: unknown): void {
+    const owner = owners.getStore();
+    if (owner === undefined) latest!.#onRejection(error);
+    else owner.onUncaught(error);
   }
 
   #onRejection(error: unknown): void {

@@ -20,3 +20,6 @@ export const ZERO_SLEEPS_PER_YIELD = 256;
 
 /** The longest delay that Node's timers support, which is almost 25 days. */
 export const MAX_DELAY_MS = 2 ** 31 - 1;
+
+/** At most this many calls of handlers wait for a VU's next iteration. Each holds a message in memory. */
+export const MAX_WAITING_HANDLERS = 10_000;

@@ -1,7 +1,7 @@
 // Holds what the VUs of one scenario or phase share within a thread, such as the session context and initial tags.
 
-import type { Driver, Exchange } from "../../../../engine/base/driver.ts";
-import { describeRefusal } from "../../../../engine/base/guard.ts";
+import type { Driver } from "../../../../engine/base/driver.ts";
+import { describeRefusal, type Refusal } from "../../../../engine/base/guard.ts";
 import type { SessionContext } from "../../../../engine/session/context.ts";
 import { NO_EVALUATION } from "../../../../engine/session/evaluation.ts";
 import { StepFailures } from "../../../../engine/session/failures.ts";
@@ -85,7 +85,7 @@ export class Scope {
   }
 
   /** Counts and logs a host that the agent's allow-list refused, and returns the error message. */
-  recordRefusal(origin: string, refusal: Exchange): string {
+  recordRefusal(origin: string, refusal: Refusal): string {
     const { host, text: rest } = describeRefusal(origin, refusal, this.plan);
     this.context.arena.series.add(this.#untagged.with("host", host).slotOf(REFUSED_HOSTS, "counter"), 1);
     const text = `The script sends to ${rest}`;

@@ -1,13 +1,19 @@
 // Holds what all VUs of a script share within one thread: the compiled code, the files and the declared metrics.
 
+import { createRequire } from "node:module";
+import { posix } from "node:path";
+import { orElse } from "../../../../common/or-else.ts";
 import { unpacked } from "../../../../common/packed-json.ts";
 import type { LogLine, RunResources } from "../../../../engine/base/resources.ts";
-import { Misses } from "../../../../engine/recording/misses.ts";
+import type { Packages } from "../../../../engine/javascript/packages.ts";
+import { Misses, watchUnset } from "../../../../engine/recording/misses.ts";
 import type { CustomMetricType } from "../../../../plan/types.ts";
 import type { Bundle } from "../contract.ts";
 import { Program } from "../program/program.ts";
 import { MAX_CACHED_ERRORS } from "./limits.ts";
 import { type VuOptions, vuOptionsOf } from "./options.ts";
+
+const require = createRequire(import.meta.url);
 
 export interface ScriptSource {
   readonly bundle: Bundle;
@@ -33,6 +39,8 @@ export class Script {
   readonly source: ScriptSource;
   readonly program: Program;
   readonly options: VuOptions;
+  /** Null unless the script imports packages that need Node, or `loadswarm/script`. */
+  readonly packages: Packages | null;
   readonly metrics = new Map<string, DeclaredMetric>();
   readonly sharedArrays = new Map<string, readonly unknown[]>();
   readonly misses = new Misses();
@@ -53,6 +61,7 @@ export class Script {
     this.source = source;
     this.program = new Program(source.bundle);
     this.options = vuOptionsOf(source.options);
+    this.packages = packagesOf(source, this.misses);
   }
 
   /**
@@ -106,6 +115,25 @@ export class Script {
     if (this.#warnings.size < MAX_CACHED_ERRORS) this.#warnings.add(text);
     this.source.resources.log({ level, text });
   }
+}
+
+function packagesOf(source: ScriptSource, misses: Misses): Packages | null {
+  const { bundle, env, resources, isInspected } = source;
+  if (bundle.packages === undefined) return null;
+  const readFile = (path: string): Uint8Array | null => {
+    const name = posix.normalize(path);
+    const file = Object.hasOwn(resources.files, path) ? path : name;
+    if (!isInspected) return Object.hasOwn(resources.files, file) ? source.readFile(file) : null;
+    // What a package finds here is sent to the agents, so it must not find the credentials in the user's home folder.
+    return /^(?:[a-z]:|[/\\]|\.\.)/i.test(name) ? null : orElse(() => source.readFile(name), null);
+  };
+  const { Packages } =
+    require("../../../../engine/javascript/packages.ts") as typeof import("../../../../engine/javascript/packages.ts");
+  return new Packages(bundle.packages, {
+    env: isInspected ? env : watchUnset({ ...env }, (name) => misses.noteVariable(name, "library")),
+    readFile,
+    log: (line) => resources.log(line),
+  });
 }
 
 function stackOf(error: unknown): string | null {

@@ -1,11 +1,14 @@
 // A VU of a script: its own instance of the code, its event loop, its session, and its tags and cookies.
 
+import type { Refusal } from "../../../../engine/base/guard.ts";
+import { Connections } from "../../../../engine/javascript/owners.ts";
 import type { Sampler } from "../../../../engine/recording/sampler.ts";
 import type { Session } from "../../../../engine/session/session.ts";
 import { CookieJar } from "../../../../protocols/http/cookies.ts";
 import type { VuHost } from "../contract.ts";
 import type { Instance } from "../program/program.ts";
 import { CANCELLED, EventLoop, type LoopOwner } from "./event-loop.ts";
+import { MAX_WAITING_HANDLERS } from "./limits.ts";
 import { METADATA, metadataOf } from "./metadata.ts";
 import type { Scope } from "./scope.ts";
 import type { Script } from "./script.ts";
@@ -39,6 +42,8 @@ export class Vu implements VuHost, LoopOwner {
   readonly id: number;
   readonly globals: Record<string, unknown>;
   readonly loop: EventLoop;
+  readonly connections: Connections | null;
+  readonly follow: VuHost["follow"];
   /** `activate` sets `scope`, `session` and `tags` after the init code. Until then, the VU cannot send or record. */
   scope: Scope | null = null;
   session: Session | null = null;
@@ -66,6 +71,8 @@ export class Vu implements VuHost, LoopOwner {
     this.script = script;
     this.id = id;
     this.globals = { __VU: id };
+    this.connections = script.packages && new Connections();
+    if (script.packages !== null) this.follow = (promise) => this.loop.follow(promise);
     this.#builtins = builtins;
     builtins.addGlobals(this);
     this.#instance = script.program.instantiate(this);
@@ -108,6 +115,8 @@ export class Vu implements VuHost, LoopOwner {
     this.scope = scope;
     this.session = session;
     this.tags = scope.tags;
+    this.script.packages?.activate(scope);
+    this.connections?.activate(scope.context.gate);
     this.#sampler = scope.context.arena.series.sampler;
     if (this.#sampler !== null) this.#sampler.customMetrics = this.script.metrics;
     if (this.#env === undefined) return;
@@ -177,6 +186,30 @@ export class Vu implements VuHost, LoopOwner {
     const text = `Uncaught (in promise) ${this.script.describe(error)}`;
     if (this.scope !== null) this.scope.recordException(text);
     else if (!this.isMuted) this.script.source.resources.log({ level: "error", text });
+  }
+
+  onUncaught(error: unknown): void {
+    if (this.connections!.isClosed || this.loop.failWith(error)) return;
+    // A client may report the loss of its connection between two iterations.
+    const text = `Uncaught ${this.script.describe(error)}`;
+    if (!this.isMuted) this.script.source.resources.log({ level: "error", text });
+  }
+
+  onRefused(origin: string, refusal: Refusal): void {
+    if (this.connections!.isClosed || this.scope === null) return;
+    const text = this.scope.recordRefusal(origin, refusal);
+    if (!this.isRunning) return;
+    this.session!.drop(origin);
+    this.halt({ kind: "refused", text });
+  }
+
+  onInitBlocked(error: Error): void {
+    this.loop.failWith(error);
+  }
+
+  onHandlerDropped(): void {
+    const text = `Calls of a handler are dropped, because ${MAX_WAITING_HANDLERS} wait for the next iteration of their VU.`;
+    this.script.logOnce("warn", text);
   }
 
   #end(outcome: Outcome): void {

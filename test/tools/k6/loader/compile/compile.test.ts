@@ -138,8 +138,7 @@ describe("a script's modules", () => {
 
   for (const [line, code, message] of [
     [`import "k6/htp";`, "PLAN_INVALID", /"k6\/htp" is not a supported module/],
-    [`import "node:fs";`, "PLAN_INVALID", /module of Node\.js/],
-    [`import "child_process";`, "PLAN_INVALID", /module of Node\.js/],
+    [`import "child_process";`, "PLAN_INVALID", /module child_process is not available/],
     [`import "no-such-package";`, "SCRIPT_FAILED", /cannot be found/],
     [`import "./missing.js";`, "SCRIPT_FAILED", /missing\.js/],
     [`import "http://example.test/a.js";`, "SCRIPT_FAILED", /without TLS/],

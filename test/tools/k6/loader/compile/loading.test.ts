@@ -28,7 +28,7 @@ it("bundles a module whose name the init code computes, and logs once", async ()
 
 it("refuses an extension only if a scenario of the run uses it", async () => {
   const files = {
-    "main.js": `import sql from "k6/x/sql"; export const api = () => {}; export const db = () => sql.open();
+    "main.js": `import sql from "k6/x/ledger"; export const api = () => {}; export const db = () => sql.open();
       export const handleSummary = () => new Function("return {}")();
       export const options = { scenarios: { s: { executor: "shared-iterations", exec: __ENV.EXEC } } };`,
   };

@@ -88,19 +88,19 @@ describe("a module that agents lack", () => {
   const files = {
     "main.js": `import { browser } from "k6/browser"; import { count, plain } from "./lib.js";
       export default () => log(plain()); export const db = () => count(); export const ui = () => browser.newPage();`,
-    "lib.js": `\nimport sql from "k6/x/sql"; const db = sql.open("x");
+    "lib.js": `\nimport sql from "k6/x/ledger"; const db = sql.open("x");
       export const count = () => db.query(); export const plain = () => 1;`,
   };
 
   it("is refused only for the exports that use it", async () => {
     const { bundle, checkExtensions } = await compileScript(write(files));
     checkExtensions(["default", "ui"]);
-    assert.throws(() => checkExtensions(["db"]), { message: /^lib\.js:2:\d+: "k6\/x\/sql" is an extension/ });
+    assert.throws(() => checkExtensions(["db"]), { message: /^lib\.js:2:\d+: "k6\/x\/ledger" is an extension/ });
     assert.deepEqual((await run(new Program(bundle))).effects, ["log 1"]);
   });
 
   it("is refused if the init code calls it for its effect", async () => {
-    const script = `import sql from "k6/x/sql"; sql.prepare(); export default () => {};`;
+    const script = `import sql from "k6/x/ledger"; sql.prepare(); export default () => {};`;
     const { checkExtensions } = await compileScript(write({ "main.js": script }));
     assert.throws(() => checkExtensions(["default"]), /is an extension/);
   });

@@ -1,0 +1,220 @@
+// Provides Node's modules and globals to packages. Most are the real ones. The others would reach the agent's machine,
+// which is not the user's, or would get past the lease.
+
+import { Console } from "node:console";
+import type { ClientHttp2Session, ClientHttp2Stream } from "node:http2";
+import { isBuiltin } from "node:module";
+import { Writable } from "node:stream";
+import { fileURLToPath } from "node:url";
+import { callbackify, promisify } from "node:util";
+import type { LogLine } from "../base/resources.ts";
+import { REFUSED_MODULES } from "./package-bundle.ts";
+import { currentOwner, hold } from "./sockets.ts";
+
+type Exports = Record<string, unknown>;
+
+/** What packages see of the test. */
+export interface Surroundings {
+  readonly env: Record<string, string | undefined>;
+  /** Returns a file that was sent with the run, or null. */
+  readFile(path: string): Uint8Array | null;
+  log(line: LogLine): void;
+}
+
+export class NodeModules {
+  /** The globals that packages get instead of the real ones. */
+  readonly globals: Exports;
+  readonly #substitutes: Readonly<Record<string, () => unknown>>;
+  readonly #made = new Map<string, unknown>();
+
+  /** `caller` returns words for the package whose code is running. */
+  constructor(surroundings: Surroundings, caller: () => string) {
+    const streamOf = (level: LogLine["level"]): Writable =>
+      new Writable({
+        write(chunk: Buffer, _, done) {
+          surroundings.log({ level, text: chunk.toString().replace(/\n$/, "") });
+          done();
+        },
+      });
+    const [stdout, stderr] = [streamOf("info"), streamOf("error")];
+    const ownProcess = processOf({ env: surroundings.env, stdout, stderr, getBuiltinModule: this.require }, caller);
+    const ownConsole = Object.assign(new Console({ stdout, stderr }), { Console });
+    const refusing = (module: string, name: string) =>
+      function (): never {
+        throw new Error(
+          `A test cannot start a process or a thread, but ${caller()} calls ${name} of ${module}. Do that work ` +
+            "before the test and pass its result with -e, or use a package that needs no other program.",
+        );
+      };
+    const refused = REFUSED_MODULES.map((module) => {
+      const get = (_: unknown, name: string | symbol): unknown =>
+        typeof name === "string" && name !== "__esModule" && name !== "then" ? refusing(module, name) : undefined;
+      // A bundler's helpers copy the exports that they can list.
+      const names = "exec execFile execFileSync execSync fork spawn spawnSync".split(" ");
+      return [module, () => new Proxy(Object.fromEntries(names.map((name) => [name, null])), { get })];
+    });
+    this.globals = { ...TIMERS, process: ownProcess, console: ownConsole };
+    this.#substitutes = {
+      ...Object.fromEntries(refused),
+      console: () => ownConsole,
+      process: () => ownProcess,
+      fs: () => fsOf(surroundings),
+      "fs/promises": () => (this.require("fs") as Exports)["promises"],
+      http2: http2Of,
+      module: () => ({ ...real("module"), createRequire: () => this.require }),
+      timers: () => ({ ...real("timers"), ...TIMERS, promises: this.require("timers/promises") }),
+      "timers/promises": () => ({ ...real("timers/promises"), setTimeout: pause }),
+      worker_threads: () => ({
+        ...real("worker_threads"),
+        isMainThread: true,
+        parentPort: null,
+        workerData: null,
+        Worker: refusing("worker_threads", "Worker"),
+      }),
+    };
+  }
+
+  /** This is the `require` of packages. Their own files and their dependencies are bundled, and do not get here. */
+  readonly require = (specifier: string): unknown => {
+    if (!isBuiltin(specifier)) {
+      const message = `Cannot find module '${specifier}'. Install it, and require it by a name that is written in the code.`;
+      throw Object.assign(new Error(message), { code: "MODULE_NOT_FOUND" });
+    }
+    const name = specifier.replace(/^node:/, "");
+    return this.#made.getOrInsertComputed(name, () => this.#substitutes[name]?.() ?? real(name));
+  };
+}
+
+function real(name: string): Exports {
+  return process.getBuiltinModule(`node:${name}`) as Exports;
+}
+
+function processOf(own: Exports, caller: () => string): object {
+  const ignored = "on once addListener prependListener off removeListener removeAllListeners".split(" ");
+  const values: Exports = {
+    ...own,
+    // Listeners are ignored, because a thread ends without emitting any process event.
+    ...Object.fromEntries(ignored.map((name) => [name, () => standIn])),
+    argv: ["node"],
+    execArgv: [],
+    cwd: () => "/",
+    emitWarning() {},
+    exit(code = 0): never {
+      throw new Error(`A test cannot end its process, but ${caller()} calls process.exit(${code}).`);
+    },
+  };
+  // Libraries tell Node from a browser by the tag.
+  const standIn: object = { ...pick(process, PROCESS_NAMES), ...values, [Symbol.toStringTag]: "process" };
+  return standIn;
+}
+
+const PROCESS_NAMES = `arch config cpuUsage execPath features hrtime memoryUsage nextTick pid platform release title
+  uptime version versions`.split(/\s+/);
+
+function pick(source: object, names: readonly string[]): Exports {
+  return Object.fromEntries(names.map((name) => [name, Reflect.get(source, name)]));
+}
+
+/** Clients look for optional files, such as `~/.pgpass`. They must find them missing, where the sandbox would throw. */
+function fsOf({ readFile }: Surroundings): Exports {
+  const pathOf = (given: unknown): string => (given instanceof URL ? fileURLToPath(given) : String(given));
+  const bytesOf = (given: unknown): Buffer => {
+    const path = pathOf(given);
+    const bytes = readFile(path);
+    // All threads share the bytes, so the caller gets a copy.
+    if (bytes !== null) return Buffer.from(bytes);
+    const message = `ENOENT: no such file, open '${path}'; if it exists, send it with --include`;
+    throw Object.assign(new Error(message), { code: "ENOENT", path });
+  };
+  const stat = (given: unknown): object => ({
+    size: bytesOf(given).length,
+    isFile: () => true,
+    isDirectory: () => false,
+  });
+  const functions: Record<string, (given: unknown, options?: unknown) => unknown> = {
+    readFile(given, options) {
+      const encoding = typeof options === "string" ? options : Object(options).encoding;
+      return encoding ? bytesOf(given).toString(encoding) : bytesOf(given);
+    },
+    stat,
+    lstat: stat,
+    access: (given) => void bytesOf(given),
+  };
+  const promises = { ...real("fs/promises") };
+  const fs: Exports = { ...real("fs"), promises, existsSync: (given: unknown) => readFile(pathOf(given)) !== null };
+  for (const [name, sync] of Object.entries(functions)) {
+    const later = async (given: unknown, options?: unknown): Promise<unknown> => sync(given, options);
+    fs[`${name}Sync`] = sync;
+    fs[name] = callbackify(later);
+    promises[name] = later;
+  }
+  return fs;
+}
+
+/** An HTTP/2 session writes to its socket's descriptor directly, so its streams are held instead. */
+function http2Of(): Exports {
+  const http2 = real("http2");
+  const connect = (...args: unknown[]): ClientHttp2Session => {
+    const session = (http2["connect"] as (...args: unknown[]) => ClientHttp2Session)(...args);
+    const { request } = session;
+    const opener = currentOwner().connections!;
+    session.request = (...rest) => {
+      // The headers of a request cannot be held, unless the session is still waiting for its socket.
+      if (!session.connecting && !opener.isClosed && !opener.maySend)
+        session.destroy(new Error("The agent closed this connection, because it may send no load now."));
+      return withHeldWrites(request.apply(session, rest));
+    };
+    return session;
+  };
+  return { ...http2, connect };
+}
+
+function withHeldWrites(stream: ClientHttp2Stream): ClientHttp2Stream {
+  const connections = currentOwner().connections!;
+  for (const name of ["_write", "_writev"]) {
+    const write = Reflect.get(stream, name) as (...args: unknown[]) => void;
+    Reflect.set(stream, name, (...args: unknown[]) =>
+      connections.maySend ? write.apply(stream, args) : hold(stream, connections, () => write.apply(stream, args)),
+    );
+  }
+  return stream;
+}
+
+/** The timers that were cleared, because one that waits for the gate has already fired as far as Node knows. */
+const cleared = new WeakSet<object>();
+
+/** A timer waits while the run may not send, fires once afterwards, and ends when its VU leaves. */
+function starter(native: (callback: () => void, delayMs?: number) => NodeJS.Timeout) {
+  return (callback: (...args: unknown[]) => void, delayMs?: number, ...args: unknown[]): NodeJS.Timeout => {
+    const connections = currentOwner().connections!;
+    let isWaiting = false;
+    const fire = (): void => {
+      isWaiting = false;
+      if (!cleared.has(timer)) callback.apply(timer, args);
+    };
+    const timer: NodeJS.Timeout = native(() => {
+      if (connections.isClosed) return clearTimeout(timer);
+      if (isWaiting) return;
+      isWaiting = true;
+      connections.unlessPaused(fire);
+    }, delayMs);
+    return timer;
+  };
+}
+
+function clear(timer?: NodeJS.Timeout | number | null): void {
+  if (typeof timer === "object" && timer !== null) cleared.add(timer);
+  clearTimeout(timer ?? undefined);
+}
+
+async function pause(...args: unknown[]): Promise<unknown> {
+  const value = await (real("timers/promises")["setTimeout"] as (...args: unknown[]) => Promise<unknown>)(...args);
+  return new Promise((resolve) => currentOwner().connections!.unlessPaused(() => resolve(value)));
+}
+
+export const TIMERS = {
+  setTimeout: Object.assign(starter(setTimeout), { [promisify.custom]: pause }),
+  setInterval: starter(setInterval),
+  clearTimeout: clear,
+  clearInterval: clear,
+};

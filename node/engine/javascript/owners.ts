@@ -1,0 +1,89 @@
+// Says on whose behalf the code of a package runs, and holds back what that code sends while the run may send nothing.
+
+import { AsyncLocalStorage } from "node:async_hooks";
+import type { Gate } from "../base/gate.ts";
+import type { Refusal } from "../base/guard.ts";
+
+/** A VU for which code runs. `owners` follows it through timers, promises and the events of sockets. */
+export interface Owner {
+  /** Null if the test uses no package. */
+  readonly connections: Connections | null;
+  /** Called when code throws and nothing catches the error. */
+  onUncaught(error: unknown): void;
+  /** Called when the allow-list has refused a socket. The code gets an error too, but may catch that. */
+  onRefused(origin: string, refusal: Refusal): void;
+  /** Called some time after init code has asked for a connection. If that code is still running, it must fail. */
+  onInitBlocked?(error: Error): void;
+}
+
+export const owners = new AsyncLocalStorage<Owner>();
+
+/** A socket, and the VUs that have opened it or written to it. There are several if a package has a pool of its own. */
+export interface Link {
+  readonly users: Set<Connections>;
+  close(): void;
+}
+
+/** The sockets and timers that packages hold for one VU, or for all VUs of a thread. */
+export class Connections {
+  isClosed = false;
+  /** Null while the init code runs, which has no network. */
+  #gate: Gate | null = null;
+  #afterInit: (() => void)[] = [];
+  readonly #links = new Set<Link>();
+
+  get size(): number {
+    return this.#links.size;
+  }
+
+  get isInit(): boolean {
+    return this.#gate === null && !this.isClosed;
+  }
+
+  get maySend(): boolean {
+    return !this.isClosed && this.#gate !== null && this.#gate.isOpen();
+  }
+
+  /** Ends the init code, and opens the connections that it has asked for. */
+  activate(gate: Gate): void {
+    this.#gate = gate;
+    for (const retry of this.#afterInit.splice(0)) retry();
+  }
+
+  add(link: Link): void {
+    if (this.isClosed) return;
+    this.#links.add(link);
+    link.users.add(this);
+  }
+
+  delete(link: Link): void {
+    this.#links.delete(link);
+    link.users.delete(this);
+  }
+
+  /** Calls `send` now or when the gate opens, and never once the VU has left. */
+  whenAllowed(send: () => void): void {
+    if (this.maySend) return send();
+    if (this.isClosed) return;
+    // The gate's caller must not run the package's code, which may throw.
+    const retry = AsyncLocalStorage.bind(() => process.nextTick(() => this.whenAllowed(send)));
+    if (this.#gate === null) this.#afterInit.push(retry);
+    else this.#gate.wait({ resume: retry });
+  }
+
+  /** Like `whenAllowed`, but init code need not wait. Timers go through this, so that no writes pile up in a pause. */
+  unlessPaused(callback: () => void): void {
+    if (this.isInit) callback();
+    else this.whenAllowed(callback);
+  }
+
+  /** Closes the sockets that no other VU uses. The VU's timers no longer fire, and it cannot connect again. */
+  close(): void {
+    this.isClosed = true;
+    this.#afterInit = [];
+    for (const link of this.#links) {
+      this.delete(link);
+      if (link.users.size === 0) link.close();
+    }
+  }
+}

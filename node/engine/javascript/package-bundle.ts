@@ -1,0 +1,42 @@
+// The contract between the bundler of packages (loader/packages) and the threads that run them.
+
+/** The packages of a test that need Node. They are not compiled like a script, and each thread loads them once. */
+export interface PackageBundle {
+  /** A CommonJS module. It exports a function for each package, by its key, which loads it. */
+  readonly code: string;
+  /** Maps the key of each package and each of Node's modules to the name under which the test imports it. */
+  readonly names: Readonly<Record<string, string>>;
+}
+
+/** The module with `blockOn`, `handler` and `measure`. */
+export const SCRIPT_MODULE = "loadswarm/script";
+
+/** The bundle calls this function, with the name of a package, in place of loading that package's native addon. */
+export const REFUSE_ADDON = "__refuseAddon";
+
+/** These modules start processes or threads, which a sandbox may not. */
+export const REFUSED_MODULES: readonly string[] = [
+  "child_process",
+  "cluster",
+  "inspector",
+  "inspector/promises",
+  "wasi",
+];
+
+/** `who` is a phrase such as "the package bcrypt". */
+export function addonText(who: string): string {
+  return (
+    `Agents cannot load a native addon, but ${who} needs one. Use a package that is written in JavaScript or ` +
+    "WebAssembly, such as bcryptjs instead of bcrypt."
+  );
+}
+
+/** Returns true for the key of a package, such as `npm:node_modules/pg/lib/index.js`, or of one of Node's modules. */
+export function isPackageKey(specifier: string): boolean {
+  return specifier.startsWith("npm:");
+}
+
+/** Returns the name of the package that a file belongs to, or null. */
+export function packageOf(path: string): string | null {
+  return /.*node_modules[\\/]((?:@[^\\/]+[\\/])?[^\\/]+)/.exec(path)?.[1]?.replace("\\", "/") ?? null;
+}

@@ -1,0 +1,103 @@
+// Records a call that a test times with `measure`. It counts as a request of the protocol "call".
+
+import { CALL_PROTOCOL, REQUESTS, type Tag } from "../../metrics/series/series.ts";
+import { monotonicMs } from "../base/clock.ts";
+import { classify } from "../base/outcome.ts";
+import type { SessionContext } from "./context.ts";
+import { NO_EVALUATION } from "./evaluation.ts";
+import { StepFailures } from "./failures.ts";
+import { reservedTags, seriesKey } from "./keys.ts";
+
+/** All measured calls that have the same tags. */
+export class CallSeries {
+  readonly context: SessionContext;
+  readonly name: string;
+  readonly failures: StepFailures;
+  readonly #tags: readonly Tag[];
+  readonly #slots: number[] = [];
+
+  /** `tags` must include `name`. */
+  constructor(context: SessionContext, tags: readonly Tag[]) {
+    const { value: name, isReserved } = tags.find((tag) => tag.name === "name")!;
+    const scenario = tags.find((tag) => tag.name === "scenario")?.value ?? "";
+    this.context = context;
+    this.name = name;
+    this.failures = new StepFailures(context.arena.series, scenario, name, NO_EVALUATION, isReserved);
+    this.#tags = tags.filter((tag) => !/^(?:protocol|status|expected_response)$/.test(tag.name));
+  }
+
+  slotOf(isFailed: boolean): number {
+    return (this.#slots[Number(isFailed)] ??= this.context.arena.series.intern(
+      seriesKey(REQUESTS, [
+        ...this.#tags,
+        ...reservedTags({ protocol: CALL_PROTOCOL, expected_response: String(!isFailed) }),
+      ]),
+      "requests",
+    ));
+  }
+}
+
+export class MeasuredCall {
+  readonly #series: CallSeries;
+  readonly #open: Set<MeasuredCall>;
+  readonly #intendedMs: number;
+  #startMs = monotonicMs();
+
+  /** The call is in `open` until it ends. `intendedMs` is NaN if it had no scheduled time. */
+  constructor(series: CallSeries, intendedMs: number, open: Set<MeasuredCall>) {
+    this.#series = series;
+    this.#intendedMs = intendedMs;
+    this.#open = open.add(this);
+    // Like a request, a call is not timed while it waits for the lease.
+    const { gate } = series.context;
+    if (!gate.isOpen(this.#startMs)) gate.wait({ resume: () => (this.#startMs = monotonicMs()) });
+  }
+
+  succeed(): void {
+    if (this.#open.delete(this)) this.#record(false, true);
+  }
+
+  fail(error: unknown): void {
+    if (!this.#open.has(this)) return;
+    const kind = classify(error);
+    this.#series.failures.unsent(kind, reasonOf(error));
+    // The agent's own limit is no failure of the target.
+    if (kind === "generator") return this.abort();
+    this.#open.delete(this);
+    // As with requests, an error of the connection says nothing about response times.
+    this.#record(true, kind === "other" || kind === "timeout");
+  }
+
+  /** Counts the call as unanswered, unless it has ended. */
+  abort(): void {
+    if (this.#open.delete(this)) this.#series.context.arena.series.unanswered(this.#series.slotOf(false), 0, 0);
+  }
+
+  #record(isFailed: boolean, isTimed: boolean): void {
+    const { arena, intervalOf, observer } = this.#series.context;
+    const [startMs, endMs] = [this.#startMs, monotonicMs()];
+    const slot = this.#series.slotOf(isFailed);
+    arena.series.request(slot, 0, 0);
+    arena.series.sampleCall(slot, isTimed ? endMs - startMs : null, isFailed);
+    arena.requestEnded(intervalOf(endMs), isFailed);
+    const dueMs = Number.isNaN(this.#intendedMs) ? startMs : this.#intendedMs;
+    if (isTimed) arena.series.timings(slot, endMs - startMs, endMs - dueMs, -1);
+    observer?.onCall?.(this.#series.name, endMs - startMs, isFailed);
+  }
+}
+
+/** Node reports a failed connection to a name with several addresses as an AggregateError without a message. */
+function reasonOf(error: unknown): string {
+  if (error instanceof AggregateError && error.message === "") return reasonOf(error.errors[0]);
+  try {
+    return String(Object(error).message || error);
+  } catch {
+    return "the call threw a value that cannot be shown";
+  }
+}
+
+/** @throws TypeError if the arguments of `measure` are not a name and a function */
+export function checkMeasure(name: unknown, fn: unknown): asserts fn is () => unknown {
+  if (typeof name !== "string" || name === "" || typeof fn !== "function")
+    throw new TypeError('measure() needs a name and a function, as in measure("query", () => client.query(text)).');
+}

@@ -1,0 +1,177 @@
+// Decides which imports of a k6 script or an Artillery processor need Node, and bundles those packages for the agents.
+
+import { readFileSync, statSync } from "node:fs";
+import { isBuiltin } from "node:module";
+import { extname, isAbsolute, relative, resolve, sep } from "node:path";
+import type { BuildOptions, Plugin } from "esbuild";
+import { CodeSize } from "../../common/code-limits.ts";
+import { build } from "../../common/esbuild.ts";
+import {
+  type PackageBundle,
+  packageOf,
+  REFUSE_ADDON,
+  REFUSED_MODULES,
+} from "../../engine/javascript/package-bundle.ts";
+import { AS_NODE, opensSockets, SKIP_MISSING, type Survey, survey } from "./survey.ts";
+
+/** Packages load their native addons through these. */
+const ADDON_LOADERS = /\.node$|^(?:bindings|node-gyp-build(?:-optional-packages)?|(?:@mapbox\/)?node-pre-gyp)$/;
+
+/** How a tool bundles the packages that do not need Node. */
+export interface Rules {
+  /** Those packages are resolved with these options, which may choose their builds for browsers. */
+  readonly options: BuildOptions;
+  /** These packages work without Node, whatever they import. */
+  readonly skipped?: readonly string[];
+  /** The browser builds of these clients need only `fetch`, which the tool provides. */
+  readonly fetchClients?: readonly string[];
+  /** Returns true if a package that opens no socket works when it is bundled in that way. */
+  works(bundled: Survey, forNode: Survey): boolean;
+  /** Returns true for a folder of loadswarm itself, whose files import its dependencies. */
+  isOwnFolder?(folder: string): boolean;
+  /** Returns why the test may not read a file, or null. */
+  refusalOf?(path: string): string | null;
+}
+
+export interface BundledPackages {
+  readonly bundle: PackageBundle;
+  /** The absolute paths of the files in the bundle. */
+  readonly files: readonly string[];
+}
+
+/** Returns true if the specifier names a package or one of Node's modules, and not a file or a URL. */
+export function isBare(specifier: string): boolean {
+  return isBuiltin(specifier) || (!/^[.#]|:/.test(specifier) && !isAbsolute(specifier));
+}
+
+/** Returns the error for a test that itself imports a module which no sandbox has, or null. */
+export function refusalOfModule(specifier: string): { text: string; hint: string } | null {
+  const name = specifier.replace(/^node:/, "");
+  if (!REFUSED_MODULES.includes(name)) return null;
+  return {
+    text: `Node's module ${name} is not available, because a test runs in a sandbox that cannot start programs`,
+    hint: "Do that work before the test, and pass its result in a variable or a file.",
+  };
+}
+
+export class NodeSide {
+  readonly #folder: string;
+  readonly #rules: Rules;
+  readonly #keys = new Map<string, Promise<string | null>>();
+  /** Maps each key to the name in the import, and to what the bundle requires for it. */
+  readonly #entries = new Map<string, { readonly name: string; readonly path: string }>();
+  /** The files of packages that stay with the script. What they import was surveyed with them. */
+  readonly #staying = new Set<string>();
+  /** The files of the packages that loadswarm's own code imports, and those of the packages that the test imports. */
+  readonly #files = { shipped: new Set<string>(), installed: new Set<string>() };
+
+  /** Keys are relative to `folder`, so that they are the same on every machine. */
+  constructor(folder: string, rules: Rules) {
+    this.#folder = folder;
+    this.#rules = rules;
+  }
+
+  get isEmpty(): boolean {
+    return this.#entries.size === 0;
+  }
+
+  /** Returns true for a file that came with loadswarm, and so is no file of the user's project. */
+  isShipped(file: string): boolean {
+    return this.#files.shipped.has(file) && !this.#files.installed.has(file);
+  }
+
+  /** Returns true for a file of a package that is bundled with the test. */
+  stays(file: string): boolean {
+    return this.#staying.has(file);
+  }
+
+  /** Returns the key of one of Node's modules. */
+  addModule(specifier: string): string {
+    const name = `node:${specifier.replace(/^node:/, "")}`;
+    this.#entries.set(`npm:${name}`, { name, path: name });
+    return `npm:${name}`;
+  }
+
+  /** Returns the key of a package that needs Node. Returns null if it stays with the script, or is not installed. */
+  async addPackage(specifier: string, importer: string, resolveDir: string): Promise<string | null> {
+    if (this.stays(importer)) return null;
+    return this.#keys.getOrInsertComputed(`${resolveDir}\0${specifier}`, () => this.#decide(specifier, resolveDir));
+  }
+
+  async #decide(specifier: string, resolveDir: string): Promise<string | null> {
+    const { options, skipped = [], fetchClients, works } = this.#rules;
+    const surveyWith = (given: BuildOptions, others: readonly string[] = []): Promise<Survey | null> =>
+      survey(specifier, resolveDir, given, [...skipped, ...others]);
+    if (skipped.includes(specifier.split("/")[0]!)) return null;
+    const forNode = await surveyWith(AS_NODE);
+    if (forNode === null || forNode.isOfScript) return null;
+    const files = this.#files[this.#rules.isOwnFolder?.(resolveDir) ? "shipped" : "installed"];
+    const bundled = (await surveyWith(options)) ?? forNode;
+    for (const file of [...forNode.files, ...bundled.files]) files.add(file);
+    // A client's build for browsers would look for a WebSocket or an XMLHttpRequest, and may then wait for ever.
+    const lacksBrowser =
+      opensSockets(forNode) &&
+      bundled.needsBrowser &&
+      (fetchClients === undefined || opensSockets((await surveyWith(AS_NODE, fetchClients)) ?? forNode));
+    if (!opensSockets(bundled) && !lacksBrowser && works(bundled, forNode)) {
+      for (const file of [...forNode.files, ...bundled.files]) this.#staying.add(file);
+      return null;
+    }
+    const key = `npm:${relative(this.#folder, forNode.entry).replaceAll(sep, "/")}`;
+    this.#entries.set(key, { name: specifier, path: forNode.entry });
+    return key;
+  }
+
+  /** Rejects with esbuild's failure. */
+  async bundle(): Promise<BundledPackages> {
+    const entries = [...this.#entries].sort(([a], [b]) => (a < b ? -1 : 1));
+    const loaders = entries.map(([key, { path }]) => `${JSON.stringify(key)}: () => require(${JSON.stringify(path)})`);
+    const attempt = (plugins: Plugin[]) =>
+      build({
+        ...AS_NODE,
+        stdin: { contents: `module.exports = {${loaders.join()}};`, resolveDir: this.#folder },
+        absWorkingDir: this.#folder,
+        bundle: true,
+        write: false,
+        metafile: true,
+        format: "cjs",
+        supported: { "dynamic-import": false, hashbang: false },
+        define: { "import.meta.url": '"file:///packages.js"' },
+        // Clients name their errors and commands after their classes, which bundling would rename.
+        keepNames: true,
+        logLevel: "silent",
+        legalComments: "none",
+        tsconfigRaw: {},
+        plugins: [this.#filesPlugin(), ...plugins],
+      });
+    const { outputFiles, metafile } = await attempt([]).catch(() => attempt([SKIP_MISSING]));
+    const inputs = Object.keys(metafile.inputs).filter((input) => !/^(?:<|addon:)/.test(input));
+    return {
+      bundle: { code: outputFiles[0]!.text, names: Object.fromEntries(entries.map(([key, { name }]) => [key, name])) },
+      files: inputs.map((input) => resolve(this.#folder, input)),
+    };
+  }
+
+  #filesPlugin(): Plugin {
+    const size = new CodeSize();
+    const setup: Plugin["setup"] = (plugin) => {
+      // An addon fails when it is loaded, because many packages try one and then fall back to JavaScript.
+      plugin.onResolve({ filter: ADDON_LOADERS }, ({ path, importer }) => ({
+        namespace: "addon",
+        path: packageOf(importer) ?? packageOf(path) ?? path,
+      }));
+      plugin.onLoad({ filter: /^/, namespace: "addon" }, ({ path }) => ({
+        contents: `${REFUSE_ADDON}(${JSON.stringify(path)});`,
+      }));
+      // The files are read here, because the limits of this process do not apply to esbuild's.
+      plugin.onLoad({ filter: /^/, namespace: "file" }, ({ path }) => {
+        const refusal = this.#rules.refusalOf?.(path) ?? null;
+        if (refusal !== null) return { errors: [{ text: refusal }] };
+        if (extname(path) === ".node") return { contents: `${REFUSE_ADDON}(${JSON.stringify(packageOf(path))});` };
+        size.add(relative(".", path), statSync(path).size);
+        return { contents: readFileSync(path), loader: "default" };
+      });
+    };
+    return { name: "packages", setup };
+  }
+}

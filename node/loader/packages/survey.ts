@@ -1,0 +1,114 @@
+// Finds out what an installed package needs, by bundling it without running it.
+
+import { isBuiltin } from "node:module";
+import { resolve } from "node:path";
+import type { BuildOptions, Plugin } from "esbuild";
+import { build } from "../../common/esbuild.ts";
+import { SCRIPT_MODULE } from "../../engine/javascript/package-bundle.ts";
+
+/** How Node resolves imports. Unlike a bundler, it ignores the field and the condition `module`. */
+export const AS_NODE = {
+  platform: "node",
+  mainFields: ["main", "module"],
+  conditions: [],
+} satisfies BuildOptions;
+
+export interface Survey {
+  /** The file that the import stands for. */
+  readonly entry: string;
+  /** The absolute paths of all files that it loads. */
+  readonly files: readonly string[];
+  /** The modules of Node that those files load, without `node:`. */
+  readonly modules: ReadonlySet<string>;
+  /** True if one of these modules is named in an import statement, which cannot be skipped as a `require` can. */
+  readonly importsModule: boolean;
+  /** True if the package imports a module of k6 or `loadswarm/script`, and so is a part of the script. */
+  readonly isOfScript: boolean;
+  /** True if its code names a browser's interface to the network, or if its `browser` field has emptied a socket module. */
+  readonly needsBrowser: boolean;
+}
+
+const NETWORK_MODULES: readonly string[] = ["dgram", "http", "http2", "https", "net", "tls"];
+const BROWSER_NETWORK = /\b(?:WebSocket|XMLHttpRequest|EventSource|fetch)\b/;
+
+export function opensSockets({ modules }: Survey): boolean {
+  return NETWORK_MODULES.some((name) => modules.has(name));
+}
+
+/**
+ * Returns null if the package cannot be bundled with these options. The packages in `skipped` are not looked at. Only
+ * facts about the files leave this function, so it need not check whether the test may read them.
+ */
+export async function survey(
+  specifier: string,
+  folder: string,
+  options: BuildOptions,
+  skipped: readonly string[] = [],
+): Promise<Survey | null> {
+  const attempt = (contents: string, plugins: Plugin[]) =>
+    build({
+      ...options,
+      stdin: { contents, resolveDir: folder },
+      absWorkingDir: folder,
+      bundle: true,
+      write: false,
+      metafile: true,
+      format: "esm",
+      logLevel: "silent",
+      legalComments: "none",
+      minifyWhitespace: true,
+      tsconfigRaw: {},
+      loader: { ".node": "empty" },
+      external: ["k6", "k6/*", SCRIPT_MODULE, "https://*", ...skipped],
+      plugins: [...plugins, KEEP_MODULES],
+    });
+  const name = JSON.stringify(specifier);
+  // A package with only ES modules may offer nothing to `require`.
+  const result = await attempt(`require(${name})`, [])
+    .catch(() => attempt(`require(${name})`, [SKIP_MISSING]))
+    .catch(() => attempt(`export * as all from ${name}`, [SKIP_MISSING]))
+    .catch(() => null);
+  if (result === null) return null;
+  const { "<stdin>": start, ...inputs } = result.metafile!.inputs;
+  const external = Object.values(inputs).flatMap(({ imports }) => imports.filter((each) => each.external));
+  const builtIn = external.filter(({ path }) => isBuiltin(path));
+  const paths = Object.keys(inputs);
+  return {
+    entry: resolve(folder, start!.imports[0]!.path),
+    files: paths.map((path) => resolve(folder, path)),
+    modules: new Set(builtIn.map(({ path }) => path.replace(/^node:/, ""))),
+    importsModule: builtIn.some(({ kind }) => kind === "import-statement"),
+    isOfScript: external.some(({ path }) => /^k6(\/|$)/.test(path) || path === SCRIPT_MODULE),
+    needsBrowser:
+      NETWORK_MODULES.some((each) => paths.includes(`(disabled):${each}`)) ||
+      BROWSER_NETWORK.test(result.outputFiles![0]!.text),
+  };
+}
+
+/** Leaves Node's modules as imports, also in a build for another platform, unless a package stands in for them. */
+const KEEP_MODULES: Plugin = {
+  name: "keep modules",
+  setup(plugin) {
+    if (plugin.initialOptions.platform === "node") return;
+    plugin.onResolve({ filter: /^[a-z_:/\d]+$/ }, async ({ path, kind, resolveDir, pluginData }) => {
+      if (!isBuiltin(path) || pluginData !== undefined) return undefined;
+      const { errors } = await plugin.resolve(path, { kind, resolveDir, pluginData: {} });
+      return errors.length > 0 ? { external: true } : undefined;
+    });
+  },
+};
+
+/**
+ * Lets the import of a dependency that is not installed fail when it runs, as in Node. Clients require optional drivers
+ * in that way. This is slow, so it is used only after a build without it has failed.
+ */
+export const SKIP_MISSING: Plugin = {
+  name: "skip missing",
+  setup(plugin) {
+    plugin.onResolve({ filter: /^/ }, async ({ path, kind, resolveDir, importer, pluginData }) => {
+      if (pluginData !== undefined || importer.endsWith("<stdin>") || kind === "import-statement") return undefined;
+      const { errors } = await plugin.resolve(path, { kind, resolveDir, pluginData: {} });
+      return errors.length > 0 ? { external: true } : undefined;
+    });
+  },
+};
