@@ -81,19 +81,15 @@ export async function loadWithProcessor(
   const mediaTypes = addListedFiles(config["includeFiles"], flags, survey, files, configAt.below("includeFiles"));
   const tls = tlsWithFiles(config, script.file, files, configAt);
   throwRefusals(script, at.notes);
-  const input = { system, usesFakeData: "fake-data" in mapOf(config["plugins"]) };
-  const { compiled, init } = await inspect(entry, folder, input, files, context);
+  const usesFakeData = "fake-data" in mapOf(config["plugins"]);
+  const { compiled, init } = await inspect(entry, folder, { system, usesFakeData }, files, context);
   survey.checkFunctions(init.functions, entry && basename(entry));
   const code = [...compiled.sources.values()].join("\n");
   checkTemplateCalls(flows, init.fakes, code, at.below("scenarios"));
   if (entry === null) survey.checkVariables([script.values, variables]);
   noteUnavailable(compiled, code, configAt.below("processor"));
-  const sent = picked(system, [
-    ...(entry !== null && isOnlyHere(flags) ? allOf(system) : []),
-    ...init.read,
-    ...includedVariables(flags, env),
-    ...variablesIn(JSON.stringify(flows) + code),
-  ]);
+  const named = [...init.read, ...includedVariables(flags, env), ...variablesIn(JSON.stringify(flows) + code)];
+  const sent = picked(system, [...(entry !== null && isOnlyHere(flags) ? allOf(system) : []), ...named]);
   if (context.origin === "agent") checkShared(JSON.stringify(written), sent, configAt);
   const custom = new CustomMetrics(code);
   const thresholds = flags.command === undefined ? thresholdsFor(written, env, load.users, custom, configAt) : {};
