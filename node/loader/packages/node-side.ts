@@ -136,7 +136,9 @@ export class NodeSide {
         metafile: true,
         format: "cjs",
         supported: { "dynamic-import": false, hashbang: false },
-        define: { "import.meta.url": '"file:///packages.js"' },
+        define: {
+          "import.meta": JSON.stringify({ url: "file:///packages.js", dirname: "/", filename: "/packages.js" }),
+        },
         // Clients name their errors and commands after their classes, which bundling would rename.
         keepNames: true,
         logLevel: "silent",
