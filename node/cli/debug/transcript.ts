@@ -171,6 +171,13 @@ export class Transcript implements Observer {
     this.#pending.push(() => [`  ✓ capture ${variable} = ${shortened(value, mask, this.#style)}`]);
   }
 
+  onCall(name: string, durationMs: number, error: string | null): void {
+    count(this.#tallies.request, error === null);
+    this.#begin({ name, protocol: "http" });
+    const outcome = error === null ? "✓ the call took" : `✗ ${this.#style.masking.text(error)}, after`;
+    this.#print([`  ${outcome} ${formatDuration(Math.round(durationMs))}`]);
+  }
+
   onThink(durationMs: number): void {
     this.#begin({ name: `think ${formatDuration(Math.round(durationMs))} (skipped)`, protocol: "http" });
   }

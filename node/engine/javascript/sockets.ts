@@ -104,7 +104,8 @@ function connectFor(owner: Owner, socket: Socket, connect: () => void): void {
     const refusal = threadBudget.refusalOfConnection();
     connect();
     // Node opens no descriptor before the next tick.
-    if (refusal !== null) return void socket.destroy(refusal);
+    if (refusal !== null)
+      return void socket.destroy(Object.assign(new Error(refusal.message), { code: refusal.errorCode }));
     budgeted(socket);
     site!.onConnect();
   });

@@ -4,6 +4,7 @@ import { once } from "node:events";
 import { flushCompileCache } from "node:module";
 import { parentPort, receiveMessageOnPort, workerData } from "node:worker_threads";
 import { resolveOwnModulesDirectly } from "../../common/own-modules.ts";
+import { maskConnectionStrings } from "../../plan/syntax/secrets.ts";
 import { dropRights } from "../threads/rights.ts";
 import type { JobHost } from "./job.ts";
 import type { FromJob } from "./messages.ts";
@@ -35,5 +36,5 @@ try {
   flushCompileCache();
   post({ kind: "returned", value });
 } catch (error) {
-  post({ kind: "failed", error: error instanceof Error ? error.message : String(error) });
+  post({ kind: "failed", error: maskConnectionStrings(error instanceof Error ? error.message : String(error)) });
 }

@@ -54,18 +54,19 @@ export class MeasuredCall {
   }
 
   succeed(): void {
-    if (this.#open.delete(this)) this.#record(false, true);
+    if (this.#open.delete(this)) this.#record(null, true);
   }
 
   fail(error: unknown): void {
     if (!this.#open.has(this)) return;
     const kind = classify(error);
-    this.#series.failures.unsent(kind, reasonOf(error));
+    const reason = reasonOf(error);
+    this.#series.failures.unsent(kind, reason);
     // The agent's own limit is no failure of the target.
     if (kind === "generator") return this.abort();
     this.#open.delete(this);
     // As with requests, an error of the connection says nothing about response times.
-    this.#record(true, kind === "other" || kind === "timeout");
+    this.#record(reason, kind === "other" || kind === "timeout");
   }
 
   /** Counts the call as unanswered, unless it has ended. */
@@ -73,7 +74,8 @@ export class MeasuredCall {
     if (this.#open.delete(this)) this.#series.context.arena.series.unanswered(this.#series.slotOf(false), 0, 0);
   }
 
-  #record(isFailed: boolean, isTimed: boolean): void {
+  #record(error: string | null, isTimed: boolean): void {
+    const isFailed = error !== null;
     const { arena, intervalOf, observer } = this.#series.context;
     const [startMs, endMs] = [this.#startMs, monotonicMs()];
     const slot = this.#series.slotOf(isFailed);
@@ -82,7 +84,7 @@ export class MeasuredCall {
     arena.requestEnded(intervalOf(endMs), isFailed);
     const dueMs = Number.isNaN(this.#intendedMs) ? startMs : this.#intendedMs;
     if (isTimed) arena.series.timings(slot, endMs - startMs, endMs - dueMs, -1);
-    observer?.onCall?.(this.#series.name, endMs - startMs, isFailed);
+    observer?.onCall?.(this.#series.name, endMs - startMs, error);
   }
 }
 

@@ -25,7 +25,7 @@ export interface Observer {
   /** The value is null if the capture found nothing, and `nearest` may then say what the response has instead. */
   onCapture(variable: string, value: string | null, problem?: string | null, nearest?: string): void;
   /** Called when a call that the test times with `measure` has ended. */
-  onCall?(name: string, durationMs: number, isFailed: boolean): void;
+  onCall?(name: string, durationMs: number, error: string | null): void;
   onThink(durationMs: number): void;
   /** Called when an iteration of a plan's steps has failed and ended at `step`. */
   onFailed?(step: string, reason: string): void;

@@ -1,6 +1,7 @@
 // Limits the rate and the length of a run's log lines, and masks secrets in them.
 
 import { k6OptionsOf } from "../../plan/script-settings.ts";
+import { maskConnectionStrings } from "../../plan/syntax/secrets.ts";
 import type { Plan } from "../../plan/types.ts";
 import { monotonicMs } from "../base/clock.ts";
 import type { LogLine, RunInputs } from "../base/resources.ts";
@@ -113,7 +114,7 @@ function leftOutLine(lines: number, plan?: Plan): LogLine {
 export function cleanerOf(secrets: RunInputs["secrets"]): (text: string) => string {
   const mask = maskOf(Object.values(secrets));
   return (text) => {
-    const masked = mask(text);
+    const masked = maskConnectionStrings(mask(text));
     return masked.length > MAX_LOG_LINE_LENGTH ? `${masked.slice(0, MAX_LOG_LINE_LENGTH).toWellFormed()}…` : masked;
   };
 }

@@ -56,6 +56,20 @@ const PARAMETER = /(^|[?&;#\s"])([\w.%[\]-]{1,100})=/g;
 const USER_INFO = /(:\/\/)[^\s/?#@]{1,500}@/g;
 const JSON_MEMBER = /("([\w.-]{1,100})"\s*:\s*")[^"]+/g;
 
+/** Matches a password up to the last `@`, because people rarely escape it. Web URLs are left to the other rules. */
+const PASSWORD_IN_URL = /((?<!\b(?:http|ws)s?):\/\/[^\s:/@"']{0,200}:)(?!\d{1,5}[/?,])[^\s"']{1,500}@/gi;
+/** Go's driver for MySQL takes `user:password@tcp(host)/name`. */
+const PASSWORD_IN_DSN = /(?<=\w:)[^\s"']{1,200}(?=@(?:tcp[46]?|unix)\()/g;
+/** Matches the password in a list of settings, as in `host=db password=x`, `Server=db;Pwd=x` or a query string. */
+const PASSWORD_SETTING = /\b((?:ssl)?password|pwd)(\s?=\s?)(?:'[^']{0,500}'|\{[^}]{0,500}\}|[^\s;&"']+)/gi;
+const OTHER_SETTING = /\b(?:host|server|dbname|database|data source)\s?=|\w(?<!\b(?:http|ws)s?):\/\//i;
+
+/** Masks the passwords in the connection strings of databases and brokers, and leaves all other text as it is. */
+export function maskConnectionStrings(text: string): string {
+  const masked = text.includes("@") ? text.replace(PASSWORD_IN_URL, `$1${MASK}@`).replace(PASSWORD_IN_DSN, MASK) : text;
+  return text.includes("=") && OTHER_SETTING.test(text) ? masked.replace(PASSWORD_SETTING, `$1$2${MASK}`) : masked;
+}
+
 /** Masks the credentials in a URL or URL template. A value ends only at the next `&`, because it may hold anything. */
 export function maskUrl(url: string): string {
   return maskParameters(url, /[^&]*/y);
@@ -77,7 +91,8 @@ export function maskSelector(selector: string): string {
 }
 
 /** `value` is a sticky pattern that matches the value of a parameter. */
-function maskParameters(text: string, value: RegExp): string {
+function maskParameters(given: string, value: RegExp): string {
+  const text = maskConnectionStrings(given);
   let masked = "";
   let at = 0;
   for (const match of text.matchAll(PARAMETER)) {

@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { parsePlan } from "../../../node/plan/parse.ts";
 import { toDiagnostics } from "../../../node/plan/syntax/diagnostics.ts";
-import { isCredentialName, maskUrl } from "../../../node/plan/syntax/secrets.ts";
+import { isCredentialName, maskConnectionStrings, maskText, maskUrl } from "../../../node/plan/syntax/secrets.ts";
 import type { RequestStep } from "../../../node/plan/types.ts";
 import { forSeeds } from "../../support/random.ts";
 import { errorsOf, flow, plan } from "../plan-text.ts";
@@ -99,4 +99,28 @@ test("errors show no credentials", () => {
 test("a diagnostic masks the value of a credential however it is worded", () => {
   const problem = { path: ["password"], message: 'has "hunter2", which is wrong', quoted: '"hunter2"' };
   assert.equal(toDiagnostics([problem], () => ({ line: 1, column: 1 }))[0].message, "has ***, which is wrong");
+});
+
+test("the password of a connection string is masked in each of its forms", () => {
+  for (const form of [
+    "postgres://app:PASS@db:5432/shop?sslmode=disable",
+    "redis://:PASS@cache",
+    "mongodb+srv://app:PASS@a.test,b.test/shop",
+    "app:PASS@tcp(db:3306)/shop",
+    '{"url":"amqp://app:PASS@broker"}',
+  ]) {
+    for (const password of ["hunter2", "hun@ter/2#?", "12hunter:2"]) {
+      const text = `cannot use ${form.replace("PASS", password)} now`;
+      assert.equal(maskConnectionStrings(text), `cannot use ${form.replace("PASS", "***")} now`);
+      assert.doesNotMatch(maskText(text), /hun|ter/);
+    }
+  }
+  for (const [form, password] of [
+    ["host=db user=app password=PASS dbname=shop", "'hunter 2'"],
+    ["Server=db;Pwd=PASS;Uid=app", "{hunter;2}"],
+    ["jdbc:postgresql://db/shop?password=PASS&ssl=true", "hunter2"],
+  ])
+    assert.equal(maskConnectionStrings(form.replace("PASS", password)), form.replace("PASS", "***"));
+  for (const text of ["mail a:b@c.test", "redis://cache:6379/0?user=a@b", "user=a password=b", "https://a:b@c.test/"])
+    assert.equal(maskConnectionStrings(text), text);
 });

@@ -9,7 +9,7 @@ import type { Operation } from "../../../../engine/session/operation.ts";
 import { ENDPOINT, selectedTags } from "../../../../metrics/series/endpoints.ts";
 import { CHECKS, OTHER, type SeriesType, type Tag } from "../../../../metrics/series/series.ts";
 import { TagValues } from "../../../../metrics/series/tag-values.ts";
-import { maskUrl } from "../../../../plan/syntax/secrets.ts";
+import { maskConnectionStrings, maskUrl } from "../../../../plan/syntax/secrets.ts";
 import type { Threshold } from "../../../../plan/types.ts";
 import { MAX_TAG_SETS } from "./limits.ts";
 
@@ -82,7 +82,7 @@ export class TagTable {
     const isReserved = this.isReserved(name, value);
     // Masking is slow, so skip URLs without `=` or `@`, which cannot contain credentials.
     const needsMask = !isReserved && value.includes("://") && (value.includes("=") || value.includes("@"));
-    return { name, value: needsMask ? maskUrl(value) : value, isReserved };
+    return { name, value: needsMask ? maskUrl(value) : isReserved ? value : maskConnectionStrings(value), isReserved };
   }
 
   /** Returns the tags of a request that has no `name`. Its URL is its name until there are too many URLs. */

@@ -1,0 +1,102 @@
+// Runs k6 scripts and Artillery processors with a client from npm, in real sandboxes.
+
+import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
+import { dirname, join } from "node:path";
+import { describe, it } from "node:test";
+import { loadswarm } from "../../support/cli.ts";
+import { lineServer, project } from "../../support/line-client.ts";
+
+const IMPORTS = 'import { Client, run } from "line-client"; import { measure } from "loadswarm/script";';
+
+/** Each tool's files for a test that runs `top` once, and then `body` in an async function, `times` times. */
+const TOOLS = {
+  k6: (top, body, times = 1, files = {}) =>
+    project({
+      "main.js": `${IMPORTS} ${top}\nexport const options = { vus: ${times}, iterations: ${times} };
+        export default async function () { ${body} }`,
+      ...files,
+    }),
+  Artillery: (top, body, times = 1, files = {}) =>
+    project({
+      "test.json": {
+        config: {
+          target: "http://127.0.0.1:1",
+          processor: "./main.mjs",
+          phases: [{ duration: 1, arrivalCount: times }],
+        },
+        scenarios: [{ flow: [{ function: "go" }] }],
+      },
+      "main.mjs": `${IMPORTS} ${top}\nexport async function go() { ${body} }`,
+      ...files,
+    }),
+};
+
+async function run(file, ...flags) {
+  const json = join(dirname(file), "summary.json");
+  const { code, stdout, stderr } = await loadswarm("run", file, "--workers", "1", "--json", json, ...flags);
+  return { code, text: stdout + stderr, json: () => readFileSync(json, "utf8") };
+}
+
+for (const [tool, write] of Object.entries(TOOLS)) {
+  describe(`a package in ${tool}`, { concurrency: 2 }, () => {
+    it("has its calls counted, fails one iteration if a listener throws, and shows no password", async () => {
+      using server = await lineServer();
+      const body = `const client = new Client(${server.port});
+        client.on("line", (line) => { if (line === "slow" && ++state.lines === 2) throw new Error("a listener's mistake"); });
+        console.log("using " + URL_OF_DB);
+        await measure("bad", () => Promise.reject(new Error("cannot use " + URL_OF_DB))).catch(() => {});
+        await measure("ask", () => client.ask("first"));
+        await client.ask("slow");
+        await client.ask("last");`;
+      const top = 'import state from "state"; const URL_OF_DB = "postgres://app:hunter2@db/shop";';
+      const state = { "node_modules/state/index.js": 'require("net"); module.exports = { lines: 0 };' };
+      const { code, text, json } = await run(write(top, body, 4, state));
+      const { steps, metrics, failedIterations } = JSON.parse(json());
+      assert.deepEqual([code, server.count("first"), failedIterations.exception], [0, 4, 1], text);
+      // A processor's function cannot be stopped, so it goes on after its user has failed.
+      assert.ok(server.count("last") === 3 || tool === "Artillery", text);
+      assert.deepEqual(
+        [
+          steps.ask.requests,
+          steps.bad.failed,
+          metrics.calls.count,
+          metrics.call_failed.rate,
+          metrics.http_req_duration.count,
+        ],
+        [4, 4, 8, 0.5, 0],
+      );
+      assert.match(text, /a listener's mistake/);
+      assert.match(text, /using postgres:\/\/app:\*\*\*@db/);
+      assert.doesNotMatch(text + json(), /hunter2/);
+    });
+
+    it("gives 111 for a refused host, although the test catches the error", async () => {
+      using server = await lineServer();
+      const body = `await new Client(${server.port}, "localhost").ask("a").catch(() => {});`;
+      const { code, text } = await run(write("", body), "--allow-target", "127.0.0.2");
+      assert.deepEqual([code, server.accepted], [111, 0], text);
+      assert.match(text, /--allow-target localhost/);
+    });
+
+    const addon = {
+      "node_modules/fast-hash/index.js": 'require("path"); module.exports = require("./build/hash.node");',
+      "node_modules/fast-hash/build/hash.node": "\0",
+    };
+    for (const [name, top, message] of [
+      ["a native addon", 'import "fast-hash";', /native addon, but the package fast-hash needs one\. Use a package/],
+      ["child_process", "run();", /the package line-client calls execSync of child_process\. Do that work before/],
+      [
+        "a connection in init code",
+        'await new Client(1).ask("a");',
+        /connection of the package line-client.*connect in setup/,
+      ],
+    ]) {
+      it(`is named if it needs ${name}`, async () => {
+        const { code, text } = await run(write(top, "", 1, addon));
+        assert.equal(code, 107, text);
+        assert.match(text.replace(/\s+/g, " "), message);
+      });
+    }
+  });
+}

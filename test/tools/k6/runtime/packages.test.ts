@@ -1,0 +1,258 @@
+// Tests scripts that use a package with sockets of its own, by what its server receives.
+// Process: its own, because packages patch the sockets of their thread.
+
+import assert from "node:assert/strict";
+import { createSocket } from "node:dgram";
+import { once } from "node:events";
+import { createServer as createHttp2Server } from "node:http2";
+import { describe, it } from "node:test";
+import { setTimeout as sleep } from "node:timers/promises";
+import { createServer as createTlsServer } from "node:tls";
+import { Gate } from "../../../../node/engine/base/gate.ts";
+import { useBudget } from "../../../../node/engine/base/thread-budget.ts";
+import { Budget } from "../../../../node/engine/budget/budget.ts";
+import { CERTIFICATE, KEY } from "../../../engine/certificate.ts";
+import { lineServer, project } from "../../../support/line-client.ts";
+import { until } from "../../../support/until.ts";
+import { loadFile } from "./support.ts";
+
+const HEAD = `import { Client, shared } from "line-client"; import { sleep } from "k6";
+  import { blockOn, handler, measure } from "loadswarm/script";`;
+
+/** Loads a script whose gate the test can close, as the loss of the lease or a stop does. */
+async function load(port, source) {
+  let isOpen = true;
+  const gate = new Gate(
+    () => isOpen,
+    () => {},
+  );
+  const file = project({ "main.js": `${HEAD} const PORT = ${port}, client = new Client(PORT); ${source}` });
+  const run = await loadFile(file, { gate });
+  return Object.assign(run, {
+    pause: () => void (isOpen = false),
+    resume() {
+      isOpen = true;
+      gate.release(1000);
+    },
+    [Symbol.dispose]: () => run.runner.close(),
+  });
+}
+
+const callsOf = (run) =>
+  run.rows("http_reqs").map((row) => [row.name, row.expected_response, row.count, row.unanswered]);
+
+describe("an iteration", () => {
+  it("waits for the promise that it returns, but not for an open socket", async () => {
+    using server = await lineServer();
+    using run = await load(server.port, `export default async () => console.log(await client.ask("slow" + __ITER));`);
+    await run.iterate();
+    await run.iterate();
+    assert.deepEqual([run.logs, server.accepted], [["slow0", "slow1"], 1]);
+  });
+
+  it("does not go on in the next one after it was interrupted", async () => {
+    using server = await lineServer();
+    using run = await load(server.port, `export default async () => console.log(await client.ask("slow" + __ITER));`);
+    run.start().iteration.interrupt();
+    await run.iterate();
+    assert.deepEqual(run.logs, ["slow1"]);
+  });
+
+  it("may block on an async function, and counts its measured calls as they end", async () => {
+    using server = await lineServer();
+    using run = await load(
+      server.port,
+      `export default () => {
+        console.log(blockOn(measure("two", async () => (await client.ask("a")) + (await client.ask("b")))));
+        console.log(blockOn(measure("blocking", () => blockOn(client.ask("c")))));
+        try { blockOn(measure("bad", () => { throw new Error("no such table"); })); } catch ({ message }) { console.log(message); }
+        measure("unawaited", () => client.ask("slow"));
+        if (__ITER === 1) measure("silent", () => client.ask("silent"));
+      };`,
+    );
+    await run.iterate();
+    assert.deepEqual(run.logs, ["ab", "c", "no such table"]);
+    const ended = [
+      ["bad", "false", 1, 0],
+      ["blocking", "true", 1, 0],
+      ["two", "true", 1, 0],
+      ["unawaited", "true", 1, 0],
+    ];
+    assert.deepEqual(callsOf(run).sort(), ended);
+    assert.deepEqual(
+      run.rows("failures").map(({ name, reason }) => [name, reason]),
+      [["bad", "no such table"]],
+    );
+    const { iteration } = run.start();
+    await until("the last call has arrived", () => server.count("silent") === 1);
+    iteration.interrupt();
+    assert.deepEqual(
+      callsOf(run).find(([name]) => name === "silent"),
+      ["silent", "true", 0, 1],
+    );
+  });
+
+  it("gets the calls of a handler that came while its VU was idle", async () => {
+    using server = await lineServer();
+    using run = await load(
+      server.port,
+      `client.on("line", handler((line) => { sleep(0.001); console.log(line); }));
+      export default async () => void (await client.ask("first" + __ITER));`,
+    );
+    await run.iterate();
+    for (const socket of server.open) socket.write("pushed\n");
+    await sleep(100);
+    assert.deepEqual(run.logs, ["first0"]);
+    await run.iterate();
+    assert.deepEqual(run.logs, ["first0", "pushed", "first1"]);
+  });
+});
+
+describe("a connection", () => {
+  it("that the init code asks for is opened only by a VU that runs", async () => {
+    using server = await lineServer();
+    using run = await load(
+      server.port,
+      `const hello = client.ask("hello"); export default async () => console.log(await hello);`,
+    );
+    run.runner.measureVu();
+    await sleep(50);
+    assert.equal(server.accepted, 0);
+    await run.iterate();
+    assert.deepEqual([run.logs, server.accepted], [["hello"], 1]);
+  });
+
+  it("closes when its VU leaves, and the client's timers and reconnects end", async () => {
+    using server = await lineServer();
+    using run = await load(
+      server.port,
+      `export default async () => { if (__VU === 1) client.beat(5); await client.ask("a"); };`,
+    );
+    await Promise.all([run.iterate(0), run.iterate(1)]);
+    await until("the timer sends", () => server.count("beat") > 0);
+    run.runner.release([0], true);
+    await until("one connection is left", () => server.open.size === 1);
+    const beats = server.count("beat");
+    await sleep(200);
+    assert.deepEqual([server.accepted, server.count("beat")], [2, beats]);
+    run.runner.close();
+    await until("none is left", () => server.open.size === 0);
+  });
+
+  it("that VUs share stays open until the last of them has left", async () => {
+    using server = await lineServer();
+    using run = await load(server.port, `export default async () => console.log(await shared(PORT).ask("vu" + __VU));`);
+    await run.iterate(0);
+    await run.iterate(1);
+    run.runner.release([0], true);
+    await run.iterate(1);
+    assert.deepEqual([run.logs, server.accepted], [["vu1", "vu2", "vu2"], 1]);
+    run.runner.release([1], true);
+    await until("it is closed", () => server.open.size === 0);
+  });
+
+  it("is refused at the agent's limit, which is no failure of the target", async (t) => {
+    using server = await lineServer();
+    using run = await load(
+      server.port,
+      `export default () => measure("ask", () => client.ask("a")).catch(({ code }) => console.log(code));`,
+    );
+    const budget = Budget.allocate(1);
+    Object.defineProperty(budget, "maxConnections", { value: 1 });
+    useBudget(budget, 0);
+    t.after(() => useBudget(Budget.allocate(1), 0));
+    await run.iterate(0);
+    await run.iterate(1);
+    assert.deepEqual([run.logs, server.accepted, callsOf(run)], [["EMFILE"], 1, [["ask", "true", 1, 1]]]);
+  });
+});
+
+describe("while the run may not send", () => {
+  /** Pauses a run that sends all the time. Returns what arrived in the pause, and at once after it. */
+  async function pausing(run, received) {
+    run.start();
+    await until("it sends", () => received() > 2);
+    run.pause();
+    await sleep(200);
+    const before = received();
+    await sleep(400);
+    const during = received() - before;
+    // Only what was held can pass, because the gate closes again before any timer can fire twice.
+    run.resume();
+    await new Promise(setImmediate);
+    run.pause();
+    await sleep(100);
+    const burst = received() - before;
+    run.resume();
+    await until("it sends again", () => received() > before + burst + 2);
+    assert.equal(during, 0);
+    assert.ok(burst <= 3, `${burst} arrived at once`);
+  }
+
+  for (const [name, body] of Object.entries({
+    "a client's timer": "client.beat(5); return new Promise(() => {});",
+    "a loop with sleep": 'for (;;) { client.ask("a"); sleep(0.005); }',
+    "a timer of the script": 'setInterval(() => client.ask("a"), 5);',
+  })) {
+    it(`${name} sends nothing, and no burst afterwards`, async () => {
+      using server = await lineServer();
+      using run = await load(server.port, `export default () => { ${body} };`);
+      await pausing(run, () => server.lines.length);
+      assert.equal(server.accepted, 1);
+    });
+  }
+
+  it("the replies to a server's messages are held, and their connection is closed if they pile up", async (t) => {
+    using server = await lineServer();
+    const replying = 'client.on("line", (line) => line === "ping" && client.ask("silent").catch(() => {}));';
+    using run = await load(server.port, `${replying} export default () => client.ask("a");`);
+    const timer = setInterval(() => server.open.forEach((socket) => socket.write("ping\n")), 5);
+    t.after(() => clearInterval(timer));
+    await pausing(run, () => server.lines.length);
+    assert.ok(server.accepted > 1);
+  });
+
+  it("a connection that has started TLS later is held too", async (t) => {
+    let bytes = 0;
+    const server = createTlsServer({ cert: CERTIFICATE, key: KEY }, (socket) =>
+      socket.on("error", () => {}).on("data", (data) => socket.write(data, () => (bytes += data.length))),
+    );
+    await once(server.listen(0, "127.0.0.1"), "listening");
+    t.after(() => server.close());
+    using run = await load(
+      server.address().port,
+      `import net from "node:net"; import tls from "node:tls"; import { once } from "node:events";
+      export default async () => {
+        const socket = net.connect(PORT, "127.0.0.1");
+        await once(socket, "connect");
+        const secure = tls.connect({ socket, rejectUnauthorized: false });
+        for (;;) await once(secure.write("x") && secure, "data");
+      };`,
+    );
+    await pausing(run, () => bytes);
+  });
+
+  it("no request of HTTP/2 and no datagram is sent", async (t) => {
+    let received = 0;
+    const http2 = createHttp2Server((_, response) => response.end(String(received++)));
+    await once(http2.listen(0, "127.0.0.1"), "listening");
+    const udp = createSocket("udp4", () => received++).bind(0, "127.0.0.1");
+    await once(udp, "listening");
+    t.after(() => [http2, udp].forEach((each) => each.close()));
+    using run = await load(
+      http2.address().port,
+      `import { connect } from "node:http2"; import { createSocket } from "node:dgram"; import { once } from "node:events";
+      const [session, udp] = [connect("http://127.0.0.1:" + PORT).on("error", () => {}), createSocket("udp4")];
+      export default async () => {
+        udp.send("x", ${udp.address().port}, "127.0.0.1");
+        await once(session.request({ ":path": "/" }).resume(), "end");
+      };`,
+    );
+    await run.iterate();
+    await until("both have arrived", () => received === 2);
+    run.pause();
+    await run.iterate();
+    await sleep(100);
+    assert.equal(received, 2);
+  });
+});
