@@ -113,7 +113,8 @@ export class NodeSide {
       opensSockets(forNode) &&
       bundled.needsBrowser &&
       (fetchClients === undefined || opensSockets((await surveyWith(AS_NODE, fetchClients)) ?? forNode));
-    if (!opensSockets(bundled) && !lacksBrowser && works(bundled, forNode)) {
+    const hasAddon = bundled.files.some((file) => extname(file) === ".node");
+    if (!opensSockets(bundled) && !lacksBrowser && !hasAddon && works(bundled, forNode)) {
       for (const file of [...forNode.files, ...bundled.files]) this.#staying.add(file);
       return null;
     }
