@@ -3,6 +3,7 @@
 import { join } from "node:path";
 import type { Summary } from "../../../core/summary-type.ts";
 import { networksOf } from "../../../engine/base/guard.ts";
+import type { Variables } from "../../../engine/base/program.ts";
 import { agentVariables, type RunInputs } from "../../../engine/base/resources.ts";
 import { ChildEngine } from "../../../engine/child/child-engine.ts";
 import type { ChildTest } from "../../../engine/child/contract.ts";
@@ -34,6 +35,11 @@ function checkJars(home: string, args: readonly string[]): void {
   throw new Error(`its JMeter lacks ${missing.slice(0, 5).join(", ")}, unlike that of the agent that took the run`);
 }
 
+function freshVariables({ home, variables }: RunFolder): Variables {
+  const passedOn = Object.fromEntries(PASSED_ON.map((name) => [name, process.env[name]]));
+  return { HOME: home, LANG: "C.UTF-8", ...passedOn, ...variables };
+}
+
 function testOf(run: string, plan: Plan, inputs: RunInputs, options: ToolEngineOptions): ChildTest {
   const jmeter = options.programs?.["jmeter"];
   if (jmeter === undefined) throw new Error("it has no JMeter");
@@ -54,13 +60,7 @@ function testOf(run: string, plan: Plan, inputs: RunInputs, options: ToolEngineO
   const root = own ?? folder.root;
   const cwd = join(root, settings.cwd);
   const jars = settings.jars.map((jar) => join(root, jar));
-  const fresh = {
-    HOME: folder.home,
-    LANG: "C.UTF-8",
-    ...Object.fromEntries(PASSED_ON.map((name) => [name, process.env[name]])),
-    ...folder.variables,
-  };
-  const env = { ...(jmeter.isLocal ? process.env : fresh), ...settings.env, ...agentVariables(inputs) };
+  const env = { ...(jmeter.isLocal ? process.env : freshVariables(folder)), ...settings.env, ...agentVariables(inputs) };
   const starts = new GroupStarts(plan, async () => (await options.gather?.(run)) as Summary | undefined);
   const shown = (text: string): string => (own === null ? text.replaceAll(`${root}/`, "") : text);
   const command = javaCommand({ home: jmeter.path, cwd, env, jars, jvm });
