@@ -35,14 +35,11 @@ export function valueOf(node: Node): FormValue["value"] {
   }
 }
 
-/**
- * Unlike a browser, k6 only recognises `checked="checked"` and `disabled="disabled"`. We do the same, so that a script
- * submits the same fields as under k6.
- */
+/** As in a browser and from k6 2.4 on, `checked` and `disabled` count whatever their value is. */
 function isSubmitted(node: Node): boolean {
-  if (!attribute(node, "name") || attribute(node, "disabled") === "disabled") return false;
+  if (!attribute(node, "name") || attribute(node, "disabled") !== undefined) return false;
   if (NEVER_SUBMITTED.has(attribute(node, "type") ?? "")) return false;
-  return !isToggle(node) || attribute(node, "checked") === "checked";
+  return !isToggle(node) || attribute(node, "checked") !== undefined;
 }
 
 /** Returns the fields of the forms in `nodes`. If there is no form, the controls in `nodes` are used directly. */
