@@ -13,11 +13,12 @@ export interface Files {
   read(path: string): Uint8Array | null;
   /** Returns the absolute paths of all files below `folder`. Extra paths are allowed, as the caller filters them out. */
   list(folder: string): readonly string[];
+  /** Called before a write is refused. The processor may catch the error, but what it wanted to keep is lost anyway. */
+  onRefusedWrite?(reason: string): void;
 }
 
-const UNAVAILABLE =
-  `appendFile chmod copyFile cp createWriteStream mkdir mkdtemp open rename rm rmdir truncate unlink watch write
-  writeFile`.split(/\s+/);
+const WRITES = "appendFile copyFile cp createWriteStream mkdir mkdtemp rename truncate write writeFile".split(" ");
+const UNAVAILABLE = [...WRITES, ..."chmod open rm rmdir unlink watch".split(" ")];
 
 export function fsModule(files: Files, { path: { resolve, sep }, url }: PathModules): Loose {
   const pathOf = (given: unknown): string =>
@@ -53,7 +54,9 @@ export function fsModule(files: Files, { path: { resolve, sep }, url }: PathModu
       files.misses?.noteListing(`${pathOf(given)}${sep}*`);
       return stat(given) && namesIn(given);
     },
-    ...Object.fromEntries(UNAVAILABLE.map((name) => [name, () => refuse(name)])),
+    ...Object.fromEntries(
+      UNAVAILABLE.map((name) => [name, (_: unknown, flags: unknown) => refuse(files, name, flags)]),
+    ),
   };
   const fs: Loose = {
     constants: { F_OK: 0, R_OK: 4 },
@@ -80,6 +83,9 @@ function missing(path: string): Error {
   return Object.assign(new Error(message), { code: "ENOENT", path });
 }
 
-function refuse(name: string): never {
-  throw new Error(`fs.${name} is not available to a processor, whose fs only reads the files of the run`);
+function refuse(files: Files, name: string, flags: unknown): never {
+  const reason = `fs.${name} is not available to a processor, whose fs only reads the files of the run`;
+  const isWrite = WRITES.includes(name) || (name === "open" && typeof flags === "string" && /[wa+]/.test(flags));
+  if (isWrite) files.onRefusedWrite?.(`${reason}; print what it would write with console.log`);
+  throw new Error(reason);
 }

@@ -51,7 +51,7 @@ export function loadTest(plan: Plan, resources: RunResources, run: string, fetch
     );
     return new Set(names.filter((name) => name.endsWith(ending))).size;
   });
-  const files = { read, list, misses };
+  const files = { read, list, misses, onRefusedWrite: (reason: string) => resources.abort(reason, true) };
   const readerOf = readerFinder(bundle.processor);
   const env = watchUnset({ ...plan.script!.env, ...agentVariables(resources) }, (name) => {
     const reader = readerOf(name);

@@ -45,7 +45,7 @@ describe("a processor", { concurrency: 2 }, () => {
       exports.inTimer = () => setTimeout(() => { throw new Error("late"); }, 1);
       exports.inPromise = () => void Promise.resolve().then(() => { throw new Error("lost"); });
       exports.inCallback = () => require("crypto").randomBytes(1, () => { throw new Error("deep"); });
-      exports.writes = () => require("fs").writeFileSync("log.txt", "");
+      exports.watches = () => require("fs").watch("log.txt");
       exports.exits = () => process.exit(3);`;
     const names = Array.from(code.matchAll(/exports\.(\w+)/g), ([, name]) => name);
     const phases = [{ duration: 1, arrivalCount: names.length }];
@@ -59,6 +59,17 @@ describe("a processor", { concurrency: 2 }, () => {
     assert.deepEqual([exitCode, test.urls, failed], [11, ["/fine"], names.length - 1]);
     for (const [i, name] of names.entries())
       if (i > 0) assert.match(stdout, new RegExp(`^ +${name}\\n +✗[^✗]*?hooks\\.js:${i + 1}:`, "m"));
+  });
+
+  it("fails the run if it is refused a write, even if it catches the error", async () => {
+    const code = `exports.note = async ({ vars }) => {
+      try { require("fs").appendFileSync("orders.txt", ""); } catch ({ stack }) { console.log(stack); }
+    };`;
+    const test = await prepare({ "hooks.js": code }, [calling("note")], { phases: [{ duration: 1, arrivalCount: 1 }] });
+    const { code: exitCode, stdout, stderr } = await test.run("--workers", "1");
+    assert.equal(exitCode, 1);
+    assert.match(stdout, /^FAILED.*fs\.appendFile/m);
+    assert.match(stdout + stderr, /at .*hooks\.js:2:/);
   });
 
   it("is warned that a copy of process.env hides which variables it lacks", async () => {
