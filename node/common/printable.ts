@@ -14,6 +14,12 @@ export function printableLines(text: string): string {
   return text.replace(CONTROLS, (control) => (control === "\n" ? control : escapeOf(control)));
 }
 
+/** Assertion libraries colour their messages for a terminal, and `printable` would spell those codes out. */
+export function withoutColours(text: string): string {
+  // oxlint-disable-next-line no-control-regex
+  return text.replace(/\u001b\[[\d;:]*m/g, "");
+}
+
 function escapeOf(control: string): string {
   return `\\u${control.charCodeAt(0).toString(16).padStart(4, "0")}`;
 }

@@ -3,6 +3,7 @@
 // thread, including the load engine.
 
 import { EventEmitter } from "node:events";
+import { shownStackOf } from "./stacks.ts";
 
 let isHardened = false;
 
@@ -11,7 +12,8 @@ export function hardenRealm(): void {
   if (isHardened || process.permission === undefined) return;
   isHardened = true;
   // Lock `prepareStackTrace`, because a script's hook could read the `this` of every frame in a stack trace.
-  const hook: unknown = Reflect.get(Error, "prepareStackTrace");
+  const { prepareStackTrace: ofNode } = Error;
+  const hook: typeof ofNode = (error, sites) => shownStackOf(error, ofNode(error, sites));
   Object.defineProperty(Error, "prepareStackTrace", { get: () => hook, set: () => {}, configurable: false });
   // Lock these functions, because a script that replaced one would see the `this` of every call made through it.
   for (const name of ["apply", "bind", "call"]) pin(Function.prototype, name);

@@ -11,6 +11,7 @@ import { NodeModules, type Surroundings, TIMERS } from "./node-modules.ts";
 import { Connections, type Owner, owners } from "./owners.ts";
 import { addonText, type PackageBundle, packageOf, REFUSE_ADDON } from "./package-bundle.ts";
 import { ownSockets, type SocketSite } from "./sockets.ts";
+import { bundleStackOf } from "./stacks.ts";
 
 const FILENAME = "loadswarm-packages";
 const STACK_FRAME = /loadswarm-packages:(\d+):\d+\)?$/gm;
@@ -108,7 +109,7 @@ export class Packages implements Owner, SocketSite {
   caller(): string {
     const { stackTraceLimit } = Error;
     Error.stackTraceLimit = CALLER_FRAMES;
-    const { stack = "" } = new Error();
+    const stack = bundleStackOf(new Error());
     Error.stackTraceLimit = stackTraceLimit;
     const lines = this.#bundle.code.split("\n");
     // The bundler writes the path of each file in a comment above its code.

@@ -5,11 +5,13 @@ import { createRequire } from "node:module";
 import { format, promisify } from "node:util";
 import { compileFunction } from "node:vm";
 import { LEAST_UPPER_BOUND, originalPositionFor, TraceMap } from "@jridgewell/trace-mapping";
+import { withoutColours } from "../../../common/printable.ts";
 import type { LogLine } from "../../../engine/base/resources.ts";
 import { hardenRealm } from "../../../engine/javascript/hardening.ts";
 import { type Owner as PackageOwner, owners } from "../../../engine/javascript/owners.ts";
 import { isPackageKey, SCRIPT_MODULE } from "../../../engine/javascript/package-bundle.ts";
 import type { Packages } from "../../../engine/javascript/packages.ts";
+import { bundleStackOf, locateFramesWith } from "../../../engine/javascript/stacks.ts";
 import { ARTILLERY_VERSION } from "../plan/names.ts";
 import { COMPUTING_MODULES, type CompiledProcessor, HOST, type Loose, refusedModuleText } from "./bundle.ts";
 import { type Files, fsModule } from "./files.ts";
@@ -82,11 +84,12 @@ export class Processor {
     this.#compiled = compiled;
     this.#surroundings = surroundings;
     hardenRealm();
+    locateFramesWith((stack) => this.#framesOf(stack));
     process.on("unhandledRejection", (error) => this.#onUncaught(error));
     const packages = (this.packages = this.#loadPackages());
     if (packages === null) {
       process.on("uncaughtException", (error) => {
-        if (!String(error?.stack).includes(FILENAME)) throw error;
+        if (!bundleStackOf(error).includes(FILENAME)) throw error;
         this.#onUncaught(error);
       });
     }
@@ -99,16 +102,12 @@ export class Processor {
 
   /** Returns the message of something that was thrown, followed by its stack in the user's files. */
   describe(error: unknown): string {
-    if (!(error instanceof Error)) return format("%s", error);
-    const stack = `${error.message}\n${error.stack}`;
+    if (!(error instanceof Error)) return withoutColours(format("%s", error));
+    const stack = `${error.message}\n${bundleStackOf(error)}`;
     if (this.#descriptions.size > 1000) this.#descriptions.clear();
-    return this.#descriptions.getOrInsertComputed(stack, () => {
-      const frames = Array.from(stack.matchAll(STACK_FRAME), ([, name, line, column]) => {
-        const place = this.#locate(Number(line), Number(column) - 1);
-        return name === undefined || place === "" ? place : `${name.replace(/^(?:\w+\.)+| \[as .*/g, "")} (${place})`;
-      });
-      return [String(error), ...frames.filter((frame) => frame !== "")].join("\n    at ");
-    });
+    return this.#descriptions.getOrInsertComputed(stack, () =>
+      [withoutColours(String(error)), ...this.#framesOf(stack)].join("\n    at "),
+    );
   }
 
   /** Returns the `file:line:column` of an exported function, or "" if its source is not in the bundle. */
@@ -134,6 +133,14 @@ export class Processor {
     const { Packages } =
       require("../../../engine/javascript/packages.ts") as typeof import("../../../engine/javascript/packages.ts");
     return new Packages(bundle, { env: envOfPackages, readFile, log });
+  }
+
+  #framesOf(stack: string): string[] {
+    const frames = Array.from(stack.matchAll(STACK_FRAME), ([, name, line, column]) => {
+      const place = this.#locate(Number(line), Number(column) - 1);
+      return name === undefined || place === "" ? place : `${name.replace(/^(?:\w+\.)+| \[as .*/g, "")} (${place})`;
+    });
+    return frames.filter((frame) => frame !== "");
   }
 
   #locate(line: number, column: number): string {

@@ -1,5 +1,6 @@
 // The module `k6/execution`. Ids and iteration numbers count across all agents. An `instance` is one load thread.
 
+import { withoutColours } from "../../../../common/printable.ts";
 import { executorDurationMs } from "../../../../plan/schedule/duration.ts";
 import { plannedVus } from "../../../../plan/schedule/vu-ids.ts";
 import type { Plan, Scenario } from "../../../../plan/types.ts";
@@ -100,7 +101,7 @@ const vuView = viewOf({
 
 const testView = viewOf({
   abort: (vu) => (message?: unknown) => {
-    throw vu.halt({ kind: "aborted", text: withMessage("test aborted", message) });
+    throw vu.halt({ kind: "aborted", text: withoutColours(withMessage("test aborted", message)) });
   },
   fail: (vu) => (message?: unknown) => {
     const text = withMessage("test marked as failed", message);

@@ -1,6 +1,8 @@
 // Loads a compiled script once per thread, and makes an instance of it for each VU.
 
 import { originalPositionFor, TraceMap, LEAST_UPPER_BOUND } from "@jridgewell/trace-mapping";
+import { withoutColours } from "../../../../common/printable.ts";
+import { bundleStackOf, locateFramesWith } from "../../../../engine/javascript/stacks.ts";
 import { ASYNC_MARK, type Bundle, DIRECT_EVAL_MARK, suspension, type VuHost } from "../contract.ts";
 import { evaluator } from "./realm.ts";
 import { restoreOriginals } from "./replacements.ts";
@@ -89,6 +91,7 @@ export class Program {
     const hasEval = bundle.code.includes(DIRECT_EVAL_MARK);
     this.#factoryFor = (host) => (hasEval ? evaluate(host.globals) : factory) as Factory;
     suspension.hasAsyncFunctions ||= bundle.code.includes(ASYNC_MARK);
+    locateFramesWith((stack) => this.#framesOf(this.#callsIn(stack)));
   }
 
   instantiate(host: VuHost): Instance {
@@ -98,11 +101,10 @@ export class Program {
   /** Returns the message of something that the script threw, followed by its stack in the user's files. */
   describe(error: unknown): string {
     try {
-      if (!(error instanceof Error)) return this.#describeThrown(error);
-      const calls = this.#callsIn(String(error.stack));
+      if (!(error instanceof Error)) return withoutColours(this.#describeThrown(error));
+      const calls = this.#callsIn(bundleStackOf(error));
       if (error instanceof UnawaitedCallError && error.line > 0) calls.unshift({ line: error.line, column: 0 });
-      const frames = calls.map((call) => this.#locate(call));
-      return [String(error), ...frames.filter((each, i) => each !== "" && each !== frames[i - 1])].join("\n    at ");
+      return [withoutColours(String(error)), ...this.#framesOf(calls)].join("\n    at ");
     } catch {
       // The script's own toString() or getter threw.
       return "The script threw a value that cannot be shown.";
@@ -111,8 +113,13 @@ export class Program {
 
   /** Returns the file in which an error was made, relative to the entry script's folder, or null. */
   fileOf(error: Error): string | null {
-    const places = this.#callsIn(String(error.stack)).map(({ line, column }) => this.#locate({ line, column }));
+    const places = this.#callsIn(bundleStackOf(error)).map(({ line, column }) => this.#locate({ line, column }));
     return places.find((place) => place !== "")?.replace(/:\d+:\d+$/, "") ?? null;
+  }
+
+  #framesOf(calls: readonly Call[]): string[] {
+    const frames = calls.map((call) => this.#locate(call));
+    return frames.filter((each, i) => each !== "" && each !== frames[i - 1]);
   }
 
   #describeThrown(value: unknown): string {

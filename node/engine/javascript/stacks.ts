@@ -1,0 +1,34 @@
+// Lets `Error.stack` name the user's files and lines, as assertion libraries expect, and not those of the bundle.
+
+/** A test that throws in every iteration has few different stacks. Beyond this number, the known ones are forgotten. */
+const MAX_KNOWN = 1000;
+const FRAME = "\n    at ";
+
+/** Returns the frames of a stack that lie in the user's files, each as `name (file:line:column)`. */
+type Locator = (stack: string) => readonly string[];
+
+let locate: Locator | null = null;
+const known = new Map<string, readonly string[]>();
+const bundleStacks = new WeakMap<object, string>();
+
+/** A thread has one test, so the latest locator applies. */
+export function locateFramesWith(locator: Locator): void {
+  locate = locator;
+  known.clear();
+}
+
+/** V8 calls this, through hardening.ts, when a stack is first read. One without a frame of the user stays as it is. */
+export function shownStackOf(error: object, stack: string): string {
+  const start = stack.indexOf(FRAME);
+  if (locate === null || start < 0) return stack;
+  bundleStacks.set(error, stack);
+  if (known.size > MAX_KNOWN) known.clear();
+  const frames = known.getOrInsertComputed(stack.slice(start), locate);
+  return frames.length === 0 ? stack : [stack.slice(0, start), ...frames].join(FRAME);
+}
+
+/** Returns the stack as V8 has made it, with positions in the bundle and with the frames of packages. */
+export function bundleStackOf(error: unknown): string {
+  const shown = String(Object(error).stack);
+  return bundleStacks.get(error as object) ?? shown;
+}

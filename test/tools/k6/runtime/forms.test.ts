@@ -1,0 +1,10 @@
+// Tests the one point in which forms differ from those of k6 1.2.3, which the oracle has recorded.
+
+import assert from "node:assert/strict";
+import { it } from "node:test";
+import { parseHTML } from "../../../../node/tools/k6/runtime/html/selection.ts";
+
+it("a form honours checked and disabled without a value", () => {
+  const page = '<form><input type="checkbox" name="terms" checked><input name="coupon" value="x" disabled></form>';
+  assert.equal(parseHTML(page).find("form").serialize(), "terms=on");
+});
