@@ -68,6 +68,8 @@ const USAGE = `npm run bench [-- BENCHMARK] [OPTIONS]
   start [COMMAND]  Measure the time to the first request and the CPU time of starting, for a URL and a script.
   data        Measure what a million rows and a 50 MB body cost three agents, in time and memory.
   ws, grpc, mqtt, brokers  Compare a protocol with a bare loop over its library or with k6, or measure idle connections.
+  sql         Compare SELECT 1 through k6/x/sql with a bare loop over its client and with pgbench.
+              --rounds 3
   tokens      Compare the time to the first token that loadswarm and AIPerf report on one core with a mock's own.
               --streams 1000  --seconds 15  --tools loadswarm,aiperf
   libraries   Compare our WebSocket handshake, cookie jar and CSV reader with libraries in their place.
@@ -92,6 +94,7 @@ const ON_DEMAND: Readonly<Record<string, () => Promise<{ run(args: string[]): Pr
   jmeter: () => import("./jmeter/compare.ts"),
   mqtt: () => import("./protocols/mqtt.ts"),
   brokers: () => import("./protocols/brokers.ts"),
+  sql: () => import("./protocols/sql.ts"),
   libraries: () => import("./libraries/compare.ts"),
   dashboards: () => import("./dashboards/dashboards.ts"),
   latency: () => import("./latency/compare.ts"),

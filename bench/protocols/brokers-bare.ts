@@ -1,4 +1,4 @@
-// Sends messages in a bare loop over a broker's client library, and prints how many were acknowledged. Like a VU, each
+// Sends messages in a bare loop over a server's client library, and prints how many were acknowledged. Like a VU, each
 // connection has one message in flight. The arguments are the URL, the connections, the size and the seconds.
 
 import { LOGIN } from "../../test/support/servers/broker-process.ts";
@@ -31,6 +31,11 @@ const CLIENTS: Readonly<Record<string, () => Promise<Send>>> = {
     const { Producer } = await import("@platformatic/kafka");
     const producer = new Producer({ clientId: "bench", bootstrapBrokers: [host] });
     return () => producer.send({ acks: -1, messages: [{ topic: "bench", value: payload }] });
+  },
+  async "postgres:"() {
+    const { Client } = await import("pg");
+    const client = await new Client(target).connect();
+    return () => client.query("SELECT 1");
   },
   async "redis:"() {
     const { Redis } = await import("iovalkey");

@@ -15,11 +15,11 @@ import { measure } from "../peers/measure.ts";
 import { cores, pinned, pinSelfToTargetCore } from "../peers/pin.ts";
 import { median } from "../peers/results.ts";
 
-const MAIN = fileURLToPath(new URL("../../node/main.ts", import.meta.url));
-const BARE = fileURLToPath(new URL("brokers-bare.ts", import.meta.url));
-const CONNECTIONS = 50;
+export const MAIN = fileURLToPath(new URL("../../node/main.ts", import.meta.url));
+export const BARE = fileURLToPath(new URL("brokers-bare.ts", import.meta.url));
+export const CONNECTIONS = 50;
 const SIZE_BYTES = 256;
-const GOAL = 0.7;
+export const GOAL = 0.7;
 const PINS = cores();
 /** The cost of a short run is subtracted from that of a long one, which leaves out starting and warming up. */
 const SHORT_SECONDS = 3;
@@ -33,7 +33,7 @@ interface Subject {
   readonly scenario: object;
 }
 
-interface Sample {
+export interface Sample {
   readonly messages: number;
   readonly cpuSeconds: number;
 }
@@ -59,30 +59,39 @@ const SUBJECTS: Readonly<Record<string, Subject>> = {
   redis: { start: Redis.start, scenario: { redis: LOGIN, flow: [{ redis: "SET bench", size: SIZE_BYTES }] } },
 };
 
-async function cpuOf(broker: Broker, args: readonly string[]): Promise<{ cpuSeconds: number; output: string }> {
-  const cost = await measure(
-    { argv: pinned(PINS.generator, [process.execPath, ...args]), cwd: broker.folder },
-    TIMEOUT_MS,
-  );
-  if (cost.exitCode !== 0) throw new Error(`${args[0]} failed: ${cost.output}`);
+export async function cpuOf(broker: Broker, argv: readonly string[]): Promise<{ cpuSeconds: number; output: string }> {
+  const cost = await measure({ argv: pinned(PINS.generator, [...argv]), cwd: broker.folder }, TIMEOUT_MS);
+  if (cost.exitCode !== 0) throw new Error(`${argv.slice(0, 2).join(" ")} failed: ${cost.output}`);
   return { cpuSeconds: cost.userSeconds + cost.systemSeconds, output: cost.output };
 }
 
 async function runOurs(broker: Broker, { scenario }: Subject, seconds: number): Promise<Sample> {
   const scenarios = { bench: { executor: "constant-vus", vus: CONNECTIONS, duration: `${seconds}s`, ...scenario } };
   const plan = broker.write("plan.json", JSON.stringify({ name: "bench", target: broker.url, scenarios }));
-  const { cpuSeconds } = await cpuOf(broker, [MAIN, "run", plan, "--workers", "1", "--json", "summary.json"]);
+  const { cpuSeconds } = await cpuOf(broker, [
+    process.execPath,
+    MAIN,
+    "run",
+    plan,
+    "--workers",
+    "1",
+    "--json",
+    "summary.json",
+  ]);
   const { requests } = JSON.parse(readFileSync(`${broker.folder}/summary.json`, "utf8")) as Summary;
   if (requests.failed > 0) throw new Error(`${requests.failed} messages failed`);
   return { messages: requests.total, cpuSeconds };
 }
 
 async function runBare(broker: Broker, seconds: number): Promise<Sample> {
-  const { cpuSeconds, output } = await cpuOf(broker, [BARE, broker.url, CONNECTIONS, SIZE_BYTES, seconds].map(String));
+  const { cpuSeconds, output } = await cpuOf(
+    broker,
+    [process.execPath, BARE, broker.url, CONNECTIONS, SIZE_BYTES, seconds].map(String),
+  );
   return { messages: Number(output.trim().split("\n").at(-1)), cpuSeconds };
 }
 
-async function perCpuSecond(runFor: (seconds: number) => Promise<Sample>): Promise<number> {
+export async function perCpuSecond(runFor: (seconds: number) => Promise<Sample>): Promise<number> {
   const [short, long] = [await runFor(SHORT_SECONDS), await runFor(LONG_SECONDS)];
   return (long.messages - short.messages) / (long.cpuSeconds - short.cpuSeconds);
 }

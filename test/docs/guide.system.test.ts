@@ -14,7 +14,7 @@ import { parse } from "yaml";
 import { DEFAULT_OPTIONS } from "../../examples/target/options.ts";
 import { startTarget } from "../../examples/target/target.ts";
 import { FakeCluster } from "../client/kubernetes/fake-cluster.ts";
-import { FILES, read } from "../conventions/repository.ts";
+import { FILES, read, ROOT } from "../conventions/repository.ts";
 import { CERTIFICATE, KEY } from "../engine/certificate.ts";
 import { shell, temporaryFolder } from "../support/cli.ts";
 import { freePort } from "../support/free-port.ts";
@@ -24,6 +24,7 @@ import { measure } from "../support/measure.ts";
 import { IS_NIGHTLY } from "../support/nightly.ts";
 import { Prometheus, prometheusMissing } from "../support/prometheus.ts";
 import { LOCUST_2 } from "../support/python.ts";
+import { DATABASES, Postgres } from "../support/servers/databases.ts";
 import { until } from "../support/until.ts";
 import { blocksOf, missingLines } from "./samples.ts";
 
@@ -72,6 +73,11 @@ async function followOnce(t, name, ownPorts, judge) {
       .replace(/\b\d{4}\b/g, (number) => ports[number] ?? number)
       .replaceAll("https://shop.example.com", `https://localhost:${tlsPort}`)
       .replaceAll("shop.example.com", "localhost")
+      // The tests install nothing, so a link to our own copy stands in for the package.
+      .replace(
+        "npm install pg",
+        `echo {} > package.json; mkdir node_modules; ln -s ${join(ROOT, "node_modules/pg")} node_modules`,
+      )
       // Only this command relies on the API's default port.
       .replaceAll("loadswarm status", `$& --to http://127.0.0.1:${ports[7480]}`)
       // The speed of this machine must not decide a threshold.
@@ -84,6 +90,9 @@ async function followOnce(t, name, ownPorts, judge) {
   // A block of YAML that begins with a file's name is saved as that file.
   const steps = [];
   for (const { language, text, isRun } of blocksOf(adapted(read(`docs/guide/${name}.md`)))) {
+    // A script that begins with its name is there from the start, because a page shows its command first.
+    const script = language === "js" ? /^\/\/ (\S+\.js)\n/.exec(text)?.[1] : undefined;
+    if (script !== undefined) writeFileSync(join(folder, script), text);
     const file = /^# (\S+\.yaml)\n/.exec(text)?.[1];
     if (file !== undefined) steps.push({ commands: `cat > ${file} <<'END'\n${text}END\n` });
     else if (language === "sh" && isRun) steps.push({ commands: text });
@@ -112,6 +121,12 @@ const CHECKS = {
   start: async (t) => follow(t, "start", { 8080: await freePort() }),
   k6: async (t) => assert.equal((await follow(t, "k6")).shop.views, 20),
   jmeter: async (t) => assert.equal((await follow(t, "jmeter")).shop.searches, 10),
+  async database(t) {
+    const server = await Postgres.start();
+    t.after(() => server.stop());
+    await follow(t, "database", { 5432: server.port });
+    assert.equal(server.query("SELECT count(*) FROM orders"), "120");
+  },
   async grafana(t) {
     const prometheus = await Prometheus.start();
     t.after(() => prometheus.stop());
@@ -134,6 +149,7 @@ const CHECKS = {
 const NEEDS = {
   locust: LOCUST_2,
   jmeter: JMETER,
+  database: DATABASES,
   grafana: { skip: !process.env["CI"] && (prometheusMissing ?? false) },
 };
 

@@ -60,7 +60,11 @@ function testOf(run: string, plan: Plan, inputs: RunInputs, options: ToolEngineO
   const root = own ?? folder.root;
   const cwd = join(root, settings.cwd);
   const jars = settings.jars.map((jar) => join(root, jar));
-  const env = { ...(jmeter.isLocal ? process.env : freshVariables(folder)), ...settings.env, ...agentVariables(inputs) };
+  const env = {
+    ...(jmeter.isLocal ? process.env : freshVariables(folder)),
+    ...settings.env,
+    ...agentVariables(inputs),
+  };
   const starts = new GroupStarts(plan, async () => (await options.gather?.(run)) as Summary | undefined);
   const shown = (text: string): string => (own === null ? text.replaceAll(`${root}/`, "") : text);
   const command = javaCommand({ home: jmeter.path, cwd, env, jars, jvm });

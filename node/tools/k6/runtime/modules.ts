@@ -35,5 +35,5 @@ export const BUILT_IN_MODULES: readonly string[] = NAMES;
 export function absenceOf(specifier: string): "browser" | "extension" | undefined {
   if (BUILT_IN_MODULES.includes(specifier)) return undefined;
   if (/^k6\/(experimental\/|x\/)?browser$/.test(specifier)) return "browser";
-  return specifier.startsWith("k6/x/") || specifier === "k6/experimental/redis" ? "extension" : undefined;
+  return specifier.startsWith("k6/x/") ? "extension" : undefined;
 }

@@ -7,7 +7,13 @@ import { orElse } from "../../../../common/or-else.ts";
 import { isMap } from "../../../../plan/syntax/is-map.ts";
 
 /** Maps each extension that is built in as a script file to its name in the folder `extensions`. */
-const BUILT_IN_FILES: Readonly<Record<string, string>> = {};
+const BUILT_IN_FILES: Readonly<Record<string, string>> = {
+  "k6/x/sql": "sql.ts",
+  "k6/x/sql/driver/mysql": "sql-driver-mysql.ts",
+  "k6/x/sql/driver/postgres": "sql-driver-postgres.ts",
+  "k6/x/redis": "redis.ts",
+  "k6/experimental/redis": "redis.ts",
+};
 
 /** The files in this folder find their clients among loadswarm's own dependencies. */
 const BUILT_IN_FOLDER = join(import.meta.dirname, "..", "extensions");
