@@ -4,6 +4,7 @@
 import { Console } from "node:console";
 import type { ClientHttp2Session, ClientHttp2Stream } from "node:http2";
 import { isBuiltin } from "node:module";
+import { posix, win32 } from "node:path";
 import { Writable } from "node:stream";
 import { fileURLToPath } from "node:url";
 import { callbackify, promisify } from "node:util";
@@ -16,6 +17,8 @@ type Exports = Record<string, unknown>;
 /** What packages see of the test. */
 export interface Surroundings {
   readonly env: Record<string, string | undefined>;
+  /** The working directory, in the form of the machine that has published the test. */
+  readonly cwd: string;
   /** Returns a file that was sent with the run, or null. */
   readFile(path: string): Uint8Array | null;
   log(line: LogLine): void;
@@ -29,6 +32,7 @@ export class NodeModules {
 
   /** `caller` returns words for the package whose code is running. */
   constructor(surroundings: Surroundings, caller: () => string) {
+    const { env, cwd } = surroundings;
     const streamOf = (level: LogLine["level"]): Writable =>
       new Writable({
         write(chunk: Buffer, _, done) {
@@ -37,7 +41,7 @@ export class NodeModules {
         },
       });
     const [stdout, stderr] = [streamOf("info"), streamOf("error")];
-    const ownProcess = processOf({ env: surroundings.env, stdout, stderr, getBuiltinModule: this.require }, caller);
+    const ownProcess = processOf({ env, cwd: () => cwd, stdout, stderr, getBuiltinModule: this.require }, caller);
     const ownConsole = Object.assign(new Console({ stdout, stderr }), { Console });
     const refusing = (module: string, name: string) =>
       function (): never {
@@ -61,6 +65,10 @@ export class NodeModules {
       fs: () => fsOf(surroundings),
       "fs/promises": () => (this.require("fs") as Exports)["promises"],
       http2: http2Of,
+      path() {
+        const rules = cwd.startsWith("/") ? posix : win32;
+        return { ...rules, resolve: (...parts: string[]) => rules.resolve(cwd, ...parts) };
+      },
       module: () => ({ ...real("module"), createRequire: () => this.require }),
       timers: () => ({ ...real("timers"), ...TIMERS, promises: this.require("timers/promises") }),
       "timers/promises": () => ({ ...real("timers/promises"), setTimeout: pause }),
@@ -97,7 +105,6 @@ function processOf(own: Exports, caller: () => string): object {
     ...Object.fromEntries(ignored.map((name) => [name, () => standIn])),
     argv: ["node"],
     execArgv: [],
-    cwd: () => "/",
     emitWarning() {},
     exit(code = 0): never {
       throw new Error(`A test cannot end its process, but ${caller()} calls process.exit(${code}).`);

@@ -1,11 +1,16 @@
 // Runs k6 scripts and Artillery processors with a client from npm, in real sandboxes.
 
 import assert from "node:assert/strict";
+import { spawn } from "node:child_process";
+import { once } from "node:events";
 import { readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { describe, it } from "node:test";
+import { setTimeout as sleep } from "node:timers/promises";
 import { loadswarm } from "../../support/cli.ts";
 import { lineServer, project } from "../../support/line-client.ts";
+import { MAIN } from "../../support/program.ts";
+import { until } from "../../support/until.ts";
 
 const IMPORTS = 'import { Client, run } from "line-client"; import { measure } from "loadswarm/script";';
 
@@ -100,3 +105,47 @@ for (const [tool, write] of Object.entries(TOOLS)) {
     }
   });
 }
+
+it("keeps one connection for each VU through a join, counts what the target got, and is silent after a stop", async (t) => {
+  using server = await lineServer();
+  const startAgent = async (...flags) => {
+    const places = ["--listen", "127.0.0.1:0", "--api", "127.0.0.1:0", "--workers", "1", "--history-runs", "0"];
+    const child = spawn(process.execPath, [MAIN, "agent", ...places, "--allow-scripts", "--json", ...flags]);
+    t.after(() => child.kill("SIGKILL"));
+    child.stderr.resume();
+    return JSON.parse(String((await once(child.stdout, "data"))[0]));
+  };
+  const file = project({
+    "main.js": `import lines from "k6/x/lines"; import { sleep } from "k6";
+      export const options = { vus: 8, duration: "5m" };
+      let isNew = true;
+      export default () => { if (isNew) lines.greet(); isNew = false; lines.ask("step"); sleep(0.1); };
+      export function teardown() { lines.say("teardown"); sleep(1); lines.say("end"); }`,
+    "package.json": { loadswarm: { extensions: { "k6/x/lines": "./lines.ts" } } },
+    "lines.ts": `import { Client } from "line-client"; import { blockOn, measure } from "loadswarm/script";
+      const client = new Client(${server.port});
+      export default {
+        greet() { client.beat(20); blockOn(client.ask("hello")); },
+        ask: (text: string) => blockOn(measure("ask", () => client.ask(text))),
+        say: (text: string) => blockOn(client.ask(text)),
+      };`,
+  });
+  const first = await startAgent();
+  const json = join(dirname(file), "summary.json");
+  const running = loadswarm("run", file, "--to", first.api, "--json", json);
+  await until("all VUs have begun", () => server.count("hello") === 8, 60_000);
+  await startAgent("--join", first.listen);
+  await until("a VU has moved", () => server.count("hello") > 8, 60_000);
+  await sleep(1000);
+  await until("each VU has one connection", () => server.open.size === 8);
+  await loadswarm("stop", "--all", "--to", first.api);
+  const { stdout, stderr } = await running;
+  assert.deepEqual(server.lines.slice(-2), ["teardown", "end"], stdout + stderr);
+  const { requests } = JSON.parse(readFileSync(json, "utf8"));
+  const steps = server.count("step");
+  assert.ok(
+    requests.total <= steps && steps <= requests.total + requests.unanswered,
+    JSON.stringify([steps, requests]),
+  );
+  await until("no connection is left", () => server.open.size === 0);
+});

@@ -15,6 +15,7 @@ const withBrowser = (name, forNode, forBrowsers) => ({
 const PACKAGES = {
   "node_modules/plain/index.js": "exports.one = 1;",
   "node_modules/lazy/index.js": 'exports.stream = () => require("stream");',
+  "node_modules/settings/index.js": 'exports.home = () => require("os").homedir();',
   "node_modules/hasher/index.mjs": 'import { hash } from "node:crypto"; export { hash };',
   "node_modules/hasher/package.json": { exports: { import: "./index.mjs" } },
   "node_modules/drivers/index.js": 'require("net"); exports.oracle = () => require("not-installed");',
@@ -32,6 +33,7 @@ describe("an import gets Node", () => {
   for (const [name, inScript, inProcessor] of [
     ["plain", undefined, undefined],
     ["lazy", undefined, undefined],
+    ["settings", undefined, undefined],
     ["markup", undefined, undefined],
     ["hasher", ["hasher"], undefined],
     ["axios", ["axios"], undefined],

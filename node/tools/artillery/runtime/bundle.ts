@@ -11,6 +11,13 @@ export const COMPUTING_MODULES: readonly string[] =
   `assert assert/strict buffer crypto events path path/posix querystring stream stream/consumers stream/promises
   stream/web url util util/types zlib`.split(/\s+/);
 
+/**
+ * A package that imports only these further modules stays in the processor's bundle and gets the real ones. Most such
+ * packages never use them, as dotenv does not use `os`, and so run on agents of the previous release too.
+ */
+export const HARMLESS_MODULES: readonly string[] =
+  "async_hooks constants diagnostics_channel os perf_hooks punycode readline string_decoder tty".split(" ");
+
 /** A processor gets loadswarm's restricted versions of these Node modules instead of the real ones. */
 export const SUBSTITUTED_MODULES: readonly string[] = ["fs", "fs/promises", "process"];
 

@@ -13,7 +13,14 @@ import { isPackageKey, SCRIPT_MODULE } from "../../../engine/javascript/package-
 import type { Packages } from "../../../engine/javascript/packages.ts";
 import { bundleStackOf, locateFramesWith } from "../../../engine/javascript/stacks.ts";
 import { ARTILLERY_VERSION } from "../plan/names.ts";
-import { COMPUTING_MODULES, type CompiledProcessor, HOST, type Loose, refusedModuleText } from "./bundle.ts";
+import {
+  COMPUTING_MODULES,
+  type CompiledProcessor,
+  HARMLESS_MODULES,
+  HOST,
+  type Loose,
+  refusedModuleText,
+} from "./bundle.ts";
 import { type Files, fsModule } from "./files.ts";
 import { pathModules } from "./paths.ts";
 import { type Measurer, scriptModule } from "./script-module.ts";
@@ -132,7 +139,7 @@ export class Processor {
     };
     const { Packages } =
       require("../../../engine/javascript/packages.ts") as typeof import("../../../engine/javascript/packages.ts");
-    return new Packages(bundle, { env: envOfPackages, readFile, log });
+    return new Packages(bundle, { env: envOfPackages, cwd, readFile, log });
   }
 
   #framesOf(stack: string): string[] {
@@ -177,7 +184,10 @@ export class Processor {
       module: (name: string): unknown => {
         if (isPackageKey(name)) return this.packages!.load(name);
         if (name === SCRIPT_MODULE) return scriptModule(currentUser);
-        return substitutes[name] ?? (COMPUTING_MODULES.includes(name) ? process.getBuiltinModule(name) : refused(name));
+        return (
+          substitutes[name] ??
+          ([...COMPUTING_MODULES, ...HARMLESS_MODULES].includes(name) ? process.getBuiltinModule(name) : refused(name))
+        );
       },
       chunksOf,
       // As under Artillery, the members of a default export count as exports.

@@ -141,8 +141,7 @@ describe("a processor", { concurrency: 2 }, () => {
           vars.path = [Kind.Row, twice(vars.n), word].join("/");
           events.emit("counter", "rows.sum", vars.n);
         }`,
-      "node_modules/numbers/index.js":
-        'const os = require("os"); exports.twice = (n) => 2 * n; exports.host = () => os.hostname();',
+      "node_modules/numbers/index.js": 'const os = require("os"); exports.twice = (n) => os.hostname() && 2 * n;',
       "words/0.txt": "even",
       "words/1.txt": "odd",
       "rows.csv": Array.from({ length: 12 }, (_, n) => n).join("\n"),

@@ -17,7 +17,7 @@ import {
   SCRIPT_MODULE,
 } from "../../../../engine/javascript/package-bundle.ts";
 import { isBare, NodeSide, refusalOfModule } from "../../../../loader/packages/node-side.ts";
-import { COMPUTING_MODULES, HOST, SUBSTITUTED_MODULES } from "../../runtime/bundle.ts";
+import { COMPUTING_MODULES, HARMLESS_MODULES, HOST, SUBSTITUTED_MODULES } from "../../runtime/bundle.ts";
 
 export interface Compiled {
   readonly code: string;
@@ -26,7 +26,7 @@ export interface Compiled {
   readonly sources: ReadonlyMap<string, string>;
   /** The paths of all files in the bundle. */
   readonly paths: readonly string[];
-  /** Maps each forbidden Node module that a package imports to the name of that package. */
+  /** Maps each further module of Node that a package in the bundle imports to the name of that package. */
   readonly refused: ReadonlyMap<string, string>;
   readonly usesFs: boolean;
   readonly packages?: PackageBundle | undefined;
@@ -81,7 +81,10 @@ export async function compileProcessor(entry: string | null, folder: string, isC
     options: FOR_BROWSERS,
     skipped: ["form-data"],
     fetchClients: FETCH_CLIENTS,
-    works: (...builds) => builds.some(({ modules }) => modules.values().every((name) => OWN_MODULES.includes(name))),
+    works: (...builds) =>
+      builds.some(({ modules }) =>
+        modules.values().every((name) => [...OWN_MODULES, ...HARMLESS_MODULES].includes(name)),
+      ),
     refusalOf: (path) => (isConfined ? refusalOf(path, folder) : null),
   });
   const setting = { folder, isConfined, nodeSide };

@@ -30,7 +30,13 @@ import { ARTILLERY_BUNDLE } from "../../plan/bundle.ts";
 import { timeoutSecondsOf } from "../../plan/client-options.ts";
 import { durationMsOf } from "../../plan/names.ts";
 import { type Values, listOf, mapOf } from "../../plan/values.ts";
-import { type Bundle, type CompiledProcessor, type Loose, TEST_ID_MARK } from "../../runtime/bundle.ts";
+import {
+  type Bundle,
+  type CompiledProcessor,
+  HARMLESS_MODULES,
+  type Loose,
+  TEST_ID_MARK,
+} from "../../runtime/bundle.ts";
 import { fill, FUNCTIONS } from "../../runtime/templates.ts";
 import { errorOf, notesOf, placed, throwRefusals } from "../diagnostics.ts";
 import { CustomMetrics, endpointOf, thresholdsOf } from "../ensure.ts";
@@ -267,7 +273,8 @@ async function inspect(
 
 function noteUnavailable({ refused, usesFs }: Compiled, code: string, at: Place): void {
   for (const [module, owner] of refused)
-    at.note(`the package ${owner} imports Node's module ${module}, and fails if it uses that`);
+    if (!HARMLESS_MODULES.includes(module))
+      at.note(`the package ${owner} imports Node's module ${module}, and fails if it uses that`);
   const writer = usesFs
     ? /\b(?:writeFile|appendFile|createWriteStream|mkdir)(?:Sync)?(?=\()/.exec(code)?.[0]
     : undefined;

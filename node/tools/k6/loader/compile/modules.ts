@@ -1,6 +1,7 @@
 // Generates the code through which a bundle gets k6's modules, and the files that it requires at run time.
 
 import type { AnyNode } from "acorn";
+import { isPackageKey } from "../../../../engine/javascript/package-bundle.ts";
 import { absenceOf, EXTENSIONS } from "../../runtime/modules.ts";
 import type { Analysis } from "./analysis.ts";
 import type { Edits } from "./edits.ts";
@@ -47,6 +48,8 @@ export class ModuleRewriter {
       : `${$}.import(${quote(specifier)})`;
     const module = this.#standIn(specifier) ?? libraries.get(specifier) ?? builtIn;
     const isPatched = analysis.patchedModules.has(specifier);
+    // A package may be imported only for what it does when it is loaded.
+    if (node.specifiers.length === 0 && isPackageKey(specifier)) this.#declarations.add(`${module};`);
     for (const each of node.specifiers) {
       const [name, local] = [importedName(each), each.local.name];
       const whole = isPatched ? `${this.#patchable()}(${module})` : module;

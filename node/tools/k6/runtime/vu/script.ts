@@ -120,17 +120,19 @@ export class Script {
 function packagesOf(source: ScriptSource, misses: Misses): Packages | null {
   const { bundle, env, resources, isInspected } = source;
   if (bundle.packages === undefined) return null;
+  // Packages see the script's folder as the root and as their working directory. What they find during the inspection
+  // is sent to the agents, so they must not find the credentials in the user's home folder.
   const readFile = (path: string): Uint8Array | null => {
-    const name = posix.normalize(path);
-    const file = Object.hasOwn(resources.files, path) ? path : name;
-    if (!isInspected) return Object.hasOwn(resources.files, file) ? source.readFile(file) : null;
-    // What a package finds here is sent to the agents, so it must not find the credentials in the user's home folder.
-    return /^(?:[a-z]:|[/\\]|\.\.)/i.test(name) ? null : orElse(() => source.readFile(name), null);
+    const name = posix.normalize(path.replace(/^(?:[a-z]:)?[/\\]+/i, ""));
+    if (isInspected) return orElse(() => source.readFile(name), null);
+    const file = [path, name, `./${name}`].find((each) => Object.hasOwn(resources.files, each));
+    return file === undefined ? null : source.readFile(file);
   };
   const { Packages } =
     require("../../../../engine/javascript/packages.ts") as typeof import("../../../../engine/javascript/packages.ts");
   return new Packages(bundle.packages, {
-    env: isInspected ? env : watchUnset({ ...env }, (name) => misses.noteVariable(name, "library")),
+    env: isInspected ? Object.create(env) : watchUnset({ ...env }, (name) => misses.noteVariable(name, "library")),
+    cwd: "/",
     readFile,
     log: (line) => resources.log(line),
   });

@@ -161,6 +161,8 @@ export class Vu implements VuHost, LoopOwner {
   interrupt(): void {
     this.#listener = null;
     this.loop.cancel();
+    // A VU whose init code has not ended is never used again.
+    if (this.isInit) this.connections?.close();
   }
 
   /** Stops the script and reports `outcome`. If the script is on the stack, the caller must throw the returned error. */
@@ -183,16 +185,17 @@ export class Vu implements VuHost, LoopOwner {
   }
 
   onStrayRejection(error: unknown): void {
-    const text = `Uncaught (in promise) ${this.script.describe(error)}`;
+    this.#recordStray(`Uncaught (in promise) ${this.script.describe(error)}`);
+  }
+
+  #recordStray(text: string): void {
     if (this.scope !== null) this.scope.recordException(text);
     else if (!this.isMuted) this.script.source.resources.log({ level: "error", text });
   }
 
   onUncaught(error: unknown): void {
     if (this.connections!.isClosed || this.loop.failWith(error)) return;
-    // A client may report the loss of its connection between two iterations.
-    const text = `Uncaught ${this.script.describe(error)}`;
-    if (!this.isMuted) this.script.source.resources.log({ level: "error", text });
+    this.#recordStray(`Uncaught ${this.script.describe(error)}`);
   }
 
   onRefused(origin: string, refusal: Refusal): void {
