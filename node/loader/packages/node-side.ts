@@ -12,7 +12,7 @@ import {
   REFUSE_ADDON,
   REFUSED_MODULES,
 } from "../../engine/javascript/package-bundle.ts";
-import { AS_NODE, opensSockets, SKIP_MISSING, type Survey, survey } from "./survey.ts";
+import { AS_NODE, opensSockets, skippingMissing, type Survey, survey } from "./survey.ts";
 
 /** Packages load their native addons through these. */
 const ADDON_LOADERS = /\.node$|^(?:bindings|node-gyp-build(?:-optional-packages)?|(?:@mapbox\/)?node-pre-gyp)$/;
@@ -147,7 +147,7 @@ export class NodeSide {
         tsconfigRaw: {},
         plugins: [this.#filesPlugin(), ...plugins],
       });
-    const { outputFiles, metafile } = await attempt([]).catch(() => attempt([SKIP_MISSING]));
+    const { outputFiles, metafile } = await skippingMissing(attempt);
     const inputs = Object.keys(metafile.inputs).filter((input) => !/^(?:<|addon:)/.test(input));
     return {
       bundle: { code: outputFiles[0]!.text, names: Object.fromEntries(entries.map(([key, { name }]) => [key, name])) },

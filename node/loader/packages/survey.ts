@@ -2,7 +2,7 @@
 
 import { isBuiltin } from "node:module";
 import { resolve } from "node:path";
-import type { BuildOptions, Plugin } from "esbuild";
+import type { BuildFailure, BuildOptions, Plugin } from "esbuild";
 import { build } from "../../common/esbuild.ts";
 import { SCRIPT_MODULE } from "../../engine/javascript/package-bundle.ts";
 
@@ -64,9 +64,8 @@ export async function survey(
     });
   const name = JSON.stringify(specifier);
   // A package with only ES modules may offer nothing to `require`.
-  const result = await attempt(`require(${name})`, [])
-    .catch(() => attempt(`require(${name})`, [SKIP_MISSING]))
-    .catch(() => attempt(`export * as all from ${name}`, [SKIP_MISSING]))
+  const result = await skippingMissing((plugins) => attempt(`require(${name})`, plugins))
+    .catch(() => skippingMissing((plugins) => attempt(`export * as all from ${name}`, plugins)))
     .catch(() => null);
   if (result === null) return null;
   const { "<stdin>": start, ...inputs } = result.metafile!.inputs;
@@ -99,16 +98,27 @@ const KEEP_MODULES: Plugin = {
 };
 
 /**
- * Lets the import of a dependency that is not installed fail when it runs, as in Node. Clients require optional drivers
- * in that way. This is slow, so it is used only after a build without it has failed.
+ * Builds so that the `require` of a dependency that is not installed fails when it runs, as in Node. Clients require
+ * optional drivers in that way.
  */
-export const SKIP_MISSING: Plugin = {
-  name: "skip missing",
-  setup(plugin) {
-    plugin.onResolve({ filter: /^/ }, async ({ path, kind, resolveDir, importer, pluginData }) => {
-      if (pluginData !== undefined || importer.endsWith("<stdin>") || kind === "import-statement") return undefined;
-      const { errors } = await plugin.resolve(path, { kind, resolveDir, pluginData: {} });
-      return errors.length > 0 ? { external: true } : undefined;
+export async function skippingMissing<Result>(attempt: (plugins: Plugin[]) => Promise<Result>): Promise<Result> {
+  try {
+    return await attempt([]);
+  } catch (failure) {
+    // Asking about every import would take many seconds, so only the strings that errors point at are looked at.
+    const names = ((failure as Partial<BuildFailure>).errors ?? []).flatMap(({ location }) => {
+      const { lineText = "", column = 0, length = 0 } = location ?? {};
+      return /^["'`]([\w@./-]+)["'`]$/.exec(Buffer.from(lineText).toString("utf8", column, column + length))?.[1] ?? [];
     });
-  },
-};
+    if (names.length === 0) throw failure;
+    const setup: Plugin["setup"] = (plugin) => {
+      const filter = new RegExp(`^(?:${names.join("|")})$`);
+      plugin.onResolve({ filter }, async ({ path, kind, resolveDir, importer, pluginData }) => {
+        if (pluginData !== undefined || importer.endsWith("<stdin>") || kind === "import-statement") return undefined;
+        const { errors } = await plugin.resolve(path, { kind, resolveDir, pluginData: {} });
+        return errors.length > 0 ? { external: true } : undefined;
+      });
+    };
+    return attempt([{ name: "skip missing", setup }]);
+  }
+}
