@@ -158,7 +158,7 @@ describe("k6's extensions for databases", DATABASES, () => {
     const tls = { host: "localhost", port: Number(new URL(store.tlsUrl).port) };
     const { result, summary } = await run(`
       const client = new redis.Client({ ...${JSON.stringify(LOGIN)}, database: 2, socket: { ...${JSON.stringify(tls)}, tls: { ca: [open("ca.pem")] } } });
-      const absent = new redis.Client("${redisUrl(`redis://127.0.0.1:${await freePort()}`)}");
+      const absent = new redis.Client({ addrs: ["127.0.0.1:${await freePort()}"], password: "${LOGIN.password}", db: 0 });
       export default async function () {
         const calls = [["set", "a", true, 100], ["get", "a"], ["get", "b"], ["mget", "a", "b"], ["persist", "a"], ["ttl", "a"],
           ["hset", "h", "x", 1], ["hgetall", "h"], ["sismember", "s", 1], ["sendCommand", "hgetall", "h"], ["incr", "h"], ["set", "a", {}]];
@@ -167,10 +167,8 @@ describe("k6's extensions for databases", DATABASES, () => {
         replies.push(await absent.get("a").catch((error) => error.code));
         console.log("result " + JSON.stringify(replies));
       }`);
-    assert.deepEqual(result, [
-      ...["OK", "1", "redis: nil", ["1", null], true, -1, 1, { x: "1" }, false, ["x", "1"]],
-      ...["WRONGTYPE Operation", "unsupported type", "ECONNREFUSED"],
-    ]);
+    const replies = ["OK", "1", "redis: nil", ["1", null], true, -1, 1, { x: "1" }, false, ["x", "1"]];
+    assert.deepEqual(result, [...replies, "WRONGTYPE Operation", "unsupported type", "ECONNREFUSED"]);
     assert.deepEqual([store.call("-n", "2", "GET", "a"), summary.metrics.call_failed.passes], ["1", 2]);
   });
 });

@@ -27,7 +27,11 @@ it("any password arrives unchanged from each form of a data source name", () => 
       expected,
     );
     assert.deepEqual(sourceOf(`ada:${password}@tcp(db:5)/shop?tls=true`), {
-      ...{ user: "ada", password, host: "db", port: 5, database: "shop" },
+      user: "ada",
+      password,
+      host: "db",
+      port: 5,
+      database: "shop",
       parameters: { tls: "true" },
     });
   }

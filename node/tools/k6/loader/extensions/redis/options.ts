@@ -16,6 +16,8 @@ const KEYS = {
   socket: `host port tls dialTimeout readTimeout writeTimeout poolSize minIdleConns maxConnAge poolTimeout idleTimeout
     idleCheckFrequency`,
   tls: "ca cert key",
+  earlier: `addrs db username password masterName dialTimeout readTimeout writeTimeout maxRetries minRetryBackoff
+    maxRetryBackoff poolSize minIdleConns maxConnAge poolTimeout idleTimeout idleCheckFrequency`,
   cluster: "nodes maxRedirects readOnly routeByLatency routeRandomly",
 };
 
@@ -84,8 +86,20 @@ function ofServer(given: unknown, moreKeys = ""): RedisOptions {
   };
 }
 
+/** Until k6 0.47 the options were flat, and several addresses meant a cluster. */
+function ofEarlierForm({ addrs, db: database, username, password, masterName, ...rest }: Given): Given {
+  const nodes = [addrs].flat().map((address) => {
+    const { host, port } = ofUrl(`redis://${address}`);
+    const socket = { host, port, dialTimeout: rest["dialTimeout"], readTimeout: rest["readTimeout"] };
+    return { socket, database, username, password };
+  });
+  return nodes.length === 1 || masterName !== undefined ? { ...nodes[0], masterName } : { cluster: { nodes } };
+}
+
 /** Checks the options, and returns a function that makes a client. That connects with its first command. */
-export function clientMakerOf(given: unknown): () => Client {
+export function clientMakerOf(written: unknown): () => Client {
+  const given =
+    Object(written).addrs === undefined ? written : ofEarlierForm(checked(written, "the argument", KEYS.earlier));
   const { cluster, masterName: name, sentinelUsername, sentinelPassword } = Object(given) as Given;
   if (cluster === undefined) {
     const options = ofServer(given, KEYS.sentinel);

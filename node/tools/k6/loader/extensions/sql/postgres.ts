@@ -3,13 +3,14 @@
 import { Buffer } from "node:buffer";
 import { connect } from "node:net";
 import type { ConnectionOptions } from "node:tls";
-import pg from "pg";
+import { Client, type ClientConfig, type CustomTypesConfig, type DatabaseError, types as pgTypes } from "pg";
 import { bytesOf, type Connection, type Driver, type Outcome, Time } from "./connection.ts";
 import { settingsOf } from "./postgres-source.ts";
 
 declare const open: (path: string) => string;
+declare const __ENV: Readonly<Record<string, string | undefined>>;
 
-const { builtins: TYPES, getTypeParser } = pg.types;
+const { builtins: TYPES, getTypeParser } = pgTypes;
 /** The code of a CancelRequest, from the protocol's message formats. */
 const CANCEL_REQUEST = 80_877_102;
 /** These settings tune Go's driver, and change nothing that the server returns. */
@@ -32,7 +33,7 @@ const PARSERS = new Map<number, (text: string) => unknown>([
   [TYPES.BOOL, (text) => text === "t"],
   [TYPES.BYTEA, (text) => bytesOf(getTypeParser(TYPES.BYTEA)(text))],
 ]);
-const types = { getTypeParser: (type: number) => PARSERS.get(type) ?? bytesOf } as pg.CustomTypesConfig;
+const types = { getTypeParser: (type: number) => PARSERS.get(type) ?? bytesOf } as CustomTypesConfig;
 
 export const postgres: Driver = (dataSourceName) => {
   const all = settingsOf(dataSourceName);
@@ -60,8 +61,6 @@ export const postgres: Driver = (dataSourceName) => {
   return () => new PostgresConnection(attempts.map((ssl) => ({ ...config, ssl })));
 };
 
-declare const __ENV: Readonly<Record<string, string | undefined>>;
-
 /** Returns the settings for TLS in the order in which they are tried. */
 function tlsOf(mode: string, pems: ConnectionOptions): (ConnectionOptions | false)[] {
   const verifiesIssuer = { ...pems, checkServerIdentity: () => undefined };
@@ -80,11 +79,11 @@ function tlsOf(mode: string, pems: ConnectionOptions): (ConnectionOptions | fals
 
 class PostgresConnection implements Connection {
   isBroken = false;
-  #client!: pg.Client;
+  #client!: Client;
   /** Null once the connection is open. */
   #connecting: Promise<void> | null;
 
-  constructor(attempts: readonly pg.ClientConfig[]) {
+  constructor(attempts: readonly ClientConfig[]) {
     this.#connecting = this.#connect(attempts);
   }
 
@@ -100,7 +99,7 @@ class PostgresConnection implements Connection {
   /** The server does not notice a closed connection while it works, so it is also asked to cancel the statement. */
   abort(): void {
     this.isBroken = true;
-    const { host, port, processID, secretKey } = this.#client as pg.Client & { processID: number; secretKey: number };
+    const { host, port, processID, secretKey } = this.#client as Client & { processID: number; secretKey: number };
     this.#client.connection.stream.destroy();
     if (this.#connecting !== null) return;
     const request = Buffer.alloc(16);
@@ -117,13 +116,13 @@ class PostgresConnection implements Connection {
   }
 
   /** After a fatal error the server closes the connection, but the next statement may come before that is seen. */
-  readonly #rethrow = (error: pg.DatabaseError): never => {
+  readonly #rethrow = (error: DatabaseError): never => {
     this.isBroken ||= error.severity === "FATAL";
     throw error;
   };
 
-  async #connect([config, ...others]: readonly pg.ClientConfig[]): Promise<void> {
-    this.#client = new pg.Client(config);
+  async #connect([config, ...others]: readonly ClientConfig[]): Promise<void> {
+    this.#client = new Client(config);
     this.#client.on("error", () => (this.isBroken = true));
     try {
       await this.#client.connect();
