@@ -176,3 +176,22 @@ describe("a JVM", { skip: JMETER.skip }, () => {
     },
   );
 });
+
+it("an agent refuses a plan if it lacks a function, or a jar that another agent has", JMETER, async (t) => {
+  const text = Buffer.from(jmx(group({ loops: 1 }, http("http://127.0.0.1:1", "/${__badge(1)}"))));
+  const files = { "plan.jmx": { sha256: createHash("sha256").update(text).digest("hex"), sizeBytes: text.length } };
+  const groups = [{ name: "ThreadGroup", threads: 1, loops: 1, endsEarly: true, sequences: 0, curve: [[0, 1]] }];
+  const layout = { serial: false, setup: false, teardown: false, groups };
+  const programs = { jmeter: { path: JMETER.home, isLocal: false } };
+  const options = { member: "agent", workers: 1, clockBaseMs: 0, guard: { allow: [] }, programs };
+  const engine = new LoadEngine({ ...options, onSnapshot() {}, onError() {} });
+  t.after(() => engine.close());
+  for (const [run, args, reason] of [
+    ["function", [], /calls __badge/],
+    ["jar", ["-Jloadswarm.neededJars=jsoup/signer"], /lacks signer,/],
+  ]) {
+    const { plan } = parsePlan(JSON.stringify({ name: "plan", files, jmeter: { file: "plan.jmx", args, layout } }));
+    const inputs = { files: { "plan.jmx": text }, secrets: {}, setupData: null };
+    await assert.rejects(async () => engine.prepareRun(run, plan, inputs), reason);
+  }
+});

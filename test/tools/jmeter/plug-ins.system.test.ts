@@ -8,6 +8,7 @@ import { after, before, describe, it } from "node:test";
 import { findJava } from "../../../node/tools/jmeter/runtime/find-jmeter.ts";
 import { temporaryFolder } from "../../support/cli.ts";
 import { JMETER } from "../../support/jmeter.ts";
+import { group, http, jmx } from "../../support/jmx.ts";
 import { itNightly } from "../../support/nightly.ts";
 import { Runs } from "./generated/runs.ts";
 
@@ -28,20 +29,9 @@ const SOURCES = {
   ],
 };
 
-const property = (name, value) => `<stringProp name="${name}">${value}</stringProp>`;
-const element = (kind, content, children = "") =>
-  `<${kind} guiclass="TestBeanGUI" testclass="${kind}" testname="${kind}">${content}</${kind}><hashTree>${children}</hashTree>`;
-
-function planOf(path) {
-  const values = { domain: "127.0.0.1", port: "${__P(port)}", method: "GET", path };
-  const sampler = Object.entries(values).map(([name, value]) => property(`HTTPSampler.${name}`, value));
-  const loop = `<elementProp name="ThreadGroup.main_controller" elementType="LoopController">
-    <boolProp name="LoopController.continue_forever">false</boolProp>${property("LoopController.loops", 1)}</elementProp>`;
-  const threads = property("ThreadGroup.num_threads", 6) + property("ThreadGroup.ramp_time", 0);
-  const group = element("ThreadGroup", threads + loop, element("HTTPSamplerProxy", sampler.join("")));
-  const plan = element("TestPlan", "", group);
-  return { "plan.jmx": `<jmeterTestPlan version="1.2" properties="5.0"><hashTree>${plan}</hashTree></jmeterTestPlan>` };
-}
+const planOf = (path) => ({
+  "plan.jmx": jmx(group({ threads: 6, loops: 1 }, http("http://127.0.0.1:1", path, { port: "${__P(port)}" }))),
+});
 
 describe("a JMeter with a plug-in and a library", { skip: JMETER.skip }, () => {
   const folder = temporaryFolder();
