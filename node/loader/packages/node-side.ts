@@ -106,7 +106,7 @@ export class NodeSide {
     const forNode = await surveyWith(AS_NODE);
     if (forNode === null || forNode.isOfScript) return null;
     const files = this.#files[this.#rules.isOwnFolder?.(resolveDir) ? "shipped" : "installed"];
-    const bundled = (await surveyWith(options)) ?? forNode;
+    const bundled = (forNode.modules.size > 0 && (await surveyWith(options))) || forNode;
     for (const file of [...forNode.files, ...bundled.files]) files.add(file);
     // A client's build for browsers would look for a WebSocket or an XMLHttpRequest, and may then wait for ever.
     const lacksBrowser =
