@@ -25,7 +25,7 @@ export interface SocketSite {
   readonly owner: Owner;
   /** Returns words for the package whose code is running, such as `the package pg`. */
   caller(): string;
-  /** Called for each socket that a package opens. */
+  /** Called for each connection that a package has made, and for each of its UDP sockets. */
   onConnect(): void;
 }
 
@@ -106,8 +106,7 @@ function connectFor(owner: Owner, socket: Socket, connect: () => void): void {
     // Node opens no descriptor before the next tick.
     if (refusal !== null)
       return void socket.destroy(Object.assign(new Error(refusal.message), { code: refusal.errorCode }));
-    budgeted(socket);
-    site!.onConnect();
+    budgeted(socket).once("connect", () => site!.onConnect());
   });
 }
 
