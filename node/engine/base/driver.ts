@@ -201,6 +201,8 @@ export interface Exchange {
 export interface DriverSeries {
   add(metric: string, amount: number): void;
   observe(metric: string, value: number): void;
+  /** Says that the next values are of a request that began at this monotonic time, which a warm-up goes by. */
+  requestBegan?(atMs: number): void;
   /** Adds bytes that belong to no request to `data_sent` and `data_received`. */
   traffic(bytesSent: number, bytesReceived: number): void;
 }

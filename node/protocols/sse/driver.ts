@@ -61,7 +61,7 @@ class Stream extends LastExchange implements Call, Sink {
     this.#settings = request.message!.settings as SseSettings;
     const { durationMs, readsLines } = this.#settings;
     this.#parser = readsLines ? new LineParser() : new EventParser((value) => this.#tokens.takeErrorField(value));
-    this.#tokens = new TokenMeter(this.#settings.expectsError);
+    this.#tokens = new TokenMeter(this.#series, this.#settings.expectsError);
     if (durationMs !== null) this.#timer = setTimeout(() => this.#onDuration(), durationMs);
     const timeoutMs = request.timeoutMs + (durationMs ?? 0);
     const mayCloseSilently = (): boolean => this.#tokens.isOfModel;
@@ -118,7 +118,7 @@ class Stream extends LastExchange implements Call, Sink {
 
   #recordTokens(): void {
     this.errorDetail = this.#tokens.error ?? this.errorDetail;
-    if (this.error === null) this.#tokens.record(this.#series, this.startMs);
+    if (this.error === null) this.#tokens.record(this.startMs);
   }
 
   /** Returns false if the stream had already ended. */
@@ -139,10 +139,12 @@ class Stream extends LastExchange implements Call, Sink {
     const { status, error } = exchange;
     if (status === 0 || status >= 400) return null;
     if (error === "timeout") return this.#event === null ? NO_EVENT : NO_MORE_EVENTS;
-    if (error !== null || status === NO_CONTENT) return null;
-    this.#tokens.onResponseEnd();
+    if (error !== null) return null;
+    const flaw = status === NO_CONTENT ? null : flawOf(exchange, this.#settings);
+    if (flaw === null) this.#tokens.onResponseEnd();
+    if (status === NO_CONTENT) return null;
     const { events, durationMs } = this.#settings;
-    return flawOf(exchange, this.#settings) ?? (events === null && durationMs === null ? null : ENDED_EARLY);
+    return flaw ?? (events === null && durationMs === null ? null : ENDED_EARLY);
   }
 
   #onDuration(): void {

@@ -1,25 +1,24 @@
 // Measures the tokens of a stream that a script reads. The script's handlers may run long after an event has arrived, so
 // this reads the bytes on their way to the script.
 
-import type { Call, Driver, DriverSeries, Exchange, PreparedRequest, Sink } from "../../engine/base/driver.ts";
+import type { Call, Driver, Exchange, PreparedRequest, Sink } from "../../engine/base/driver.ts";
 import { receivedMs } from "../../engine/base/receive-times.ts";
 import { LastExchange } from "../http/last-exchange.ts";
 import { EventParser, type ServerEvent } from "./event-parser.ts";
 import { LineParser } from "./line-parser.ts";
-import { TokenMeter } from "./token-meter.ts";
+import { TokenMeter, type TokenSeries } from "./token-meter.ts";
 
 const OPENING_BRACE = 0x7b;
 
 export class MeteredStream extends LastExchange implements Call, Sink {
-  readonly tokens = new TokenMeter();
-  readonly #series: Pick<DriverSeries, "add" | "observe">;
+  readonly tokens: TokenMeter;
   readonly #call: Call;
   #parser: EventParser | LineParser | null = null;
   #lastData = "";
 
-  constructor(http: Driver, request: PreparedRequest, sink: Sink, series: Pick<DriverSeries, "add" | "observe">) {
+  constructor(http: Driver, request: PreparedRequest, sink: Sink, series: TokenSeries) {
     super(sink);
-    this.#series = series;
+    this.tokens = new TokenMeter(series);
     const onBody: PreparedRequest["onBody"] = (exchange, bytes, from, to) => {
       this.#parser ??=
         bytes[from] === OPENING_BRACE
@@ -64,7 +63,7 @@ export class MeteredStream extends LastExchange implements Call, Sink {
   onSettled(exchange: Exchange): void {
     if (exchange.error === null) {
       if (this.#parser instanceof LineParser) this.#take(this.#parser.end());
-      this.tokens.onResponseEnd();
+      if (exchange.status < 400) this.tokens.onResponseEnd();
     }
     this.#finish(exchange);
     this.sink.onSettled(this);
@@ -85,6 +84,6 @@ export class MeteredStream extends LastExchange implements Call, Sink {
   #finish(exchange: Exchange): void {
     this.last = exchange;
     this.errorDetail = this.tokens.error;
-    if (this.error === null && !this.#parser?.isTooLarge) this.tokens.record(this.#series, this.startMs);
+    if (this.error === null && !this.#parser?.isTooLarge) this.tokens.record(this.startMs);
   }
 }

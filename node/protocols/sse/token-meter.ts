@@ -26,8 +26,20 @@ const BAD_USAGE = errorDetail("protocol", `a token count of the stream is not an
 const ABORTED = errorDetail("protocol", "the model's stream has the finish_reason abort or error");
 const UNFINISHED = errorDetail("protocol", "the model's stream ended before its last event");
 
+const NO_ANSWER = errorDetail("protocol", "the stream has no answer, although earlier ones of this step had a model's");
+
+/** Where the streams of one step record their tokens. */
+export interface TokenSeries extends Pick<DriverSeries, "add" | "observe" | "requestBegan"> {
+  /** The object that stands for the step, if that is not this one. */
+  readonly step?: object;
+}
+
+/** The steps that have streamed a model's answer in this thread. Servers report errors in too many ways to know them all. */
+const answering = new WeakSet<object>();
+
 export class TokenMeter {
   error: ErrorDetail | null = null;
+  readonly #series: TokenSeries;
   readonly #expectsError: boolean;
   #format: TokenFormat | null = null;
   #searchedEvents = 0;
@@ -43,7 +55,8 @@ export class TokenMeter {
   #outputTokens: number | null = null;
   #reasoningTokens = 0;
 
-  constructor(expectsError = false) {
+  constructor(series: TokenSeries, expectsError = false) {
+    this.#series = series;
     this.#expectsError = expectsError;
   }
 
@@ -74,6 +87,8 @@ export class TokenMeter {
     else if (event !== null) this.#note(this.#format.read(event), nowMs);
     else if (isDone) this.#isFinished = true;
     else if (data !== "" && (type === "message" || data.startsWith("{"))) this.error = NOT_JSON;
+    // A test may stop reading at the last event, before the server ends the stream.
+    if (this.#isFinished) this.#needAnswer();
   }
 
   /** Until late 2025, llama.cpp sent its errors in a field named `error`, followed by an ordinary `[DONE]`. */
@@ -84,11 +99,19 @@ export class TokenMeter {
   /** Call this if the server, and not the test, has ended the stream. */
   onResponseEnd(): void {
     if (this.#format !== null && !this.#isFinished) this.error ??= UNFINISHED;
+    this.#needAnswer();
+  }
+
+  #needAnswer(): void {
+    const isMissing = this.#contentEvents === 0 && !this.#expectsError;
+    if (isMissing && answering.has(this.#series.step ?? this.#series)) this.error ??= NO_ANSWER;
   }
 
   /** Call this at the end of a stream that has not failed. Quick errors would otherwise improve the times. */
-  record(series: Pick<DriverSeries, "add" | "observe">, startMs: number): void {
+  record(startMs: number): void {
     if (this.#format === null) return;
+    const series = this.#series;
+    series.requestBegan?.(startMs);
     if (this.#contentEvents > 0) series.observe("llm_time_to_first_token", Math.max(0, this.#firstMs - startMs));
     if (this.#inputTokens !== null) series.add("llm_input_tokens", this.#inputTokens);
     if (this.#outputTokens === null && this.#isFinished) series.add("llm_streams_without_usage", 1);
@@ -128,6 +151,7 @@ export class TokenMeter {
     this.#lastMs = nowMs;
     this.#lastDoubtMs = doubtMs();
     if (++this.#contentEvents > 1) return;
+    answering.add(this.#series.step ?? this.#series);
     this.#firstMs = nowMs;
     this.#firstDoubtMs = this.#lastDoubtMs;
   }

@@ -14,13 +14,13 @@ const sumOf = (rows, field) => rows.reduce((sum, row) => sum + row[field], 0);
 
 /** Returns the reason of the failure, or what is recorded for events that come at 100 ms and then every 10 ms. */
 function measured(events) {
-  const meter = new TokenMeter();
+  const values = {};
+  const note = (metric, value) => (values[metric.replace("llm_", "")] = value);
+  const meter = new TokenMeter({ add: note, observe: note });
   for (const [i, event] of events.entries()) meter.take(eventOf(event), 100 + 10 * i);
   meter.onResponseEnd();
   if (meter.error !== null) return meter.error.reason;
-  const values = {};
-  const note = (metric, value) => (values[metric.replace("llm_", "")] = value);
-  meter.record({ add: note, observe: note }, 0);
+  meter.record(0);
   return values;
 }
 
@@ -177,4 +177,35 @@ test("connections are reused once the target has kept one after a stream", async
   using server = await startModelServer([bodyOf(CHAT)]);
   await runFlow(server.url, [{ sse: "/0" }, { think: "600ms" }, { sse: "/0" }, { sse: "/0" }]);
   assert.deepEqual(server.ports, Array(3).fill(server.ports[0]));
+});
+
+test("once a step has streamed an answer, its streams without one fail, and those of other steps do not", () => {
+  const errorOf = (series, events, expectsError) => {
+    const meter = new TokenMeter(series, expectsError);
+    for (const event of events) meter.take(eventOf(event), 1);
+    meter.onResponseEnd();
+    return meter.error?.reason.slice(0, 24) ?? null;
+  };
+  const [step, other] = [{}, {}];
+  const silent = [[], [{ error: "busy", error_type: "overloaded" }], [{ type: "error", errorText: "busy" }]];
+  assert.deepEqual([errorOf(step, []), errorOf(step, CHAT)], [null, null]);
+  for (const events of [...silent, [chunk({ role: "assistant" }), "[DONE]"]])
+    assert.deepEqual(
+      [errorOf(step, events), errorOf({ step }, events), errorOf(other, events), errorOf(step, events, true)],
+      ["the stream has no answer", "the stream has no answer", null, null],
+    );
+});
+
+test("a script's stream without an answer counts in http_req_failed", async () => {
+  using server = await startModelServer([bodyOf(CHAT), ": ping\n\n"]);
+  using script = await load(`import sse from "k6/x/sse";
+    export default () => { for (const i of [0, 1]) sse.open("${server.url}/" + i, { tags: { name: "ask" } }, () => {}); };`);
+  await script.iterate();
+  assert.equal(
+    sumOf(
+      script.rows(REQUESTS).filter((row) => row.expected_response === "false"),
+      "count",
+    ),
+    1,
+  );
 });

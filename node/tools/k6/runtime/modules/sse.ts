@@ -1,11 +1,11 @@
 // The extension `k6/x/sse`. Its `open` blocks the VU, and calls the client's handlers until the stream has ended.
 
 import { monotonicMs } from "../../../../engine/base/clock.ts";
-import type { Call, Driver, DriverSeries, Exchange, PreparedRequest, Sink } from "../../../../engine/base/driver.ts";
+import type { Call, Driver, Exchange, PreparedRequest, Sink } from "../../../../engine/base/driver.ts";
 import type { Caller } from "../../../../engine/session/call.ts";
 import { MAX_EVENT_CHARS } from "../../../../protocols/sse/event-parser.ts";
 import { MeteredStream } from "../../../../protocols/sse/metered-stream.ts";
-import { reasonOfErrorEvent, type TokenMeter } from "../../../../protocols/sse/token-meter.ts";
+import { reasonOfErrorEvent, type TokenMeter, type TokenSeries } from "../../../../protocols/sse/token-meter.ts";
 import { resume, type Steps, suspend } from "../contract.ts";
 import { cookiesOf } from "../http/cookies.ts";
 import { failureOf, InvalidRequest } from "../http/errors.ts";
@@ -27,7 +27,7 @@ const FIELD = /^(id|event|data|retry|): ?(.*)$/s;
 const NO_EVENT = { id: "", comment: "", name: "", data: "" };
 
 interface StreamRequest extends PreparedRequest {
-  readonly tokenSeries: Pick<DriverSeries, "add" | "observe">;
+  readonly tokenSeries: TokenSeries;
   /** Called after sending. Calling `end` finishes the request as if its response were complete. */
   onSent(end: () => void, tokens: TokenMeter): void;
 }
@@ -190,6 +190,8 @@ class EventStream implements Caller {
       onHead: (exchange) => this.#onHead(exchange),
       onBody: (_exchange, bytes, from, to) => this.#take(bytes.subarray(from, to)),
       tokenSeries: {
+        step: operation,
+        requestBegan: (atMs) => grouped.table.recorder.warmUp?.requestBegan(atMs),
         add: (metric, amount) => this.#record(metric, "counter", amount),
         observe: (metric, value) => this.#record(metric, "trend", value),
       },
