@@ -275,6 +275,22 @@ export const LOCUST_RESULTS = v.object({
   hasUnhandled: optional(v.boolean()),
 });
 
+/** Totals under the names of Artillery. */
+export const ARTILLERY_TOTALS = v.object({
+  counters: v.record(v.string(), v.number()),
+  rates: v.record(v.string(), v.number()),
+  histograms: v.record(
+    v.string(),
+    v.object({
+      index: v.pipe(v.array(v.number()), v.readonly()),
+      count: v.pipe(v.array(amount), v.readonly()),
+      sum: v.number(),
+      min: v.number(),
+      max: v.number(),
+    }),
+  ),
+});
+
 export const SUMMARY = v.object({
   schema: v.literal("loadswarm.summary/1"),
   run: v.string(),
@@ -408,6 +424,11 @@ export const SUMMARY = v.object({
     bytesSent: v.number(),
     bytesReceived: v.number(),
   }),
+  /**
+   * What began in the warm-up. `requests`, `metrics`, `thresholds` and the tables leave it out, and their rates are per
+   * second after it. `iterations`, `series`, `locust` and `artillery` include it.
+   */
+  warmUp: optional(v.object({ seconds: amount, requests: amount, failed: amount, iterations: amount })),
   /** The built-in trends, custom metrics, and each `metric{tag:value}` that a threshold selects. */
   metrics: v.record(v.string(), METRIC),
   scenarios: v.record(
@@ -429,6 +450,8 @@ export const SUMMARY = v.object({
       target: v.number(),
       iterations: ITERATION_COUNTS,
       iteration_duration: TREND,
+      /** How many of the completed iterations an exception ended. Absent if 0, and in summaries before 0.8. */
+      exceptions: optional(amount),
     }),
   ),
   /** Steps of all protocols count as requests. `methods` splits a row that has several methods. */
@@ -497,22 +520,9 @@ export const SUMMARY = v.object({
    * The totals from which `loadswarm artillery` builds Artillery's report. Present only for that command's runs and for
    * Artillery files with JavaScript. `rates` holds event counts, and `histograms` use the same buckets as trends.
    */
-  artillery: optional(
-    v.object({
-      counters: v.record(v.string(), v.number()),
-      rates: v.record(v.string(), v.number()),
-      histograms: v.record(
-        v.string(),
-        v.object({
-          index: v.pipe(v.array(v.number()), v.readonly()),
-          count: v.pipe(v.array(amount), v.readonly()),
-          sum: v.number(),
-          min: v.number(),
-          max: v.number(),
-        }),
-      ),
-    }),
-  ),
+  artillery: optional(ARTILLERY_TOTALS),
+  /** The same without the warm-up, if the run has one. `ensure` is checked against these. */
+  artilleryAfterWarmUp: optional(ARTILLERY_TOTALS),
   /** This is present if the run is a locustfile. */
   locust: optional(LOCUST_RESULTS),
   /** Present if a scenario may wait for another scenario's VUs. `startedAtMs` counts from the start of the run. */

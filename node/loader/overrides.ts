@@ -254,7 +254,14 @@ export function overrideSettings(document: Document, values: SourceValues): void
     document["maxConnectionAge"] = formatDuration(values["max-connection-age"]);
   }
   if (typeof values["backend-header"] === "string") document["backendHeader"] = values["backend-header"];
+  overrideWarmUp(document, values);
   overrideTrace(document, values);
+}
+
+/** `--warm-up 0` removes the key, so that the plan also runs on agents that do not know it. */
+export function overrideWarmUp(document: Record<string, unknown>, { "warm-up": warmUpMs }: SourceValues): void {
+  if (warmUpMs === 0) delete document["warmUp"];
+  else if (typeof warmUpMs === "number") document["warmUp"] = formatDuration(warmUpMs);
 }
 
 function needOwnClient(document: Document, flag: string): void {

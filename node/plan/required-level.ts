@@ -23,6 +23,7 @@ export interface Feature {
 /** The features whose level is above `MIN_PROTOCOL_LEVEL`. Remove a feature once the minimum reaches its level. */
 const FEATURES: readonly Feature[] = [
   { name: "packages for Node or loadswarm/script", level: 7, isUsedBy: usesPackages },
+  { name: "a warm-up", level: 7, isUsedBy: (plan) => plan.warmUpMs !== undefined },
   { name: "several client certificates", level: 6, isUsedBy: (plan) => "certificatesByHost" in k6OptionsOf(plan) },
   { name: "more files than a plan may list", level: 6, isUsedBy: (plan) => plan.files?.[PACKED_FILES] !== undefined },
   {

@@ -78,6 +78,8 @@ export interface Plan extends Traits {
   readonly maxConnectionAgeMs?: number;
   /** The response header, in lower case, that names the instance of the target. By default its address does. */
   readonly backendHeader?: string;
+  /** What starts within this time after the start of the run is left out of thresholds, tables and comparisons. */
+  readonly warmUpMs?: number;
   /** If set, the fraction `sample` of the requests is marked as sampled in a `traceparent` header. */
   readonly trace?: { readonly sample: number; readonly link?: string; readonly sampledOnly?: boolean };
   /** One agent at a time scrapes this Prometheus endpoint of the target. The URL is absolute. */

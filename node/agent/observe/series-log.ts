@@ -58,10 +58,10 @@ export class SeriesLog {
     return true;
   }
 
-  /** Digests the time from `fromMs` to `toMs`. If there are more than `maxSeries`, those that varied come first. */
-  digest(fromMs: number, toMs: number, maxSeries: number): Pick<ObservedSource, "series" | "leftOut"> {
+  /** Digests the time from `fromMs` to `toMs`, without the warm-up. If there are more than `maxSeries`, those that varied come first. */
+  digest(fromMs: number, toMs: number, maxSeries: number, warmUpMs = 0): Pick<ObservedSource, "series" | "leftOut"> {
     // A scrape before or after the run would mix idle time into its figures, so a short run may have no value of a series.
-    const scrapes = this.#scrapes.filter(({ atMs }) => atMs >= fromMs && atMs <= toMs);
+    const scrapes = this.#scrapes.filter(({ atMs }) => atMs >= fromMs + warmUpMs && atMs <= toMs);
     const all = [...this.#series].flatMap(([name, { index, type }]) => {
       // An exporter leaves series out while its collector fails, which does not set a counter back.
       const firstSeen = this.#scrapes.find(({ values }) => !Number.isNaN(values[index]))?.atMs ?? 0;

@@ -1,7 +1,7 @@
 // Derives the plan for one step of a breakpoint search. It runs the user's scenarios at one constant rate, without the
 // thresholds that depend on the rate.
 
-import { type Document, replaceExecutors } from "../../loader/overrides.ts";
+import { type Document, overrideWarmUp, replaceExecutors } from "../../loader/overrides.ts";
 import { formatDuration } from "../../plan/syntax/units.ts";
 import type { Plan, Threshold } from "../../plan/types.ts";
 import { toolOf } from "../tools.ts";
@@ -18,9 +18,12 @@ export class StepPlan {
   /** The thresholds that were dropped from the plan, each formatted as `metric expression`. */
   readonly leftOut: readonly string[];
   readonly #plan: Plan;
+  readonly #warmUpMs: number;
   readonly #document: Document;
 
-  constructor(plan: Plan, document: string, isFraction: (metric: string) => boolean) {
+  /** Each step begins with the warm-up, and lasts that much longer. */
+  constructor(plan: Plan, document: string, isFraction: (metric: string) => boolean, warmUpMs = 0) {
+    this.#warmUpMs = warmUpMs;
     this.#plan = plan;
     const { thresholds = {}, start: _start, ...rest } = JSON.parse(document) as Document;
     const leftOut: string[] = [];
@@ -35,11 +38,13 @@ export class StepPlan {
       return [selector, usable] as const;
     });
     this.#document = { ...rest, thresholds: Object.fromEntries(kept.filter(([, list]) => list.length > 0)) };
+    overrideWarmUp(this.#document, { "warm-up": warmUpMs });
     this.leftOut = leftOut;
   }
 
   /** Returns the plan document for one step. `rate` is the total iterations per second, or the number of users. */
-  at(rate: number, durationMs: number, delayMs = 0): string {
+  at(rate: number, measuredMs: number, delayMs = 0): string {
+    const durationMs = this.#warmUpMs + measuredMs;
     const document = structuredClone(this.#document);
     if (delayMs > 0) document["start"] = { delay: formatDuration(Math.ceil(delayMs)) };
     const { withUsers } = toolOf(this.#plan).hooks?.() ?? {};

@@ -11,6 +11,7 @@ import { isFailing, whyRateNotMet } from "../../summary/judging/exit-code.ts";
 import { MAX_MISSED_FRACTION } from "../../summary/judging/missing-load.ts";
 import { baseName, trendOf } from "../../summary/metrics.ts";
 import { endpointsOf, type NamedStep } from "../../summary/selection.ts";
+import { measuredSeconds } from "../../summary/warm-up.ts";
 import { type Bounds, type Tried, boundsOf, highestPassOf, limitRangeOf, triesAt, wasBusy } from "./search.ts";
 
 /** If the plan has no thresholds, a step fails when at least this fraction of its requests fail. */
@@ -80,8 +81,9 @@ export function stepOf(summary: Summary, rate: number, durationMs: number, isUse
   const { total, failed, unanswered } = summary.requests;
   const requests = total + unanswered;
   const failedFraction = requests === 0 ? 0 : (failed + unanswered) / requests;
-  const seconds = Math.min(summary.durationSeconds, durationMs / 1000);
-  const achievedRate = seconds > 0 ? (isUsers ? total : summary.iterations.started) / seconds : 0;
+  const seconds = Math.min(measuredSeconds(summary), durationMs / 1000);
+  const started = summary.iterations.started - (summary.warmUp?.iterations ?? 0);
+  const achievedRate = seconds > 0 ? (isUsers ? total : started) / seconds : 0;
   const durations = trendOf(summary, "http_req_duration");
   const failure = failureOf(summary, failedFraction);
   return {

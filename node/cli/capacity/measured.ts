@@ -6,6 +6,7 @@ import type { Summary } from "../../core/summary-type.ts";
 import { AGENT_MIB } from "../../engine/budget/sizes.ts";
 import { MIN_MEASURED_SECONDS, overheadCoresOf } from "../../summary/judging/cost.ts";
 import { trendOf } from "../../summary/metrics.ts";
+import { allRequests } from "../../summary/warm-up.ts";
 import { summaryOf } from "../follow/summary-source.ts";
 import type { Cost } from "./cost.ts";
 import type { Given } from "./iteration.ts";
@@ -31,7 +32,7 @@ export function maxVusPerAgent({ series }: Summary): number {
 /** Returns what an iteration of the run did and cost. The memory is never below the `usual` one of its tool. */
 export function figuresOf(run: Summary, usual: Cost): Given & { cost: Cost; latencyMs: number } {
   const { cpuMsPerIteration, memoryMb = 0, cores } = run.generator;
-  const requests = run.requests.total / run.iterations.started;
+  const requests = allRequests(run) / run.iterations.started;
   const iterationMs = trendOf(run, "iteration_duration")?.avg ?? 0;
   // Requests that overlap take less of an iteration than their durations.
   const latencyMs = Math.min(trendOf(run, "http_req_duration")?.avg || 1, iterationMs / requests || Infinity);

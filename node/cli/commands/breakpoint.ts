@@ -54,7 +54,7 @@ export async function command(invocation: Invocation<"breakpoint">): Promise<num
     throw usageError("--max-rate is below --rate", "The search starts at --rate and goes up.");
   const { to } = values;
   const swarm = to === null ? {} : { swarmZones: () => fetchZones(clientOf({ ...values, to }, io), io) };
-  const loaded = await loadSource(source, { ...values, ...swarm, rate: null, vus: null }, io);
+  const loaded = await loadSource(source, { ...values, ...swarm, rate: null, vus: null, "warm-up": null }, io);
   io.ownSwarm?.expect(loaded, {});
   const range = rangeOf(loaded.plan, values);
   warnIfUnfollowed(loaded, io);
@@ -130,7 +130,7 @@ async function search(
   const recoveryMs = values.recovery ?? durationMs / 2;
   const isFraction = (metric: string): boolean =>
     (customMetricsOf(plan)[metric] ?? METRICS[metric as MetricName]) === "rate";
-  const stepPlan = new StepPlan(plan, document, isFraction);
+  const stepPlan = new StepPlan(plan, document, isFraction, values["warm-up"] ?? plan.warmUpMs);
   for (const threshold of stepPlan.leftOut)
     warn(`the threshold ${threshold} is left out, because it asks for a certain amount of load`, io);
   const observe = values.observe.length > 0 ? await observerOf(values, io) : null;

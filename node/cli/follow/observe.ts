@@ -44,7 +44,7 @@ export async function observerOf(options: ObserveOptions, io: Io): Promise<() =>
   return () => {
     const ending = new AbortController();
     const all = urls.map((url) => watch(url, guard, AbortSignal.any([ending.signal])));
-    const end = ({ startedAt, durationSeconds, observed }: Summary): Pick<Summary, "observed"> => {
+    const end = ({ startedAt, durationSeconds, observed, warmUp }: Summary): Pick<Summary, "observed"> => {
       ending.abort();
       const fromMs = startedAt === null ? Date.now() : Date.parse(startedAt);
       const totals = { scrapes: 0, failed: 0 };
@@ -52,7 +52,15 @@ export async function observerOf(options: ObserveOptions, io: Io): Promise<() =>
         if (state.scrapes === 0) Object.assign(state, { scrapes: 1, failed: 1, error: "no response came in time" });
         totals.scrapes += state.scrapes;
         totals.failed += state.failed;
-        return { ...state, ...log.digest(fromMs, fromMs + 1000 * durationSeconds, MAX_STORED_SERIES / all.length) };
+        return {
+          ...state,
+          ...log.digest(
+            fromMs,
+            fromMs + 1000 * durationSeconds,
+            MAX_STORED_SERIES / all.length,
+            1000 * (warmUp?.seconds ?? 0),
+          ),
+        };
       });
       return { observed: { ...totals, ...observed, sources } };
     };

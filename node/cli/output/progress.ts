@@ -214,11 +214,16 @@ function remainingOf({ state, phase, scenarios, plannedSeconds, durationSeconds 
   return done === 0 ? [] : [`about ${left(Math.min(limitS, durationSeconds * (1 / done - 1)))}`];
 }
 
-/** Returns notes on why the load currently differs from the plan: a lost quorum, or a `scale` command. */
-function conditionsOf({ noQuorum, changes = [], durationSeconds }: Summary): string[] {
+/** Returns notes on what is special at the moment: the warm-up, a lost quorum, or a `scale` command. */
+function conditionsOf({ noQuorum, changes = [], durationSeconds, warmUp, state }: Summary): string[] {
   const change = changes.findLast(({ atSeconds }) => atSeconds <= durationSeconds);
   const isAsPlanned = change === undefined || (change.factor === 1 && change.vus === undefined);
-  return [...(noQuorum ? ["no quorum"] : []), ...(isAsPlanned ? [] : [changeText(change)])];
+  const isWarmingUp = state === "running" && durationSeconds < (warmUp?.seconds ?? 0);
+  return [
+    ...(isWarmingUp ? ["warming up"] : []),
+    ...(noQuorum ? ["no quorum"] : []),
+    ...(isAsPlanned ? [] : [changeText(change)]),
+  ];
 }
 
 function hasEnd({ plannedSeconds }: Summary): boolean {

@@ -8,6 +8,7 @@ import {
   MAX_FILES_SIZE,
   MIN_AGENTS,
   OWN_CLIENT,
+  WARM_UP,
   ZONES,
 } from "../../loader/options/source-options.ts";
 import type { OptionSpec } from "../../loader/options/spec.ts";
@@ -35,6 +36,7 @@ export const SWARM_FLAGS: readonly OptionSpec[] = [
   ...OWN_CLIENT,
   BACKEND_HEADER,
   LATE_LIMIT,
+  WARM_UP,
   AGENTS,
   ...ENGINE,
   ...INCLUDES,

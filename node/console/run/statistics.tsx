@@ -8,6 +8,7 @@ import { hasEnded } from "../../summary/judging/exit-code.ts";
 import { protocolOf, protocolsOf, trendOf } from "../../summary/metrics.ts";
 import { currentOf } from "../../summary/rendering/timeline.ts";
 import { endpointsOf } from "../../summary/selection.ts";
+import { measuredSeconds } from "../../summary/warm-up.ts";
 import { number } from "../../summary/words.ts";
 import { Bar, Empty, Notice } from "../base/parts.tsx";
 import { figures, Table } from "../base/table.tsx";
@@ -95,7 +96,7 @@ export function Statistics(props: { summary: Summary; earlier: Summary | null; i
           time("Average", "avg"),
           time("Min", "min"),
           time("Max", "max"),
-          { title: "Average RPS", value: ({ requests }) => requests / (summary.durationSeconds || 1) },
+          { title: "Average RPS", value: ({ requests }) => requests / (measuredSeconds(summary) || 1) },
           isLive && { title: "Current RPS", value: ({ currentRate }) => currentRate },
           isLive && { title: "Current failures/s", value: ({ currentFailed }) => currentFailed },
         ]}

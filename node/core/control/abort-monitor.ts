@@ -68,11 +68,11 @@ export class AbortMonitor {
       (threshold, index) =>
         threshold.abortOnFail &&
         threshold.level !== "warn" &&
-        elapsedMs >= threshold.delayAbortEvalMs &&
+        elapsedMs >= (run.spec.plan.warmUpMs ?? 0) + threshold.delayAbortEvalMs &&
         summary.thresholds[index]?.ok === false,
     );
     const { plan } = run.spec;
-    if (summary.requests.total > 0 && !mayEndEarly(plan)) this.#nextCheckMs.set(run.spec.id, Number.POSITIVE_INFINITY);
+    if (hasRequests(summary) && !mayEndEarly(plan)) this.#nextCheckMs.set(run.spec.id, Number.POSITIVE_INFINITY);
     const isFinished =
       summary.state === "finished" ||
       summary.phase === "teardown" ||
@@ -105,6 +105,10 @@ export class AbortMonitor {
   }
 }
 
+function hasRequests({ requests, warmUp }: Summary): boolean {
+  return requests.total + (warmUp?.requests ?? 0) > 0;
+}
+
 function mayEndEarly(plan: Plan): boolean {
   const { thresholds, scenarios } = plan;
   if (plan.mayEndEarly) return true;
@@ -115,8 +119,8 @@ function mayEndEarly(plan: Plan): boolean {
 
 /** Only code can have hosts that were not checked when it was published. A later scenario may have other hosts. */
 function isAllRefused({ hasCode, scenarios }: Plan, summary: Summary, elapsedMs: number): boolean {
-  const { refusals = [], requests, iterations, agents } = summary;
-  if (!hasCode || refusals.length === 0 || requests.total > 0) return false;
+  const { refusals = [], iterations, agents } = summary;
+  if (!hasCode || refusals.length === 0 || hasRequests(summary)) return false;
   if (scenarios.some(({ startTimeMs }) => elapsedMs < startTimeMs + ABORT_CHECK_EVERY_MS)) return false;
   // An agent that has refused nothing may be waiting for its first response.
   const refusing = new Set(refusals.map(({ agent }) => agent));

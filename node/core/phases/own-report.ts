@@ -21,6 +21,7 @@ import {
   TARGET_MEMORY,
 } from "../../metrics/series/series.ts";
 import { trendBucketOf, trendSketch } from "../../metrics/series/trend.ts";
+import { warmUpKeyOf } from "../../metrics/series/warm-up.ts";
 import { durationMs } from "../../plan/schedule/duration.ts";
 import { LEDGER_SERIES } from "../../plan/syntax/ledger.ts";
 import type { Observation } from "../events.ts";
@@ -72,6 +73,12 @@ export class OwnReport {
     this.#series = mergeSeries(this.#series, series);
   }
 
+  /** The setup meets the target at its coldest, so it is a part of the warm-up. */
+  addPhase({ spec: { plan } }: RunRecord, phase: "setup" | "teardown", series: readonly Series[]): void {
+    const isOfWarmUp = phase === "setup" && plan.warmUpMs !== undefined;
+    this.addSeries(isOfWarmUp ? series.map((one) => ({ ...warmUpKeyOf(one), value: one.value })) : series);
+  }
+
   /** Records how far this agent's clock may be off. The summary uses that as the error bound of end-to-end latency. */
   noteClockError(value: number, atMs: number): void {
     this.addSeries([
@@ -96,10 +103,12 @@ export class OwnReport {
     for (const [metric, field, value] of readings) {
       if (value === null || !(value >= 0 && value <= Number.MAX_SAFE_INTEGER)) continue;
       const sketch = trendSketch([[trendBucketOf(value), 1]], value, value, value);
-      this.addSeries([
+      const series: Series[] = [
         { metric: INTERNAL_PREFIX + metric, tags: [], value: { type: "trend", sketch } },
         { metric, tags: [], value: { type: "gauge", value, atMs, min: value, max: value } },
-      ]);
+      ];
+      const { warmUpMs } = run.spec.plan;
+      if (warmUpMs === undefined || atMs >= (run.control.startAtMs ?? atMs) + warmUpMs) this.addSeries(series);
       const added = this.#added.get(index) ?? {};
       this.#add(index, { ...added, ...highestObserved(added, { [field]: value }) });
     }

@@ -83,7 +83,7 @@ export class Phases {
       case "phaseEnded": {
         // Send the logs and results first, so that an agent that sees the phase end already has them.
         logs.flush(nowMs);
-        report.addSeries(input.result.series);
+        report.addPhase(run, input.phase, input.result.series);
         const change = participant?.ended(input.phase, input.result, nowMs) ?? null;
         if (input.result.series.length > 0) this.#report(run);
         return change === null ? undefined : amend(run, change);

@@ -62,6 +62,12 @@ export function failedIterationsOf({ readings }: Merged): Pick<Summary, "failedI
   return sum(Object.values(counts)) === 0 ? {} : { failedIterations: counts };
 }
 
+/** Includes the warm-up, as a scenario's counts of iterations do. */
+export function exceptionsIn({ wholeReadings }: Merged, scenario: string): number {
+  const thrown = wholeReadings().failures.select({ kind: "exception", scenario });
+  return sum(thrown.map(({ value }) => value.count));
+}
+
 export function markedFailedOf({ readings }: Merged): Pick<Summary, "markedFailed"> {
   const first = readings.failures.select({ kind: "test_fail" }).find(({ value }) => value.count > 0);
   return first === undefined ? {} : { markedFailed: { reason: tagOf(first, "reason") } };

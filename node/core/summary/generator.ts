@@ -109,7 +109,7 @@ function verdictOfLoad(merged: Merged, iterations: IterationCounts): GeneratorVe
   // Running out of ports or file descriptors is a limit of the generator's machine, not of the target.
   const exhausted = merged.errors.get("generator") ?? 0;
   if (exhausted > BOTTLENECK_DROPPED * countOf(merged.readings.requests.all, "count")) return "bottleneck";
-  const pacing = mergeAll(merged.scenarios, ({ totals }) => totals.pacing);
+  const pacing = mergeAll(merged.scenarios, ({ measured }) => measured.pacing);
   return sketchCount(pacing) >= MIN_STARTS && quantile(pacing, 0.99) > MAX_PACING_ERROR_MS ? "strained" : "ok";
 }
 

@@ -12,6 +12,8 @@ import {
   type Totals,
   type Unready,
 } from "../../metrics/results.ts";
+import type { Series } from "../../metrics/series/series.ts";
+import { isOfWarmUp, withWarmUpIncluded } from "../../metrics/series/warm-up.ts";
 import { bucketOf } from "../../metrics/sketch.ts";
 import { type PlannedRequest, requestsOf } from "../../plan/requests.ts";
 import { peakRateOf } from "../../plan/schedule/scaling.ts";
@@ -25,10 +27,13 @@ import { countOf, Readings, scenarioSeries } from "./readings.ts";
 import { addCount, sum } from "./sums.ts";
 import { sumOfTimeSeries } from "./time-series.ts";
 import { vuSeries } from "./vu-gauges.ts";
+import { intervalsAfterWarmUp, totalsAfterWarmUp } from "./warm-up.ts";
 
 export interface NamedScenario {
   readonly scenario: Scenario;
   readonly totals: ScenarioTotals;
+  /** The same without the warm-up. */
+  readonly measured: ScenarioTotals;
 }
 
 /** Reports that were already summed by the agents that forwarded them. */
@@ -59,7 +64,10 @@ export interface Merged {
   readonly scenarios: readonly NamedScenario[];
   /** The request steps in the plan. The recorded series may contain other step names too. */
   readonly planned: readonly PlannedRequest[];
+  /** The series without the warm-up. */
   readonly readings: Readings;
+  /** The series with the warm-up. In a run without one, these are the `readings`. */
+  wholeReadings(): Readings;
   /** `status` counts the responses by status code, and `errors` counts the errors by kind. */
   readonly status: ReadonlyMap<number, number>;
   readonly errors: ReadonlyMap<string, number>;
@@ -84,28 +92,37 @@ export function merge(
   const isStopped = stopReason === "stopped" || stopReason === "aborted";
   const totals = snapshots.reduce((all, snapshot) => mergeTotals(all, snapshot.totals), rest.totals);
   const [nothing] = emptyTotals(1).scenarios;
+  const { warmUpMs } = plan;
+  const recorded = totals.series ?? [];
+  const measuredOf = warmUpMs === undefined ? null : totalsAfterWarmUp(recorded);
   const scenarios = plan.scenarios.map((scenario, i) => {
     const own = totals.scenarios[i] ?? nothing!;
-    return { scenario, totals: counted.size > 1 ? withDropCauses(plan, scenario, own) : own };
+    const whole = counted.size > 1 ? withDropCauses(plan, scenario, own) : own;
+    return { scenario, totals: whole, measured: measuredOf?.(own, i) ?? whole };
   });
   const planned = requestsOf(plan);
   const intervals = sumOfTimeSeries(rest.intervals, snapshots);
   const isComplete = rest.done.size === rest.reported.size && snapshots.every(({ done }) => done);
-  const delivery = deliveryOf(planned, totals.series ?? [], isComplete);
-  const readings = new Readings(
-    [
-      ...(plan.countsAsK6 ? vuSeries(plan, intervals) : []),
-      ...scenarios.flatMap((one) => scenarioSeries(plan, one.scenario, one.totals, isStopped)),
-      ...(totals.series ?? []),
-      ...(delivery?.series ?? []),
-    ],
-    declaredBy(plan),
-    plan.tagsTrafficByIteration,
-  );
+  const delivery = deliveryOf(planned, recorded, isComplete);
+  const readingsOf = (series: readonly Series[], part: "totals" | "measured", during: readonly Interval[]): Readings =>
+    new Readings(
+      [
+        ...(plan.countsAsK6 ? vuSeries(plan, during) : []),
+        ...scenarios.flatMap((one) => scenarioSeries(plan, one.scenario, one[part], isStopped)),
+        ...series,
+        ...(delivery?.series ?? []),
+      ],
+      declaredBy(plan),
+      plan.tagsTrafficByIteration,
+    );
+  const measured = warmUpMs === undefined ? recorded : recorded.filter((one) => !isOfWarmUp(one));
+  const readings = readingsOf(measured, "measured", intervalsAfterWarmUp(plan, intervals));
+  let whole = warmUpMs === undefined ? readings : undefined;
   return {
     scenarios,
     planned,
     readings,
+    wholeReadings: () => (whole ??= readingsOf(withWarmUpIncluded(recorded), "totals", intervals)),
     status: statusOf(readings),
     errors: errorsOf(readings),
     refusals: totals.refusals ?? [],

@@ -7,6 +7,7 @@
 
 import { BY_AGENT, BY_INSTANCE, OTHER, type Series, UNREACHED } from "../../metrics/series/series.ts";
 import { trendQuantile } from "../../metrics/series/trend.ts";
+import { isOfWarmUp } from "../../metrics/series/warm-up.ts";
 import { differenceOf, EMPTY_SKETCH, quantile, sketchCount, type SketchData } from "../../metrics/sketch.ts";
 import type { MemberRecord } from "../records.ts";
 import type { Contrast, Part, Summary } from "../summary-type.ts";
@@ -57,7 +58,7 @@ export function agentSeries(
   { first, last: max }: Pick<Sample, "first" | "last">,
 ): Series[] {
   const min = Math.min(first, max);
-  const byScenario = [...new Readings(series).requests.by("scenario")]
+  const byScenario = [...new Readings(series.filter((one) => !isOfWarmUp(one))).requests.by("scenario")]
     .filter(([scenario]) => scenario !== "")
     .sort(([, a], [, b]) => countOf(b, "count") - countOf(a, "count"));
   const rest = byScenario.splice(MAX_SCENARIOS).flatMap(([, rows]) => rows);

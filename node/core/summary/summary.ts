@@ -32,7 +32,7 @@ import { ownerOf } from "../runs/actions.ts";
 import { closedAtMs, endAtMs, hasEnded } from "../runs/run-record.ts";
 import type { IterationCounts, SeriesPoint, Summary } from "../summary-type.ts";
 import { levelOf } from "../view/levels.ts";
-import { failedCapturesOf, failedIterationsOf, failuresOf, markedFailedOf } from "./failures.ts";
+import { exceptionsIn, failedCapturesOf, failedIterationsOf, failuresOf, markedFailedOf } from "./failures.ts";
 import { generatorOf } from "./generator.ts";
 import { withEffectiveStop, withStopAfterEnd } from "./late-stop.ts";
 import { liveOf } from "./live.ts";
@@ -52,6 +52,7 @@ import { missesOf } from "./misses.ts";
 import { mayBeMoving } from "./moving-work.ts";
 import { addressesOf, slowAgentsOf } from "./outliers.ts";
 import { endsWithinOf, neverReady, phasesOf } from "./phases.ts";
+import { countOf } from "./readings.ts";
 import { slowestOf } from "./slowest.ts";
 import { stepsOf } from "./steps.ts";
 import { sum } from "./sums.ts";
@@ -60,6 +61,7 @@ import { percentilesOf } from "./time-series.ts";
 import type { ToolFields } from "./tools.ts";
 import { unreportedOf } from "./unreported.ts";
 import { type VuLedger, vuLedgerOf } from "./vu-time.ts";
+import { intervalsAfterWarmUp } from "./warm-up.ts";
 import { zonesOf } from "./zones.ts";
 
 /** The assumed maximum age of a report. Agents report once a second, and a busy agent reports later. */
@@ -102,9 +104,10 @@ export function summarise(
   const run = withEffectiveStop(known, merged.intervals, reportedAtMs);
   const wait = waitOf(run, members, snapshots, rest, done, nowMs);
   const clock = clockOf(run, members, merged, done, wait, reportedAtMs, nowMs);
-  const seconds = clock.elapsedMs / 1000;
+  const measuredMs = Math.max(0, clock.elapsedMs - (plan.warmUpMs ?? 0));
+  const seconds = measuredMs / 1000;
   const agents = agentsOf(members, reported, done, clock, wait.isClosed, nowMs);
-  const reportedFraction = clock.isFinal ? 1 : reportedFractionOf(clock, agents, nowMs - askedAtMs);
+  const reportedFraction = clock.isFinal ? 1 : reportedFractionOf(measuredMs, agents, nowMs - askedAtMs);
   const evidence = { merged, seconds, reportedFraction, isInterrupted: isCut(run, clock), countsAsK6: plan.countsAsK6 };
   const thresholds = plan.thresholds.map((threshold) => evaluateThreshold(threshold, evidence));
   const scenarios = scenariosOf(record.spec.plan, merged, clock);
@@ -138,6 +141,7 @@ export function summarise(
     ...failedIterationsOf(merged),
     ...refusalsOf(plan, members, merged),
     requests: requestsOf(merged, seconds),
+    ...warmUpOf(plan, merged),
     metrics: metricsOf(merged, plan, seconds),
     scenarios,
     ...breakdownOf(merged, plan),
@@ -150,7 +154,7 @@ export function summarise(
     ...(plan.hasCode && { hasCode: plan.hasCode }),
     ...toolFieldsOf?.(merged, plan),
     thresholds,
-    generator: generatorOf(merged, iterations, during(merged, clock), clock.elapsedMs),
+    generator: generatorOf(merged, iterations, intervalsAfterWarmUp(plan, during(merged, clock)), clock.elapsedMs),
     series,
     ...(clock.state === "running" && liveFiguresOf(run, members, merged, clock, series, askedAtMs)),
   };
@@ -167,6 +171,14 @@ function timesOf(clock: Clock, state: Summary["state"]): Pick<Summary, "startedA
     endedAt: clock.isFinal && state === clock.state ? timeText(clock.endAtMs) : null,
     durationSeconds: round(clock.elapsedMs / 1000),
   };
+}
+
+function warmUpOf({ warmUpMs }: Plan, { readings, wholeReadings, scenarios }: Merged): Pick<Summary, "warmUp"> {
+  if (warmUpMs === undefined) return {};
+  const early = (field: "count" | "failed"): number =>
+    countOf(wholeReadings().requests.all, field) - countOf(readings.requests.all, field);
+  const iterations = Math.max(0, sum(scenarios.map(({ totals, measured }) => totals.completed - measured.completed)));
+  return { warmUp: { seconds: warmUpMs / 1000, requests: early("count"), failed: early("failed"), iterations } };
 }
 
 function outcomesOf(merged: Merged): Pick<Summary, "status" | "errors" | "failures"> {
@@ -305,7 +317,7 @@ function loadsOf(members: Members, { loads }: Merged): Pick<Summary, "members"> 
 /** `written` is the plan as the user wrote it, without the rate changes made during the run. */
 function scenariosOf(written: Plan, merged: Merged, clock: Clock): Summary["scenarios"] {
   return Object.fromEntries(
-    merged.scenarios.map(({ scenario, totals }, i) => [
+    merged.scenarios.map(({ scenario, totals, measured }, i) => [
       scenario.name,
       {
         executor: scenario.executor.kind,
@@ -316,7 +328,8 @@ function scenariosOf(written: Plan, merged: Merged, clock: Clock): Summary["scen
         progress: progressOf(scenario, totals, clock),
         target: targetOf(scenario, clock.elapsedMs),
         iterations: countsOf(scenario, totals, clock),
-        iteration_duration: trendOf(totals.iterationDuration),
+        iteration_duration: trendOf(measured.iterationDuration),
+        ...nonZero({ exceptions: exceptionsIn(merged, scenario.name) }),
       },
     ]),
   );
@@ -449,7 +462,7 @@ function shortOfCpuOf(members: Members, { shortOfCpu }: Merged): Pick<Summary["a
  * Returns the fraction of the run so far that the reports certainly cover, given that they were requested `askedMs`
  * ago.
  */
-function reportedFractionOf({ elapsedMs }: Clock, { coverage }: Summary["agents"], askedMs: number): number {
+function reportedFractionOf(elapsedMs: number, { coverage }: Summary["agents"], askedMs: number): number {
   return elapsedMs === 0 ? 0 : Math.max(0, coverage - (REPORT_AGE_MS + askedMs) / elapsedMs);
 }
 

@@ -31,9 +31,17 @@ let lastWakeMs = 0;
 let maxSleepers = MAX_WAKE_UPS_PER_TURN;
 let atEnd: (() => void) | null = null;
 
+/**
+ * Says whether the running code handles the outcome of a request that began in a warm-up (recording/warm-up.ts). A sleeper
+ * that such a response wakes takes this along.
+ */
+export const running = { isOfWarmUp: false };
+const ofWarmUp = new Set<Sleeper>();
+
 /** Wakes the sleeper once the thread has read its sockets and the sleepers before it have woken. */
 export function wakeInTurn(sleeper: Sleeper): void {
   waiting.push(sleeper);
+  if (running.isOfWarmUp && !isInTurn) ofWarmUp.add(sleeper);
   if (!isInTurn) scheduleSteps();
 }
 
@@ -63,6 +71,7 @@ function step(): void {
   const limitMs = nowMs - lastWakeMs < MAX_QUICK_MS && hasKernelTimestamps() ? MAX_QUICK_TURN_MS : PROMPT_MS;
   if (nowMs - turnStartMs > limitMs) return void maxSleepers--;
   lastWakeMs = nowMs;
+  running.isOfWarmUp = ofWarmUp.size > 0 && ofWarmUp.delete(waiting[next]!);
   waiting[next++]!.wake();
 }
 
@@ -70,6 +79,7 @@ function endTurn(): void {
   const callback = atEnd;
   atEnd = null;
   isInTurn = false;
+  running.isOfWarmUp = false;
   maxSleepers = Math.min(2 * maxSleepers, MAX_WAKE_UPS_PER_TURN);
   if (2 * next >= waiting.length) {
     waiting.splice(0, next);

@@ -15,6 +15,7 @@ import { type MeteredShare, VuMeter } from "../executors/vu-meter.ts";
 import type { Arena } from "../recording/arena.ts";
 import { OwnDelays } from "../recording/own-delays.ts";
 import { type Measured, RunReport } from "../recording/report.ts";
+import { WarmUp } from "../recording/warm-up.ts";
 import { reservedTags, seriesKey } from "../session/keys.ts";
 import type { EngineListener } from "../threads/listener.ts";
 import { type AboutNumbers, ChildRanges } from "./child-ranges.ts";
@@ -71,6 +72,8 @@ export class ChildLoad {
   #isEnding = false;
   #isInterrupted = false;
   #hasEndedWell = false;
+  /** A batch does not say when each of its results came, so all are taken to be as early as they can be. */
+  #batchBeganMs = 0;
 
   constructor(assignment: Assignment, test: ChildTest, host: LoadHost) {
     const { run, plan, startAtMs } = assignment;
@@ -87,6 +90,9 @@ export class ChildLoad {
     this.#moves = new AgentMoves(startAtMs, test.processes);
     this.#parts = Array.from({ length: test.processes }, (_, index) => {
       const { arena } = this.#report.addArena();
+      const { warmUpMs } = plan;
+      const isInWarmUp = (atMs: number): boolean => atMs < startAtMs + warmUpMs!;
+      if (warmUpMs !== undefined) arena.series.warmUp = new WarmUp(isInWarmUp, () => this.#batchBeganMs);
       const share = shareOf(assignment, index, test.processes);
       return {
         arena,
@@ -152,6 +158,7 @@ export class ChildLoad {
     const part = this.#parts[index]!;
     const atMs = this.#host.clock.swarmOf(worker.monotonicOf(batch.atMs));
     const sinceStartMs = Math.min(atMs - Math.min(batch.elapsedMs / 2, TICK_MS), this.#endAtMs() - 1) - this.startAtMs;
+    this.#batchBeganMs = atMs - batch.elapsedMs;
     part.recorder.record(batch, Math.max(0, Math.floor(sinceStartMs / this.#widthMs)), atMs);
     this.#test.folder?.take(batch.uses, part.arena.series);
     const cpuMs = 1000 * (batch.cpuSeconds - part.cpuSeconds);

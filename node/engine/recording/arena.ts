@@ -2,6 +2,8 @@
 // time.
 
 import { DROP_REASONS, nonZero, PHASES, type ScenarioTotals, type Totals } from "../../metrics/results.ts";
+import type { Tag } from "../../metrics/series/series.ts";
+import { afterWarmUp, DROPPED_IN_WARM_UP } from "../../metrics/series/warm-up.ts";
 import { BUCKETS, EMPTY_SKETCH, mergeSketch, Sketch, type SketchData, STATS } from "../../metrics/sketch.ts";
 import type { Setup } from "../base/driver.ts";
 import type { ArenaShape, Layout } from "./arena-layout.ts";
@@ -69,6 +71,8 @@ export class Arena {
   readonly #scenarioSketches: readonly (readonly [Sketch, Sketch])[];
   /** The histograms of request phases, indexed by scenario and then by position in PHASES. */
   readonly #phases: readonly (readonly Sketch[])[];
+  /** The slots of `#repeat`, by scenario and metric. */
+  readonly #repeated: Record<string, number>[] = [];
 
   constructor(shape: ArenaShape, { fixed: memory, series }: ArenaMemory) {
     const layout = layoutOf(shape);
@@ -91,7 +95,7 @@ export class Arena {
     const at = scenario * SCENARIO_FIELDS;
     this.#numbers[at + STARTED]!++;
     this.#numbers[at + CLAIMED] = 0;
-    if (pacingMs !== null) this.#scenarioSketches[scenario]![1].record(pacingMs);
+    if (pacingMs !== null) this.#paced(scenario, pacingMs);
     this.#count(interval, INTERVAL_STARTED);
   }
 
@@ -101,6 +105,9 @@ export class Arena {
     this.#numbers[at + DROPPED + reason]! += times;
     this.#numbers[at + CLAIMED] = 0;
     this.#count(interval, INTERVAL_DROPPED, times);
+    if (!this.series.warmUp?.covers(0)) return;
+    const tags = [tagOf("reason", DROP_REASONS[reason]!), tagOf("scenario", scenario)];
+    this.series.add(this.series.intern({ metric: DROPPED_IN_WARM_UP, tags }, "counter"), times);
   }
 
   /**
@@ -140,6 +147,7 @@ export class Arena {
   completed(scenario: number, durationMs: number): void {
     this.#numbers[scenario * SCENARIO_FIELDS + COMPLETED]!++;
     this.#scenarioSketches[scenario]![0].record(durationMs);
+    if (this.series.warmUp?.covers(durationMs) === false) this.#repeat(scenario, "iteration_duration", durationMs);
   }
 
   interrupted(scenario: number): void {
@@ -164,6 +172,12 @@ export class Arena {
     sketches[SENDING]!.record(sendingMs);
     if (receivingMs === 0) this.#numbers[at + SINGLE_CHUNK_RESPONSES]!++;
     else if (receivingMs > 0) sketches[RECEIVING]!.record(receivingMs);
+    if (this.series.warmUp?.coversNow() !== false) return;
+    this.#repeat(scenario, "blocked", setup?.blockedMs ?? 0);
+    this.#repeat(scenario, "connecting", setup?.connectingMs ?? 0);
+    this.#repeat(scenario, "tls_handshaking", setup?.tlsMs ?? 0);
+    this.#repeat(scenario, "sending", sendingMs);
+    if (receivingMs >= 0) this.#repeat(scenario, "receiving", receivingMs);
   }
 
   /** Returns the swarm time up to which a scenario's scheduled iterations have been handled, or 0 if it is not set yet. */
@@ -202,7 +216,7 @@ export class Arena {
 
   /** Records how late an iteration from the queue of overdue ones was started, as its pacing error. */
   waited(scenario: number, waitMs: number): void {
-    this.#scenarioSketches[scenario]![1].record(waitMs);
+    this.#paced(scenario, waitMs);
   }
 
   /** Removes iterations from the queue of overdue ones, because they were handed over to another thread or agent. */
@@ -295,6 +309,18 @@ export class Arena {
     return { ...counts, iterationDuration, pacing: pacing.extract(), phases };
   }
 
+  #paced(scenario: number, lateMs: number): void {
+    this.#scenarioSketches[scenario]![1].record(lateMs);
+    if (this.series.warmUp?.covers(lateMs) === false) this.#repeat(scenario, "pacing", lateMs);
+  }
+
+  /** Records a value of a scenario's histogram a second time, because it comes after the warm-up. */
+  #repeat(scenario: number, metric: string, valueMs: number): void {
+    const slots = (this.#repeated[scenario] ??= {});
+    slots[metric] ??= this.series.intern({ metric: afterWarmUp(metric), tags: [tagOf("scenario", scenario)] }, "trend");
+    this.series.observe(slots[metric], Math.max(0, valueMs));
+  }
+
   #setUp(scenario: number, { blockedMs, connectingMs, tlsMs }: Setup): void {
     const [blocked, connecting, tls] = this.#phases[scenario]!;
     blocked!.record(blockedMs);
@@ -314,6 +340,8 @@ export class Arena {
     this.#numbers[this.#layout.intervals + index * INTERVAL_FIELDS + field]! += times;
   }
 }
+
+const tagOf = (name: string, value: string | number): Tag => ({ name, value: String(value), isReserved: true });
 
 function withZeros(sketch: SketchData, times: number): SketchData {
   return times === 0 ? sketch : mergeSketch(sketch, { index: [0], count: [times], sum: 0, min: 0, max: 0 });

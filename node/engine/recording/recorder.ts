@@ -3,6 +3,8 @@
 import { ENDPOINT } from "../../metrics/series/endpoints.ts";
 import { foldedKey, isEvictable, keyOf, rowKey } from "../../metrics/series/merge.ts";
 import {
+  GROUP_DURATION,
+  INTERNAL_PREFIX,
   MAX_REASONS,
   MAX_REASONS_PER_STEP,
   MAX_SAMPLE_BYTES,
@@ -13,6 +15,7 @@ import {
 import { TagValues } from "../../metrics/series/tag-values.ts";
 import type { TracedRequest } from "../../metrics/series/traces.ts";
 import { trendBucketOf } from "../../metrics/series/trend.ts";
+import { warmUpKeyOf } from "../../metrics/series/warm-up.ts";
 import { bucketOf } from "../../metrics/sketch.ts";
 import type { Exchange } from "../base/driver.ts";
 import { MAX_FOLDED_SERIES } from "../limits.ts";
@@ -22,6 +25,7 @@ import { parseKey, spellKey } from "./series-key.ts";
 import * as layout from "./series-layout.ts";
 import { SeriesView } from "./series-view.ts";
 import { placeAmongSlowest, placeInWindow, writeEntry } from "./trace-entries.ts";
+import type { WarmUp } from "./warm-up.ts";
 
 // V8 folds local constants into the optimized code, but loads imported ones on every use.
 const { DURATION, LATENCY, MAX, MIN, MISSES, OVERALL, PAGE_BITS, PAGE_BUCKETS, PAGES } = layout;
@@ -34,6 +38,14 @@ const { ENTRY_NEXT, ENTRY_NUMBER, ENTRY_PAGE, FIRST, KEY, NEXT, PAGE_FIELDS, REC
  */
 const SPARE_SERIES = 2500;
 
+/** The values of these trends say when the thing that they measure began. */
+const DURATIONS: ReadonlySet<string> = new Set([
+  GROUP_DURATION,
+  `${INTERNAL_PREFIX}iteration_duration`,
+  "sse_time_to_first_event",
+  "ws_session_duration",
+]);
+
 /**
  * Records values into series. A slot is the handle that `intern` returns for a series, and may be passed only to the
  * methods for that series' type. Those methods allocate no objects. There is one writer, so plain stores suffice.
@@ -41,6 +53,11 @@ const SPARE_SERIES = 2500;
 export class Recorder {
   /** Receives every individual value. Null unless an output needs the run's individual samples (sampling-arena.ts). */
   readonly sampler: Sampler | null = null;
+  /** Set in a run with a warm-up. What it covers is recorded in series of their own. */
+  warmUp: WarmUp | null = null;
+  /** Maps the slot of a series to the slot that it has during the warm-up. */
+  readonly #twins = new Map<number, number>();
+  readonly #durationSlots = new Set<number>();
   readonly #memory: SharedArrayBuffer;
   /** Fixed-length views of `#memory`. Length-tracking views are slower, because V8 calls its runtime for the length. */
   #numbers: Float64Array;
@@ -84,6 +101,21 @@ export class Recorder {
     return this.#intern({ metric: key.metric, tags }, type);
   }
 
+  /** Returns the slot in which a value for `slot` is recorded now. `value` is given for a trend. */
+  #placed(slot: number, value = 0): number {
+    const { warmUp } = this;
+    if (warmUp === null) return slot;
+    if (!(this.#durationSlots.has(slot) ? warmUp.covers(value) : warmUp.coversNow())) return slot;
+    return this.#twins.get(slot) ?? this.#addTwin(slot);
+  }
+
+  #addTwin(slot: number): number {
+    const key = parseKey(new SeriesView(this.#memory).text(2 * slot + KEY));
+    const twin = this.#intern(warmUpKeyOf(key), key.type);
+    this.#twins.set(slot, twin);
+    return twin;
+  }
+
   #intern(wanted: SeriesKey, type: SeriesType): number {
     this.#adoptRecords();
     const { key, text } = this.#admitted(wanted, type);
@@ -105,15 +137,17 @@ export class Recorder {
   }
 
   /** Adds to a counter. As in `set` and `observe`, NaN and Infinity are ignored, because they would ruin the total. */
-  add(slot: number, n: number): void {
+  add(given: number, n: number): void {
     if (!Number.isFinite(n)) return;
+    const slot = this.#placed(given);
     this.#numbers[slot + VALUE]! += n;
     this.#words[2 * slot + VERSION]!++;
   }
 
   /** Sets a gauge at the swarm time `atMs`. */
-  set(slot: number, value: number, atMs: number): void {
+  set(given: number, value: number, atMs: number): void {
     if (!Number.isFinite(value)) return;
+    const slot = this.#placed(given);
     const numbers = this.#numbers;
     if (value < numbers[slot + VALUE + MIN]!) numbers[slot + VALUE + MIN] = value;
     if (value > numbers[slot + VALUE + MAX]!) numbers[slot + VALUE + MAX] = value;
@@ -123,14 +157,16 @@ export class Recorder {
   }
 
   /** Counts one outcome of a rate, such as a check. */
-  hit(slot: number, passed: boolean): void {
+  hit(given: number, passed: boolean): void {
+    const slot = this.#placed(given);
     this.#numbers[slot + (passed ? VALUE : MISSES)]!++;
     this.#words[2 * slot + VERSION]!++;
   }
 
   /** Adds a value to a trend. */
-  observe(slot: number, value: number): void {
+  observe(given: number, value: number): void {
     if (!Number.isFinite(value)) return;
+    const slot = this.#placed(given, value);
     const bucket = trendBucketOf(value);
     const page = this.#trendPage(slot, bucket >> PAGE_BITS);
     include(this.#numbers, slot + VALUE, value);
@@ -139,7 +175,8 @@ export class Recorder {
   }
 
   /** Counts a request that has ended with a response or an error. */
-  request(slot: number, bytesSent: number, bytesReceived: number): void {
+  request(given: number, bytesSent: number, bytesReceived: number): void {
+    const slot = this.#placed(given);
     const numbers = this.#numbers;
     numbers[slot + VALUE]!++;
     numbers[slot + SENT]! += bytesSent;
@@ -148,7 +185,8 @@ export class Recorder {
   }
 
   /** Counts a request that was interrupted, or that the target never read. */
-  unanswered(slot: number, bytesSent: number, bytesReceived: number): void {
+  unanswered(given: number, bytesSent: number, bytesReceived: number): void {
+    const slot = this.#placed(given);
     const numbers = this.#numbers;
     numbers[slot + UNANSWERED]!++;
     numbers[slot + SENT]! += bytesSent;
@@ -157,14 +195,16 @@ export class Recorder {
   }
 
   /** Adds bytes that belong to no request, such as those of pushed messages. */
-  traffic(slot: number, bytesSent: number, bytesReceived: number): void {
+  traffic(given: number, bytesSent: number, bytesReceived: number): void {
+    const slot = this.#placed(given);
     this.#numbers[slot + SENT]! += bytesSent;
     this.#numbers[slot + RECEIVED]! += bytesReceived;
     this.#words[2 * slot + VERSION]!++;
   }
 
   /** Records the timings of a request. `waitingMs` is negative if no byte of a response arrived. */
-  timings(slot: number, durationMs: number, latencyMs: number, waitingMs: number): void {
+  timings(given: number, durationMs: number, latencyMs: number, waitingMs: number): void {
+    const slot = this.#placed(given);
     // Clock rounding can make a duration slightly negative.
     const tookMs = durationMs > 0 ? durationMs : 0;
     const sinceDueMs = latencyMs > 0 ? latencyMs : 0;
@@ -201,14 +241,16 @@ export class Recorder {
   sampleCall(_slot: number, _durationMs: number | null, _isFailed: boolean): void {}
 
   /** Counts a failure, and returns true if `setSample` has not been called for its series yet. */
-  failure(slot: number): boolean {
+  failure(given: number): boolean {
+    const slot = this.#placed(given);
     this.#numbers[slot + VALUE]!++;
     this.#words[2 * slot + VERSION]!++;
     return this.#words[2 * slot + SAMPLE] === 0;
   }
 
   /** Stores the first example text of a failure series, even if empty. It keeps whole characters up to MAX_SAMPLE_BYTES. */
-  setSample(slot: number, text: string): void {
+  setSample(given: number, text: string): void {
+    const slot = this.#placed(given);
     if (this.#words[2 * slot + SAMPLE] !== 0) return;
     const at = this.#store(text, MAX_SAMPLE_BYTES);
     Atomics.store(this.#words, 2 * slot + SAMPLE, at);
@@ -216,7 +258,8 @@ export class Recorder {
   }
 
   /** Keeps the first trace id that a failure is given. */
-  setTraceId(slot: number, traceId: string): void {
+  setTraceId(given: number, traceId: string): void {
+    const slot = this.#placed(given);
     if (this.#words[2 * slot + layout.TRACE_ID_AT] !== 0) return;
     const at = this.#store(traceId);
     Atomics.store(this.#words, 2 * slot + layout.TRACE_ID_AT, at);
@@ -224,7 +267,8 @@ export class Recorder {
   }
 
   /** Keeps a traced request if it is among the slowest of the run, or the slowest of its time window. */
-  trace(slot: number, request: TracedRequest): void {
+  trace(given: number, request: TracedRequest): void {
+    const slot = this.#placed(given);
     const ofRun = placeAmongSlowest(this.#numbers, slot, request.durationMs);
     const ofWindow = placeInWindow(this.#numbers, slot, request.durationMs, request.endMs);
     if (ofRun === 0 && ofWindow === 0) return;
@@ -295,6 +339,7 @@ export class Recorder {
   #remember(text: string, key: SeriesKey, type: SeriesType, slot: number): void {
     this.#slots.set(text, slot);
     this.#link = 2 * slot + NEXT;
+    if (DURATIONS.has(key.metric)) this.#durationSlots.add(slot);
     if (isFolded(key, type)) this.#folded++;
     if (!isEvictable(key)) return;
     if (type === "failures") {

@@ -134,6 +134,7 @@ export class SessionCall implements Sink, Waiter, EvaluationSink {
     const sinceMs = statedMs === undefined ? this.#sentMs : (statedMs ?? nowMs);
     const waitedMs = nowMs - sinceMs - mayHaveWaitedMs(sinceMs, nowMs);
     const isOverdue = !this.#context.gate.isStopped && this.#answers.isOverdue(waitedMs);
+    this.#announce();
     const exchange = call?.abort(isOverdue);
     const isOpenStream = exchange?.status === 200 && isStream(operation.protocol, request, call);
     // The headers are all that the target owes a stream, unless its call says otherwise.
@@ -193,6 +194,7 @@ export class SessionCall implements Sink, Waiter, EvaluationSink {
   onSettled(exchange: Exchange): void {
     if (!this.#isSent) return;
     this.#takeBack();
+    this.#announce();
     const { error } = exchange;
     // A redirect out of the plan's targets also gives "blocked". It has a status, and counts as an ordinary failure.
     if (error === "blocked" && exchange.status === 0) return this.#cutShort(exchange);
@@ -277,6 +279,10 @@ export class SessionCall implements Sink, Waiter, EvaluationSink {
     }
     if (exchange.bytesSent > 0) operation.recordUnanswered(exchange.bytesSent, exchange.bytesReceived);
     this.#owner.onRefused(caller, exchange.origin ?? request.origin, exchange);
+  }
+
+  #announce(): void {
+    this.#context.arena.series.warmUp?.requestBegan(this.#first?.startMs ?? this.#sentMs);
   }
 
   #takeBack(): void {

@@ -54,7 +54,11 @@ export class Instances {
   /** Returns a function that records responses of a child process, whose header had this `value`. */
   recorderOf(url: string, value: string, isFailed: boolean, interval: number): (durationMs: number) => void {
     const instance = this.#ofValue(URL.parse(url)?.origin ?? "", value);
-    return (durationMs) => this.#add(instance, isFailed, durationMs, interval);
+    return (durationMs) => {
+      this.#series.warmUp?.requestTook(durationMs);
+      this.#add(instance, isFailed, durationMs, interval);
+      this.#series.warmUp?.requestTook(0);
+    };
   }
 
   #add(instance: Instance, isFailed: boolean, durationMs: number, interval: number): void {

@@ -25,6 +25,10 @@ export class NamedSeries implements DriverSeries {
     this.#recorder.observe(this.#slotOf(metric, "trend"), value);
   }
 
+  requestBegan(atMs: number): void {
+    this.#recorder.warmUp?.requestBegan(atMs);
+  }
+
   /** `atMs` is the swarm time, which decides the latest value of a gauge. */
   record(metric: string, type: CustomMetricType, value: number, atMs: number): void {
     if (type === "counter") this.add(metric, value);

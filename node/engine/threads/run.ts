@@ -31,6 +31,7 @@ import { LAPSED_TICK_MS, MAX_STARTS_PER_TURN, VU_START_GRACE_MS } from "../limit
 import { Arena } from "../recording/arena.ts";
 import { OwnDelays } from "../recording/own-delays.ts";
 import { SamplingArena } from "../recording/sampling-arena.ts";
+import { WarmUp } from "../recording/warm-up.ts";
 import { Instances } from "../session/instances.ts";
 import { Targets } from "../session/targets.ts";
 import { Tracer } from "../session/tracer.ts";
@@ -104,6 +105,9 @@ export class RunLoad {
       : new Arena(start.shape, start.memory);
     this.#widthMs = intervalMs(durationMs(start.plan));
     const { clock, wake } = deps;
+    const { warmUpMs } = start.plan;
+    if (warmUpMs !== undefined)
+      this.#arena.series.warmUp = new WarmUp((atMs) => clock.swarmOf(atMs) < start.startAtMs + warmUpMs);
     const { ignoresLease, inputs = NO_INPUTS } = start;
     const resources = (this.#resources = preloaded ?? threadResources(start.run, inputs, deps.notify, start.plan));
     resources.setupData = inputs.setupData;

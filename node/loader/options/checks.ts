@@ -15,6 +15,7 @@ const FLAG_OF_KEY = new Map([
   ["body", "--body"],
   ["bodyFile", "--body-file"],
   ["timeout", "--timeout"],
+  ["warmUp", "--warm-up"],
   ["tags", "--tag"],
   ["proxy", "--proxy"],
   ["vus", "--vus or --connections"],

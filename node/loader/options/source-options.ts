@@ -106,6 +106,13 @@ export const BACKEND_HEADER = flag(
   "list the results by this response header, which names the target's instance",
 );
 
+export const WARM_UP = flag(
+  "warm-up",
+  "duration",
+  "TIME",
+  "leave what starts within this time out of thresholds, tables and comparisons",
+);
+
 export const LATE_LIMIT = flag(
   "late-limit",
   "duration",
@@ -121,6 +128,7 @@ export const INPUTS = [
   ZONES,
   ...OWN_CLIENT,
   BACKEND_HEADER,
+  WARM_UP,
   flag("tag", "repeated", "NAME=VALUE", `${K6_OPTIONS.tags!.help}; may be repeated`),
   toggle("insecure", "do not verify the certificates of the targets", { short: "k" }),
   flag("proxy", "string", "URL", "send all requests through this HTTP proxy"),

@@ -181,6 +181,9 @@ export const KEYS = {
       "The response header that names the target's instance in the results, such as `x-pod`. Default: its address.",
     ),
   ),
+  warmUp: optional(
+    duration("What starts within this time is sent and charted, but left out of thresholds, tables and comparisons."),
+  ),
   observe: optional(OBSERVE),
   trace: optional(TRACE),
   files: optional(FILES),
@@ -216,6 +219,7 @@ export const SCRIPT_PLAN: Schema = struct("The plan of a k6 script.", {
   hosts,
   maxConnectionAge,
   backendHeader: KEYS.backendHeader,
+  warmUp: KEYS.warmUp,
   trace,
   thresholds,
   script: SCRIPT,

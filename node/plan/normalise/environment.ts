@@ -42,6 +42,7 @@ const OF_PLAN = [
   "hosts",
   "maxConnectionAge",
   "backendHeader",
+  "warmUp",
   "observe",
   "trace",
   "thresholds",

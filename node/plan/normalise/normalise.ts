@@ -4,7 +4,7 @@
 import { DEFAULTS, LIMITS } from "../defaults.ts";
 import { SCENARIO_SETTINGS, readTarget, usesKey } from "../protocols/protocols.ts";
 import { allRequestsOf } from "../requests.ts";
-import { executorDurationMs } from "../schedule/duration.ts";
+import { durationMs, executorDurationMs } from "../schedule/duration.ts";
 import { type TableDocument, UNREAD, checkTables, readTable } from "../schema/data.ts";
 import { embeddedIn, Protos } from "../schema/protos.ts";
 import { readZones } from "../schema/zones.ts";
@@ -106,6 +106,7 @@ export function normalise(
     ...(zones && { zones }),
     ...(isValid(["trace"]) && isMap(document["trace"]) && { trace: document["trace"] as NonNullable<Plan["trace"]> }),
     ...(isValid(["maxConnectionAge"]) && httpKeysOf(document)),
+    ...(isValid(["warmUp"]) && warmUpOf(document)),
     onMinority: (document["onMinority"] as OnMinority | undefined) ?? DEFAULTS.onMinority,
     ...(document["precision"] === "high" ? { precision: "high" } : {}),
     scenarios: k6OptionsOf(settings)["rampsAsK6"] === true ? scenarios.map(truncating) : scenarios,
@@ -118,8 +119,21 @@ export function normalise(
     ...(!hasSteps || !isComplete || !isValid([]) ? {} : usageOf(context)),
   };
   checkUniqueRows(plan, problems);
+  if (problems.length === 0 && isValid([])) checkWarmUp(plan, problems);
   if (hasSteps && isComplete) checkHttpKeys(plan, problems);
   return { plan, names: context.names, selectors, problems, warnings: context.warnings };
+}
+
+/** A warm-up of 0 is none. */
+function warmUpOf({ warmUp }: Values): Pick<Plan, "warmUpMs"> {
+  return ms(warmUp, 0) > 0 ? { warmUpMs: ms(warmUp, 0) } : {};
+}
+
+function checkWarmUp(plan: Plan, problems: Problem[]): void {
+  if (plan.warmUpMs === undefined || plan.warmUpMs < durationMs(plan)) return;
+  const [warmUp, test] = [plan.warmUpMs, durationMs(plan)].map(formatDuration);
+  const message = `must be shorter than the test, of which it is a part, but is ${warmUp} of ${test}`;
+  problems.push({ path: ["warmUp"], message });
 }
 
 function httpKeysOf({ maxConnectionAge, backendHeader }: Values): Pick<Plan, "maxConnectionAgeMs" | "backendHeader"> {

@@ -6,6 +6,7 @@
 // jumps.
 
 import type { Summary } from "../../core/summary-type.ts";
+import { measuredPoints } from "../warm-up.ts";
 import type { Figure } from "./run-figures.ts";
 import { mean, varianceOf } from "./statistics.ts";
 
@@ -115,16 +116,17 @@ export function marginOfSeconds(before: Summary, after: Summary, key: string, ra
   if (key === "http_req_failed rate") return T_99 * Math.hypot(errorOfBursts(before), errorOfBursts(after));
   const field = IN_SERIES.get(key);
   if (field === undefined) return 0;
-  const later = new Map(after.series.map((point) => [point.t, point[field]]));
-  const ratios = before.series.map((point) => Math.log((later.get(point.t) ?? 0) / point[field]));
+  const later = new Map(measuredPoints(after).map((point) => [point.t, point[field]]));
+  const ratios = measuredPoints(before).map((point) => Math.log((later.get(point.t) ?? 0) / point[field]));
   const means = batchMeans(ratios.filter(Number.isFinite));
   if (means.length === 0) return 0;
   return T_99 * Math.sqrt(varianceOf(means) / BATCHES) + Math.abs(Math.log(ratio) - mean(means));
 }
 
 /** Returns the standard error of the level of failures, which is larger if they come in bursts than one by one. */
-function errorOfBursts({ series, requests }: Summary): number {
-  const rates = batchMeans(series.map(({ failed }) => failed));
+function errorOfBursts(summary: Summary): number {
+  const { requests } = summary;
+  const rates = batchMeans(measuredPoints(summary).map(({ failed }) => failed));
   const relativeError = Math.sqrt(varianceOf(rates) / BATCHES) / mean(rates);
   return (relativeError * Math.sqrt(requests.failed / requests.total)) / 2 || 0;
 }

@@ -7,6 +7,7 @@ import { METRICS, READ_DELAY_METRIC } from "../../plan/syntax/thresholds.ts";
 import { missingLoad } from "../judging/missing-load.ts";
 import { baseName, isTrend, trendOf } from "../metrics.ts";
 import { endpointsOf, type NamedStep } from "../selection.ts";
+import { measuredSeconds, measuredIterations, hasOnlyWarmedUp } from "../warm-up.ts";
 import { isSameLoad } from "./same-test.ts";
 
 export interface Figure {
@@ -41,7 +42,8 @@ const NEIGHBOURS = { med: ["med", "p(90)"], "p(95)": ["p(90)", "p(99)"], "p(99)"
 
 /** Returns the figures of the whole run and of its parts, by a key such as `http_req_duration{name:search} med`. */
 export function figuresByKey(summary: Summary): Map<string, Figure> {
-  const { requests, iterations, failedIterations, durationSeconds } = summary;
+  const { requests, iterations, failedIterations, warmUp } = summary;
+  const [completed, started] = [measuredIterations(summary), iterations.started - (warmUp?.iterations ?? 0)];
   const { total, failed, rate } = requests;
   const timesOf = (name: string): Figure[] => percentiles(name, trendOf(summary, name), ["med", "p(95)", "p(99)"]);
   const checks = Object.entries(summary.checks).map(([name, { passes, fails }]) => ({ name, passes, fails }));
@@ -57,11 +59,8 @@ export function figuresByKey(summary: Summary): Map<string, Figure> {
           share("http_req_failed", "rate", failed, total),
           ...timesOf("http_req_duration"),
         ]
-      : [
-          throughput("iterations", iterations.completed / durationSeconds, iterations.completed),
-          ...timesOf("iteration_duration"),
-        ]),
-    share("iterations", "failures", Math.min(endedEarly, iterations.started), iterations.started),
+      : [throughput("iterations", completed / measuredSeconds(summary), completed), ...timesOf("iteration_duration")]),
+    share("iterations", "failures", Math.min(endedEarly, started), started),
     share("checks", "failures", sumOf("fails"), sumOf("passes") + sumOf("fails")),
     ...ownFigures(summary),
     ...Object.entries(summary.groupDurations ?? {}).flatMap(([name, trend]) =>
@@ -138,6 +137,7 @@ export function whySpoiled(summary: Summary): string | null {
   const { state, partial, generator } = summary;
   if (partial) return "has only a partial summary";
   if (state !== "finished") return `did not finish (it is ${state})`;
+  if (hasOnlyWarmedUp(summary)) return "ended within its warm-up";
   if (hasMeasuredNothing(summary)) return "has no requests";
   if (generator.verdict === "bottleneck") return "had an overloaded generator";
   if (generator.readDelay !== undefined && !generator.readDelay.sparesDurations)

@@ -3,6 +3,7 @@
 import { printable } from "../../common/printable.ts";
 import type { SeriesPoint, Summary, Trend } from "../../core/summary-type.ts";
 import { protocolOf, trendOf } from "../metrics.ts";
+import { measuredSeconds } from "../warm-up.ts";
 
 type Cell = string | number | undefined;
 
@@ -10,9 +11,9 @@ const STATISTICS = ["avg", "min", "med", "max", "p(90)", "p(95)", "p(99)", "p(99
 
 /** Returns one row for each step, and a last one named "Aggregated" for the whole run. */
 export function csv(summary: Summary): string {
-  const { durationSeconds, requests, steps } = summary;
-  const rateOf = (count: number): number =>
-    durationSeconds === 0 ? 0 : Math.round((count / durationSeconds) * 1000) / 1000;
+  const { requests, steps } = summary;
+  const seconds = measuredSeconds(summary);
+  const rateOf = (count: number): number => (seconds === 0 ? 0 : Math.round((count / seconds) * 1000) / 1000);
   const figures = (count: number, failed: number, duration: Trend | undefined, latency: Trend | undefined): Cell[] => [
     count,
     failed,

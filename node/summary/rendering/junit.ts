@@ -10,6 +10,7 @@ import { lostVuSpans } from "../judging/missing-load.ts";
 import { type Warning, warningsOf, warningText } from "../judging/warnings.ts";
 import { escaped } from "../markup.ts";
 import { measuredText, phasesOf } from "../metrics.ts";
+import { warmUpTexts } from "../warm-up.ts";
 import { vuTimeText } from "./text.ts";
 
 interface Case {
@@ -131,6 +132,7 @@ function notesOf(summary: Summary, warnings: readonly Warning[]): string[] {
   const lostVUs = lostVuSpans(summary);
   const advised = summary.errors.filter(({ kind }) => adviceFor(kind) !== null);
   return [
+    ...warmUpTexts(summary).map((text) => `warm-up: ${text}`),
     ...(summary.vuTime === undefined ? [] : [vuTimeText(summary.vuTime)]),
     ...(lostVUs.length === 0 ? [] : [`VUs lost: ${lostVUs.join(", ")}`]),
     ...advised.map(({ kind, count }) => `errors: ${count} ${explained(kind)}`),

@@ -24,6 +24,7 @@ import {
   trendValue,
 } from "../metrics.ts";
 import { byGravity, select, selectChecks, selectFailures, type Selection, selectSteps } from "../selection.ts";
+import { measuredSeconds } from "../warm-up.ts";
 import { subjectOf } from "./subject.ts";
 import { selectZones, zoneColumns } from "./zones.ts";
 
@@ -179,7 +180,7 @@ function requests(summary: Summary): string[] {
     ([name, step]) => [
       code(name),
       String(step.requests),
-      perSecond(step.requests, summary.durationSeconds),
+      perSecond(step.requests, measuredSeconds(summary)),
       step.failed === 0 ? "-" : percent(step.failed / step.requests),
       ...STATISTICS.map((one) => (step.duration.count === 0 ? "-" : duration(step.duration[one]))),
     ],

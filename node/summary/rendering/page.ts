@@ -26,6 +26,7 @@ import {
   type Selection,
   selectSteps,
 } from "../selection.ts";
+import { measuredSeconds } from "../warm-up.ts";
 import { heading, number, sentence } from "../words.ts";
 import { barChartsOf } from "./bars.ts";
 import { bad, badge, chartGrid, chartSection, good, pageOf, table } from "./page-parts.ts";
@@ -238,7 +239,7 @@ function endpoints(summary: Summary, limit: number): Markup[] {
       failed === 0 ? "–" : bad(`${number(failed)} (${percent(failed / requests)})`),
       ...(isCompared ? [baselineCell(medianChangeOf(summary, name))] : []),
       ...[...times.map((time) => trend[time]), latency["p(99)"]].map((ms) => (trend.count === 0 ? "–" : duration(ms))),
-      number(requests / (summary.durationSeconds || 1)),
+      number(requests / (measuredSeconds(summary) || 1)),
     ];
   };
   return tableOf("Endpoints", "step", columns, selectSteps(summary, limit), rowOf, [LATENCY_NOTE]);

@@ -5,6 +5,7 @@ import { counted, duration, firstNames } from "../format.ts";
 import { costTexts } from "../judging/cost.ts";
 import { hasEnded } from "../judging/exit-code.ts";
 import { phasesOf, phaseText } from "../metrics.ts";
+import { warmUpTexts } from "../warm-up.ts";
 
 /** Only this many targets and scenarios are named, so that the results stay in view. */
 const MAX_NAMED = 4;
@@ -28,6 +29,7 @@ export function subjectOf(summary: Summary): [label: string, entries: string[]][
     [targets.length > 1 ? "targets" : "target", firstOf(targets, "target")],
     ["load", firstOf(loads, "scenario")],
     ["time", [time]],
+    ["warm-up", warmUpTexts(summary)],
     ["owner", summary.owner === undefined ? [] : [summary.owner]],
     ["changes", firstOf((summary.actions ?? []).map(actionText).reverse(), "change")],
     ["cost", hasEnded(summary) ? costTexts(summary) : []],

@@ -18,6 +18,7 @@ import {
   trendValue,
 } from "../metrics.ts";
 import { select } from "../selection.ts";
+import { measuredSeconds, measuredIterations } from "../warm-up.ts";
 import { checkLines, markedThresholds } from "./text-lists.ts";
 import { leftOutLines, shareOf, type Style } from "./text-parts.ts";
 
@@ -38,7 +39,7 @@ export function compactThresholds(summary: Summary, style: Style): string[] {
 }
 
 export function compactResults(summary: Summary, style: Style): string[] {
-  const { requests, iterations, durationSeconds: seconds, generator } = summary;
+  const { requests, iterations, generator } = summary;
   const line = (name: string, figures: readonly string[], gap?: string): string[] => {
     if (widthOf(name) <= NAME_WIDTH) return packed(`  ${padded(name, NAME_WIDTH, ".")}: `, figures, gap, style.columns);
     return packed(`  ${style.name(name)}: `, figures, gap, style.columns);
@@ -62,12 +63,12 @@ export function compactResults(summary: Summary, style: Style): string[] {
     ...line("http_req_failed", [requests.failed > 0 ? style.bad(failed) : failed]),
     ...line("http_reqs", [
       counted(requests.total, nounOf(summary)),
-      perSecond(requests.total, seconds),
+      perSecond(requests.total, measuredSeconds(summary)),
       ...(requests.unanswered > 0 ? [`and ${requests.unanswered} unanswered`] : []),
     ]),
     ...line("iterations", [
-      String(iterations.completed),
-      perSecond(iterations.completed, seconds),
+      String(measuredIterations(summary)),
+      perSecond(measuredIterations(summary), measuredSeconds(summary)),
       ...(interrupted > 0 ? [`and ${interrupted} interrupted`] : []),
     ]),
     ...lineIf(

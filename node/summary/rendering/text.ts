@@ -18,6 +18,7 @@ import { absentHeader, warningsOf, warningText } from "../judging/warnings.ts";
 import { followsK6 } from "../k6-conventions.ts";
 import { baseName, isCustom, isOfDelivery, phasesOf, phaseText, protocolsOf } from "../metrics.ts";
 import { select } from "../selection.ts";
+import { measuredSeconds, measuredIterations } from "../warm-up.ts";
 import { subjectOf } from "./subject.ts";
 import { compactResults, compactThresholds } from "./text-compact.ts";
 import {
@@ -85,7 +86,7 @@ export function reasonsText(summary: Summary): string {
 /** Returns what another tool's summary lacks: who changed the run, its cost, instances, agents, zones and slowest requests. */
 export function supplementText(untrusted: Summary, { colour = false, listsAll = false }: TextOptions): string {
   const style = styleOf(colour, listsAll, false);
-  const facts = subjectOf(untrusted).filter(([label]) => label === "changes" || label === "cost");
+  const facts = subjectOf(untrusted).filter(([label]) => ["warm-up", "changes", "cost"].includes(label));
   const ofDivision = warningsOf(untrusted).filter(
     ({ topic }) => topic === "numbers skipped" || topic === "too few VUs",
   );
@@ -232,7 +233,7 @@ function checks(summary: Summary, style: Style): string[] {
   const count = all.reduce((sum, check) => sum + check.passes + check.fails, 0);
   const tagged = metricsOf(summary, (name) => name === "checks").filter(([selector]) => selector !== "checks");
   return [
-    ...line("checks_total", String(count), perSecond(count, summary.durationSeconds)),
+    ...line("checks_total", String(count), perSecond(count, measuredSeconds(summary))),
     ...line("checks_succeeded", shareOf(passes, count)),
     ...metricLines(tagged, style, "checks"),
     ...line("checks_failed", shareOf(count - passes, count)),
@@ -263,7 +264,7 @@ function requests(summary: Summary, style: Style): string[] {
     `    ${style.strong(protocolsOf(summary).join(", "))}`,
     ...metricLines(metricsOf(summary, isListed), style),
     ...total(summary, style, "http_req_failed", failed > 0 ? style.bad(failures) : failures),
-    ...total(summary, style, "http_reqs", String(count), perSecond(count, summary.durationSeconds)),
+    ...total(summary, style, "http_reqs", String(count), perSecond(count, measuredSeconds(summary))),
     ...(unanswered === 0 ? [] : line("http_reqs_unanswered", style.bad(String(unanswered)))),
     ...(status.length === 0 ? [] : line("http_status", ...status)),
   ];
@@ -271,6 +272,7 @@ function requests(summary: Summary, style: Style): string[] {
 
 function execution(summary: Summary, style: Style): string[] {
   const { started, completed, dropped } = summary.iterations;
+  const measured = measuredIterations(summary);
   const ofScript = summary.metrics["dropped_iterations"] as { count: number } | undefined;
   const droppedTotal = followsK6(summary)
     ? (ofScript?.count ?? 0)
@@ -286,7 +288,7 @@ function execution(summary: Summary, style: Style): string[] {
     `    ${style.strong("EXECUTION")}`,
     ...(droppedTotal === 0 ? [] : total(summary, style, "dropped_iterations", droppedText)),
     ...metricLines(trends, style),
-    ...total(summary, style, "iterations", String(completed), perSecond(completed, summary.durationSeconds)),
+    ...total(summary, style, "iterations", String(measured), perSecond(measured, measuredSeconds(summary))),
     ...(started > completed ? line("iterations_interrupted", String(started - completed)) : []),
     ...(failed.length === 0 ? [] : line("iterations_ended_early", ...failed)),
     ...metricLines(
@@ -303,7 +305,7 @@ function execution(summary: Summary, style: Style): string[] {
 function network(summary: Summary, style: Style): string[] {
   const { bytesReceived, bytesSent } = summary.requests;
   const lines = (name: string, sizeBytes: number): string[] => {
-    const rate = summary.durationSeconds === 0 ? 0 : sizeBytes / summary.durationSeconds;
+    const rate = measuredSeconds(summary) === 0 ? 0 : sizeBytes / measuredSeconds(summary);
     return total(summary, style, name, bytes(sizeBytes), `${bytes(rate)}/s`);
   };
   return [`    ${style.strong("NETWORK")}`, ...lines("data_received", bytesReceived), ...lines("data_sent", bytesSent)];

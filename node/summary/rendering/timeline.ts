@@ -82,11 +82,19 @@ function bandsOf(points: readonly SeriesPoint[]): Band[] {
   return bands;
 }
 
+function warmUpBands({ warmUp }: Summary): Band[] {
+  return warmUp === undefined ? [] : [{ fromS: 0, toS: warmUp.seconds, colour: "blue" }];
+}
+
 /** Returns a run's charts and the legend for their marks and bands. `swatch` has the CSS classes of an entry's symbol. */
 export function timelineOf(summary: Summary): { charts: ChartProps[]; key: { swatch: string; text: string }[] } {
   const points = completePoints(summary);
   if (points.length === 0) return { charts: [], key: [] };
-  const axis = { atS: points.map(({ t }) => t), marks: marksOf(summary), bands: bandsOf(points) };
+  const axis = {
+    atS: points.map(({ t }) => t),
+    marks: marksOf(summary),
+    bands: [...warmUpBands(summary), ...bandsOf(points)],
+  };
   const earlier = axis.marks.length - MAX_LISTED_MARKS;
   const band = (colour: Colour, state: string) =>
     axis.bands.some((one) => one.colour === colour)
@@ -99,6 +107,7 @@ export function timelineOf(summary: Summary): { charts: ChartProps[]; key: { swa
       ...axis.marks
         .slice(-MAX_LISTED_MARKS)
         .map(({ atS, text, colour }) => ({ swatch: `mark ${colour}`, text: `${text} at ${clock(atS)}` })),
+      ...warmUpBands(summary).map(() => ({ swatch: "band blue", text: "the warm-up, which the results leave out" })),
       ...band("red", "the limit"),
       ...band("amber", "strained"),
     ],

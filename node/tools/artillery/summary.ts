@@ -1,5 +1,6 @@
 // Builds the part of the summary from which `loadswarm artillery` makes Artillery's report.
 
+import type { Summary } from "../../core/summary-type.ts";
 import type { Merged } from "../../core/summary/merge-reports.ts";
 import { countOf, type Readings, type RequestSeries, sketchOf } from "../../core/summary/readings.ts";
 import { tagOf } from "../../core/summary/series-table.ts";
@@ -15,10 +16,13 @@ import { TREND_BUCKET_OF_ONE } from "../../metrics/series/trend.ts";
 import { PROMETHEUS_OFFSET, sketchCount, type SketchData } from "../../metrics/sketch.ts";
 
 /** Returns `{}` unless the run is of an Artillery file. */
-export function artilleryOf({ readings }: Merged): { artillery?: ArtilleryTotals } {
-  if (readings.tableOf(ARTILLERY_SERIES.counter).all.length > 0) return { artillery: ofScript(readings) };
-  const tagged = readings.requests.all.filter((row) => tagOf(row, ARTILLERY_ENDPOINT) !== "");
-  return tagged.length === 0 ? {} : { artillery: ofPlan(readings, tagged) };
+export function artilleryOf({ readings, wholeReadings }: Merged): Pick<Summary, "artillery" | "artilleryAfterWarmUp"> {
+  const whole = wholeReadings();
+  const isOfScript = whole.tableOf(ARTILLERY_SERIES.counter).all.length > 0;
+  const taggedIn = ({ requests }: Readings) => requests.all.filter((row) => tagOf(row, ARTILLERY_ENDPOINT) !== "");
+  if (!isOfScript && taggedIn(whole).length === 0) return {};
+  const totalsOf = (part: Readings): ArtilleryTotals => (isOfScript ? ofScript(part) : ofPlan(part, taggedIn(part)));
+  return { artillery: totalsOf(whole), ...(whole !== readings && { artilleryAfterWarmUp: totalsOf(readings) }) };
 }
 
 function ofScript(readings: Readings): ArtilleryTotals {

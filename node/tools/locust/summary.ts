@@ -13,8 +13,9 @@ import type { LocustPlan } from "./plan/types.ts";
 /** Multiplying a histogram bucket's upper bound by this gives the middle of the bucket. */
 const TO_MIDDLE = 2 ** (-1 / 128);
 
-export function locustOf({ readings }: Merged, plan: LocustPlan): Pick<Summary, "locust"> {
+export function locustOf({ wholeReadings }: Merged, plan: LocustPlan): Pick<Summary, "locust"> {
   if (plan.locust === undefined) return {};
+  const readings = wholeReadings();
   const entries = groups(readings.requests.all, ["name", "method"]).map(([[name, method], series]) => {
     const sketch = sketchOf(series, "duration");
     const counts = { requests: countOf(series, "count"), failures: countOf(series, "failed") };

@@ -23,6 +23,7 @@ import type { Loaded } from "../../../loader/load.ts";
 import { PlanError } from "../../../loader/plan-error.ts";
 import { LIMITS } from "../../../plan/defaults.ts";
 import { isMap } from "../../../plan/syntax/is-map.ts";
+import { hasOnlyWarmedUp } from "../../../summary/warm-up.ts";
 import type { ArtilleryFlags } from "../flags.ts";
 import { needsJavaScript, readScript } from "../loader/script.ts";
 import { UNCAUGHT } from "../plan/names.ts";
@@ -130,9 +131,10 @@ function reporting(
     beside: output === null ? undefined : (source) => periods.follow(source),
     async afterRun(summary, { stdout }) {
       const aggregate = periodOf(totalsOf(summary, test), ...spanOf(summary));
-      const results = resultsOf(checks, aggregate);
+      const measured = summary.warmUp === undefined ? aggregate : periodAfterWarmUp(summary, test);
+      const results = resultsOf(checks, measured);
       unmet = results.filter(({ isMet, isStrict }) => isStrict && !isMet).map(({ text }) => `ensure failed: ${text}`);
-      expectations = aggregate.counters["plugins.expect.failed"] ?? 0;
+      expectations = measured.counters["plugins.expect.failed"] ?? 0;
       const render = (): string => JSON.stringify({ aggregate, intermediate: periods.end(summary) }, null, 2);
       const print = (): void => void (isQuiet || stdout.write(reportText(aggregate, results, test)));
       await writeFiles(output === null ? [] : [{ flag: "--output", file: output, render }], print, io);
@@ -149,10 +151,21 @@ function reporting(
       // that the failure is not blamed on the target.
       if (usual === EXIT.unreachable || (usual === EXIT.rateNotMet && summary.refusals?.length)) return usual;
       if (hasUncaught(summary)) return ARTILLERY_EXIT.uncaught;
+      if (usual === EXIT.rateNotMet && hasOnlyWarmedUp(summary)) return usual;
       if (unmet.length > 0 || (usual !== EXIT.pass && usual !== EXIT.rateNotMet)) return ARTILLERY_EXIT.failed;
       return expectations > 0 ? ARTILLERY_EXIT.expectationFailed : usual;
     },
   };
+}
+
+function periodAfterWarmUp(summary: Summary, test: TestFile): ReturnType<typeof periodOf> {
+  const artillery = summary.artilleryAfterWarmUp ?? { counters: {}, rates: {}, histograms: {} };
+  const [fromMs, toMs] = spanOf(summary);
+  return periodOf(
+    totalsOf({ ...summary, artillery }, test),
+    Math.min(toMs, fromMs + 1000 * summary.warmUp!.seconds),
+    toMs,
+  );
 }
 
 function spanOf({ startedAt, durationSeconds }: Summary): [fromMs: number, toMs: number] {

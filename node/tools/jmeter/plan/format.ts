@@ -115,7 +115,7 @@ const { name, start, onMinority, zones, observe, files, thresholds, backendHeade
 const keys = { name, start, onMinority, zones, jmeter: JMETER, observe, files, thresholds, backendHeader, $schema };
 
 export const format: Format = {
-  schema: struct("A plan that runs a JMeter plan.", keys),
+  schema: struct("A plan that runs a JMeter plan.", { ...keys, warmUp: KEYS.warmUp }),
   target: "none",
   isGenerated: true,
   own: {

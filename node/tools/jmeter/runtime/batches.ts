@@ -142,9 +142,11 @@ export class BatchRecorder {
     const failed = error === null ? null : this.#failure(scenario, kind, reason!, status, { name, method });
     return (ms) => {
       this.#arena.requestEnded(interval, failed !== null);
+      series.warmUp?.requestTook(ms);
       series.request(slot, 0, 0);
       series.timings(slot, ms, ms, -1);
       if (failed !== null) series.failure(failed);
+      series.warmUp?.requestTook(0);
     };
   }
 

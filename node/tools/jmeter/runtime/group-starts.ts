@@ -82,7 +82,8 @@ export class GroupStarts {
   async #poll(elapsedMs: number): Promise<void> {
     this.#pollAtMs = Number.POSITIVE_INFINITY;
     const swarm = (await this.#gather().catch(() => undefined)) ?? this.#swarm;
-    if (swarm?.requests.total !== this.#swarm?.requests.total) this.#progressAtMs = elapsedMs;
+    const [now, before] = [swarm, this.#swarm].map((one) => one && one.requests.total + (one.warmUp?.requests ?? 0));
+    if (now !== before) this.#progressAtMs = elapsedMs;
     this.#swarm = swarm;
     this.#polledAtMs = elapsedMs;
     this.#pollAtMs = elapsedMs + Math.max(POLL_MS, POLL_MS_PER_AGENT * (swarm?.agents.reported ?? 0));

@@ -5,6 +5,7 @@ import type { Metric, Summary } from "../../../core/summary-type.ts";
 import { sum } from "../../../core/summary/sums.ts";
 import { READ_DELAY_METRIC } from "../../../plan/syntax/thresholds.ts";
 import { baseName, isTrend } from "../../../summary/metrics.ts";
+import { measuredSeconds, measuredIterations } from "../../../summary/warm-up.ts";
 import { DEFAULT_TREND_STATS } from "../plan/options.ts";
 
 export interface K6Metric {
@@ -71,11 +72,13 @@ export function summaryData(summary: Summary, context: SummaryContext): K6Summar
 }
 
 /** Returns k6's built-in metrics that our summary stores in other fields than `metrics`. */
-function totalsOf({ requests, iterations, checks, durationSeconds, script }: Summary): Record<string, Metric> {
+function totalsOf(summary: Summary): Record<string, Metric> {
+  const { requests, iterations, checks, script } = summary;
+  const seconds = measuredSeconds(summary);
   const counter = (count: number): Metric => ({
     type: "counter",
     count,
-    rate: durationSeconds === 0 ? 0 : count / durationSeconds,
+    rate: seconds === 0 ? 0 : count / seconds,
   });
   const rate = (passes: number, fails: number): Metric => ({
     type: "rate",
@@ -92,7 +95,7 @@ function totalsOf({ requests, iterations, checks, durationSeconds, script }: Sum
     dropped_iterations: counter(script ? 0 : sum(Object.values(iterations.dropped))),
     http_req_failed: rate(requests.failed, requests.total - requests.failed),
     http_reqs: counter(requests.total),
-    iterations: counter(iterations.completed),
+    iterations: counter(measuredIterations(summary)),
   };
 }
 

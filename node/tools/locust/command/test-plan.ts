@@ -8,6 +8,7 @@ import { matching, planNameOf } from "../../../loader/files/project-files.ts";
 import type { Loaded } from "../../../loader/load.ts";
 import type { SourceValues } from "../../../loader/options/source-options.ts";
 import { parseZones } from "../../../loader/options/zones.ts";
+import { overrideWarmUp } from "../../../loader/overrides.ts";
 import type { Inspection, Written } from "../loader/inspection.ts";
 import { planOf } from "../loader/plan.ts";
 import type { Options } from "./flags.ts";
@@ -17,6 +18,7 @@ export function loadedOf(inspection: Inspection, locust: Written, values: Source
   const zones = typeof values.zones === "string" ? { zones: parseZones(values.zones) } : {};
   const header = typeof values["backend-header"] === "string" ? { backendHeader: values["backend-header"] } : {};
   const document = { name: planNameOf(inspection.locustfiles[0]!, "locustfile"), locust, ...zones, ...header };
+  overrideWarmUp(document, values);
   const minAgents = values["min-agents"] ?? null;
   const cwd = process.cwd();
   const loaded = planOf(inspection, {

@@ -94,16 +94,21 @@ export class BatchRecorder {
     const fixed = { protocol: "http", status, expected_response: String(error === null) };
     const slot = this.#slot(REQUESTS, "requests", fixed, texts);
     arena.series.traffic(slot, 0, Number.isFinite(bytes) ? Math.max(0, Math.round(bytes)) : 0);
+    const failure = error === null ? null : this.#failureSlot(error, status, method, texts["name"]!);
     for (const ms of times) {
+      arena.series.warmUp?.requestTook(Number.isFinite(ms) ? ms : 0);
       arena.series.request(slot, 0, 0);
       if (Number.isFinite(ms)) arena.series.timings(slot, ms, ms, -1);
+      if (failure !== null) arena.series.failure(failure);
     }
-    if (error === null) return;
+    arena.series.warmUp?.requestTook(0);
+  }
+
+  #failureSlot(error: string, status: string, method: string, name: string): number {
     const kind = KINDS.find(([, pattern]) => pattern.test(error))?.[0] ?? "other";
     const reason = messageOf(error);
     // Locust's own report of errors is made from these series, and it names the URL.
-    const failure = this.#slot(FAILURES, "failures", { status, kind }, { method, name: texts["name"]!, reason });
-    for (let i = 0; i < times.length; i++) arena.series.failure(failure);
+    return this.#slot(FAILURES, "failures", { status, kind }, { method, name, reason });
   }
 
   #tagsOfUrl(url: string, requests: number): { name: string; [ENDPOINT]?: string } {

@@ -1,0 +1,48 @@
+// Answers what every output needs to know about a run's warm-up.
+
+import type { Summary } from "../core/summary-type.ts";
+import { counted, duration } from "./format.ts";
+import { nounOf } from "./metrics.ts";
+
+/** Returns the time that the counts of `requests`, `metrics` and the tables cover. */
+export function measuredSeconds({ durationSeconds, warmUp }: Pick<Summary, "durationSeconds" | "warmUp">): number {
+  return Math.max(0, durationSeconds - (warmUp?.seconds ?? 0));
+}
+
+export function measuredPoints({ series, warmUp }: Pick<Summary, "series" | "warmUp">): Summary["series"] {
+  return warmUp === undefined ? series : series.filter(({ t }) => t >= warmUp.seconds);
+}
+
+/** Returns the requests of the whole run, with those of its warm-up. */
+export function allRequests({ requests, warmUp }: Pick<Summary, "requests" | "warmUp">): number {
+  return requests.total + (warmUp?.requests ?? 0);
+}
+
+export function measuredIterations({ iterations, warmUp }: Pick<Summary, "iterations" | "warmUp">): number {
+  return iterations.completed - (warmUp?.iterations ?? 0);
+}
+
+/** Returns true if nothing has been measured, because all that the run did began in its warm-up. */
+export function hasOnlyWarmedUp(summary: Summary): boolean {
+  const { warmUp, requests } = summary;
+  if (warmUp === undefined) return false;
+  if (measuredSeconds(summary) === 0) return true;
+  if (requests.total + requests.unanswered > 0) return false;
+  // A test without requests is measured by its iterations, and a subscriber or an open stream by what it receives.
+  const isOfIterations = warmUp.requests === 0 && measuredIterations(summary) > 0;
+  return !isOfIterations && !Object.entries(summary.metrics).some(isOfReceiving);
+}
+
+function isOfReceiving([name, metric]: [string, Summary["metrics"][string]]): boolean {
+  return (
+    ["messages_received", "ws_msgs_received", "sse_events"].includes(name) && "count" in metric && metric.count > 0
+  );
+}
+
+/** Describes the warm-up, as in `10s left out, with 200 requests, 3 failed`. */
+export function warmUpTexts(summary: Summary): string[] {
+  if (summary.warmUp === undefined) return [];
+  const { seconds, requests, failed } = summary.warmUp;
+  const counts = `${counted(requests, nounOf(summary))}, ${failed || "none"} failed`;
+  return [`${duration(1000 * seconds)} left out, with ${counts}`];
+}
