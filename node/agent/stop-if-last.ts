@@ -3,7 +3,7 @@
 // left at once, none could run the teardown. So the first member by id stays behind for a moment to see.
 
 import { setTimeout as sleep } from "node:timers/promises";
-import { hasEnded } from "../summary/judging/exit-code.ts";
+import { hasEnded } from "../summary/state.ts";
 import type { Agent } from "./agent.ts";
 import type { PhaseWait } from "./phase-wait.ts";
 

@@ -211,6 +211,8 @@ export const BASELINE = v.object({
   busyMachine: flag,
   /** Set if the run is worse by so little that its few baselines cannot rule out noise. */
   narrow: flag,
+  /** Set if the runs are so noisy, or have so few samples, that twice the median time would not count as worse. */
+  blind: flag,
   /** The figures that have become worse than the limit in small steps. `before` is their value in `best`. */
   drift: optional(v.array(REGRESSION)),
   /** With `--baseline last`, the best median of five runs that each figure has had since a run was accepted. */

@@ -7,7 +7,7 @@ import { compare } from "../../node/summary/comparing/comparison.ts";
 import { whySpoiled } from "../../node/summary/comparing/run-figures.ts";
 import { studentQuantile } from "../../node/summary/comparing/statistics.ts";
 import { runTrend } from "../../node/summary/comparing/trend.ts";
-import { exitCode } from "../../node/summary/judging/exit-code.ts";
+import { exitCode } from "../../node/summary/judging/findings.ts";
 import { verdictOf, withOutcome } from "../../node/summary/judging/verdict.ts";
 import { readSummary } from "../../node/summary/read.ts";
 import { junit } from "../../node/summary/rendering/junit.ts";
@@ -116,7 +116,7 @@ test("one step that is 25 % slower fails the run, and the verdict names it and t
   const { word, headline, reasons } = verdictOf(summary);
   assert.deepEqual([word, exitCode(summary)], ["FAILED", 99]);
   assert.match(headline, /^search \S+ is \d\d% worse than the baseline/);
-  assert.match(reasons[0], /\(runs r\d+(, r\d+){4}\): search \S+ went from [\d.]+ms to [\d.]+ms \(\+\d\d/);
+  assert.match(reasons[0], /^search \S+ went from [\d.]+ms to [\d.]+ms \(\+\d\d.*\(runs r\d+(, r\d+){4}\)$/);
   assert.match(junit(summary), /no worse than its baseline"><failure message="search/);
 });
 
@@ -251,11 +251,14 @@ test("a * is not worse because a fast route that it held in the baseline now has
   assert.equal(judge(apart(9), [together, apart(5)], 10).result, "failed");
 });
 
-test("a failure that was stored with exact percentages keeps its headline", () => {
+test("a failure that was stored with the runs in front and exact percentages keeps its headline", () => {
   const run = runMaker(0.002);
   const slow = run({ slower: 5 });
   const summary = withOutcome({ ...slow, baseline: judge(slow, [run()], 10) });
-  const reasons = summary.outcome.reasons.map((text) => text.replace("%)", ".37%)"));
+  const reasons = summary.outcome.reasons.map((text) =>
+    text.replace(/(.*)%\), (worse than the baseline.*)/, "$2: $1.37%)"),
+  );
+  assert.match(reasons[0], /^worse than the baseline \(run r\d\): search/);
   const { headline } = verdictOf({ ...summary, outcome: { ...summary.outcome, reasons } });
   assert.match(headline, /^search \S+ is \d+% worse than the baseline/);
 });

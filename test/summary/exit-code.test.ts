@@ -4,7 +4,9 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Summary } from "../../node/core/summary-type.ts";
 import { PROCESS_CRASH } from "../../node/metrics/series/series.ts";
-import { asPartial, exitCode, whyRateNotMet } from "../../node/summary/judging/exit-code.ts";
+import { exitCode } from "../../node/summary/judging/findings.ts";
+import { whyRateNotMet } from "../../node/summary/judging/missing-load.ts";
+import { asPartial } from "../../node/summary/state.ts";
 import { fullSummary } from "./summaries.ts";
 
 const BROKEN = [{ metric: "http_req_duration", expression: "p(95)<1", ok: false, value: 2 }];
@@ -146,12 +148,16 @@ const CASES: [name: string, change: Partial<Summary>, code: number][] = [
   ["pauses took half of the VUs' time", paused(0.5, 500), 111],
   ["pauses took less than half of the VUs' time", paused(0.49, 5000), 0],
   ["pauses fell mostly into think time", paused(0.9, 499), 0],
-  ["what the test lacked takes precedence over a stop", { differences: [{}], state: "stopped" }, 111],
+  [
+    "what the test lacked takes precedence over a stop",
+    { differences: [{ kind: "file", name: "a" }], state: "stopped" },
+    111,
+  ],
   ["the teardown failed", { teardown: { outcome: "failed" } }, 107],
   ["the teardown aborted the test", { teardown: { outcome: "aborted" } }, 108],
-  ["the script marked the run as failed without a message", { markedFailed: "" }, 110],
-  ["the run was worse than its baseline", { baseline: { result: "failed" } }, 99],
-  ["the run could not be compared with its baseline", { baseline: { result: "incomplete" } }, 111],
+  ["the script marked the run as failed without a message", { markedFailed: { reason: "" } }, 110],
+  ["the run was worse than its baseline", { baseline: { result: "failed", worse: [] } }, 99],
+  ["the run could not be compared with its baseline", { baseline: { result: "incomplete", notes: [] } }, 111],
   ["a passed comparison excuses no loss", { baseline: { result: "passed" }, ...vusLost(20) }, 111],
   ["a threshold that only warns hides no loss", { thresholds: [{ ...BROKEN[0], level: "warn" }], ...vusLost(20) }, 111],
 ];

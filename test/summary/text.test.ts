@@ -5,7 +5,7 @@ import { readFileSync } from "node:fs";
 import { test } from "node:test";
 import { wantsColour } from "../../node/common/io.ts";
 import { bytes, duration, percent } from "../../node/summary/format.ts";
-import { exitCode } from "../../node/summary/judging/exit-code.ts";
+import { exitCode } from "../../node/summary/judging/findings.ts";
 import { junit } from "../../node/summary/rendering/junit.ts";
 import { summaryText, supplementText } from "../../node/summary/rendering/text.ts";
 import { runMaker } from "./noisy-runs.ts";

@@ -3,13 +3,14 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { widthOf } from "../../node/summary/columns.ts";
-import { asPartial, exitCode } from "../../node/summary/judging/exit-code.ts";
+import { exitCode } from "../../node/summary/judging/findings.ts";
 import { verdictOf, withOutcome } from "../../node/summary/judging/verdict.ts";
 import { readSummary } from "../../node/summary/read.ts";
 import { junit } from "../../node/summary/rendering/junit.ts";
 import { markdown } from "../../node/summary/rendering/markdown.ts";
 import { summaryPage } from "../../node/summary/rendering/page.ts";
 import { summaryText } from "../../node/summary/rendering/text.ts";
+import { asPartial } from "../../node/summary/state.ts";
 import { fullSummary } from "./summaries.ts";
 
 const HELD = { metric: "http_req_failed", expression: "rate<0.01", ok: true, value: 0 };
@@ -49,9 +50,9 @@ function saturatedFor(seconds) {
 const CASES = [
   [healthy(), 0, "PASSED: 2 thresholds held; 500 requests, none failed"],
   [
-    healthy({ thresholds: [], requests: requests(500) }),
+    healthy({ thresholds: [], requests: requests(499) }),
     0,
-    "PASSED: no thresholds were set; 500 of 500 requests failed",
+    "PASSED: no thresholds were set; 499 of 500 requests failed",
   ],
   [healthy({ thresholds: [WARNS, HELD, SLOW] }), 99, "FAILED: threshold http_req_duration p(95)<200 crossed (9.9s)"],
   [
@@ -257,7 +258,7 @@ test("the result names a silent target before the load that full agents dropped,
   const silent = healthy({ ...full, requests: requests(400), errors: [{ kind: "timeout", count: 400 }] });
   assert.equal(verdictOf(silent).headline, "the target stopped answering; 50.00% of the load was not sent");
   assert.match(verdictOf({ ...silent, thresholds: [SLOW] }).headline, /^the target stopped answering; .*crossed/);
-  assert.match(summaryText(silent), /\nno answer: .*400 of 500.*\nrate not met: .*memory/s);
+  assert.match(summaryText(silent), /\nrate not met: .*memory.*\nno answer: .*400 of 500/s);
   assert.doesNotMatch(summaryText(silent), /add\s+agents/);
   assert.equal(verdictOf(healthy(full)).headline, "agents were at a limit, so 50.00% of the load was not sent");
   assert.match(summaryText(healthy(full)), /add\s+agents/);
@@ -285,4 +286,42 @@ test("the share of a script's failed handshakes is a number, although they are n
     assert.match(summaryText({ ...summary, metrics }), /30 of 40 requests \(75.00%\)/);
     assert.doesNotMatch(summaryText(summary), /Infinity|NaN/);
   }
+});
+
+test("PASSED is not said of a test that did not happen, which keeps the exit code 0", () => {
+  const refused = (count) => ({ requests: requests(count), errors: [{ kind: "refused", count }] });
+  const waiting = { requests: { ...requests(0), total: 1, unanswered: 18_999 } };
+  const [scenario] = Object.values(healthy().scenarios);
+  const throwing = (exceptions) => ({
+    failedIterations: { exception: exceptions },
+    scenarios: { a: scenario, buy: { ...scenario, iterations: { ...scenario.iterations, completed: 20 }, exceptions } },
+  });
+  const expected = { thresholds: [{ metric: "http_req_failed", expression: "rate<=1", ok: true, value: 1 }] };
+  for (const [change, start] of [
+    [refused(499), "INCOMPLETE: 499 of 500 requests got no answer"],
+    [refused(250), "PASSED"],
+    [{ ...refused(499), ...expected }, "PASSED"],
+    [waiting, "INCOMPLETE: 18999 of 19000 requests got no answer"],
+    [{ ...waiting, ...expected }, "INCOMPLETE: 18999 of 19000"],
+    [{ requests: requests(500), checks: {} }, "INCOMPLETE: 500 of 500 requests failed"],
+    [{ requests: requests(500), checks: { "is 404": { passes: 500, fails: 0 } } }, "PASSED"],
+    [throwing(20), "INCOMPLETE: every iteration of the scenario buy ended with an exception"],
+    [throwing(19), "PASSED"],
+  ]) {
+    const summary = withOutcome(healthy({ thresholds: [], ...change }));
+    const { word, headline } = verdictOf(summary);
+    assert.deepEqual([`${word}: ${headline}`.slice(0, start.length), summary.outcome.exitCode], [start, 0]);
+  }
+});
+
+test("a test that ends within its warm-up exits with 111, whatever its thresholds say", () => {
+  const warmUp = { seconds: 10, requests: 500, failed: 0, iterations: 500 };
+  const outcomeOf = (change) => withOutcome(healthy({ warmUp, ...change })).outcome;
+  for (const change of [{ durationSeconds: 9 }, { requests: NO_REQUESTS, thresholds: [SLOW] }]) {
+    const { result, exitCode, reasons } = outcomeOf(change);
+    assert.deepEqual([result, exitCode, reasons.length], ["incomplete", 111, 1]);
+    assert.match(reasons[0], /^the test ended within its warm-up of 10s/);
+  }
+  assert.equal(outcomeOf({}).result, "passed");
+  assert.equal(outcomeOf({ durationSeconds: 9, state: "stopped" }).exitCode, 105);
 });

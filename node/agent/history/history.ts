@@ -5,7 +5,7 @@ import type { SwarmEvent } from "../../core/events.ts";
 import type { RunRecord } from "../../core/records.ts";
 import type { Summary } from "../../core/summary-type.ts";
 import type { CallNetwork, Reachable } from "../../mesh/network.ts";
-import { hasEnded } from "../../summary/judging/exit-code.ts";
+import { hasEnded } from "../../summary/state.ts";
 import type { HistoryConfig } from "../config/config.ts";
 import type { Logger } from "../log.ts";
 import { latestFirst, type RunView } from "../run-view.ts";

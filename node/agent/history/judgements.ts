@@ -3,7 +3,7 @@
 import { LoadswarmError } from "../../common/errors.ts";
 import type { Summary } from "../../core/summary-type.ts";
 import { checkAcceptable } from "../../summary/comparing/run-figures.ts";
-import { hasEnded } from "../../summary/judging/exit-code.ts";
+import { hasEnded } from "../../summary/state.ts";
 import type { Store } from "./store.ts";
 import { type Entry, exactIdOf, isJudged, type Judgement, readStoredRun } from "./stored-run.ts";
 

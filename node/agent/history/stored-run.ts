@@ -5,10 +5,10 @@ import * as v from "valibot";
 import { SUMMARY } from "../../common/summary-schema.ts";
 import { decodeText } from "../../common/text-encoding.ts";
 import type { Summary } from "../../core/summary-type.ts";
-import { hasEnded } from "../../summary/judging/exit-code.ts";
 import { outcomeOf } from "../../summary/judging/outcome.ts";
 import { trendOf } from "../../summary/metrics.ts";
 import { checkedSummary, DAMAGED_BASELINE } from "../../summary/read.ts";
+import { hasEnded } from "../../summary/state.ts";
 import { targetOf } from "../run-view.ts";
 
 export const SCHEMA = "loadswarm.stored-run/1";

@@ -27,7 +27,7 @@ import { usersOf } from "../../plan/schedule/round-robin.ts";
 import { withRates } from "../../plan/schedule/scaling.ts";
 import { stripeAt } from "../../plan/schedule/schedule.ts";
 import { hasVuTime, vusNow } from "../../plan/schedule/vu-time.ts";
-import { hasEnded } from "../../summary/judging/exit-code.ts";
+import { hasEnded } from "../../summary/state.ts";
 import { SwarmMetrics, type SwarmResults } from "./swarm-metrics.ts";
 
 export interface MetricsSources {

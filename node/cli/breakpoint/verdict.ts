@@ -7,10 +7,10 @@ import { movedSeries } from "../../summary/comparing/moved.ts";
 import { causeOf } from "../../summary/failures.ts";
 import { percent, trim } from "../../summary/format.ts";
 import { hasTooFewVus, maxUsefulAgents } from "../../summary/judging/cost.ts";
-import { isFailing, whyRateNotMet } from "../../summary/judging/exit-code.ts";
-import { MAX_MISSED_FRACTION } from "../../summary/judging/missing-load.ts";
+import { MAX_MISSED_FRACTION, whyRateNotMet } from "../../summary/judging/missing-load.ts";
 import { baseName, trendOf } from "../../summary/metrics.ts";
 import { endpointsOf, type NamedStep } from "../../summary/selection.ts";
+import { isFailing } from "../../summary/state.ts";
 import { measuredSeconds } from "../../summary/warm-up.ts";
 import { type Bounds, type Tried, boundsOf, highestPassOf, limitRangeOf, triesAt, wasBusy } from "./search.ts";
 

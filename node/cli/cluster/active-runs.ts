@@ -6,7 +6,7 @@ import { fetchRuns, fetchSummary, sendStop } from "../../client/client.ts";
 import type { FailoverClient } from "../../client/failover.ts";
 import { whyNotReady } from "../../client/kubernetes/pods.ts";
 import { LoadswarmError } from "../../common/errors.ts";
-import { hasEnded } from "../../summary/judging/exit-code.ts";
+import { hasEnded } from "../../summary/state.ts";
 import type { KubeObject } from "./objects.ts";
 
 /** A stopped run has this long to finish its iterations and teardown. A higher value would delay `down --force`. */

@@ -10,7 +10,7 @@ import { AGENT_LABEL, mayRun, testSwarmOf, whyNotReady } from "../../client/kube
 import { LoadswarmError } from "../../common/errors.ts";
 import type { Io } from "../../common/io.ts";
 import { keyedId } from "../../core/runs/runs.ts";
-import { hasEnded } from "../../summary/judging/exit-code.ts";
+import { hasEnded } from "../../summary/state.ts";
 import { warn } from "../warnings.ts";
 import { list, untilGone } from "./namespace.ts";
 import { JOB_LABELS, type KubeObject } from "./objects.ts";

@@ -11,7 +11,7 @@ import { stopIfLast } from "../../agent/stop-if-last.ts";
 import { EXIT } from "../../common/errors.ts";
 import type { Io } from "../../common/io.ts";
 import type { LoadedPlan } from "../../loader/files/plan-file.ts";
-import { hasEnded } from "../../summary/judging/exit-code.ts";
+import { hasEnded } from "../../summary/state.ts";
 import { programsIn } from "../../tools/flags.ts";
 import { pushConfig } from "../args/push-options.ts";
 import type { Invocation } from "../invocation.ts";

@@ -13,8 +13,7 @@ import { LAST_RUNS } from "../../summary/comparing/noise.ts";
 import { isSameLoad } from "../../summary/comparing/same-test.ts";
 import { type RunTrend, runTrend } from "../../summary/comparing/trend.ts";
 import { duration } from "../../summary/format.ts";
-import { baselineCode } from "../../summary/judging/exit-code.ts";
-import { warningsOf, warningText } from "../../summary/judging/warnings.ts";
+import { baselineCode, warningsOf, warningText } from "../../summary/judging/findings.ts";
 import {
   TREND_COLUMNS,
   trendFindings,

@@ -2,7 +2,7 @@
 
 import { commandText } from "../../client/command-text.ts";
 import { printable } from "../../common/printable.ts";
-import { hasEnded } from "../../summary/judging/exit-code.ts";
+import { hasEnded } from "../../summary/state.ts";
 import { runText } from "../cluster/active-runs.ts";
 import { allSwarms, findRuns, type Swarm, swarmText } from "../follow/all-swarms.ts";
 import { bounded } from "../follow/bounded-source.ts";

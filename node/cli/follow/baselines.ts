@@ -16,7 +16,7 @@ import { judge } from "../../summary/comparing/baseline.ts";
 import { judgeByLast, LastRuns } from "../../summary/comparing/last-runs.ts";
 import { hasMeasuredNothing, whySpoiled } from "../../summary/comparing/run-figures.ts";
 import { areSameScenarios, scenarioLoadsOf } from "../../summary/comparing/same-test.ts";
-import { baselineCode } from "../../summary/judging/exit-code.ts";
+import { baselineCode } from "../../summary/judging/findings.ts";
 import { HOW_TO_WRITE } from "../../summary/read.ts";
 import { warn } from "../warnings.ts";
 import { LocalRuns } from "./local-runs.ts";

@@ -4,7 +4,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { OutageError, SlowError } from "../../client/failover.ts";
 import { whileAwake } from "../../client/liveness-timeout.ts";
 import type { Summary } from "../../core/summary-type.ts";
-import { hasEnded } from "../../summary/judging/exit-code.ts";
+import { hasEnded } from "../../summary/state.ts";
 import { Deadline, OVERDUE_MS, OverdueError } from "./deadline.ts";
 import type { RunSource } from "./follow.ts";
 import { betterOf, lacksAgents } from "./last-known.ts";

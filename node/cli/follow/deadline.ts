@@ -5,7 +5,7 @@
 
 import { LoadswarmError } from "../../common/errors.ts";
 import type { Summary } from "../../core/summary-type.ts";
-import { hasEnded } from "../../summary/judging/exit-code.ts";
+import { hasEnded } from "../../summary/state.ts";
 
 /** How long the command keeps waiting after a run should have ended. Collecting results takes at most half this time. */
 export const OVERDUE_MS = 60_000;

@@ -14,9 +14,9 @@ import { unbracketed } from "../../engine/base/hosts.ts";
 import { trustSystem } from "../../engine/base/system-trust.ts";
 import { statsOf } from "../../loader/files/bounded-file.ts";
 import { describesMachine } from "../../loader/options/environment.ts";
-import { hasEnded } from "../../summary/judging/exit-code.ts";
-import { NO_RESPONSE, untested, wereVusSlowed } from "../../summary/judging/verdict.ts";
+import { NO_RESPONSE, untested, wereVusSlowed } from "../../summary/judging/untested.ts";
 import { followsK6 } from "../../summary/k6-conventions.ts";
+import { hasEnded } from "../../summary/state.ts";
 import { isLeftBehind } from "./left-behind.ts";
 
 type Difference = NonNullable<Summary["differences"]>[number];

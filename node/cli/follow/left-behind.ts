@@ -10,7 +10,7 @@ import type { Io } from "../../common/io.ts";
 import type { Summary } from "../../core/summary-type.ts";
 import { describesMachine, LEFT_BEHIND } from "../../loader/options/environment.ts";
 import { firstNames } from "../../summary/format.ts";
-import { hasEnded } from "../../summary/judging/exit-code.ts";
+import { hasEnded } from "../../summary/state.ts";
 import { warn } from "../warnings.ts";
 
 /** Each path takes 9 bytes of the ConfigMap. The nearest come first, and a miss of another gets a warning. */

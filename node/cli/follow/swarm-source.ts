@@ -21,7 +21,7 @@ import { FailoverClient, type FailoverOptions } from "../../client/failover.ts";
 import { LoadswarmError, usageError } from "../../common/errors.ts";
 import type { Io } from "../../common/io.ts";
 import { MAX_UNPACKED_BYTES } from "../../common/packed-json.ts";
-import { hasEnded } from "../../summary/judging/exit-code.ts";
+import { hasEnded } from "../../summary/state.ts";
 import { warn } from "../warnings.ts";
 import type { RunSource } from "./follow.ts";
 import type { IoWithSwarm } from "./own-swarm.ts";

@@ -4,8 +4,8 @@ import type { SeriesPoint, Summary } from "../../core/summary-type.ts";
 import { peakAgents } from "../../summary/agents.ts";
 import { causeOf } from "../../summary/failures.ts";
 import { counted, duration, percent, trim } from "../../summary/format.ts";
-import { isFailing } from "../../summary/judging/exit-code.ts";
 import { measuredText, nounOf } from "../../summary/metrics.ts";
+import { isFailing } from "../../summary/state.ts";
 import { MIN_RATE_FRACTION } from "./live-shortfall.ts";
 
 export interface Figure {

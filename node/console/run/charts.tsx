@@ -2,9 +2,9 @@
 
 import type { VNode } from "preact";
 import type { Summary } from "../../core/summary-type.ts";
-import { hasEnded } from "../../summary/judging/exit-code.ts";
 import { barChartsOf } from "../../summary/rendering/bars.ts";
 import { timelineOf } from "../../summary/rendering/timeline.ts";
+import { hasEnded } from "../../summary/state.ts";
 import { Chart } from "../base/chart.tsx";
 import { Empty } from "../base/parts.tsx";
 

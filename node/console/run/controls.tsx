@@ -6,7 +6,7 @@ import type { Diagnostic } from "../../common/diagnostic.ts";
 import type { Summary } from "../../core/summary-type.ts";
 import { whySpoiled } from "../../summary/comparing/run-figures.ts";
 import { trim } from "../../summary/format.ts";
-import { baselineCode } from "../../summary/judging/exit-code.ts";
+import { baselineCode } from "../../summary/judging/findings.ts";
 import { unreachedText } from "../../summary/rendering/subject.ts";
 import { problemsOf, runPath, send } from "../base/api.ts";
 import { Problems } from "../base/parts.tsx";

@@ -2,7 +2,7 @@
 
 import type { VNode } from "preact";
 import type { Summary } from "../../core/summary-type.ts";
-import { hasEnded } from "../../summary/judging/exit-code.ts";
+import { hasEnded } from "../../summary/state.ts";
 import { runPath, urlOf } from "../base/api.ts";
 import { Notice } from "../base/parts.tsx";
 

@@ -140,9 +140,7 @@ export function summarise(
     ...marked,
     ...failedIterationsOf(merged),
     ...refusalsOf(plan, members, merged),
-    requests: requestsOf(merged, seconds),
-    ...warmUpOf(plan, merged),
-    metrics: metricsOf(merged, plan, seconds),
+    ...measurementsOf(plan, merged, seconds),
     scenarios,
     ...breakdownOf(merged, plan),
     ...zonesOf(plan, merged.readings, takingPart(members, clock), clock.isFinal ? done : null),
@@ -170,6 +168,14 @@ function timesOf(clock: Clock, state: Summary["state"]): Pick<Summary, "startedA
     startedAt: clock.elapsedMs > 0 ? timeText(clock.startAtMs) : null,
     endedAt: clock.isFinal && state === clock.state ? timeText(clock.endAtMs) : null,
     durationSeconds: round(clock.elapsedMs / 1000),
+  };
+}
+
+function measurementsOf(plan: Plan, merged: Merged, seconds: number): Pick<Summary, "requests" | "warmUp" | "metrics"> {
+  return {
+    requests: requestsOf(merged, seconds),
+    ...warmUpOf(plan, merged),
+    metrics: metricsOf(merged, plan, seconds),
   };
 }
 

@@ -3,7 +3,7 @@
 import { printable } from "../../common/printable.ts";
 import type { Summary } from "../../core/summary-type.ts";
 import { firstNames } from "../format.ts";
-import type { Reason } from "./missing-load.ts";
+import type { Reason } from "./reason.ts";
 import { isHeldUpByTarget } from "./silence.ts";
 
 type Kind = NonNullable<Summary["differences"]>[number]["kind"];

@@ -12,6 +12,7 @@ import { duration, percent, trim } from "../format.ts";
 import { followsK6 } from "../k6-conventions.ts";
 import { type LossCause, mainCause } from "./loss-causes.ts";
 import { starvation } from "./own-delay.ts";
+import type { Reason } from "./reason.ts";
 import { attemptsOf, errorCount, isHeldUpByTarget } from "./silence.ts";
 
 /** The generator may miss this fraction of the iterations, VU time or requests before the rate counts as not met. */
@@ -38,13 +39,6 @@ const LOST_CAUSES =
 
 const AT_LIMIT = "at their limit of memory, file descriptors or iterations in flight";
 
-/** `brief` is the text without its details. `fraction` is the part of the load that was not sent, if that is known. */
-export interface Reason {
-  readonly text: string;
-  readonly brief: string;
-  readonly fraction?: number;
-}
-
 const because = (what: string, detail: string, brief = what): Reason[] => [{ text: `${what}: ${detail}`, brief }];
 
 /** Shortens a name for the headline. `shortened` clips only single words, so it would miss a long name with spaces. */
@@ -69,6 +63,21 @@ function shed(summary: Summary, fraction: number, text: string): Reason[] {
 /** Describes the main cause of lost load. If that is lost agents or is unknown, the text `usual` is used instead. */
 function explained(cause: LossCause | null, usual: string): string {
   return `${cause === null || cause.kind === "agents" ? usual : `main cause: ${cause.text}`}: see the agents' logs`;
+}
+
+/** Returns why the rate counts as not met. Returns null if the rate was met or the run did not finish normally. */
+export function whyRateNotMet(summary: Summary): string | null {
+  if (summary.state !== "finished") return null;
+  const reasons = missingLoad(summary);
+  return reasons.length === 0 ? null : reasons.join("; ");
+}
+
+/** Returns true if a swarm that had lost agents and load never began its teardown, which is then not the test's fault. */
+export function hasLostTeardown(summary: Summary): boolean {
+  const { teardown, agents } = summary;
+  return (
+    teardown?.outcome === "failed" && teardown.attempts === 0 && agents.lost > 0 && whyRateNotMet(summary) !== null
+  );
 }
 
 export function missingLoad(summary: Summary): string[] {

@@ -27,7 +27,7 @@ export const PART_COLUMNS: readonly { title: string; value(row: Part): number; t
   })),
 ];
 
-function findingOf({ problem }: Part): string | null {
+function contrastOf({ problem }: Part): string | null {
   if (problem === undefined) return null;
   if (problem.kind === "unreached") return "got no load, because no connection to it could be opened";
   if (problem.kind === "failing")
@@ -40,7 +40,7 @@ export function instanceRows({ addresses = [] }: Summary): PartRow[] {
   return addresses.map((row) => ({
     ...row,
     label: hasOrigins ? `${row.name} of ${row.origin}` : row.name,
-    finding: findingOf(row),
+    finding: contrastOf(row),
   }));
 }
 
@@ -49,12 +49,12 @@ export function agentRows({ slowAgents = [] }: Summary): PartRow[] {
     const { med, "p(95)": p95, "p(99)": p99 } = row.durationWithout;
     const without = `without it the run has med ${duration(med)}, p(95) ${duration(p95)} and p(99) ${duration(p99)}`;
     const label = row.node === undefined ? row.name : `${row.name} on node ${row.node}`;
-    return { ...row, label, finding: `${findingOf(row)}; ${without}` };
+    return { ...row, label, finding: `${contrastOf(row)}; ${without}` };
   });
 }
 
 /** Returns the warnings about the rows that stand out. */
-export function findingsOf(rows: readonly PartRow[]): string[] {
+export function outlierTexts(rows: readonly PartRow[]): string[] {
   const named = rows.filter(({ finding }) => finding !== null).map(({ label, finding }) => `${label} ${finding}`);
   return named.length > MAX_NAMED + 1
     ? [...named.slice(0, MAX_NAMED), `${named.length - MAX_NAMED} more stand out`]

@@ -1,4 +1,4 @@
-// Lists what a reader must know before trusting a summary. Every output shows the same warnings.
+// Finds what a reader must know before trusting a summary. rules.ts gives each of these warnings its topic.
 
 import type { Summary } from "../../core/summary-type.ts";
 import { isTooMuch } from "../../metrics/self-diagnosis.ts";
@@ -9,82 +9,17 @@ import { failedIterationCounts, onOneLine, timesText, withoutPrefix } from "../f
 import { counted, duration, firstNames, percent } from "../format.ts";
 import { followsK6 } from "../k6-conventions.ts";
 import { baseName, measuredText, nounOf } from "../metrics.ts";
+import { hasEnded, isFailing } from "../state.ts";
 import { hasTooFewVus } from "./cost.ts";
-import { differencesOf } from "./differences.ts";
-import { hasEnded, isFailing } from "./exit-code.ts";
-import { MAX_MISSED_FRACTION, missingLoad, PLAN_LIMIT_REASONS } from "./missing-load.ts";
-import { agentRows, findingsOf, instanceRows } from "./outliers.ts";
-import { bursts, inflatedTimings } from "./own-delay.ts";
-import { attemptsOf, isHeldUpByTarget, silenceOf } from "./silence.ts";
-
-export interface Warning {
-  readonly topic: keyof typeof EXPLAINERS;
-  readonly text: string;
-}
+import { MAX_MISSED_FRACTION, PLAN_LIMIT_REASONS } from "./missing-load.ts";
+import { attemptsOf, isHeldUpByTarget } from "./silence.ts";
 
 /** With these errors a request or its redirect never reached the target. */
 const UNSENT_KINDS: ReadonlySet<string> = new Set(["blocked", "capture", "idle_close"]);
 /** These errors are not the target's failures. */
 const UNFAILED_KINDS: ReadonlySet<string> = new Set(["idle_close", "generator"]);
 
-/** Maps each topic to a function that returns its warnings, if any. The most serious topics come last. */
-const EXPLAINERS = {
-  baseline: baselineNotes,
-  "load changed": loadChanges,
-  "too many series": overflow,
-  "warn threshold": warnThresholds,
-  "uneven agent": (summary) => findingsOf(agentRows(summary)),
-  "uneven instance": (summary) => findingsOf(instanceRows(summary)),
-  "sent in bursts": bursts,
-  "timings inflated": inflatedTimings,
-  "not measured": (summary) => [
-    ...unmeasuredSelectors(summary),
-    ...absentHeader(summary),
-    ...unmeasuredTokens(summary),
-  ],
-  "tokens missing": (summary) => [...agentsWithoutTokens(summary), ...streamsWithoutUsage(summary)],
-  "not observed": (summary) => [...failedScrapes(summary), ...unobservedTexts(summary)],
-  "from another run": foreignMessages,
-  "not followed": unobservedMessages,
-  "short of CPU": shortOfCpu,
-  "results missing": unreportedResults,
-  "not ready": unreadyAgents,
-  "numbers skipped": unusedNumbers,
-  "iterations failed": failedIterations,
-  "limited by the plan": planLimits,
-  "too few VUs": tooFewVus,
-  "setup repeated": (summary) => repeatedPhase(summary, "setup"),
-  "teardown repeated": (summary) => repeatedPhase(summary, "teardown"),
-  "sent again": repeatedRequests,
-  "error events": errorEvents,
-  "not counted": uncountedFailures,
-  "not sent": unsentRequests,
-  "no success": noSuccess,
-  "no answer": (summary) => silenceOf(summary).map(({ text }) => text),
-  "rate not met": missingLoad,
-  "variable not sent": unsentVariables,
-  "marked as failed": ({ markedFailed }) =>
-    markedFailed === undefined ? [] : [withoutPrefix(markedFailed.reason) || "by the script"],
-  "not started": ({ abort }) => (abort?.cause === "unready" ? [abort.reason] : []),
-  "setup failed": ({ abort }) => (abort?.cause === "setup" ? [`${onOneLine(abort.reason)}; no load was sent`] : []),
-  aborted,
-  "teardown failed": ({ teardown }) =>
-    teardown?.outcome === "failed" ? [onOneLine(teardown.error ?? "it gave no reason")] : [],
-  "not as on this machine": (summary) => differencesOf(summary).map(({ text }) => text),
-  "no quorum": noQuorum,
-  partial,
-} as const satisfies Record<string, (summary: Summary) => string[]>;
-
-export function warningsOf(summary: Summary): Warning[] {
-  const topics = Object.keys(EXPLAINERS) as Warning["topic"][];
-  return topics.flatMap((topic) => EXPLAINERS[topic](summary).map((text) => ({ topic, text })));
-}
-
-export function warningText({ topic, text }: Warning): string {
-  return `${topic}: ${text}`;
-}
-
-function repeatedPhase(summary: Summary, phase: "setup" | "teardown"): string[] {
+export function repeatedPhase(summary: Summary, phase: "setup" | "teardown"): string[] {
   const attempts = summary[phase]?.attempts ?? 0;
   if (attempts < 2) return [];
   const rest = phase === "setup" ? "; what an earlier attempt created may be left on the target" : "";
@@ -97,13 +32,13 @@ export function changeText({ factor, vus }: NonNullable<Summary["changes"]>[numb
   return factor === 0 ? "paused" : `scaled to ${factor} x the plan`;
 }
 
-function loadChanges({ changes = [] }: Summary): string[] {
+export function loadChanges({ changes = [] }: Summary): string[] {
   const all = changes.map((change) => `${changeText(change)} at ${duration(change.atSeconds * 1000)}`);
   return all.length === 0 ? [] : [all.join(", ")];
 }
 
 /** Returns the baseline's notes and regressions. Regressions that fail the run are omitted, as the verdict lists them. */
-function baselineNotes({ baseline }: Summary): string[] {
+export function baselineNotes({ baseline }: Summary): string[] {
   if (baseline === undefined) return [];
   return [
     ...baseline.notes,
@@ -111,7 +46,7 @@ function baselineNotes({ baseline }: Summary): string[] {
   ];
 }
 
-function overflow({ overflow }: Summary): string[] {
+export function overflow({ overflow }: Summary): string[] {
   if (overflow === undefined) return [];
   return [
     `the tag "${overflow.tag}" has too many values, so some are counted together as ${OTHER}; totals and thresholds ` +
@@ -119,14 +54,14 @@ function overflow({ overflow }: Summary): string[] {
   ];
 }
 
-function warnThresholds(summary: Summary): string[] {
+export function warnThresholds(summary: Summary): string[] {
   return summary.thresholds
     .filter((result) => !result.ok && !isFailing(result))
     .map((result) => `${result.metric} '${result.expression}' is not met: ${measuredText(result, summary)}`);
 }
 
 /** Warns if a k6 threshold's tags matched nothing on a per-scenario metric. Those metrics lack many of k6's tags. */
-function unmeasuredSelectors(summary: Summary): string[] {
+export function unmeasuredSelectors(summary: Summary): string[] {
   if (!followsK6(summary) || !hasEnded(summary) || summary.iterations.completed === 0) return [];
   const selectors = summary.thresholds
     .filter(({ metric, noData }) => noData && metric.includes("{") && BY_SCENARIO_ONLY.includes(baseName(metric)))
@@ -134,7 +69,7 @@ function unmeasuredSelectors(summary: Summary): string[] {
   return [...new Set(selectors)].map((selector) => `${selector} matched nothing, because no sample had these tags`);
 }
 
-function agentsWithoutTokens({ agents: { withoutTokens, reported } }: Summary): string[] {
+export function agentsWithoutTokens({ agents: { withoutTokens, reported } }: Summary): string[] {
   if (withoutTokens === undefined) return [];
   return [
     `tokens and errors within streams are missing for ${withoutTokens} of ${counted(reported, "agent")}; ` +
@@ -142,7 +77,7 @@ function agentsWithoutTokens({ agents: { withoutTokens, reported } }: Summary): 
   ];
 }
 
-function streamsWithoutUsage(summary: Summary): string[] {
+export function streamsWithoutUsage(summary: Summary): string[] {
   const streams = summary.metrics["llm_streams_without_usage"];
   if (streams?.type !== "counter" || streams.count === 0) return [];
   return [
@@ -151,7 +86,7 @@ function streamsWithoutUsage(summary: Summary): string[] {
   ];
 }
 
-function unmeasuredTokens(summary: Summary): string[] {
+export function unmeasuredTokens(summary: Summary): string[] {
   const unmeasured = summary.thresholds.find(
     ({ metric, noData }) => noData && baseName(metric).startsWith("llm_time_") && LLM_METRICS.has(baseName(metric)),
   );
@@ -159,7 +94,7 @@ function unmeasuredTokens(summary: Summary): string[] {
   return [`${unmeasured.metric} has a threshold, but no successful stream of a model server gave it a value`];
 }
 
-function errorEvents(summary: Summary): string[] {
+export function errorEvents(summary: Summary): string[] {
   const count = countOfKinds(summary, (kind) => kind === "error_event");
   if (count === 0) return [];
   return [
@@ -172,7 +107,7 @@ export function absentHeader(summary: Summary): string[] {
   return isAbsent ? ["no response had the header of --backend-header, so there are no results by instance"] : [];
 }
 
-function failedScrapes({ observed }: Summary): string[] {
+export function failedScrapes({ observed }: Summary): string[] {
   if (observed?.error === undefined || observed.failed === 0) return [];
   return [`${observed.failed} of ${observed.scrapes} scrapes of the target's metrics failed: ${observed.error}`];
 }
@@ -189,7 +124,7 @@ export function unobservedTexts({ observed }: Pick<Summary, "observed">): string
   });
 }
 
-function foreignMessages({ delivery = {} }: Summary): string[] {
+export function foreignMessages({ delivery = {} }: Summary): string[] {
   return Object.entries(delivery).flatMap(([name, { foreign = 0 }]) =>
     foreign > 0
       ? [`${name} got ${counted(foreign, "message")} with the stamp of another run, not counted as received`]
@@ -197,7 +132,7 @@ function foreignMessages({ delivery = {} }: Summary): string[] {
   );
 }
 
-function unobservedMessages(summary: Summary): string[] {
+export function unobservedMessages(summary: Summary): string[] {
   const rows = hasEnded(summary) ? Object.entries(summary.delivery ?? {}) : [];
   return rows
     .filter(([, { unobserved }]) => unobserved > 0)
@@ -207,7 +142,7 @@ function unobservedMessages(summary: Summary): string[] {
     );
 }
 
-function unreadyAgents({ unready = [] }: Summary): string[] {
+export function unreadyAgents({ unready = [] }: Summary): string[] {
   return [...Map.groupBy(unready, ({ reason }) => reason)].map(([reason, all]) => {
     return `${all.length === 1 ? "agent" : "agents"} ${all.map(({ agent }) => agent).join(", ")}: ${reason}`;
   });
@@ -216,13 +151,13 @@ function unreadyAgents({ unready = [] }: Summary): string[] {
 /** A warning names this many agents, so that it stays short in a large swarm. */
 const MAX_NAMED = 10;
 
-function shortOfCpu({ agents: { shortOfCpu: names = [] } }: Summary): string[] {
+export function shortOfCpu({ agents: { shortOfCpu: names = [] } }: Summary): string[] {
   if (names.length === 0) return [];
   const who = `${names.length === 1 ? "agent" : "agents"} ${firstNames(names, MAX_NAMED)}`;
   return [`${who} had to wait for a core; taking over from a lost agent was slower meanwhile`];
 }
 
-function unreportedResults({ unreported = [] }: Summary): string[] {
+export function unreportedResults({ unreported = [] }: Summary): string[] {
   if (unreported.length === 0) return [];
   const periods = unreported
     .slice(0, MAX_NAMED)
@@ -235,19 +170,19 @@ function unreportedResults({ unreported = [] }: Summary): string[] {
 }
 
 /** Skips iterations that ended because a table ran out, which `missingLoad` reports. */
-function failedIterations({ failedIterations, iterations: { started } }: Summary): string[] {
+export function failedIterations({ failedIterations, iterations: { started } }: Summary): string[] {
   const counts = failedIterationCounts(failedIterations && { ...failedIterations, dataExhausted: 0 });
   return counts.map(([why, count]) => `${count} of ${started} were ended by ${why}`);
 }
 
-function unsentVariables({ unsentVariables: names = [], differences = [] }: Summary): string[] {
+export function unsentVariables({ unsentVariables: names = [], differences = [] }: Summary): string[] {
   if (names.length === 0 || differences.some(({ kind }) => kind === "variable")) return [];
   return [
     `the test read ${names.join(", ")}, which your shell has but the agents did not get; pass each with --include-env`,
   ];
 }
 
-function aborted({ abort, teardown }: Summary): string[] {
+export function aborted({ abort, teardown }: Summary): string[] {
   const reasons = [
     abort?.cause === "script" && abort.reason,
     teardown?.outcome === "aborted" && (teardown.error ?? ""),
@@ -257,7 +192,7 @@ function aborted({ abort, teardown }: Summary): string[] {
     .map((reason) => withoutPrefix(reason) || "the script called test.abort()");
 }
 
-function planLimits({ iterations: { dropped, scheduled } }: Summary): string[] {
+export function planLimits({ iterations: { dropped, scheduled } }: Summary): string[] {
   const reasons = [...PLAN_LIMIT_REASONS].filter((reason) => (dropped[reason] ?? 0) > 0);
   const count = reasons.reduce((sum, reason) => sum + dropped[reason]!, 0);
   if (!isTooMuch(count, scheduled, MAX_MISSED_FRACTION)) return [];
@@ -265,12 +200,12 @@ function planLimits({ iterations: { dropped, scheduled } }: Summary): string[] {
   return [`${share} were dropped as ${reasons.join(" or ")}; a threshold on dropped_iterations can fail such a run`];
 }
 
-function tooFewVus(summary: Summary): string[] {
+export function tooFewVus(summary: Summary): string[] {
   if (summary.generator.verdict !== "bottleneck" || !hasTooFewVus(summary) || isHeldUpByTarget(summary)) return [];
   return ["the generator was overloaded, but a VU uses at most one core, so more agents cannot help; raise maxVUs"];
 }
 
-function unusedNumbers({ scenarios, agents }: Summary): string[] {
+export function unusedNumbers({ scenarios, agents }: Summary): string[] {
   return Object.entries(scenarios).flatMap(([name, { unusedNumbers: count }]) => {
     if (count === undefined) return [];
     // A lost agent may have used numbers after its last report.
@@ -279,7 +214,7 @@ function unusedNumbers({ scenarios, agents }: Summary): string[] {
   });
 }
 
-function unsentRequests(summary: Summary): string[] {
+export function unsentRequests(summary: Summary): string[] {
   const { errors, steps } = summary;
   const unsent = errors.filter(({ kind }) => UNSENT_KINDS.has(kind));
   const count = unsent.reduce((sum, error) => sum + error.count, 0);
@@ -293,7 +228,7 @@ function countOfKinds({ failures = [] }: Summary, isWanted: (kind: string) => bo
   return failures.reduce((sum, { kind, count }) => sum + (isWanted(kind) ? count : 0), 0);
 }
 
-function repeatedRequests(summary: Summary): string[] {
+export function repeatedRequests(summary: Summary): string[] {
   const count = countOfKinds(summary, (kind) => kind === "repeated");
   if (count === 0) return [];
   return [
@@ -302,7 +237,7 @@ function repeatedRequests(summary: Summary): string[] {
 }
 
 /** As in k6, `http_req_failed` leaves out a script's event streams, WebSockets and requests without a callback. */
-function uncountedFailures(summary: Summary): string[] {
+export function uncountedFailures(summary: Summary): string[] {
   if (!followsK6(summary) || summary.requests.failed > 0) return [];
   const isError = (kind: string): boolean => summary.errors.some((error) => error.kind === kind);
   const count = countOfKinds(summary, (kind) => kind === "status" || (isError(kind) && !UNFAILED_KINDS.has(kind)));
@@ -310,21 +245,13 @@ function uncountedFailures(summary: Summary): string[] {
   return [`streams, WebSockets or requests failed ${timesText(count)}, which http_req_failed leaves out, as in k6`];
 }
 
-function noSuccess({ state, steps, requests: { total, failed, unanswered } }: Summary): string[] {
+export function noSuccess({ state, steps, requests: { total, failed, unanswered } }: Summary): string[] {
   const isOnlyInterrupted = total === 0 && (state === "stopped" || state === "aborted");
   if (total + unanswered === 0 || failed < total || isOnlyInterrupted) return [];
   return [`every ${nounOf({ steps })} failed${unanswered === 0 ? "" : " or was left unanswered"}`];
 }
 
-function noQuorum(summary: Summary): string[] {
+export function noQuorum(summary: Summary): string[] {
   if (!summary.noQuorum || hasEnded(summary)) return [];
   return ["the agent cannot reach a majority of the swarm, so load and results may be missing"];
-}
-
-function partial(summary: Summary): string[] {
-  if (!summary.partial) return [];
-  const after = duration(summary.durationSeconds * 1000);
-  return [
-    `the agents stopped sending results; these are the last known results, after ${after}, and the outcome is unknown`,
-  ];
 }

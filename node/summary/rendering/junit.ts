@@ -4,12 +4,12 @@
 import type { Summary } from "../../core/summary-type.ts";
 import { changeText } from "../change-view.ts";
 import { causeOf, onOneLine, sampleOf, timesText } from "../failures.ts";
-import { hasEnded, isFailing } from "../judging/exit-code.ts";
+import { type Warning, warningsOf, warningText } from "../judging/findings.ts";
 import { adviceFor, explained, hintFor } from "../judging/hints.ts";
 import { lostVuSpans } from "../judging/missing-load.ts";
-import { type Warning, warningsOf, warningText } from "../judging/warnings.ts";
 import { escaped } from "../markup.ts";
 import { measuredText, phasesOf } from "../metrics.ts";
+import { hasEnded, isFailing } from "../state.ts";
 import { warmUpTexts } from "../warm-up.ts";
 import { vuTimeText } from "./text.ts";
 

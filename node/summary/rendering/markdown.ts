@@ -8,10 +8,9 @@ import { CHANGE_COLUMNS, changeCells, figureName, selectChanges } from "../chang
 import { MOVED_TITLE, movedTexts } from "../comparing/moved.ts";
 import { causeOf } from "../failures.ts";
 import { duration, percent, perSecond, trim } from "../format.ts";
-import { hasEnded, isFailing } from "../judging/exit-code.ts";
+import { warningsOf } from "../judging/findings.ts";
 import { PART_COLUMNS, partTables } from "../judging/outliers.ts";
 import { verdictOf } from "../judging/verdict.ts";
-import { warningsOf } from "../judging/warnings.ts";
 import {
   figuresOf,
   isCustom,
@@ -24,6 +23,7 @@ import {
   trendValue,
 } from "../metrics.ts";
 import { byGravity, select, selectChecks, selectFailures, type Selection, selectSteps } from "../selection.ts";
+import { hasEnded, isFailing } from "../state.ts";
 import { measuredSeconds } from "../warm-up.ts";
 import { subjectOf } from "./subject.ts";
 import { selectZones, zoneColumns } from "./zones.ts";

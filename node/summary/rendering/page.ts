@@ -8,12 +8,11 @@ import { CHANGE_COLUMNS, changeCells, changeRow, medianChangeOf, selectChanges }
 import { MOVED_TITLE, movedCharts } from "../comparing/moved.ts";
 import { causeOf, failedIterationCounts, sampleOf } from "../failures.ts";
 import { bytes, duration, percent } from "../format.ts";
-import { hasEnded, isFailing } from "../judging/exit-code.ts";
+import { warningText } from "../judging/findings.ts";
 import { explained, hintFor } from "../judging/hints.ts";
 import { outcomeOf } from "../judging/outcome.ts";
 import { PART_COLUMNS, partTables } from "../judging/outliers.ts";
 import { bannerOf } from "../judging/verdict.ts";
-import { warningText } from "../judging/warnings.ts";
 import { html, type Markup } from "../markup.ts";
 import { figuresOf, isCustom, isTrend, measuredText, nounOf, protocolOf, protocolsOf, trendValue } from "../metrics.ts";
 import {
@@ -26,6 +25,7 @@ import {
   type Selection,
   selectSteps,
 } from "../selection.ts";
+import { hasEnded, isFailing } from "../state.ts";
 import { measuredSeconds } from "../warm-up.ts";
 import { heading, number, sentence } from "../words.ts";
 import { barChartsOf } from "./bars.ts";

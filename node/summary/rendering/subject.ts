@@ -3,8 +3,8 @@
 import type { Summary } from "../../core/summary-type.ts";
 import { counted, duration, firstNames } from "../format.ts";
 import { costTexts } from "../judging/cost.ts";
-import { hasEnded } from "../judging/exit-code.ts";
 import { phasesOf, phaseText } from "../metrics.ts";
+import { hasEnded } from "../state.ts";
 import { warmUpTexts } from "../warm-up.ts";
 
 /** Only this many targets and scenarios are named, so that the results stay in view. */

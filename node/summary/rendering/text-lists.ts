@@ -6,7 +6,6 @@ import type { Failure, Summary } from "../../core/summary-type.ts";
 import { MAX_COLUMNS, padded, UNWRAPPED, widthOf, wrapped } from "../columns.ts";
 import { causeOf, sampleOf, timesText } from "../failures.ts";
 import { duration, percent } from "../format.ts";
-import { hasEnded, isFailing } from "../judging/exit-code.ts";
 import { adviceFor, hintFor } from "../judging/hints.ts";
 import { PART_COLUMNS, partTables } from "../judging/outliers.ts";
 import { aggregatorOf, measuredText, protocolOf, protocolsOf } from "../metrics.ts";
@@ -20,6 +19,7 @@ import {
   type Selection,
   selectSteps,
 } from "../selection.ts";
+import { hasEnded, isFailing } from "../state.ts";
 import { leftOutLines, type Style } from "./text-parts.ts";
 import { selectZones, zoneColumns } from "./zones.ts";
 

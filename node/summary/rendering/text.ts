@@ -9,15 +9,17 @@ import { packed, wrapped } from "../columns.ts";
 import { movedLines } from "../comparing/moved.ts";
 import { failedIterationCounts } from "../failures.ts";
 import { bytes, duration, percent, perSecond, trim } from "../format.ts";
+import { crossedReasons } from "../judging/causes.ts";
+import { warningsOf, warningText } from "../judging/findings.ts";
 import { adviceFor } from "../judging/hints.ts";
 import { lostVuSpans } from "../judging/missing-load.ts";
-import { stateText } from "../judging/outcome.ts";
 import { generatorText, timingText } from "../judging/own-delay.ts";
-import { crossedReasons, verdictOf } from "../judging/verdict.ts";
-import { absentHeader, warningsOf, warningText } from "../judging/warnings.ts";
+import { verdictOf } from "../judging/verdict.ts";
+import { absentHeader } from "../judging/warnings.ts";
 import { followsK6 } from "../k6-conventions.ts";
 import { baseName, isCustom, isOfDelivery, phasesOf, phaseText, protocolsOf } from "../metrics.ts";
 import { select } from "../selection.ts";
+import { stateText } from "../state.ts";
 import { measuredSeconds, measuredIterations } from "../warm-up.ts";
 import { subjectOf } from "./subject.ts";
 import { compactResults, compactThresholds } from "./text-compact.ts";
@@ -54,7 +56,7 @@ export function summaryText(untrusted: Summary, options: TextOptions = {}): stri
     .map((warning) => style[warning.topic === "warn threshold" ? "warn" : "bad"](printable(warningText(warning))));
   // List only the reasons that the verdict, the thresholds and the warnings do not already show.
   const said = [verdict, ...warnings].join("\n");
-  const crossed = new Set(crossedReasons(untrusted).map(printable));
+  const crossed = new Set(crossedReasons(untrusted).map(({ text }) => printable(text)));
   const unsaid = reasons.map(printable).filter((text) => !crossed.has(text) && !said.includes(text));
   const listed = select(unsaid, style.limit);
   const sections = [

@@ -4,9 +4,9 @@
 import type { Summary } from "../../core/summary-type.ts";
 import { peakAgents } from "../agents.ts";
 import { duration, percent } from "../format.ts";
-import { hasEnded, isFailing } from "../judging/exit-code.ts";
 import type { Outcome } from "../judging/outcome.ts";
 import { nounOf, trendOf } from "../metrics.ts";
+import { hasEnded, isFailing } from "../state.ts";
 import { counted, number } from "../words.ts";
 import { completePoints, currentOf } from "./timeline.ts";
 

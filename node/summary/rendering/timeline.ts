@@ -4,8 +4,8 @@ import type { SeriesPoint, Summary } from "../../core/summary-type.ts";
 import { type Band, type ChartProps, type Colour, intervalS, type Line, type Mark } from "../chart.ts";
 import { mean } from "../comparing/statistics.ts";
 import { bytes, duration, trim } from "../format.ts";
-import { hasEnded } from "../judging/exit-code.ts";
 import { nounOf } from "../metrics.ts";
+import { hasEnded } from "../state.ts";
 import { clock, counted, number } from "../words.ts";
 
 /** While a run is in progress, the agents' reports are up to one second old. */

@@ -3,9 +3,9 @@
 import type { Summary, ThresholdResult, Trend, ZoneSummary } from "../../core/summary-type.ts";
 import { readTagList } from "../../plan/syntax/tag-list.ts";
 import { duration, percent } from "../format.ts";
-import { isFailing } from "../judging/exit-code.ts";
 import { measuredText, trendOf } from "../metrics.ts";
 import { byGravity, select, type Selection } from "../selection.ts";
+import { isFailing } from "../state.ts";
 
 export interface ZoneRow extends ZoneSummary {
   readonly name: string;

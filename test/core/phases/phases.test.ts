@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { LATE_REPORT_MS, NOT_AFTER_GRACE_MS, PHASE_SLACK_MS } from "../../../node/core/limits.ts";
 import { MAX_SETUP_DATA_BYTES } from "../../../node/plan/phase-limits.ts";
-import { exitCode } from "../../../node/summary/judging/exit-code.ts";
+import { exitCode } from "../../../node/summary/judging/findings.ts";
 import { NOW, plan, point } from "../support.ts";
 import { scriptPlan, series, Solo } from "./solo.ts";
 

@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { trendBucketOf, trendSketch } from "../../../node/metrics/series/trend.ts";
-import { exitCode } from "../../../node/summary/judging/exit-code.ts";
+import { exitCode } from "../../../node/summary/judging/findings.ts";
 import { plan, point, sketch, threshold } from "../support.ts";
 import { scriptPlan, series, Solo } from "./solo.ts";
 

@@ -13,7 +13,7 @@ import type { Summary } from "../../../core/summary-type.ts";
 import type { Letter } from "../../../engine/base/mail-schema.ts";
 import { MessageProcess } from "../../../engine/child/process.ts";
 import { encoded } from "../../../engine/child/run-files.ts";
-import { exitCode } from "../../../summary/judging/exit-code.ts";
+import { exitCode } from "../../../summary/judging/findings.ts";
 import type { LoadedJmx } from "../loader/read.ts";
 import { CHANNELS, sendsToCommand, settingsOf, STOP_NOW } from "../plan/types.ts";
 import type { LocalPlan } from "../runtime/inspect.ts";

@@ -4,7 +4,7 @@ import type { Companion, FollowOptions, RunSource } from "../../../cli/follow/fo
 import { EXIT } from "../../../common/errors.ts";
 import type { Io } from "../../../common/io.ts";
 import type { Summary } from "../../../core/summary-type.ts";
-import { exitCode } from "../../../summary/judging/exit-code.ts";
+import { exitCode } from "../../../summary/judging/findings.ts";
 import { Letters } from "./letters.ts";
 import type { LocustMain, MasterJob } from "./locust-main.ts";
 

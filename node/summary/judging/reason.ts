@@ -1,0 +1,10 @@
+// Defines what a rule of the verdict finds.
+
+/** `brief` is the text without its details. `fraction` is the part of the load that was not sent, if that is known. */
+export interface Reason {
+  readonly text: string;
+  readonly brief: string;
+  readonly fraction?: number;
+}
+
+export const plain = (text: string): Reason[] => [{ text, brief: text }];

@@ -1,0 +1,92 @@
+// Finds the ways in which a run can end without an error, although its test did not happen.
+
+import { printable } from "../../common/printable.ts";
+import type { Summary } from "../../core/summary-type.ts";
+import { counted } from "../format.ts";
+import { baseName, nounOf } from "../metrics.ts";
+import { measuredIterations, measuredPoints } from "../warm-up.ts";
+import { failedRequests } from "./causes.ts";
+import { plain, type Reason } from "./reason.ts";
+import { attemptsOf } from "./silence.ts";
+
+export const NO_REQUEST = "no request was sent";
+
+/** With these errors the target sent no response. */
+export const NO_RESPONSE: ReadonlySet<string> = new Set(["timeout", "refused", "reset", "dns", "tls"]);
+
+/** One brief stall of the machine can mark at most this many points of the time series as `bottleneck`. */
+const MAX_STALLED_POINTS = 2;
+
+/** With a higher share of requests without an answer, the figures describe only the lucky ones. */
+const MAX_UNANSWERED_FRACTION = 0.5;
+
+/**
+ * Returns why a run has not tested its target as planned. As in k6, Locust and Artillery, the exit code then stays 0,
+ * unless the command finds that the swarm is the cause (cli/follow/differences.ts). The verdict is not a pass.
+ */
+export function untested(summary: Summary): Reason[] {
+  const { requests, errors, iterations, failedIterations, state } = summary;
+  const sent = requests.total + requests.unanswered;
+  const unreached = unreachedCount(summary);
+  const ended = errors.reduce((sum, { count }) => sum + count, 0);
+  const isNothingSent = ended >= requests.total && requests.bytesSent + requests.bytesReceived === 0;
+  const isAllFailed = requests.failed === requests.total && (unreached >= requests.total || isNothingSent);
+  if (isAllFailed && requests.failed > 0) return failedRequests(summary);
+  const thrown = failedIterations?.exception ?? 0;
+  if (thrown > 0 && thrown >= measuredIterations(summary)) return plain("every iteration ended with an exception");
+  if (state === "finished" && wereVusSlowed(summary))
+    return plain("the generator was overloaded, so its VUs sent less than they should");
+  // Check bytes too: a stream or subscription that stays open until the end never counts as a finished request.
+  if (requests.total > 0 || requests.bytesReceived > 0) return [];
+  if (state !== "finished") return sent > 0 ? [] : plain(NO_REQUEST);
+  if (sent > 0) return plain(`the target did not answer any of ${counted(sent, nounOf(summary))}`);
+  return plain(
+    iterations.started > 0 && iterations.completed === 0 ? "no request or iteration ever ended" : NO_REQUEST,
+  );
+}
+
+/** Returns true if a saturated generator slowed the VUs. VUs have no schedule, so no dropped iteration shows that. */
+export function wereVusSlowed(summary: Summary): boolean {
+  const { vuTime, generator } = summary;
+  if (vuTime === undefined || generator.verdict !== "bottleneck") return false;
+  const judged = measuredPoints(summary).filter((point) => point.generator !== undefined);
+  // Count "strained" too. Overloaded VUs tend to synchronise, so the thread looks idle while they all pause.
+  const saturated = judged.filter((point) => point.generator !== "ok").length;
+  return saturated > Math.max(MAX_STALLED_POINTS, judged.length / 2);
+}
+
+function unreachedCount({ errors }: Summary): number {
+  return errors.reduce((sum, { kind, count }) => sum + (NO_RESPONSE.has(kind) ? count : 0), 0);
+}
+
+/** A threshold on failures says how many of them the user expects. */
+function hasLimitOnFailures({ thresholds }: Summary): boolean {
+  return thresholds.some(({ metric, level }) => level !== "warn" && baseName(metric) === "http_req_failed");
+}
+
+export function mostlyUnanswered(summary: Summary): Reason[] {
+  const { requests, steps, state } = summary;
+  if (state !== "finished" || requests.total === 0 || untested(summary).length > 0) return [];
+  // The streams and subscriptions of other protocols are meant to stay open until the end.
+  const isHttp = Object.values(steps).every(({ protocol = "http" }) => protocol === "http");
+  const count = (isHttp ? requests.unanswered : 0) + (hasLimitOnFailures(summary) ? 0 : unreachedCount(summary));
+  const all = attemptsOf(summary, count);
+  return count > MAX_UNANSWERED_FRACTION * all
+    ? plain(`${count} of ${counted(all, nounOf(summary))} got no answer`)
+    : [];
+}
+
+/** A check that never fails shows that the test expects these responses, as a test of an error page does. */
+export function allFailed(summary: Summary): Reason[] {
+  const { requests, checks } = summary;
+  const isExpected = Object.values(checks).some(({ passes, fails }) => passes > 0 && fails === 0);
+  return requests.failed < requests.total || isExpected || hasLimitOnFailures(summary) ? [] : failedRequests(summary);
+}
+
+export function throwingScenarios(summary: Summary): Reason[] {
+  const all = Object.entries(summary.scenarios);
+  const names = all.filter(([, { exceptions = 0, iterations }]) => exceptions >= Math.max(1, iterations.completed));
+  // If all of them throw, `untested` says so.
+  if (names.length === all.length && untested(summary).length > 0) return [];
+  return names.flatMap(([name]) => plain(`every iteration of the scenario ${printable(name)} ended with an exception`));
+}

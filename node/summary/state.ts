@@ -1,0 +1,24 @@
+// Answers the simplest questions about a run: whether it has ended, what it is doing, and whether a threshold fails it.
+
+import type { Summary, ThresholdResult } from "../core/summary-type.ts";
+
+/** Returns true if a threshold was crossed and fails the run. A threshold with the level "warn" never fails a run. */
+export function isFailing({ ok, level }: ThresholdResult): boolean {
+  return !ok && level !== "warn";
+}
+
+export function hasEnded({ state }: Pick<Summary, "state">): boolean {
+  return state !== "scheduled" && state !== "running";
+}
+
+/** Marks the last known summary of a run as partial. Thresholds that have held so far do not make it a pass. */
+export function asPartial({ outcome: _outcome, ...summary }: Summary): Summary {
+  return { ...summary, verdict: summary.verdict === "pass" ? "none" : summary.verdict, partial: true };
+}
+
+const PHASES = { files: "preparing", setup: "running its setup", teardown: "running its teardown" };
+
+/** Returns the state of a run, or the phase that it is in. */
+export function stateText({ state, phase }: Summary): string {
+  return phase === undefined ? state : PHASES[phase];
+}
