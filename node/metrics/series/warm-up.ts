@@ -17,8 +17,15 @@ export const DROPPED_IN_WARM_UP = `${INTERNAL_PREFIX}dropped_in_warm_up`;
 
 /** These internal series measure requests. The other internal ones say how the run went, and have no warm-up. */
 const MEASUREMENTS: ReadonlySet<string> = new Set([
-  ...[names.READ_DELAY, names.ADDED_DELAY, names.ADDED_TO_ARRIVAL, names.ADDED_TO_SETUP, names.PAUSE, names.STARVED],
-  ...[names.TRACES, ...Object.values(names.BY_INSTANCE), ...Object.values(ARTILLERY_SERIES)],
+  names.READ_DELAY,
+  names.ADDED_DELAY,
+  names.ADDED_TO_ARRIVAL,
+  names.ADDED_TO_SETUP,
+  names.PAUSE,
+  names.STARVED,
+  names.TRACES,
+  ...Object.values(names.BY_INSTANCE),
+  ...Object.values(ARTILLERY_SERIES),
   ...["iterations", "iteration_duration"].map((name) => INTERNAL_PREFIX + name),
 ]);
 

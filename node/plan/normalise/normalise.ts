@@ -118,10 +118,14 @@ export function normalise(
     ...(own !== undefined && isValid([own.key]) ? own.read(document, problems) : {}),
     ...(!hasSteps || !isComplete || !isValid([]) ? {} : usageOf(context)),
   };
-  checkUniqueRows(plan, problems);
-  if (problems.length === 0 && isValid([])) checkWarmUp(plan, problems);
-  if (hasSteps && isComplete) checkHttpKeys(plan, problems);
+  checkWhole(plan, hasSteps && isComplete, isValid([]), problems);
   return { plan, names: context.names, selectors, problems, warnings: context.warnings };
+}
+
+function checkWhole(plan: Plan, hasAllSteps: boolean, isValid: boolean, problems: Problem[]): void {
+  checkUniqueRows(plan, problems);
+  if (hasAllSteps) checkHttpKeys(plan, problems);
+  if (isValid && problems.length === 0) checkWarmUp(plan, problems);
 }
 
 /** A warm-up of 0 is none. */

@@ -5,7 +5,7 @@ import { isTooMuch } from "../../metrics/self-diagnosis.ts";
 import { OTHER } from "../../metrics/series/series.ts";
 import { BY_SCENARIO_ONLY, LLM_METRICS } from "../../plan/syntax/thresholds.ts";
 import { changeText as worseText } from "../change-view.ts";
-import { failedIterationCounts, onOneLine, timesText, withoutPrefix } from "../failures.ts";
+import { failedIterationCounts, timesText, withoutPrefix } from "../failures.ts";
 import { counted, duration, firstNames, percent } from "../format.ts";
 import { followsK6 } from "../k6-conventions.ts";
 import { baseName, measuredText, nounOf } from "../metrics.ts";
