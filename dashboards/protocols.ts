@@ -23,7 +23,7 @@ const ALL: Row = {
       {
         title: "Operations per second",
         description:
-          "Calls, messages and commands that ended, failed ones included. socket stands for TCP, TLS and UDP.",
+          "Calls, messages and commands that ended, failed ones included. socket stands for TCP, TLS and UDP, and call for what a script has measured, by its name.",
         unit: "ops",
       },
       { expr: perSecond(OPERATIONS, "", BY_METHOD), legend: "{{protocol}} {{method}}" },

@@ -525,6 +525,11 @@ export const SUMMARY = v.object({
   artillery: optional(ARTILLERY_TOTALS),
   /** The same without the warm-up, if the run has one. `ensure` is checked against these. */
   artilleryAfterWarmUp: optional(ARTILLERY_TOTALS),
+  /**
+   * Present if a script has measured calls, or its packages have made connections. `requests` includes the calls. They
+   * were timed when their answers were read.
+   */
+  packages: optional(v.object({ connections: amount, calls: amount, failedCalls: amount })),
   /** This is present if the run is a locustfile. */
   locust: optional(LOCUST_RESULTS),
   /** Present if a scenario may wait for another scenario's VUs. `startedAtMs` counts from the start of the run. */

@@ -1,8 +1,10 @@
 // Sorts the metrics of a summary by type and protocol, and formats their values in the right unit.
 
 import type { Metric, PhaseSummary, Summary, ThresholdResult, Trend } from "../core/summary-type.ts";
+import { CALL_PROTOCOL } from "../metrics/series/series.ts";
 import { E2E_ERROR, LEDGER_METRICS } from "../plan/syntax/ledger.ts";
 import {
+  CALL_METRICS,
   LLM_METRICS,
   METRICS,
   OBSERVED_METRICS,
@@ -23,6 +25,28 @@ function metricOf({ metrics }: Pick<Summary, "metrics">, name: string): Metric |
 export function trendOf(summary: Pick<Summary, "metrics">, name: string): Trend | null {
   const metric = metricOf(summary, name);
   return metric !== undefined && isTrend(metric) ? metric : null;
+}
+
+/** Returns the durations that stand for a whole run: those of its HTTP requests, or else those of its measured calls. */
+export function durationsOfRun(summary: Pick<Summary, "metrics" | "packages">): Trend | null {
+  const ofHttp = trendOf(summary, "http_req_duration");
+  return ofHttp?.count || !summary.packages?.calls ? ofHttp : trendOf(summary, "call_duration");
+}
+
+/** Returns what `http_reqs` and `http_req_failed` count. As with k6's extensions, that leaves out measured calls. */
+export function withoutCalls({ requests, packages }: Summary): Record<"total" | "failed", number> {
+  return { total: requests.total - (packages?.calls ?? 0), failed: requests.failed - (packages?.failedCalls ?? 0) };
+}
+
+/** Returns true if the run has sent only through packages, so that the lines about HTTP and bytes would all say 0. */
+export function usesOnlyPackages(summary: Summary): boolean {
+  const { packages, requests } = summary;
+  return packages !== undefined && withoutCalls(summary).total + requests.bytesSent + requests.bytesReceived === 0;
+}
+
+/** Returns true for a metric of measured calls. A script's own metric of such a name is listed with them. */
+export function isOfCalls({ packages }: Summary, selector: string): boolean {
+  return packages !== undefined && CALL_METRICS.has(baseName(selector));
 }
 
 /** Returns the metric of a selector, which is `orders` for `orders{kind:odd}`. */
@@ -65,6 +89,7 @@ export function phaseText({ outcome, agent, attempts, durationSeconds }: PhaseSu
 export function trendValue(selector: string, value: number): string {
   // A script may have a trend of its own with the name of a token counter.
   if (LLM_METRICS.get(baseName(selector)) === "counter") return trim(value);
+  if (baseName(selector) === "call_duration") return duration(value);
   return isCustom(selector) && !isOfDelivery(selector) ? trim(value) : duration(value);
 }
 
@@ -107,6 +132,7 @@ export function thresholdValue(
   const name = baseName(metric);
   const aggregator = aggregatorOf(expression);
   if (GAUGE_UNITS.has(name)) return GAUGE_UNITS.get(name)!(value);
+  if (name === "call_duration" && !/^(?:rate|count|value)/.test(aggregator)) return duration(value);
   if ((isCustom(name) && !isOfDelivery(name)) || LLM_METRICS.get(name) === "counter") {
     if (aggregator !== "rate") return trim(value);
     return (metricOf(summary, metric) ?? metricOf(summary, name))?.type === "rate"
@@ -126,6 +152,7 @@ export function measuredText({ metric, expression, value, noData }: ThresholdRes
 }
 
 const PROTOCOL_LABELS: ReadonlyMap<string, string> = new Map([
+  [CALL_PROTOCOL, "call"],
   ["grpc", "gRPC"],
   ["ws", "WebSocket"],
   ["socket", "TCP/UDP"],
@@ -156,7 +183,8 @@ const WITH_MESSAGES: ReadonlySet<string> = new Set([
 ]);
 
 /** Returns what the run's `http_reqs` counts, in the singular. */
-export function nounOf({ steps }: Pick<Summary, "steps">): "request" | "message" {
+export function nounOf({ steps }: Pick<Summary, "steps">): "request" | "message" | "call" {
   const all = Object.values(steps);
+  if (all.length > 0 && all.every(({ protocol }) => protocol === CALL_PROTOCOL)) return "call";
   return all.length > 0 && all.every(({ protocol = "http" }) => WITH_MESSAGES.has(protocol)) ? "message" : "request";
 }

@@ -8,7 +8,7 @@ import { causeOf } from "../../summary/failures.ts";
 import { percent, trim } from "../../summary/format.ts";
 import { hasTooFewVus, maxUsefulAgents } from "../../summary/judging/cost.ts";
 import { MAX_MISSED_FRACTION, whyRateNotMet } from "../../summary/judging/missing-load.ts";
-import { baseName, trendOf } from "../../summary/metrics.ts";
+import { baseName, durationsOfRun } from "../../summary/metrics.ts";
 import { endpointsOf, type NamedStep } from "../../summary/selection.ts";
 import { isFailing } from "../../summary/state.ts";
 import { measuredSeconds } from "../../summary/warm-up.ts";
@@ -84,7 +84,7 @@ export function stepOf(summary: Summary, rate: number, durationMs: number, isUse
   const seconds = Math.min(measuredSeconds(summary), durationMs / 1000);
   const started = summary.iterations.started - (summary.warmUp?.iterations ?? 0);
   const achievedRate = seconds > 0 ? (isUsers ? total : started) / seconds : 0;
-  const durations = trendOf(summary, "http_req_duration");
+  const durations = durationsOfRun(summary);
   const failure = failureOf(summary, failedFraction);
   return {
     rate,

@@ -5,7 +5,7 @@ import { usageError } from "../../common/errors.ts";
 import type { Summary } from "../../core/summary-type.ts";
 import { AGENT_MIB } from "../../engine/budget/sizes.ts";
 import { MIN_MEASURED_SECONDS, overheadCoresOf } from "../../summary/judging/cost.ts";
-import { trendOf } from "../../summary/metrics.ts";
+import { durationsOfRun, trendOf } from "../../summary/metrics.ts";
 import { allRequests } from "../../summary/warm-up.ts";
 import { summaryOf } from "../follow/summary-source.ts";
 import type { Cost } from "./cost.ts";
@@ -35,7 +35,7 @@ export function figuresOf(run: Summary, usual: Cost): Given & { cost: Cost; late
   const requests = allRequests(run) / run.iterations.started;
   const iterationMs = trendOf(run, "iteration_duration")?.avg ?? 0;
   // Requests that overlap take less of an iteration than their durations.
-  const latencyMs = Math.min(trendOf(run, "http_req_duration")?.avg || 1, iterationMs / requests || Infinity);
+  const latencyMs = Math.min(durationsOfRun(run)?.avg || 1, iterationMs / requests || Infinity);
   const vus = maxVusPerAgent(run);
   const usualMiB =
     AGENT_MIB + usual.runMiB + usual.workerMiB * Math.ceil(cores!.available) + (usual.vuKiB * vus) / 1024;

@@ -4,7 +4,7 @@ import type { VNode } from "preact";
 import { useRef } from "preact/hooks";
 import type { Summary, Trend } from "../../core/summary-type.ts";
 import { duration, percent } from "../../summary/format.ts";
-import { protocolOf, protocolsOf, trendOf } from "../../summary/metrics.ts";
+import { durationsOfRun, protocolOf, protocolsOf } from "../../summary/metrics.ts";
 import { currentOf } from "../../summary/rendering/timeline.ts";
 import { endpointsOf } from "../../summary/selection.ts";
 import { hasEnded } from "../../summary/state.ts";
@@ -67,7 +67,7 @@ export function Statistics(props: { summary: Summary; earlier: Summary | null; i
     protocol: "",
     requests: summary.requests.total,
     failed: summary.requests.failed,
-    trend: trendOf(summary, "http_req_duration"),
+    trend: durationsOfRun(summary),
     currentRate: currentOf(summary, "requests"),
     currentFailed: currentOf(summary, "failed"),
   };

@@ -2,7 +2,15 @@
 
 import { PHASES } from "../../metrics/results.ts";
 import { ENDPOINT } from "../../metrics/series/endpoints.ts";
-import { CHECKS, type Counter, GROUP_DURATION, OTHER, type Rate, SCRAPES } from "../../metrics/series/series.ts";
+import {
+  CHECKS,
+  type Counter,
+  GROUP_DURATION,
+  OTHER,
+  PACKAGE_SOCKETS,
+  type Rate,
+  SCRAPES,
+} from "../../metrics/series/series.ts";
 import { EMPTY_SKETCH, quantile, sketchCount, type SketchData } from "../../metrics/sketch.ts";
 import { customMetricsOf, k6OptionsOf } from "../../plan/script-settings.ts";
 import { subMetricsOf } from "../../plan/sub-metrics.ts";
@@ -74,6 +82,13 @@ export function requestsOf({ readings }: Merged, seconds: number): Summary["requ
   };
   DURATIONS.set(requests, () => sketchOf(all, "duration"));
   return requests;
+}
+
+export function packagesOf({ readings }: Merged): Pick<Summary, "packages"> {
+  const calls = readings.requests.all.filter(isMeasuredCall);
+  const connections = (readings.read(PACKAGE_SOCKETS) as Counter | null)?.sum ?? 0;
+  if (calls.length + connections === 0) return {};
+  return { packages: { connections, calls: countOf(calls, "count"), failedCalls: countOf(calls, "failed") } };
 }
 
 /** Returns the duration histogram for an object that `requestsOf` returned, or undefined for a copy of that object. */

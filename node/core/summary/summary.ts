@@ -44,6 +44,7 @@ import {
   metricsOf,
   observedOf,
   overflowOf,
+  packagesOf,
   requestsOf,
   round,
   trendOf,
@@ -171,8 +172,13 @@ function timesOf(clock: Clock, state: Summary["state"]): Pick<Summary, "startedA
   };
 }
 
-function measurementsOf(plan: Plan, merged: Merged, seconds: number): Pick<Summary, "requests" | "warmUp" | "metrics"> {
+function measurementsOf(
+  plan: Plan,
+  merged: Merged,
+  seconds: number,
+): Pick<Summary, "requests" | "packages" | "warmUp" | "metrics"> {
   return {
+    ...packagesOf(merged),
     requests: requestsOf(merged, seconds),
     ...warmUpOf(plan, merged),
     metrics: metricsOf(merged, plan, seconds),

@@ -42,7 +42,10 @@ export class NodeModules {
       });
     const [stdout, stderr] = [streamOf("info"), streamOf("error")];
     const ownProcess = processOf({ env, cwd: () => cwd, stdout, stderr, getBuiltinModule: this.require }, caller);
-    const ownConsole = Object.assign(new Console({ stdout, stderr }), { Console });
+    const ownConsole = Object.assign(new Console({ stdout, stderr }), {
+      Console,
+      warn: new Console(streamOf("warn")).log,
+    });
     const refusing = (module: string, name: string) =>
       function (): never {
         throw new Error(

@@ -22,7 +22,7 @@ const VUS_INTERVAL_MS = 1000;
 const MAX_BYTES_PER_SECOND = 24 * 1024 * 1024;
 
 const BUILT_IN_TIMES =
-  /^(?:(?:group|iteration|grpc_req|ws_session)_duration|ws_connecting|ws_ping|sse_time_\w+|llm_time_(?:to_first|per_output)_token|message_e2e_latency)$/;
+  /^(?:(?:call|group|iteration|grpc_req|ws_session)_duration|ws_connecting|ws_ping|sse_time_\w+|llm_time_(?:to_first|per_output)_token|message_e2e_latency)$/;
 
 export interface SamplerOptions {
   readonly plan: Plan;

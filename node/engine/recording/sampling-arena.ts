@@ -114,7 +114,7 @@ class SamplingRecorder extends Recorder {
   override readonly sampler: Sampler;
   readonly #memory: SharedArrayBuffer;
   readonly #traffic = new Map<string, Traffic>();
-  readonly #calls = new Map<number, SeriesHandle[]>();
+  readonly #calls = new Map<number, (SeriesHandle | null)[]>();
   readonly #slots = new Map<number, Slot>();
 
   constructor(memory: SharedArrayBuffer, sampler: Sampler, tagsWithoutScenario: Tags) {
@@ -175,11 +175,14 @@ class SamplingRecorder extends Recorder {
         group: "",
         ...Object.fromEntries(list.map(({ name, value }) => [name, value])),
       } as Tags;
-      return Array.from(CALL_METRICS, ([metric, type]) => sampler.seriesOf(metric, type, tags));
+      // A script's own metric keeps its name.
+      return Array.from(CALL_METRICS, ([metric, type]) =>
+        sampler.customMetrics.has(metric) ? null : sampler.seriesOf(metric, type, tags),
+      );
     });
-    sampler.add(calls!, 1, sampler.metadata);
-    if (durationMs !== null) sampler.add(duration!, rounded(durationMs), sampler.metadata);
-    sampler.add(failed!, Number(isFailed), sampler.metadata);
+    if (calls) sampler.add(calls, 1, sampler.metadata);
+    if (duration && durationMs !== null) sampler.add(duration, rounded(durationMs), sampler.metadata);
+    if (failed) sampler.add(failed, Number(isFailed), sampler.metadata);
   }
 
   trafficOf(scenario: string, tags: Tags): Traffic {

@@ -54,24 +54,34 @@ export class MeasuredCall {
   }
 
   succeed(): void {
-    if (this.#open.delete(this)) this.#record(null, true);
+    if (this.#end()) this.#record(null, true);
   }
 
   fail(error: unknown): void {
-    if (!this.#open.has(this)) return;
+    if (!this.#end()) return;
     const kind = classify(error);
     const reason = reasonOf(error);
     this.#series.failures.unsent(kind, reason);
     // The agent's own limit is no failure of the target.
-    if (kind === "generator") return this.abort();
-    this.#open.delete(this);
+    if (kind === "generator") return this.#recordUnanswered();
     // As with requests, an error of the connection says nothing about response times.
     this.#record(reason, kind === "other" || kind === "timeout");
   }
 
   /** Counts the call as unanswered, unless it has ended. */
   abort(): void {
-    if (this.#open.delete(this)) this.#series.context.arena.series.unanswered(this.#series.slotOf(false), 0, 0);
+    if (this.#end()) this.#recordUnanswered();
+  }
+
+  /** Returns false if the call has ended before. */
+  #end(): boolean {
+    if (!this.#open.delete(this)) return false;
+    this.#series.context.arena.series.warmUp?.requestBegan(this.#startMs);
+    return true;
+  }
+
+  #recordUnanswered(): void {
+    this.#series.context.arena.series.unanswered(this.#series.slotOf(false), 0, 0);
   }
 
   #record(error: string | null, isTimed: boolean): void {

@@ -1,7 +1,7 @@
 // Converts an agent's results for a run into readings: those of the metric catalogue, and the run's custom metrics.
 
 import { DROP_REASONS, ERROR_KINDS, PHASES, type ScenarioTotals } from "../results.ts";
-import { CHECKS, INTERNAL_PREFIX, ITERATION_FAILURES, type Series, type Tag } from "../series/series.ts";
+import { CALL_PROTOCOL, CHECKS, INTERNAL_PREFIX, ITERATION_FAILURES, type Series, type Tag } from "../series/series.ts";
 import { EMPTY_SKETCH, type SketchData } from "../sketch.ts";
 import { customMeter, tagLabels } from "./custom.ts";
 import { withExemplars } from "./exemplars.ts";
@@ -100,7 +100,9 @@ function addRequests(add: Add, { tags, value }: Series, isFull: boolean): void {
   add(M.requestPhase, [scenario, "waiting"], value.waiting);
   add(M.requests, [scenario, request, statusClass(valueOf(tags, "status")), outcome], value.count, own);
   add(M.requestDuration, [scenario, request, outcome], value.duration, own);
-  const [protocol, method] = [valueOf(tags, "protocol"), valueOf(tags, "method")];
+  const protocol = valueOf(tags, "protocol");
+  // A measured call has no method, and its name says the same.
+  const method = protocol === CALL_PROTOCOL ? request : valueOf(tags, "method");
   if (protocol === "" || protocol === "http") return;
   add(M.operations, [protocol, method, outcome], value.count);
   add(M.operationDuration, [protocol, method], value.duration);

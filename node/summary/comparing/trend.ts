@@ -6,7 +6,7 @@ import { changeText } from "../change-view.ts";
 import type { ChartProps, Line } from "../chart.ts";
 import { duration, percent } from "../format.ts";
 import { outcomeOf } from "../judging/outcome.ts";
-import { trendOf } from "../metrics.ts";
+import { durationsOfRun } from "../metrics.ts";
 import { endpointsOf } from "../selection.ts";
 import { heading, number } from "../words.ts";
 import { changeOf } from "./comparison.ts";
@@ -53,7 +53,7 @@ export function runTrend(summaries: readonly Summary[]): RunTrend {
   const reference = summaries.findLast((one) => whySpoiled(one) === null) ?? summaries.at(-1)!;
   const runs = summaries.map((summary, i): TrendRun => {
     const { run, startedAt, requests } = summary;
-    const times = trendOf(summary, "http_req_duration");
+    const times = durationsOfRun(summary);
     return {
       number: i + 1,
       run,

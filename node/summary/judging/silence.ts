@@ -4,7 +4,7 @@
 import type { Summary } from "../../core/summary-type.ts";
 import { isTooMuch } from "../../metrics/self-diagnosis.ts";
 import { counted, duration } from "../format.ts";
-import { nounOf } from "../metrics.ts";
+import { durationsOfRun, nounOf } from "../metrics.ts";
 
 /** With a lower share, a few stray timeouts would blame the target for agents that are simply too small. */
 const MIN_SILENT_FRACTION = 0.01;
@@ -48,9 +48,9 @@ function silentCount(summary: Summary): number {
  * Returns the longest time in which arrivals were due and no response came, or 0. A target that recovers before the
  * requests time out leaves no errors, although it has filled the agents.
  */
-function gapMsOf({ series, metrics }: Summary): number {
-  const waits = metrics["http_req_duration"];
-  const maxWaitMs = waits?.type === "trend" ? waits.max : 0;
+function gapMsOf(summary: Summary): number {
+  const { series } = summary;
+  const maxWaitMs = durationsOfRun(summary)?.max ?? 0;
   let longestMs = 0;
   let usualMs = Number.POSITIVE_INFINITY;
   let sinceSeconds: number | null = null;

@@ -2,6 +2,7 @@
 
 import { printable } from "../../common/printable.ts";
 import type { Summary } from "../../core/summary-type.ts";
+import { CALL_PROTOCOL } from "../../metrics/series/series.ts";
 import { counted } from "../format.ts";
 import { baseName, nounOf } from "../metrics.ts";
 import { measuredIterations, measuredPoints } from "../warm-up.ts";
@@ -38,6 +39,8 @@ export function untested(summary: Summary): Reason[] {
     return plain("the generator was overloaded, so its VUs sent less than they should");
   // Check bytes too: a stream or subscription that stays open until the end never counts as a finished request.
   if (requests.total > 0 || requests.bytesReceived > 0) return [];
+  // What a package sends outside `measure` is not counted, so its connections have to stand for that.
+  if (sent === 0 && summary.packages?.connections && iterations.completed > 0) return [];
   if (state !== "finished") return sent > 0 ? [] : plain(NO_REQUEST);
   if (sent > 0) return plain(`the target did not answer any of ${counted(sent, nounOf(summary))}`);
   return plain(
@@ -61,14 +64,18 @@ function unreachedCount({ errors }: Summary): number {
 
 /** A threshold on failures says how many of them the user expects. */
 function hasLimitOnFailures({ thresholds }: Summary): boolean {
-  return thresholds.some(({ metric, level }) => level !== "warn" && baseName(metric) === "http_req_failed");
+  return thresholds.some(
+    ({ metric, level }) => level !== "warn" && /^(?:http_req|call)_failed$/.test(baseName(metric)),
+  );
 }
 
 export function mostlyUnanswered(summary: Summary): Reason[] {
   const { requests, steps, state } = summary;
   if (state !== "finished" || requests.total === 0 || untested(summary).length > 0) return [];
   // The streams and subscriptions of other protocols are meant to stay open until the end.
-  const isHttp = Object.values(steps).every(({ protocol = "http" }) => protocol === "http");
+  const isHttp = Object.values(steps).every(
+    ({ protocol = "http" }) => protocol === "http" || protocol === CALL_PROTOCOL,
+  );
   const count = (isHttp ? requests.unanswered : 0) + (hasLimitOnFailures(summary) ? 0 : unreachedCount(summary));
   const all = attemptsOf(summary, count);
   return count > MAX_UNANSWERED_FRACTION * all

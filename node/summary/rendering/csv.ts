@@ -2,7 +2,7 @@
 
 import { printable } from "../../common/printable.ts";
 import type { SeriesPoint, Summary, Trend } from "../../core/summary-type.ts";
-import { protocolOf, trendOf } from "../metrics.ts";
+import { durationsOfRun, protocolOf, trendOf } from "../metrics.ts";
 import { measuredSeconds } from "../warm-up.ts";
 
 type Cell = string | number | undefined;
@@ -22,7 +22,7 @@ export function csv(summary: Summary): string {
     ...STATISTICS.map((one) => (duration?.count ? duration[one] : undefined)),
     latency?.count ? latency["p(99)"] : undefined,
   ];
-  const [duration, latency] = ["http_req_duration", "http_req_latency"].map((name) => trendOf(summary, name));
+  const [duration, latency] = [durationsOfRun(summary), trendOf(summary, "http_req_latency")];
   return linesOf([
     [
       "Protocol",

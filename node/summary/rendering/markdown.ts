@@ -12,6 +12,7 @@ import { warningsOf } from "../judging/findings.ts";
 import { PART_COLUMNS, partTables } from "../judging/outliers.ts";
 import { verdictOf } from "../judging/verdict.ts";
 import {
+  durationsOfRun,
   figuresOf,
   isCustom,
   isTrend,
@@ -19,7 +20,6 @@ import {
   nounOf,
   phasesOf,
   phaseText,
-  trendOf,
   trendValue,
 } from "../metrics.ts";
 import { byGravity, select, selectChecks, selectFailures, type Selection, selectSteps } from "../selection.ts";
@@ -100,7 +100,7 @@ function facts(summary: Summary): string[] {
     duration: duration(durationSeconds * 1000),
     [`${nounOf(summary)}s`]: `${requests.total} (${trim(requests.rate)}/s)`,
     failed: requests.failed === 0 ? "none" : percent(requests.failed / requests.total),
-    "p(95)": duration(trendOf(summary, "http_req_duration")?.["p(95)"] ?? 0),
+    "p(95)": duration(durationsOfRun(summary)?.["p(95)"] ?? 0),
     agents: `${agents.reported} of ${agents.planned}${peakNote(summary)}${agents.lost > 0 ? `, ${agents.lost} lost` : ""}`,
     generator: generator.verdict,
   };
@@ -173,7 +173,7 @@ function parts(summary: Summary): string[] {
 function requests(summary: Summary): string[] {
   const columns = ["name", "count", "rate", "failed", ...STATISTICS];
   return section(
-    nounOf(summary) === "message" ? "Messages" : "Requests",
+    { request: "Requests", message: "Messages", call: "Calls" }[nounOf(summary)],
     columns,
     1,
     selectSteps(summary, MAX_ROWS),

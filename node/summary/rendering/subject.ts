@@ -30,6 +30,7 @@ export function subjectOf(summary: Summary): [label: string, entries: string[]][
     ["load", firstOf(loads, "scenario")],
     ["time", [time]],
     ["warm-up", warmUpTexts(summary)],
+    ["clients", packagesTexts(summary)],
     ["owner", summary.owner === undefined ? [] : [summary.owner]],
     ["changes", firstOf((summary.actions ?? []).map(actionText).reverse(), "change")],
     ["cost", hasEnded(summary) ? costTexts(summary) : []],
@@ -56,4 +57,11 @@ function firstOf(all: readonly string[], noun: string): string[] {
 /** Says that a stop has reached only a part of a swarm. */
 export function unreachedText(agents: readonly string[]): string {
   return `these agents have not confirmed the stop, and may still be sending load: ${firstNames(agents, 10)}`;
+}
+
+/** Returns the connections that packages have made, and the limit of the figures about them. */
+function packagesTexts({ packages }: Summary): string[] {
+  if (packages === undefined) return [];
+  const note = packages.calls > 0 ? "calls were timed when they were read" : "only calls in measure() are counted";
+  return [`${counted(packages.connections, "connection")}; ${note}`];
 }

@@ -10,12 +10,15 @@ import {
   baseName,
   figuresOf,
   isCustom,
+  isOfCalls,
   isTrend,
   nounOf,
   phasesOf,
   phaseText,
   trendOf,
   trendValue,
+  usesOnlyPackages,
+  withoutCalls,
 } from "../metrics.ts";
 import { select } from "../selection.ts";
 import { measuredSeconds, measuredIterations } from "../warm-up.ts";
@@ -54,18 +57,24 @@ export function compactResults(summary: Summary, style: Style): string[] {
       : line(name, figuresOf(name, one));
   const lineIf = (name: string, figures: readonly string[]): string[] =>
     figures.length === 0 ? [] : line(name, figures.map(style.bad));
-  const { main, others } = metricsShown(summary);
+  const { main, ofCalls, others } = metricsShown(summary);
   const selection = select(others, style.limit);
-  const failed = shareOf(requests.failed, requests.total);
+  const http = withoutCalls(summary);
+  const failed = shareOf(http.failed, http.total);
+  const ofHttp = (lines: string[]): string[] => (usesOnlyPackages(summary) ? [] : lines);
   const interrupted = iterations.started - iterations.completed;
   return [
     ...main.flatMap(metric),
-    ...line("http_req_failed", [requests.failed > 0 ? style.bad(failed) : failed]),
-    ...line("http_reqs", [
-      counted(requests.total, nounOf(summary)),
-      perSecond(requests.total, measuredSeconds(summary)),
-      ...(requests.unanswered > 0 ? [`and ${requests.unanswered} unanswered`] : []),
-    ]),
+    ...ofHttp(line("http_req_failed", [http.failed > 0 ? style.bad(failed) : failed])),
+    ...ofHttp(
+      line("http_reqs", [
+        counted(http.total, nounOf(summary)),
+        perSecond(http.total, measuredSeconds(summary)),
+        ...(requests.unanswered > 0 && !summary.packages ? [`and ${requests.unanswered} unanswered`] : []),
+      ]),
+    ),
+    ...ofCalls.flatMap(metric),
+    ...(requests.unanswered > 0 && summary.packages ? line("unanswered", [String(requests.unanswered)]) : []),
     ...line("iterations", [
       String(measuredIterations(summary)),
       perSecond(measuredIterations(summary), measuredSeconds(summary)),
@@ -78,7 +87,7 @@ export function compactResults(summary: Summary, style: Style): string[] {
     ...(iterations.madeUp
       ? line("made up", [`${iterations.madeUp} started late, after a stall of the generator`])
       : []),
-    ...line("data", [`${bytes(requests.bytesReceived)} received`, `${bytes(requests.bytesSent)} sent`]),
+    ...ofHttp(line("data", [`${bytes(requests.bytesReceived)} received`, `${bytes(requests.bytesSent)} sent`])),
     ...selection.shown.flatMap(metric),
     ...leftOutLines(selection, "metric", style),
     ...phasesOf(summary)
@@ -91,7 +100,7 @@ export function compactResults(summary: Summary, style: Style): string[] {
 }
 
 /** Returns the timings of the requests, and the metrics that the test's author or its protocols have added. */
-function metricsShown(summary: Summary): Record<"main" | "others", [string, Metric][]> {
+function metricsShown(summary: Summary): Record<"main" | "ofCalls" | "others", [string, Metric][]> {
   const p95 = (name: string): number => trendOf(summary, name)?.["p(95)"] ?? 0;
   const [tookMs, latencyMs] = [p95("http_req_duration"), p95("http_req_latency")];
   const isLate = latencyMs > MIN_LATENCY_FACTOR * tookMs && latencyMs > tookMs + MIN_LATENCY_EXCESS_MS;
@@ -100,7 +109,10 @@ function metricsShown(summary: Summary): Record<"main" | "others", [string, Metr
   );
   return {
     main: all.filter(([name]) => name === "http_req_duration" || (isLate && name === "http_req_latency")),
-    others: all.filter(([name]) => isCustom(name) || /^(?:target|ws|sse|llm|grpc)_/.test(name)),
+    ofCalls: all.filter(([name]) => isOfCalls(summary, name)).sort(([a], [b]) => (a < b ? -1 : 1)),
+    others: all.filter(
+      ([name]) => (isCustom(name) && !isOfCalls(summary, name)) || /^(?:target|ws|sse|llm|grpc)_/.test(name),
+    ),
   };
 }
 

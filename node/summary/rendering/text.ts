@@ -17,7 +17,17 @@ import { generatorText, timingText } from "../judging/own-delay.ts";
 import { verdictOf } from "../judging/verdict.ts";
 import { absentHeader } from "../judging/warnings.ts";
 import { followsK6 } from "../k6-conventions.ts";
-import { baseName, isCustom, isOfDelivery, phasesOf, phaseText, protocolsOf } from "../metrics.ts";
+import {
+  baseName,
+  isCustom,
+  isOfCalls,
+  isOfDelivery,
+  phasesOf,
+  phaseText,
+  protocolsOf,
+  usesOnlyPackages,
+  withoutCalls,
+} from "../metrics.ts";
 import { select } from "../selection.ts";
 import { stateText } from "../state.ts";
 import { measuredSeconds, measuredIterations } from "../warm-up.ts";
@@ -88,7 +98,7 @@ export function reasonsText(summary: Summary): string {
 /** Returns what another tool's summary lacks: who changed the run, its cost, instances, agents, zones and slowest requests. */
 export function supplementText(untrusted: Summary, { colour = false, listsAll = false }: TextOptions): string {
   const style = styleOf(colour, listsAll, false);
-  const facts = subjectOf(untrusted).filter(([label]) => ["warm-up", "changes", "cost"].includes(label));
+  const facts = subjectOf(untrusted).filter(([label]) => ["warm-up", "clients", "changes", "cost"].includes(label));
   const ofDivision = warningsOf(untrusted).filter(
     ({ topic }) => topic === "numbers skipped" || topic === "too few VUs",
   );
@@ -250,7 +260,7 @@ function custom(summary: Summary, style: Style): string[] {
     return lines.length === 0 ? [] : [`    ${style.strong(title)}`, ...lines];
   };
   const [own, delivery] = [
-    section("CUSTOM", (name) => isCustom(name) && !isOfDelivery(name)),
+    section("CUSTOM", (name) => isCustom(name) && !isOfDelivery(name) && !isOfCalls(summary, name)),
     section("DELIVERY", isOfDelivery),
   ];
   return [...own, ...(own.length > 0 && delivery.length > 0 ? [""] : []), ...delivery];
@@ -258,15 +268,23 @@ function custom(summary: Summary, style: Style): string[] {
 
 /** The heading names the run's protocols. The metrics keep their `http_` names, which thresholds use too. */
 function requests(summary: Summary, style: Style): string[] {
-  const { total: count, failed, unanswered } = summary.requests;
+  const { unanswered } = summary.requests;
+  const { total: count, failed } = withoutCalls(summary);
   const isListed = (name: string): boolean => !isCustom(name) && /^(http_req_(?!failed)|grpc_|messages)/.test(name);
   const status = Object.entries(summary.status).map(([code, each]) => `${code}: ${each}`);
   const failures = shareOf(failed, count);
-  return [
-    `    ${style.strong(protocolsOf(summary).join(", "))}`,
+  const ofHttp = [
     ...metricLines(metricsOf(summary, isListed), style),
     ...total(summary, style, "http_req_failed", failed > 0 ? style.bad(failures) : failures),
     ...total(summary, style, "http_reqs", String(count), perSecond(count, measuredSeconds(summary))),
+  ];
+  return [
+    `    ${style.strong(protocolsOf(summary).join(", "))}`,
+    ...(usesOnlyPackages(summary) ? [] : ofHttp),
+    ...metricLines(
+      metricsOf(summary, (name) => isOfCalls(summary, name)),
+      style,
+    ),
     ...(unanswered === 0 ? [] : line("http_reqs_unanswered", style.bad(String(unanswered)))),
     ...(status.length === 0 ? [] : line("http_status", ...status)),
   ];

@@ -5,7 +5,7 @@ import type { Summary } from "../../core/summary-type.ts";
 import { peakAgents } from "../agents.ts";
 import { duration, percent } from "../format.ts";
 import type { Outcome } from "../judging/outcome.ts";
-import { nounOf, trendOf } from "../metrics.ts";
+import { durationsOfRun, nounOf } from "../metrics.ts";
 import { hasEnded, isFailing } from "../state.ts";
 import { counted, number } from "../words.ts";
 import { completePoints, currentOf } from "./timeline.ts";
@@ -26,7 +26,7 @@ export function tilesOf(summary: Summary): Tile[] {
   const isLive = !hasEnded(summary) && !summary.partial;
   const points = completePoints(summary);
   const last = points.at(-1);
-  const trend = trendOf(summary, "http_req_duration");
+  const trend = durationsOfRun(summary);
   const overall = trend?.count ? trend : null;
   const mean = (count: number) => (durationSeconds === 0 ? null : count / durationSeconds);
   const started = isLive ? currentOf(summary, "started") : mean(iterations.started);
@@ -42,7 +42,7 @@ export function tilesOf(summary: Summary): Tile[] {
   const hasUsers = Object.values(scenarios).some(({ executor }) => !executor.endsWith("arrival-rate"));
   return [
     {
-      name: nounOf(summary) === "message" ? "Messages per second" : "Requests per second",
+      name: `${{ request: "Requests", message: "Messages", call: "Calls" }[nounOf(summary)]} per second`,
       value: orDash(isLive ? currentOf(summary, "requests") : requests.rate),
       note: `${number(requests.total)} in total`,
     },

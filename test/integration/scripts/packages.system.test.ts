@@ -7,6 +7,7 @@ import { readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { describe, it } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
+import { figuresByKey } from "../../../node/summary/comparing/run-figures.ts";
 import { loadswarm } from "../../support/cli.ts";
 import { lineServer, project } from "../../support/line-client.ts";
 import { MAIN } from "../../support/program.ts";
@@ -71,7 +72,11 @@ for (const [tool, write] of Object.entries(TOOLS)) {
         ],
         [4, 4, 8, 0.5, 0],
       );
+      const compared = figuresByKey(JSON.parse(json()));
+      assert.ok(compared.has("call_duration med") && compared.has("http_req_duration{name:ask} med"));
       assert.match(text, /a listener's mistake/);
+      assert.match(text, /4 connections; calls were timed when they were read.*call_duration\.+: avg=[\d.]+[mµ]?s /s);
+      assert.doesNotMatch(text, /http_reqs/);
       assert.match(text, /using postgres:\/\/app:\*\*\*@db/);
       assert.doesNotMatch(text + json(), /hunter2/);
     });
@@ -106,6 +111,30 @@ for (const [tool, write] of Object.entries(TOOLS)) {
   });
 }
 
+it("judges thresholds on calls apart from HTTP and from a script's own metric, and passes without any", async () => {
+  using server = await lineServer();
+  const script = (top, body) =>
+    project({
+      "main.js": `${IMPORTS} const client = new Client(${server.port}); ${top}
+    export default async () => { ${body} };`,
+    });
+  const thresholds = { "call_duration{name:ask}": ["min>=49", "med<1"], calls: ["count==14"], http_reqs: ["count==0"] };
+  const [measured, unmeasured] = await Promise.all([
+    run(
+      script(
+        `import { Counter } from "k6/metrics"; const own = new Counter("calls");
+      export const options = ${JSON.stringify({ iterations: 2, thresholds })};`,
+        'own.add(7); await measure("ask", () => client.ask("slow"));',
+      ),
+    ),
+    run(script("", 'await client.ask("a");')),
+  ]);
+  const failed = JSON.parse(measured.json()).thresholds.filter(({ ok }) => !ok);
+  assert.deepEqual([measured.code, failed.map(({ expression }) => expression)], [99, ["med<1"]], measured.text);
+  assert.ok(failed[0].value >= 49, measured.text);
+  assert.match(unmeasured.text, /PASSED.*1 connection; only calls in measure\(\) are counted/s);
+});
+
 it("keeps one connection for each VU through a join, counts what the target got, and is silent after a stop", async (t) => {
   using server = await lineServer();
   const startAgent = async (...flags) => {
@@ -138,6 +167,8 @@ it("keeps one connection for each VU through a join, counts what the target got,
   await until("a VU has moved", () => server.count("hello") > 8, 60_000);
   await sleep(1000);
   await until("each VU has one connection", () => server.open.size === 8);
+  const exposed = await (await fetch(`${first.api}/metrics`)).text();
+  assert.match(exposed, /^loadswarm_operations_total\{.*protocol="call",method="ask".*\} [1-9]/m);
   await loadswarm("stop", "--all", "--to", first.api);
   const { stdout, stderr } = await running;
   assert.deepEqual(server.lines.slice(-2), ["teardown", "end"], stdout + stderr);

@@ -4,7 +4,7 @@ import { hash } from "node:crypto";
 import type { Metric, Summary } from "../../../core/summary-type.ts";
 import { sum } from "../../../core/summary/sums.ts";
 import { READ_DELAY_METRIC } from "../../../plan/syntax/thresholds.ts";
-import { baseName, isTrend } from "../../../summary/metrics.ts";
+import { baseName, isTrend, withoutCalls } from "../../../summary/metrics.ts";
 import { measuredSeconds, measuredIterations } from "../../../summary/warm-up.ts";
 import { DEFAULT_TREND_STATS } from "../plan/options.ts";
 
@@ -87,14 +87,15 @@ function totalsOf(summary: Summary): Record<string, Metric> {
     fails,
   });
   const results = Object.values(checks);
+  const http = withoutCalls(summary);
   return {
     checks: rate(sum(results.map(({ passes }) => passes)), sum(results.map(({ fails }) => fails))),
     data_received: counter(requests.bytesReceived),
     data_sent: counter(requests.bytesSent),
     // For a script, this 0 is overridden by `summary.metrics` if any iterations were dropped.
     dropped_iterations: counter(script ? 0 : sum(Object.values(iterations.dropped))),
-    http_req_failed: rate(requests.failed, requests.total - requests.failed),
-    http_reqs: counter(requests.total),
+    http_req_failed: rate(http.failed, http.total - http.failed),
+    http_reqs: counter(http.total),
     iterations: counter(measuredIterations(summary)),
   };
 }
@@ -127,7 +128,8 @@ function metricsOf(summary: Summary, stats: readonly string[], context: SummaryC
     // k6 has no such metric, so a script that does not name it never sees it.
     const isOurs = base === READ_DELAY_METRIC && context.declared?.[base] === undefined;
     if (isOurs && results.length === 0) return [];
-    const isTime = isOurs || TIME_METRIC.test(base) || timeMetrics.includes(base);
+    const isOfCall = base === "call_duration" && context.declared?.[base] === undefined;
+    const isTime = isOurs || isOfCall || TIME_METRIC.test(base) || timeMetrics.includes(base);
     const { type = "trend" } = metric;
     const values = Object.fromEntries(Object.entries(metric).filter(([, value]) => typeof value === "number"));
     const converted: K6Metric = {
