@@ -108,6 +108,31 @@ describe("an iteration", () => {
   });
 });
 
+describe("a plain listener", () => {
+  it("can record while its VU is idle, and its timer does not end the next iteration", async () => {
+    using server = await lineServer();
+    using run = await load(
+      server.port,
+      `import { Counter } from "k6/metrics"; import { check } from "k6"; const pushed = new Counter("pushed");
+      client.on("line", (line) => {
+        if (line !== "pushed") return;
+        pushed.add(1);
+        check(line, { any: Boolean });
+        setTimeout(() => console.log("timer"), 200);
+        console.log(line);
+      });
+      export default async () => { await client.ask("a"); while (__ITER > 0 && left-- > 0) await client.ask("slow"); console.log("end"); };
+      let left = 8;`,
+    );
+    await run.iterate();
+    for (const socket of server.open) socket.write("pushed\n");
+    await until("the listener has run", () => run.logs.includes("pushed"));
+    await run.iterate();
+    assert.deepEqual(run.logs, ["end", "pushed", "timer", "end"]);
+    assert.deepEqual([run.rows("pushed")[0].sum, run.rows("checks")[0].hits], [1, 1]);
+  });
+});
+
 describe("a connection", () => {
   it("that the init code asks for is opened only by a VU that runs", async () => {
     using server = await lineServer();

@@ -17,7 +17,7 @@ export function k6Module(vu: Vu): object {
   if (vu.script.mentions("randomSeed")) warmUp();
   return {
     check(value: unknown, checks: unknown, tags?: unknown): unknown {
-      const current = vu.tagsFor("Using check()");
+      const current = vu.tagsToRecord("Using check()");
       if (checks === undefined || checks === null) throw new TypeError("no checks provided to `check`");
       return runChecks(value, checks as Checks, Object.keys(checks), 0, current.withAll(tags), true);
     },

@@ -40,7 +40,7 @@ function declare({ metrics }: Script, name: string, type: CustomMetricType, isTi
 }
 
 function add(vu: Vu, name: string, type: CustomMetricType, value: unknown, own: unknown): boolean {
-  const current = vu.tagsFor("Adding to metrics");
+  const current = vu.tagsToRecord("Adding to metrics");
   const number = typeof value === "number" ? value : numberOf(value);
   if (!Number.isFinite(number)) {
     const text = `'${String(value).slice(0, 100)}' is an invalid value for metric '${name}', a number or a boolean value is expected`;

@@ -2,6 +2,7 @@
 
 import { CallSeries, checkMeasure } from "../../../../engine/session/measured-call.ts";
 import { andThen, suspend } from "../contract.ts";
+import { CANCELLED } from "../vu/event-loop.ts";
 import type { TagSet } from "../vu/tags.ts";
 import type { Vu } from "../vu/vu.ts";
 
@@ -35,7 +36,10 @@ function measure(vu: Vu, name: unknown, fn: unknown): unknown {
     );
     return vu.loop.track(promise);
   };
-  const failed = (error: unknown): Promise<unknown> => follow(Promise.reject(error));
+  const failed = (error: unknown): Promise<unknown> => {
+    if (error === CANCELLED) throw error;
+    return follow(Promise.reject(error));
+  };
   let result: unknown;
   try {
     result = fn();

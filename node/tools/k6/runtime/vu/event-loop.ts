@@ -81,6 +81,11 @@ export class EventLoop {
     return this.#epoch;
   }
 
+  /** A package may call the script while the loop is idle. What that code starts must not count for the next run. */
+  get #isInIdleListener(): boolean {
+    return !this.#isRunning && this.#owner.connections !== null;
+  }
+
   /** Calls a function of the script. The owner is notified when it ends, possibly before this method returns. */
   run(fn: (argument: unknown) => unknown, argument: unknown): void {
     this.#begin();
@@ -148,7 +153,6 @@ export class EventLoop {
 
   /** Fails the current run with an error that nothing has caught. Returns false if the loop is idle. */
   failWith(error: unknown): boolean {
-    if (error instanceof Halt) return true;
     if (!this.#isRunning) return false;
     this.#fail(this.#epoch, error);
     return true;
@@ -186,6 +190,7 @@ export class EventLoop {
 
   /** Keeps the loop running until the promise settles. The returned promise never settles if the loop stops first. */
   track<T>(promise: Promise<T>): Promise<T> {
+    if (this.#isInIdleListener) return this.follow(promise);
     const epoch = this.#epoch;
     this.hold();
     return new Promise((resolve, reject) => {
@@ -219,6 +224,7 @@ export class EventLoop {
 
   /** Runs script code after a delay, and keeps the loop running until then. */
   schedule(delayMs: number, task: () => unknown): Delay {
+    if (this.#isInIdleListener) return new Delay(delayMs, () => this.handle(task));
     const fire = this.#pausable(() => {
       const epoch = this.#epoch;
       if (!this.#delays!.delete(delay)) return;
@@ -321,7 +327,7 @@ export class EventLoop {
   static #onUnhandled(error: unknown): void {
     const owner = owners.getStore();
     if (owner === undefined) latest!.#onRejection(error);
-    else owner.onUncaught(error);
+    else if (!(error instanceof Halt)) owner.onUncaught(error);
   }
 
   #onRejection(error: unknown): void {

@@ -35,6 +35,8 @@ export interface Builtins {
 }
 
 const RETURNED: Outcome = { kind: "returned", result: undefined };
+const OUTSIDE_ITERATION =
+  "A package's listener was ended, because it ran outside an iteration. Wrap it in handler() of loadswarm/script.";
 
 export class Vu implements VuHost, LoopOwner {
   readonly script: Script;
@@ -92,6 +94,10 @@ export class Vu implements VuHost, LoopOwner {
     return this.#listener !== null;
   }
 
+  get #mayRecord(): boolean {
+    return this.#listener !== null || this.connections?.isClosed === false;
+  }
+
   require(specifier: string): Record<string, unknown> {
     if (Object.hasOwn(this.#modules, specifier)) return this.#modules[specifier]!;
     return (this.#modules[specifier] = this.#builtins.moduleOf(specifier, this));
@@ -144,6 +150,12 @@ export class Vu implements VuHost, LoopOwner {
   /** Returns the current tags, or throws if the script may not record now. `use` names the call for the message. */
   tagsFor(use: string): TagSet {
     if (this.#listener === null) throw CANCELLED;
+    return this.tagsToRecord(use);
+  }
+
+  /** Like `tagsFor`, for a check or a metric. A package's listener may record those between two iterations. */
+  tagsToRecord(use: string): TagSet {
+    if (!this.#mayRecord) throw CANCELLED;
     if (this.#sampler !== null) this.#sampler.metadata = metadataOf(this, this.#sampler);
     if (this.tags !== null) return this.tags;
     throw new Error(`${use} in the init context is not supported`);
@@ -154,7 +166,7 @@ export class Vu implements VuHost, LoopOwner {
   }
 
   log(level: "debug" | "info" | "warn" | "error", text: string): void {
-    if (!this.isMuted && this.isRunning) this.script.source.resources.log({ level, text });
+    if (!this.isMuted && this.#mayRecord) this.script.source.resources.log({ level, text });
   }
 
   /** Stops the script without telling the listener. The caller must abort the VU's requests. */
@@ -194,7 +206,9 @@ export class Vu implements VuHost, LoopOwner {
   }
 
   onUncaught(error: unknown): void {
-    if (this.connections!.isClosed || this.loop.failWith(error)) return;
+    if (this.connections!.isClosed) return;
+    if (error === CANCELLED) return this.script.logOnce("warn", OUTSIDE_ITERATION);
+    if (this.loop.failWith(error)) return;
     this.#recordStray(`Uncaught ${this.script.describe(error)}`);
   }
 
