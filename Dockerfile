@@ -42,13 +42,16 @@ ENTRYPOINT ["node", "bundles/main.mjs"]
 CMD ["agent"]
 
 FROM base AS locust
-# docs/from-locust.md shows how to add the packages that your locustfiles import.
 # The adapter replaces parts of Locust, so this is the version that .ci/run tests.
 ARG LOCUST="locust==2.48.0"
 USER 0:0
 RUN apt-get update && apt-get install -y --no-install-recommends ca-certificates python3 python3-venv \
   && rm -rf /var/lib/apt/lists/* \
   && python3 -m venv /opt/locust && /opt/locust/bin/pip install --no-cache-dir "${LOCUST}"
+# Compiled packages cannot travel with a run. Add them with --build-arg REQUIREMENTS="$(cat requirements.txt)".
+ARG REQUIREMENTS=""
+RUN [ -z "${REQUIREMENTS}" ] || { printenv REQUIREMENTS >/tmp/requirements.txt \
+  && /opt/locust/bin/pip install --no-cache-dir -r /tmp/requirements.txt && rm /tmp/requirements.txt; }
 ENV LOADSWARM_PYTHON=/opt/locust/bin/python PATH=/opt/locust/bin:${PATH}
 USER 65532:65532
 COPY --from=build /app /app

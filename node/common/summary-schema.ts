@@ -397,13 +397,17 @@ export const SUMMARY = v.object({
   mayLackVariables: flag,
   /** Files that the test did not find, and patterns of what it listed, with the number of matches on the agents. */
   missedFiles: optional(v.array(v.object({ name: v.string(), found: amount }))),
+  /** Modules that a locustfile's Python did not find. `isOfTest` is false if only a library tried to import one. */
+  missedImports: optional(v.array(v.object({ name: v.string(), isOfTest: v.boolean() }))),
   /**
-   * Why the test did not run as on the user's machine, which gives the exit code 111: a `file` or a `variable` that the
-   * agents lack, a `shared file` that they each have for themselves, a `target` that they cannot reach, or their `load`.
-   * Added by the command line.
+   * Why the test did not run as on the user's machine, which gives the exit code 111: a `file`, a `variable` or an
+   * `import` that the agents lack, a `shared file` that they each have for themselves, a `target` that they cannot reach,
+   * or their `load`. Added by the command line.
    */
   differences: optional(
-    v.array(v.object({ kind: v.picklist(["file", "variable", "shared file", "target", "load"]), name: v.string() })),
+    v.array(
+      v.object({ kind: v.picklist(["file", "variable", "import", "shared file", "target", "load"]), name: v.string() }),
+    ),
   ),
   /** This is present while the run has not ended and the agent that made the summary has no quorum. */
   noQuorum: flag,

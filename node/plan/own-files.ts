@@ -8,6 +8,8 @@ export const AUTHORITIES = "(authorities)";
 export const TIME_ZONE = "(time zone)";
 /** This folder holds what is installed beside a test on the user's machine, such as JMeter's plug-ins. */
 export const INSTALLED = ".loadswarm/installed/";
+/** Each file in this folder holds a Python package, in the format of `packed`. */
+export const PYTHON_PACKAGES = `${INSTALLED}python/`;
 
 type Files = readonly (readonly [name: string, bytes: Uint8Array])[];
 

@@ -1,6 +1,6 @@
 // Decides which release an agent needs in order to run a plan. node/core/view/levels.ts explains the levels.
 
-import { PACKED_FILES } from "./own-files.ts";
+import { PACKED_FILES, PYTHON_PACKAGES } from "./own-files.ts";
 import { allRequestsOf } from "./requests.ts";
 import { customMetricsOf, k6OptionsOf, usesPackages } from "./script-settings.ts";
 import { LLM_METRICS } from "./syntax/thresholds.ts";
@@ -26,6 +26,12 @@ const FEATURES: readonly Feature[] = [
   { name: "a warm-up", level: 7, isUsedBy: (plan) => plan.warmUpMs !== undefined },
   { name: "several client certificates", level: 6, isUsedBy: (plan) => "certificatesByHost" in k6OptionsOf(plan) },
   { name: "more files than a plan may list", level: 6, isUsedBy: (plan) => plan.files?.[PACKED_FILES] !== undefined },
+  {
+    name: "Python packages of the user",
+    level: 7,
+    isUsedBy: ({ files = {} }) => Object.keys(files).some((name) => name.startsWith(PYTHON_PACKAGES)),
+  },
+  { name: "a limit or a CSV reader of locust-plugins", level: 7, isUsedBy: (plan) => plan.hasPluginTotals === true },
   {
     name: "a threshold on tokens",
     level: TOKENS_LEVEL,

@@ -22,6 +22,8 @@ export interface Traits {
   readonly hasMessages?: boolean;
   /** The test's processes become ready only after that CLI process has responded to them. */
   readonly waitsForCommand?: boolean;
+  /** The agents must divide the limits or the rows of a plug-in among themselves. */
+  readonly hasPluginTotals?: boolean;
   /** Once most agents are ready, the run waits this long for the others, instead of `STRAGGLER_MS`. */
   readonly stragglerMs?: number;
   /** The VUs may all stop before their time is over, which ends the run. */

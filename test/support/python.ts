@@ -12,5 +12,12 @@ function environment(name: string): { python: string; skip: string | false } {
 
 /** This environment has Locust 2.x, grpcio, ruff and mypy. */
 export const LOCUST_2 = environment("loadswarm-locust");
+/** This folder has locust-plugins and PyYAML. On PYTHONPATH, it stands for packages that only the user has. */
+export const USER_PACKAGES = join(homedir(), ".cache/loadswarm-locust-packages/site-packages");
+export const WITH_USER_PACKAGES = {
+  skip:
+    LOCUST_2.skip ||
+    (!existsSync(USER_PACKAGES) && !process.env["CI"] && `${USER_PACKAGES} is missing (see .ci/install)`),
+};
 /** This one has Python 3.8, Locust 1.1.1 and grpcio. */
 export const LOCUST_1 = environment("loadswarm-locust-1");

@@ -108,7 +108,7 @@ async function withGenerator(
     after !== undefined && (await fetchRuns(client)).some(({ run, state }) => run === after && state === "stopped");
   return use(async (document) => {
     if (await wasStopped()) return null;
-    const plan = { ...parseOrThrow(document, file, null), blobs: loaded.blobs };
+    const plan = { ...loaded, ...parseOrThrow(document, file, null), blobs: loaded.blobs };
     const { response } = await publishPlan(client, { file, plan, key: null, operator, after }, io);
     const source = bounded(swarmSource(client, response.run), io, (note) => warn(note, io));
     // A stop may have come while the step was being published.

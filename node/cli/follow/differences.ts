@@ -18,6 +18,7 @@ import { NO_RESPONSE, untested, wereVusSlowed } from "../../summary/judging/unte
 import { followsK6 } from "../../summary/k6-conventions.ts";
 import { hasEnded } from "../../summary/state.ts";
 import { isLeftBehind } from "./left-behind.ts";
+import { ImportsHere } from "./missed-imports.ts";
 
 type Difference = NonNullable<Summary["differences"]>[number];
 
@@ -31,6 +32,9 @@ export interface DifferenceOptions {
   readonly source?: string;
   /** True for a run on this machine, which a variable never stops. */
   readonly isLocal?: boolean;
+  /** The Python that the user has named for a locustfile. */
+  readonly python?: string | null | undefined;
+  warn?(text: string): void;
   /** Returns the files that one agent has written and another has read. */
   readonly sharedFiles?: ((hasEnded: boolean) => readonly string[]) | undefined;
 }
@@ -47,11 +51,14 @@ export class Differences {
   readonly #env: Io["env"];
   /** Each name is judged once, before files of the run come back. The value is its name here, or null if it is missing. */
   readonly #files = new Map<string, string | null>();
+  readonly #imports: ImportsHere;
+  readonly #warned = new Set<string>();
   #isStopping = false;
 
   constructor(options: DifferenceOptions, env: Io["env"]) {
     this.#options = options;
     this.#env = env;
+    this.#imports = new ImportsHere(options.python, env);
   }
 
   /** Works like `addTo`, and stops an active run that differs, because more load would be wrong load. */
@@ -78,9 +85,23 @@ export class Differences {
     const counts = !this.#options.isLocal && (!summary.mayLackVariables || isUntested);
     return adding(unsent.length === 0 ? summary : { ...summary, unsentVariables: unsent }, [
       ...all("file", files),
+      ...all("import", this.#importsOf(summary)),
       ...all("variable", counts ? ofTest.filter((name) => !describesMachine(name)) : []),
       ...all("shared file", this.#options.sharedFiles?.(isFinal) ?? []),
     ]);
+  }
+
+  /** Libraries try many modules that they can do without, so only the test's own imports make a difference. */
+  #importsOf({ missedImports = [] }: Summary): string[] {
+    const here = this.#imports.among(missedImports.map(({ name }) => name));
+    const ofTest = missedImports
+      .filter(({ name, isOfTest }) => isOfTest && here.includes(name))
+      .map(({ name }) => name);
+    const others = here.filter((name) => !ofTest.includes(name) && !this.#warned.has(name));
+    for (const name of others) this.#warned.add(name);
+    if (others.length > 0)
+      this.#options.warn?.(`the agents lack ${others.join(", ")}, which a library tried to import and your Python has`);
+    return ofTest;
   }
 
   #nameHere(name: string, found: number, summary: Summary): string | null {

@@ -47,10 +47,13 @@ export function isLeftBehind(path: string, env: Io["env"]): boolean {
 /** The hashes cover neither every folder, nor every pattern, nor the user's shell, so a Job also names all its misses. */
 export function warnOfMisses(summary: Summary, io: Io): void {
   if (io.env[LEFT_BEHIND] === undefined || !hasEnded(summary)) return;
-  const { missedFiles = [], unsetVariables = [] } = summary;
+  const { missedFiles = [], unsetVariables = [], missedImports = [] } = summary;
   const names = missedFiles.filter(({ found }) => found === 0).map(({ name }) => name);
   if (names.length > 0)
     warn(`the test did not find ${firstNames(names, 5)}; if it needs that, print the Job again with --include`, io);
+  const modules = missedImports.filter(({ isOfTest }) => isOfTest).map(({ name }) => name);
+  if (modules.length > 0)
+    warn(`the test could not import ${firstNames(modules, 5)}; a Job has only the packages of its image`, io);
   const variables = unsetVariables.filter((name) => !describesMachine(name) && !name.startsWith("LOADSWARM_"));
   const hint = "if it needs that, print the Job again with --include-env or --env-from";
   if (variables.length > 0) warn(`the test found no variable ${firstNames(variables, 5)}; ${hint}`, io);

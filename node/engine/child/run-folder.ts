@@ -7,12 +7,12 @@ import { dirname, join, relative, resolve } from "node:path";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { entriesMatching, isInside } from "../../common/folders.ts";
 import { LIMITS } from "../../plan/defaults.ts";
-import { AUTHORITIES, PACKED_FILES, TIME_ZONE, unpacked } from "../../plan/own-files.ts";
+import { AUTHORITIES, PACKED_FILES, PYTHON_PACKAGES, TIME_ZONE, unpacked } from "../../plan/own-files.ts";
 import { monotonicMs } from "../base/clock.ts";
 import type { Variables } from "../base/program.ts";
 import type { RunInputs } from "../base/resources.ts";
 import { timeZoneVariables } from "../base/time-zone.ts";
-import { LISTS_VARIABLES, Misses } from "../recording/misses.ts";
+import { LISTS_VARIABLES, Misses, type Reader } from "../recording/misses.ts";
 import type { Recorder } from "../recording/recorder.ts";
 import { temporaryFolder } from "./process.ts";
 import { type FileLine, RunFiles } from "./run-files.ts";
@@ -41,6 +41,8 @@ export interface Uses {
   readonly unset?: readonly string[];
   /** The variables that a library, and not the test's own code, has read in vain. */
   readonly unsetInLibraries?: readonly string[];
+  /** The Python modules that were not found, each with who wanted it. */
+  readonly imports?: readonly (readonly [name: string, reader: Reader])[];
   /** True if the process may send nothing more. */
   readonly isFinal?: boolean;
 }
@@ -62,6 +64,8 @@ export class RunFolder {
   readonly cwd: string;
   /** The test's HOME. It lies outside `root`, so that the caches of libraries do not come back. */
   readonly home: string;
+  /** The Python packages of the user lie here, outside `root`, so that they are not searched for changes. */
+  readonly packages: string;
   /** These give the test the time zone of its user. */
   readonly variables: Variables;
   readonly files: RunFiles;
@@ -82,6 +86,7 @@ export class RunFolder {
     this.root = join(this.#temporary.path, NESTING);
     this.cwd = join(this.root, folders[0]);
     this.home = join(this.#temporary.path, "home");
+    this.packages = join(this.#temporary.path, "site-packages");
     for (const path of [this.home, ...folders.map((name) => join(this.root, name))])
       mkdirSync(path, { recursive: true });
     this.variables = timeZoneVariables(inputs, join(this.#temporary.path, "zoneinfo"));
@@ -99,6 +104,7 @@ export class RunFolder {
     const nowMs = monotonicMs();
     for (const name of uses.unset ?? []) misses.noteVariable(name);
     for (const name of uses.unsetInLibraries ?? []) misses.noteVariable(name, "library");
+    for (const [name, reader] of uses.imports ?? []) misses.noteImport(name, reader);
     if (uses.unset?.includes("*")) this.#warn(LISTS_VARIABLES);
     for (const pattern of uses.listed ?? []) misses.noteListing(this.#nameOf(pattern));
     for (const path of uses.missed ?? []) misses.noteFile(this.#nameOf(path));
@@ -146,18 +152,23 @@ export class RunFolder {
   }
 
   async #write({ [PACKED_FILES]: pack, ...listed }: RunInputs["files"]): Promise<void> {
+    const unpackedIn = (folder: string, all: NonNullable<typeof pack>): (readonly [string, Uint8Array])[] =>
+      unpacked(Buffer.from(all), LIMITS.packedFiles).map(([name, bytes]) => [join(folder, name), bytes]);
     const files = [
-      ...Object.entries(listed).flatMap(([name, bytes]) =>
-        name === AUTHORITIES || name === TIME_ZONE ? [] : [[name, new Uint8Array(bytes)] as const],
-      ),
-      ...(pack === undefined ? [] : unpacked(Buffer.from(pack), LIMITS.packedFiles)),
+      ...Object.entries(listed).flatMap(([name, bytes]) => {
+        if (name.startsWith(PYTHON_PACKAGES)) return unpackedIn(this.packages, bytes);
+        return name === AUTHORITIES || name === TIME_ZONE
+          ? []
+          : [[join(this.root, name), new Uint8Array(bytes)] as const];
+      }),
+      ...(pack === undefined ? [] : unpackedIn(this.root, pack)),
     ];
     this.#isSmall = files.length < FILES_PER_TURN;
-    for (const [i, [name, bytes]] of files.entries()) {
+    for (const [i, [path, bytes]] of files.entries()) {
       if (i % FILES_PER_TURN === FILES_PER_TURN - 1) await nextTurn();
       if (this.#isRemoved) return;
-      mkdirSync(dirname(join(this.root, name)), { recursive: true });
-      writeFileSync(join(this.root, name), bytes);
+      mkdirSync(dirname(path), { recursive: true });
+      writeFileSync(path, bytes);
     }
   }
 }

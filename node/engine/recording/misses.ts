@@ -1,11 +1,13 @@
-// Records the environment variables and the files that a test asks for and does not get. An agent cannot know whether the
+// Records the environment variables, the files and the modules that a test asks for and does not get. An agent cannot know whether the
 // user has them, so the command compares these names with its own machine (cli/follow/differences.ts).
 
 import { posix } from "node:path";
 import {
   MAX_MISSED_FILES,
+  MAX_MISSED_IMPORTS,
   MAX_UNSET_VARIABLES,
   MISSED_FILES,
+  MISSED_IMPORTS,
   UNSET_LIBRARY_VARIABLES,
   UNSET_VARIABLES,
 } from "../../metrics/series/series.ts";
@@ -13,6 +15,7 @@ import type { Recorder } from "./recorder.ts";
 
 /** Only valid shell variable names are recorded, although a test may look up any string. */
 const NAME = /^[A-Za-z_]\w{0,127}$/;
+const MODULE = /^[A-Za-z_][\w.]{0,127}$/;
 /** Further names of one folder and extension become a pattern, so that a test that invents names cannot hide others. */
 const MAX_SIMILAR_FILES = 20;
 
@@ -26,6 +29,7 @@ export const LISTS_VARIABLES =
 
 export class Misses {
   readonly #variables: Record<Reader, Set<string>> = { test: new Set(), library: new Set() };
+  readonly #imports: Record<Reader, Set<string>> = { test: new Set(), library: new Set() };
   readonly #files = new Map<string, number>();
   readonly #similar = new Map<string, number>();
   readonly #countOf: (pattern: string) => number;
@@ -41,6 +45,13 @@ export class Misses {
     if (known.has(name) || known.size >= MAX_UNSET_VARIABLES || !NAME.test(name)) return;
     known.add(name);
     this.#record(METRIC_OF_READER[reader], { name });
+  }
+
+  noteImport(name: string, by: Reader): void {
+    const known = this.#imports[by];
+    if (known.has(name) || known.size >= MAX_MISSED_IMPORTS || !MODULE.test(name)) return;
+    known.add(name);
+    this.#record(MISSED_IMPORTS, { by, name });
   }
 
   noteFile(name: string): void {
@@ -63,6 +74,8 @@ export class Misses {
     this.#series = series;
     for (const name of this.#variables.test) this.#record(UNSET_VARIABLES, { name });
     for (const name of this.#variables.library) this.#record(UNSET_LIBRARY_VARIABLES, { name });
+    for (const [by, names] of Object.entries(this.#imports))
+      for (const name of names) this.#record(MISSED_IMPORTS, { by, name });
     for (const [name, found] of this.#files) this.#record(MISSED_FILES, { found: String(found), name });
   }
 

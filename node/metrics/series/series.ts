@@ -180,6 +180,10 @@ export const MAX_UNSET_VARIABLES = 100;
 export const MISSED_FILES = "loadswarm.missed_files";
 export const MAX_MISSED_FILES = 200;
 
+/** A counter whose tag `name` lists the modules that Python has not found. `by` is "test" or "library". */
+export const MISSED_IMPORTS = "loadswarm.missed_imports";
+export const MAX_MISSED_IMPORTS = 100;
+
 /** This trend has a value for each request that the kernel's timestamps timed: how long its response waited to be read. */
 export const READ_DELAY = "loadswarm.unread";
 /**

@@ -1,6 +1,7 @@
 // Explains why a test did not run as it does on the user's machine, and says what to add to the command.
 
 import { printable } from "../../common/printable.ts";
+import { BUILD_PYTHON_IMAGE } from "../../common/python-image.ts";
 import type { Summary } from "../../core/summary-type.ts";
 import { firstNames } from "../format.ts";
 import type { Reason } from "./reason.ts";
@@ -39,6 +40,11 @@ const EXPLAINERS: Record<Kind, (names: readonly string[], summary: Summary) => R
   variable(names) {
     const brief = `the agents lack the variable ${listed(names)}`;
     return { brief, text: `${brief}, which the test read and your shell has; add ${flags("--include-env", names)}` };
+  },
+  import(names) {
+    const brief = `the agents cannot import ${listed(names)}`;
+    const hint = `a package travels if the test names it in an import statement, and a compiled one needs an image: ${BUILD_PYTHON_IMAGE}`;
+    return { brief, text: `the agents cannot import ${printable(names.join(", "))}, which your Python has; ${hint}` };
   },
   "shared file": (names) => ({
     brief: `each agent has its own ${listed(names)}`,

@@ -33,6 +33,7 @@ export const locust: Tool = {
       named,
       env,
     ),
+  installed: async (python) => (await import("./runtime/workspace.ts")).installedPackages(python),
   summary: () => (require("./summary.ts") as typeof import("./summary.ts")).locustOf,
   hooks: () => (require("./command/hooks.ts") as typeof import("./command/hooks.ts")).hooks,
   command: {

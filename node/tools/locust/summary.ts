@@ -32,8 +32,10 @@ export function locustOf({ wholeReadings }: Merged, plan: LocustPlan): Pick<Summ
     return { reason, sample, count: sum(series.map(({ value }) => value.count)) };
   });
   const exitCode = readings.read(`${INTERNAL_PREFIX}locust_exit_code`);
+  const failing = readings.read(`${INTERNAL_PREFIX}locust_failing_code`);
   const ending = {
     ...(exitCode?.type === "gauge" && { exitCode: exitCode.value }),
+    ...(failing?.type === "gauge" && { exitCode: failing.max }),
     ...(readings.read(`${INTERNAL_PREFIX}locust_unhandled`) !== null && { hasUnhandled: true }),
   };
   return { locust: { entries: entries.filter(({ requests }) => requests > 0), errors, exceptions, ...ending } };

@@ -23,6 +23,8 @@ export interface Started {
 export interface MasterJob {
   readonly kind: MasterKind;
   readonly workers: number;
+  /** If true, the workers get the statistics of the whole swarm for their last listeners. */
+  readonly hasGate: boolean;
 }
 
 type Message =

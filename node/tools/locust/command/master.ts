@@ -2,12 +2,15 @@
 
 import { type Follower, follower, type FollowOptions } from "../../../cli/follow/follow.ts";
 import type { OutChoice } from "../../../cli/hooks.ts";
+import { warn } from "../../../cli/warnings.ts";
 import { EXIT } from "../../../common/errors.ts";
 import type { Io } from "../../../common/io.ts";
+import type { Summary } from "../../../core/summary-type.ts";
 import { findPython } from "../../../engine/base/find-python.ts";
 import { parseOrThrow } from "../../../loader/files/plan-file.ts";
 import type { LoadedLocustfile } from "../loader/plan.ts";
 import { settingsOf } from "../plan/types.ts";
+import { LOGS_OUTPUT } from "../plan/variables.ts";
 import { Letters } from "./letters.ts";
 import { LocustMain, type MasterJob } from "./locust-main.ts";
 import { Reporter } from "./reporter.ts";
@@ -35,10 +38,20 @@ export async function withMaster<L extends LoadedLocustfile>(
     const present = members.reduce((sum, { weight }) => sum + Math.min(most, Math.ceil(weight)), 0);
     workers = Math.max(present, plan.start.minAgents);
   }
+  const job = { kind: master.kind, workers, hasGate: master.hasGate };
+  return { loaded: withSettings(loaded, { master: master.kind }), job };
+}
+
+/** Lets the only process of a run fire `quitting`, whose listeners may set the exit code. */
+function withQuitting<L extends LoadedLocustfile>(loaded: L): L {
+  return withSettings(loaded, { quitting: true, env: { ...settingsOf(loaded.plan).env, [LOGS_OUTPUT]: "1" } });
+}
+
+function withSettings<L extends LoadedLocustfile>(loaded: L, settings: object): L {
   const written = JSON.parse(loaded.document);
-  const text = JSON.stringify({ ...written, locust: { ...written.locust, master: master.kind } });
-  const parsed = parseOrThrow(text, plan.name, null);
-  return { loaded: { ...loaded, plan: parsed.plan, document: parsed.document }, job: { kind: master.kind, workers } };
+  const text = JSON.stringify({ ...written, locust: { ...written.locust, ...settings } });
+  const { plan, document } = parseOrThrow(text, loaded.plan.name, null);
+  return { ...loaded, plan, document };
 }
 
 /** Follows a run. Acts as Locust's master if the run has several processes and the locustfile uses a master. */
@@ -49,10 +62,15 @@ export async function followAsMaster<L extends LoadedLocustfile>(
   io: Io,
 ): Promise<Follower & { loaded: L }> {
   const letters = new Letters(io, given);
-  const options = { ...usual, sharedFiles: letters.sharedFiles };
-  // `run` and `publish` write their own reports, so they need no master if the locustfile only listens to test events.
-  const isWanted = options.locustReporter !== undefined || given.master?.kind !== "events";
-  const { loaded, job } = (isWanted ? await withMaster(given, swarm) : null) ?? { loaded: given, job: null };
+  const options = { ...usual, sharedFiles: letters.sharedFiles, python, warn: (text: string) => warn(text, io) };
+  // `run` and `publish` write their own reports, so they need no master if the locustfile only listens to test events
+  // and sets no exit code.
+  const needsCode = options.locustReporter === undefined && given.master?.hasGate === true;
+  const isWanted = options.locustReporter !== undefined || needsCode || given.master?.kind !== "events";
+  const { loaded, job } = (isWanted ? await withMaster(given, swarm) : null) ?? {
+    loaded: needsCode ? withQuitting(given) : given,
+    job: null,
+  };
   if (job !== null && job.kind !== "events")
     io.stderr.write(
       `the locustfile runs with a master of the kind ${job.kind}, because of ${given.master!.names.join(", ")}\n`,
@@ -61,23 +79,27 @@ export async function followAsMaster<L extends LoadedLocustfile>(
     Object.assign(options.locustReporter, { master: job, letters });
     return { loaded, ...(await follower(options, io)) };
   }
+  let ofMaster = 0;
+  const codeOf = ({ locust }: Summary): number => ofMaster || (locust?.exitCode ?? 0) & 0xff;
+  const judging: FollowOptions = {
+    ...options,
+    exitCodeOf: (summary, own) => ([EXIT.pass, EXIT.stoppedByPerson].includes(own as 0) && codeOf(summary)) || own,
+    reasonsOf: (summary) => (codeOf(summary) === 0 ? [] : [`Locust's exit code is ${codeOf(summary)}`]),
+  };
   if (job === null)
-    return { loaded, ...(await follower({ ...options, beside: (run) => letters.open(run, null) }, io)) };
+    return { loaded, ...(await follower({ ...judging, beside: (run) => letters.open(run, null) }, io)) };
   const settings = { ...settingsOf(loaded.plan), files: loaded.master!.locustfiles, pythonPath: [] };
   const own = { ...io, stdout: io.stderr, env: { ...io.env, ...settings.env } };
   const main = new LocustMain(findPython(python, io.env), { module: "master_job", job: { settings } }, own);
   const reporter = new Reporter(main, false, io);
   Object.assign(reporter, { master: job, letters });
-  let code = 0;
   const following: FollowOptions = {
-    ...options,
+    ...judging,
     beside: reporter.followOptions.beside,
     afterRun: async () => {
-      code = await reporter.end();
+      ofMaster = await reporter.end();
       return false;
     },
-    exitCodeOf: (_summary, own) => (code !== 0 && [EXIT.pass, EXIT.stoppedByPerson].includes(own as 0) ? code : own),
-    reasonsOf: () => (code === 0 ? [] : [`Locust's exit code is ${code}`]),
   };
   await main.started;
   return { loaded, ...(await follower(following, io)) };

@@ -33,6 +33,12 @@ export interface Inspection {
   readonly locustfiles: readonly string[];
   readonly files: readonly string[];
   readonly pythonPath: readonly string[];
+  /** The installed modules that the test's code and its libraries import. The other fields are for packages.py. */
+  readonly imports: { readonly python: string; readonly ofTest: readonly string[]; readonly loaded: readonly string[] };
+  /** True if the source may set an exit code. */
+  readonly hasGate: boolean;
+  /** The limits and readers of locust-plugins that the source names. */
+  readonly totals: readonly string[];
   /** The classes that are selected to run. */
   readonly classes: readonly UserClass[];
   readonly shape: unknown;

@@ -11,10 +11,11 @@ import { MASTER_KINDS } from "../plan/types.ts";
 import { mayTravel, REPLACEABLE, RETURNS_FILES } from "../plan/variables.ts";
 import { targetsOf } from "./hosts.ts";
 import type { Inspection, Written } from "./inspection.ts";
+import { withPackages } from "./packages.ts";
 
 export interface LoadedLocustfile extends LoadedPlan {
   /** What the locustfile needs from Locust's master. This enters the plan only if a command acts as the master. */
-  readonly master?: NonNullable<Inspection["master"]> & Pick<Inspection, "locustfiles">;
+  readonly master?: NonNullable<Inspection["master"]> & Pick<Inspection, "locustfiles" | "hasGate">;
   /** Set if the files that the test writes come back. `root` is the local folder of the run's files. */
   readonly returned?: { readonly root: string; readonly acceptsLocal: boolean };
 }
@@ -37,7 +38,7 @@ export interface Draft {
 
 /** @throws LoadswarmError USAGE without a host, PLAN_TOO_LARGE, PLAN_UNREADABLE; PlanError */
 export function planOf(inspection: Inspection, draft: Draft): LoadedLocustfile {
-  const { locustfiles, pythonPath, classes, shape } = inspection;
+  const { locustfiles, pythonPath, classes, shape, hasGate } = inspection;
   const { cwd, options, shell } = draft;
   const master = masterOf(inspection, options["master-kind"] ?? null);
   const returnsFiles = shell !== undefined && (options.to ?? null) !== null;
@@ -71,7 +72,31 @@ export function planOf(inspection: Inspection, draft: Draft): LoadedLocustfile {
   );
   const parsed = parseOrThrow(text, relative(".", locustfiles[0]!), null);
   const returned = returnsFiles && { returned: { root, acceptsLocal: options["per-process-locks"] ?? false } };
-  return { ...parsed, files: paths, blobs, ...returned, ...(master && { master: { ...master, locustfiles } }) };
+  return {
+    ...parsed,
+    files: paths,
+    blobs,
+    ...returned,
+    ...(master && { master: { ...master, locustfiles, hasGate } }),
+    ...(shell && packagesOf(inspection, written, shell, options["max-files-size"] ?? undefined)),
+  };
+}
+
+function packagesOf(
+  { imports, totals }: Inspection,
+  written: Written,
+  env: Variables,
+  maxBytes: number | undefined,
+): Pick<LoadedPlan, "withInstalled"> {
+  if (imports.ofTest.length === 0) return {};
+  const given = Object.entries(written["options"] ?? {}).flatMap(([name, value]) =>
+    value ? [name.replace(/^-+/, "")] : [],
+  );
+  const limits = imports.loaded.includes("locust_plugins")
+    ? given.filter((name) => /^(iterations|ips)$/.test(name))
+    : [];
+  const python = { imports, totals: [...limits.map((name) => `--${name}`), ...totals], env, maxBytes };
+  return { withInstalled: (loaded, ofAgents, warn) => withPackages(loaded, python, ofAgents, warn) };
 }
 
 /** @throws LoadswarmError USAGE */
@@ -93,7 +118,9 @@ function variablesOf({ variables }: Inspection, shell: Variables, { env = {} }: 
 
 /** Returns the warning for a run without a master, such as a detached run, or null if the locustfile needs none. */
 export function noMasterWarning({ master }: LoadedLocustfile): string | null {
-  if (master === undefined || master.kind === "events") return null;
+  if (master === undefined) return null;
+  if (master.kind === "events")
+    return master.hasGate ? "this run has no master, so an exit code that the locustfile sets does not count" : null;
   return (
     `the locustfile uses ${master.names.join(", ")}, but this run has no master, so each process acts as a Locust ` +
     "of its own; only loadswarm locust, run and publish are masters, and not with --detach"

@@ -13,6 +13,8 @@ export const REPLACEABLE = "LOADSWARM_REPLACEABLE";
  * agents of the previous release can still share the run.
  */
 export const RETURNS_FILES = "LOADSWARM_RETURNS_FILES";
+/** This entry of `locust.env` keeps what a single process prints in the log, because the command needs stdout. */
+export const LOGS_OUTPUT = "LOADSWARM_LOGS_OUTPUT";
 /** A letter about files has this in place of the number of a process. */
 export const FILE_CHANNEL = 2 ** 20;
 

@@ -80,6 +80,8 @@ export class BatchRecorder {
     const set = (name: string, value: number): void =>
       series.set(series.intern(seriesKey(INTERNAL_PREFIX + name, []), "gauge"), value, atMs);
     if (batch.exitCode !== null) set("locust_exit_code", batch.exitCode);
+    // The gauge above has only the latest value of all processes, which may be another's 0.
+    if (batch.exitCode && batch.isLast) set("locust_failing_code", batch.exitCode);
     if (batch.hasUnhandled) set("locust_unhandled", 1);
   }
 

@@ -14,7 +14,7 @@ import type { ToolEngineOptions } from "../../../engine/threads/process-engine.t
 import type { Factor } from "../../../plan/schedule/scaling.ts";
 import type { Plan, Scenario } from "../../../plan/types.ts";
 import { settingsOf } from "../plan/types.ts";
-import { FILE_CHANNEL, RETURNS_FILES } from "../plan/variables.ts";
+import { FILE_CHANNEL, LOGS_OUTPUT, RETURNS_FILES } from "../plan/variables.ts";
 import { BatchRecorder } from "./batches.ts";
 import type { OwnMessage, SwarmUsers } from "./messages.ts";
 import { pythonCommand } from "./python.ts";
@@ -75,7 +75,7 @@ export class LocustRun implements ChildTest {
     const wanted = settings.processes ?? (python.isLocal ? 1 : -1);
     this.processes = wanted === -1 ? workers : python.isLocal ? wanted : Math.min(wanted, workers);
     // In a local run with one process, pass output through unchanged, as users may pipe what a locustfile prints.
-    if (python.isLocal && settings.quitting)
+    if (python.isLocal && settings.quitting && !(LOGS_OUTPUT in settings.env))
       this.onOutput = (text, stream, end) => void process[stream].write(printableLines(text) + end);
   }
 
@@ -84,6 +84,7 @@ export class LocustRun implements ChildTest {
       settings: this.#workspace.settings,
       withheld: index === 0 ? this.#workspace.withheld : [],
       root: this.folder?.root ?? null,
+      packages: this.folder?.packages ?? null,
       index,
       zone: this.#zone,
       backendHeader: this.#plan.backendHeader ?? null,

@@ -3,7 +3,7 @@
 import { writeFileSync } from "node:fs";
 import { delimiter, dirname, join } from "node:path";
 import { rootCertificates } from "node:tls";
-import type { ProgramSettings, Variables } from "../../../engine/base/program.ts";
+import type { Installed, ProgramSettings, Variables } from "../../../engine/base/program.ts";
 import type { RunInputs } from "../../../engine/base/resources.ts";
 import { systemBundle } from "../../../engine/base/system-trust.ts";
 import { rootOfOriginals } from "../../../engine/child/process.ts";
@@ -12,6 +12,9 @@ import { AUTHORITIES } from "../../../plan/own-files.ts";
 import type { Plan } from "../../../plan/types.ts";
 import { type LocustSettings, settingsOf } from "../plan/types.ts";
 import { NETWORK_VARIABLE, withOwn } from "../plan/variables.ts";
+import { runPythonJob } from "./python.ts";
+
+const LISTING_MS = 60_000;
 
 export interface Workspace {
   readonly cwd: string;
@@ -39,9 +42,7 @@ export function createWorkspace(
       ? new RunFolder({ prefix: "loadswarm-locust-", inputs: files, folders: [locust.cwd], ...toCommand })
       : null;
   const root = own ?? folder!.root;
-  const path = [dirname(python.path), "/usr/local/bin", "/usr/bin", "/bin"].join(delimiter);
-  // Set PYTHONUSERBASE, or Python would look for the packages of `pip install --user` under the new HOME.
-  const fresh = { PATH: path, HOME: folder?.home, LANG: "C.UTF-8", PYTHONUSERBASE: userBase() };
+  const fresh = { ...machineVariables(python.path), HOME: folder?.home };
   const network = Object.entries(process.env).filter(([name]) => NETWORK_VARIABLE.test(name));
   const base = python.isLocal ? {} : { ...Object.fromEntries(network), ...fresh };
   const shared = python.isLocal ? Object.keys(process.env) : (python.sharedVariables ?? []);
@@ -52,7 +53,8 @@ export function createWorkspace(
     env: { ...base, ...(folder && trustOf(files, folder.home)), ...folder?.variables, ...variables },
     withheld,
     settings: { ...locust, files: absolute(locust.files), pythonPath: absolute(locust.pythonPath) },
-    shown: (text) => (own === null ? text.replaceAll(`${root}/`, "") : text),
+    shown: (text) =>
+      folder === null ? text : text.replaceAll(`${root}/`, "").replaceAll(folder.packages, "site-packages"),
     folder,
   };
 }
@@ -70,7 +72,18 @@ function trustOf(files: RunInputs["files"], folder: string): Variables {
   return Object.fromEntries(bundles.map((name) => [name, path]));
 }
 
-function userBase(): string | undefined {
+function machineVariables(python: string): Variables {
   const { PYTHONUSERBASE, HOME } = process.env;
-  return PYTHONUSERBASE ?? (HOME === undefined ? undefined : join(HOME, ".local"));
+  return {
+    PATH: [dirname(python), "/usr/local/bin", "/usr/bin", "/bin"].join(delimiter),
+    LANG: "C.UTF-8",
+    // Without this, Python would look for the packages of `pip install --user` under the run's new HOME.
+    PYTHONUSERBASE: PYTHONUSERBASE ?? (HOME === undefined ? undefined : join(HOME, ".local")),
+  };
+}
+
+/** Lists the packages that the processes of a run find on this agent. */
+export async function installedPackages(python: string): Promise<Installed> {
+  const job = { python, module: "packages", cwd: "/", env: machineVariables(python), input: {} };
+  return (await runPythonJob<{ installed: Installed }>({ ...job, timeoutMs: LISTING_MS })).installed;
 }

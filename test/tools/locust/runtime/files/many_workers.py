@@ -47,7 +47,7 @@ master.gevent = SimpleNamespace(sleep=sleep, wait=gevent.wait)
 # Heartbeats cost the same for each worker and second. They are left out, and so is the search for missing ones.
 master.Master._mark_missing = lambda _master: None
 environment = Environment(parsed_options=SimpleNamespace(num_users=1, spawn_rate=1, enable_rebalancing=False))
-runner = master.Master(environment, {"kind": "data", "workers": WORKERS}, [])
+runner = master.Master(environment, {"kind": "data", "workers": WORKERS, "hasGate": False}, [])
 environment.events.init.fire(environment=environment)
 clients = runner.runner.clients
 

@@ -3,10 +3,15 @@
 from __future__ import annotations
 
 import argparse
+import ast
+import sys
 from typing import Any
 
 from .distributed import use_of_master
-from .project_files import ProjectFiles, trees_of
+from .owners import name_of
+from .project_files import ProjectFiles, modules_named_in, trees_of
+
+_NAMING = (ast.alias, ast.Name, ast.Attribute)
 
 
 def as_json(value: Any) -> Any:
@@ -18,6 +23,26 @@ def as_json(value: Any) -> Any:
     return value if value is None or isinstance(value, (bool, int, float, str)) else str(value)
 
 
+def totals_in(files: list[str]) -> list[str]:
+    """Returns the names of locust-plugins in the test's source that totals.py makes totals of the swarm."""
+    wanted = {"constant_total_ips", "constant_total_pacing", "CSVReader", "CSVDictReader"}
+    nodes = (node for tree in trees_of(files, wanted) for node in ast.walk(tree))
+    names = {node.name if isinstance(node, ast.alias) else name_of(node) for node in nodes if isinstance(node, _NAMING)}
+    return sorted(wanted & names) if "locust_plugins" in sys.modules else []
+
+
+def has_gate(files: list[str]) -> bool:
+    """Returns whether the source may set an exit code, by Locust's attribute or by an exit in a late listener."""
+    for node in (each for tree in trees_of(files, ["exit"]) for each in ast.walk(tree)):
+        if isinstance(node, ast.Attribute) and node.attr == "process_exit_code":
+            return True
+        if isinstance(node, ast.FunctionDef):
+            names = {name_of(each) for each in ast.walk(node) if isinstance(each, _NAMING)}
+            if names & {"quitting", "test_stop"} and names & {"exit", "SystemExit"}:
+                return True
+    return False
+
+
 def describe(
     environment: Any, locustfiles: list[str], project: ProjectFiles, duration_ms: float | None = None
 ) -> dict[str, Any]:
@@ -27,6 +52,7 @@ def describe(
     from . import shape
 
     files = project.collect(locustfiles)
+    named = modules_named_in(files["files"])
     classes = [
         {
             "name": user.__name__,
@@ -43,6 +69,9 @@ def describe(
         **files,
         "locustfiles": locustfiles,
         "classes": classes,
+        "imports": project.imports.collect(named),
+        "totals": totals_in(files["files"]),
+        "hasGate": has_gate(files["files"]),
         "master": use_of_master(files["files"]),
         "variables": project.variables.collect(trees_of(files["files"])),
         "shape": shape.record(environment, duration_ms) if has_shape else None,

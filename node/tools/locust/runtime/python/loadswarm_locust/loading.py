@@ -99,6 +99,10 @@ def error_of(error: BaseException, path: str | None = None) -> LoadError:
         return error
     if isinstance(error, SyntaxError) and error.filename:
         hint = f"Correct the file. It is read by Python {sys.version.split()[0]}."
+        if "-packages" in error.filename:
+            name = error.filename.rpartition("-packages" + os.sep)[2]
+            message = f"the installed {name} is not for Python {sys.version.split()[0]}: {error.msg}"
+            return LoadError(message, "Use a version of the package that supports this Python.")
         return LoadError(f"{type(error).__name__}: {error.msg}", hint, shown_path(error.filename), error.lineno)
     frames = own_frames(error.__traceback__)
     file, line = (shown_path(frames[-1].filename), frames[-1].lineno) if frames else (path, None)

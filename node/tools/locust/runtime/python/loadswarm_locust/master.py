@@ -20,8 +20,9 @@ from locust.rpc import Message
 from . import pipe, protocol
 from .clients import STATE_SPAWNING, Clients
 from .deals import CIRCLE, WHOLE, are_disjoint, encoded
+from .iterations import Budget, limit_of
 from .shape import change_of
-from .swarm_runner import Swarm
+from .swarm_runner import Swarm, serialised
 from .users import logger, note_start_error
 
 #: All workers begin and end at the same instant. The master waits this long for the last worker's message.
@@ -64,6 +65,7 @@ class Master(Swarm):
     def __init__(self, environment: Any, job: dict[str, Any], own_options: list[str]) -> None:
         self._kind = job["kind"]
         self._expected = job["workers"]
+        self._has_gate = job["hasGate"]
         self._sent_options = [*own_options, "expect_workers", "tags", "exclude_tags"]
         self._inbox = Queue()
         self._is_initialised = Event()
@@ -92,6 +94,7 @@ class Master(Swarm):
         self._deals: list[Any] = []
         self._dealt_to: list[dict[str, int]] = []
         self._handed_over: dict[_Worker, dict[str, int]] = {}
+        self._budget: Budget | None = None
         self._target: dict[str, Any] | None = None
         self._starting = self._stopping = self._spawned = self._finishing = None
         self._has_started = self._is_ending = False
@@ -180,6 +183,8 @@ class Master(Swarm):
             self._complete_spawning(message.node_id, data)
         elif kind == protocol.HAND_OVER:
             self._hand_over(worker, data or worker.stripe)
+        elif kind == protocol.ITERATIONS and self._budget:
+            self._budget.take(message.node_id, data, len(self._workers))
         elif kind == protocol.ENDING:
             worker.is_ending = True
         elif kind == protocol.STOPPED:
@@ -267,6 +272,8 @@ class Master(Swarm):
         except Exception as error:
             note_start_error(error)
             self.stop()
+        if limit := limit_of(environment.parsed_options):
+            self._budget = Budget(limit, lambda client_id, count: self._tell(client_id, protocol.PORTION, count))
         if runner.state == runners.STATE_INIT:
             runner.state = STATE_SPAWNING
 
@@ -318,7 +325,8 @@ class Master(Swarm):
         if self._finishing is None or self._finishing.dead:
             self._finishing = self._spawn(self._stop_if_all_end)
         gevent.wait([self._finishing])
-        self._tell(client_id, protocol.FINISH, True)
+        # Workers of the previous release take any value. Others give these statistics to their last listeners.
+        self._tell(client_id, protocol.FINISH, serialised(self.runner.stats) if self._has_gate else True)
 
     def _stop_if_all_end(self) -> None:
         # Fires `test_stop` if all workers are ending. If only some are, their agents are just leaving the swarm.
@@ -338,7 +346,7 @@ class Master(Swarm):
     def _fire_test_stop(self) -> None:
         runner, environment, events = self.runner, self.runner.environment, self.runner.environment.events
         hooks = [getattr(events, name) for name in ("test_stopping", "test_stop") if hasattr(events, name)]
-        if self._has_started and any(hook._handlers for hook in hooks):
+        if self._has_started and (self._has_gate or any(hook._handlers for hook in hooks)):
             # Limit the wait, because after a reset of the statistics the total never reaches the workers' count.
             seconds = 0 if self.is_complete else MAX_RESULTS_WAIT_SECONDS
             _wait_until(lambda: runner.stats.total.num_requests >= self._reported_requests, seconds)
@@ -364,3 +372,6 @@ class Master(Swarm):
                 if silent_seconds > MISSING_SECONDS and client.state != runners.STATE_MISSING and self._inbox.empty():
                     logger.info("Worker %s failed to send heartbeat, setting state to missing.", client.id)
                     client.state = runners.STATE_MISSING
+            if self._budget and not self._is_ending:
+                living = self.runner.clients.values()
+                self._budget.keep_only({each.id for each in living if each.state != runners.STATE_MISSING})

@@ -1,80 +1,161 @@
-"""Sees when users take values from a list, a queue or a counter of the locustfile, of which each process has a copy."""
+"""Finds the objects of the locustfile's modules that change during a run. Each process has its own copy of them."""
 
 from __future__ import annotations
 
+import ctypes
+import gc
+import io
 import itertools
-import operator
+import logging
+import random
+import re
 import sys
+import time
+from array import array
 from collections import deque
 from contextlib import suppress
-from types import GeneratorType
-from typing import Any, Iterator
+from types import BuiltinFunctionType, CodeType, FrameType, FunctionType, MethodType, ModuleType
+from typing import Any, Callable, Iterator
+
+import gevent
+from greenlet import greenlet
 
 from .loading import is_own_file
 
-#: At most this many objects are watched, as all are looked at four times a second.
-MAX_WATCHED = 2000
-#: The members of classes, objects and dictionaries are followed to this depth, as in `POOL.accounts`.
-MAX_DEPTH = 2
-_ITERATORS: tuple[type, ...] = (type(iter([])), type(iter(())), type(iter(range(0))))
+#: One comparison visits about this many objects, shared among the names. More would take CPU time from the users.
+MAX_VISITED = 50_000
+#: Each name gets a share within these bounds.
+MIN_PER_NAME, MAX_PER_NAME = 20, 1000
+#: Of a large container, only this many items at each end are compared, besides its length.
+MAX_ITEMS = 50
+#: The objects are compared after this time, and then at intervals that double up to the second value.
+FIRST_SECONDS, MAX_SECONDS = 1, 60
+#: A comparison lets the users run after this time.
+TURN_SECONDS = 0.001
+
+_VALUES = (str, bytes, int, float, complex, bool, type(None))
+#: These change without holding the test's data.
+_MACHINERY = (ModuleType, CodeType, greenlet, logging.Logger, logging.Handler, re.Pattern, property)
+_LOCK = re.compile(r"(_?thread|gevent).*(lock|semaphore)", re.IGNORECASE)
+_POINTER_BYTES = ctypes.sizeof(ctypes.c_void_p)
 
 
-def _left_in(value: Any) -> tuple[int, Any] | None:
-    """Returns how much is left to take, and a mark that changes when the next value does. None for other values."""
-    if type(value).__name__.endswith("Queue") and hasattr(type(value), "qsize"):
-        items = getattr(value, "queue", None)
-        return _left_in(items) if isinstance(items, (list, deque)) else (value.qsize(), None)
-    if isinstance(value, (list, deque)):
-        return len(value), id(value[0]) if value else None
-    if isinstance(value, (set, dict)):
-        return len(value), None
-    if isinstance(value, _ITERATORS):
-        return operator.length_hint(value), None
-    if type(value) is int or isinstance(value, itertools.count):
-        return 1, repr(value)
-    if isinstance(value, GeneratorType):
-        return 1, getattr(value.gi_frame, "f_lasti", None)
-    if isinstance(value, itertools.cycle):
-        # A cycle does not show its position, and has no other use than to be taken from. So its mark always changes.
-        return 1, object()
-    return (1, value.line_num) if type(value).__module__ in ("csv", "_csv") and hasattr(value, "line_num") else None
+def _members(holder: Any) -> Iterator[tuple[str, Any]]:
+    items = list(vars(holder).items())
+    return ((key, value) for key, value in items if not key.startswith(("__", "_abc_")))
 
 
-def _is_own_class(kind: type) -> bool:
-    return is_own_file(getattr(sys.modules.get(kind.__module__), "__file__", None) or "<")
+def _is_ignored(value: Any) -> bool:
+    kind = type(value)
+    if issubclass(kind, (*_MACHINERY, type)) or _LOCK.match(f"{kind.__module__}.{kind.__name__}"):
+        return True
+    if kind is FunctionType:
+        return not is_own_file(value.__code__.co_filename)
+    if kind in (MethodType, BuiltinFunctionType):
+        # The functions of `random` are methods of one object, which each process seeds differently.
+        return bool(value.__self__ is vars(random)["_inst"])
+    if issubclass(kind, io.IOBase):
+        # What a test writes comes back from all agents.
+        return not value.closed and not value.readable()
+    return any(str(each.__module__).split(".")[0] == "locust" for each in kind.__mro__)
 
 
-def _places(members: Any, prefix: str, depth: int) -> Iterator[tuple[str, Any, str]]:
-    """Yields the name of each member, the mapping that holds it, and its key there."""
-    for key, value in list(itertools.islice(members.items(), MAX_WATCHED)):
-        if not isinstance(key, str) or key.startswith("__") or key in ("tasks", "weight", "fixed_count"):
-            continue
-        yield prefix + key, members, key
-        if depth < MAX_DEPTH and _is_own_class(value if isinstance(value, type) else type(value)):
-            yield from _places(getattr(value, "__dict__", {}), f"{prefix}{key}.", depth + 1)
-        elif depth < MAX_DEPTH and type(value) is dict and len(value) < 100:
-            yield from _places(value, f"{prefix}{key}.", depth + 1)
+def _memory_of(value: Any) -> bytes:
+    """Returns an object's C structure, as iterators, readers and random generators show their position nowhere else."""
+    kind, start = type(value), object.__basicsize__
+    memory = bytearray(ctypes.string_at(id(value), kind.__basicsize__))
+    for offset in (kind.__weakrefoffset__, kind.__dictoffset__):
+        if offset > 0:
+            memory[offset : offset + _POINTER_BYTES] = bytes(_POINTER_BYTES)
+    return bytes(memory[start:])
+
+
+def _ends(items: Any) -> list[Any]:
+    last = reversed(items) if len(items) > MAX_ITEMS and not isinstance(items, (set, frozenset)) else ()
+    return [*itertools.islice(items, MAX_ITEMS), *itertools.islice(last, MAX_ITEMS)]
+
+
+def _state_of(value: Any) -> tuple[Any, list[Any]]:
+    """Returns an object's own state and the objects that it holds. It runs no code of the object's class."""
+    kind = type(value)
+    if kind in (list, tuple, set, frozenset):
+        return len(value), _ends(value)
+    if kind is dict:
+        return len(value), [part for item in _ends(value.items()) for part in item]
+    if kind is deque:
+        return _memory_of(value), _ends(value)
+    if kind in (bytearray, array):
+        return (len(value), bytes(value[:4096])), []
+    if kind is FunctionType:
+        return None, [value.__closure__, value.__defaults__, value.__kwdefaults__, value.__dict__]
+    if kind is FrameType:
+        return value.f_lasti, list(value.f_locals.values())
+    with suppress(AttributeError):
+        # Python makes this dictionary at its first use, which would otherwise look like a change.
+        object.__getattribute__(value, "__dict__")
+    # Faker, for example, keeps its random generator in a class.
+    classes = (each for each in kind.__mro__ if each.__module__ != "builtins")
+    shared = [member for each in classes for _, member in _members(each) if not hasattr(type(member), "__get__")]
+    return _memory_of(value), [*shared[:MAX_ITEMS], *_ends(gc.get_referents(value))]
 
 
 class OwnState:
-    """Create this just before the first user starts."""
+    """Create this just before the first user starts. Objects for which `is_divided` is true are left out."""
 
-    def __init__(self) -> None:
-        modules = [getattr(module, "__dict__", {}) for module in list(sys.modules.values())]
-        own = [members for members in modules if is_own_file(str(members.get("__file__") or "<"))]
-        self._watched: dict[str, tuple[Any, str, tuple[int, Any]]] = {}
-        for name, members, key in itertools.chain.from_iterable(_places(each, "", 0) for each in own):
-            with suppress(Exception):
-                if len(self._watched) < MAX_WATCHED and (left := _left_in(members[key])) and left[0] > 0:
-                    self._watched[name] = members, key, left
+    def __init__(self, is_divided: Callable[[Any], bool], on_changed: Callable[[list[str]], None]) -> None:
+        self._is_divided, self._on_changed = is_divided, on_changed
+        modules = [each for each in list(sys.modules.values()) if type(each) is ModuleType]
+        self._namespaces = {id(vars(each)) for each in modules}
+        self._modules = [each for each in modules if is_own_file(str(vars(each).get("__file__") or "<"))]
+        self._named: set[str] = set()
+        places = dict(self._places())
+        self._share = max(MIN_PER_NAME, min(MAX_PER_NAME, MAX_VISITED // (len(places) or 1)))
+        self._before = {place: self._digest(value) for place, value in places.items()}
+        self._watcher = gevent.spawn(self._watch)
 
-    def taken(self) -> list[str]:
-        """Returns the names from which something was taken. Each is returned once."""
-        names = []
-        for name, (members, key, (size, mark)) in self._watched.items():
-            with suppress(Exception):
-                if (left := _left_in(members[key])) and (left[0] < size or left[1] != mark):
-                    names.append(name)
-        for name in names:
-            del self._watched[name]
-        return names
+    def _places(self) -> Iterator[tuple[tuple[int, str], Any]]:
+        """Yields each variable of the test's modules and classes, with its holder's id and its name."""
+        for module in self._modules:
+            for name, value in _members(module):
+                if not issubclass(type(value), type):
+                    yield (id(module), name), value
+                elif value.__module__ == module.__name__:
+                    yield from (((id(value), f"{name}.{key}"), member) for key, member in _members(value))
+
+    def _digest(self, root: Any) -> int:
+        marks: list[Any] = []
+        waiting, seen = [root], set()
+        for value in itertools.islice(waiting, self._share):
+            if type(value) in _VALUES:
+                marks.append(value if value == value else "nan")
+            elif id(value) not in seen and id(value) not in self._namespaces:
+                seen.add(id(value))
+                with suppress(Exception):
+                    if not _is_ignored(value) and not self._is_divided(value):
+                        mark, held = _state_of(value)
+                        marks.append((id(type(value)), mark))
+                        waiting += held if len(waiting) < self._share else ()
+        return hash(tuple(marks))
+
+    def _watch(self) -> None:
+        seconds = FIRST_SECONDS
+        while True:
+            gevent.sleep(seconds)
+            self._compare(takes_turns=True)
+            seconds = min(2 * seconds, MAX_SECONDS)
+
+    def _compare(self, takes_turns: bool) -> None:
+        names, turn_at, nothing = [], time.monotonic(), hash(())
+        for place, value in list(self._places()):
+            if place[1] not in self._named and self._digest(value) != self._before.get(place, nothing):
+                names.append(place[1])
+            if takes_turns and time.monotonic() > turn_at + TURN_SECONDS:
+                gevent.sleep(TURN_SECONDS)
+                turn_at = time.monotonic()
+        self._named.update(names)
+        if names:
+            self._on_changed(list(dict.fromkeys(names)))
+
+    def end(self) -> None:
+        self._watcher.kill()
+        self._compare(takes_turns=False)

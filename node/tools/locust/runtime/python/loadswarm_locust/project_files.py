@@ -10,7 +10,9 @@ import sysconfig
 from contextlib import suppress
 from typing import Any, Iterable, Iterator
 
+from .imports import Imports, is_installed
 from .loading import LoadError, is_own_file, shown_path
+from .owners import name_of
 from .uses import watch_probes
 from .variables import Reads
 
@@ -32,6 +34,7 @@ class ProjectFiles:
         self._opened: set[str] = set()
         self._is_recording = True
         self.variables = Reads()
+        self.imports = Imports()
         paths = sysconfig.get_paths()
         installed = [paths[name] for name in ("stdlib", "platstdlib", "purelib", "platlib")]
         self._installed = [*installed, site.getusersitepackages(), os.path.dirname(os.path.abspath(__file__))]
@@ -72,8 +75,7 @@ class ProjectFiles:
         return {"files": sorted({*locustfiles, *modules, *opened}), "pythonPath": [r for r in used if r not in near]}
 
     def _is_own(self, path: str) -> bool:
-        in_packages = {"site-packages", "dist-packages"} & set(path.split(os.sep))
-        return not in_packages and not any(is_within(path, folder) for folder in self._installed)
+        return not is_installed(path) and not any(is_within(path, folder) for folder in self._installed)
 
     def _imported(self) -> Iterator[tuple[str, str]]:
         """Yields the file of each of the user's imported modules, with the folder from which it was imported."""
@@ -137,6 +139,10 @@ def trees_of(files: Iterable[str], words: Iterable[str] = ("",)) -> Iterator[ast
                 yield ast.parse(text)
 
 
+def modules_named_in(files: Iterable[str]) -> set[str]:
+    return {".".join(parts) for file in files for parts, level in _imports_of(file) if level == 0}
+
+
 def _imports_of(file: str) -> Iterator[tuple[list[str], int]]:
     """Yields each imported name split at its dots, with the number of leading dots of a relative import."""
     for node in (each for tree in trees_of([file]) for each in ast.walk(tree)):
@@ -145,6 +151,10 @@ def _imports_of(file: str) -> Iterator[tuple[list[str], int]]:
         elif isinstance(node, ast.ImportFrom):
             package = node.module.split(".") if node.module else []
             yield from (([*package, alias.name], node.level) for alias in node.names)
+        elif isinstance(node, ast.Call) and name_of(node.func) in ("import_module", "__import__") and node.args:
+            name = getattr(node.args[0], "value", None)
+            if isinstance(name, str) and all(part.isidentifier() for part in name.split(".")):
+                yield name.split("."), 0
 
 
 def _files_of(root: str, parts: list[str]) -> Iterator[str]:

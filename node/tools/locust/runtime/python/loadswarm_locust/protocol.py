@@ -23,6 +23,8 @@ ENDING, STOPPED, FINISH = "loadswarm:ending", "loadswarm:stopped", "loadswarm:fi
 SPAWNED, STRIPE, HAND_OVER = "loadswarm:spawned", "loadswarm:stripe", "loadswarm:hand_over"
 #: The master sends TARGET when the file calls `runner.start`, and MORE_DEALS when it reassigns users (see deals.py).
 TARGET, MORE_DEALS = "loadswarm:target", "loadswarm:more_deals"
+#: A worker reports its iterations and asks for more with ITERATIONS, and the master answers with PORTION.
+ITERATIONS, PORTION = "loadswarm:iterations", "loadswarm:portion"
 
 #: In base64, this fits into MAX_MESSAGE_LENGTH of node/engine/base/mail-schema.ts.
 MAX_MESSAGE_BYTES = 8 * 2**20

@@ -93,6 +93,8 @@ class Results(logging.Handler):
             self.request(*request, 0, 0, ERROR)
 
     def exception(self, exception: BaseException, tb: Any, **_: Any) -> None:
+        if self.uses:
+            self.uses.imports.on_exception(exception)
         frames = own_frames(tb)
         place = f"{shown_path(frames[-1].filename)}:{frames[-1].lineno}" if frames else ""
         function = frames[-1].name if frames else "locust"

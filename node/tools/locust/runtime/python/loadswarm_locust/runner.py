@@ -20,12 +20,14 @@ from . import pipe
 from .bounded_stats import bound_keys, forget_old_seconds
 from .clients import STATE_SPAWNING
 from .deals import CIRCLE, holds, place_of, position_of
+from .iterations import limit_of
 from .loading import Loaded, LoadError
 from .mix import Mix
 from .own_state import OwnState
 from .results import Results
 from .shape import change_of
 from .shape_view import ShapeView
+from .totals import Rows, Share, divide_rates
 from .users import Users, logger, note_start_error, note_unhandled
 
 #: Results are sent to the agent at this interval, and double as a heartbeat. The interval divides one second evenly,
@@ -37,10 +39,13 @@ USERS_PER_TURN = 100
 HOLDS_SECONDS = 0.02
 
 OWN_STATE = (
-    "Each process has its own {}, so users in different processes get the same values. If they must not, divide the "
-    "data in a listener of test_start, as in rows[environment.runner.worker_index :: options.expect_workers] with "
-    "options = environment.parsed_options, or let the master hand it out."
+    "Each process has its own {}, which changed during the run. Users in different processes may get the same values, "
+    "and the master's listeners see none of the changes. Divide data in a listener of test_start, as in "
+    "rows[environment.runner.worker_index :: environment.parsed_options.expect_workers], and collect results with "
+    "report_to_master."
 )
+#: The warning about a process's own state names this many objects.
+MAX_NAMED = 20
 
 HAS_DISPATCHER = hasattr(runners, "UsersDispatcher")
 
@@ -69,6 +74,7 @@ class AgentRunner:
         self._environment = environment = loaded.environment
         self._runner = runner = environment.runner
         self._settings = setup["settings"]
+        self._peak = max((change["users"] for change in self._settings["changes"]), default=0)
         self._results = results
         self._users = Users(environment, results)
         self._mix = Mix(environment.user_classes, loaded.all_classes)
@@ -93,6 +99,7 @@ class AgentRunner:
         self._view = ShapeView(environment, lambda: self._wanted["total"], self._has_all_statistics)
         bound_keys(environment.stats)
         runner.worker_index = setup["index"]
+        self._rows = Rows(runner, self._settings.get("master"))
         runner.start = self._on_start
         runner.stop = runner.quit = self._on_quit
 
@@ -176,10 +183,33 @@ class AgentRunner:
         self._fire("test_start")
         for each in environment.user_classes if environment.host else []:
             each.host = environment.host
+        self._rows.begin(self._share)
+        divide_rates(self._runner, self._share)
+        self._limit_iterations()
         pipe.send({"kind": "starting"})
         self._has_started = True
         if self._settings["shape"] == "live" and getattr(environment, "shape_class", None) is not None:
             self._runner.greenlet.spawn(self._tick_shape, environment.shape_class)
+
+    def _share(self) -> Share:
+        wanted, deals = self._wanted, self._deals
+        target = max(1, wanted["target"])
+        counts = wanted["total"], target, max(target, self._peak)
+        return Share(*counts, wanted["isLate"], lambda k: holds(wanted["stripe"], position_of(k, deals)))
+
+    def _limit_iterations(self) -> None:
+        if limit_of(self._environment.parsed_options) and self._wanted["stripe"]["width"] < CIRCLE:
+            self._abort_without_master()
+
+    def _abort_without_master(self) -> None:
+        reason = "--iterations is a total that the command hands out to the processes, and no command is their master"
+        pipe.send({"kind": "abort", "reason": reason})
+        self._stop_all(0)
+
+    def _name_own_state(self, names: list[str]) -> None:
+        listed = ", ".join(names[:MAX_NAMED]) + (f" and {len(names) - MAX_NAMED} more" if names[MAX_NAMED:] else "")
+        # A file with a master of the kind `data` was written for processes that each have their own.
+        self._results.say("info" if self._settings.get("master") == "data" else "warn", OWN_STATE.format(listed))
 
     def _fire(self, event: str) -> None:
         if hasattr(self._environment.events, event):
@@ -187,9 +217,8 @@ class AgentRunner:
 
     def _apply(self, wanted: Any) -> None:
         users, before = self._users, self._applied
-        # A file with a master of the kind `data` divides its data itself.
-        if self._own_state is None and wanted["stripe"]["width"] < CIRCLE and self._settings.get("master") != "data":
-            self._own_state = OwnState()
+        if self._own_state is None and wanted["stripe"]["width"] < CIRCLE:
+            self._own_state = OwnState(self._rows.is_divided, self._name_own_state)
         total = wanted["total"]
         stripe, deals = wanted["stripe"], self._deals
         is_same_share = stripe == before["stripe"] and deals == before["deals"]
@@ -308,6 +337,8 @@ class AgentRunner:
         self._users.has_ended.set()
         self._users.join()
         self._runner.state = runners.STATE_STOPPED
+        if self._own_state:
+            self._own_state.end()
         try:
             self._close(has_begun)
         except SystemExit as error:
@@ -351,8 +382,6 @@ class AgentRunner:
         busy_ms = 1000 * min(elapsed, max(busy - self._busy, elapsed - BATCH_SECONDS))
         self._batch_at, self._busy = now, busy
         code, has_unhandled = self._outcome()
-        if self._own_state and (names := self._own_state.taken()):
-            self._results.say("warn", OWN_STATE.format(", ".join(names[:5])))
         batch = {
             "kind": "batch",
             "atMs": 1000 * now,

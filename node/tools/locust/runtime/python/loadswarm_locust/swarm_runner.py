@@ -8,6 +8,7 @@ import os
 import re
 import sys
 import time
+from collections import defaultdict
 from typing import Any, Callable
 
 import gevent
@@ -84,6 +85,28 @@ def _spread(per_second: dict[int, int], count: int, seconds: range) -> None:
             per_second[second] = per_second.get(second, 0) + share
 
 
+def serialised(all_stats: Any) -> dict[str, Any]:
+    """Leaves out the counts of each second, which would make the message grow with the length of the run."""
+    entries = [all_stats.total, *all_stats.entries.values()]
+    return {
+        "entries": [{**each.serialize(), "num_reqs_per_sec": {}, "num_fail_per_sec": {}} for each in entries],
+        "errors": [[each.method, each.name, str(each.error), each.occurrences] for each in all_stats.errors.values()],
+    }
+
+
+def unserialised(data: dict[str, Any]) -> Any:
+    all_stats = stats.RequestStats()
+    for index, entry in enumerate(data["entries"]):
+        target = all_stats.get(entry["name"], entry["method"]) if index else all_stats.total
+        vars(target).update(entry, response_times=defaultdict(int, entry["response_times"]))
+        vars(target).update(num_reqs_per_sec=defaultdict(int), num_fail_per_sec=defaultdict(int))
+    for method, name, error, count in data["errors"]:
+        all_stats.errors[stats.StatsError.create_key(method, name, error)] = stats.StatsError(
+            method, name, error, count
+        )
+    return all_stats
+
+
 class Swarm:
     def __init__(self, runner: Any) -> None:
         self.runner, self.stats, self.environment = runner, runner.stats, runner.environment
@@ -92,11 +115,19 @@ class Swarm:
         self.is_complete = False
         self._is_over = False
         self._updated_at = time.time()
+        self._reported_code = 0
+        # Locust calls the listeners of `quitting` in reverse order, so this one comes last.
+        self.environment.events.quitting._handlers.insert(0, self._keep_exit_code)
         type(runner).user_count = property(lambda _runner: self.user_count)
         # Disable Locust's ramp and load shape, as the plan handles both. `main` still waits on `shape_greenlet`.
         runner.start = lambda *_, **__: None
         runner.start_shape = lambda: setattr(runner, "shape_greenlet", runner.greenlet.spawn(Event().wait))
         runner.stop = runner.quit = lambda *_, **__: self.stop()
+
+    def _keep_exit_code(self, **_: Any) -> None:
+        """A code that a worker has set holds, because the same listener may find nothing to judge on the master."""
+        if self._reported_code and not self.environment.process_exit_code:
+            self.environment.process_exit_code = self._reported_code
 
     def stop(self) -> None:
         """Asks the swarm to stop. A listener in the locustfile may call this, for example on too many failures."""
@@ -154,6 +185,7 @@ class Swarm:
         self.runner.final_user_classes_count = self._shares(report["peakUsers"])
         fill(self.stats, report["entries"], self._updated_at, now)
         self._updated_at = now
+        self._reported_code = report.get("exitCode", 0)
         if "exitCode" in report:
             self.environment.process_exit_code = report["exitCode"]
         if report.get("hasUnhandled"):

@@ -13,6 +13,7 @@ from contextlib import suppress
 from typing import Any, Callable
 
 from . import variables
+from .imports import MissedImports, importer
 from .loading import is_own_file
 
 #: Beyond this many uses, the earlier ones are forgotten, and so are reported again if they recur.
@@ -87,19 +88,25 @@ class Uses:
         #: The test has asked for these in vain. If it creates and reads one, it would have read the user's instead.
         self._absent: set[str] = set()
         self._is_looking = False
+        self.imports = MissedImports()
 
     def install(self) -> None:
         import ssl
 
         sys.addaudithook(self._on_event)
         watch_probes(lambda path: self._look("probed", path))
-        variables.watch(lambda name, is_own: self._note("unset", name) if is_own else None, only_missing=True)
+        variables.watch(self._on_unset, only_missing=True)
         variables.watch_listing(lambda: self._note("unset", "*"))
-        sys.meta_path.append(self)
+        sys.meta_path += [self, self.imports]
         # OpenSSL opens certificates by itself. gevent's class extends the original one.
         context: Any = next(each for each in reversed(ssl.SSLContext.__mro__) if each.__module__ == "ssl")
         for name in ("load_cert_chain", "load_verify_locations"):
             setattr(context, name, self._reading(getattr(context, name)))
+
+    def _on_unset(self, name: str, is_own: bool) -> None:
+        # The command has read Locust's own variables, and their values are in the plan.
+        if is_own or not name.startswith("LOCUST_"):
+            self._note("unset" if is_own else "unsetInLibraries", name)
 
     def end_loading(self) -> None:
         """Forgets the uses that all processes have in common."""
@@ -119,22 +126,15 @@ class Uses:
         if is_final:
             _flush_files()
         fresh, self._fresh = self._fresh, {}
-        return {**fresh, "isFinal": is_final}
+        return {**fresh, "imports": self.imports.take(), "isFinal": is_final}
 
     def find_spec(self, name: str, path: Any = None, _target: Any = None) -> None:
         """Python asks this last finder for a module that it has not found."""
         for folder in list(sys.path if path is None else path):
             base = os.path.abspath(os.path.join(folder, name.rpartition(".")[2]))
-            if base.startswith(self._root) and self._is_imported_by_test():
+            if base.startswith(self._root) and is_own_file(importer().f_code.co_filename):
                 self._note("absent", base + ".py")
                 self._note("absent", os.path.join(base, "__init__.py"))
-
-    @staticmethod
-    def _is_imported_by_test() -> bool:
-        frame: Any = sys._getframe(2)
-        while frame.f_back and "importlib" in frame.f_code.co_filename:
-            frame = frame.f_back
-        return is_own_file(frame.f_code.co_filename)
 
     def _reading(self, load: Any) -> Any:
         def watched(context: Any, *args: Any, **kwargs: Any) -> Any:

@@ -3,9 +3,11 @@
 from __future__ import annotations
 
 import logging
+import sys
 from contextlib import suppress
 from typing import Any
 
+from .imports import is_installed
 from .loading import LoadError, fire_init, hosts_of, import_locust, load, start_opentelemetry
 from .uses import Uses
 
@@ -21,12 +23,20 @@ def _raise_open_files_limit() -> None:
         resource.setrlimit(resource.RLIMIT_NOFILE, (hard if hard > 0 else max(soft, WANTED_OPEN_FILES), hard))
 
 
+def _add_packages(folder: str) -> None:
+    """Puts the user's packages before the agent's. Locust and what it needs are imported by now, and so stay."""
+    first = next((i for i, entry in enumerate(sys.path) if i > 0 and is_installed(entry)), len(sys.path))
+    sys.path.insert(first, folder)
+
+
 def main(setup: dict[str, Any]) -> None:
     _raise_open_files_limit()
     # If memory runs out, Linux should kill this process and not the agent.
     with suppress(OSError), open("/proc/self/oom_score_adj", "w") as file:
         file.write("1000")
     import_locust()
+    if setup.get("packages"):
+        _add_packages(setup["packages"])
     uses = None if setup.get("root") is None else Uses(setup["root"])
     try:
         _run(setup, uses)

@@ -4,14 +4,17 @@ from __future__ import annotations
 
 from typing import Any
 
+import gevent
 from gevent.event import Event
 from locust import runners
 
 from . import pipe, protocol
+from .iterations import POLL_SECONDS, Portion, limit_of
 from .loading import Loaded
 from .master_link import MAX_FINISH_WAIT_SECONDS, MasterLink
 from .results import Results
 from .runner import HAS_DISPATCHER, AgentRunner
+from .swarm_runner import unserialised
 
 
 class AgentWorker(AgentRunner):
@@ -26,6 +29,8 @@ class AgentWorker(AgentRunner):
         self._is_graceful = True
         self._has_quit = False
         self._final_outcome: tuple[Any, bool] | None = None if link.kind == "events" else (None, False)
+        self._portion: Portion | None = None
+        link.on_portion = self._on_portion
         link.on_deals = self._on_deals
         link.on_target = lambda change: pipe.send({"kind": "target", **change})
 
@@ -59,6 +64,25 @@ class AgentWorker(AgentRunner):
         super()._begin()
         self._runner.worker_state = self._runner.state
 
+    def _limit_iterations(self) -> None:
+        if limit := limit_of(self._environment.parsed_options):
+            # Locust 1 fires `test_start` only on the master, so the plug-in has not begun to count here.
+            vars(self._runner).setdefault("iterations_started", 0)
+            self._portion = Portion(self._runner, limit, lambda report: self._link.tell(protocol.ITERATIONS, report))
+            gevent.spawn(self._settle_iterations, self._portion)
+
+    def _settle_iterations(self, portion: Portion) -> None:
+        while not self._ending.wait(POLL_SECONDS):
+            portion.settle()
+            if self._link.is_alone:
+                return self._abort_without_master()
+
+    def _on_portion(self, count: int | None) -> None:
+        if count is None:
+            self._quit()
+        elif self._portion:
+            self._portion.take(count)
+
     def _fire(self, event: str) -> None:
         # Fires a test event, except in Locust 1, which fires these events only on the master.
         if HAS_DISPATCHER:
@@ -90,8 +114,10 @@ class AgentWorker(AgentRunner):
             self._final_outcome = super()._outcome()
 
     def _outcome(self) -> tuple[Any, bool]:
-        """The master decides the exit code, except that a locustfile written for one process may set it in a task."""
-        return self._final_outcome or super()._outcome()
+        """Any code but 0 holds. The master decides the rest, except for a locustfile written for one process."""
+        own = super()._outcome()
+        code, has_unhandled = self._final_outcome or own
+        return own[0] or code, has_unhandled
 
     def _end(self) -> None:
         if not self._has_quit:
@@ -104,9 +130,15 @@ class AgentWorker(AgentRunner):
 
     def _close(self, has_begun: bool) -> None:
         self._final_outcome = self._outcome()
+        if self._portion:
+            self._portion.settle(is_last=True)
         if not self._has_quit:
             self._runner._send_stats()
-            self._link.ask(protocol.STOPPED, None, protocol.FINISH, MAX_FINISH_WAIT_SECONDS * self._is_graceful)
+            seconds = MAX_FINISH_WAIT_SECONDS * self._is_graceful
+            totals = self._link.ask(protocol.STOPPED, None, protocol.FINISH, seconds)
+            # A worker's statistics are empty after each report, and a listener must not fail the run for that.
+            if isinstance(totals, dict):
+                self._environment.stats = unserialised(totals)
         if has_begun:
             self._fire("test_stop")
         self._runner._send_stats()

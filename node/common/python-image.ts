@@ -1,0 +1,5 @@
+// Holds the command with which a user gets compiled Python packages onto the agents.
+
+export const BUILD_PYTHON_IMAGE =
+  'docker buildx build --target locust --build-arg REQUIREMENTS="$(cat requirements.txt)" -t IMAGE --push ' +
+  '"$(npm root -g)/loadswarm"';

@@ -1,0 +1,110 @@
+// Runs locustfiles with packages that only the user has, on three agents.
+
+import assert from "node:assert/strict";
+import { after, before, describe, it } from "node:test";
+import { untilMembers } from "../../../../node/cli/local/spawn-agents.ts";
+import { AgentProcesses } from "../../../support/agents.ts";
+import { itNightly } from "../../../support/nightly.ts";
+import { LOCUST_2, USER_PACKAGES, WITH_USER_PACKAGES } from "../../../support/python.ts";
+import { PACKAGES } from "./packages.ts";
+import { folderWith, ours, startAgentIn, startTarget } from "./support.ts";
+
+const fileWith = (head, body, wait = "constant(0.05)") => `from locust import HttpUser, constant, events, task
+${head}
+class Visitor(HttpUser):
+    wait_time = ${wait}
+    @task
+    def visit(self):
+        ${body}
+`;
+const GATE = `seen = []
+@events.quitting.add_listener
+def _(environment, **_rest):
+    environment.process_exit_code = 9 if environment.stats.total.num_requests == 0 else 3 if seen else 0`;
+
+const cwd = folderWith({
+  ...PACKAGES,
+  "rows.csv": ["name", ...Array(100).keys(), ""].join("\n"),
+  "all.py": fileWith(
+    `import greeter, time, yaml
+from locust_plugins.csvreader import CSVDictReader
+rows = CSVDictReader("rows.csv")
+${GATE}`,
+    `import late
+        name = next(rows)["name"]
+        seen.extend([name] * (name == "0"))
+        self.client.get(f"/{greeter.word()}/{late.NAME}/{yaml.safe_load('0x10')}/{time.timezone}/row{name}")`,
+  ),
+  "misses.py": fileWith(
+    "import importlib",
+    `for name in ("LATE", "NOBODY_HAS_THIS"):
+            try: importlib.import_module(name.lower())
+            except ImportError: self.client.get("/without")`,
+  ),
+  "gate.py": fileWith(GATE, 'seen.append(self.client.get("/"))', "constant(600)"),
+  "limited.py": fileWith("import locust_plugins", 'self.client.get("/")'),
+  "paced.py": fileWith(
+    "from locust_plugins import constant_total_ips",
+    'self.wait_time(); self.client.get(f"/{round(10 * self.wait_time())}")',
+    "constant_total_ips(10)",
+  ),
+});
+const env = { PYTHONPATH: `${cwd}/site-packages:${USER_PACKAGES}`, TZ: "Asia/Tokyo", GREETER_STYLE: "loud" };
+
+async function run(line) {
+  using target = await startTarget();
+  const result = await ours(line.replace("HOST", target.url), { python: LOCUST_2.python, cwd, env });
+  return { ...result, received: target.received, output: (result.stdout + result.stderr).replace(/\s+/g, " ") };
+}
+const LOCUST = "locust --headless --only-summary -r 100 -H HOST -f";
+
+describe("on three agents without the user's packages", WITH_USER_PACKAGES, () => {
+  const processes = new AgentProcesses();
+  let to = "";
+  before(async () => {
+    const first = await startAgentIn(processes, { name: "first" });
+    const others = await Promise.all(
+      ["second", "third"].map((name) => startAgentIn(processes, { name, join: [first.listen] })),
+    );
+    for (const { apiUrl } of [first, ...others]) await untilMembers(apiUrl, 3, 60_000);
+    to = `--to ${first.apiUrl}`;
+  });
+  after(() => processes.end());
+
+  it("runs the iterations once in all, each with a row of its own, and ends with one process's exit code", async () => {
+    const { code, received, output } = await run(`${LOCUST} all.py -u 6 -i 20 --expect-workers 3 ${to}`);
+    const starts = new Set(received.map((line) => line.replace(/row\d+$/, "")));
+    assert.deepEqual([code, [...starts]], [3, ["GET /hello-1.0-4/late/16/-32400/"]], output);
+    assert.deepEqual([received.length, new Set(received).size], [20, 20], output);
+    assert.match(output, /Each process has its own seen, which/);
+    assert.match(output, /warning: the agents lack speedy, which a library tried to import/);
+    assert.match(output, /GREETER_STYLE/);
+  });
+
+  it("names an import that a task has caught, also if an earlier run has sent the package", async () => {
+    const { code, output } = await run(`${LOCUST} misses.py -u 1 -t 60 ${to}`);
+    assert.equal(code, 111, output);
+    assert.match(output, /the agents cannot import late, which your Python has/);
+  });
+
+  it("gives each user the wait that makes constant_total_ips a total", async () => {
+    const { code, received, output } = await run(`${LOCUST} paced.py -u 6 -i 6 --expect-workers 3 ${to}`);
+    // Six users make ten iterations a second if each waits 0.6 s.
+    assert.deepEqual([code, received], [0, Array(6).fill("GET /6")], output);
+  });
+
+  itNightly("publish has the exit code too", async () => {
+    const { code, output } = await run(`publish gate.py --vus 1 --duration 3s --target HOST ${to}`);
+    assert.equal(code, 3, output);
+  });
+
+  itNightly("ends after --iterations if most processes have no user", async () => {
+    const { code, received, output } = await run(`${LOCUST} limited.py -u 1 -i 7 ${to}`);
+    assert.deepEqual([code, received.length], [0, 7], output);
+  });
+});
+
+it("run has the exit code of a listener in its only process", LOCUST_2, async () => {
+  const { code, output } = await run("run gate.py --duration 2s --target HOST");
+  assert.equal(code, 3, output);
+});

@@ -1,0 +1,49 @@
+// Writes Python packages as pip installs them, for a folder on PYTHONPATH that only the user has.
+
+export function installed(name, files, { fields = "", tag = "py3-none-any", version = "1.0" } = {}) {
+  const info = `${name}-${version}.dist-info`;
+  const all = {
+    ...files,
+    [`${info}/METADATA`]: `Metadata-Version: 2.1\nName: ${name}\nVersion: ${version}\n${fields}`,
+    [`${info}/WHEEL`]: `Wheel-Version: 1.0\nTag: ${tag}\n`,
+    [`${info}/direct_url.json`]: '{"url": "https://user:password@example.com"}',
+  };
+  const record = [...Object.keys(all), `../../../bin/${name}`].map((path) => `${path},,\n`).join("");
+  const entries = Object.entries({ ...all, [`${info}/RECORD`]: record });
+  return Object.fromEntries(entries.map(([path, text]) => [`site-packages/${path}`, text]));
+}
+
+const NATIVE = { tag: "cp311-cp311-manylinux_2_17_x86_64" };
+
+export const PACKAGES = {
+  ...installed(
+    "greeter",
+    {
+      "greeter/__init__.py": `import os, pathlib
+from importlib.metadata import files, version
+try:
+    import speedy
+except ImportError:
+    pass
+def word():
+    from company.words import JOIN
+    os.getenv("GREETER_" + "STYLE")
+    text = (pathlib.Path(__file__).parent / "data/word.txt").read_text()
+    return JOIN.join([text, version("greeter"), str(len(files("greeter")))])
+`,
+      "greeter/data/word.txt": "hello",
+    },
+    { fields: 'Requires-Dist: company.words (>=1)\nRequires-Dist: unused; extra == "docs"\n' },
+  ),
+  ...installed("company_words", { "company/words.py": 'JOIN = "-"' }),
+  ...installed("company_other", { "company/other.py": "" }),
+  ...installed("unused", { "unused.py": "" }),
+  ...installed("late", { "late.py": 'NAME = "late"' }),
+  ...installed("speedy", { "speedy.py": "" }, NATIVE),
+  ...installed("core", { "core.py": "" }, NATIVE),
+  ...installed("models", { "models.py": "import core" }, { fields: "Requires-Dist: core\n" }),
+  ...installed("client", { "client.py": "try:\n    import speedy\nexcept ImportError:\n    raise SystemExit(1)" }),
+  ...installed("modern", { "modern.py": "" }, { fields: "Requires-Python: >=3.8, !=3.9.*\n" }),
+  ...installed("large", { "large.py": "#".repeat(2 ** 21) }),
+  "site-packages/copied/__init__.py": "",
+};
