@@ -146,3 +146,31 @@ test("the supplement to another tool's summary lists the instances, or says that
   assert.match(supplementText(fullSummary({ addresses }), {}), /INSTANCES.*\n\s*pod\\u0007 +12 /);
   assert.match(supplementText(fullSummary({ addresses: [] }), {}), /no response had the header/);
 });
+
+test("a cause that several steps share is printed once, without what follows from it", () => {
+  const names = ["a", "b", "c", "d", "e"];
+  const failure = (name, kind, status, reason) => ({ name, kind, status, reason, count: 3, sample: "denied" });
+  const summary = fullSummary({
+    failures: [
+      failure("next", "capture", 0, "not sent: {{ id }} has no value"),
+      ...names.flatMap((name) => [
+        failure(name, "status", 401, "Unauthorized"),
+        failure(name, "missing_capture", 401, "id"),
+      ]),
+      failure("other", "check", 200, "other: has a cart"),
+    ],
+    errors: [{ kind: "capture", count: 3 }],
+    failedCaptures: Object.fromEntries(names.map((name) => [`${name}: id`, 3])),
+    checks: Object.fromEntries(
+      [...names.map((name) => `${name}: status is 200`), "other: has a cart"].map((name) => [
+        name,
+        { passes: 0, fails: 3 },
+      ]),
+    ),
+  });
+  const text = summaryText(summary);
+  assert.match(text, /a, b, c and 2 more\n +✗ status 401 Unauthorized, 15 times/);
+  assert.match(text, /most often with status 401[^]*✗ other: has a cart[^]*check failed: other: has a cart/);
+  assert.doesNotMatch(text, /capture|status is 200/);
+  assert.equal(summaryText(summary, { listsAll: true }).match(/✗ status 401/g).length, 5);
+});

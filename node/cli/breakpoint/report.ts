@@ -37,7 +37,11 @@ function amountText(load: number, { unit, steps }: Breakpoint): string {
 function conclusion(breakpoint: Breakpoint): string[] {
   const { sustainedRate, firstFailingRate, limitedBy, firstToFail, partial, steps, unit } = breakpoint;
   const [noun, flag] = unit === undefined ? ["rate", "--max-rate"] : ["load", "--max-vus"];
-  const lines = partial ? ["The search was interrupted."] : [];
+  const range = rangeText(breakpoint, (load) => amountText(load, breakpoint));
+  const lines = [
+    ...(partial ? ["The search was interrupted."] : []),
+    ...(range === null ? [] : [`The limit lies ${range}.`]),
+  ];
   if (sustainedRate === 0) lines.push(`No ${noun} was sustained.`);
   else lines.push(`The highest sustained ${noun} is ${amountText(sustainedRate, breakpoint)}.`);
   if (limitedBy === "max-rate") return [...lines, `The limit is above ${flag}.`];
@@ -48,13 +52,17 @@ function conclusion(breakpoint: Breakpoint): string[] {
   return [...lines, certaintyText(breakpoint), limitText(breakpoint, failing, flag)];
 }
 
-function certaintyText(breakpoint: Breakpoint): string {
-  const { confirmed, range, firstFailingRate, steps } = breakpoint;
-  const [from, to] = range.map((load) => (load ? amountText(load, breakpoint) : load));
-  const why = highestPassOf(steps) >= firstFailingRate! ? "The steps contradict each other" : "This is not confirmed";
-  const where = to === null ? `above ${from}` : `between ${from} and ${to}`;
-  if (confirmed) return `Repeating the deciding steps confirmed this. Expect another search to end ${where}.`;
-  return `${why}, so the limit lies ${where}.`;
+/** Returns null unless the target was the limit, because otherwise the range is not the target's. */
+function rangeText({ range, limitedBy }: Breakpoint, format: (load: number) => string): string | null {
+  const [from, to] = range;
+  if (limitedBy !== "target") return null;
+  if (to === null) return from === 0 ? null : `above ${format(from)}`;
+  return from === 0 ? `below ${format(to)}` : `between ${format(from)} and ${format(to)}`;
+}
+
+function certaintyText({ confirmed, firstFailingRate, steps }: Breakpoint): string {
+  if (confirmed) return "Repeating the deciding steps confirmed this.";
+  return highestPassOf(steps) >= firstFailingRate! ? "The steps contradict each other." : "This is not confirmed.";
 }
 
 function limitText({ limitedBy, agentsNeeded, maxRate, steps }: Breakpoint, failing: Step, flag: string): string {
@@ -108,6 +116,7 @@ export function breakpointPage(breakpoint: Breakpoint): string {
     values: sorted.map((step) => step[figure]),
   });
   const sustained = `${loadText(sustainedRate, breakpoint)} sustained`;
+  const range = rangeText(breakpoint, (load) => loadText(load, breakpoint));
   const axis = {
     atS: sorted.map(({ rate }) => rate),
     marks: [{ atS: sustainedRate, label: "sustained", text: sustained, colour: "green" } as const],
@@ -119,7 +128,7 @@ export function breakpointPage(breakpoint: Breakpoint): string {
     { ...axis, title: "Failures", lines: [line("failures", "failedFraction", "red")], format: percent },
   ];
   return pageOf(`${plan}: breakpoint`, null, [
-    html`<div class="heading"><h1>${plan} ${badge(sustained, "")}</h1></div>`,
+    html`<div class="heading"><h1>${plan} ${badge(range === null ? sustained : `limit ${range}`, "")}</h1></div>`,
     html`<ul class="notice problems">${conclusion(breakpoint).map((text) => html`<li>${text}</li>`)}</ul>`,
     chartGrid(steps.length === 0 ? [] : charts),
     ...chartSection(MOVED_TITLE, movedCharts(breakpoint.moved, "at the limit", "at a lower load")),

@@ -1,10 +1,11 @@
 // Says why a run has failed: its crossed thresholds, its baselines, its failed requests and the generator's own delay.
 
-import type { Baseline, Failure, Regression, Summary } from "../../core/summary-type.ts";
+import type { Baseline, Regression, Summary } from "../../core/summary-type.ts";
 import { changeText, figureName, sizeText } from "../change-view.ts";
 import { causeOf } from "../failures.ts";
 import { counted } from "../format.ts";
 import { baseName, measuredText, nounOf } from "../metrics.ts";
+import { rootOf, variableOf } from "../shared-causes.ts";
 import { isFailing } from "../state.ts";
 import { addedText } from "./own-delay.ts";
 import { plain, type Reason } from "./reason.ts";
@@ -90,14 +91,11 @@ export function failedRequests(summary: Summary): Reason[] {
   const share = `${requests.failed} of ${counted(requests.total, nounOf(summary))}`;
   const timeouts = errorCount(summary, "timeout");
   if (timeouts >= requests.failed) return plain(`the target did not answer ${share}`);
-  const top = failures.find(({ kind }) => kind === "status" || errors.some((error) => error.kind === kind));
-  // A request that lacks a variable is not at fault, but the earlier step whose capture found nothing.
-  const used = top?.kind === "capture" ? (/\{\{(.*)\}\}/.exec(top.reason)?.[1]?.split(/\W+/) ?? []) : [];
-  const variableOf = ({ reason }: Failure): string => reason.split(",")[0]!;
-  const missing = failures.find((each) => each.kind === "missing_capture" && used.includes(variableOf(each)));
-  if (missing !== undefined) {
-    const text = `${missing.name} did not capture ${missing.reason}, so ${share} failed`;
-    return [{ text, brief: `${missing.name} did not capture ${variableOf(missing)}` }];
+  const first = failures.find(({ kind }) => kind === "status" || errors.some((error) => error.kind === kind));
+  const top = first && rootOf(first, failures);
+  if (top?.kind === "missing_capture") {
+    const text = `${top.name} did not capture ${top.reason}, so ${share} failed`;
+    return [{ text, brief: `${top.name} did not capture ${variableOf(top)}` }];
   }
   return [{ text: `${share} failed${top ? `, most often with ${causeOf(top)}` : ""}`, brief: `${share} failed` }];
 }

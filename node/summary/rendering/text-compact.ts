@@ -21,6 +21,7 @@ import {
   withoutCalls,
 } from "../metrics.ts";
 import { select } from "../selection.ts";
+import { withEachCauseOnce } from "../shared-causes.ts";
 import { measuredSeconds, measuredIterations } from "../warm-up.ts";
 import { checkLines, markedThresholds } from "./text-lists.ts";
 import { leftOutLines, shareOf, type Style } from "./text-parts.ts";
@@ -121,7 +122,9 @@ function checks(summary: Summary, style: Style, lineOf: (share: string) => strin
   if (all.length === 0) return [];
   const passes = all.reduce((sum, [, check]) => sum + check.passes, 0);
   const count = all.reduce((sum, [, check]) => sum + check.passes + check.fails, 0);
-  const doubtful = Object.fromEntries(all.filter(([, check]) => check.fails > 0 || check.passes === 0));
+  const { isExplained } = withEachCauseOnce(summary);
+  const listed = Number.isFinite(style.limit) ? all.filter(([name]) => !isExplained(name)) : all;
+  const doubtful = Object.fromEntries(listed.filter(([, check]) => check.fails > 0 || check.passes === 0));
   const share = shareOf(passes, count);
   return [...lineOf(passes < count ? style.bad(share) : share), ...checkLines({ ...summary, checks: doubtful }, style)];
 }

@@ -29,6 +29,7 @@ import {
   withoutCalls,
 } from "../metrics.ts";
 import { select } from "../selection.ts";
+import { withEachCauseOnce } from "../shared-causes.ts";
 import { stateText } from "../state.ts";
 import { measuredSeconds, measuredIterations } from "../warm-up.ts";
 import { subjectOf } from "./subject.ts";
@@ -154,7 +155,9 @@ function fullSections(summary: Summary, style: Style, untrusted: Summary): strin
 }
 
 function compactSections(summary: Summary, style: Style, untrusted: Summary): string[][] {
-  const failures = failureLines(untrusted, style);
+  const folded = (one: Summary): Summary => (Number.isFinite(style.limit) ? withEachCauseOnce(one).summary : one);
+  const failures = failureLines(folded(untrusted), style);
+  const rest = folded(summary);
   const { iterations, agents, vuTime } = summary;
   const isExact = iterations.started === iterations.scheduled && (vuTime?.lostSeconds ?? 0) < 1;
   const isWell = agents.lost === 0 && agents.coverage === 1;
@@ -165,7 +168,7 @@ function compactSections(summary: Summary, style: Style, untrusted: Summary): st
         ["agents", [agentsText(summary, style, "")]],
       ];
   // The list of failures shows every error, so the "errors" line is needed only if it adds advice about the plan.
-  const isExplained = failures.length > 0 && summary.errors.every(({ kind }) => adviceFor(kind) === null);
+  const isExplained = failures.length > 0 && rest.errors.every(({ kind }) => adviceFor(kind) === null);
   return [
     subject([...run, ...subjectOf(summary)], style),
     compactThresholds(summary, style),
@@ -176,8 +179,8 @@ function compactSections(summary: Summary, style: Style, untrusted: Summary): st
     failures,
     slowestLines(untrusted, style),
     isExact ? [] : ledger(summary, style),
-    isExplained ? [] : errors(summary, style),
-    captureLines(summary, style),
+    isExplained ? [] : errors(rest, style),
+    captureLines(rest, style),
   ];
 }
 

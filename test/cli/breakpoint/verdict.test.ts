@@ -97,7 +97,8 @@ it("gives a range and confirms nothing if steps contradict each other", () =>
     const result = search((rate) => rate <= 600 + 100 * random.next());
     const isContradicted = result.steps.some(({ rate, passed }) => passed && rate >= result.firstFailingRate);
     assert.equal(result.confirmed, !isContradicted);
-    assert.equal(/contradict each other, so the limit lies between/.test(breakpointText(result)), isContradicted);
+    assert.equal(/contradict each other/.test(breakpointText(result)), isContradicted);
+    assert.match(breakpointText(result), /\n\nThe limit lies between .*\nThe highest sustained/);
   }));
 
 it("does not blame a target that shared a busy machine", () => {
