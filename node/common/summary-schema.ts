@@ -195,7 +195,15 @@ export const OBSERVED = v.object({
   sources: optional(v.array(OBSERVED_SOURCE)),
 });
 
-export const MOVED_SERIES = v.object({ ...observedSeries, url: v.string(), before: v.number(), after: v.number() });
+/** With `isMean`, the series is a histogram's sum divided by its count. `perRequest` has a counter's values for each request. */
+export const MOVED_SERIES = v.object({
+  ...observedSeries,
+  url: v.string(),
+  before: v.number(),
+  after: v.number(),
+  isMean: flag,
+  perRequest: optional(v.object({ before: v.number(), after: v.number() })),
+});
 
 export const BASELINE = v.object({
   /** "none" if `--max-worse` was not given, or if there is no earlier run to compare with. */

@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { judge } from "../../node/summary/comparing/baseline.ts";
 import { compare } from "../../node/summary/comparing/comparison.ts";
-import { whySpoiled } from "../../node/summary/comparing/run-figures.ts";
+import { isOfferedAsBaseline, whySpoiled } from "../../node/summary/comparing/run-figures.ts";
 import { studentQuantile } from "../../node/summary/comparing/statistics.ts";
 import { runTrend } from "../../node/summary/comparing/trend.ts";
 import { exitCode } from "../../node/summary/judging/findings.ts";
@@ -261,4 +261,60 @@ test("a failure that was stored with the runs in front and exact percentages kee
   assert.match(reasons[0], /^worse than the baseline \(run r\d\): search/);
   const { headline } = verdictOf({ ...summary, outcome: { ...summary.outcome, reasons } });
   assert.match(headline, /^search \S+ is \d+% worse than the baseline/);
+});
+
+test("pauses and the generator's own delay excuse only a slowdown of their size", () => {
+  const run = runMaker(0.002);
+  const pauses = { fraction: 0.6, avgWaitMs: 20, maxMs: 60 };
+  const readDelay = { requests: 500, med: 20, max: 60 };
+  for (const generator of [{ pauses }, { readDelay }, { pauses, readDelay }]) {
+    const resultAt = (level) => {
+      const summary = { ...run({ level }), targets: ["http://localhost"] };
+      return judge({ ...summary, generator: { verdict: "strained", ...generator } }, [run({ level: 0.5 })], 20).result;
+    };
+    assert.deepEqual([1, 20].map(resultAt), ["incomplete", "failed"], Object.keys(generator).join());
+  }
+});
+
+test("one slow baseline sets neither the level nor the noise, wherever it stands", () => {
+  const run = runMaker(0.01);
+  for (const cold of [1.5, 3, 30])
+    for (const levels of [
+      [cold, 1],
+      [1, cold],
+      [cold, 1, 1.15],
+      [1, 1, cold, 1.1],
+      [cold, 1, 1, 1, 1],
+    ]) {
+      const resultAt = (level) =>
+        judge(
+          run({ level }),
+          levels.map((level) => run({ level })),
+          20,
+        ).result;
+      assert.deepEqual([resultAt(1), resultAt(2) === "passed"], ["passed", false], levels.join());
+    }
+  assert.equal(judge(run({ level: 2 }), [run({ level: 3 }), run()], 20).result, "failed");
+});
+
+test("a gate that could not have seen a doubling does not say that the run is no worse", () => {
+  const run = runMaker(0.002);
+  const short = (level) => {
+    const summary = run({ level });
+    return {
+      ...summary,
+      steps: {},
+      metrics: { http_req_duration: { ...summary.metrics.http_req_duration, count: 5 } },
+    };
+  };
+  const judged = (summary, earlier) => withOutcome({ ...summary, baseline: judge(summary, earlier, 20) });
+  const noisy = [1, 1.3, 0.8, 1.15, 0.9].map((level) => run({ level }));
+  for (const summary of [judged(short(1), [short(1)]), judged(run(), noisy)]) {
+    const { word, tone, headline } = verdictOf(summary);
+    assert.match(`${word} ${tone} ${headline}`, /^PASSED warn .*could not have seen a doubling/);
+  }
+  const doubled = judged(short(3), [short(1)]);
+  assert.match(`${doubled.outcome.exitCode} ${doubled.outcome.reasons}`, /^111 .*too few requests to be sure/);
+  const offered = [doubled, judged(run({ level: 1.6 }), noisy), judged(run({ level: 3 }), [run()])];
+  assert.deepEqual(offered.map(isOfferedAsBaseline), [false, false, true]);
 });

@@ -23,6 +23,8 @@ function gate(history = []) {
 
 test("in 60 nights, unchanged runs pass, every regression fails at once, and a drift is reported", (t) => {
   const OUTLIERS = { 7: 0.5, 11: 2, 15: 0.8, 26: 1.3, 35: 0.6 };
+  // A cold start of the application, as the first run of a history or one of the next.
+  const COLD = { 1: { 1: 3 }, 7919: { 1: 1.6 }, 104_729: { 3: 4 } };
   const [IMPROVED, SLOWED, DRIFTING] = [20, 30, 41];
   let [unchanged, alarms] = [0, 0];
   for (const seed of [1, 7919, 104_729, 1_299_709]) {
@@ -31,11 +33,14 @@ test("in 60 nights, unchanged runs pass, every regression fails at once, and a d
     let level = 1;
     for (let n = 1; n <= 60; n++) {
       // The regression is only tried, so that every night can have one.
-      const tried = n === 1 ? "failed" : judgeByLast(run({ level: 1.25 * level }), history, 10).result;
+      const cold = COLD[seed] ?? {};
+      // Nothing shows that a first run was slow, until a second has passed.
+      const isUnknown = n === 1 || (n === 2 && 1 in cold);
+      const tried = isUnknown ? "failed" : judgeByLast(run({ level: 1.25 * level }), history, 10).result;
       assert.equal(tried, "failed", `seed ${seed}, night ${n}`);
       level *= n === IMPROVED ? 0.6 : n === SLOWED ? 1.4 : n >= DRIFTING ? 1.008 : 1;
-      const summary = night(run({ level: level * (OUTLIERS[n] ?? 1) }));
-      if (n === SLOWED || OUTLIERS[n] > 1) assert.equal(summary.outcome.exitCode, 99);
+      const summary = night(run({ level: level * (cold[n] ?? OUTLIERS[n] ?? 1) }));
+      if (n === SLOWED || OUTLIERS[n] > 1 || (n > 1 && n in cold)) assert.equal(summary.outcome.exitCode, 99);
       else {
         unchanged++;
         alarms += Number(summary.outcome.exitCode !== 0);

@@ -20,13 +20,11 @@ export interface Page {
 export function requestOf(
   { origin, pathname, search, username, password }: URL,
   network: Network | undefined,
+  token: string | null = null,
 ): PreparedRequest {
   const credentials = Buffer.from(`${unescape(username)}:${unescape(password)}`).toString("base64");
-  const headers = [
-    "accept",
-    "text/plain",
-    ...(username + password === "" ? [] : ["authorization", `Basic ${credentials}`]),
-  ];
+  const authorization = username + password === "" ? token && `Bearer ${token}` : `Basic ${credentials}`;
+  const headers = ["accept", "text/plain", ...(authorization === null ? [] : ["authorization", authorization])];
   // Many endpoints redirect /metrics to /metrics/.
   const http = { redirects: { max: 3, origins: new Set([origin]) } };
   const path = pathname + search;

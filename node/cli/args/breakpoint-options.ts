@@ -2,7 +2,17 @@
 
 import { INPUTS, REQUEST } from "../../loader/options/source-options.ts";
 import { flag, option, type OptionSpec } from "../../loader/options/spec.ts";
-import { AGENTS, ENGINE, KUBE_CONTEXT, OBSERVE, OPERATOR_KEY, TO, TOKEN_FILE, logLevel } from "./common-options.ts";
+import {
+  AGENTS,
+  ENGINE,
+  KUBE_CONTEXT,
+  logLevel,
+  OBSERVE,
+  OBSERVE_TOKEN,
+  OPERATOR_KEY,
+  TO,
+  TOKEN_FILE,
+} from "./common-options.ts";
 import { PUSH } from "./push-options.ts";
 
 export const BREAKPOINT = [
@@ -20,6 +30,7 @@ export const BREAKPOINT = [
   flag("json", "string", "[FILE]", "write the result as JSON, to stdout without a file", { bare: "-" }),
   flag("html", "string", "FILE", "write the result as a page with charts"),
   OBSERVE,
+  OBSERVE_TOKEN,
   ...REQUEST,
   ...INPUTS,
   ...ENGINE,

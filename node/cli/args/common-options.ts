@@ -81,6 +81,12 @@ export const OBSERVE = flag(
   "URL",
   "read this Prometheus endpoint, which may be repeated, and name the series that moved",
 );
+export const OBSERVE_TOKEN = flag(
+  "observe-token-file",
+  "string",
+  "FILE",
+  "send the token in this file to the URLs of --observe, as a bearer token",
+);
 /** With a swarm, this flag is only for what the command reads itself. */
 export const ALLOW_OBSERVED = flag("allow-target", "list", "HOST,…", "hosts beyond loopback that --observe may read", {
   default: [],
@@ -101,6 +107,7 @@ export const BASELINE = [
     { min: 0 },
   ),
   OBSERVE,
+  OBSERVE_TOKEN,
 ] as const satisfies readonly OptionSpec[];
 export const ENGINE = [
   option("workers", "integer", "N", "load threads per agent (default: one per core, or 1 with run --agents)", {

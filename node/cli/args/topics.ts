@@ -20,7 +20,7 @@ export const TOPICS: Readonly<Record<string, { readonly summary: string; readonl
   },
   traces: {
     summary: "traces, tags and the target's instances",
-    flags: ["trace", "trace-link", "trace-sampled-only", "backend-header", "tag"],
+    flags: ["trace", "trace-link", "trace-sampled-only", "backend-header", "tag", "observe-token-file"],
   },
   outputs: {
     summary: "more files, and what the summary shows",

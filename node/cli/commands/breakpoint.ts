@@ -121,12 +121,13 @@ async function withGenerator(
 /** Runs the search, appending each finished step to `steps`. Resolves to the exit code. */
 async function search(
   { values, io }: Invocation<"breakpoint">,
-  { plan, document }: LoadedPlan,
+  loaded: LoadedPlan,
   range: Range,
   start: Start,
   steps: Step[],
   text: NodeJS.WritableStream,
 ): Promise<number> {
+  const { plan, document } = loaded;
   const { "step-duration": durationMs } = values;
   const recoveryMs = values.recovery ?? durationMs / 2;
   const isFraction = (metric: string): boolean =>
@@ -134,7 +135,7 @@ async function search(
   const stepPlan = new StepPlan(plan, document, isFraction, values["warm-up"] ?? plan.warmUpMs);
   for (const threshold of stepPlan.leftOut)
     warn(`the threshold ${threshold} is left out, because it asks for a certain amount of load`, io);
-  const observe = values.observe.length > 0 ? await observerOf(values, io) : null;
+  const observe = values.observe.length > 0 ? await observerOf({ ...values, loaded }, io) : null;
   // On a swarm the next step waits as a scheduled run, so that `status` and `stop` show the search. A test with a setup
   // waits here instead, because its setup would run at once, while the target still recovers.
   const pausesInSwarm = values.to !== null && phaseTimeoutMs(plan, "setup") === null;

@@ -2,18 +2,18 @@
 
 import type { FailoverClient } from "../../client/failover.ts";
 import { EXIT, LoadswarmError, usageError } from "../../common/errors.ts";
-import type { Io } from "../../common/io.ts";
 import { printable, printableLines } from "../../common/printable.ts";
-import type { Change, Summary } from "../../core/summary-type.ts";
-import { CHANGE_COLUMNS, changeCells, changeText, selectChanges } from "../../summary/change-view.ts";
-import { judge, judgeBy } from "../../summary/comparing/baseline.ts";
+import type { Summary } from "../../core/summary-type.ts";
+import { CHANGE_COLUMNS, changeCells, selectChanges } from "../../summary/change-view.ts";
+import { caveatsOf, judge, judgeBy } from "../../summary/comparing/baseline.ts";
 import { changesOfSums, compare } from "../../summary/comparing/comparison.ts";
 import { movedLines } from "../../summary/comparing/moved.ts";
 import { LAST_RUNS } from "../../summary/comparing/noise.ts";
-import { isSameLoad } from "../../summary/comparing/same-test.ts";
+import { hasMeasuredNothing, whyUnlike } from "../../summary/comparing/run-figures.ts";
 import { type RunTrend, runTrend } from "../../summary/comparing/trend.ts";
 import { duration } from "../../summary/format.ts";
-import { baselineCode, warningsOf, warningText } from "../../summary/judging/findings.ts";
+import { baselineCode, exitCode, warningsOf, warningText } from "../../summary/judging/findings.ts";
+import { verdictOf, withOutcome } from "../../summary/judging/verdict.ts";
 import {
   TREND_COLUMNS,
   trendFindings,
@@ -21,6 +21,8 @@ import {
   trendPage,
   trendRows,
 } from "../../summary/rendering/trend-report.ts";
+import { hasEnded } from "../../summary/state.ts";
+import { admitted } from "../follow/baselines.ts";
 import { summaryOf } from "../follow/summary-source.ts";
 import { clientOf } from "../follow/swarm-source.ts";
 import type { Invocation } from "../invocation.ts";
@@ -41,74 +43,99 @@ export async function command({ values, positionals, io }: Invocation<"compare">
   const summaries: Summary[] = [];
   for (const name of positionals) summaries.push(await summaryOf(name, () => (client ??= clientOf(values, io))));
   const isPair = summaries.length === 2;
-  if (isPair) for (const summary of summaries) assertComparable(summary, maxWorse !== null);
-  const trend = runTrend(summaries);
+  const judged = maxWorse === null ? (isPair ? viewed(summaries) : null) : gated(positionals, summaries, maxWorse);
+  const runs = maxWorse === null ? summaries : [...summaries.slice(0, -1), judged!];
+  const trend = runTrend(runs);
+  const gate = judged && { summary: judged, hasLimit: maxWorse !== null };
   const outputs = [
-    { flag: "--html", file: values.html, render: () => trendPage(summaries, trend) },
-    { flag: "--markdown", file: values.markdown, render: () => trendMarkdown(trend) },
+    { flag: "--html", file: values.html, render: () => trendPage(runs, trend, gate) },
+    { flag: "--markdown", file: values.markdown, render: () => trendMarkdown(trend, gate) },
   ].flatMap(({ file, ...output }) => (file === null ? [] : [{ ...output, file }]));
-  const own = { ...io, stdout: values.json ? io.stdout : textStream };
-  let code: number = EXIT.pass;
   const print = (): void => {
-    code = isPair
-      ? printPair(summaries, maxWorse, values.json, own)
-      : printTrend(summaries, trend, maxWorse, values.json, own);
+    const ofGate = maxWorse === null ? {} : { baseline: judged!.baseline, outcome: judged!.outcome };
+    const data = { ...(isPair ? pairData(summaries, judged!) : trend), ...ofGate };
+    if (values.json) io.stdout.write(printableLines(`${JSON.stringify(data, null, 2)}\n`));
+    else
+      textStream.write(
+        [isPair ? headsOf(summaries) : trendText(trend), ...(judged ? [changesText(judged)] : [])].join("\n"),
+      );
+    const notes = maxWorse === null ? (isPair ? caveatsOf(summaries[0]!, summaries[1]!) : []) : judged!.baseline!.notes;
+    for (const note of notes) warn(note, io);
+    if (maxWorse !== null) io.stderr.write(verdictText(judged!, maxWorse));
   };
   await writeFiles(outputs, print, io);
-  return code;
+  return maxWorse === null ? EXIT.pass : judged!.outcome!.exitCode;
 }
 
-/** Prints the trend and returns the exit code. With --max-worse, the earlier runs are the baseline for the last run. */
-function printTrend(summaries: Summary[], trend: RunTrend, maxWorse: number | null, isJson: boolean, io: Io): number {
-  const last = summaries.at(-1)!;
-  const baseline = maxWorse === null ? undefined : judge(last, summaries.slice(-1 - LAST_RUNS, -1), maxWorse);
-  const findings = trendFindings(trend).map(({ text }) => `${printable(text)}\n`);
-  if (isJson) io.stdout.write(printableLines(`${JSON.stringify({ ...trend, baseline }, null, 2)}\n`));
-  else io.stdout.write(`${textTable(TREND_COLUMNS, trendRows(trend))}\n${findings.join("")}`);
-  if (baseline === undefined) return EXIT.pass;
-  for (const note of baseline.notes) warn(note, io);
-  for (const one of baseline.worse) io.stderr.write(`worse by more than ${maxWorse}%: ${printable(changeText(one))}\n`);
-  return last.partial ? EXIT.unreachable : baselineCode({ ...last, baseline });
-}
-
-/** Prints the comparison of two runs and returns the exit code. */
-function printPair(summaries: Summary[], maxWorse: number | null, isJson: boolean, io: Io): number {
-  const [before, after] = summaries as [Summary, Summary];
-  if (!isSameLoad(before, after)) warn("the two runs had different loads", io);
-  const changes = compare(before, after);
-  const warnings = { before: warningsOf(before).map(warningText), after: warningsOf(after).map(warningText) };
-  const { result, worse, notes, moved } = judgeBy(after, { baselines: [before], ofNoise: [[before]] }, maxWorse);
-  // Programs look an endpoint up by the name that it has in the summary's JSON.
-  const all = [...changes, ...changesOfSums(before, after)];
-  const data = { before: before.run, after: after.run, changes: all, moved, warnings };
-  const lines = movedLines(moved).map((line) => `${printable(line)}\n`);
-  io.stdout.write(
-    isJson ? printableLines(`${JSON.stringify(data, null, 2)}\n`) : text(before, after, changes) + lines.join(""),
-  );
-  if (result === "none") return EXIT.pass;
-  for (const note of notes) warn(note, io);
-  if (result === "passed") return EXIT.pass;
-  if (result === "incomplete") return EXIT.rateNotMet;
-  const names = worse.map(({ metric, statistic }) => `${metric} ${statistic}`).join(", ");
-  io.stderr.write(`worse by more than ${maxWorse}%: ${printable(names)}\n`);
-  return EXIT.thresholdsFailed;
-}
-
-/** Throws USAGE if a run has no requests, and UNREACHABLE if --max-worse is to judge a partial summary. */
-function assertComparable({ run, requests, partial }: Summary, hasLimit: boolean): void {
-  if (hasLimit && partial) {
-    const message = `the summary of run ${run} is partial, because the agents stopped sending results`;
-    throw new LoadswarmError("UNREACHABLE", message, "Repeat the run, or leave out --max-worse.");
+/** Judges the last run as it would have been judged with the others as its --baseline. */
+function gated(names: readonly string[], summaries: readonly Summary[], maxWorse: number): Summary {
+  const { baseline: stored, outcome, accepted: _accepted, ...last } = summaries.at(-1)!;
+  if (last.partial || !hasEnded(last)) {
+    const why = last.partial ? "is partial, because the agents stopped sending results" : "is not final yet";
+    throw new LoadswarmError(
+      "UNREACHABLE",
+      `the summary of run ${last.run} ${why}`,
+      "Repeat the run, or leave out --max-worse.",
+    );
   }
-  if (requests.total === 0)
-    throw usageError(`run ${run} has no requests to compare`, "See its results: loadswarm report RUN|FILE");
+  const earlier = summaries.slice(0, -1);
+  const named = admitted(
+    names,
+    earlier,
+    earlier.map((one) => whyUnlike(one, last)),
+  );
+  const unused = named.filter((one) => whyUnlike(one, last) === null).slice(0, -LAST_RUNS);
+  const compared = {
+    ...last,
+    baseline: judge(
+      last,
+      named.filter((one) => !unused.includes(one)),
+      maxWorse,
+    ),
+  };
+  // The stored outcome has the rules of the run's own tool, unless an earlier comparison has decided it.
+  const own = stored?.result === "failed" || stored?.result === "incomplete" ? undefined : outcome;
+  return withOutcome(compared, own?.exitCode || (own ? baselineCode(compared) : exitCode(compared)), own?.reasons);
 }
 
-function text(before: Summary, after: Summary, changes: readonly Change[]): string {
-  const { shown, leftOut } = selectChanges(changes, MAX_ROWS);
+/** Without a limit, any two runs that have measured something can be looked at. */
+function viewed(summaries: readonly Summary[]): Summary {
+  for (const { run } of summaries.filter(hasMeasuredNothing))
+    throw usageError(`run ${run} has no requests to compare`, "See its results: loadswarm report RUN|FILE");
+  const [before, after] = summaries as [Summary, Summary];
+  return { ...after, baseline: judgeBy(after, { baselines: [before], ofNoise: [[before]] }, null) };
+}
+
+function pairData(summaries: readonly Summary[], judged: Summary): object {
+  const [before, after] = summaries as [Summary, Summary];
+  const warnings = { before: warningsOf(before).map(warningText), after: warningsOf(after).map(warningText) };
+  // Programs look an endpoint up by the name that it has in the summary's JSON.
+  const changes = [...compare(before, after), ...changesOfSums(before, after)];
+  return { before: before.run, after: after.run, changes, moved: judged.baseline!.moved, warnings };
+}
+
+function trendText(trend: RunTrend): string {
+  const findings = trendFindings(trend).map(({ text }) => `${printable(text)}\n`);
+  return `${textTable(TREND_COLUMNS, trendRows(trend))}\n${findings.join("")}`;
+}
+
+function changesText({ baseline }: Summary): string {
+  const { shown, leftOut } = selectChanges(baseline!.changes ?? [], MAX_ROWS);
   const rest = leftOut === 0 ? "" : `… and ${leftOut} more figures that changed less; --json lists everything\n`;
-  const table = textTable(CHANGE_COLUMNS, shown.map(changeCells));
-  return `${headOf("before", before)}${headOf("after", after)}\n${table}${rest}`;
+  const moved = movedLines(baseline!.moved).map((line) => `${printable(line)}\n`);
+  return textTable(CHANGE_COLUMNS, shown.map(changeCells)) + rest + moved.join("");
+}
+
+function verdictText(judged: Summary, maxWorse: number): string {
+  const { result, worse } = judged.baseline!;
+  const { word, headline } = verdictOf(judged);
+  const names = worse.map(({ metric, statistic }) => `${metric} ${statistic}`).join(", ");
+  const lines = [...(result === "failed" ? [`worse by more than ${maxWorse}%: ${names}`] : []), `${word}: ${headline}`];
+  return lines.map((line) => `${printable(line)}\n`).join("");
+}
+
+function headsOf([before, after]: readonly Summary[]): string {
+  return headOf("before", before!) + headOf("after", after!);
 }
 
 function headOf(name: string, summary: Summary): string {

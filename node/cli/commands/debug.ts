@@ -4,7 +4,7 @@ import { guardOf } from "../../agent/config/config.ts";
 import { SecretsDirectory } from "../../agent/runs/secrets.ts";
 import { LoadswarmError, usageError } from "../../common/errors.ts";
 import { Job } from "../../engine/sandbox/job.ts";
-import { filesOf } from "../../loader/files/plan-files.ts";
+import { filesOf, inSharedMemory } from "../../loader/files/plan-files.ts";
 import { secretNames } from "../../plan/secret-names.ts";
 import { nearest } from "../../plan/syntax/suggest.ts";
 import type { Plan, Scenario } from "../../plan/types.ts";
@@ -46,12 +46,6 @@ export async function command({ values, positionals, io }: Invocation<"debug">):
     .catch(({ message }: Error) => {
       throw new LoadswarmError("SCRIPT_FAILED", `${source} failed: ${message}`, "The output shows how far it came.");
     });
-}
-
-function inSharedMemory(bytes: Uint8Array): SharedArrayBuffer {
-  const memory = new SharedArrayBuffer(bytes.byteLength);
-  new Uint8Array(memory).set(bytes);
-  return memory;
 }
 
 function chosenScenarios({ scenarios }: Plan, chosen: readonly string[]): readonly Scenario[] {

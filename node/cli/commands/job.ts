@@ -109,6 +109,8 @@ async function checkNameIsFree(kubectl: Kubectl, name: string, hashes: readonly 
 
 function checkFlags(source: string, values: Values, io: Io): void {
   if (source === "-") throw usageError("a Job cannot read its test from stdin", "Give a file.");
+  if (values["observe-token-file"] !== null)
+    throw usageError("a Job cannot read the file of --observe-token-file", "Leave it out, or use `loadswarm publish`.");
   if (values.schedule !== null) checkSchedule(values.schedule);
   if (values["time-zone"] !== null) {
     checkTimeZone(values["time-zone"]);

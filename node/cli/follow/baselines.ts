@@ -14,9 +14,8 @@ import { iterationsOf, loadIdOf } from "../../plan/schedule/load-text.ts";
 import type { Plan } from "../../plan/types.ts";
 import { judge } from "../../summary/comparing/baseline.ts";
 import { judgeByLast, LastRuns } from "../../summary/comparing/last-runs.ts";
-import { hasMeasuredNothing, whySpoiled } from "../../summary/comparing/run-figures.ts";
+import { hasMeasuredNothing, isOfferedAsBaseline, whySpoiled } from "../../summary/comparing/run-figures.ts";
 import { areSameScenarios, scenarioLoadsOf } from "../../summary/comparing/same-test.ts";
-import { baselineCode } from "../../summary/judging/findings.ts";
 import { HOW_TO_WRITE } from "../../summary/read.ts";
 import { warn } from "../warnings.ts";
 import { LocalRuns } from "./local-runs.ts";
@@ -68,7 +67,7 @@ export async function baselinesOf(options: BaselineOptions, io: Io): Promise<Bas
     return { judge: judgeWith((summary) => judge(summary, earlier, maxWorse)) };
   }
   const advise = (summary: Summary): void => {
-    if (baselineCode(summary) === 0 || whySpoiled(summary) !== null || summary.accepted) return;
+    if (!isOfferedAsBaseline(summary)) return;
     const accept = `accept ${summary.run}`;
     const command = client === undefined ? `loadswarm ${accept}` : laterCommandText(accept, client.address);
     io.stderr.write(`To make this run the new baseline: ${printable(command)}\n`);
@@ -101,7 +100,7 @@ export async function baselineFiles({
   if (baseline.length > 0 || maxWorse !== null) checkNames(baseline);
   if (baseline.includes("-")) throw usageError("a Job cannot read a baseline from stdin", "Give a file.");
   const files = baseline.filter((name) => name !== LAST && isFile(name));
-  for (const file of files) await namedRun(file, undefined, HOW_TO_WRITE);
+  for (const file of files) checkHasMeasured(file, await namedRun(file, undefined, HOW_TO_WRITE));
   return files;
 }
 
@@ -127,6 +126,19 @@ async function namedRuns(names: readonly string[], options: BaselineOptions): Pr
     if (planned === undefined || areSameScenarios(scenarioLoadsOf(one), planned)) return whySpoiled(one);
     return `had another load (${scenarios.map(({ load, executor }) => load ?? executor).join("; ")})`;
   });
+  return admitted(names, all, problems);
+}
+
+/**
+ * Returns the named runs that a gate goes by. `problems` says for each why it cannot be a baseline, or is null.
+ * @throws LoadswarmError USAGE
+ */
+export function admitted(
+  names: readonly string[],
+  all: readonly Summary[],
+  problems: readonly (string | null)[],
+): Summary[] {
+  for (const [i, one] of all.entries()) checkHasMeasured(names[i]!, one);
   if (!problems.includes(null)) {
     const hint = "Give a run that had the load of this test and a generator with spare capacity.";
     throw usageError(`no baseline can be compared with this test: ${names[0]} ${problems[0]}`, hint);
@@ -135,9 +147,14 @@ async function namedRuns(names: readonly string[], options: BaselineOptions): Pr
   return [...new Map(all.map((one) => [JSON.stringify([one.run, one.metrics, one.steps]), one])).values()];
 }
 
+function checkHasMeasured(name: string, summary: Summary): void {
+  if (hasMeasuredNothing(summary))
+    throw usageError(`the baseline ${name} has no requests`, `See its results: loadswarm report ${name}`);
+}
+
 /** `howToWrite` is the advice for a file that is missing or is no summary. */
 async function namedRun(name: string, client: FailoverClient | undefined, howToWrite: string): Promise<Summary> {
-  const summary = await summaryOf(name, () => {
+  return summaryOf(name, () => {
     if (client !== undefined) return client;
     const message = `cannot read the baseline ${name}: there is no such file, and the id of a run needs --to`;
     throw new LoadswarmError("SUMMARY_INVALID", message, howToWrite);
@@ -145,8 +162,6 @@ async function namedRun(name: string, client: FailoverClient | undefined, howToW
     if (!(error instanceof LoadswarmError) || error.code !== "SUMMARY_INVALID") throw error;
     throw new LoadswarmError(error.code, error.message, howToWrite, error);
   });
-  if (!hasMeasuredNothing(summary)) return summary;
-  throw usageError(`the baseline ${name} has no requests`, `See its results: loadswarm report ${name}`);
 }
 
 async function judgeInSwarm(summary: Summary, client: FailoverClient, maxWorse: number | null): Promise<Baseline> {

@@ -4,13 +4,20 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { guardOf } from "../../agent/config/config.ts";
 import { requestOf, scrape } from "../../agent/observe/scrape.ts";
 import { SeriesLog } from "../../agent/observe/series-log.ts";
+import { SecretsDirectory } from "../../agent/runs/secrets.ts";
 import { usageError } from "../../common/errors.ts";
 import type { Io } from "../../common/io.ts";
 import type { Summary } from "../../core/summary-type.ts";
+import type { PreparedRequest } from "../../engine/base/driver.ts";
 import { TargetGuard } from "../../engine/base/guard.ts";
+import { type Network, networkOf } from "../../engine/base/network.ts";
+import type { LoadedPlan } from "../../loader/files/plan-file.ts";
+import { filesOf, inSharedMemory } from "../../loader/files/plan-files.ts";
+import { secretNames } from "../../plan/secret-names.ts";
 import { maskUrl } from "../../plan/syntax/secrets.ts";
 import { HttpDriver } from "../../protocols/http/driver.ts";
 import { allowedTargets } from "../source/allowed-targets.ts";
+import { tokenOf } from "./token.ts";
 
 /** Each URL may take 16 MiB while it is read. */
 const MAX_URLS = 20;
@@ -22,6 +29,10 @@ const MAX_READING_FRACTION = 0.05;
 export interface ObserveOptions {
   readonly observe?: readonly string[];
   readonly "allow-target"?: readonly string[];
+  readonly "observe-token-file"?: string | null;
+  readonly "secrets-dir"?: string | null;
+  /** The test, whose TLS settings apply to the scrapes. It is absent if the command only watches the run. */
+  readonly loaded?: LoadedPlan;
 }
 
 export interface Observing extends Disposable {
@@ -41,9 +52,14 @@ export async function observerOf(options: ObserveOptions, io: Io): Promise<() =>
   if (urls.length > MAX_URLS) throw usageError(`--observe takes at most ${MAX_URLS} URLs`, "Leave some out.");
   const allowed = await allowedTargets({ targets: urls }, options["allow-target"] ?? [], io);
   const guard = new TargetGuard(guardOf(allowed, null));
+  const file = options["observe-token-file"] ?? null;
+  const token = file === null ? null : tokenOf({ to: urls.map((url) => new URL(url).origin), "token-file": file }, io);
+  const requests = await Promise.all(
+    urls.map(async (url) => requestOf(new URL(url), await networkFor(url, options), token)),
+  );
   return () => {
     const ending = new AbortController();
-    const all = urls.map((url) => watch(url, guard, AbortSignal.any([ending.signal])));
+    const all = urls.map((url, i) => watch(url, requests[i]!, guard, AbortSignal.any([ending.signal])));
     const end = ({ startedAt, durationSeconds, observed, warmUp }: Summary): Pick<Summary, "observed"> => {
       ending.abort();
       const fromMs = startedAt === null ? Date.now() : Date.parse(startedAt);
@@ -68,14 +84,35 @@ export async function observerOf(options: ObserveOptions, io: Io): Promise<() =>
   };
 }
 
-function watch(url: string, guard: TargetGuard, signal: AbortSignal) {
+/** Returns the run's TLS settings. Its proxy and its source addresses are the agents', so they are not used here. */
+async function networkFor(
+  url: string,
+  { loaded, "secrets-dir": folder = null }: ObserveOptions,
+): Promise<Network | undefined> {
+  if (loaded?.plan.tls === undefined || !url.startsWith("https:")) return undefined;
+  const { plan } = loaded;
+  const { serverName: _serverName, ...ofAnyHost } = loaded.plan.tls;
+  const isTarget = plan.targets.some((target) => URL.parse(target)?.origin === new URL(url).origin);
+  const files = Object.entries(filesOf(loaded)).filter(([name]) => Object.values(ofAnyHost).includes(name));
+  const inputs = {
+    files: Object.fromEntries(files.map(([name, bytes]) => [name, inSharedMemory(bytes)])),
+    secrets: await new SecretsDirectory(folder, []).read([...secretNames(plan)]).catch(() => ({})),
+  };
+  const network = networkOf({ tls: isTarget ? loaded.plan.tls : ofAnyHost }, inputs);
+  if (network?.flaw === null) return network;
+  // The client certificate may be a secret that only the agents have.
+  const { ca, insecure = false } = ofAnyHost;
+  return networkOf({ tls: { insecure, ...(ca !== undefined && { ca }) } }, inputs);
+}
+
+function watch(url: string, request: PreparedRequest, guard: TargetGuard, signal: AbortSignal) {
   const log = new SeriesLog();
   const state = { url: maskUrl(url), scrapes: 0, failed: 0 };
   const fail = (error: string) => Object.assign(state, { failed: state.failed + 1, error });
   const driver = new HttpDriver(guard);
   const repeat = async (): Promise<void> => {
     while (!signal.aborted) {
-      const page = await scrape(driver, requestOf(new URL(url), undefined), signal);
+      const page = await scrape(driver, request, signal);
       const atMs = Date.now();
       state.scrapes++;
       if (typeof page === "string") fail(page);

@@ -5,6 +5,7 @@ const FILE_OPTIONS = [
   "swarm-key",
   "operator-key",
   "token-file",
+  "observe-token-file",
   "remote-write-password-file",
   "remote-write-token-file",
   "remote-write-ca",

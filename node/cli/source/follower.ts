@@ -34,7 +34,7 @@ export async function followerOf<L extends LoadedPlan>(
   given: FollowOptions,
   io: Io,
 ): Promise<Follower & { loaded: L }> {
-  const options = { ...given, plan: loaded.plan };
+  const options = { ...given, plan: loaded.plan, loaded };
   const { follow } = toolOf(loaded.plan).hooks?.() ?? {};
   if (choice.out.length > 0 && (follow === undefined || !loaded.plan.countsAsK6))
     throw usageError("--out is only for k6 scripts", "Use --json, --csv or --remote-write-url.");

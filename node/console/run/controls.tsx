@@ -4,9 +4,8 @@ import type { VNode } from "preact";
 import { useState } from "preact/hooks";
 import type { Diagnostic } from "../../common/diagnostic.ts";
 import type { Summary } from "../../core/summary-type.ts";
-import { whySpoiled } from "../../summary/comparing/run-figures.ts";
+import { isOfferedAsBaseline } from "../../summary/comparing/run-figures.ts";
 import { trim } from "../../summary/format.ts";
-import { baselineCode } from "../../summary/judging/findings.ts";
 import { unreachedText } from "../../summary/rendering/subject.ts";
 import { problemsOf, runPath, send } from "../base/api.ts";
 import { Problems } from "../base/parts.tsx";
@@ -119,7 +118,7 @@ export function RunAgain({ run }: { run: string }): VNode {
 /** Offers to make a run that did not pass its baselines the first of a new level. */
 export function Accept({ run, summary, changed }: { run: string; summary: Summary; changed(): void }): VNode | null {
   const [problems, setProblems] = useState<readonly Diagnostic[]>([]);
-  if (baselineCode(summary) === 0 || summary.accepted || whySpoiled(summary) !== null) return null;
+  if (!isOfferedAsBaseline(summary)) return null;
   const accept = () => send("POST", `${runPath(run)}/accept`).then(changed, (error) => setProblems(problemsOf(error)));
   return (
     <>

@@ -3,13 +3,13 @@
 import type { VNode } from "preact";
 import type { SeriesPoint, Summary } from "../../core/summary-type.ts";
 import { agentCountText } from "../../summary/agents.ts";
+import { caveatsOf } from "../../summary/comparing/baseline.ts";
 import { compare } from "../../summary/comparing/comparison.ts";
-import { isSameLoad } from "../../summary/comparing/same-test.ts";
 import { duration } from "../../summary/format.ts";
 import { outcomeOf } from "../../summary/judging/outcome.ts";
 import { completePoints } from "../../summary/rendering/timeline.ts";
 import { hasEnded } from "../../summary/state.ts";
-import { clock, counted, dateText, number } from "../../summary/words.ts";
+import { clock, counted, dateText, number, sentence } from "../../summary/words.ts";
 import { runPath } from "../base/api.ts";
 import { linkTo, useTitle } from "../base/browser.ts";
 import { Chart } from "../base/chart.tsx";
@@ -35,7 +35,11 @@ export function Compare({ runs }: { runs: readonly [before: string, after: strin
         <Side name="After" run={runs[1]} summary={after} />
       </div>
       {before.plan !== after.plan && <Notice tone="warn">These are runs of different plans.</Notice>}
-      {!isSameLoad(before, after) && <Notice tone="warn">The two runs had different loads.</Notice>}
+      {caveatsOf(before, after).map((text) => (
+        <Notice key={text} tone="warn">
+          {sentence(text)}
+        </Notice>
+      ))}
       {!(hasEnded(before) && hasEnded(after)) && <Notice tone="warn">One of the runs has not ended.</Notice>}
       <Notice>Two runs show only the noise within them. From run to run, figures may differ by more.</Notice>
       <Changes changes={compare(before, after)} />

@@ -2,13 +2,14 @@
 
 import type { Baseline, Change, Regression, Summary } from "../../core/summary-type.ts";
 import { changeText, selectChanges, sizeOf, sizeText } from "../change-view.ts";
-import { counted } from "../format.ts";
+import { counted, duration } from "../format.ts";
 import { endpointsOf } from "../selection.ts";
-import { whyBusier } from "./busy-machine.ts";
-import { type Compared, compareWith, type Earlier, ENOUGH_RUNS, regressionOf } from "./comparison.ts";
+import { exceedsOwnDelay, whyBusier } from "./busy-machine.ts";
+import { type Compared, compareWith, DOUBLING, type Earlier, ENOUGH_RUNS, regressionOf } from "./comparison.ts";
 import { movedSeries } from "./moved.ts";
 import { LAST_RUNS, medianOf } from "./noise.ts";
 import { whySpoiled, whyUnlike } from "./run-figures.ts";
+import { isSameLoad } from "./same-test.ts";
 
 /** Noise does not excuse a change of twice the limit, if that is also this much above the limit. */
 const MIN_UNEXCUSED = 0.15;
@@ -16,7 +17,7 @@ const MIN_UNEXCUSED = 0.15;
 const MAX_FIGURES = 100;
 const MAX_CHANGES = 250;
 /** A failure is narrow unless a time has doubled or a rate has halved, which runs on shared machines seldom do by chance. */
-const MAX_NARROW_RISE = Math.log(2);
+const MAX_NARROW_RISE = DOUBLING;
 
 const MEDIAN = "http_req_duration med";
 
@@ -48,9 +49,10 @@ export function judgeBy(summary: Summary, earlier: Earlier, maxWorse: number | n
   const judged = all.filter(({ now }) => now.value > 0);
   const worse = judged.filter(({ change }) => change.isWorse && !change.isChance && sizeOf(change) > limit);
   const suspects = worse.length > 0 ? worse : judged.filter((one) => isUnexcused(one, limit));
-  const looksWorse = suspects.length > 0;
-  const spoiled = whySpoiled(summary);
-  const suspected = suspects.map(({ change }) => change);
+  const median = changes.find(({ metric, statistic }) => `${metric} ${statistic}` === MEDIAN);
+  const suspected = suspects.length > 0 ? suspects.map(({ change }) => change) : doubledUnjudged(median, limit);
+  const looksWorse = suspected.length > 0;
+  const spoiled = whySpoiled(exceedsOwnDelay(summary, suspected) ? withoutOwnDelay(summary) : summary);
   const busy = whyBusier(summary, runs, suspected);
   // A few calm nights must not leave every usual night without a verdict.
   const asBusy = baselines.filter((one) => whyBusier(summary, [one], suspected) === null);
@@ -63,10 +65,10 @@ export function judgeBy(summary: Summary, earlier: Earlier, maxWorse: number | n
   const ofWorse = worse.length > 0 && isTrusted ? "failed" : "incomplete";
   const result = judged.length === 0 ? "incomplete" : looksWorse ? ofWorse : "passed";
   const areFew = ofNoise.flat().length < ENOUGH_RUNS;
-  const isSmall = suspects.every(({ now, rise }) => !now.isShare && rise < MAX_NARROW_RISE);
+  const isSmall = suspects.length > 0 && suspects.every(({ now, rise }) => !now.isShare && rise < MAX_NARROW_RISE);
   const isNarrow = maxWorse !== null && looksWorse && isTrusted && areFew && isSmall;
   const levels = isHistory ? driftOf(judged, baselines, limit) : {};
-  const moved = looksWorse ? movedSeries(runs, summary) : [];
+  const moved = looksWorse ? movedSeries(runs.map(withLoad), withLoad(summary)) : [];
 
   const notes: string[] = [];
   if (busy !== null) notes.push(`the machine was busier than before, which slows a target on it: ${busy}`);
@@ -77,7 +79,7 @@ export function judgeBy(summary: Summary, earlier: Earlier, maxWorse: number | n
   if (maxWorse !== null) notes.push(...notesOnNoise(judged, doubt, limit, areFew));
   if (maxWorse !== null && isHistory && !looksWorse) notes.push(...notesOnReturn(judged, limit));
   if (levels.drift !== undefined) notes.push(`in small steps, ${changeText(levels.drift[0]!)}`);
-  if (runs.length > 0) notes.push(...notesOnSteps(summary, changes));
+  if (runs.length > 0) notes.push(...notesOnSteps(summary, changes), ...notesOnWarmUp(summary, runs));
   notes.push(...onRuns.slice(0, MAX_FIGURES));
   if (runs.length > 0 && areFew) notes.push(`it takes ${ENOUGH_RUNS} baselines to know how much runs differ by chance`);
   return {
@@ -89,9 +91,41 @@ export function judgeBy(summary: Summary, earlier: Earlier, maxWorse: number | n
     ...(moved.length > 0 && { moved }),
     ...(busy !== null && { busyMachine: true }),
     ...(isNarrow && { narrow: true }),
+    ...(!looksWorse && median !== undefined && (median.noise ?? Infinity) >= 1 && { blind: true }),
     ...levels,
   };
 }
+
+/** Too few samples give no verdict on a median, but they must not let one pass that has doubled. */
+function doubledUnjudged(median: Change | undefined, limit: number): Change[] {
+  return median?.isChance === null && (median.change ?? 0) >= Math.max(1, 2 * limit) ? [median] : [];
+}
+
+function withoutOwnDelay({ generator: { readDelay: _readDelay, ...generator }, ...summary }: Summary): Summary {
+  return { ...summary, generator };
+}
+
+/** Says what makes two runs hard to compare, for a comparison that judges nothing. */
+export function caveatsOf(before: Summary, after: Summary): string[] {
+  const spoiled = whySpoiled(before);
+  return [
+    ...(isSameLoad(before, after) ? [] : ["the two runs had different loads"]),
+    ...(spoiled === null ? [] : [`run ${before.run} could not be a baseline, because it ${spoiled}`]),
+    ...notesOnWarmUp(after, [before]),
+  ];
+}
+
+function notesOnWarmUp(summary: Summary, runs: readonly Summary[]): string[] {
+  const textOf = ({ warmUp }: Summary): string =>
+    warmUp ? `a warm-up of ${duration(1000 * warmUp.seconds)}` : "no warm-up";
+  const other = runs.findLast(({ warmUp }) => warmUp?.seconds !== summary.warmUp?.seconds);
+  if (other === undefined) return [];
+  return [
+    `this run had ${textOf(summary)} and run ${other.run} ${textOf(other)}, so they measured different parts of the test`,
+  ];
+}
+
+const withLoad = (summary: Summary) => ({ ...summary, requestsPerSecond: summary.requests.rate });
 
 const isOfPart = ({ metric }: Regression): boolean => metric.includes("{");
 
@@ -137,7 +171,8 @@ function driftOf(
 }
 
 function notesOnNoise(judged: readonly Compared[], doubt: Regression | undefined, limit: number, areFew: boolean) {
-  if (doubt) return [`${changeText(doubt)}, but the runs are so noisy that ${sizeText(doubt.noise!)} may be chance`];
+  if (doubt?.noise === null) return [`${changeText(doubt)}, but the runs have too few requests to be sure`];
+  if (doubt) return [`${changeText(doubt)}, but the runs are so noisy that ${sizeText(doubt.noise)} may be chance`];
   const noise = judged.find(({ key }) => key === MEDIAN)?.change.noise ?? 0;
   if (noise <= limit) return [];
   const noisy = areFew ? "few or so noisy" : "noisy";

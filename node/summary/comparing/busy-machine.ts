@@ -16,6 +16,9 @@ const MIN_WAIT_RATIO = 1.5;
  */
 const MAX_WAITS_PER_REQUEST = 20;
 
+/** Pauses stretch the target's work by the time that they take, which counts up to this part of the run. */
+const MAX_PAUSED_FRACTION = 0.9;
+
 /** The targets of some tests, such as JMeter's, are unknown. */
 function mayShareMachine({ targets }: Summary): boolean {
   return targets?.some((target) => isLoopbackHost(URL.parse(target)?.hostname ?? "")) ?? true;
@@ -29,13 +32,38 @@ export function sharedPauses(summary: Summary): number {
 const isOfFailures = ({ metric, statistic }: Change): boolean =>
   statistic === "failures" || baseName(metric) === "http_req_failed";
 
+/** Returns true if the pauses of a run, and `addedMs` of other waits, are enough to have caused a change. */
+function isWithinPauses(summary: Summary, change: Change, addedMs = 0): boolean {
+  const { statistic, before, after } = change;
+  const paused = sharedPauses(summary);
+  // Pauses can have failed only the requests that they met.
+  if (isOfFailures(change)) return after - before < paused;
+  const running = 1 - Math.min(MAX_PAUSED_FRACTION, paused);
+  // VUs also wait for the generator, which doubles the effect on a throughput.
+  if (after < before) return after >= before * running ** 2;
+  const { avgWaitMs = 0, maxMs = 0 } = (paused > 0 && summary.generator.pauses) || {};
+  const waitedMs = MAX_WAITS_PER_REQUEST * avgWaitMs + (statistic === "med" ? 0 : maxMs);
+  return after <= before / running + waitedMs + addedMs;
+}
+
+/** A throughput falls when times rise, so it then needs no explanation of its own. */
+function causesAmong(worse: readonly Change[]): readonly Change[] {
+  const hasSlowed = worse.some((one) => one.after > one.before && !isOfFailures(one));
+  return hasSlowed ? worse.filter(({ before, after }) => after > before) : worse;
+}
+
+/** Returns true if the generator has inflated the timings, but by too little to have caused all that is `worse`. */
+export function exceedsOwnDelay(summary: Summary, worse: readonly Change[]): boolean {
+  const { readDelay } = summary.generator;
+  return readDelay !== undefined && causesAmong(worse).some((one) => !isWithinPauses(summary, one, 2 * readDelay.max));
+}
+
 /** Returns the evidence that the machine, and not the target, may have caused all that is `worse`, or null. */
 export function whyBusier(summary: Summary, baselines: readonly Summary[], worse: readonly Change[]): string | null {
   if (worse.length === 0 || !mayShareMachine(summary)) return null;
   const paused = sharedPauses(summary);
-  // If nothing became slower, pauses can have failed only the requests that they met.
-  if (worse.every(isOfFailures) && worse.some(({ before, after }) => after - before >= paused)) return null;
-  if (baselines.some((one) => sharedPauses(one) < paused))
+  const isPausedMore = baselines.some((one) => sharedPauses(one) < paused);
+  if (isPausedMore && causesAmong(worse).every((one) => isWithinPauses(summary, one)))
     return `the generator was paused ${sizeText(paused)} of the time`;
   // Waits that are too short to count as pauses still show in how long responses lay unread.
   const waits = trendOf(summary, READ_DELAY_METRIC);
@@ -46,8 +74,6 @@ export function whyBusier(summary: Summary, baselines: readonly Summary[], worse
     const field = statistic === "med" ? "avg" : "p(95)";
     return after - before <= MAX_WAITS_PER_REQUEST * (waits[field] - calmest[field]);
   };
-  // A throughput falls when times rise, so it needs no explanation of its own.
-  const risen = worse.filter(({ before, after }) => after > before);
-  if (risen.length === 0 || !risen.every(isExplained)) return null;
+  if (!causesAmong(worse).every(isExplained)) return null;
   return `responses waited ${duration(waits.avg)} for the generator, up from ${duration(calmest.avg)}`;
 }

@@ -22,6 +22,9 @@ const ASSUMED_NOISE = 0.035;
 /** A row with a `*` whose coverage differs by more than this factor stands for other routes, so its times say nothing. */
 const MAX_COVERAGE_RATIO = 1.25;
 
+/** The change of a level by which a time has doubled. */
+export const DOUBLING = Math.log(2);
+
 /** `rise` is the change of the figure's level. Noise explains up to `margin` of it, and few samples up to `ofSampling`. */
 interface Measured {
   readonly change: Change;
@@ -119,15 +122,14 @@ export function compareWith(summary: Summary, earlier: Earlier): { changes: Chan
     const { key, now, before } = pairs[i]!;
     const runs = series[i]!.flat().length;
     const recent = isHistory ? before.slice(-LAST_RUNS) : before;
-    const centre = (isHistory ? improvedLevel(recent, now, noise) : null) ?? medianOf(recent).level;
+    const centre = (isHistory ? improvedLevel(recent, now, noise) : null) ?? medianOf(recent, noise.jump).level;
     const usual = recent.filter(({ level }) => Math.abs(level - centre) <= noise.jump);
     const lacking = Math.max(0, ENOUGH_RUNS - runs);
     const assumed = isHistory && lacking > 0 && !now.isShare ? ASSUMED_NOISE : 0;
+    const typical = baselines.findLast((one) => figuresOf(one).get(key) === usual.at(-1))!;
     const minMargin = Math.max(
       assumed * quantile(NORMAL_DEGREES) * Math.sqrt(1 + 1 / usual.length),
-      runs < MIN_RUNS_FOR_SPREAD
-        ? marginOfSeconds(baselines.at(-1)!, summary, key, now.value / before.at(-1)!.value)
-        : 0,
+      runs < MIN_RUNS_FOR_SPREAD ? marginOfSeconds(typical, summary, key, now.value / usual.at(-1)!.value) : 0,
     );
     const degrees = noise.degrees + lacking;
     return { key, now, before, ...changeOf(usual, [now], { ...noise, degrees }, quantile, minMargin) };
@@ -141,7 +143,7 @@ function hasSameRoutes({ coverage: a = 1 }: Figure, { coverage: b = 1 }: Figure)
 }
 
 function unjudged(now: Figure, before: readonly Figure[]): Change {
-  const regression = regressionOf(now, medianOf(before.slice(-LAST_RUNS)).value, 0);
+  const regression = regressionOf(now, medianOf(before.slice(-LAST_RUNS), DOUBLING).value, 0);
   return { ...regression, noise: null, isWorse: isWorse(now, regression), isChance: null };
 }
 

@@ -2,6 +2,7 @@
 
 import type { MovedSeries, ObservedSource, Summary } from "../../core/summary-type.ts";
 import type { ChartProps } from "../chart.ts";
+import { duration } from "../format.ts";
 import { baseName } from "../metrics.ts";
 import { changeOf } from "./comparison.ts";
 import { noiseOf } from "./noise.ts";
@@ -16,30 +17,68 @@ const MIN_MOVE = 1 / 3;
 
 export const MOVED_TITLE = "What else changed (not necessarily the cause)";
 
+/** A counter whose rate has changed by less than this fraction counts time or background work, and not requests. */
+const MAX_STEADY_CHANGE = 0.1;
+
 type Run = Pick<Summary, "observed">;
-type Digest = ObservedSource["series"][number];
+/** The requests per second are absent if the run had no requests. */
+type Loaded = Run & { readonly requestsPerSecond?: number | undefined };
+type Digest = ObservedSource["series"][number] & { readonly isMean?: true };
 
 const quantile = quantilesAt(FALSE_ALARMS);
 
-/** If the load was `loadFactor` times that of the `earlier` runs, a series that merely grew with it has not moved. */
-export function movedSeries(earlier: readonly Run[], { observed }: Run, loadFactor = 1): MovedSeries[] {
-  const found = (observed?.sources ?? []).flatMap(({ url, series }, at) => {
-    const known = earlier.flatMap(({ observed: { sources = [] } = {} }) => {
+/** Replaces the sum of each histogram or summary that has had events with its mean. */
+function withMeans(series: readonly Digest[]): Digest[] {
+  const byName = new Map(series.map((one) => [one.name, one]));
+  return series.map((sum) => {
+    const [, metric, labels] = /^([\w:]+)_sum(\{.*)?$/s.exec(sum.name) ?? [];
+    const count = metric === undefined ? undefined : byName.get(`${metric}_count${labels ?? ""}`);
+    if (!sum.isRate || !count?.isRate || count.mean === 0) return sum;
+    const counts = new Map(count.points);
+    const points = sum.points?.flatMap(([atS, value]): [number, number][] =>
+      counts.get(atS) ? [[atS, value / counts.get(atS)!]] : [],
+    );
+    const [mean, standardError] = [sum.mean / count.mean, sum.standardError / count.mean];
+    return {
+      name: metric + (labels ?? ""),
+      isMean: true,
+      mean,
+      standardError,
+      ...(points !== undefined && points.length > 0 && { points }),
+    };
+  });
+}
+
+/**
+ * If the load was `loadFactor` times that of the `earlier` runs, a series that merely grew with it has not moved. Nor has
+ * a counter that merely fell with the requests.
+ */
+export function movedSeries(earlier: readonly Loaded[], run: Loaded, loadFactor = 1): MovedSeries[] {
+  const found = (run.observed?.sources ?? []).flatMap(({ url, series }, at) => {
+    const known = earlier.flatMap(({ observed: { sources = [] } = {}, requestsPerSecond = NaN }) => {
       // A target may have a new address in every run, so the order of the flags decides if no URL is the same.
       const source = sources.find((one) => one.url === url) ?? sources[at];
       if (!source?.series.length) return [];
-      return [{ byName: Map.groupBy(source.series, ({ name }) => name), isWhole: source.leftOut === 0 }];
+      const byName = Map.groupBy(withMeans(source.series), ({ name }) => name);
+      return [{ byName, isWhole: source.leftOut === 0, requestsPerSecond }];
     });
-    return series.flatMap((now) => {
+    const requests = { before: mean(known.map((one) => one.requestsPerSecond)), after: run.requestsPerSecond ?? NaN };
+    const hasRequests = requests.before > 0 && requests.after > 0;
+    return withMeans(series).flatMap((now) => {
       // A counter, such as that of an error, often appears only with its first event.
       const absent = now.isRate ? [{ name: now.name, mean: 0, standardError: 0 }] : [];
       const named = known.flatMap(({ byName, isWhole }): Digest[] => byName.get(now.name) ?? (isWhole ? absent : []));
       // A series without a type is a rate only in the runs in which it kept rising.
       const digests = named.flatMap((one) => (one.isRate === now.isRate ? [one] : absent));
       const before = mean(digests.map((one) => one.mean));
-      const score = scoreOf(digests, now, now.mean > before ? Math.min(loadFactor, Math.abs(now.mean / before)) : 1);
+      const ratio = Math.abs(now.mean / before);
+      const isCounted = now.isRate === true && hasRequests;
+      const ofLoad = now.mean > before && !now.isMean ? Math.min(loadFactor, ratio) : 1;
+      const followsRequests = isCounted && loadFactor === 1 && !(Math.abs(ratio - 1) < MAX_STEADY_CHANGE);
+      const score = scoreOf(digests, now, followsRequests ? requests.after / requests.before : ofLoad);
       const { mean: after, standardError: _error, ...rest } = now;
-      return score > 0 ? [{ score, moved: { ...rest, url, before, after } }] : [];
+      const perRequest = { before: before / requests.before, after: after / requests.after };
+      return score > 0 ? [{ score, moved: { ...rest, url, before, after, ...(isCounted && { perRequest }) } }] : [];
     });
   });
   const ranked = found.sort((a, b) => b.score - a.score).map(({ moved }) => moved);
@@ -71,16 +110,33 @@ export function withoutPoints({ observed }: Run): Run {
   return { observed: { ...observed, sources } };
 }
 
-function valueText(value: number, isRate = false): string {
-  return value.toLocaleString("en", { notation: "compact", maximumSignificantDigits: 2 }) + (isRate ? "/s" : "");
+/** Returns a series in the unit in which it is shown. `scale` converts its points. */
+function shown({ name, before, after, isRate, isMean, perRequest }: MovedSeries) {
+  const isTime = isMean && baseName(name).endsWith("_seconds");
+  const format = (value: number): string => {
+    if (isTime) return duration(Number((1000 * value).toPrecision(2)));
+    return (
+      value.toLocaleString("en", { notation: "compact", maximumSignificantDigits: 2 }) +
+      (isRate && !perRequest ? "/s" : "")
+    );
+  };
+  const scale = perRequest === undefined ? 1 : perRequest.after / after || 0;
+  return {
+    before,
+    after,
+    ...perRequest,
+    format,
+    scale,
+    unit: isMean ? " on average" : perRequest ? " per request" : "",
+  };
 }
 
 /** Describes each series, as in `pool_waiting went from 0 to 12`. */
 export function movedTexts(moved: readonly MovedSeries[] = []): string[] {
   const hasSeveralUrls = moved.some(({ url }) => url !== moved[0]!.url);
-  return moved.map(({ name, url, before, after, isRate }) => {
-    const where = hasSeveralUrls ? ` at ${url}` : "";
-    return `${name}${where} went from ${valueText(before, isRate)} to ${valueText(after, isRate)}`;
+  return moved.map((one) => {
+    const { before, after, format, unit } = shown(one);
+    return `${one.name}${hasSeveralUrls ? ` at ${one.url}` : ""} went from ${format(before)} to ${format(after)}${unit}`;
   });
 }
 
@@ -91,13 +147,17 @@ export function movedLines(moved: readonly MovedSeries[] = []): string[] {
 
 export function movedCharts(moved: readonly MovedSeries[] = [], now = "this run", earlier = "baseline"): ChartProps[] {
   const titles = movedTexts(moved);
-  return moved.map(({ before, after, isRate, points = [[0, after]] }, i) => ({
-    title: titles[i]!,
-    atS: points.map(([atS]) => atS),
-    lines: [
-      { name: now, colour: "purple", isSparse: true, values: points.map(([, value]) => value) },
-      { name: `${earlier}, on average`, colour: "faint", isDashed: true, values: points.map(() => before) },
-    ],
-    format: (value) => valueText(value, isRate),
-  }));
+  return moved.map((one, i) => {
+    const { before, format, scale } = shown(one);
+    const { points = [[0, one.after]] } = one;
+    return {
+      title: titles[i]!,
+      atS: points.map(([atS]) => atS),
+      lines: [
+        { name: now, colour: "purple", isSparse: true, values: points.map(([, value]) => scale * value) },
+        { name: `${earlier}, on average`, colour: "faint", isDashed: true, values: points.map(() => before) },
+      ],
+      format,
+    };
+  });
 }

@@ -21,6 +21,12 @@ const MIN_PART_OF_USUAL_SCALE = 0.5;
 /** A time or a rate that changes by less than this fraction has not jumped, however steady it was before. */
 const MIN_JUMP = 0.05;
 
+/**
+ * A few runs cannot show their own scale, because one slow run is in most of their distances. So a change by this
+ * fraction for each run is always a jump, and a doubling is one however many they are.
+ */
+const SURE_JUMP_PER_RUN = 0.15;
+
 export interface Noise {
   /** The standard deviation of the figure's `level` from run to run, and the degrees of freedom of that estimate. */
   readonly deviation: number;
@@ -41,7 +47,9 @@ export function noisesOf(all: readonly Series[]): Noise[] {
     const figures = series.flat();
     const scale = Math.max(scales[i]!, mean(figures.map(({ error }) => error)));
     if (figures[0]!.isShare) return noiseOf(series, JUMP_DEVIATIONS * scale);
-    return noiseOf(series, Math.max(JUMP_DEVIATIONS * Math.max(scale, floor), MIN_JUMP));
+    const ofSampling = JUMP_DEVIATIONS * Math.min(...figures.map(({ error }) => error));
+    const sure = Math.max(ofSampling, Math.log1p(Math.min(1, SURE_JUMP_PER_RUN * figures.length)));
+    return noiseOf(series, Math.max(Math.min(JUMP_DEVIATIONS * Math.max(scale, floor), sure), MIN_JUMP));
   });
 }
 
@@ -75,9 +83,14 @@ function piecesOf(figures: readonly Figure[], jump: number): number[][] {
   return pieces;
 }
 
-/** Returns the figure with the median level, or the worse of the two in the middle. */
-export function medianOf(figures: readonly Figure[]): Figure {
-  return figures.toSorted((a, b) => a.level - b.level)[Math.floor(figures.length / 2)]!;
+/**
+ * Returns the figure with the median level, or the worse of the two in the middle. If those are a `jump` apart, it
+ * returns the better one, because a run is far more often slow by accident than fast.
+ */
+export function medianOf(figures: readonly Figure[], jump = Infinity): Figure {
+  const sorted = figures.toSorted((a, b) => a.level - b.level);
+  const [better, worse] = [sorted[Math.floor((sorted.length - 1) / 2)]!, sorted[Math.floor(sorted.length / 2)]!];
+  return worse.level - better.level > jump ? better : worse;
 }
 
 /**
@@ -85,7 +98,7 @@ export function medianOf(figures: readonly Figure[]): Figure {
  * One better run may be an outlier, but not if the next run, which may be `now`, is far better too.
  */
 export function improvedLevel(recent: readonly Figure[], now: Figure, { jump }: Noise): number | null {
-  const limit = medianOf(recent).level - jump;
+  const limit = medianOf(recent, jump).level - jump;
   const last = recent.at(-1)!.level;
   const previous = recent.at(-2)?.level ?? Infinity;
   if (last >= limit) return null;

@@ -146,6 +146,11 @@ export function whySpoiled(summary: Summary): string | null {
   return missingLoad(summary).length > 0 ? "did not send its planned load" : null;
 }
 
+/** Returns true if a run is known to be worse, and fit to be a baseline. One that could not be judged is to be repeated. */
+export function isOfferedAsBaseline(summary: Summary): boolean {
+  return summary.baseline?.result === "failed" && !summary.accepted && whySpoiled(summary) === null;
+}
+
 /** @throws LoadswarmError RUN_FIXED if the run cannot be a baseline */
 export function checkAcceptable(summary: Summary): void {
   // A run on a busy machine is never offered, but a person may know that the machine will stay that busy.

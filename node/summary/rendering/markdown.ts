@@ -37,12 +37,9 @@ const SIGNS = { good: "✅ ", warn: "⚠️ ", bad: "❌ " } as const;
 
 /** Returns the report, ending with a line feed. It leaves out the samples of failures, because job summaries are widely read. */
 export function markdown(summary: Summary): string {
-  const { word, tone, headline, reasons, isShortened } = verdictOf(summary);
-  const listed = isShortened ? reasons.slice(0, MAX_ROWS) : [];
   const subject = [["plan", [summary.plan]] as const, ...subjectOf(summary)];
   const blocks = [
-    `## ${SIGNS[tone]}${word}: ${code(headline)}`,
-    ...(listed.length === 0 ? [] : [listed.map((text) => `- ${code(text)}`).join("\n")]),
+    ...verdict(summary),
     subject.map(([label, entries]) => `**${label}** ${entries.map(code).join(", ")}`).join(" · "),
     ...facts(summary),
     ...warnings(summary),
@@ -56,6 +53,20 @@ export function markdown(summary: Summary): string {
     ...metrics(summary),
   ];
   return `${blocks.join("\n\n")}\n`;
+}
+
+function verdict(summary: Summary): string[] {
+  const { word, tone, headline, reasons, isShortened } = verdictOf(summary);
+  const listed = isShortened ? reasons.slice(0, MAX_ROWS) : [];
+  return [
+    `## ${SIGNS[tone]}${word}: ${code(headline)}`,
+    ...(listed.length === 0 ? [] : [listed.map((text) => `- ${code(text)}`).join("\n")]),
+  ];
+}
+
+/** Returns the blocks of a comparison. Only one with a limit has a verdict. */
+export function comparisonBlocks(summary: Summary, hasLimit: boolean): string[] {
+  return [...(hasLimit ? [...verdict(summary), ...warnings(summary)] : []), ...changes(summary)];
 }
 
 /** Returns a text as a code span of CommonMark, whose fence is longer than any run of backticks in the text. */

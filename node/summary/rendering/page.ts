@@ -71,8 +71,6 @@ export function summaryPage(summary: Summary, refreshS: number | null = null, li
 }
 
 function head(summary: Summary, title: Markup): Markup {
-  const { word, tone, headline, reasons, warnings } = bannerOf(summary);
-  const list = (texts: readonly string[]): Markup[] => texts.map((text) => html`<li>${text}</li>`);
   const facts = factsOf(summary).map(
     ([label, entries]) =>
       html`<div><dt class="faint">${heading(label)}</dt>${entries.map((text) => html`<dd>${text}</dd>`)}</div>`,
@@ -81,10 +79,30 @@ function head(summary: Summary, title: Markup): Markup {
     ({ name, value, note, tone = "" }) =>
       html`<div class="tile"><dt>${name}</dt><dd class="figure ${tone}">${value}</dd><dd class="faint">${note}</dd></div>`,
   );
-  const notices = list(warnings.map((warning) => sentence(warningText(warning))));
-  return html`<div class="verdict ${tone}"><p><strong>${word}</strong>: ${headline}</p>${reasons.length === 0 ? "" : html`<ul>${list(reasons)}</ul>`}</div>
+  return html`${banner(summary)}
 <div class="heading"><h1>${title}</h1></div><dl class="facts">${facts}</dl>
-<dl class="tiles">${tiles}</dl>${notices.length === 0 ? "" : html`<ul class="notice problems warn">${notices}</ul>`}`;
+<dl class="tiles">${tiles}</dl>${notices(summary)}`;
+}
+
+const list = (texts: readonly string[]): Markup[] => texts.map((text) => html`<li>${text}</li>`);
+
+function banner(summary: Summary): Markup {
+  const { word, tone, headline, reasons } = bannerOf(summary);
+  return html`<div class="verdict ${tone}"><p><strong>${word}</strong>: ${headline}</p>${reasons.length === 0 ? "" : html`<ul>${list(reasons)}</ul>`}</div>`;
+}
+
+function notices(summary: Summary): Markup[] {
+  const texts = bannerOf(summary).warnings.map((warning) => sentence(warningText(warning)));
+  return texts.length === 0 ? [] : [html`<ul class="notice problems warn">${list(texts)}</ul>`];
+}
+
+/** Returns the sections of a comparison. Only one with a limit has a verdict. */
+export function comparisonSections(summary: Summary, hasLimit: boolean): Markup[] {
+  return [
+    ...(hasLimit ? [banner(summary), ...notices(summary)] : []),
+    ...changes(summary, MAX_ROWS),
+    ...chartSection(MOVED_TITLE, movedCharts(summary.baseline?.moved)),
+  ];
 }
 
 function ticked(name: string, isGood: boolean): Markup {

@@ -5,8 +5,9 @@ import { lastingText, markOf, type RunTrend, trendCharts, trendNotes } from "../
 import { duration, percent, trim } from "../format.ts";
 import { html } from "../markup.ts";
 import { number, sentence } from "../words.ts";
-import { code, table as markdownTable } from "./markdown.ts";
+import { code, comparisonBlocks, table as markdownTable } from "./markdown.ts";
 import { chartGrid, pageOf, table } from "./page-parts.ts";
+import { comparisonSections } from "./page.ts";
 
 export const TREND_COLUMNS = ["run", "started (UTC)", "verdict", "rate", "failed", "med", "p(95)", "p(99)", "trend"];
 /** A report lists only this many of the newest changes. The JSON output lists all of them. */
@@ -36,18 +37,23 @@ export function trendFindings(trend: RunTrend): { text: string; tone: "good" | "
   ];
 }
 
-export function trendMarkdown(trend: RunTrend): string {
+/** The last run, with its comparison with the runs before it. */
+type Gate = { readonly summary: Summary; readonly hasLimit: boolean } | null;
+
+export function trendMarkdown(trend: RunTrend, gate: Gate = null): string {
   const findings = trendFindings(trend).map(({ text }) => `- ${code(text)}`);
   const runs = markdownTable(TREND_COLUMNS, 3, trendRows(trend, code));
-  return `## Trend of ${trend.plans.map(code).join(", ")}\n\n${findings.join("\n")}\n\n${runs}\n`;
+  const blocks = gate === null ? [] : comparisonBlocks(gate.summary, gate.hasLimit);
+  return `${blocks.map((block) => `${block}\n\n`).join("")}## Trend of ${trend.plans.map(code).join(", ")}\n\n${findings.join("\n")}\n\n${runs}\n`;
 }
 
-export function trendPage(summaries: readonly Summary[], trend: RunTrend): string {
+export function trendPage(summaries: readonly Summary[], trend: RunTrend, gate: Gate = null): string {
   const title = `Trend of ${trend.plans.join(", ")}`;
   const findings = trendFindings(trend).map(({ text, tone }) => html`<p class="notice ${tone}">${sentence(text)}</p>`);
   const rate = TREND_COLUMNS.indexOf("rate");
   const rows = trendRows(trend).map((row, i) => row.with(rate, number(trend.runs[i]!.rate)));
   return pageOf(title, null, [
+    ...(gate === null ? [] : comparisonSections(gate.summary, gate.hasLimit)),
     html`<div class="heading"><h1>${title}</h1></div>${findings}`,
     chartGrid(trendCharts(summaries, trend)),
     ...table("Runs", TREND_COLUMNS, rows),

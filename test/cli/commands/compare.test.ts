@@ -4,6 +4,7 @@ import assert from "node:assert/strict";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
+import { withOutcome } from "../../../node/summary/judging/verdict.ts";
 import { runMaker } from "../../summary/noisy-runs.ts";
 import { fullSummary } from "../../summary/summaries.ts";
 import { temporaryFolder } from "../../support/cli.ts";
@@ -14,7 +15,11 @@ const FOLDER = temporaryFolder();
 /** Writes the summary of a run that lasted `seconds` and in which every request took `ms`. Returns the file's path. */
 function file(ms: number, seconds = 20): string {
   const point = { target: 1, started: 1, failed: 0, p50: ms, p95: ms, p99: ms, agents: 1 };
-  const full = fullSummary({ steps: {}, series: Array.from({ length: seconds }, (_, t) => ({ t, ...point })) });
+  const full = fullSummary({
+    steps: {},
+    thresholds: [],
+    series: Array.from({ length: seconds }, (_, t) => ({ t, ...point })),
+  });
   const duration = { ...full.metrics["http_req_duration"]!, med: ms, "p(90)": ms, "p(95)": ms, "p(99)": ms };
   const path = join(FOLDER, `${ms}-${seconds}.json`);
   writeFileSync(path, JSON.stringify({ ...full, metrics: { http_req_duration: duration } }));
@@ -48,7 +53,8 @@ test("only the statistics that exceed --max-worse are listed", async () => {
   assert.equal(
     err,
     "warning: it takes 5 baselines to know how much runs differ by chance\n" +
-      "worse by more than 15%: http_req_duration med, http_req_duration p(95), http_req_duration p(99)\n",
+      "worse by more than 15%: http_req_duration med, http_req_duration p(95), http_req_duration p(99)\n" +
+      "FAILED: http_req_duration med is 20% worse than the baseline, maybe by chance\n",
   );
 });
 
@@ -71,7 +77,8 @@ test("a slower run whose target shared the generator's pauses exits with 111, an
 
 test("a run without requests cannot be compared", async () => {
   const path = join(FOLDER, "none.json");
-  writeFileSync(path, JSON.stringify(fullSummary({ requests: { ...fullSummary().requests, total: 0, failed: 0 } })));
+  const requests = { ...fullSummary().requests, total: 0, failed: 0, bytesReceived: 0 };
+  writeFileSync(path, JSON.stringify(fullSummary({ requests, checks: {}, metrics: {} })));
   for (const pair of [
     [file(10), path],
     [path, file(10)],
@@ -129,4 +136,55 @@ test("--json lists an endpoint with several methods under its own name too", asy
 
 test("a pass of --max-worse comes with its doubts", async () => {
   assert.match((await runCli(["compare", file(10), file(10), "--max-worse", "15"])).err, /it takes 5 baselines/);
+});
+
+function saved(summary) {
+  const path = join(FOLDER, `${summary.run}-saved.json`);
+  writeFileSync(path, JSON.stringify(summary));
+  return path;
+}
+
+test("compare admits the runs that --baseline admits, and exits as that run would", async () => {
+  const run = runMaker(0.002);
+  const crossed = { thresholds: [{ metric: "checks", expression: "rate==1", ok: false, value: 0 }] };
+  for (const [runs, code, last] of [
+    [[{ ...run(), state: "stopped" }, run({ level: 5 })], 104, /no baseline can be compared .* did not finish/],
+    [[run({ rate: 7 }), run({ rate: 7 }), run()], 104, /no baseline can be compared .* had another load/],
+    [[run(), { ...run({ level: 5 }), state: "stopped" }, run({ level: 5 })], 99, /^FAILED: .*worse/m],
+    [[run(), { ...run(), state: "stopped" }], 105, /^INCOMPLETE: the run was stopped/m],
+    [[run(), { ...run(), ...crossed }], 99, /^FAILED: threshold checks/m],
+    [[run(), withOutcome(run(), 1, ["Locust has failed it"])], 1, /^FAILED: Locust has failed it/m],
+    [[run(), { ...run(), state: "running" }], 112, /not final yet/],
+  ]) {
+    const result = await runCli(["compare", ...runs.map(saved), "--max-worse", "20"]);
+    assert.match(result.err, last);
+    assert.equal(result.code, code, result.err);
+  }
+});
+
+test("every format marks the same figure as worse, for two runs and for more", async () => {
+  const run = runMaker(0.002);
+  const [before, slow] = [[run(), run()].map(saved), saved(run({ slower: 5 }))];
+  for (const files of [
+    [before[0], slow],
+    [...before, slow],
+  ]) {
+    const outOf = async (...flags) => (await runCli(["compare", ...files, "--max-worse", "20", ...flags])).out;
+    assert.match(await outOf(), /^search med .* worse$/m);
+    assert.match(await outOf("--markdown", "-"), /^## ❌ FAILED: `search[^]*\n\| `search med` .* worse \|$/m);
+    assert.match(await outOf("--html", "-"), /<strong>FAILED<\/strong>: search[^]*search med[^]*badge bad">worse/);
+    const { baseline, outcome } = JSON.parse(await outOf("--json"));
+    assert.deepEqual([baseline.worse[0].metric, outcome.exitCode], ["http_req_duration{name:search}", 99]);
+  }
+});
+
+test("runs with different warm-ups are compared with a warning", async () => {
+  const run = runMaker(0.002);
+  const warmUp = { seconds: 1, requests: 5, failed: 0, iterations: 5 };
+  const files = [run(), { ...run(), durationSeconds: 100, warmUp }].map(saved);
+  for (const flags of [[], ["--max-worse", "20"]]) {
+    const { code, err } = await runCli(["compare", ...files, ...flags]);
+    assert.match(err, /warning: this run had a warm-up of 1s and run r\d+ no warm-up/);
+    assert.equal(code, 0);
+  }
 });

@@ -114,3 +114,22 @@ test("a run that is too short for two scrapes gets no rate from the idle time ar
   assert.deepEqual([series.map(({ name, mean }) => [name, mean]), leftOut], [[["waiting", 8]], 1]);
   assert.deepEqual(log.digest(2100, 2600, 3000), { series: [], leftOut: 2 });
 });
+
+test("a histogram is given as its mean, and a counter for each request", async () => {
+  const page = (queries, ms) => (t) =>
+    `query_seconds_sum{db="a"} ${(queries * t * ms) / 1000}\nquery_seconds_count{db="a"} ${queries * t}\nticks_total ${t}`;
+  const before = { ...(await observed(page(100, 0.4))), requestsPerSecond: 50 };
+  // The VUs of the slower run send fewer requests, which moves neither the ticks nor a counter that follows them.
+  const after = { ...(await observed(page(200, 20))), requestsPerSecond: 10 };
+  assert.deepEqual(movedTexts(movedSeries([before], after)).sort(), [
+    'query_seconds_count{db="a"} went from 2 to 20 per request',
+    'query_seconds{db="a"} went from 400µs to 20ms on average',
+  ]);
+  assert.deepEqual(movedSeries([before], { ...(await observed(page(20, 0.4))), requestsPerSecond: 10 }), []);
+});
+
+test("the warm-up is left out of a series", async () => {
+  const log = new SeriesLog();
+  for (let t = 0; t < 10; t++) await log.add(`waiting ${t < 4 ? 100 : 1}`, 1000 * t);
+  assert.equal(log.digest(0, Infinity, 10, 4000).series[0].mean, 1);
+});

@@ -111,6 +111,13 @@ describe("an abort monitor", () => {
     });
   }
 
+  it("judges only after the warm-up, from whose end delayAbortEval counts", () => {
+    const { run, abortMonitor: one } = abortMonitor(plan(10, 60, { thresholds: [FEWER(2000)], warmUpMs: 5000 }));
+    const summary = { state: "running", requests: { total: 1 }, thresholds: [{ ok: false }] };
+    const reasons = [6999, 7000].map((atMs) => one.verdict(run, summary, NOW + atMs)?.control.stopReason);
+    assert.deepEqual(reasons, [undefined, "aborted"]);
+  });
+
   it("ignores a failing threshold that has no abortOnFail", () => {
     const { run, abortMonitor: one } = abortMonitor(
       plan(10, 60, { thresholds: [threshold("count>99", "iterations"), FEWER()] }),
