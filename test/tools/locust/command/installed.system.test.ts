@@ -42,7 +42,7 @@ ${GATE}`,
             except ImportError: self.client.get("/without")`,
   ),
   "gate.py": fileWith(GATE, 'seen.append(self.client.get("/"))', "constant(600)"),
-  "limited.py": fileWith("import locust_plugins", 'self.client.get("/")'),
+  "limited.py": fileWith("", 'self.client.get("/")'),
   "paced.py": fileWith(
     "from locust_plugins import constant_total_ips",
     'self.wait_time(); self.client.get(f"/{round(10 * self.wait_time())}")',
@@ -98,7 +98,7 @@ describe("on three agents without the user's packages", WITH_USER_PACKAGES, () =
     assert.equal(code, 3, output);
   });
 
-  itNightly("ends after --iterations if most processes have no user", async () => {
+  it("ends after --iterations if the file does not import the plug-in, and most processes have no user", async () => {
     const { code, received, output } = await run(`${LOCUST} limited.py -u 1 -i 7 ${to}`);
     assert.deepEqual([code, received.length], [0, 7], output);
   });

@@ -153,7 +153,7 @@ class Command:
                 "kind": "loaded",
                 "options": self._options(),
                 "ownOptions": [describe_option(action, self._given) for action in self._own_actions],
-                "inspection": describe(environment, self._locustfiles, self._project),
+                "inspection": describe(environment, self._own_actions, self._locustfiles, self._project),
             }
         )
         self._is_loaded = True

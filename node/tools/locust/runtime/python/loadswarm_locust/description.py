@@ -44,7 +44,11 @@ def has_gate(files: list[str]) -> bool:
 
 
 def describe(
-    environment: Any, locustfiles: list[str], project: ProjectFiles, duration_ms: float | None = None
+    environment: Any,
+    own_actions: list[argparse.Action],
+    locustfiles: list[str],
+    project: ProjectFiles,
+    duration_ms: float | None = None,
 ) -> dict[str, Any]:
     from locust import HttpUser
     from locust.contrib.fasthttp import FastHttpUser
@@ -53,6 +57,10 @@ def describe(
 
     files = project.collect(locustfiles)
     named = modules_named_in(files["files"])
+    for action in own_actions:
+        is_of_plugins = str(getattr(vars(action).get("container"), "title", "")).startswith("locust-plugins")
+        if is_of_plugins and getattr(environment.parsed_options, action.dest, action.default) != action.default:
+            named.add("locust_plugins")
     classes = [
         {
             "name": user.__name__,

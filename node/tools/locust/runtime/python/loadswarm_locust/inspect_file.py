@@ -21,5 +21,5 @@ def main(job: dict[str, Any]) -> None:
     if job["isOffline"]:
         sys.addaudithook(refuse_connections)
     locustfiles = [os.path.abspath(file) for file in job["settings"]["files"]]
-    environment = loading.load(job["settings"]).environment
-    pipe.send(describe(environment, locustfiles, project, job["settings"]["durationMs"]))
+    loaded = loading.load(job["settings"])
+    pipe.send(describe(loaded.environment, loaded.own_actions, locustfiles, project, job["settings"]["durationMs"]))

@@ -12,6 +12,7 @@ import sys
 import sysconfig
 import traceback
 import warnings
+from contextlib import suppress
 from dataclasses import dataclass
 from types import ModuleType
 from typing import Any, Callable
@@ -158,6 +159,11 @@ def _assemble(locust: Any, settings: dict[str, Any], modules: list[ModuleType]) 
     if unknown := [name for name in chosen if name not in all_classes]:
         raise LoadError(f"there is no user class {', '.join(unknown)}", f"The classes are {', '.join(all_classes)}.")
     parser, own_actions = _parser()
+    # Locust's command imports locust-plugins by itself, so a test may use its options without naming it.
+    if {_dest_of(name) for name in settings.get("options", {})} - {action.dest for action in parser._actions}:
+        with suppress(ModuleNotFoundError):
+            importlib.import_module("locust_plugins")
+            parser, own_actions = _parser()
     options = _options(parser, own_actions, settings)
     shapes = {name: value() for name, value in _members(modules) if _is_shape(locust, value)}
     arguments = {
@@ -255,12 +261,16 @@ def _options(parser: Any, own_actions: list[argparse.Action], settings: dict[str
     )
     by_name = {action.dest: action for action in own_actions}
     for written, value in settings.get("options", {}).items():
-        name = written.lstrip("-").replace("-", "_")
+        name = _dest_of(written)
         if not hasattr(options, name):
             hint = f"Its options are {', '.join(by_name)}." if by_name else "It adds none to the parser."
             raise LoadError(f"the locustfile has no option {written}", hint)
         setattr(options, name, _converted(by_name[name], value) if name in by_name else value)
     return options
+
+
+def _dest_of(option: str) -> str:
+    return option.lstrip("-").replace("-", "_")
 
 
 def _seconds(ms: float) -> float:
