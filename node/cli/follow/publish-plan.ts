@@ -17,7 +17,7 @@ import { LoadswarmError } from "../../common/errors.ts";
 import type { Io } from "../../common/io.ts";
 import { newJoinKey } from "../../common/join-key.ts";
 import type { RunState } from "../../core/events.ts";
-import { TIME_ZONE_LEVEL } from "../../core/view/levels.ts";
+import { INSTALLED_LEVEL, TIME_ZONE_LEVEL } from "../../core/view/levels.ts";
 import type { Installed } from "../../engine/base/program.ts";
 import { timeZoneOf } from "../../engine/base/time-zone.ts";
 import { withAuthorities } from "../../loader/files/authorities.ts";
@@ -60,7 +60,8 @@ export async function publishPlan(client: FailoverClient, given: Publication, io
   const swarm = await fetchMembers(caller).catch(unlessRefused);
   const loadThreads = swarm?.members.reduce((sum, { weight }) => sum + weight, 0) ?? 0;
   if (loadThreads > 0) warnAboutVus(given.plan.plan, loadThreads, io);
-  const complete = await withInstalled(caller, given.plan, io);
+  const isOld = swarm?.members.every(({ protocolLevel = 0 }) => protocolLevel < INSTALLED_LEVEL) ?? false;
+  const complete = await withInstalled(caller, given.plan, isOld, io);
   const trusted = withAuthorities(complete, io.env);
   const plan = withTimeZone(trusted, io.env, swarm?.timeZone);
   const isZoneNeeded = plan !== trusted && timeZoneOf(io.env) !== swarm?.timeZone;
@@ -81,8 +82,10 @@ export async function publishPlan(client: FailoverClient, given: Publication, io
   return published;
 }
 
-async function withInstalled(caller: Caller, loaded: LoadedPlan, io: Io): Promise<LoadedPlan> {
+async function withInstalled(caller: Caller, loaded: LoadedPlan, isOld: boolean, io: Io): Promise<LoadedPlan> {
   if (loaded.withInstalled === undefined) return loaded;
+  // The client would take the missing route for a fault, and try all agents again and again.
+  if (isOld) return loaded.withInstalled(loaded, null, (text) => warn(text, io));
   const request = { method: "GET", path: `/api/v1/programs/${loaded.plan.program}`, timeoutMs: LISTING_MS };
   try {
     const { installed } = await caller.call(request);

@@ -13,6 +13,8 @@ export const PROTOCOL_LEVEL = 7;
 export const PENDING_LOAD_LEVEL = 7;
 /** From this level on, a test runs in the time zone of its user. Older agents take part in their own. */
 export const TIME_ZONE_LEVEL = 7;
+/** From this level on, an agent lists the plug-ins and packages that it has. */
+export const INSTALLED_LEVEL = 7;
 
 /** This value is part of the protocol. At ten new incarnations a second, an agent would overflow it after 13 years. */
 const INCARNATIONS_PER_LEVEL = 2 ** 32;

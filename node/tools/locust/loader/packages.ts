@@ -60,7 +60,6 @@ export async function withPackages(
     const message = `agents of release 0.7 cannot divide ${totals.join(" and ")} of locust-plugins among themselves`;
     throw new LoadswarmError("PLAN_INVALID", message, "Upgrade the agents, or run the test without --to.");
   }
-  if (ofAgents === null) return loaded;
   const { packages } = await runPythonJob<{ packages: Package[] }>({
     python: imports.python,
     module: "packages",
@@ -69,6 +68,11 @@ export async function withPackages(
     input: { ...imports, ofAgents },
     timeoutMs: TIMEOUT_MS,
   });
+  if (ofAgents === null) {
+    const names = packages.filter(({ isOfTest }) => isOfTest).map(({ name }) => name);
+    if (names.length > 0) warn(`agents of release 0.7 get no Python packages, so they must have ${names.join(", ")}`);
+    return loaded;
+  }
   checkLacking(packages, ofAgents[PYTHON]!, warn);
   const kept = packages.filter(({ state }) => state === "kept");
   const versions = kept.map(({ name, version }) => `${name} ${ofAgents[name]} (yours is ${version})`);

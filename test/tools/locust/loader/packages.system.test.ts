@@ -54,7 +54,11 @@ describe("a locustfile with packages", LOCUST_2, () => {
     const elsewhere = await loadedWith("import late, requests", { packages: folderWith(PACKAGES) });
     assert.equal((await sentTo()).document, (await elsewhere.sentTo()).document);
     assert.equal((await sentTo({ late: "1.0", requests: "0.1", locust: "1.1" })).document, loaded.document);
-    assert.equal((await sentTo(null)).document, loaded.document);
+    const { document, warnings } = await sentTo(null);
+    assert.deepEqual(
+      [document, warnings],
+      [loaded.document, ["agents of release 0.7 get no Python packages, so they must have late"]],
+    );
     assert.deepEqual((await sentTo({ late: "0.9" })).names, ["late"]);
   });
 

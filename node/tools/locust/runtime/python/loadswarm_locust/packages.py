@@ -20,6 +20,7 @@ from .imports import locations_of, top_of
 
 #: The list of an agent's packages has its Python's version under this name, which no package can have.
 PYTHON = "(python)"
+_VERSION = "{}.{}.{}".format(*sys.version_info)
 #: A trial import that takes longer than this counts as failed.
 PROBE_SECONDS = 30
 _BINARY = re.compile(r"\.(so(\.[\d.]+)?|pyd|dylib|dll)$")
@@ -192,10 +193,12 @@ class Installation:
 
 def compare(job: dict[str, Any]) -> list[dict[str, Any]]:
     """Describes each package that the test needs, unless the agents have that version (see loader/packages.ts)."""
-    here, theirs = Installation(job["path"]), job["ofAgents"]
+    here = Installation(job["path"])
     names = [*job["ofTest"], *job["ofLibraries"]]
     locust = here.owners_of(["locust"])
     of_locust = here.closure(locust, is_certain=True)
+    # Of agents that cannot list their packages, it is only known that they have Locust.
+    theirs = job["ofAgents"] or {PYTHON: _VERSION, **{each.name: each.version for each in of_locust}}
     present = {each for each in here.by_name.values() if each.name in theirs}
     fixed = {each for each in present if each in of_locust or each.version == theirs[each.name]}
     of_test = here.closure(here.owners_of(job["ofTest"]) - locust, ends=present)
@@ -237,4 +240,4 @@ def main(job: dict[str, Any]) -> None:
         sys.path += [entry for entry in job["path"] if entry not in sys.path]
         return pipe.send({"packages": compare(job)})
     versions = {name: package.version for name, package in Installation(sys.path).by_name.items()}
-    pipe.send({"installed": {**versions, PYTHON: "{}.{}.{}".format(*sys.version_info)}})
+    pipe.send({"installed": {**versions, PYTHON: _VERSION}})
