@@ -74,7 +74,7 @@ class AgentRunner:
         self._environment = environment = loaded.environment
         self._runner = runner = environment.runner
         self._settings = setup["settings"]
-        self._peak = max((change["users"] for change in self._settings["changes"]), default=0)
+        self._peak = max((change["users"] for change in self._settings.get("changes", [])), default=0)
         self._results = results
         self._users = Users(environment, results)
         self._mix = Mix(environment.user_classes, loaded.all_classes)
