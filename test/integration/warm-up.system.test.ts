@@ -131,7 +131,7 @@ describe("on this machine, what began in the warm-up is sent and charted, but no
     const { url } = await coldTarget(t);
     const { code, stdout } = await loadswarm("run", `${url}/setup`, "--requests", "5", "--warm-up", "1m");
     assert.equal(code, 111);
-    assert.match(stdout, /^INCOMPLETE: the test ended within its warm-up/);
+    assert.match(stdout, /^INCOMPLETE: the test ended within its warm-up/m);
   });
 
   it("a warm-up as long as the test is refused before any load", async (t) => {

@@ -220,7 +220,7 @@ async function concluded(compared: Summary, end: Summary, source: RunSource, opt
   const summary = judged(found, found.differences === undefined ? code : exitCode(found), options);
   const { outcome, baseline, observed } = summary;
   const isNews =
-    found.differences === undefined ? outcome!.result === "failed" && end.outcome?.result === "passed" : isOwn;
+    found.differences === undefined ? outcome!.result === "failed" && end.outcome?.exitCode === EXIT.pass : isOwn;
   if (baseline === undefined && !isNews && !options.observe?.length) return summary;
   const keep = async (more: Pick<Summary, "observed">) =>
     source.keepVerdict?.({ outcome: outcome!, ...(baseline && { baseline }), ...more });

@@ -2,7 +2,10 @@
 
 import assert from "node:assert/strict";
 import { once } from "node:events";
+import { writeFileSync } from "node:fs";
 import { createServer } from "node:http";
+import { createServer as createTlsServer } from "node:https";
+import { join } from "node:path";
 import { test } from "node:test";
 import { SeriesLog } from "../../../node/agent/observe/series-log.ts";
 import { observerOf } from "../../../node/cli/follow/observe.ts";
@@ -13,6 +16,7 @@ import { readSummary } from "../../../node/summary/read.ts";
 import { markdown } from "../../../node/summary/rendering/markdown.ts";
 import { summaryPage } from "../../../node/summary/rendering/page.ts";
 import { summaryText } from "../../../node/summary/rendering/text.ts";
+import { CERTIFICATE, KEY } from "../../engine/certificate.ts";
 import { runMaker } from "../../summary/noisy-runs.ts";
 import { temporaryFolder } from "../../support/cli.ts";
 import { forSeeds } from "../../support/random.ts";
@@ -132,4 +136,28 @@ test("the warm-up is left out of a series", async () => {
   const log = new SeriesLog();
   for (let t = 0; t < 10; t++) await log.add(`waiting ${t < 4 ? 100 : 1}`, 1000 * t);
   assert.equal(log.digest(0, Infinity, 10, 4000).series[0].mean, 1);
+});
+
+test("a scrape has the token, and trusts what the test trusts", async (t) => {
+  const seen = [];
+  const server = createTlsServer({ key: KEY, cert: CERTIFICATE }, ({ headers }, response) => {
+    seen.push(headers.authorization);
+    response.end("up 1\n");
+  });
+  await once(server.listen(0, "127.0.0.1"), "listening");
+  t.after(() => server.close().closeAllConnections());
+  const file = join(temporaryFolder(), "token");
+  writeFileSync(file, "s3cret\n");
+  const options = { observe: [`https://127.0.0.1:${server.address().port}/metrics`], "observe-token-file": file };
+  const scrapedWith = async (tls) => {
+    const plan = { targets: [], scenarios: [], tls, files: { "ca.pem": { sha256: "ca" } } };
+    const loaded = { plan, blobs: new Map([["ca", Buffer.from(CERTIFICATE)]]) };
+    using _observing = (await observerOf({ ...options, loaded }, io))();
+    const [event] = await Promise.race([once(server, "request"), once(server, "tlsClientError")]);
+    return event.url === "/metrics";
+  };
+  assert.equal(await scrapedWith({ insecure: true }), true);
+  assert.equal(await scrapedWith({ ca: "ca.pem", cert: "{{ secret.CERT }}", key: "{{ secret.KEY }}" }), true);
+  assert.deepEqual(seen, ["Bearer s3cret", "Bearer s3cret"]);
+  assert.equal(await scrapedWith(undefined), false);
 });
