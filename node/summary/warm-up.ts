@@ -28,14 +28,14 @@ export function hasOnlyWarmedUp(summary: Summary): boolean {
   if (warmUp === undefined) return false;
   if (measuredSeconds(summary) === 0) return true;
   if (requests.total + requests.unanswered > 0) return false;
-  // A test without requests is measured by its iterations, and a subscriber or an open stream by what it receives.
+  // A test without requests is measured by its iterations, and a subscription or an open stream by its messages.
   const isOfIterations = warmUp.requests === 0 && measuredIterations(summary) > 0;
-  return !isOfIterations && !Object.entries(summary.metrics).some(isOfReceiving);
+  return !isOfIterations && !Object.entries(summary.metrics).some(isOfMessages);
 }
 
-function isOfReceiving([name, metric]: [string, Summary["metrics"][string]]): boolean {
+function isOfMessages([name, metric]: [string, Summary["metrics"][string]]): boolean {
   return (
-    ["messages_received", "ws_msgs_received", "sse_events"].includes(name) && "count" in metric && metric.count > 0
+    /^(?:messages_received|sse_events|(?:ws|grpc_streams)_msgs_)/.test(name) && "count" in metric && metric.count > 0
   );
 }
 

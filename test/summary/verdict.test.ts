@@ -323,5 +323,7 @@ test("a test that ends within its warm-up exits with 111, whatever its threshold
     assert.match(reasons[0], /^the test ended within its warm-up of 10s/);
   }
   assert.equal(outcomeOf({}).result, "passed");
+  const sending = { ws_msgs_sent: { type: "counter", count: 5, rate: 1 } };
+  assert.equal(outcomeOf({ requests: { ...NO_REQUESTS, bytesReceived: 1 }, metrics: sending }).result, "passed");
   assert.equal(outcomeOf({ durationSeconds: 9, state: "stopped" }).exitCode, 105);
 });
