@@ -123,7 +123,7 @@ const LAYERS: Record<string, string[]> = {
     "vu",
     "encoding.ts experimental html program",
     "crypto",
-    "contract.ts modules.ts",
+    "contract.ts",
   ],
   "node/engine/threads": [
     ".",

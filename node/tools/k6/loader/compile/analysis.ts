@@ -4,17 +4,9 @@
 // block.
 
 import type { AnyNode } from "acorn";
-import { BUILT_IN_MODULES } from "../../runtime/modules.ts";
+import { BUILT_IN_MODULES, builtInModule } from "../../runtime/modules.ts";
 import { STANDARD } from "../../runtime/program/realm.ts";
-import {
-  BLOCKING_EXPORTS,
-  BLOCKING_METHODS,
-  CALLING_EXPORTS,
-  CALLING_METHODS,
-  PLAIN_METHODS,
-  PROMISE_METHODS,
-  TIMERS,
-} from "./blocking.ts";
+import { BLOCKING_METHODS, CALLING_METHODS, PLAIN_METHODS, PROMISE_METHODS, TIMERS } from "./blocking.ts";
 import { iteratedBy } from "./lowering.ts";
 import { sharedObjectAt } from "./shared-objects.ts";
 import {
@@ -127,8 +119,7 @@ export class Analysis {
     const builtIn = builtInOf(node);
     if (builtIn === undefined) return;
     if (isTarget(node)) return void (node.type === "MemberExpression" && this.#patch(builtIn));
-    const blocking = BLOCKING_EXPORTS[builtIn.module] ?? [];
-    const calling = CALLING_EXPORTS[builtIn.module] ?? [];
+    const { blocks: blocking = [], calls: calling = [] } = builtInModule(builtIn.module);
     if (builtIn.name !== undefined) {
       if (blocking.includes(builtIn.name)) this.#reach(node);
       else if (calling.includes(builtIn.name) && !isCallee(node)) this.hasEscaped = true;
@@ -295,7 +286,7 @@ export class Analysis {
     if (isFunction(node) || isClass(node) || NEVER_FUNCTIONS.has(node.type)) return false;
     const builtIn = builtInOf(node);
     if (builtIn?.name !== undefined) {
-      const isCalling = CALLING_EXPORTS[builtIn.module]?.includes(builtIn.name) === true;
+      const isCalling = builtInModule(builtIn.module).calls?.includes(builtIn.name) === true;
       return (isCalling && !isCallee(node)) || this.assignedNames.has(builtIn.name);
     }
     switch (node.type) {
@@ -357,7 +348,7 @@ export function builtInOf(node: AnyNode, depth = 0): BuiltIn | undefined {
 /** Returns the position of the argument that a well-known function calls before it returns, or -1. */
 function positionOfCallbacks({ type, callee }: Call): number {
   const builtIn = builtInOf(callee);
-  if (builtIn?.name !== undefined) return CALLING_EXPORTS[builtIn.module]?.includes(builtIn.name) ? 1 : -1;
+  if (builtIn?.name !== undefined) return builtInModule(builtIn.module).calls?.includes(builtIn.name) ? 1 : -1;
   if (type === "NewExpression") return isGlobal(callee, "Promise") ? 0 : -1;
   return callee.type === "MemberExpression" ? (CALLING_METHODS.get(nameOf(callee) ?? "") ?? -1) : -1;
 }

@@ -1,14 +1,4 @@
-// Lists the k6 functions that block, and those that call back into the script. A new blocking function needs an entry
-// here, and must return the result of `suspend`. Without the entry, calling it is reported at run time.
-
-/** The exports that block, by module. */
-export const BLOCKING_EXPORTS: Readonly<Record<string, readonly string[]>> = {
-  k6: ["sleep"],
-  "k6/http": ["batch", "del", "get", "head", "options", "patch", "post", "put", "query", "request"],
-  "k6/ws": ["connect"],
-  "k6/x/sse": ["open"],
-  "loadswarm/script": ["blockOn"],
-};
+// Lists the methods that block, and those that call back into the script. runtime/modules.ts lists such exports.
 
 /** The methods of k6's objects that block. They are matched by name alone, on any object. */
 export const BLOCKING_METHODS: ReadonlySet<string> = new Set([
@@ -18,13 +8,6 @@ export const BLOCKING_METHODS: ReadonlySet<string> = new Set([
   "invoke",
   "submitForm",
 ]);
-
-/** These exports block if their callback does. Their second argument is the callback, or an object of callbacks. */
-export const CALLING_EXPORTS: Readonly<Record<string, readonly string[]>> = {
-  k6: ["check", "group"],
-  "k6/data": ["SharedArray"],
-  "loadswarm/script": ["measure"],
-};
 
 const FIRST =
   `each every filter find findIndex findLast findLastIndex flatMap forEach is map not reduce reduceRight some

@@ -5,15 +5,7 @@ import { dirname, join, sep } from "node:path";
 import { LoadswarmError } from "../../../../common/errors.ts";
 import { orElse } from "../../../../common/or-else.ts";
 import { isMap } from "../../../../plan/syntax/is-map.ts";
-
-/** Maps each extension that is built in as a script file to its name in the folder `extensions`. */
-const BUILT_IN_FILES: Readonly<Record<string, string>> = {
-  "k6/x/sql": "sql.ts",
-  "k6/x/sql/driver/mysql": "sql-driver-mysql.ts",
-  "k6/x/sql/driver/postgres": "sql-driver-postgres.ts",
-  "k6/x/redis": "redis.ts",
-  "k6/experimental/redis": "redis.ts",
-};
+import { builtInModule } from "../../runtime/modules.ts";
 
 /** The files in this folder find their clients among loadswarm's own dependencies. */
 const BUILT_IN_FOLDER = join(import.meta.dirname, "..", "extensions");
@@ -48,7 +40,7 @@ export function findExtension(specifier: string, scriptFolder: string, root?: st
     if (target !== undefined) return { target, folder, manifest };
     if (folder === root || folder === dirname(folder)) break;
   }
-  const file = BUILT_IN_FILES[specifier];
+  const { file } = builtInModule(specifier);
   return file === undefined ? null : { target: `./${file}`, folder: BUILT_IN_FOLDER, manifest: null };
 }
 

@@ -2,7 +2,7 @@
 
 import type { AnyNode } from "acorn";
 import { isPackageKey } from "../../../../engine/javascript/package-bundle.ts";
-import { absenceOf, EXTENSIONS } from "../../runtime/modules.ts";
+import { absenceOf } from "../../runtime/modules.ts";
 import type { Analysis } from "./analysis.ts";
 import type { Edits } from "./edits.ts";
 import { isCallee, type Of } from "./syntax.ts";
@@ -43,7 +43,7 @@ export class ModuleRewriter {
   import(node: Of<"ImportDeclaration">): void {
     const { prefix: $, libraries, analysis } = this.#options;
     const specifier = String(node.source.value);
-    const builtIn = EXTENSIONS.some((name) => name === specifier)
+    const builtIn = specifier.startsWith("k6/x/")
       ? `(${$}.extension?.(${quote(specifier)}) ?? ${this.#standIn(specifier, "extension")})`
       : `${$}.import(${quote(specifier)})`;
     const module = this.#standIn(specifier) ?? libraries.get(specifier) ?? builtIn;
