@@ -8,6 +8,7 @@ from __future__ import annotations
 import logging
 import sys
 import time
+from collections import Counter, defaultdict, deque
 from types import FunctionType
 from typing import Any, Callable
 
@@ -36,6 +37,11 @@ class Budget:
         self._wanted: dict[str, int] = {}
         #: The iterations that each worker has got, and has neither ended nor given back.
         self._open: dict[str, int] = {}
+        self._dealt_rows: Counter[str] = Counter()
+
+    def deal_rows(self, reader: str, count: int) -> tuple[str, int, int]:
+        self._dealt_rows[reader] += count
+        return reader, self._dealt_rows[reader] - count, count
 
     def take(self, worker: str, report: dict[str, int], workers: int) -> None:
         self._left += report["returned"]
@@ -73,7 +79,7 @@ class Portion:
 
     def __init__(self, runner: Any, limit: int, report: Callable[[dict[str, int]], None]) -> None:
         self._runner, self._limit, self._report = runner, limit, report
-        self._left = self._ended = self._waiting = 0
+        self._left = self._started = self._ended = self._waiting = 0
         self._size = 1
         self._is_asking = False
         self._given_at = self._used_at = 0.0
@@ -94,6 +100,12 @@ class Portion:
         if (self._left and is_unused) or (self._ended and not self._left):
             self._tell(0, self._left)
 
+    def rows_ahead(self, read: int) -> int:
+        """Returns how many rows the iterations in hand will read at least, going by the `read` rows so far."""
+        # Each user may have read a row in `on_start`.
+        of_tasks: int = max(0, read - self._runner.user_count)
+        return self._left * min(of_tasks, self._started) // max(1, self._started)
+
     def _tell(self, wanted: int, returned: int) -> None:
         self._report({"wanted": wanted, "returned": returned, "ended": self._ended})
         self._left -= returned
@@ -108,6 +120,7 @@ class Portion:
             if not is_iteration:
                 return execute(task_set, task)  # type: ignore[no-any-return]
             self._left -= 1
+            self._started += 1
             self._used_at = time.monotonic()
             try:
                 execute(task_set, task)
@@ -135,3 +148,37 @@ class Portion:
         finally:
             self._waiting -= 1
             user._state = state
+
+
+class RowNumbers:
+    """Gets the numbers of a CSV reader's rows from the master, so that N iterations read the first N rows.
+
+    Dealing the rows to the users would not do, because the process that runs the most iterations would repeat its own.
+    """
+
+    def __init__(self, portion: Portion, ask: Callable[[str, int], None]) -> None:
+        self._portion, self._ask = portion, ask
+        self._numbers: defaultdict[str, deque[int]] = defaultdict(deque)
+        self._read: Counter[str] = Counter()
+        self._waiting: Counter[str] = Counter()
+        self._asked: set[str] = set()
+        self._given = Event()
+
+    def take(self, reader: str, first: int, count: int) -> None:
+        self._numbers[reader].extend(range(first, first + count))
+        self._asked.discard(reader)
+        given, self._given = self._given, Event()
+        given.set()
+
+    def next(self, reader: str) -> int:
+        self._waiting[reader] += 1
+        try:
+            while not self._numbers[reader]:
+                if reader not in self._asked:
+                    self._asked.add(reader)
+                    self._ask(reader, self._waiting[reader] + self._portion.rows_ahead(self._read[reader]))
+                self._given.wait()
+        finally:
+            self._waiting[reader] -= 1
+        self._read[reader] += 1
+        return self._numbers[reader].popleft()

@@ -185,6 +185,8 @@ class Master(Swarm):
             self._hand_over(worker, data or worker.stripe)
         elif kind == protocol.ITERATIONS and self._budget:
             self._budget.take(message.node_id, data, len(self._workers))
+        elif kind == protocol.WANTED_ROWS and self._budget:
+            self._tell(message.node_id, protocol.ROWS, self._budget.deal_rows(*data))
         elif kind == protocol.ENDING:
             worker.is_ending = True
         elif kind == protocol.STOPPED:

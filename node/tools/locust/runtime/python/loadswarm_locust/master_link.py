@@ -38,6 +38,7 @@ class MasterLink:
         self.on_deals: Callable[[], None] = lambda: None
         self.on_target: Callable[[dict[str, Any]], None] = lambda _change: None
         self.on_portion: Callable[[int | None], None] = lambda _count: None
+        self.on_rows: Callable[[str, int, int], None] = lambda _reader, _first, _count: None
         self._zone = zone
         #: The stripe of this process, or None if it has not changed since the run began.
         self._stripe: dict[str, int] | None = None
@@ -154,6 +155,8 @@ class MasterLink:
                 self.on_target(message.data)
             elif message.type == protocol.PORTION:
                 self.on_portion(message.data)
+            elif message.type == protocol.ROWS:
+                self.on_rows(*message.data)
             elif message.type in (protocol.INITIALISED, protocol.START, protocol.FINISH):
                 self._replies[message.type] = message.data
                 self._changed.set()

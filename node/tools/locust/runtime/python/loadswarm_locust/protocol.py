@@ -25,6 +25,8 @@ SPAWNED, STRIPE, HAND_OVER = "loadswarm:spawned", "loadswarm:stripe", "loadswarm
 TARGET, MORE_DEALS = "loadswarm:target", "loadswarm:more_deals"
 #: A worker reports its iterations and asks for more with ITERATIONS, and the master answers with PORTION.
 ITERATIONS, PORTION = "loadswarm:iterations", "loadswarm:portion"
+#: In such a run, a worker asks for rows of a CSV reader with WANTED_ROWS, and gets their numbers with ROWS.
+WANTED_ROWS, ROWS = "loadswarm:wanted_rows", "loadswarm:rows"
 
 #: In base64, this fits into MAX_MESSAGE_LENGTH of node/engine/base/mail-schema.ts.
 MAX_MESSAGE_BYTES = 8 * 2**20

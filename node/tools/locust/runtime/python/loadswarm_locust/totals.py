@@ -7,7 +7,7 @@ import logging
 import os
 import sys
 import time
-from collections import deque
+from collections import Counter, deque
 from typing import Any, Callable, NamedTuple
 
 from .loading import is_own_file
@@ -84,6 +84,9 @@ class Rows:
 
     def __init__(self, runner: Any, master: str | None) -> None:
         self._share: Callable[[], Share] | None = None
+        #: If set, this returns the number of a reader's next row, in place of the deal to the users.
+        self.next_number: Callable[[str], int] | None = None
+        self._readers_of_file: Counter[str] = Counter()
         self._is_patched = False
         #: A file with a master of the kind `data` may choose its rows or its CSV files by itself.
         self._has_data_master = master == "data"
@@ -133,6 +136,8 @@ class Rows:
         if self._has_read_index:
             self._warn(f"The locustfile reads worker_index, so it must divide the rows of {_name_of(reader)} itself.")
             return read(reader)
+        if self.next_number is not None:
+            return self._numbered(reader, read, self.next_number)
         if not isinstance(reader.file, _Position):
             # A DictReader skips its header by itself.
             has_header = hasattr(reader.reader, "fieldnames")
@@ -148,6 +153,18 @@ class Rows:
             if 0 < position.length <= skipped:
                 self._warn(f"{_name_of(reader)} has fewer rows than the run has users, so processes share its rows.")
                 return row
+
+    def _numbered(self, reader: Any, read: Callable[[Any], Any], next_number: Callable[[str], int]) -> Any:
+        if "_key" not in vars(reader):
+            # The folder of the run's files differs between agents.
+            path = os.path.relpath(str(getattr(reader.file, "name", ".")))
+            self._readers_of_file[path] += 1
+            reader._key, reader._passed = f"{path} {self._readers_of_file[path]}", 0
+        number = next_number(reader._key)
+        for _ in range(number - reader._passed):
+            read(reader)
+        reader._passed = number + 1
+        return read(reader)
 
     def _warn(self, text: str) -> None:
         if text not in self._warned:

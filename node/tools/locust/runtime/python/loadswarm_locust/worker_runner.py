@@ -9,7 +9,7 @@ from gevent.event import Event
 from locust import runners
 
 from . import pipe, protocol
-from .iterations import POLL_SECONDS, Portion, limit_of
+from .iterations import POLL_SECONDS, Portion, RowNumbers, limit_of
 from .loading import Loaded
 from .master_link import MAX_FINISH_WAIT_SECONDS, MasterLink
 from .results import Results
@@ -69,6 +69,8 @@ class AgentWorker(AgentRunner):
             # Locust 1 fires `test_start` only on the master, so the plug-in has not begun to count here.
             vars(self._runner).setdefault("iterations_started", 0)
             self._portion = Portion(self._runner, limit, lambda report: self._link.tell(protocol.ITERATIONS, report))
+            numbers = RowNumbers(self._portion, lambda *wanted: self._link.tell(protocol.WANTED_ROWS, wanted))
+            self._rows.next_number, self._link.on_rows = numbers.next, numbers.take
             gevent.spawn(self._settle_iterations, self._portion)
 
     def _settle_iterations(self, portion: Portion) -> None:
