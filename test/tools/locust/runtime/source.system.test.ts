@@ -36,7 +36,7 @@ it("counts a name only on Locust's own objects, however those are named and pass
     "from locust import *\nevents.quitting.add_listener(f)": "events",
   };
   const code = `from loadswarm_locust.distributed import use_of_master
-def of(file): return (use_of_master([file]) or {}).get("kind")`;
+def of(file): return (use_of_master([file], []) or {}).get("kind")`;
   assert.deepEqual(evaluate(Object.keys(kinds), code), kinds);
 });
 

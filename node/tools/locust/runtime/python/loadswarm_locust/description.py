@@ -73,14 +73,15 @@ def describe(
         for user in environment.user_classes
     ]
     has_shape = getattr(environment, "shape_class", None) is not None
+    imports = project.imports.collect(named)
     return {
         **files,
         "locustfiles": locustfiles,
         "classes": classes,
-        "imports": project.imports.collect(named),
+        "imports": imports,
         "totals": totals_in(files["files"]),
         "hasGate": has_gate(files["files"]),
-        "master": use_of_master(files["files"]),
+        "master": use_of_master(files["files"], [*named, *imports["ofTest"], *imports["ofLibraries"]]),
         "variables": project.variables.collect(trees_of(files["files"])),
         "shape": shape.record(environment, duration_ms) if has_shape else None,
     }

@@ -30,9 +30,12 @@ USES = {
 _NAMES = {name for owners in USES.values() for names in owners.values() for name in names}
 
 
-def use_of_master(files: Iterable[str]) -> dict[str, Any] | None:
+def use_of_master(files: Iterable[str], imported: Iterable[str]) -> dict[str, Any] | None:
+    """`imported` are the installed modules that the test uses, itself or through a library."""
+    # Locust imports these by itself if they are installed.
+    unused = {"locust_cloud"} | ({"locust_plugins"} - {name.split(".")[0] for name in imported})
     # Parse only files that contain one of the names in `USES` or `SOURCES`, because parsing is slow.
-    used = set(_uses_in(Owners(trees_of({*files, *_plugin_files()}, [*_NAMES, *SOURCES]))))
+    used = set(_uses_in(Owners(trees_of({*files, *_plugin_files(unused)}, [*_NAMES, *SOURCES]))))
     for kind, owners in USES.items():
         if names := {name for owner, name in used if name in owners.get(owner, ())}:
             return {"kind": kind, "names": sorted(names)}
@@ -47,13 +50,12 @@ def _is_from_locust(value: Any) -> bool:
     return isinstance(name, str) and name.split(".")[0] == "locust"
 
 
-def _plugin_files() -> Iterator[str]:
+def _plugin_files(unused: set[str]) -> Iterator[str]:
     """Yields the files of the modules outside Locust that import something from Locust."""
     for name, module in list(sys.modules.items()):
         members = getattr(module, "__dict__", {})
         file = members.get("__file__")
-        # Skip locust_cloud too, because some releases of Locust import it even if the user does not.
-        is_foreign = isinstance(file, str) and name.split(".")[0] not in ("locust", "locust_cloud", __package__)
+        is_foreign = isinstance(file, str) and name.split(".")[0] not in ("locust", __package__, *unused)
         if is_foreign and any(map(_is_from_locust, list(members.values()))):
             yield str(file)
 
