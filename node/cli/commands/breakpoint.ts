@@ -23,6 +23,7 @@ import { type Range, nextLoad, rangeOf } from "../breakpoint/search.ts";
 import { StepPlan } from "../breakpoint/step-plan.ts";
 import { type Step, breakpointOf, stepOf, whyDisturbed } from "../breakpoint/verdict.ts";
 import { bounded } from "../follow/bounded-source.ts";
+import { Differences } from "../follow/differences.ts";
 import type { RunSource } from "../follow/follow.ts";
 import { observerOf } from "../follow/observe.ts";
 import { publishPlan } from "../follow/publish-plan.ts";
@@ -120,7 +121,7 @@ async function withGenerator(
 
 /** Runs the search, appending each finished step to `steps`. Resolves to the exit code. */
 async function search(
-  { values, io }: Invocation<"breakpoint">,
+  { values, positionals, io }: Invocation<"breakpoint">,
   loaded: LoadedPlan,
   range: Range,
   start: Start,
@@ -139,6 +140,8 @@ async function search(
   // On a swarm the next step waits as a scheduled run, so that `status` and `stop` show the search. A test with a setup
   // waits here instead, because its setup would run at once, while the target still recovers.
   const pausesInSwarm = values.to !== null && phaseTimeoutMs(plan, "setup") === null;
+  const here = { source: positionals[0]!, isLocal: values.to === null, python: values.python };
+  const differences = new Differences({ ...here, warn: (text) => warn(text, io) }, io.env);
   const stopping = new AbortController();
   const undo = io.onInterrupt(() => (stopping.signal.aborted ? process.exit(EXIT.interrupted) : stopping.abort()));
   try {
@@ -151,14 +154,15 @@ async function search(
       using observing = observe?.();
       const run = await start(stepPlan.at(rate, durationMs, pausesInSwarm ? pauseMs : 0));
       if (run === null) return EXIT.stoppedByPerson;
-      const summary = await untilEnded(run, stopping.signal);
+      const summary = await untilEnded(run, differences, stopping.signal);
       const isAbortedByThreshold = summary.state === "aborted" && summary.abort === undefined;
       if (
         !(JUDGED.includes(exitCode(summary)) || isAbortedByThreshold) ||
         summary.refusals?.length ||
+        summary.differences ||
         summary.failedIterations?.dataExhausted
       ) {
-        if (summary.state !== "stopped") text.write(`\n${summaryText(summary)}`);
+        if (summary.state !== "stopped" || summary.differences) text.write(`\n${summaryText(summary)}`);
         return exitCode(summary);
       }
       const step = { ...stepOf(summary, rate, durationMs, range.isUsers), ...observing?.end(summary) };
@@ -183,10 +187,10 @@ async function search(
   }
 }
 
-async function untilEnded(run: RunSource, stopping: AbortSignal): Promise<Summary> {
+async function untilEnded(run: RunSource, differences: Differences, stopping: AbortSignal): Promise<Summary> {
   for (let isStopped = false; ; await sleep(POLL_MS)) {
     if (stopping.aborted && !isStopped) isStopped = await run.stop().then(() => true);
-    const summary = await run.summary();
+    const summary = differences.watch(await run.summary(), run);
     if (hasEnded(summary)) return summary;
   }
 }

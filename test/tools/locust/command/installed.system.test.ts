@@ -32,6 +32,7 @@ rows = CSVDictReader("rows.csv")
 ${GATE}`,
     `import late
         name = next(rows)["name"]
+        time.sleep(0.5 * (name == "0"))
         seen.extend([name] * (name == "0"))
         self.client.get(f"/{greeter.word()}/{late.NAME}/{yaml.safe_load('0x10')}/{time.timezone}/row{name}")`,
   ),
@@ -75,7 +76,8 @@ describe("on three agents without the user's packages", WITH_USER_PACKAGES, () =
     const { code, received, output } = await run(`${LOCUST} all.py -u 6 -i 20 --expect-workers 3 ${to}`);
     const starts = new Set(received.map((line) => line.replace(/row\d+$/, "")));
     assert.deepEqual([code, [...starts]], [3, ["GET /hello-1.0-4/late/16/-32400/"]], output);
-    assert.deepEqual([received.length, new Set(received).size], [20, 20], output);
+    const rows = received.map((line) => Number(/\d+$/.exec(line)[0])).sort((a, b) => a - b);
+    assert.deepEqual(rows, [...Array(20).keys()], output);
     assert.match(output, /Each process has its own seen, which/);
     assert.match(output, /warning: the agents lack speedy, which a library tried to import/);
     assert.match(output, /GREETER_STYLE/);
@@ -83,6 +85,14 @@ describe("on three agents without the user's packages", WITH_USER_PACKAGES, () =
 
   it("names an import that a task has caught, also if an earlier run has sent the package", async () => {
     const { code, output } = await run(`${LOCUST} misses.py -u 1 -t 60 ${to}`);
+    assert.equal(code, 111, output);
+    assert.match(output, /the agents cannot import late, which your Python has/);
+  });
+
+  it("ends a search for the breaking point for such an import", async () => {
+    const { code, output } = await run(
+      `breakpoint misses.py --rate 1 --max-rate 2 --step-duration 20s --target HOST ${to}`,
+    );
     assert.equal(code, 111, output);
     assert.match(output, /the agents cannot import late, which your Python has/);
   });
@@ -102,6 +112,16 @@ describe("on three agents without the user's packages", WITH_USER_PACKAGES, () =
     const { code, received, output } = await run(`${LOCUST} limited.py -u 1 -i 7 ${to}`);
     assert.deepEqual([code, received.length], [0, 7], output);
   });
+});
+
+it("locust-plugins decides the kind of master only if the test uses it", WITH_USER_PACKAGES, async () => {
+  const lines = ["", "--check-rps 1"].map((more) => `${LOCUST} limited.py -u 2 -t 1 --processes 2 ${more}`.trim());
+  const outputs = await Promise.all(lines.map(async (line) => (await run(line)).output));
+  assert.deepEqual(
+    outputs.map((output) => output.includes("a master of the kind runners")),
+    [false, true],
+    outputs.join("\n"),
+  );
 });
 
 it("run has the exit code of a listener in its only process", LOCUST_2, async () => {
