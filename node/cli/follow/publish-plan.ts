@@ -60,8 +60,11 @@ export async function publishPlan(client: FailoverClient, given: Publication, io
   const swarm = await fetchMembers(caller).catch(unlessRefused);
   const loadThreads = swarm?.members.reduce((sum, { weight }) => sum + weight, 0) ?? 0;
   if (loadThreads > 0) warnAboutVus(given.plan.plan, loadThreads, io);
-  const isOld = swarm?.members.every(({ protocolLevel = 0 }) => protocolLevel < INSTALLED_LEVEL) ?? false;
-  const complete = await withInstalled(caller, given.plan, isOld, io);
+  // A search shows these warnings at its first step.
+  const warnOnce = (text: string): void => (given.after === undefined ? warn(text, io) : undefined);
+  const asked = swarm?.members.find(({ id }) => id === swarm.self);
+  const isOld = asked !== undefined && (asked.protocolLevel ?? 0) < INSTALLED_LEVEL;
+  const complete = await withInstalled(caller, given.plan, isOld, warnOnce);
   const trusted = withAuthorities(complete, io.env);
   const plan = withTimeZone(trusted, io.env, swarm?.timeZone);
   const isZoneNeeded = plan !== trusted && timeZoneOf(io.env) !== swarm?.timeZone;
@@ -70,7 +73,7 @@ export async function publishPlan(client: FailoverClient, given: Publication, io
   try {
     const published = await send(client, caller, { ...given, plan }, io);
     if (isZoneNeeded && swarm?.members.some(({ protocolLevel = 0 }) => protocolLevel < TIME_ZONE_LEVEL))
-      warn("agents of release 0.7 run the test in their own time zone", io);
+      warnOnce("agents of release 0.7 run the test in their own time zone");
     return published;
   } catch (error) {
     if (plan === plain || !(error instanceof PlanError)) throw error;
@@ -82,18 +85,23 @@ export async function publishPlan(client: FailoverClient, given: Publication, io
   return published;
 }
 
-async function withInstalled(caller: Caller, loaded: LoadedPlan, isOld: boolean, io: Io): Promise<LoadedPlan> {
+async function withInstalled(
+  caller: Caller,
+  loaded: LoadedPlan,
+  isOld: boolean,
+  onWarning: (text: string) => void,
+): Promise<LoadedPlan> {
   if (loaded.withInstalled === undefined) return loaded;
   // The client would take the missing route for a fault, and try all agents again and again.
-  if (isOld) return loaded.withInstalled(loaded, null, (text) => warn(text, io));
+  if (isOld) return loaded.withInstalled(loaded, null, onWarning);
   const request = { method: "GET", path: `/api/v1/programs/${loaded.plan.program}`, timeoutMs: LISTING_MS };
   try {
     const { installed } = await caller.call(request);
-    return await loaded.withInstalled(loaded, installed as Installed, (text) => warn(text, io));
+    return await loaded.withInstalled(loaded, installed as Installed, onWarning);
   } catch (error) {
     if (!(error instanceof RefusedError)) throw error;
     // An agent that has the route but not the program refuses the plan next, and says more.
-    return error.status === 404 ? loaded.withInstalled(loaded, null, (text) => warn(text, io)) : loaded;
+    return error.status === 404 ? loaded.withInstalled(loaded, null, onWarning) : loaded;
   }
 }
 

@@ -8,6 +8,9 @@ import { join } from "node:path";
 import { after, it } from "node:test";
 import { KEY_REUSED, needsUpgrade } from "../../../node/agent/refusals.ts";
 import { startAgent } from "../../../node/api/start.ts";
+import { publishPlan } from "../../../node/cli/follow/publish-plan.ts";
+import { FailoverClient } from "../../../node/client/failover.ts";
+import { load } from "../../../node/loader/load.ts";
 import { AUTHORITIES } from "../../../node/plan/own-files.ts";
 import { configOf } from "../../agent/support.ts";
 import { CERTIFICATE } from "../../engine/certificate.ts";
@@ -53,6 +56,30 @@ it("a test that the swarm knows by its hash is published again without this mach
   const { code, err } = await runCli(["publish", plan, "--to", served.apiUrl, "--key", "k", "--detach"], io);
   assert.equal(code, 0, err);
   assert.match(err, /only without the certificate authorities/);
+});
+
+it("an agent of release 0.7 among newer ones is not asked what it has installed", async (t) => {
+  const [self] = served.agent.members();
+  t.mock.method(served.agent, "members", () => [
+    { ...self, protocolLevel: 6 },
+    { ...self, id: "newer" },
+  ]);
+  const client = new FailoverClient([served.apiUrl]);
+  const calls = t.mock.method(client, "call");
+  const scenario = "{ executor: shared-iterations, vus: 1, iterations: 1, flow: [{ get: / }] }";
+  const loaded = await load(
+    write("old.yml", `{ name: p, target: "http://127.0.0.1:9", scenarios: { s: ${scenario} } }`),
+    {},
+    { env: {} },
+  );
+  const withInstalled = t.mock.fn(async (plan) => plan);
+  await publishPlan(
+    client,
+    { file: "old.yml", plan: { ...loaded, withInstalled }, key: null, operator: null },
+    new FakeIo(),
+  );
+  const listings = calls.mock.calls.filter(({ arguments: [{ path }] }) => path.includes("/programs/"));
+  assert.deepEqual([listings, withInstalled.mock.calls[0].arguments[1]], [[], null]);
 });
 
 for (const [why, refusal, advises] of [
