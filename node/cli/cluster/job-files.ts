@@ -69,11 +69,11 @@ function authoritiesOf(loaded: Loaded, env: Environment): Extra[] {
   return [{ name: "authorities.pem", text: `${pems.join("\n")}\n`, variables: [...names] }];
 }
 
-function leftBehindOf({ plan }: Loaded, packed: readonly string[]): Extra[] {
+function leftBehindOf({ plan, imports }: Loaded, packed: readonly string[]): Extra[] {
   if (!plan.hasCode) return [];
   const folders = packed.map(dirname).filter((folder) => !folder.split(sep).includes("node_modules"));
   // The salt is not random, so that the same folder gives the same manifest.
-  const text = leftBehindText(encodeURIComponent(plan.name), [...folders, "."], packed);
+  const text = leftBehindText(encodeURIComponent(plan.name), [...folders, "."], packed, imports);
   return [{ name: "left-behind", text, variables: [LEFT_BEHIND] }];
 }
 

@@ -17,7 +17,7 @@ import { describesMachine } from "../../loader/options/environment.ts";
 import { NO_RESPONSE, untested, wereVusSlowed } from "../../summary/judging/untested.ts";
 import { followsK6 } from "../../summary/k6-conventions.ts";
 import { hasEnded } from "../../summary/state.ts";
-import { isLeftBehind } from "./left-behind.ts";
+import { isLeftBehind, pathOfImport } from "./left-behind.ts";
 import { ImportsHere } from "./missed-imports.ts";
 
 type Difference = NonNullable<Summary["differences"]>[number];
@@ -93,7 +93,9 @@ export class Differences {
 
   /** Libraries try many modules that they can do without, so only the test's own imports make a difference. */
   #importsOf({ missedImports = [] }: Summary): string[] {
-    const here = this.#imports.among(missedImports.map(({ name }) => name));
+    const names = missedImports.map(({ name }) => name);
+    const ofJob = names.filter((name) => isLeftBehind(pathOfImport(name), this.#env));
+    const here = [...new Set([...this.#imports.among(names), ...ofJob])];
     const ofTest = missedImports
       .filter(({ name, isOfTest }) => isOfTest && here.includes(name))
       .map(({ name }) => name);

@@ -1,4 +1,4 @@
-// Lets a Kubernetes Job tell a file that its user has not packed from one that nobody has.
+// Lets a Kubernetes Job tell a file or a package that its user has not packed from one that nobody has.
 //
 // The Job cannot look at the user's folder, so `loadswarm job` gives it short hashes of the other paths there.
 
@@ -20,11 +20,19 @@ const OF_TOOLS = /^(\..*|node_modules|__pycache__|venv)$/;
 const hashOf = (salt: string, path: string): string =>
   hash("sha256", `${salt} ${relative(".", path).replaceAll(sep, "/")}`, "base64url").slice(0, 8);
 
-/** Describes the files below `folders` that are not `packed`, and the listings that would show them. */
-export function leftBehindText(salt: string, folders: readonly string[], packed: readonly string[]): string {
+/** Gives a module a name among the paths that no file is likely to have. */
+export const pathOfImport = (name: string): string => `(import) ${name}`;
+
+/** Describes the files below `folders` that are not `packed`, the listings that would show them, and the `imports`. */
+export function leftBehindText(
+  salt: string,
+  folders: readonly string[],
+  packed: readonly string[],
+  imports: readonly string[] = [],
+): string {
   const sent = new Set(packed.map((path) => resolve(path)));
   const queue = new Set(folders.map((path) => resolve(path)));
-  const paths = new Set<string>();
+  const paths = new Set(imports.map(pathOfImport));
   for (const folder of queue) {
     for (const entry of entriesOf(folder).take(Math.max(0, MAX_PATHS - paths.size - queue.size))) {
       const path = join(folder, entry.name);

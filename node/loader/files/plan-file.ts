@@ -41,6 +41,8 @@ export interface LoadedPlan {
   readonly warnings: readonly PlanDiagnostic[];
   /** The base path of the target, if it has one. It is already part of the plan's URLs. */
   readonly basePath?: string;
+  /** The top-level modules that the test's code imports from the packages of this machine's Python. */
+  readonly imports?: readonly string[];
   /**
    * Adds to `loaded` what is installed beside the test on this machine, and what the agents lack. `ofAgents` is null if
    * they are too old to say.

@@ -9,8 +9,10 @@ import { dirname, join } from "node:path";
 import { after, it } from "node:test";
 import { Differences, withCausesInSwarm } from "../../../node/cli/follow/differences.ts";
 import { emptySummary } from "../../../node/cli/follow/last-known.ts";
+import { leftBehindText } from "../../../node/cli/follow/left-behind.ts";
 import { Misses } from "../../../node/engine/recording/misses.ts";
 import { seriesKey } from "../../../node/engine/session/keys.ts";
+import { LEFT_BEHIND } from "../../../node/loader/options/environment.ts";
 import { packed, unpacked } from "../../../node/plan/own-files.ts";
 import { withOutcome } from "../../../node/summary/judging/verdict.ts";
 import { temporaryFolder } from "../../support/cli.ts";
@@ -133,4 +135,11 @@ it("a variable stops a run only on a swarm, and only if the test's own code has 
   assert.deepEqual(judged({ unsetVariables: ["CI"] }, false), [1, 111, ["CI"]]);
   assert.deepEqual(judged({ unsetVariables: ["CI"] }, true), [0, 0, ["CI"]]);
   assert.deepEqual(judged({ unsetLibraryVariables: ["CI", "HOME", "DEBUG"] }, false), [0, 0, ["CI"]]);
+});
+
+it("a Job differs if its test could not import a module that the user's Python has", () => {
+  writeFileSync("hashes", leftBehindText("salt", [], [], ["only_of_user"]));
+  const missedImports = ["only_of_user", "of_nobody"].map((name) => ({ name, isOfTest: true }));
+  const { differences } = new Differences({}, { [LEFT_BEHIND]: "hashes" }).addTo(ended({ missedImports }));
+  assert.deepEqual(differences, [{ kind: "import", name: "only_of_user" }]);
 });

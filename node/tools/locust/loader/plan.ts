@@ -87,7 +87,7 @@ function packagesOf(
   written: Written,
   env: Variables,
   maxBytes: number | undefined,
-): Pick<LoadedPlan, "withInstalled"> {
+): Pick<LoadedPlan, "imports" | "withInstalled"> {
   if (imports.ofTest.length === 0) return {};
   const given = Object.entries(written["options"] ?? {}).flatMap(([name, value]) =>
     value ? [name.replace(/^-+/, "")] : [],
@@ -96,7 +96,10 @@ function packagesOf(
     ? given.filter((name) => /^(iterations|ips)$/.test(name))
     : [];
   const python = { imports, totals: [...limits.map((name) => `--${name}`), ...totals], env, maxBytes };
-  return { withInstalled: (loaded, ofAgents, warn) => withPackages(loaded, python, ofAgents, warn) };
+  return {
+    imports: [...new Set(imports.ofTest.map((name) => name.split(".")[0]!))],
+    withInstalled: (loaded, ofAgents, warn) => withPackages(loaded, python, ofAgents, warn),
+  };
 }
 
 /** @throws LoadswarmError USAGE */
