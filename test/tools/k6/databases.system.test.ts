@@ -171,4 +171,11 @@ describe("k6's extensions for databases", DATABASES, () => {
     assert.deepEqual(result, [...replies, "WRONGTYPE Operation", "unsupported type", "ECONNREFUSED"]);
     assert.deepEqual([store.call("-n", "2", "GET", "a"), summary.metrics.call_failed.passes], ["1", 2]);
   });
+
+  it("Redis's certificate is not verified if the script's options say so", async () => {
+    const { result } = await run(`export const options = { insecureSkipTLSVerify: true };
+      const client = new redis.Client("${redisUrl(store.tlsUrl)}");
+      export default async () => console.log("result " + (await client.incr("unverified")));`);
+    assert.equal(result, 1);
+  });
 });

@@ -3,6 +3,7 @@
 import assert from "node:assert/strict";
 import { it } from "node:test";
 import { durationMsOf } from "../../../../node/tools/k6/loader/extensions/duration.ts";
+import { METHODS, textsOf as argumentsOf } from "../../../../node/tools/k6/loader/extensions/redis/arguments.ts";
 import { sourceOf } from "../../../../node/tools/k6/loader/extensions/sql/mysql-source.ts";
 import { settingsOf } from "../../../../node/tools/k6/loader/extensions/sql/postgres-source.ts";
 import { nameOf } from "../../../../node/tools/k6/loader/extensions/sql/statement-name.ts";
@@ -59,4 +60,17 @@ it("statements that differ only in their values have one name, which shows none 
   }
   assert.equal(nameOf('SELECT "a" FROM t WHERE b = $1', false), 'SELECT "a" FROM t WHERE b = $1');
   assert.equal(nameOf('SELECT "secret"', true), "SELECT ?");
+});
+
+it("the arguments of a Redis method are converted as for a Go function", () => {
+  for (const [method, args, expected] of [
+    ["hincrby", ["h", "x"], ["h", "x", "0"]],
+    ["expire", [7, 2.9], ["7", "2"]],
+    ["lpop", ["list", 5], ["list"]],
+    ["del", [["a", "b"], "c"], ["a,b", "c"]],
+    ["rpush", ["list", true, 1.5, "x"], ["list", "1", "1.5", "x"]],
+    ["randomKey", [1], []],
+  ])
+    assert.deepEqual(argumentsOf(METHODS[method], args), expected);
+  assert.throws(() => argumentsOf(METHODS.sadd, ["set", {}]), /unsupported type .* index 1/);
 });

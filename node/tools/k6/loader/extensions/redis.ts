@@ -1,15 +1,11 @@
 // The extension k6/x/redis, which earlier versions of k6 had as k6/experimental/redis.
 
+import exec from "k6/execution";
 import { measure } from "loadswarm/script";
+import { METHODS, textsOf } from "./redis/arguments.ts";
 import { type Client as Connection, clientMakerOf } from "./redis/options.ts";
 
 type Reply = Promise<unknown>;
-
-/** Each of these methods passes its arguments to the command of its name. */
-const COMMANDS =
-  `get getSet del getDel exists incr incrBy decr decrBy randomKey mget expire ttl persist lpush rpush lpop rpop
-  lrange lindex lset lrem llen hset hsetnx hget hdel hgetall hkeys hvals hlen hincrby sadd srem sismember smembers
-  srandmember spop`.split(/\s+/);
 
 const CONVERSIONS: Readonly<Record<string, (reply: never) => unknown>> = {
   EXPIRE: Boolean,
@@ -20,26 +16,18 @@ const CONVERSIONS: Readonly<Record<string, (reply: never) => unknown>> = {
     Object.fromEntries(flat.flatMap((name, i) => (i % 2 === 0 ? [[name, flat[i + 1]]] : []))),
 };
 
-function textOf(value: unknown, index: number): string {
-  if (typeof value === "boolean") return value ? "1" : "0";
-  if (typeof value === "string" || typeof value === "number") return String(value);
-  throw new TypeError(
-    `unsupported type provided for argument at index ${index}, supported types are string, number, and boolean`,
-  );
-}
-
 export class Client {
-  readonly #connect: () => Connection;
+  readonly #connect: (skipsVerifying: boolean) => Connection;
   #connection: Connection | null = null;
   /** The client rejects a command only with "Connection is closed", and reports the reason in an event. */
   #lastError: Error | null = null;
 
   static {
-    for (const method of COMMANDS) {
+    for (const [method, types] of Object.entries(METHODS)) {
       const command = method.toUpperCase();
       const convert = CONVERSIONS[command];
       Reflect.set(this.prototype, method, function (this: Client, ...args: unknown[]): Reply {
-        const reply = this.#send(command, args);
+        const reply = this.#send(command, types, args);
         return convert === undefined ? reply : reply.then(convert as (reply: unknown) => unknown);
       });
     }
@@ -52,11 +40,11 @@ export class Client {
 
   set(key: string, value: unknown, expirationSeconds = 0): Reply {
     const seconds = Math.trunc(expirationSeconds);
-    return this.#send("SET", seconds > 0 ? [key, value, "EX", seconds] : [key, value]);
+    return seconds > 0 ? this.#send("SET", "svsi", [key, value, "EX", seconds]) : this.#send("SET", "sv", [key, value]);
   }
 
   sendCommand(command: string, ...args: unknown[]): Reply {
-    return this.#send(String(command).toUpperCase(), args);
+    return this.#send(String(command).toUpperCase(), "v*", args);
   }
 
   isConnected(): boolean {
@@ -64,8 +52,8 @@ export class Client {
   }
 
   /** A missing key is an error for the script, as in k6. It is no failure of the server, so the call counts as passed. */
-  async #send(command: string, args: readonly unknown[]): Reply {
-    const texts = args.map(textOf);
+  async #send(command: string, types: string, args: readonly unknown[]): Reply {
+    const texts = textsOf(types, args);
     const reply = await measure(command, () => {
       const connection = this.#open();
       return connection.call(command, texts).catch((error: unknown) => {
@@ -79,7 +67,7 @@ export class Client {
   #open(): Connection {
     if (this.#connection !== null && this.#connection.status !== "end") return this.#connection;
     this.#lastError = null;
-    this.#connection = this.#connect();
+    this.#connection = this.#connect(exec.test.options.insecureSkipTLSVerify === true);
     this.#connection.on("error", (error: Error) => (this.#lastError = error));
     return this.#connection;
   }

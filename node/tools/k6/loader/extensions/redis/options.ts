@@ -96,18 +96,28 @@ function ofEarlierForm({ addrs, db: database, username, password, masterName, ..
   return nodes.length === 1 || masterName !== undefined ? { ...nodes[0], masterName } : { cluster: { nodes } };
 }
 
+function unverifiedIf(skipsVerifying: boolean, options: RedisOptions): RedisOptions {
+  return skipsVerifying && options.tls ? { ...options, tls: { ...options.tls, rejectUnauthorized: false } } : options;
+}
+
 /** Checks the options, and returns a function that makes a client. That connects with its first command. */
-export function clientMakerOf(written: unknown): () => Client {
+export function clientMakerOf(written: unknown): (skipsVerifying: boolean) => Client {
   const given =
     Object(written).addrs === undefined ? written : ofEarlierForm(checked(written, "the argument", KEYS.earlier));
   const { cluster, masterName: name, sentinelUsername, sentinelPassword } = Object(given) as Given;
   if (cluster === undefined) {
     const options = ofServer(given, KEYS.sentinel);
-    if (name === undefined) return () => new Redis(options);
+    if (name === undefined) return (skips) => new Redis(unverifiedIf(skips, options));
     const sentinels = [{ host: options.host!, port: options.port! }];
     const ofSentinels = { name, sentinels, sentinelUsername, sentinelPassword, sentinelRetryStrategy: () => null };
-    const tls = options.tls && { sentinelTLS: options.tls, enableTLSForSentinelMode: true };
-    return () => new Redis({ ...options, ...ofSentinels, ...tls });
+    return (skips) => {
+      const own = unverifiedIf(skips, options);
+      return new Redis({
+        ...own,
+        ...ofSentinels,
+        ...(own.tls && { sentinelTLS: own.tls, enableTLSForSentinelMode: true }),
+      });
+    };
   }
   const {
     nodes,
@@ -120,7 +130,7 @@ export function clientMakerOf(written: unknown): () => Client {
   const all = nodes.map((node) => ofServer(node));
   const { host: _host, port: _port, retryStrategy: _retry, ...redisOptions } = all[0]!;
   const scaleReads = routeByLatency || routeRandomly ? "all" : readOnly ? "slave" : "master";
-  const options = { lazyConnect: true, clusterRetryStrategy: () => null, maxRedirections: maxRedirects, redisOptions };
+  const options = { lazyConnect: true, clusterRetryStrategy: () => null, maxRedirections: maxRedirects };
   const addresses = all.map(({ host, port }) => ({ host: host!, port: port! }));
-  return () => new Cluster(addresses, { ...options, scaleReads });
+  return (skips) => new Cluster(addresses, { ...options, scaleReads, redisOptions: unverifiedIf(skips, redisOptions) });
 }
