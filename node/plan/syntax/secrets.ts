@@ -57,12 +57,13 @@ const USER_INFO = /(:\/\/)[^\s/?#@]{1,500}@/g;
 const JSON_MEMBER = /("([\w.-]{1,100})"\s*:\s*")[^"]+/g;
 
 /** Matches a password up to the last `@`, because people rarely escape it. Web URLs are left to the other rules. */
-const PASSWORD_IN_URL = /((?<!\b(?:http|ws)s?):\/\/[^\s:/@"']{0,200}:)(?!\d{1,5}[/?,])[^\s"']{1,500}@/gi;
-/** Go's driver for MySQL takes `user:password@tcp(host)/name`. */
-const PASSWORD_IN_DSN = /(?<=\w:)[^\s"']{1,200}(?=@(?:tcp[46]?|unix)\()/g;
+const PASSWORD_IN_URL = /((?<!\b(?:http|ws)s?):\/\/[^\s:/"']{0,200}:)(?!\d{1,5}[/?,])[^\s"]{1,500}@/gi;
+/** Go's driver for MySQL takes `user:password@tcp(host)/name`, in which the protocol and the host are optional. */
+const PASSWORD_IN_DSN = /(?<=\w:)(?!\/\/)[^\s"]{1,200}(?=@(?:tcp[46]?|unix)?[(/])/g;
 /** Matches the password in a list of settings, as in `host=db password=x`, `Server=db;Pwd=x` or a query string. */
 const PASSWORD_SETTING = /\b((?:ssl)?password|pwd)(\s?=\s?)(?:'[^']{0,500}'|\{[^}]{0,500}\}|[^\s;&"']+)/gi;
-const OTHER_SETTING = /\b(?:host|server|dbname|database|data source)\s?=|\w(?<!\b(?:http|ws)s?):\/\//i;
+const OTHER_SETTING =
+  /\b(?:host|server|dbname|database|data source|sslmode)\s?=|:\d+,\w+=|\w(?<!\b(?:http|ws)s?):\/\//i;
 
 /** Masks the passwords in the connection strings of databases and brokers, and leaves all other text as it is. */
 export function maskConnectionStrings(text: string): string {

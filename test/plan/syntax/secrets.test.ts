@@ -107,9 +107,12 @@ test("the password of a connection string is masked in each of its forms", () =>
     "redis://:PASS@cache",
     "mongodb+srv://app:PASS@a.test,b.test/shop",
     "app:PASS@tcp(db:3306)/shop",
+    "app:PASS@/shop",
+    "postgres://app:PASS@/shop",
+    "postgres://app@tenant:PASS@db/shop",
     '{"url":"amqp://app:PASS@broker"}',
   ]) {
-    for (const password of ["hunter2", "hun@ter/2#?", "12hunter:2"]) {
+    for (const password of ["hunter2", "hun@ter/2#?", "12hunter:2", "hun'ter"]) {
       const text = `cannot use ${form.replace("PASS", password)} now`;
       assert.equal(maskConnectionStrings(text), `cannot use ${form.replace("PASS", "***")} now`);
       assert.doesNotMatch(maskText(text), /hun|ter/);
@@ -117,6 +120,8 @@ test("the password of a connection string is masked in each of its forms", () =>
   }
   for (const [form, password] of [
     ["host=db user=app password=PASS dbname=shop", "'hunter 2'"],
+    ["user=app password=PASS sslmode=disable", "hunter2"],
+    ["cache:6379,ssl=true,password=PASS", "hunter2"],
     ["Server=db;Pwd=PASS;Uid=app", "{hunter;2}"],
     ["jdbc:postgresql://db/shop?password=PASS&ssl=true", "hunter2"],
   ])
