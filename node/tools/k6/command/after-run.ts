@@ -6,6 +6,7 @@ import { printLogLine } from "../../../cli/output/log-line.ts";
 import { LoadswarmError } from "../../../common/errors.ts";
 import { fileReason } from "../../../common/file-errors.ts";
 import { type Io, wantsColour } from "../../../common/io.ts";
+import { withoutColours } from "../../../common/printable.ts";
 import type { Summary } from "../../../core/summary-type.ts";
 import type { LogLine } from "../../../engine/base/resources.ts";
 import { Job } from "../../../engine/sandbox/job.ts";
@@ -93,7 +94,9 @@ async function handleSummary(
 }
 
 function write(path: string, content: string | Uint8Array, io: Pick<Io, "stdout" | "stderr">): void {
-  if (path === "stdout" || path === "stderr") return void io[path].write(content);
+  // The streams spell out control characters, and many scripts ask `textSummary` for colours.
+  if (path === "stdout" || path === "stderr")
+    return void io[path].write(withoutColours(Buffer.from(content).toString()));
   try {
     writeAtomically(destinationOf(path), content as string);
   } catch (error) {

@@ -209,3 +209,9 @@ it("leaves the rest of aborted iterations out of dropped_iterations, and keeps t
     assert.match(file("samples.json"), /"metric":"iterations".*"kind":"own"/);
   }
 });
+
+it("prints what handleSummary returns without spelling out its colours", async () => {
+  const script = `export default () => {}; export const handleSummary = () => ({ stdout: "\\x1b[32mgreen\\x1b[0m\\x1b[2J" });`;
+  const { stdout } = await run("k6 run -q test.js", script);
+  assert.ok(stdout.includes("green\\u001b[2J") && !stdout.includes("[32m"), stdout);
+});
