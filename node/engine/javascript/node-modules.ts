@@ -9,6 +9,7 @@ import { Writable } from "node:stream";
 import { fileURLToPath } from "node:url";
 import { callbackify, promisify } from "node:util";
 import type { LogLine } from "../base/resources.ts";
+import { FILE_WRITES, isFileWrite } from "./file-writes.ts";
 import { REFUSED_MODULES } from "./package-bundle.ts";
 import { currentOwner, hold } from "./sockets.ts";
 
@@ -21,6 +22,8 @@ export interface Surroundings {
   readonly cwd: string;
   /** Returns a file that was sent with the run, or null. */
   readFile(path: string): Uint8Array | null;
+  /** Called before a write is refused. A package may catch the error, but what it wanted to keep is lost anyway. */
+  onRefusedWrite?(reason: string): void;
   log(line: LogLine): void;
 }
 
@@ -65,7 +68,7 @@ export class NodeModules {
       ...Object.fromEntries(refused),
       console: () => ownConsole,
       process: () => ownProcess,
-      fs: () => fsOf(surroundings),
+      fs: () => fsOf(surroundings, caller),
       "fs/promises": () => (this.require("fs") as Exports)["promises"],
       http2: http2Of,
       path() {
@@ -126,7 +129,7 @@ function pick(source: object, names: readonly string[]): Exports {
 }
 
 /** Clients look for optional files, such as `~/.pgpass`. They must find them missing, where the sandbox would throw. */
-function fsOf({ readFile }: Surroundings): Exports {
+function fsOf({ readFile, onRefusedWrite }: Surroundings, caller: () => string): Exports {
   const pathOf = (given: unknown): string => (given instanceof URL ? fileURLToPath(given) : String(given));
   const bytesOf = (given: unknown): Buffer => {
     const path = pathOf(given);
@@ -157,6 +160,21 @@ function fsOf({ readFile }: Surroundings): Exports {
     fs[`${name}Sync`] = sync;
     fs[name] = callbackify(later);
     promises[name] = later;
+  }
+  for (const name of [...FILE_WRITES, "open"]) {
+    const refusing =
+      (original: unknown) =>
+      (...args: unknown[]): unknown => {
+        // A logger writes to the standard streams by their descriptors.
+        const isToFile = isFileWrite(name, args[1]) && args[0] !== 1 && args[0] !== 2;
+        if (!isToFile) return (original as (...args: unknown[]) => unknown)(...args);
+        const reason = `a test cannot write files, but ${caller()} calls fs.${name}; print what it would write with console.log`;
+        onRefusedWrite?.(reason);
+        throw Object.assign(new Error(reason), { code: "EROFS" });
+      };
+    for (const key of [name, `${name}Sync`]) if (key in fs) fs[key] = refusing(fs[key]);
+    const promising = refusing(promises[name]);
+    if (name in promises) promises[name] = async (...args: unknown[]) => promising(...args);
   }
   return fs;
 }

@@ -7,6 +7,7 @@ import type { Gate } from "../base/gate.ts";
 import type { Refusal } from "../base/guard.ts";
 import type { Recorder } from "../recording/recorder.ts";
 import { seriesKey } from "../session/keys.ts";
+import type { TargetList } from "../session/targets.ts";
 import { NodeModules, type Surroundings, TIMERS } from "./node-modules.ts";
 import { Connections, type Owner, owners } from "./owners.ts";
 import { addonText, type PackageBundle, packageOf, REFUSE_ADDON } from "./package-bundle.ts";
@@ -20,7 +21,11 @@ const CALLER_FRAMES = 60;
 
 /** The scenario or phase that the thread runs. */
 export interface PackageScope {
-  readonly context: { readonly gate: Gate; readonly arena: { readonly series: Recorder } };
+  readonly context: {
+    readonly gate: Gate;
+    readonly targets: TargetList;
+    readonly arena: { readonly series: Recorder };
+  };
   recordRefusal(origin: string, refusal: Refusal): unknown;
 }
 
@@ -96,6 +101,11 @@ export class Packages implements Owner, SocketSite {
   onConnect(): void {
     const series = this.#scope?.context.arena.series;
     series?.add(series.intern(seriesKey(PACKAGE_SOCKETS, []), "counter"), 1);
+  }
+
+  onDial(origin: string): void {
+    // A script's list has every origin, and records those that it is asked about.
+    this.#scope?.context.targets.has(origin);
   }
 
   onRefused(origin: string, refusal: Refusal): void {

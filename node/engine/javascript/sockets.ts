@@ -27,6 +27,8 @@ export interface SocketSite {
   caller(): string;
   /** Called for each connection that a package has made, and for each of its UDP sockets. */
   onConnect(): void;
+  /** Called before each attempt to connect, with an origin such as `tcp://db:5432`. */
+  onDial(origin: string): void;
 }
 
 type Method<This> = (this: This, ...args: unknown[]) => unknown;
@@ -65,9 +67,16 @@ function patchStreams(): void {
   wrap<Socket>(Socket.prototype, "connect", (connect) => {
     return function (...args) {
       // `net.connect` passes its arguments as one array.
-      if (OF_DRIVER in Object([args[0]].flat()[0])) return connect.apply(this, args);
+      const [first, second] = Array.isArray(args[0]) ? args[0] : args;
+      if (OF_DRIVER in Object(first)) return connect.apply(this, args);
+      const { port, host } = typeof first === "object" ? Object(first) : { port: first, host: second };
+      const name = typeof host === "string" && host !== "" ? host : "localhost";
+      const dial = (): void => {
+        if (Number(port) > 0) site!.onDial(`tcp://${isIPv6(name) ? `[${name}]` : name}:${port}`);
+        connect.apply(this, args);
+      };
       const owner = currentOwner();
-      owners.run(owner, () => connectFor(owner, this, () => connect.apply(this, args)));
+      owners.run(owner, () => connectFor(owner, this, dial));
       return this;
     };
   });

@@ -54,23 +54,23 @@ for (const [tool, write] of Object.entries(TOOLS)) {
         await measure("bad", () => Promise.reject(new Error("cannot use " + URL_OF_DB))).catch(() => {});
         await measure("ask", () => client.ask("first"));
         await client.ask("slow");
-        await client.ask("last");`;
+        await measure("last", () => client.ask("last"));`;
       const top = 'import state from "state"; const URL_OF_DB = "postgres://app:hunter2@db/shop";';
       const state = { "node_modules/state/index.js": 'require("net"); module.exports = { lines: 0 };' };
       const { code, text, json } = await run(write(top, body, 4, state));
-      const { steps, metrics, failedIterations } = JSON.parse(json());
+      const { steps, metrics, failedIterations, targets } = JSON.parse(json());
+      assert.deepEqual(targets, [`tcp://127.0.0.1:${server.port}`]);
       assert.deepEqual([code, server.count("first"), failedIterations.exception], [0, 4, 1], text);
-      // A processor's function cannot be stopped, so it goes on after its user has failed.
-      assert.ok(server.count("last") === 3 || tool === "Artillery", text);
+      assert.equal(server.count("last"), 3, text);
       assert.deepEqual(
         [
           steps.ask.requests,
           steps.bad.failed,
           metrics.calls.count,
-          metrics.call_failed.rate,
+          metrics.call_failed.passes,
           metrics.http_req_duration.count,
         ],
-        [4, 4, 8, 0.5, 0],
+        [4, 4, 11, 4, 0],
       );
       const compared = figuresByKey(JSON.parse(json()));
       assert.ok(compared.has("call_duration med") && compared.has("http_req_duration{name:ask} med"));
@@ -88,6 +88,16 @@ for (const [tool, write] of Object.entries(TOOLS)) {
       assert.deepEqual([code, server.accepted], [111, 0], text);
       assert.match(text, /--allow-target localhost/);
     });
+
+    for (const when of ["is loaded", "is called"]) {
+      it(`fails the run if it hides that it was refused a write when it ${when}`, async () => {
+        const logger = `require("net"); exports.note = () => require("fs/promises").appendFile("a.log", "").catch(() => {});`;
+        const files = { "node_modules/logger/index.js": logger + (when === "is loaded" ? "exports.note();" : "") };
+        const { code, text } = await run(write('import { note } from "logger";', "await note();", 1, files));
+        assert.equal(code, 107, text);
+        assert.match(text.replace(/\s+/g, " "), /the package logger calls fs\.appendFile/);
+      });
+    }
 
     const addon = {
       "node_modules/fast-hash/index.js": 'require("path"); module.exports = require("./build/hash.node");',

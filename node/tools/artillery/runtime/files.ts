@@ -2,6 +2,7 @@
 
 import { Readable } from "node:stream";
 import { callbackify } from "node:util";
+import { FILE_WRITES, isFileWrite } from "../../../engine/javascript/file-writes.ts";
 import type { Misses } from "../../../engine/recording/misses.ts";
 import type { Loose } from "./bundle.ts";
 import type { PathModules } from "./paths.ts";
@@ -17,8 +18,7 @@ export interface Files {
   onRefusedWrite?(reason: string): void;
 }
 
-const WRITES = "appendFile copyFile cp createWriteStream mkdir mkdtemp rename truncate write writeFile".split(" ");
-const UNAVAILABLE = [...WRITES, ..."chmod open rm rmdir unlink watch".split(" ")];
+const UNAVAILABLE = [...FILE_WRITES, ..."chmod open rm rmdir unlink watch".split(" ")];
 
 export function fsModule(files: Files, { path: { resolve, sep }, url }: PathModules): Loose {
   const pathOf = (given: unknown): string =>
@@ -85,7 +85,6 @@ function missing(path: string): Error {
 
 function refuse(files: Files, name: string, flags: unknown): never {
   const reason = `fs.${name} is not available to a processor, whose fs only reads the files of the run`;
-  const isWrite = WRITES.includes(name) || (name === "open" && typeof flags === "string" && /[wa+]/.test(flags));
-  if (isWrite) files.onRefusedWrite?.(`${reason}; print what it would write with console.log`);
+  if (isFileWrite(name, flags)) files.onRefusedWrite?.(`${reason}; print what it would write with console.log`);
   throw new Error(reason);
 }

@@ -139,7 +139,13 @@ export class Processor {
     };
     const { Packages } =
       require("../../../engine/javascript/packages.ts") as typeof import("../../../engine/javascript/packages.ts");
-    return new Packages(bundle, { env: envOfPackages, cwd, readFile, log });
+    return new Packages(bundle, {
+      env: envOfPackages,
+      cwd,
+      readFile,
+      log,
+      onRefusedWrite: (reason) => files.onRefusedWrite?.(reason),
+    });
   }
 
   #framesOf(stack: string): string[] {

@@ -137,6 +137,12 @@ export class User implements Iteration, Owner {
 
   /** Times a call of a package. The user does not end before the call has. */
   measure(name: string, fn: () => unknown): Promise<unknown> {
+    // Nothing else can end the function of a user that has failed. An exception lets it give back what it took from a
+    // pool, and the delay keeps a function that tries again at once from blocking the thread.
+    if (this.error !== null)
+      return new Promise((_, reject) =>
+        setImmediate(reject, new Error(`${name} was not called, because its user has failed`)),
+      );
     const call = this.session.measure(this.scope.callsOf(name));
     const result = Promise.try(fn);
     const recorded: Promise<unknown> = result

@@ -134,6 +134,7 @@ function packagesOf(source: ScriptSource, misses: Misses): Packages | null {
     env: isInspected ? Object.create(env) : watchUnset({ ...env }, (name) => misses.noteVariable(name, "library")),
     cwd: "/",
     readFile,
+    onRefusedWrite: (reason) => resources.abort(reason, true),
     log: (line) => resources.log(line),
   });
 }
