@@ -172,10 +172,12 @@ describe("k6's extensions for databases", DATABASES, () => {
     assert.deepEqual([store.call("-n", "2", "GET", "a"), summary.metrics.call_failed.passes], ["1", 2]);
   });
 
-  it("Redis's certificate is not verified if the script's options say so", async () => {
+  it("Redis obeys insecureSkipTLSVerify, and writes nothing if its database does not exist", async () => {
     const { result } = await run(`export const options = { insecureSkipTLSVerify: true };
       const client = new redis.Client("${redisUrl(store.tlsUrl)}");
-      export default async () => console.log("result " + (await client.incr("unverified")));`);
-    assert.equal(result, 1);
+      const wrong = new redis.Client("${redisUrl()}/99");
+      const reply = (each) => each.incr("once").catch((error) => error.message);
+      export default async () => console.log("result " + JSON.stringify([await reply(client), await reply(wrong), await reply(wrong)]));`);
+    assert.deepEqual([result, store.call("GET", "once")], [[1, ...Array(2).fill("ERR DB index is out of range")], "1"]);
   });
 });

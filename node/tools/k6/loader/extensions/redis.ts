@@ -21,6 +21,8 @@ export class Client {
   #connection: Connection | null = null;
   /** The client rejects a command only with "Connection is closed", and reports the reason in an event. */
   #lastError: Error | null = null;
+  /** Null if the database is 0. */
+  #selecting: Reply | null = null;
 
   static {
     for (const [method, types] of Object.entries(METHODS)) {
@@ -56,7 +58,8 @@ export class Client {
     const texts = textsOf(types, args);
     const reply = await measure(command, () => {
       const connection = this.#open();
-      return connection.call(command, texts).catch((error: unknown) => {
+      const call = (): Reply => connection.call(command, texts);
+      return (this.#selecting?.then(call) ?? call()).catch((error: unknown) => {
         throw connection.status === "end" ? (this.#lastError ?? error) : error;
       });
     });
@@ -69,8 +72,21 @@ export class Client {
     this.#lastError = null;
     this.#connection = this.#connect(exec.test.options.insecureSkipTLSVerify === true);
     this.#connection.on("error", (error: Error) => (this.#lastError = error));
+    this.#selecting = selectDatabase(this.#connection);
     return this.#connection;
   }
+}
+
+/** The client would not wait for the answer, and would send its commands to database 0 if the server refuses. */
+function selectDatabase(connection: Connection): Reply | null {
+  const options = connection.options as { db?: number };
+  const { db } = options;
+  if (!db) return null;
+  options.db = 0;
+  return connection.call("SELECT", db).catch((error: unknown) => {
+    connection.disconnect();
+    throw error;
+  });
 }
 
 export default { Client };
