@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
-import { cpSync, mkdirSync, rmSync, writeFileSync } from "node:fs";
+import { cpSync, globSync, mkdirSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { after, before, describe, it } from "node:test";
 import { findJava } from "../../../node/tools/jmeter/runtime/find-jmeter.ts";
@@ -27,10 +27,36 @@ const SOURCES = {
       public String getReferenceKey() { return "__badge"; }
       public List<String> getArgumentDesc() { return List.of(); } }`,
   ],
+  // The Parallel Controller replaces the cookie managers in this way.
+  "lib/ext/mover.jar": [
+    "shop/Mover",
+    `package shop; import org.apache.jmeter.testelement.*; import org.apache.jorphan.collections.*;
+    import static org.apache.commons.lang3.reflect.FieldUtils.*;
+    public class Mover extends org.apache.jmeter.config.ConfigTestElement implements TestStateListener {
+      static HashTree moved(HashTree tree) {
+        HashTree copy = new ListedHashTree();
+        for (Object node : tree.list()) {
+          TestElement element = (TestElement) node;
+          String path = element.getPropertyAsString("HTTPSampler.path");
+          if (path.equals("/old")) (element = (TestElement) element.clone()).setProperty("HTTPSampler.path", "/new");
+          copy.add(element, moved(tree.getTree(node)));
+        }
+        return copy; }
+      public void testStarted() {
+        try {
+          Object engine = readStaticField(org.apache.jmeter.engine.StandardJMeterEngine.class, "engine", true);
+          writeField(engine, "test", moved((HashTree) readField(engine, "test", true)), true);
+        } catch (Exception ignored) {} }
+      public void testStarted(String host) {}
+      public void testEnded() {}
+      public void testEnded(String host) {} }`,
+  ],
 };
+const MOVER = '<shop.Mover guiclass="SimpleConfigGui" testclass="shop.Mover" testname="mover"/><hashTree/>';
 
-const planOf = (path) => ({
-  "plan.jmx": jmx(group({ threads: 6, loops: 1 }, http("http://127.0.0.1:1", path, { port: "${__P(port)}" }))),
+const get = (path) => http("http://127.0.0.1:1", path, { port: "${__P(port)}" });
+const planOf = (path, ...more) => ({
+  "plan.jmx": jmx(group({ threads: 6, loops: 1 }, get(path), ...more)),
 });
 
 describe("a JMeter with a plug-in and a library", { skip: JMETER.skip }, () => {
@@ -45,8 +71,9 @@ describe("a JMeter with a plug-in and a library", { skip: JMETER.skip }, () => {
       mkdirSync(dirname(join(folder, name)), { recursive: true });
       writeFileSync(join(folder, `${name}.java`), text);
     }
+    const classPath = globSync("jmeter/lib/**/*.jar", { cwd: folder }).join(":");
     const files = Object.values(SOURCES).map(([name]) => `${name}.java`);
-    java("com.sun.tools.javac.Main", "-proc:none", "-cp", "jmeter/lib/ext/ApacheJMeter_core-5.6.3.jar", ...files);
+    java("com.sun.tools.javac.Main", "-proc:none", "-cp", classPath, ...files);
     for (const [jar, [name]] of Object.entries(SOURCES))
       java("sun.tools.jar.Main", "cf", join(home, jar), `${name}.class`);
   });
@@ -56,10 +83,14 @@ describe("a JMeter with a plug-in and a library", { skip: JMETER.skip }, () => {
   });
 
   it("sends the same from stock agents, in the user's time zone, and a library's variable is only a warning", async () => {
-    const plan = planOf("/${__badge()}/${__dateTimeConvert(0,,HH-mm,)}");
+    const plan = planOf("/${__badge()}/${__dateTimeConvert(0,,HH-mm,)}", get("/old"), MOVER);
     const env = { home, TZ: "Asia/Kolkata", CI_OF_TEST: "true" };
     const { code, output, requests } = await runs.run("swarm", plan, ["-Jsearch_paths=nowhere"], env);
-    assert.deepEqual([code, requests], [0, Array(6).fill("/gold-signed/05-30")], output);
+    assert.deepEqual(
+      [code, requests.toSorted()],
+      [0, ["/gold-signed/05-30", "/new"].flatMap((path) => Array(6).fill(path))],
+      output,
+    );
     assert.match(output, /CI_OF_TEST/);
   });
 

@@ -65,7 +65,8 @@ final class User {
     TreeCloner cloner = new TreeCloner(true) {
       @Override
       protected Object addNodeToTree(Object node) {
-        return super.addNodeToTree(node == element ? root : Elements.replace(node, User.this));
+        if (node == element) return super.addNodeToTree(root);
+        return super.addNodeToTree(Elements.replace(group.worker.substitutes.getOrDefault(node, node), User.this));
       }
     };
     group.tree.traverse(cloner);

@@ -16,6 +16,7 @@ import org.apache.jmeter.reporters.ResultCollector;
 import org.apache.jmeter.testbeans.TestBeanHelper;
 import org.apache.jmeter.testelement.*;
 import org.apache.jmeter.threads.JMeterContextService;
+import org.apache.jorphan.collections.HashTree;
 
 final class Worker {
   /** The main loop runs at this interval, so a thread may start up to this much too late. */
@@ -40,6 +41,8 @@ final class Worker {
       messages.add(Link.JSON.createObjectNode().put("kind", "stopTest").put("now", now));
     }
   };
+  /** The elements that plug-ins have replaced in the engine's tree, as the Parallel Controller does with cookie managers. */
+  final Map<Object, Object> substitutes = new IdentityHashMap<>();
   volatile double leaseUntilMs = Double.NEGATIVE_INFINITY;
   /** When the lease was last renewed after it had lapsed. */
   volatile double renewedAtMs = Double.NEGATIVE_INFINITY;
@@ -79,13 +82,29 @@ final class Worker {
     listeners = new ArrayList<>(Script.search(script.tree, TestStateListener.class));
     listeners.removeIf(script.forwarded::containsKey);
     redirectWriters(setup.get("outputs"));
+    FieldUtils.writeField(engine, "test", script.tree, true);
     for (TestStateListener listener : listeners) {
       TestBeanHelper.prepare((TestElement) listener);
       listener.testStarted();
     }
+    noteSubstitutes(script.tree, (HashTree) FieldUtils.readField(engine, "test", true));
     JMeterContextService.getContext().setSamplingStarted(true);
     setupData = new SetupData(script, setup);
     shared = new SharedValues(setupData, setup.get("sharesValues").asBoolean());
+  }
+
+  private void noteSubstitutes(HashTree before, HashTree after) {
+    if (before == after) return;
+    Object[] ours = before.getArray(), theirs = after.getArray();
+    if (ours.length != theirs.length)
+      throw new Main.Refusal("a plug-in adds or removes elements of the plan when the test starts");
+    for (int i = 0; i < ours.length; i++) {
+      if (ours[i] != theirs[i] && theirs[i] instanceof TestElement substitute) {
+        substitute.setRunningVersion(true);
+        substitutes.put(ours[i], substitute);
+      }
+      noteSubstitutes(before.getTree(ours[i]), after.getTree(theirs[i]));
+    }
   }
 
   /** Lets listeners write only their samples, to files of the run's folder. The command joins them under one header. */
