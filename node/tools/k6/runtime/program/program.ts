@@ -11,6 +11,8 @@ import { lastThrown, Support } from "./support.ts";
 import { Turns, UnawaitedCallError } from "./turns.ts";
 
 const FILENAME = "k6-script";
+/** The compiler writes the URL of the script's folder into a bundle that uses `import.meta`. */
+const ROOT = /\.root = "(file:[^"]*)";/;
 const STACK_FRAME = /^\s+at (?:async )?(?:(.*) \()?k6-script:(\d+):(\d+)\)?$/gm;
 const END_OF_BODY = /\$k6*f\.(fail\(\$k6*e\)|done\(\)) \} \}\)$/;
 
@@ -91,7 +93,9 @@ export class Program {
     const hasEval = bundle.code.includes(DIRECT_EVAL_MARK);
     this.#factoryFor = (host) => (hasEval ? evaluate(host.globals) : factory) as Factory;
     suspension.hasAsyncFunctions ||= bundle.code.includes(ASYNC_MARK);
-    locateFramesWith((stack) => this.#framesOf(this.#callsIn(stack)));
+    // A library finds its caller by comparing a stack with `import.meta.resolve()`, so both must have the same form.
+    const root = ROOT.exec(bundle.code)?.[1];
+    locateFramesWith((stack) => this.#framesOf(this.#callsIn(stack), root));
   }
 
   instantiate(host: VuHost): Instance {
@@ -117,8 +121,8 @@ export class Program {
     return places.find((place) => place !== "")?.replace(/:\d+:\d+$/, "") ?? null;
   }
 
-  #framesOf(calls: readonly Call[]): string[] {
-    const frames = calls.map((call) => this.#locate(call));
+  #framesOf(calls: readonly Call[], root?: string): string[] {
+    const frames = calls.map((call) => this.#locate(call, root));
     return frames.filter((each, i) => each !== "" && each !== frames[i - 1]);
   }
 
@@ -144,7 +148,8 @@ export class Program {
     return calls;
   }
 
-  #locate({ name, line, column }: Call): string {
+  /** With `root`, a file is named by its URL. */
+  #locate({ name, line, column }: Call, root?: string): string {
     let found;
     try {
       const map = (this.#map ??= new TraceMap(this.#bundle.map));
@@ -155,7 +160,8 @@ export class Program {
       return "";
     }
     if (found.source === null) return "";
-    const place = `${found.source}:${found.line}:${found.column + 1}`;
+    const file = (root && URL.parse(found.source, root)?.href) || found.source;
+    const place = `${file}:${found.line}:${found.column + 1}`;
     return name === undefined ? place : `${name} (${place})`;
   }
 }
