@@ -1,6 +1,7 @@
 // Sends a plan to a swarm, and finds out whether the swarm created a new run or returned an existing one.
 
 import type { KeyObject } from "node:crypto";
+import { needsUpgrade } from "../../agent/refusals.ts";
 import {
   type Call,
   type Caller,
@@ -25,6 +26,7 @@ import type { LoadedPlan } from "../../loader/files/plan-file.ts";
 import { withTimeZone } from "../../loader/files/time-zone.ts";
 import { PlanError } from "../../loader/plan-error.ts";
 import { LIMITS } from "../../plan/defaults.ts";
+import { requiredLevel } from "../../plan/required-level.ts";
 import { secretNames } from "../../plan/secret-names.ts";
 import { warnAboutVus } from "../vu-warning.ts";
 import { warn } from "../warnings.ts";
@@ -63,6 +65,12 @@ export async function publishPlan(client: FailoverClient, given: Publication, io
   // A search shows these warnings at its first step.
   const warnOnce = (text: string): void => (given.after === undefined ? warn(text, io) : undefined);
   const asked = swarm?.members.find(({ id }) => id === swarm.self);
+  // An agent checks its peers' levels, but cannot know that it lacks a feature itself.
+  const { level, features } = requiredLevel(given.plan.plan);
+  if (features.length > 0 && asked !== undefined && (asked.protocolLevel ?? 0) < level)
+    throw new PlanError(given.file, [needsUpgrade(features, [asked.name])], undefined, {
+      hint: "Nothing was started.",
+    });
   const isOld = asked !== undefined && (asked.protocolLevel ?? 0) < INSTALLED_LEVEL;
   const complete = await withInstalled(caller, given.plan, isOld, warnOnce);
   const trusted = withAuthorities(complete, io.env);

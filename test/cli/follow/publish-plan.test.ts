@@ -82,6 +82,19 @@ it("an agent of release 0.7 among newer ones is not asked what it has installed"
   assert.deepEqual([listings, withInstalled.mock.calls[0].arguments[1]], [[], null]);
 });
 
+it("an agent of release 0.7 is not given a script with packages, which it would accept", async (t) => {
+  const [self] = served.agent.members();
+  t.mock.method(served.agent, "members", () => [{ ...self, name: "old", protocolLevel: 6 }]);
+  const publish = t.mock.method(served.agent, "publish");
+  const script = write(
+    "calls.js",
+    'import { measure } from "loadswarm/script"; export default () => measure("a", () => {});',
+  );
+  const { code, err } = await runCli(["publish", script, "--to", served.apiUrl]);
+  assert.match(err, /too old for this plan, which uses packages.*upgrade old .*Nothing was started/s);
+  assert.deepEqual([code, publish.mock.callCount()], [104, 0]);
+});
+
 for (const [why, refusal, advises] of [
   ["too old", { faults: [needsUpgrade(["k6/x/sse"], ["old"])], needsUpgrade: true }, false],
   ["another plan", { faults: [KEY_REUSED] }, false],
