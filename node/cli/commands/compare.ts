@@ -3,7 +3,7 @@
 import type { FailoverClient } from "../../client/failover.ts";
 import { EXIT, LoadswarmError, usageError } from "../../common/errors.ts";
 import { printable, printableLines } from "../../common/printable.ts";
-import type { Summary } from "../../core/summary-type.ts";
+import type { Outcome, Summary } from "../../core/summary-type.ts";
 import { CHANGE_COLUMNS, changeCells, selectChanges } from "../../summary/change-view.ts";
 import { caveatsOf, judge, judgeBy } from "../../summary/comparing/baseline.ts";
 import { changesOfSums, compare } from "../../summary/comparing/comparison.ts";
@@ -12,7 +12,7 @@ import { LAST_RUNS } from "../../summary/comparing/noise.ts";
 import { hasMeasuredNothing, whyUnlike } from "../../summary/comparing/run-figures.ts";
 import { type RunTrend, runTrend } from "../../summary/comparing/trend.ts";
 import { duration } from "../../summary/format.ts";
-import { baselineCode, exitCode, warningsOf, warningText } from "../../summary/judging/findings.ts";
+import { baselineCode, exitCode, findingsOf, warningsOf, warningText } from "../../summary/judging/findings.ts";
 import { verdictOf, withOutcome } from "../../summary/judging/verdict.ts";
 import {
   TREND_COLUMNS,
@@ -69,7 +69,8 @@ export async function command({ values, positionals, io }: Invocation<"compare">
 
 /** Judges the last run as it would have been judged with the others as its --baseline. */
 function gated(names: readonly string[], summaries: readonly Summary[], maxWorse: number): Summary {
-  const { baseline: stored, outcome, accepted: _accepted, ...last } = summaries.at(-1)!;
+  const stored = summaries.at(-1)!;
+  const { baseline: _baseline, outcome: _outcome, accepted: _accepted, ...last } = stored;
   if (last.partial || !hasEnded(last)) {
     const why = last.partial ? "is partial, because the agents stopped sending results" : "is not final yet";
     throw new LoadswarmError(
@@ -93,9 +94,21 @@ function gated(names: readonly string[], summaries: readonly Summary[], maxWorse
       maxWorse,
     ),
   };
-  // The stored outcome has the rules of the run's own tool, unless an earlier comparison has decided it.
-  const own = stored?.result === "failed" || stored?.result === "incomplete" ? undefined : outcome;
-  return withOutcome(compared, own?.exitCode || (own ? baselineCode(compared) : exitCode(compared)), own?.reasons);
+  const own = outcomeOfTool(stored);
+  return own === null
+    ? withOutcome(compared)
+    : withOutcome(compared, own.exitCode || baselineCode(compared), own.reasons);
+}
+
+/** Returns what the run's own tool has decided, or null if our rules or an earlier comparison gave the stored code. */
+function outcomeOfTool(stored: Summary): Pick<Outcome, "exitCode" | "reasons"> | null {
+  const { outcome } = stored;
+  if (outcome === undefined || outcome.exitCode === exitCode(stored)) return null;
+  const found = new Set(findingsOf(stored).map(({ text }) => text));
+  return {
+    exitCode: outcome.exitCode === baselineCode(stored) ? EXIT.pass : outcome.exitCode,
+    reasons: outcome.reasons.filter((text) => !found.has(text)),
+  };
 }
 
 /** Without a limit, any two runs that have measured something can be looked at. */

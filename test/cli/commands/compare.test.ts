@@ -162,6 +162,22 @@ test("compare admits the runs that --baseline admits, and exits as that run woul
   }
 });
 
+test("a stored outcome counts only as far as the run's own tool has decided it, and no reason is repeated", async () => {
+  const run = runMaker(0.002);
+  const crossed = { thresholds: [{ metric: "checks", expression: "rate==1", ok: false, value: 0 }] };
+  const baseline = { result: "incomplete", runs: [], worse: [], notes: ["there is no earlier run to compare with"] };
+  for (const [last, code, reasons] of [
+    [withOutcome({ ...run(), ...crossed }), 99, 1],
+    [withOutcome({ ...run(), ...crossed }, 1, ["ensure failed"]), 1, 2],
+    [withOutcome({ ...run(), baseline }), 0, 0],
+    [withOutcome({ ...run(), baseline }, 1, ["Locust's exit code is 1"]), 1, 1],
+  ]) {
+    const { out } = await runCli(["compare", saved(run()), saved(last), "--max-worse", "20", "--json"]);
+    const { outcome } = JSON.parse(out);
+    assert.deepEqual([outcome.exitCode, outcome.reasons.length], [code, reasons], outcome.reasons.join("; "));
+  }
+});
+
 test("every format marks the same figure as worse, for two runs and for more", async () => {
   const run = runMaker(0.002);
   const [before, slow] = [[run(), run()].map(saved), saved(run({ slower: 5 }))];
