@@ -301,6 +301,31 @@ export const ARTILLERY_TOTALS = v.object({
   ),
 });
 
+const REQUEST_TOTALS = v.object({
+  total: v.number(),
+  failed: v.number(),
+  unanswered: v.number(),
+  rate: v.number(),
+  bytesSent: v.number(),
+  bytesReceived: v.number(),
+});
+const CHECK_COUNTS = v.record(v.string(), v.object({ passes: v.number(), fails: v.number() }));
+const CHECKS_BY_GROUP = v.array(v.object({ group: v.string(), name: v.string(), passes: amount, fails: amount }));
+const FAILED_ITERATIONS = v.object({ exception: amount, failed: amount, dataExhausted: amount });
+const PACKAGE_COUNTS = v.object({ connections: amount, calls: amount, failedCalls: amount });
+
+/** The fields of a summary that the reports of k6 and Artillery are made from, and that leave a warm-up out. */
+export const WHOLE_RUN = v.object({
+  requests: REQUEST_TOTALS,
+  metrics: v.record(v.string(), METRIC),
+  checks: CHECK_COUNTS,
+  checksByGroup: optional(CHECKS_BY_GROUP),
+  groups: optional(v.array(v.string())),
+  failures: v.array(FAILURE),
+  failedIterations: optional(FAILED_ITERATIONS),
+  packages: optional(PACKAGE_COUNTS),
+});
+
 export const SUMMARY = v.object({
   schema: v.literal("loadswarm.summary/1"),
   run: v.string(),
@@ -392,7 +417,7 @@ export const SUMMARY = v.object({
    * Counts the iterations that ended early because a script threw an exception, a check or capture failed, or a
    * `unique` table had no rows left. `failures` has the reasons. The field is absent if there were none.
    */
-  failedIterations: optional(v.object({ exception: amount, failed: amount, dataExhausted: amount })),
+  failedIterations: optional(FAILED_ITERATIONS),
   /** These agents refused a target of the plan because of their allow-list. At most ten are listed. */
   refusals: optional(v.array(v.object({ agent: v.string(), target: v.string() }))),
   /** Variables that the test read but that were not set, except those that a script names as `__ENV.NAME`. */
@@ -430,19 +455,14 @@ export const SUMMARY = v.object({
    * `unanswered` requests are not included in `total`, because their iterations were interrupted before a response
    * arrived.
    */
-  requests: v.object({
-    total: v.number(),
-    failed: v.number(),
-    unanswered: v.number(),
-    rate: v.number(),
-    bytesSent: v.number(),
-    bytesReceived: v.number(),
-  }),
+  requests: REQUEST_TOTALS,
   /**
    * What began in the warm-up. `requests`, `metrics`, `thresholds` and the tables leave it out, and their rates are per
    * second after it. `iterations`, `series`, `locust` and `artillery` include it.
    */
   warmUp: optional(v.object({ seconds: amount, requests: amount, failed: amount, iterations: amount })),
+  /** Some fields once more, with the warm-up, for the reports of k6 and Artillery. Present only if such a test has one. */
+  wholeRun: optional(WHOLE_RUN),
   /** The built-in trends, custom metrics, and each `metric{tag:value}` that a threshold selects. */
   metrics: v.record(v.string(), METRIC),
   scenarios: v.record(
@@ -468,6 +488,8 @@ export const SUMMARY = v.object({
       exceptions: optional(amount),
     }),
   ),
+  /** The Locust user classes or Artillery scenarios of which an exception ended every iteration. Absent if there are none. */
+  throwingFlows: optional(v.array(v.string())),
   /** Steps of all protocols count as requests. `methods` splits a row that has several methods. */
   steps,
   /**
@@ -490,9 +512,9 @@ export const SUMMARY = v.object({
   ),
   /** Present if the agents are in more than one zone. Agents without a zone are listed under the key "". */
   zones: optional(zones),
-  checks: v.record(v.string(), v.object({ passes: v.number(), fails: v.number() })),
+  checks: CHECK_COUNTS,
   /** Splits the checks by their group, as in `::outer::inner`. The field is absent if no check is in a group. */
-  checksByGroup: optional(v.array(v.object({ group: v.string(), name: v.string(), passes: amount, fails: amount }))),
+  checksByGroup: optional(CHECKS_BY_GROUP),
   /** Lists the groups that a script has entered, whether or not they have checks. It is absent if there are none. */
   groups: optional(v.array(v.string())),
   /** The durations of the first 200 `groups`, which include transactions. */
@@ -541,7 +563,7 @@ export const SUMMARY = v.object({
    * Present if a script has measured calls, or its packages have made connections. `requests` includes the calls. They
    * were timed when their answers were read.
    */
-  packages: optional(v.object({ connections: amount, calls: amount, failedCalls: amount })),
+  packages: optional(PACKAGE_COUNTS),
   /** This is present if the run is a locustfile. */
   locust: optional(LOCUST_RESULTS),
   /** Present if a scenario may wait for another scenario's VUs. `startedAtMs` counts from the start of the run. */

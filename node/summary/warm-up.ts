@@ -18,6 +18,12 @@ export function allRequests({ requests, warmUp }: Pick<Summary, "requests" | "wa
   return requests.total + (warmUp?.requests ?? 0);
 }
 
+/** Returns the summary with the warm-up in its figures, as a tool's own report has it. Its thresholds stay as judged. */
+export function asWholeRun(summary: Summary): Summary {
+  const { warmUp: _warmUp, wholeRun, ...rest } = summary;
+  return wholeRun === undefined ? summary : { ...rest, ...wholeRun };
+}
+
 export function measuredIterations({ iterations, warmUp }: Pick<Summary, "iterations" | "warmUp">): number {
   return iterations.completed - (warmUp?.iterations ?? 0);
 }

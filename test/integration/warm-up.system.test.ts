@@ -24,6 +24,7 @@ const THRESHOLDS = {
   checks: ["rate==1"],
 };
 const FOLDER = temporaryFolder();
+const EXPORT = join(FOLDER, "export.json");
 
 function write(name, text) {
   writeFileSync(join(FOLDER, name), typeof text === "string" ? text : JSON.stringify(text));
@@ -50,7 +51,7 @@ const KINDS = {
         own.add(response.timings.duration);
         sleep(0.1);
       };`;
-    return ["k6", "run", write("script.js", script)];
+    return ["k6", "run", "--summary-export", EXPORT, write("script.js", script)];
   },
   Artillery(target) {
     const ensure = { thresholds: [{ "http.response_time.max": COLD_MS }] };
@@ -67,7 +68,7 @@ class Visitor(HttpUser):
         self.client.get("/")
 `;
     const flags = ["--headless", "-u", "2", "-r", "100", "-t", "6s", "-s", "5", "-H", target];
-    return ["locust", "-f", write("locustfile.py", file), ...flags, "--exit-code-on-error", "0"];
+    return ["locust", "-f", write("locustfile.py", file), ...flags];
   },
   JMeter: (target) => {
     const plan = jmx(group({ threads: 2, seconds: 6 }, http(target, "/"), timer(100)));
@@ -121,6 +122,11 @@ async function check(t, kind, flags) {
   );
   if (kind === "Locust") assert.equal(summary.locust.entries[0].requests, counts.all);
   if (kind === "Artillery") assert.equal(summary.artillery.counters["http.requests"], counts.all);
+  if (kind === "k6") {
+    const { http_reqs, http_req_failed, checks } = JSON.parse(readFileSync(EXPORT, "utf8")).metrics;
+    assert.deepEqual([http_reqs.count, http_req_failed.passes, checks.fails], [counts.all, counts.cold, counts.cold]);
+    assert.deepEqual(http_req_failed.thresholds, { "rate==0": false });
+  }
 }
 
 describe("on this machine, what began in the warm-up is sent and charted, but not judged", { concurrency: 3 }, () => {
@@ -154,6 +160,20 @@ describe("on a swarm", () => {
     await untilMembers(first.apiUrl, 2, 60_000);
   });
   after(() => processes.killAll());
+
+  it("the report of an Artillery file that runs as a plan has the warm-up's failures, and its exit code has not", async (t) => {
+    const { apiUrl } = await processes.start({ env: process.env, name: "plain", join: [], flags: ["--workers", "1"] });
+    const { counts, url: target } = await coldTarget(t);
+    const config = { target, phases: [{ duration: 5, arrivalRate: 4 }], plugins: { expect: {} } };
+    const flow = [{ get: { url: "/", expect: [{ statusCode: 200 }] } }];
+    const [file, output] = [write("expect.yml", { config, scenarios: [{ flow }] }), join(FOLDER, "report.json")];
+    const more = ["--output", output, "--late-limit", "10s", "--to", apiUrl];
+    const { code, stderr } = await loadswarm("artillery", "run", file, ...WARM_UP, ...more);
+    assert.match(stderr, /runs as a plan/);
+    const { counters } = JSON.parse(readFileSync(output, "utf8")).aggregate;
+    assert.deepEqual([counters["plugins.expect.ok"], counters["plugins.expect.failed"]], [counts.all - 1, 1]);
+    assert.equal(code, 0, stderr);
+  });
 
   for (const kind of IS_NIGHTLY ? Object.keys(KINDS) : ["k6"])
     it(kind, optionsOf(kind), (t) => check(t, kind, ["--to", first.apiUrl]));

@@ -1,6 +1,6 @@
 // Builds the summary's list of failures and its counts of failed captures from the failure series.
 
-import { type IterationFailure, OTHER } from "../../metrics/series/series.ts";
+import { FLOW_ITERATIONS, type IterationFailure, OTHER } from "../../metrics/series/series.ts";
 import type { Failure, Summary } from "../summary-type.ts";
 import type { Merged } from "./merge-reports.ts";
 import { compareText, tagOf } from "./series-table.ts";
@@ -66,6 +66,13 @@ export function failedIterationsOf({ readings }: Merged): Pick<Summary, "failedI
 export function exceptionsIn({ wholeReadings }: Merged, scenario: string): number {
   const thrown = wholeReadings().failures.select({ kind: "exception", scenario });
   return sum(thrown.map(({ value }) => value.count));
+}
+
+export function throwingFlowsOf({ readings }: Merged): Pick<Summary, "throwingFlows"> {
+  const names = [...readings.tableOf(FLOW_ITERATIONS).by("flow")]
+    .filter(([, all]) => all.every((series) => tagOf(series, "thrown") === "true"))
+    .map(([name]) => name);
+  return names.length === 0 ? {} : { throwingFlows: names.sort(compareText).slice(0, MAX_FAILURES) };
 }
 
 export function markedFailedOf({ readings }: Merged): Pick<Summary, "markedFailed"> {

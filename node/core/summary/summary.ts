@@ -32,7 +32,14 @@ import { ownerOf } from "../runs/actions.ts";
 import { closedAtMs, endAtMs, hasEnded } from "../runs/run-record.ts";
 import type { IterationCounts, SeriesPoint, Summary } from "../summary-type.ts";
 import { levelOf } from "../view/levels.ts";
-import { exceptionsIn, failedCapturesOf, failedIterationsOf, failuresOf, markedFailedOf } from "./failures.ts";
+import {
+  exceptionsIn,
+  failedCapturesOf,
+  failedIterationsOf,
+  failuresOf,
+  markedFailedOf,
+  throwingFlowsOf,
+} from "./failures.ts";
 import { generatorOf } from "./generator.ts";
 import { withEffectiveStop, withStopAfterEnd } from "./late-stop.ts";
 import { liveOf } from "./live.ts";
@@ -151,7 +158,7 @@ export function summarise(
     ...slowestOf(plan, members, merged),
     ...overflowOf(merged),
     ...(plan.hasCode && { hasCode: plan.hasCode }),
-    ...toolFieldsOf?.(merged, plan),
+    ...withWholeRun(toolFieldsOf?.(merged, plan) ?? {}, plan, merged, clock.elapsedMs / 1000),
     thresholds,
     generator: generatorOf(merged, iterations, intervalsAfterWarmUp(plan, during(merged, clock)), clock.elapsedMs),
     series,
@@ -193,11 +200,31 @@ function warmUpOf({ warmUpMs }: Plan, { readings, wholeReadings, scenarios }: Me
   return { warmUp: { seconds: warmUpMs / 1000, requests: early("count"), failed: early("failed"), iterations } };
 }
 
-function outcomesOf(merged: Merged): Pick<Summary, "status" | "errors" | "failures"> {
+/** Adds to a tool's fields the figures with the warm-up, if its report is made from those. */
+function withWholeRun(ofTool: Partial<Summary>, plan: Plan, measured: Merged, seconds: number): Partial<Summary> {
+  if (plan.warmUpMs === undefined || !(plan.countsAsK6 || ofTool.artillery)) return ofTool;
+  const merged = { ...measured, readings: measured.wholeReadings() };
+  return {
+    ...ofTool,
+    wholeRun: {
+      requests: requestsOf(merged, seconds),
+      metrics: metricsOf(merged, plan, seconds),
+      checks: checksOf(merged),
+      ...checksByGroupOf(merged),
+      ...groupsOf(merged),
+      failures: failuresOf(merged),
+      ...failedIterationsOf(merged),
+      ...packagesOf(merged),
+    },
+  };
+}
+
+function outcomesOf(merged: Merged): Pick<Summary, "status" | "errors" | "failures" | "throwingFlows"> {
   return {
     status: Object.fromEntries(merged.status),
     errors: [...merged.errors].map(([kind, count]) => ({ kind, count })).filter(({ count }) => count > 0),
     failures: failuresOf(merged),
+    ...throwingFlowsOf(merged),
   };
 }
 

@@ -230,6 +230,12 @@ export const VUS_MOVED = "vus_moved";
 /** This gauge has the tag `scenario`, and the values of `iterationInTest` that a script has read. */
 export const NUMBERS_READ = "loadswarm.numbers_read";
 
+/**
+ * This counts the iterations of a Locust user class or of a scenario of an Artillery file, which all run as one scenario.
+ * Its tags are `flow`, and `thrown`, which is "true" if an exception ended the iteration.
+ */
+export const FLOW_ITERATIONS = "loadswarm.flow_iterations";
+
 /** The maximum size of `Failures.sample` in UTF-8 bytes. */
 export const MAX_SAMPLE_BYTES = 256;
 

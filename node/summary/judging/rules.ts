@@ -255,7 +255,7 @@ const OF_CAUSES: readonly Rule[] = [
   },
   {
     topic: "untested",
-    when: "Every iteration of one scenario threw an exception.",
+    when: "Every iteration of one scenario, or of one of Locust's user classes, threw an exception.",
     weight: "untested",
     find: throwingScenarios,
   },

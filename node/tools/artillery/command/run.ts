@@ -23,7 +23,7 @@ import type { Loaded } from "../../../loader/load.ts";
 import { PlanError } from "../../../loader/plan-error.ts";
 import { LIMITS } from "../../../plan/defaults.ts";
 import { isMap } from "../../../plan/syntax/is-map.ts";
-import { hasOnlyWarmedUp } from "../../../summary/warm-up.ts";
+import { asWholeRun, hasOnlyWarmedUp, measuredIterations } from "../../../summary/warm-up.ts";
 import type { ArtilleryFlags } from "../flags.ts";
 import { needsJavaScript, readScript } from "../loader/script.ts";
 import { UNCAUGHT } from "../plan/names.ts";
@@ -123,14 +123,14 @@ function reporting(
   isQuiet: boolean,
   io: Io,
 ): Partial<FollowOptions> {
-  const periods = new Periods((summary) => totalsOf(summary, test));
+  const periods = new Periods((summary) => totalsOf(asWholeRun(summary), test));
   let [unmet, expectations]: [string[], number] = [[], 0];
   const hasUncaught = ({ artillery }: Summary): boolean => artillery?.counters[UNCAUGHT] !== undefined;
   return {
     ...(isQuiet && { "summary-mode": "disabled", progress: silentProgress(io) }),
     beside: output === null ? undefined : (source) => periods.follow(source),
     async afterRun(summary, { stdout }) {
-      const aggregate = periodOf(totalsOf(summary, test), ...spanOf(summary));
+      const aggregate = periodOf(totalsOf(asWholeRun(summary), test), ...spanOf(summary));
       const measured = summary.warmUp === undefined ? aggregate : periodAfterWarmUp(summary, test);
       const results = resultsOf(checks, measured);
       unmet = results.filter(({ isMet, isStrict }) => isStrict && !isMet).map(({ text }) => `ensure failed: ${text}`);
@@ -160,9 +160,11 @@ function reporting(
 
 function periodAfterWarmUp(summary: Summary, test: TestFile): ReturnType<typeof periodOf> {
   const artillery = summary.artilleryAfterWarmUp ?? { counters: {}, rates: {}, histograms: {} };
+  const started = summary.iterations.started - summary.warmUp!.iterations;
+  const iterations = { ...summary.iterations, started, completed: measuredIterations(summary) };
   const [fromMs, toMs] = spanOf(summary);
   return periodOf(
-    totalsOf({ ...summary, artillery }, test),
+    totalsOf({ ...summary, artillery, iterations }, test),
     Math.min(toMs, fromMs + 1000 * summary.warmUp!.seconds),
     toMs,
   );

@@ -6,8 +6,10 @@ import { monotonicMs } from "../../../engine/base/clock.ts";
 import { type Phase, type PhaseResult, agentVariables } from "../../../engine/base/resources.ts";
 import { Dealer } from "../../../engine/data/dealer.ts";
 import { type SessionContext, scenarioKeyOf } from "../../../engine/session/context.ts";
+import { reservedTags, seriesKey } from "../../../engine/session/keys.ts";
 import type { Iteration, OnEnded, Runner } from "../../../engine/session/runner.ts";
 import { Session } from "../../../engine/session/session.ts";
+import { FLOW_ITERATIONS } from "../../../metrics/series/series.ts";
 import type { Plan } from "../../../plan/types.ts";
 import type { Loose, Payload } from "./bundle.ts";
 import { fetchFor } from "./fetch.ts";
@@ -16,7 +18,7 @@ import { fakeFunctions } from "./plugins.ts";
 import type { Fetch } from "./processor.ts";
 import { fill, FUNCTIONS } from "./templates.ts";
 import { loadTest, Scope, type Test } from "./test.ts";
-import { type Task, User } from "./user.ts";
+import { Failure, type Task, User } from "./user.ts";
 
 const require = createRequire(import.meta.url);
 
@@ -46,7 +48,7 @@ export class ArtilleryRunner implements Runner {
     const { scenarios } = scope.test.bundle;
     this.#flows = scenarios.map((scenario) => {
       const name = String(scenario["name"] || scenario["index"]);
-      const flow = flowOf(scenario, scope, scenarios.length === 1 ? {} : { group: name });
+      const flow = scenarios.length === 1 ? flowOf(scenario, scope, {}) : namedFlowOf(scenario, scope, name);
       const counter = `vusers.created_by_name.${name}`;
       return (user) => {
         scope.metrics.count("vusers.created");
@@ -116,6 +118,29 @@ export async function runArtilleryPhase(
 function flowOf(scenario: Loose, scope: Scope, tags: Readonly<Record<string, string>>): Task {
   if (scenario["engine"] !== "ws") return httpFlowOf(scenario, scope, tags);
   return (require("./websocket.ts") as typeof import("./websocket.ts")).webSocketFlowOf(scenario, scope, tags);
+}
+
+/** Returns one of a file's several flows. It counts how it ends, so that the verdict can name one that always throws. */
+function namedFlowOf(scenario: Loose, scope: Scope, name: string): Task {
+  const flow = flowOf(scenario, scope, { group: name });
+  const { series } = scope.context.arena;
+  const slots: number[] = [];
+  const count = (hasThrown: boolean): void => {
+    const slot = (slots[Number(hasThrown)] ??= series.intern(
+      seriesKey(FLOW_ITERATIONS, reservedTags({ flow: name, thrown: String(hasThrown) })),
+      "counter",
+    ));
+    series.add(slot, 1);
+  };
+  return async (user) => {
+    try {
+      await flow(user);
+      count(false);
+    } catch (error) {
+      if (!user.isOver) count(!(error instanceof Failure) || error.stack !== null);
+      throw error;
+    }
+  };
 }
 
 /** Makes the `context` with which a user starts. */

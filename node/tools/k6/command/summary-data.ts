@@ -5,7 +5,7 @@ import type { Metric, Summary } from "../../../core/summary-type.ts";
 import { sum } from "../../../core/summary/sums.ts";
 import { READ_DELAY_METRIC } from "../../../plan/syntax/thresholds.ts";
 import { baseName, isTrend, withoutCalls } from "../../../summary/metrics.ts";
-import { measuredSeconds, measuredIterations } from "../../../summary/warm-up.ts";
+import { asWholeRun } from "../../../summary/warm-up.ts";
 import { DEFAULT_TREND_STATS } from "../plan/options.ts";
 
 export interface K6Metric {
@@ -58,7 +58,8 @@ const TIME_METRIC =
   /^(http_req_(?!failed$)\w+|(grpc_req|group|iteration|ws_session)_duration|ws_connecting|ws_ping|llm_time_(to_first|per_output)_token|pacing_error)$/;
 const GROUP_SEPARATOR = "::";
 
-export function summaryData(summary: Summary, context: SummaryContext): K6Summary {
+export function summaryData(judged: Summary, context: SummaryContext): K6Summary {
+  const summary = asWholeRun(judged);
   const { options, setupData, isStdOutTTY, isStdErrTTY, noColor } = context;
   const { summaryTrendStats: stats, summaryTimeUnit: unit } = options;
   const summaryTrendStats = Array.isArray(stats) ? stats.map(String) : DEFAULT_TREND_STATS;
@@ -73,8 +74,7 @@ export function summaryData(summary: Summary, context: SummaryContext): K6Summar
 
 /** Returns k6's built-in metrics that our summary stores in other fields than `metrics`. */
 function totalsOf(summary: Summary): Record<string, Metric> {
-  const { requests, iterations, checks, script } = summary;
-  const seconds = measuredSeconds(summary);
+  const { requests, iterations, checks, script, durationSeconds: seconds } = summary;
   const counter = (count: number): Metric => ({
     type: "counter",
     count,
@@ -96,7 +96,7 @@ function totalsOf(summary: Summary): Record<string, Metric> {
     dropped_iterations: counter(script ? 0 : sum(Object.values(iterations.dropped))),
     http_req_failed: rate(http.failed, http.total - http.failed),
     http_reqs: counter(http.total),
-    iterations: counter(measuredIterations(summary)),
+    iterations: counter(iterations.completed),
   };
 }
 

@@ -5,6 +5,7 @@ import { EXIT } from "../../../common/errors.ts";
 import type { Io } from "../../../common/io.ts";
 import type { Summary } from "../../../core/summary-type.ts";
 import { exitCode } from "../../../summary/judging/findings.ts";
+import { hasOnlyWarmedUp } from "../../../summary/warm-up.ts";
 import { Letters } from "./letters.ts";
 import type { LocustMain, MasterJob } from "./locust-main.ts";
 
@@ -17,6 +18,12 @@ export function isComplete(summary: Summary): boolean {
   if (summary.differences !== undefined) return false;
   if (code === EXIT.rateNotMet) return summary.iterations.started === 0 && Boolean(summary.locust?.exitCode);
   return code === EXIT.pass || code === EXIT.stoppedByPerson;
+}
+
+/** Returns true if the failures and exceptions in Locust's statistics, if there are any, all belong to the warm-up. */
+function isCleanAfterWarmUp(summary: Summary): boolean {
+  const { warmUp, requests, failedIterations } = summary;
+  return warmUp !== undefined && !hasOnlyWarmedUp(summary) && requests.failed === 0 && !failedIterations?.exception;
 }
 
 export class Reporter {
@@ -75,7 +82,8 @@ export class Reporter {
     };
   }
 
-  #report({ locust, startedAt, durationSeconds, state, series, current }: Summary): void {
+  #report(summary: Summary): void {
+    const { locust, startedAt, durationSeconds, state, series, current } = summary;
     if (locust === undefined || startedAt === null) return;
     const users = series.map(({ vus = 0 }) => Math.round(vus));
     this.#main.send({
@@ -83,6 +91,7 @@ export class Reporter {
       ...locust,
       startedAt: Date.parse(startedAt) / 1000,
       durationSeconds,
+      isCleanAfterWarmUp: isCleanAfterWarmUp(summary),
       isRunning: state === "running",
       users: Math.round(current?.vus ?? users.at(-1) ?? 0),
       peakUsers: Math.max(0, ...users),

@@ -6,7 +6,14 @@ import { Instances } from "../../../engine/session/instances.ts";
 import { reservedTags, seriesKey } from "../../../engine/session/keys.ts";
 import { maskCredentials } from "../../../engine/session/masking.ts";
 import { ENDPOINT, MAX_URL_SERIES, selectedTags } from "../../../metrics/series/endpoints.ts";
-import { FAILURES, INTERNAL_PREFIX, REFUSED_HOSTS, REQUESTS, type SeriesType } from "../../../metrics/series/series.ts";
+import {
+  FAILURES,
+  FLOW_ITERATIONS,
+  INTERNAL_PREFIX,
+  REFUSED_HOSTS,
+  REQUESTS,
+  type SeriesType,
+} from "../../../metrics/series/series.ts";
 import type { Plan } from "../../../plan/types.ts";
 import { LOCUST_SCENARIO } from "../plan/ramp.ts";
 import { settingsOf } from "../plan/types.ts";
@@ -76,6 +83,8 @@ export class BatchRecorder {
       const slot = this.#slot(FAILURES, "failures", { status: "0", kind: "exception" }, texts);
       for (let i = 0; i < count; i++) series.failure(slot);
     }
+    for (const [flow, hasThrown, count] of batch.classes)
+      series.add(this.#slot(FLOW_ITERATIONS, "counter", { flow, thrown: String(hasThrown) }, {}), count);
     for (const host of batch.refused) series.add(this.#slot(REFUSED_HOSTS, "counter", {}, { host }), 1);
     const set = (name: string, value: number): void =>
       series.set(series.intern(seriesKey(INTERNAL_PREFIX + name, []), "gauge"), value, atMs);

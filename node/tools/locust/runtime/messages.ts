@@ -36,6 +36,8 @@ export interface Batch extends ChildBatch {
   readonly started: number;
   readonly interrupted: number;
   readonly completedMs: Floats;
+  /** The iterations of each user class, by whether an exception ended them. */
+  readonly classes: readonly (readonly [name: string, hasThrown: boolean, count: number])[];
   readonly exitCode: number | null;
   readonly hasUnhandled: boolean;
   /** The start time of the ramp that has just ended, or null. Set only with `resetStats`, which sends a batch then. */

@@ -60,6 +60,8 @@ class Results(logging.Handler):
         self.started = 0
         self.interrupted = 0
         self.completed_ms = array("d")
+        #: Counts the iterations by the name of their user's class, and by whether an exception ended them.
+        self.classes: Counter[tuple[str, bool]] = Counter()
 
     def request(
         self, method: Any, name: Any, ms: Any, size: Any, status: int, error: str | None, url: Any = None
@@ -134,6 +136,7 @@ class Results(logging.Handler):
             "started": self.started,
             "interrupted": self.interrupted,
             "completedMs": _packed(self.completed_ms),
+            "classes": [[*key, count] for key, count in self.classes.items()],
             **self.stalls.take(),
         }
         self._clear()

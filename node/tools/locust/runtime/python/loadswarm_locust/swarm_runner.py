@@ -116,6 +116,7 @@ class Swarm:
         self._is_over = False
         self._updated_at = time.time()
         self._reported_code = 0
+        self._code_on_error: int | None = None
         # Locust calls the listeners of `quitting` in reverse order, so this one comes last.
         self.environment.events.quitting._handlers.insert(0, self._keep_exit_code)
         type(runner).user_count = property(lambda _runner: self.user_count)
@@ -190,6 +191,7 @@ class Swarm:
             self.environment.process_exit_code = report["exitCode"]
         if report.get("hasUnhandled"):
             log.unhandled_greenlet_exception = True
+        self._set_code_on_error(report["isCleanAfterWarmUp"])
         for error in report["errors"]:
             self._count_error(error, now)
         self.runner.exceptions = {}
@@ -198,6 +200,16 @@ class Swarm:
             message = re.sub(r"^\w+(: |(?= \(|$))| \([^()]+:\d+\)$", "", each["reason"])
             row = {"count": 0, "msg": message, "traceback": each["sample"], "nodes": {"local"}}
             self.runner.exceptions.setdefault(hash(each["sample"]), row)["count"] += each["count"]
+
+    def _set_code_on_error(self, is_clean_after_warm_up: bool) -> None:
+        """Locust's reports keep the warm-up's errors, so it must be told the code that it would give without them."""
+        options = self.environment.parsed_options
+        if is_clean_after_warm_up:
+            if self._code_on_error is None:
+                self._code_on_error = options.exit_code_on_error
+            options.exit_code_on_error = 2 if getattr(log, "unhandled_greenlet_exception", False) else 0
+        elif self._code_on_error is not None:
+            options.exit_code_on_error = self._code_on_error
 
     def _shares(self, users: int) -> dict[str, float]:
         """Returns the user count of each class, from which Locust's HTML report draws the task ratios."""

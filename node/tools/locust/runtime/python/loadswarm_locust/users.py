@@ -63,6 +63,9 @@ class Users:
         self.has_ended = Event()
         #: When the current iteration of each user's greenlet began. An iteration is a task and the wait after it.
         self._since: dict[Any, float] = {}
+        #: The class name of each user that has never thrown an exception, and the users whose current task has.
+        self._never_thrown: dict[Any, str] = {}
+        self._throwing: set[Any] = set()
         #: These greenlets end as soon as they have recorded a request.
         self._finishing: set[Any] = set()
         self._leaving: set[Any] = set()
@@ -120,6 +123,13 @@ class Users:
         def on_failure(exception: Any, **rest: Any) -> None:
             on_request(exception=exception or repr(exception), **rest)
 
+        def on_error(user_instance: Any = None, **_: Any) -> None:
+            if (current := getcurrent()) in since and user_instance is not None:
+                user = user_instance.user if isinstance(user_instance, TaskSet) else user_instance
+                results.classes[type(user).__name__, True] += 1
+                self._never_thrown.pop(current, None)
+                self._throwing.add(current)
+
         def end_if_finishing(**_: Any) -> None:
             if getcurrent() in finishing:
                 finishing.discard(getcurrent())
@@ -135,6 +145,7 @@ class Users:
             events.request.add_listener(on_request)
         self._end_if_finishing = end_if_finishing
         events.user_error.add_listener(results.exception)
+        events.user_error.add_listener(on_error)
         locust_wait = TaskSet.wait
         locust_sleep = TaskSet._sleep
 
@@ -151,6 +162,10 @@ class Users:
                 results.completed_ms.append(1000 * (now - since[current]))
                 results.started += 1
                 since[current] = now
+                if current in self._throwing:
+                    self._throwing.remove(current)
+                else:
+                    results.classes[type(task_set.user).__name__, False] += 1
             if now > self._alive_at:
                 self._say_alive()
 
@@ -180,6 +195,7 @@ class Users:
         self.running[number] = user
         self._results.started += 1
         self._since[user._greenlet] = perf_counter()
+        self._never_thrown[user._greenlet] = user_class.__name__
         self._own.add(user._greenlet)
         user._greenlet.rawlink(self._ended)
 
@@ -190,6 +206,10 @@ class Users:
             self.has_ended.set()
         self._leaving.discard(greenlet)
         self._finishing.discard(greenlet)
+        self._throwing.discard(greenlet)
+        # A user may end in its first task, by StopUser or with the run.
+        if (name := self._never_thrown.pop(greenlet, None)) is not None:
+            self._results.classes[name, False] += 1
         if (since := self._since.pop(greenlet, None)) is not None:
             self._results.completed_ms.append(1000 * (perf_counter() - since))
 
