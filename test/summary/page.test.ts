@@ -4,6 +4,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { SeriesPoint, Summary } from "../../node/core/summary-type.ts";
 import { summaryPage } from "../../node/summary/rendering/page.ts";
+import { tilesOf } from "../../node/summary/rendering/tiles.ts";
 import { timelineOf } from "../../node/summary/rendering/timeline.ts";
 import { fullSummary } from "./summaries.ts";
 import { summaryWithZones } from "./zone-summaries.ts";
@@ -156,4 +157,19 @@ test("below one request a second, the rates are steady and the agents stay", () 
   const lines = timelineOf(summary).charts.flatMap((chart) => chart.lines);
   const valuesOf = (name) => [...new Set(lines.find((line) => line.name === name).values)];
   assert.deepEqual(["requests", "planned", "agents"].map(valuesOf), [[0.25], [0.25], [1]]);
+});
+
+test("the charts shade a warm-up in a colour that no line has, and the key figures leave it out", () => {
+  const summary = fullSummary({
+    durationSeconds: 6,
+    warmUp: { seconds: 4, requests: 2, failed: 0, iterations: 2 },
+    iterations: { scheduled: 16, started: 16, completed: 16, dropped: {}, lost: 0 },
+    series: [0, 1, 2, 3, 4, 5].map((t) => point({ t, started: 1, vus: 2 })),
+  });
+  const { charts } = timelineOf(summary);
+  const [{ fromS, toS, colour }] = charts[0].bands;
+  const isTaken = charts.some(({ lines }) => lines.some((line) => line.colour === colour && !line.isDashed));
+  assert.deepEqual([fromS, toS, isTaken], [0, 4, false]);
+  const { value, note } = tilesOf(summary).find(({ name }) => name === "Iterations per second");
+  assert.deepEqual([value, note], ["7", "14 completed"]);
 });

@@ -7,6 +7,7 @@ import { duration, percent } from "../format.ts";
 import type { Outcome } from "../judging/outcome.ts";
 import { durationsOfRun, nounOf } from "../metrics.ts";
 import { hasEnded, isFailing } from "../state.ts";
+import { measuredIterations, measuredSeconds } from "../warm-up.ts";
 import { counted, number } from "../words.ts";
 import { completePoints, currentOf } from "./timeline.ts";
 
@@ -29,9 +30,13 @@ export function tilesOf(summary: Summary): Tile[] {
   const trend = durationsOfRun(summary);
   const overall = trend?.count ? trend : null;
   const mean = (count: number) => (durationSeconds === 0 ? null : count / durationSeconds);
-  const started = isLive ? currentOf(summary, "started") : mean(iterations.started);
   const planned = isLive ? currentOf(summary, "target") : mean(iterations.scheduled);
   const hasPlannedRate = planned !== null && points.some(({ target }) => target > 0);
+  // A planned rate is held against the ledger, which includes the warm-up.
+  const seconds = measuredSeconds(summary);
+  const measured = seconds === 0 ? null : (iterations.started - (summary.warmUp?.iterations ?? 0)) / seconds;
+  const ofRun = hasPlannedRate ? mean(iterations.started) : measured;
+  const started = isLive ? currentOf(summary, "started") : ofRun;
   const peakVus = points.reduce((max, { vus = 0 }) => Math.max(max, vus), 0);
   const users = {
     name: "Users (VUs)",
@@ -60,7 +65,7 @@ export function tilesOf(summary: Summary): Tile[] {
     {
       name: "Iterations per second",
       value: orDash(started),
-      note: hasPlannedRate ? `of ${number(planned)} planned` : `${number(iterations.completed)} completed`,
+      note: hasPlannedRate ? `of ${number(planned)} planned` : `${number(measuredIterations(summary))} completed`,
       tone: hasPlannedRate && started! < 0.95 * planned - 1 ? "bad" : "",
     },
     ...tokenTile(summary),

@@ -82,8 +82,9 @@ function bandsOf(points: readonly SeriesPoint[]): Band[] {
   return bands;
 }
 
+/** The band is grey, because the areas below the lines are blue and green. */
 function warmUpBands({ warmUp }: Summary): Band[] {
-  return warmUp === undefined ? [] : [{ fromS: 0, toS: warmUp.seconds, colour: "blue" }];
+  return warmUp === undefined ? [] : [{ fromS: 0, toS: warmUp.seconds, colour: "faint" }];
 }
 
 /** Returns a run's charts and the legend for their marks and bands. `swatch` has the CSS classes of an entry's symbol. */
@@ -107,7 +108,7 @@ export function timelineOf(summary: Summary): { charts: ChartProps[]; key: { swa
       ...axis.marks
         .slice(-MAX_LISTED_MARKS)
         .map(({ atS, text, colour }) => ({ swatch: `mark ${colour}`, text: `${text} at ${clock(atS)}` })),
-      ...warmUpBands(summary).map(() => ({ swatch: "band blue", text: "the warm-up, which the results leave out" })),
+      ...warmUpBands(summary).map(() => ({ swatch: "band faint", text: "the warm-up, which the results leave out" })),
       ...band("red", "the limit"),
       ...band("amber", "strained"),
     ],
