@@ -23,6 +23,7 @@ import type { Plan, Scenario } from "../../plan/types.ts";
 import { assert } from "../assert.ts";
 import type { MemberId, StopReason } from "../records.ts";
 import { type Delivery, deliveryOf } from "./delivery.ts";
+import { withUnansweredStreamsFailed } from "./model-streams.ts";
 import { countOf, Readings, scenarioSeries } from "./readings.ts";
 import { addCount, sum } from "./sums.ts";
 import { sumOfTimeSeries } from "./time-series.ts";
@@ -93,7 +94,7 @@ export function merge(
   const totals = snapshots.reduce((all, snapshot) => mergeTotals(all, snapshot.totals), rest.totals);
   const [nothing] = emptyTotals(1).scenarios;
   const { warmUpMs } = plan;
-  const recorded = totals.series ?? [];
+  const recorded = withUnansweredStreamsFailed(totals.series ?? []);
   const measuredOf = warmUpMs === undefined ? null : totalsAfterWarmUp(recorded);
   const scenarios = plan.scenarios.map((scenario, i) => {
     const own = totals.scenarios[i] ?? nothing!;

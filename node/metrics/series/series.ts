@@ -236,6 +236,13 @@ export const NUMBERS_READ = "loadswarm.numbers_read";
  */
 export const FLOW_ITERATIONS = "loadswarm.flow_iterations";
 
+/**
+ * This has a step's tags, and counts its streams that ended without a model's answer before their load thread had seen
+ * one. They are recorded as successes, because the step may have nothing to do with a model.
+ */
+export const STREAMS_WITHOUT_ANSWER = "loadswarm.streams_without_answer";
+export const NO_ANSWER_REASON = "the stream has no answer, although others of this step had a model's";
+
 /** The maximum size of `Failures.sample` in UTF-8 bytes. */
 export const MAX_SAMPLE_BYTES = 256;
 

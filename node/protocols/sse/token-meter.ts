@@ -3,6 +3,7 @@
 import type { DriverSeries } from "../../engine/base/driver.ts";
 import { type ErrorDetail, errorDetail, withoutValues } from "../../engine/base/error-details.ts";
 import { doubtMs, intervalStartMs } from "../../engine/base/receive-times.ts";
+import { NO_ANSWER_REASON, STREAMS_WITHOUT_ANSWER } from "../../metrics/series/series.ts";
 import { parseObject } from "../../plan/syntax/is-map.ts";
 import type { ServerEvent } from "./event-parser.ts";
 import {
@@ -26,7 +27,7 @@ const BAD_USAGE = errorDetail("protocol", `a token count of the stream is not an
 const ABORTED = errorDetail("protocol", "the model's stream has the finish_reason abort or error");
 const UNFINISHED = errorDetail("protocol", "the model's stream ended before its last event");
 
-const NO_ANSWER = errorDetail("protocol", "the stream has no answer, although earlier ones of this step had a model's");
+const NO_ANSWER = errorDetail("protocol", NO_ANSWER_REASON);
 
 /** Where the streams of one step record their tokens. */
 export interface TokenSeries extends Pick<DriverSeries, "add" | "observe" | "requestBegan"> {
@@ -34,7 +35,10 @@ export interface TokenSeries extends Pick<DriverSeries, "add" | "observe" | "req
   readonly step?: object;
 }
 
-/** The steps that have streamed a model's answer in this thread. Servers report errors in too many ways to know them all. */
+/**
+ * The steps that have streamed a model's answer in this thread. Servers report errors in too many ways to know them all.
+ * The summary applies the same rule to the streams that came earlier (core/summary/model-streams.ts).
+ */
 const answering = new WeakSet<object>();
 
 export class TokenMeter {
@@ -51,6 +55,7 @@ export class TokenMeter {
   #hasReasoning = false;
   #hasSeveralAnswers = false;
   #isFinished = false;
+  #lacksAnswer = false;
   #inputTokens: number | null = null;
   #outputTokens: number | null = null;
   #reasoningTokens = 0;
@@ -103,15 +108,16 @@ export class TokenMeter {
   }
 
   #needAnswer(): void {
-    const isMissing = this.#contentEvents === 0 && !this.#expectsError;
-    if (isMissing && answering.has(this.#series.step ?? this.#series)) this.error ??= NO_ANSWER;
+    this.#lacksAnswer = this.#contentEvents === 0 && !this.#expectsError;
+    if (this.#lacksAnswer && answering.has(this.#series.step ?? this.#series)) this.error ??= NO_ANSWER;
   }
 
   /** Call this at the end of a stream that has not failed. Quick errors would otherwise improve the times. */
   record(startMs: number): void {
-    if (this.#format === null) return;
+    if (this.#format === null && !this.#lacksAnswer) return;
     const series = this.#series;
     series.requestBegan?.(startMs);
+    if (this.#lacksAnswer) series.add(STREAMS_WITHOUT_ANSWER, 1);
     if (this.#contentEvents > 0) series.observe("llm_time_to_first_token", Math.max(0, this.#firstMs - startMs));
     if (this.#inputTokens !== null) series.add("llm_input_tokens", this.#inputTokens);
     if (this.#outputTokens === null && this.#isFinished) series.add("llm_streams_without_usage", 1);

@@ -2,6 +2,9 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { withUnansweredStreamsFailed } from "../../../node/core/summary/model-streams.ts";
+import { Readings } from "../../../node/core/summary/readings.ts";
+import { sortSeries } from "../../../node/metrics/series/merge.ts";
 import { FAILURES, REQUESTS } from "../../../node/metrics/series/series.ts";
 import { TokenMeter } from "../../../node/protocols/sse/token-meter.ts";
 import { ANSWERS, bodyOf, chunk, eventOf, startModelServer, usage } from "../../support/servers/model-streams.ts";
@@ -15,7 +18,7 @@ const sumOf = (rows, field) => rows.reduce((sum, row) => sum + row[field], 0);
 /** Returns the reason of the failure, or what is recorded for events that come at 100 ms and then every 10 ms. */
 function measured(events) {
   const values = {};
-  const note = (metric, value) => (values[metric.replace("llm_", "")] = value);
+  const note = (metric, value) => metric.startsWith("llm_") && (values[metric.replace("llm_", "")] = value);
   const meter = new TokenMeter({ add: note, observe: note });
   for (const [i, event] of events.entries()) meter.take(eventOf(event), 100 + 10 * i);
   meter.onResponseEnd();
@@ -194,6 +197,38 @@ test("once a step has streamed an answer, its streams without one fail, and thos
       [errorOf(step, events), errorOf({ step }, events), errorOf(other, events), errorOf(step, events, true)],
       ["the stream has no answer", "the stream has no answer", null, null],
     );
+});
+
+test("the summary also fails the streams of a thread that has seen no answer, in plans and scripts", async () => {
+  using server = await startModelServer([bodyOf(CHAT), ": ping\n\n"]);
+  const ofPlan = async (ask) => {
+    const flow = Object.entries({ ask, news: 1 }).map(([name, i]) => ({ sse: `/${i}`, name }));
+    return (await runFlow(server.url, flow)).series();
+  };
+  const ofScript = async (ask) => {
+    using script = await load(`import sse from "k6/x/sse";
+      const open = (name, i) => sse.open("${server.url}/" + i, { tags: { name } }, () => {});
+      export default () => { open("ask", ${ask}); open("news", 1); };`);
+    await script.iterate();
+    return script.series();
+  };
+  for (const ofThread of [ofPlan, ofScript]) {
+    const threads = [await ofThread(1), await ofThread(1), await ofThread(0)];
+    const readings = new Readings(withUnansweredStreamsFailed(sortSeries(threads.flat())));
+    assert.deepEqual(
+      ["ask", "news"].map((name) =>
+        ["failed", "count"].map((field) => sumOf(readings.requests.select({ name }), field)),
+      ),
+      [
+        [2, 3],
+        [0, 3],
+      ],
+    );
+    assert.deepEqual(
+      readings.failures.select({ name: "ask", kind: "protocol" }).map(({ value }) => value.count),
+      [2],
+    );
+  }
 });
 
 test("a script's stream without an answer counts in http_req_failed", async () => {

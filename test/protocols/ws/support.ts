@@ -1,7 +1,7 @@
 // Runs a flow of WebSocket steps or event streams as one VU, and reduces what was recorded.
 
 import { runAlone } from "../../../node/engine/threads/warmup/run-alone.ts";
-import { failuresOf, rowsOf } from "../../engine/session/support.ts";
+import { failuresOf, rowsOf, seriesOf } from "../../engine/session/support.ts";
 import { guard, parsed, SCENARIO } from "../../tools/flow/runtime/support.ts";
 
 export async function runFlow(target, flow, { scenario, top, iterations, ...options } = {}) {
@@ -9,6 +9,7 @@ export async function runFlow(target, flow, { scenario, top, iterations, ...opti
   const memory = await runAlone(plan, 0, { guard, iterations, ...options });
   const rows = (metric) => rowsOf(memory, metric);
   return {
+    series: () => seriesOf(memory),
     rows,
     total: (metric, field = "sum") => rows(metric).reduce((sum, row) => sum + row[field], 0),
     failures: failuresOf(memory)

@@ -12,7 +12,7 @@ import { compileScript } from "../../../../node/tools/k6/loader/compile/compile.
 import { k6 } from "../../../../node/tools/k6/row.ts";
 import { inspectScript } from "../../../../node/tools/k6/runtime/inspect.ts";
 import { ScriptRunner } from "../../../../node/tools/k6/runtime/runner.ts";
-import { rowsOf } from "../../../engine/session/support.ts";
+import { rowsOf, seriesOf } from "../../../engine/session/support.ts";
 
 function shared(bytes: Uint8Array) {
   const memory = new SharedArrayBuffer(bytes.length);
@@ -73,6 +73,7 @@ export async function loadFile(file: string, settings = {}) {
     start,
     iterate: (vu = 0) => start(vu).ended,
     rows: (metric) => rowsOf(memory, metric),
+    series: () => seriesOf(memory),
     ledger() {
       const [{ started, completed, interrupted, scheduled }] = context.arena.totals().scenarios;
       return { started, completed, interrupted, dropped: scheduled - started };
