@@ -5,6 +5,7 @@ import type { FastifyInstance } from "fastify";
 import type { Agent } from "../agent/agent.ts";
 import type { Draft } from "../agent/files/blob-store.ts";
 import { usageError } from "../common/errors.ts";
+import { orElse } from "../common/or-else.ts";
 import { LIMITS } from "../plan/defaults.ts";
 import type { BlobRef } from "../plan/types.ts";
 
@@ -35,7 +36,11 @@ const FILES = {
 export function holdingRoutes(server: FastifyInstance, agent: () => Agent): void {
   server.post<{ Body: { files: BlobRef[] } }>(
     "/api/v1/blobs/missing",
-    { schema: { summary: "List the files that must be uploaded, and keep the others for ten minutes", body: FILES } },
+    {
+      schema: { summary: "List the files that must be uploaded, and keep the others for ten minutes", body: FILES },
+      // The server passes every body on as text. The schema refuses one that is no JSON.
+      preValidation: async (request) => void (request.body = orElse(() => JSON.parse(String(request.body)), null)),
+    },
     async ({ body: { files } }) => {
       const { store } = await agent().support();
       return { missing: files.filter((file) => !store.renew(file)).map(({ sha256 }) => sha256) };

@@ -95,6 +95,26 @@ it("an agent of release 0.7 is not given a script with packages, which it would 
   assert.deepEqual([code, publish.mock.callCount()], [104, 0]);
 });
 
+it("a large file is uploaded only if the agent lacks it", async (t) => {
+  const client = new FailoverClient([served.apiUrl]);
+  const calls = t.mock.method(client, "call");
+  write("large.bin", "x".repeat(300_000));
+  const flow = "[{ post: /, bodyFile: large.bin }]";
+  const scenario = `{ executor: shared-iterations, vus: 1, iterations: 1, flow: ${flow} }`;
+  const plan = await load(
+    write("large.yml", `{ name: p, target: "http://127.0.0.1:9", scenarios: { s: ${scenario} } }`),
+    {},
+    { env: {} },
+  );
+  assert.ok(plan.ok, JSON.stringify(plan.diagnostics));
+  t.mock.method(served.agent, "publish", async () => ({ ok: false, faults: [KEY_REUSED] }));
+  const uploads = () => calls.mock.calls.filter(({ arguments: [{ method }] }) => method === "PUT").length;
+  for (const round of ["first", "second"]) {
+    await assert.rejects(publishPlan(client, { file: "large.yml", plan, key: null, operator: null }, new FakeIo()));
+    assert.equal(uploads(), 1, round);
+  }
+});
+
 for (const [why, refusal, advises] of [
   ["too old", { faults: [needsUpgrade(["k6/x/sse"], ["old"])], needsUpgrade: true }, false],
   ["another plan", { faults: [KEY_REUSED] }, false],
