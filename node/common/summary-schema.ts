@@ -461,7 +461,7 @@ export const SUMMARY = v.object({
    * second after it. `iterations`, `series`, `locust` and `artillery` include it.
    */
   warmUp: optional(v.object({ seconds: amount, requests: amount, failed: amount, iterations: amount })),
-  /** Some fields once more, with the warm-up, for the reports of k6 and Artillery. Present only if such a test has one. */
+  /** Some fields once more, with the warm-up, if the run has one. The reports of k6 and Artillery are made from them. */
   wholeRun: optional(WHOLE_RUN),
   /** The built-in trends, custom metrics, and each `metric{tag:value}` that a threshold selects. */
   metrics: v.record(v.string(), METRIC),

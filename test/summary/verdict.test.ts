@@ -307,8 +307,7 @@ test("PASSED is not said of a test that did not happen, which keeps the exit cod
     [{ requests: requests(500), checks: { "is 404": { passes: 500, fails: 0 } } }, "PASSED"],
     [throwing(20), "INCOMPLETE: every iteration of the scenario buy ended with an exception"],
     [throwing(19), "PASSED"],
-    [{ throwingFlows: ["buy"] }, "INCOMPLETE: every iteration of the scenario buy ended with an exception"],
-    [{ throwingFlows: ["Buyer"], locust: {} }, "INCOMPLETE: every iteration of the user class Buyer ended"],
+    [{ throwingFlows: ["Buyer"] }, "INCOMPLETE: every iteration of Buyer ended with an exception"],
   ]) {
     const summary = withOutcome(healthy({ thresholds: [], ...change }));
     const { word, headline } = verdictOf(summary);

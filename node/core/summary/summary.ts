@@ -148,7 +148,7 @@ export function summarise(
     ...marked,
     ...failedIterationsOf(merged),
     ...refusalsOf(plan, members, merged),
-    ...measurementsOf(plan, merged, seconds),
+    ...measurementsOf(plan, merged, seconds, clock.elapsedMs / 1000),
     scenarios,
     ...breakdownOf(merged, plan),
     ...zonesOf(plan, merged.readings, takingPart(members, clock), clock.isFinal ? done : null),
@@ -158,7 +158,7 @@ export function summarise(
     ...slowestOf(plan, members, merged),
     ...overflowOf(merged),
     ...(plan.hasCode && { hasCode: plan.hasCode }),
-    ...withWholeRun(toolFieldsOf?.(merged, plan) ?? {}, plan, merged, clock.elapsedMs / 1000),
+    ...toolFieldsOf?.(merged, plan),
     thresholds,
     generator: generatorOf(merged, iterations, intervalsAfterWarmUp(plan, during(merged, clock)), clock.elapsedMs),
     series,
@@ -183,11 +183,13 @@ function measurementsOf(
   plan: Plan,
   merged: Merged,
   seconds: number,
-): Pick<Summary, "requests" | "packages" | "warmUp" | "metrics"> {
+  wholeSeconds: number,
+): Pick<Summary, "requests" | "packages" | "warmUp" | "wholeRun" | "metrics"> {
   return {
     ...packagesOf(merged),
     requests: requestsOf(merged, seconds),
     ...warmUpOf(plan, merged),
+    ...wholeRunOf(plan, merged, wholeSeconds),
     metrics: metricsOf(merged, plan, seconds),
   };
 }
@@ -200,12 +202,10 @@ function warmUpOf({ warmUpMs }: Plan, { readings, wholeReadings, scenarios }: Me
   return { warmUp: { seconds: warmUpMs / 1000, requests: early("count"), failed: early("failed"), iterations } };
 }
 
-/** Adds to a tool's fields the figures with the warm-up, if its report is made from those. */
-function withWholeRun(ofTool: Partial<Summary>, plan: Plan, measured: Merged, seconds: number): Partial<Summary> {
-  if (plan.warmUpMs === undefined || !(plan.countsAsK6 || ofTool.artillery)) return ofTool;
+function wholeRunOf(plan: Plan, measured: Merged, seconds: number): Pick<Summary, "wholeRun"> {
+  if (plan.warmUpMs === undefined) return {};
   const merged = { ...measured, readings: measured.wholeReadings() };
   return {
-    ...ofTool,
     wholeRun: {
       requests: requestsOf(merged, seconds),
       metrics: metricsOf(merged, plan, seconds),

@@ -95,8 +95,6 @@ export function throwingScenarios(summary: Summary): Reason[] {
   const names = all.filter(([, { exceptions = 0, iterations }]) => exceptions >= Math.max(1, iterations.completed));
   // If all of them throw, `untested` says so.
   if (names.length === all.length && untested(summary).length > 0) return [];
-  const { throwingFlows: flows = [], locust } = summary;
-  const noun = locust === undefined ? "scenario" : "user class";
-  const texts = flows.length > 0 ? flows.map((name) => `${noun} ${name}`) : names.map(([name]) => `scenario ${name}`);
-  return texts.flatMap((text) => plain(`every iteration of the ${printable(text)} ended with an exception`));
+  const texts = summary.throwingFlows ?? names.map(([name]) => `the scenario ${name}`);
+  return texts.flatMap((text) => plain(`every iteration of ${printable(text)} ended with an exception`));
 }
