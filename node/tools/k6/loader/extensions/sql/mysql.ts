@@ -81,9 +81,8 @@ class MysqlConnection implements Connection {
     this.#connecting = this.#connect(settings.attempts);
   }
 
-  async run(statement: string, args: readonly unknown[]): Promise<Outcome> {
-    if (this.#connecting !== null) await this.#connecting;
-    return this.#send(statement, args);
+  run(statement: string, args: readonly unknown[]): Promise<Outcome> {
+    return this.#connecting?.then(() => this.#send(statement, args)) ?? this.#send(statement, args);
   }
 
   abort(): void {

@@ -3,7 +3,14 @@
 import { Buffer } from "node:buffer";
 import { connect } from "node:net";
 import type { ConnectionOptions } from "node:tls";
-import { Client, type ClientConfig, type CustomTypesConfig, type DatabaseError, types as pgTypes } from "pg";
+import {
+  Client,
+  type ClientConfig,
+  type CustomTypesConfig,
+  type DatabaseError,
+  type QueryResult,
+  types as pgTypes,
+} from "pg";
 import { bytesOf, type Connection, type Driver, type Outcome, Time } from "./connection.ts";
 import { settingsOf } from "./postgres-source.ts";
 
@@ -77,6 +84,12 @@ function tlsOf(mode: string, pems: ConnectionOptions): (ConnectionOptions | fals
   throw new Error(`sslmode must be one of ${Object.keys(modes).join(", ")}.`);
 }
 
+/** Of several statements, Go returns the first rows and the last count. */
+function outcomeOf(result: QueryResult | QueryResult[]): Outcome {
+  if (!Array.isArray(result)) return { rows: result.rows, rowsAffected: result.rowCount ?? 0, lastInsertId: null };
+  return { ...outcomeOf(result.at(-1)!), rows: result.find(({ fields }) => fields.length > 0)?.rows ?? [] };
+}
+
 class PostgresConnection implements Connection {
   isBroken = false;
   #client!: Client;
@@ -87,13 +100,18 @@ class PostgresConnection implements Connection {
     this.#connecting = this.#connect(attempts);
   }
 
-  async run(statement: string, args: readonly unknown[]): Promise<Outcome> {
-    if (this.#connecting !== null) await this.#connecting;
+  /** This uses the client's callback, because each `await` of a script takes a turn of its VU, which costs CPU time. */
+  run(statement: string, args: readonly unknown[]): Promise<Outcome> {
+    if (this.#connecting !== null) return this.#connecting.then(() => this.run(statement, args));
     const values = args.map((arg) => (arg instanceof ArrayBuffer ? Buffer.from(arg) : arg));
-    const results = [await this.#client.query(statement, values).catch(this.#rethrow)].flat();
-    // Of several statements, Go returns the first rows and the last count.
-    const rows = results.find(({ fields }) => fields.length > 0)?.rows ?? [];
-    return { rows, rowsAffected: results.at(-1)!.rowCount ?? 0, lastInsertId: null };
+    return new Promise((resolve, reject) => {
+      this.#client.query(statement, values, (error, result) => {
+        if (!error) return resolve(outcomeOf(result));
+        // After a fatal error the server closes the connection, but the next statement may come before that is seen.
+        this.isBroken ||= (error as DatabaseError).severity === "FATAL";
+        return reject(error);
+      });
+    });
   }
 
   /** The server does not notice a closed connection while it works, so it is also asked to cancel the statement. */
@@ -114,12 +132,6 @@ class PostgresConnection implements Connection {
   end(): Promise<void> {
     return this.#client.end();
   }
-
-  /** After a fatal error the server closes the connection, but the next statement may come before that is seen. */
-  readonly #rethrow = (error: DatabaseError): never => {
-    this.isBroken ||= error.severity === "FATAL";
-    throw error;
-  };
 
   async #connect([config, ...others]: readonly ClientConfig[]): Promise<void> {
     this.#client = new Client(config);
