@@ -43,7 +43,7 @@ test("a sandbox's threads follow the agent's clock and lease, and never restart 
   virtualTime(t);
   const tenant = new EngineTenant(
     { member: "a", workers: 1, clockBaseMs: CLOCK_BASE_MS },
-    { budget: Budget.allocate(1), send() {} },
+    { budget: Budget.allocate(1), files: {}, send() {} },
   );
   const assignment = assignmentOf(planOf("http://127.0.0.1", scenario(rate(1, 1, 1000), [])), 0);
   tenant.receive({ kind: "assign", assignment, isResumed: true });
