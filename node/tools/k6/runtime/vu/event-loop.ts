@@ -67,6 +67,8 @@ export class EventLoop {
   #sleep: Delay | null = null;
   #delays: Set<Delay> | null = null;
   #cancellations = 0;
+  /** `blockOn(measure(…))` would otherwise track each call twice. */
+  #lastTracked: Promise<unknown> | null = null;
   /** What packages have delivered since the last run. It runs at the start of the next one. */
   #waiting: (() => void)[] | null = null;
 
@@ -148,7 +150,9 @@ export class EventLoop {
 
   /** Returns the promise with which a blocking call waits for a package. */
   blockOn(value: unknown): Promise<unknown> {
-    return this.#instance.yieldUntil(this.track(Promise.resolve(value)));
+    const isTracked = value !== null && value === this.#lastTracked;
+    this.#lastTracked = null;
+    return this.#instance.yieldUntil(isTracked ? (value as Promise<unknown>) : this.track(Promise.resolve(value)));
   }
 
   /** Fails the current run with an error that nothing has caught. Returns false if the loop is idle. */
@@ -193,14 +197,15 @@ export class EventLoop {
     if (this.#isInIdleListener) return this.follow(promise);
     const epoch = this.#epoch;
     this.hold();
-    return new Promise((resolve, reject) => {
-      const settle = (report: (outcome: never) => void) => (outcome: unknown) => {
-        if (epoch !== this.#epoch) return;
-        report(outcome as never);
-        this.release();
-      };
-      promise.then(settle(resolve), settle(reject));
-    });
+    const { promise: tracked, resolve, reject } = Promise.withResolvers<T>();
+    const settle = (report: (outcome: never) => void) => (outcome: unknown) => {
+      if (epoch !== this.#epoch) return;
+      report(outcome as never);
+      this.release();
+    };
+    promise.then(settle(resolve), settle(reject));
+    this.#lastTracked = tracked;
+    return tracked;
   }
 
   /** Calls `callback` after the thread has processed pending I/O, unless the loop stops first. */
@@ -274,6 +279,7 @@ export class EventLoop {
     this.#isLoading = false;
     this.#isRunning = false;
     this.#result = undefined;
+    this.#lastTracked = null;
   }
 
   #enter(start: () => unknown): void {
