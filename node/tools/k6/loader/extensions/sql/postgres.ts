@@ -104,14 +104,14 @@ class PostgresConnection implements Connection {
   run(statement: string, args: readonly unknown[]): Promise<Outcome> {
     if (this.#connecting !== null) return this.#connecting.then(() => this.run(statement, args));
     const values = args.map((arg) => (arg instanceof ArrayBuffer ? Buffer.from(arg) : arg));
-    return new Promise((resolve, reject) => {
-      this.#client.query(statement, values, (error, result) => {
-        if (!error) return resolve(outcomeOf(result));
-        // After a fatal error the server closes the connection, but the next statement may come before that is seen.
-        this.isBroken ||= (error as DatabaseError).severity === "FATAL";
-        return reject(error);
-      });
+    const { promise, resolve, reject } = Promise.withResolvers<Outcome>();
+    this.#client.query(statement, values, (error, result) => {
+      if (!error) return resolve(outcomeOf(result));
+      // After a fatal error the server closes the connection, but the next statement may come before that is seen.
+      this.isBroken ||= (error as DatabaseError).severity === "FATAL";
+      return reject(error);
     });
+    return promise;
   }
 
   /** The server does not notice a closed connection while it works, so it is also asked to cancel the statement. */
