@@ -40,6 +40,7 @@ export class OwnDelays {
   #arrivalSlot: number | null = null;
   #setupSlot: number | null = null;
   #pauseSlot: number | null = null;
+  #readsBeforePeek = 0;
   /** The time since the last sample of `PAUSE` was due. */
   #unsampledMs = 0;
 
@@ -56,8 +57,7 @@ export class OwnDelays {
     const { startMs, writtenMs, firstByteMs, endMs, error } = exchange;
     const read = endMs === lastRead.receivedMs ? lastRead : null;
     const awaitedRead = firstByteMs > 0 && error === null;
-    if ((read?.unread || !awaitedRead) && hasKernelTimestamps())
-      this.#series.observe((this.#readSlot ??= this.#intern(READ_DELAY)), read === null ? 0 : read.readMs - endMs);
+    if (read?.unread || !awaitedRead) this.#recordReadDelay(read === null ? 0 : read.readMs - endMs);
     let addedMs = read?.unread?.endResponse() ?? 0;
     if (awaitedRead && read === null) noteWork(monotonicMs());
     if (stalledUntilMs > startMs) addedMs += this.#stalledBeforeSending(exchange, endMs - durationMs);
@@ -77,6 +77,17 @@ export class OwnDelays {
     const stalledMs = stalledUntilMs > fromMs ? stalledBetween(fromMs, Math.max(writtenMs, sentByMs)) : 0;
     const addedMs = stalledMs + Math.max(firstByteDoubtMs, eventDoubtMs ?? 0);
     if (addedMs >= MIN_STALL_MS) this.#series.observe((this.#arrivalSlot ??= this.#intern(ADDED_TO_ARRIVAL)), addedMs);
+  }
+
+  /**
+   * A thread learns that the kernel keeps timestamps only at its first peek, and may read a response at once before that.
+   * Such a response was timed like any later one that did not wait, so it counts as soon as that is known.
+   */
+  #recordReadDelay(delayMs: number): void {
+    if (!hasKernelTimestamps()) return void this.#readsBeforePeek++;
+    const slot = (this.#readSlot ??= this.#intern(READ_DELAY));
+    for (; this.#readsBeforePeek > 0; this.#readsBeforePeek--) this.#series.observe(slot, 0);
+    this.#series.observe(slot, delayMs);
   }
 
   /** Returns how long the thread was stalled from `fromMs` until the request had left, and records it for the setup. */
