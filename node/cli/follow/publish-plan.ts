@@ -71,6 +71,7 @@ export async function publishPlan(client: FailoverClient, given: Publication, io
     throw new PlanError(given.file, [needsUpgrade(features, [asked.name])], undefined, {
       hint: "Nothing was started.",
     });
+  // An older agent lacks the routes that say what it has. The client would take that for a fault, and try all agents.
   const isOld = asked !== undefined && (asked.protocolLevel ?? 0) < INSTALLED_LEVEL;
   const complete = await withInstalled(caller, given.plan, isOld, warnOnce);
   const trusted = withAuthorities(complete, io.env);
@@ -79,14 +80,14 @@ export async function publishPlan(client: FailoverClient, given: Publication, io
   // The additions change the plan's hash, by which agents know their own script and the plan of an idempotency key.
   const plain = complete.blobs.size > given.plan.blobs.size ? complete : given.plan;
   try {
-    const published = await send(client, caller, { ...given, plan }, io);
+    const published = await send(client, caller, { ...given, plan }, isOld, io);
     if (isZoneNeeded && swarm?.members.some(({ protocolLevel = 0 }) => protocolLevel < TIME_ZONE_LEVEL))
       warnOnce("agents of release 0.7 run the test in their own time zone");
     return published;
   } catch (error) {
     if (plan === plain || !(error instanceof PlanError)) throw error;
   }
-  const published = await send(client, caller, { ...given, plan: plain }, io);
+  const published = await send(client, caller, { ...given, plan: plain }, isOld, io);
   if (trusted !== complete)
     warn("the swarm takes this test only without the certificate authorities that this machine has added", io);
   if (isZoneNeeded) warn("the swarm takes this test only in the agents' own time zone", io);
@@ -100,7 +101,6 @@ async function withInstalled(
   onWarning: (text: string) => void,
 ): Promise<LoadedPlan> {
   if (loaded.withInstalled === undefined) return loaded;
-  // The client would take the missing route for a fault, and try all agents again and again.
   if (isOld) return loaded.withInstalled(loaded, null, onWarning);
   const request = { method: "GET", path: `/api/v1/programs/${loaded.plan.program}`, timeoutMs: LISTING_MS };
   try {
@@ -123,10 +123,16 @@ async function callEvenIfSlow(client: FailoverClient, request: Call): ReturnType
   }
 }
 
-async function send(client: FailoverClient, caller: Caller, publication: Publication, io: Io): Promise<Published> {
+async function send(
+  client: FailoverClient,
+  caller: Caller,
+  publication: Publication,
+  isOld: boolean,
+  io: Io,
+): Promise<Published> {
   const { plan, key } = publication;
   const operator = publication.operator ?? (await client.operatorKey());
-  await upload(caller, plan.blobs);
+  await upload(caller, plan.blobs, isOld);
   const permit = operator === null ? null : await permitFor(caller, operator, plan, key);
   // List the runs first, to tell later whether we created the run. The response's `created` is not enough, because it
   // is also false for our own run if the response to an earlier attempt was lost.
@@ -154,9 +160,9 @@ function unlessRefused(error: unknown): null {
   throw error;
 }
 
-async function upload(caller: Caller, blobs: LoadedPlan["blobs"]): Promise<void> {
+async function upload(caller: Caller, blobs: LoadedPlan["blobs"], isOld: boolean): Promise<void> {
   const headers = { "content-type": "application/octet-stream" };
-  const missing = await missingOf(caller, blobs);
+  const missing = isOld ? null : await missingOf(caller, blobs);
   for (const [sha256, body] of blobs) {
     if (missing?.includes(sha256) === false) continue;
     const path = `/api/v1/blobs/${sha256}`;
@@ -164,7 +170,7 @@ async function upload(caller: Caller, blobs: LoadedPlan["blobs"]): Promise<void>
   }
 }
 
-/** Returns null if all files are to be uploaded, as for an agent of release 0.7. */
+/** Returns null if all files are to be uploaded. */
 async function missingOf(caller: Caller, blobs: LoadedPlan["blobs"]): Promise<readonly string[] | null> {
   const files = Array.from(blobs, ([sha256, { length }]) => ({ sha256, sizeBytes: length }));
   if (files.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0) < MIN_ASKED_BYTES) return null;

@@ -1,6 +1,7 @@
 // Tests what a command says when the swarm refuses its test.
 
 import assert from "node:assert/strict";
+import { hash } from "node:crypto";
 import { once } from "node:events";
 import { rmSync, writeFileSync } from "node:fs";
 import { createServer } from "node:http";
@@ -58,7 +59,7 @@ it("a test that the swarm knows by its hash is published again without this mach
   assert.match(err, /only without the certificate authorities/);
 });
 
-it("an agent of release 0.7 among newer ones is not asked what it has installed", async (t) => {
+it("an agent of release 0.7 among newer ones is not asked what it has installed, or which files it has", async (t) => {
   const [self] = served.agent.members();
   t.mock.method(served.agent, "members", () => [
     { ...self, protocolLevel: 6 },
@@ -73,12 +74,14 @@ it("an agent of release 0.7 among newer ones is not asked what it has installed"
     { env: {} },
   );
   const withInstalled = t.mock.fn(async (plan) => plan);
+  const large = Buffer.alloc(2 ** 20);
+  const blobs = new Map([[hash("sha256", large), large]]);
   await publishPlan(
     client,
-    { file: "old.yml", plan: { ...loaded, withInstalled }, key: null, operator: null },
+    { file: "old.yml", plan: { ...loaded, blobs, withInstalled }, key: null, operator: null },
     new FakeIo(),
   );
-  const listings = calls.mock.calls.filter(({ arguments: [{ path }] }) => path.includes("/programs/"));
+  const listings = calls.mock.calls.filter(({ arguments: [{ path }] }) => /\/programs\/|\/missing$/.test(path));
   assert.deepEqual([listings, withInstalled.mock.calls[0].arguments[1]], [[], null]);
 });
 
