@@ -9,10 +9,11 @@ import { MAX_FILES_BYTES, readBlob, withBlobs } from "../../../loader/files/blob
 import { statsOf } from "../../../loader/files/bounded-file.ts";
 import { type LoadedPlan, parseOrThrow } from "../../../loader/files/plan-file.ts";
 import { INSTALLED } from "../../../plan/own-files.ts";
+import { firstNames } from "../../../summary/format.ts";
 import { type JmeterSettings, NEEDED_JARS } from "../plan/types.ts";
 import { artifactOf, hashedJarsIn, isPlugIn } from "../runtime/installed-jars.ts";
 
-/** A refusal for size names this many jars. */
+/** A message names this many jars. */
 const MAX_NAMED = 3;
 
 export interface UserJmeter {
@@ -77,8 +78,8 @@ export async function withJars(
 }
 
 function listOf(paths: readonly string[]): string {
-  const names = paths.slice(0, MAX_NAMED).map((path) => basename(path));
-  return paths.length > MAX_NAMED ? `${names.join(", ")} and ${paths.length - MAX_NAMED} more jars` : names.join(", ");
+  const names = paths.map((path) => basename(path));
+  return firstNames(names, MAX_NAMED);
 }
 
 function checkSize({ blobs }: LoadedPlan, home: string, sent: readonly string[], maxBytes: number): void {
