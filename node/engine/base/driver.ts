@@ -5,6 +5,7 @@ import type { Rpc } from "../../plan/schema/protos.ts";
 import type { MessageSettings } from "../../plan/types.ts";
 import type { Network } from "./network.ts";
 import type { Body } from "./request-body.ts";
+import type { Peer } from "./socket.ts";
 
 /** Options for sending an HTTP request. An absent option takes the default of the plan's HTTP settings. */
 export interface HttpOptions {
@@ -113,20 +114,6 @@ export interface Setup {
   readonly connectingMs: number;
   /** The duration of the TLS handshake, or 0 without TLS. */
   readonly tlsMs: number;
-}
-
-/** The other end of a connection. With a proxy, the address and the port are those of the proxy. */
-export interface Peer {
-  readonly address: string;
-  readonly port: number;
-  readonly protocol: "HTTP/1.1" | "HTTP/2.0";
-  /** Without TLS, `tlsVersion` (such as "TLSv1.3") and `cipherSuite` (the suite's standard name) are both empty. */
-  readonly tlsVersion: string;
-  readonly cipherSuite: string;
-  /** The OCSP response that the server stapled to the handshake, if `Network.asksForOcsp` is set. */
-  readonly ocspResponse?: Buffer | undefined;
-  /** Returns the host's other addresses of this family to which a connection has failed. */
-  unreached?(): readonly string[];
 }
 
 /**

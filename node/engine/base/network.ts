@@ -10,7 +10,6 @@ import type { ConnectionOptions, ConnectionRules } from "./connection-rules.ts";
 import { addressOf, mapped } from "./hosts.ts";
 import { RequestError } from "./outcome.ts";
 import { addressOfProxy, type Login, type ProxyServer, proxiedSchemeOf, proxyAddressFor } from "./proxy-choice.ts";
-import type { RunInputs } from "./resources.ts";
 import { untrusted } from "./system-trust.ts";
 import { tlsOfferOf } from "./tls-offer.ts";
 
@@ -47,7 +46,11 @@ export interface Network {
 
 type Settings = Pick<Plan, "tls" | "proxy" | "proxies" | "hosts" | "script" | "maxConnectionAgeMs">;
 type ClientCertificate = { readonly cert: string; readonly key: string };
-type Inputs = Pick<RunInputs, "files" | "secrets">;
+/** The files and the secrets of a run, by their names. */
+interface Inputs {
+  readonly files: Readonly<Record<string, SharedArrayBuffer>>;
+  readonly secrets: Readonly<Record<string, string>>;
+}
 
 /** Returns undefined for a plan without such settings. Settings that cannot be used give a network with a `flaw`. */
 export function networkOf(settings: Settings, inputs: Inputs, localAddresses?: readonly string[]): Network | undefined {

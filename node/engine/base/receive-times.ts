@@ -14,7 +14,6 @@
 
 import type { OnReadOpts, Socket } from "node:net";
 import { monotonicMs } from "./clock.ts";
-import type { Exchange } from "./driver.ts";
 import { type KernelTimestamps, openKernelTimestamps, type Peek } from "./kernel-timestamps.ts";
 import { asleepUntilMs, mayHaveWaitedMs, noteArrival, noteWork, PROMPT_MS, useScheduler } from "./stalls.ts";
 
@@ -35,6 +34,12 @@ interface Handle {
   readonly fd: number;
   readonly bytesRead: number;
   readonly _parent?: Handle;
+}
+
+interface ResponseTimes {
+  readonly firstByteMs: number;
+  readonly firstByteDoubtMs?: number;
+  readonly endMs: number;
 }
 
 /** What is known about the unread bytes of one TCP connection. */
@@ -157,7 +162,7 @@ export function intervalStartMs(latestMs: number, widthMs: number): number {
  * Returns the time from a response's first byte to its end. With doubt, it overlaps the wait for that byte. Without the
  * kernel, every response that is read after a stall has doubt, so there the phases simply add up to the duration.
  */
-export function receivingMsOf({ firstByteMs, firstByteDoubtMs = 0, endMs }: Exchange): number {
+export function receivingMsOf({ firstByteMs, firstByteDoubtMs = 0, endMs }: ResponseTimes): number {
   return endMs - intervalStartMs(firstByteMs, hasKernelTimestamps() ? firstByteDoubtMs : 0);
 }
 

@@ -13,7 +13,6 @@ import {
   TLSSocket,
 } from "node:tls";
 import { AddressBook, type Renewable } from "./address-book.ts";
-import type { Peer } from "./driver.ts";
 import { type ErrorDetail, TIMED_OUT } from "./error-details.ts";
 import { refusalOfProxy, type TargetGuard } from "./guard.ts";
 import { type Address, addressOf, isOverTls, mapped } from "./hosts.ts";
@@ -309,6 +308,20 @@ export function isClosedByTarget(socket: Socket, isSuspect: boolean): boolean {
 
 function innerOf(socket: Socket): Socket {
   return proxies !== null && socket instanceof proxies.ProxySocket ? socket.inner! : socket;
+}
+
+/** The other end of a connection. With a proxy, the address and the port are those of the proxy. */
+export interface Peer {
+  readonly address: string;
+  readonly port: number;
+  readonly protocol: "HTTP/1.1" | "HTTP/2.0";
+  /** Without TLS, `tlsVersion` (such as "TLSv1.3") and `cipherSuite` (the suite's standard name) are both empty. */
+  readonly tlsVersion: string;
+  readonly cipherSuite: string;
+  /** The OCSP response that the server stapled to the handshake, if `Network.asksForOcsp` is set. */
+  readonly ocspResponse?: Buffer | undefined;
+  /** Returns the host's other addresses of this family to which a connection has failed. */
+  unreached?(): readonly string[];
 }
 
 /** Describes the other end of an open socket. */

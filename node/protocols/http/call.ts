@@ -3,9 +3,10 @@
 
 import { monotonicMs } from "../../engine/base/clock.ts";
 import type { Deadlines, Expiring, Queue } from "../../engine/base/deadlines.ts";
-import type { Call, Exchange, Peer, PreparedRequest, Setup, Sink } from "../../engine/base/driver.ts";
+import type { Call, Exchange, PreparedRequest, Setup, Sink } from "../../engine/base/driver.ts";
 import { CLOSED, closedDuring, type ErrorDetail, HELD_BACK, TIMED_OUT } from "../../engine/base/error-details.ts";
 import { lastRead, noteLaterBytes, receivedMs, sentByMs } from "../../engine/base/receive-times.ts";
+import type { Peer } from "../../engine/base/socket.ts";
 import { MIN_STALL_MS, noteWork, stalledBetween, stalledUntilMs } from "../../engine/base/stalls.ts";
 import { beforeFinishedWriteMs } from "../../engine/base/write-times.ts";
 import { MAX_KEPT_BODY_BYTES } from "../../engine/limits.ts";

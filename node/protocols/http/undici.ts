@@ -8,13 +8,14 @@ import type { Renewable } from "../../engine/base/address-book.ts";
 import { Bag } from "../../engine/base/bag.ts";
 import { monotonicMs } from "../../engine/base/clock.ts";
 import { Deadlines } from "../../engine/base/deadlines.ts";
-import type { Call, Driver, Exchange, Peer, PreparedRequest, Sink } from "../../engine/base/driver.ts";
+import type { Call, Driver, Exchange, PreparedRequest, Sink } from "../../engine/base/driver.ts";
 import { CLOSED, closedDuring, TIMED_OUT } from "../../engine/base/error-details.ts";
 import type { TargetGuard } from "../../engine/base/guard.ts";
 import { classify, errorOf, RequestError } from "../../engine/base/outcome.ts";
 import { SocketReads } from "../../engine/base/receive-times.ts";
 import { piecesOf, sizeOf, SLICE_BYTES, slicesOf } from "../../engine/base/request-body.ts";
 import {
+  type Peer,
   type Endpoint,
   endpointOf,
   openingTimeoutOf,

@@ -4,12 +4,11 @@
 import type { OnReadOpts, Socket } from "node:net";
 import type { Renewable } from "../../../engine/base/address-book.ts";
 import { monotonicMs } from "../../../engine/base/clock.ts";
-import type { Peer } from "../../../engine/base/driver.ts";
 import { CLOSED, type ErrorDetail, isTlsAlert, PLAIN_TO_TLS, TIMED_OUT } from "../../../engine/base/error-details.ts";
 import { errorOf } from "../../../engine/base/outcome.ts";
 import { lastRead, receivedMs } from "../../../engine/base/receive-times.ts";
 import { writePieces } from "../../../engine/base/request-body.ts";
-import { type Endpoint, isClosedByTarget, openingTimeoutOf, peerOf } from "../../../engine/base/socket.ts";
+import { type Peer, type Endpoint, isClosedByTarget, openingTimeoutOf, peerOf } from "../../../engine/base/socket.ts";
 import { watchWrite } from "../../../engine/base/write-times.ts";
 import { ConnectTimings } from "../connect-timings.ts";
 import { takeSocket } from "../declined-socket.ts";
