@@ -1,7 +1,6 @@
 // Runs one memory probe of recording.ts in a process of its own, and prints its result in bytes.
 
-import { SharedClock } from "../node/engine/base/clock.ts";
-import { Budget } from "../node/engine/budget/budget.ts";
+import { Budget } from "../node/budget/budget.ts";
 import { allocateArena } from "../node/engine/recording/arena.ts";
 import { Recorder } from "../node/engine/recording/recorder.ts";
 import { allocateSeries } from "../node/engine/recording/series-layout.ts";
@@ -11,6 +10,7 @@ import { ThreadPool } from "../node/engine/threads/thread-pool.ts";
 import { REQUESTS } from "../node/metrics/series/series.ts";
 import { parsePlan } from "../node/plan/parse.ts";
 import { CIRCLE } from "../node/plan/schedule/stripe.ts";
+import { SharedClock } from "../node/timing/clock.ts";
 import "../node/tools/table.ts";
 
 export type MemoryProbe =

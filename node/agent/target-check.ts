@@ -3,10 +3,10 @@
 import { isIP } from "node:net";
 import type { PlanDiagnostic } from "../common/diagnostic.ts";
 import { LoadswarmError } from "../common/errors.ts";
-import type { TargetGuard } from "../engine/base/guard.ts";
-import { dialledHostsOf } from "../engine/base/network.ts";
-import { RequestError } from "../engine/base/outcome.ts";
-import { proxyAddressFor } from "../engine/base/proxy-choice.ts";
+import { RequestError } from "../metrics/errors/outcome.ts";
+import type { TargetGuard } from "../net/guard.ts";
+import { dialledHostsOf } from "../net/network.ts";
+import { proxyAddressFor } from "../net/proxy-choice.ts";
 import type { Plan } from "../plan/types.ts";
 
 /** The timeout is short, so a silent name server cannot delay every run. Each connection is checked again later. */

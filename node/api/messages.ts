@@ -6,7 +6,7 @@ import { pipeline } from "node:stream";
 import type { FastifyInstance } from "fastify";
 import type { Agent } from "../agent/agent.ts";
 import { usageError } from "../common/errors.ts";
-import { PUSH_PROTOCOL, readMailRequest } from "../engine/base/mail-schema.ts";
+import { PUSH_PROTOCOL, readMailRequest } from "../engine/mailbox/mail-schema.ts";
 import { MAX_CALL_BYTES } from "../mesh/network.ts";
 import { NOT_FOR_READ_ONLY } from "./access/authentication.ts";
 import { RUN_PARAMS } from "./runs.ts";

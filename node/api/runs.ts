@@ -7,7 +7,7 @@ import type { StopOptions } from "../agent/stop.ts";
 import { LoadswarmError, usageError } from "../common/errors.ts";
 import { orElse } from "../common/or-else.ts";
 import { timeText } from "../common/time-text.ts";
-import { timeZoneOf } from "../engine/base/time-zone.ts";
+import { timeZoneOf } from "../engine/programs/time-zone.ts";
 import { LIMITS } from "../plan/defaults.ts";
 import { SPAWN_RATES } from "../plan/schedule/scaling.ts";
 import { MAX_PLAN_BYTES } from "../wire/plan-hash.ts";

@@ -3,7 +3,7 @@
 
 import type { IncomingHttpHeaders } from "node:http";
 import { isLoopback } from "../agent/config/loopback.ts";
-import { unbracketed } from "../engine/base/hosts.ts";
+import { unbracketed } from "../net/hosts.ts";
 
 /**
  * Returns false if a browser sent the request on behalf of a page from another origin. Other clients send no Origin,

@@ -5,8 +5,8 @@ import { get as httpGet, type IncomingMessage } from "node:http";
 import type { FastifyInstance } from "fastify";
 import { boundedBody } from "../common/bounded-body.ts";
 import { LoadswarmError, usageError } from "../common/errors.ts";
-import { type GuardPolicy, TargetGuard } from "../engine/base/guard.ts";
-import { RequestError } from "../engine/base/outcome.ts";
+import { RequestError } from "../metrics/errors/outcome.ts";
+import { type GuardPolicy, TargetGuard } from "../net/guard.ts";
 import { requireTargetUrl } from "./hits.ts";
 
 /** The timeout for the whole request. A higher value would keep clients waiting for an overloaded target. */

@@ -2,10 +2,10 @@
 
 import type { MemberView } from "../agent/agent.ts";
 import type { Io } from "../common/io.ts";
-import type { GuardPolicy } from "../engine/base/guard.ts";
 import type { LoadedPlan } from "../loader/files/plan-file.ts";
 import type { SourceValues } from "../loader/options/source-options.ts";
 import type { Document } from "../loader/overrides.ts";
+import type { GuardPolicy } from "../net/guard.ts";
 import type { Plan } from "../plan/types.ts";
 import type { Follower, FollowOptions } from "./follow/follow.ts";
 import type { Invocation } from "./invocation.ts";

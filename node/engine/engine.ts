@@ -2,20 +2,20 @@
 // steps run in threads of this process, each script runs in its own sandbox process, and a tool may supply an engine.
 
 import { createRequire } from "node:module";
+import { Budget } from "../budget/budget.ts";
+import { ARRIVALS_LEAD_MS, IDLE_THREADS_MS, PROTOS_LEAD_MS } from "../budget/limits.ts";
+import { Machine } from "../budget/machine.ts";
+import type { OpenCounts } from "../budget/open-count.ts";
+import { connectionsWithin, reserveBytesOf } from "../budget/sizes.ts";
 import { residentBytes } from "../common/own-memory.ts";
+import type { GuardPolicy } from "../net/guard.ts";
 import type { Assignment } from "../plan/schedule/schedule.ts";
 import type { Pass } from "../plan/schedule/vu-passing.ts";
 import type { Plan } from "../plan/types.ts";
-import { SharedClock } from "./base/clock.ts";
-import type { GuardPolicy } from "./base/guard.ts";
-import type { OpenCounts } from "./base/open-count.ts";
-import { NO_INPUTS, type Phase, type PhaseResult, type RunInputs } from "./base/resources.ts";
-import { Budget } from "./budget/budget.ts";
-import { Machine } from "./budget/machine.ts";
-import { connectionsWithin, reserveBytesOf } from "./budget/sizes.ts";
-import { ARRIVALS_LEAD_MS, IDLE_THREADS_MS, PROTOS_LEAD_MS } from "./limits.ts";
+import { SharedClock } from "../timing/clock.ts";
 import { MemoryWatch } from "./memory-watch.ts";
 import type { Measured } from "./recording/report.ts";
+import { NO_INPUTS, type Phase, type PhaseResult, type RunInputs } from "./resources.ts";
 import type { ScriptEngine } from "./sandbox/script-engine.ts";
 import type { EngineListener } from "./threads/listener.ts";
 import { runPhaseInThread } from "./threads/phase.ts";

@@ -1,10 +1,10 @@
 // Measures the agent's memory while it has a run, and tells those who use it (budget/budget.ts).
 
+import type { Budget } from "../budget/budget.ts";
+import type { Machine } from "../budget/machine.ts";
+import { MIB } from "../budget/sizes.ts";
 import { residentBytes } from "../common/own-memory.ts";
-import { monotonicMs } from "./base/clock.ts";
-import type { Budget } from "./budget/budget.ts";
-import type { Machine } from "./budget/machine.ts";
-import { MIB } from "./budget/sizes.ts";
+import { monotonicMs } from "../timing/clock.ts";
 import type { ProcessEngine } from "./threads/process-engine.ts";
 import type { ThreadEngine } from "./threads/thread-engine.ts";
 

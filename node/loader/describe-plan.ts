@@ -1,7 +1,7 @@
 // Describes the load that a plan will generate, for `loadswarm validate`.
 
+import { MAX_IN_FLIGHT_PER_WORKER } from "../budget/limits.ts";
 import { printable } from "../common/printable.ts";
-import { MAX_IN_FLIGHT_PER_WORKER } from "../engine/limits.ts";
 import { threadsNeeded } from "../engine/threads/vu-limit.ts";
 import { durationMs } from "../plan/schedule/duration.ts";
 import { iterationsOf, iterationsText, loadText } from "../plan/schedule/load-text.ts";

@@ -2,7 +2,7 @@
 
 import { type Diagnostic, MAX_DIAGNOSTICS, PlacedError, limited } from "../common/diagnostic.ts";
 import { LoadswarmError, usageError } from "../common/errors.ts";
-import type { LogLine } from "../engine/base/resources.ts";
+import type { LogLine } from "../engine/resources.ts";
 import type { Plan } from "../plan/types.ts";
 import { withBlobs } from "./files/blobs.ts";
 import { Input } from "./files/input.ts";

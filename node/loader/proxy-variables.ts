@@ -1,8 +1,8 @@
 // Turns the proxy variables into the `proxies` of a plan, so that every agent uses the same proxies.
 
 import { invalidConfig } from "../common/errors.ts";
-import { loginFileOf } from "../engine/base/network.ts";
-import { proxiedSchemeOf } from "../engine/base/proxy-choice.ts";
+import { loginFileOf } from "../net/network.ts";
+import { proxiedSchemeOf } from "../net/proxy-choice.ts";
 import { PROXY_SCHEME } from "../plan/schema/connection.ts";
 import type { Plan, ProxiedScheme, Proxies } from "../plan/types.ts";
 

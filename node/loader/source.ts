@@ -1,7 +1,7 @@
 // Defines the interface between the loader and each kind of test, such as a plan or a k6 script.
 
 import type { Diagnostic } from "../common/diagnostic.ts";
-import type { LogLine } from "../engine/base/resources.ts";
+import type { LogLine } from "../engine/resources.ts";
 import type { Proxies } from "../plan/types.ts";
 import type { Input } from "./files/input.ts";
 import type { LoadedPlan } from "./files/plan-file.ts";

@@ -1,9 +1,9 @@
 // Turns a scenario's `http` settings into the options that the drivers take.
 
-import type { HttpOptions } from "../engine/base/driver.ts";
 import { valid } from "../plan/syntax/read-result.ts";
 import { readDuration } from "../plan/syntax/units.ts";
 import type { HttpSettings, Scenario } from "../plan/types.ts";
+import type { HttpOptions } from "./contract/driver.ts";
 
 type Settings = HttpSettings & Pick<HttpOptions, "pool" | "sharesLast">;
 

@@ -1,10 +1,10 @@
 // Holds the protocol drivers of one load-generating thread. Each driver is loaded when a plan first needs it.
 
-import type { Driver } from "../engine/base/driver.ts";
-import type { TargetGuard } from "../engine/base/guard.ts";
-import { OpenCount } from "../engine/base/open-count.ts";
-import { UserPools } from "../engine/base/user-pools.ts";
+import { OpenCount } from "../budget/open-count.ts";
+import type { TargetGuard } from "../net/guard.ts";
 import type { Protocol, Scenario } from "../plan/types.ts";
+import type { Driver } from "./contract/driver.ts";
+import { UserPools } from "./contract/user-pools.ts";
 import { type DriverHost, type Drivers, rowOf } from "./table.ts";
 
 export class Protocols implements DriverHost {

@@ -1,11 +1,11 @@
 // Defines `Row`, one protocol's entry in table.ts. It has all that the load engine needs to know about the protocol.
 
-import type { Driver, HttpOptions, PreparedRequest } from "../engine/base/driver.ts";
-import type { TargetGuard } from "../engine/base/guard.ts";
-import type { OpenCount } from "../engine/base/open-count.ts";
-import type { UserPools } from "../engine/base/user-pools.ts";
+import type { OpenCount } from "../budget/open-count.ts";
+import type { TargetGuard } from "../net/guard.ts";
 import type { Protos } from "../plan/schema/protos.ts";
 import type { Protocol, RequestStep, Scenario } from "../plan/types.ts";
+import type { Driver, HttpOptions, PreparedRequest } from "./contract/driver.ts";
+import type { UserPools } from "./contract/user-pools.ts";
 import type { HttpDriver } from "./http/driver.ts";
 
 /** These are the parts of a request that depend on its protocol. */

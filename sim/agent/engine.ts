@@ -2,12 +2,12 @@
 // the rate the agent offers.
 
 import type { In } from "../../node/core/events.ts";
-import { SharedClock } from "../../node/engine/base/clock.ts";
 import type { Snapshot } from "../../node/metrics/results.ts";
 import { NOTHING_HELD } from "../../node/plan/schedule/moving-vus.ts";
 import type { WithRanges } from "../../node/plan/schedule/pools.ts";
 import type { Assignment } from "../../node/plan/schedule/schedule.ts";
 import type { Pass } from "../../node/plan/schedule/vu-passing.ts";
+import { SharedClock } from "../../node/timing/clock.ts";
 import { type Recorded, recordedBy, withRecorded } from "./recorded.ts";
 import { Share } from "./share.ts";
 import { Threads, type ThreadsOptions } from "./threads.ts";

@@ -1,6 +1,5 @@
 // A load thread in virtual time. It runs the production scheduler and executors, and only stands in for Node's part.
 
-import { SharedClock } from "../../node/engine/base/clock.ts";
 import type { WorkerLoad } from "../../node/engine/executors/scenario.ts";
 import type { MonitoredThread } from "../../node/engine/recording/diagnosis.ts";
 import type { SessionContext } from "../../node/engine/session/context.ts";
@@ -9,6 +8,7 @@ import type { FromWorker, StartMessage, ToWorker } from "../../node/engine/threa
 import { type RunDeps, RunLoad } from "../../node/engine/threads/run.ts";
 import { SAMPLE_MS, saturationSampler } from "../../node/engine/threads/saturation.ts";
 import { Scheduler } from "../../node/engine/threads/scheduler.ts";
+import { SharedClock } from "../../node/timing/clock.ts";
 import { KIND } from "../base/event-kinds.ts";
 import type { EventQueue } from "../base/queue.ts";
 import type { LocalClock } from "./clock.ts";

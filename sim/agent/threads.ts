@@ -1,8 +1,7 @@
 // Runs the production `ThreadEngine` of one agent on threads in virtual time.
 
-import type { SharedClock } from "../../node/engine/base/clock.ts";
-import { NO_INPUTS } from "../../node/engine/base/resources.ts";
-import { Budget } from "../../node/engine/budget/budget.ts";
+import { Budget } from "../../node/budget/budget.ts";
+import { NO_INPUTS } from "../../node/engine/resources.ts";
 import type { SessionContext } from "../../node/engine/session/context.ts";
 import type { Runner } from "../../node/engine/session/runner.ts";
 import type { EngineListener } from "../../node/engine/threads/listener.ts";
@@ -16,6 +15,7 @@ import { RangeTable } from "../../node/plan/schedule/range-table.ts";
 import type { Assignment } from "../../node/plan/schedule/schedule.ts";
 import { vuIdsOf } from "../../node/plan/schedule/vu-ids.ts";
 import type { Executor } from "../../node/plan/types.ts";
+import type { SharedClock } from "../../node/timing/clock.ts";
 import type { EventQueue } from "../base/queue.ts";
 import { EPOCH_MS, type LocalClock } from "./clock.ts";
 import { type Behaviour, SimulatedIteration } from "./iteration.ts";

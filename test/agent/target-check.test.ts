@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { it } from "node:test";
 import { refusedTargets } from "../../node/agent/target-check.ts";
-import { TargetGuard } from "../../node/engine/base/guard.ts";
+import { TargetGuard } from "../../node/net/guard.ts";
 
 const ADDRESSES = { "allowed.test": "127.0.0.1", "other.test": "127.0.0.2", "listed.test": "127.0.0.2" };
 const guard = new TargetGuard({ allow: ["127.0.0.1", "listed.test", "listed.invalid"] }, (name, done) => {

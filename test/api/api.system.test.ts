@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { after, before, describe, it } from "node:test";
 import { type ServedAgent, startAgent } from "../../node/api/start.ts";
 import type { Summary } from "../../node/core/summary-type.ts";
-import { timeZoneOf } from "../../node/engine/base/time-zone.ts";
+import { timeZoneOf } from "../../node/engine/programs/time-zone.ts";
 import { MAX_PLAN_BYTES } from "../../node/wire/plan-hash.ts";
 import { configOf } from "../agent/support.ts";
 import { startTarget, type Target } from "../engine/support.ts";

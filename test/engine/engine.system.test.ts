@@ -3,8 +3,8 @@
 import assert from "node:assert/strict";
 import { suite, test } from "node:test";
 import { Worker } from "node:worker_threads";
+import { ARRIVALS_LEAD_MS } from "../../node/budget/limits.ts";
 import { LoadswarmError } from "../../node/common/errors.ts";
-import { ARRIVALS_LEAD_MS } from "../../node/engine/limits.ts";
 import { WARMUP_LEAD_MS } from "../../node/engine/threads/warmup/warmup-plan.ts";
 import type { ScenarioTotals, Snapshot } from "../../node/metrics/results.ts";
 import { sketchCount } from "../../node/metrics/sketch.ts";

@@ -2,8 +2,8 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { Budget } from "../../node/engine/budget/budget.ts";
-import { MIB } from "../../node/engine/budget/sizes.ts";
+import { Budget } from "../../node/budget/budget.ts";
+import { MIB } from "../../node/budget/sizes.ts";
 import { MemoryWatch } from "../../node/engine/memory-watch.ts";
 import { virtualTime } from "./fakes.ts";
 

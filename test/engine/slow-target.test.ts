@@ -2,10 +2,10 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { MAX_IN_FLIGHT_PER_WORKER } from "../../node/budget/limits.ts";
 import { Capacity } from "../../node/core/control/capacity.ts";
 import { ArrivalRateLoad } from "../../node/engine/executors/arrival-rate.ts";
 import type { InFlight } from "../../node/engine/executors/scenario.ts";
-import { MAX_IN_FLIGHT_PER_WORKER } from "../../node/engine/limits.ts";
 import { allocateArena, Arena } from "../../node/engine/recording/arena.ts";
 import { RunDiagnosis } from "../../node/engine/recording/diagnosis.ts";
 import { shapeOf } from "../../node/engine/recording/shape.ts";

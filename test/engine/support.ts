@@ -2,15 +2,15 @@
 
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from "node:http";
 import type { AddressInfo } from "node:net";
-import { monotonicMs } from "../../node/engine/base/clock.ts";
-import { Gate } from "../../node/engine/base/gate.ts";
 import { type EngineOptions, LoadEngine } from "../../node/engine/engine.ts";
+import { Gate } from "../../node/engine/session/gate.ts";
 import type { SpawnWorker } from "../../node/engine/threads/spawn.ts";
 import type { Snapshot } from "../../node/metrics/results.ts";
 import { requestsOf } from "../../node/plan/requests.ts";
 import type { Assignment, Segment } from "../../node/plan/schedule/schedule.ts";
 import { CIRCLE, type Stripe } from "../../node/plan/schedule/stripe.ts";
 import type { Executor, RequestStep, Plan, Scenario, Step } from "../../node/plan/types.ts";
+import { monotonicMs } from "../../node/timing/clock.ts";
 import "../../node/tools/table.ts";
 import { type Positional, toPositional } from "../support/positional.ts";
 import { until } from "../support/until.ts";

@@ -13,7 +13,7 @@ import { text } from "node:stream/consumers";
 import { describe, it } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 import { WebSocketServer } from "ws";
-import { mayHaveTimestamps } from "../../node/engine/base/kernel-timestamps.ts";
+import { mayHaveTimestamps } from "../../node/timing/kernel-timestamps.ts";
 import { CERTIFICATE, KEY } from "../engine/certificate.ts";
 import { PRIVATE_FOLDERS, temporaryFolder } from "../support/cli.ts";
 import { JMETER } from "../support/jmeter.ts";

@@ -5,7 +5,7 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { monitorEventLoopDelay } from "node:perf_hooks";
 import { it } from "node:test";
-import { mayHaveTimestamps } from "../../node/engine/base/kernel-timestamps.ts";
+import { mayHaveTimestamps } from "../../node/timing/kernel-timestamps.ts";
 import { startTarget } from "../engine/support.ts";
 import { loadswarmWith, temporaryFolder } from "../support/cli.ts";
 

@@ -71,8 +71,8 @@ it("a thread's TCP and UDP sockets pass through the handles that the sandbox pat
     import { once } from "node:events";
     import { connect } from "node:net";
     import { parentPort, workerData } from "node:worker_threads";
-    import { confine } from "${sourceOf("engine/base/confinement.ts")}";
-    import { TargetGuard } from "${sourceOf("engine/base/guard.ts")}";
+    import { confine } from "${sourceOf("net/confinement.ts")}";
+    import { TargetGuard } from "${sourceOf("net/guard.ts")}";
     const asked = [];
     TargetGuard.prototype.refusalOfHost = (address) => {
       asked.push(address);

@@ -5,7 +5,7 @@ import assert from "node:assert/strict";
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, it } from "node:test";
-import { defaultMemoryMiB, MIB, minLimitsFor } from "../../node/engine/budget/sizes.ts";
+import { defaultMemoryMiB, MIB, minLimitsFor } from "../../node/budget/sizes.ts";
 import { newOperator } from "../../node/wire/permit.ts";
 import { runCli } from "../cli/fake-io.ts";
 import { VERSION } from "../docs/version.ts";

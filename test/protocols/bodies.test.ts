@@ -8,7 +8,7 @@ import { createServer as createHttp2Server } from "node:http2";
 import { createServer } from "node:net";
 import { test } from "node:test";
 import { generate, parser } from "mqtt-packet";
-import { SLICE_BYTES } from "../../node/engine/base/request-body.ts";
+import { SLICE_BYTES } from "../../node/protocols/contract/request-body.ts";
 import { CERTIFICATE, KEY } from "../engine/certificate.ts";
 import { CLIENTS } from "./http/clients.ts";
 import { describeRequest, digestOf, driversOf, network, seenIn, started } from "./support.ts";

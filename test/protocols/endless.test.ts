@@ -8,7 +8,7 @@ import { createServer as createTcpServer } from "node:net";
 import { dirname } from "node:path";
 import { it } from "node:test";
 import { WebSocketServer } from "ws";
-import { WriteBacklog } from "../../node/engine/base/write-backlog.ts";
+import { WriteBacklog } from "../../node/net/write-backlog.ts";
 import { framed } from "../../node/protocols/grpc/framing.ts";
 import { CERTIFICATE, KEY } from "../engine/certificate.ts";
 import { TEST_PROTO } from "../support/servers/grpc.ts";

@@ -6,8 +6,8 @@ import { createServer } from "node:http";
 import { connect, createServer as createTcpServer } from "node:net";
 import { test } from "node:test";
 import { createServer as createTlsServer } from "node:tls";
-import { proxiedSchemeOf } from "../../node/engine/base/proxy-choice.ts";
 import { readProxies } from "../../node/loader/proxy-variables.ts";
+import { proxiedSchemeOf } from "../../node/net/proxy-choice.ts";
 import { CERTIFICATE, KEY } from "../engine/certificate.ts";
 import { describeRequest, driversOf, network, seenIn, started, startProxy } from "./support.ts";
 

@@ -6,7 +6,7 @@ import { createServer } from "node:net";
 import { describe, it } from "node:test";
 import { createServer as createTlsServer, getCACertificates, setDefaultCACertificates } from "node:tls";
 import { brotliCompressSync, deflateSync, gzipSync, zstdCompressSync } from "node:zlib";
-import { withoutValues } from "../../node/engine/base/error-details.ts";
+import { withoutValues } from "../../node/metrics/errors/error-details.ts";
 import { SAMPLE_BYTES } from "../../node/protocols/http/limits.ts";
 import { CERTIFICATE, EXPIRED_CERTIFICATE, KEY } from "../engine/certificate.ts";
 import { freePort } from "../support/free-port.ts";

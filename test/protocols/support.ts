@@ -4,9 +4,9 @@ import { createHash } from "node:crypto";
 import { once } from "node:events";
 import { createServer, request as forward } from "node:http";
 import { connect } from "node:net";
-import type { Exchange } from "../../node/engine/base/driver.ts";
-import { TargetGuard } from "../../node/engine/base/guard.ts";
-import { networkOf } from "../../node/engine/base/network.ts";
+import { TargetGuard } from "../../node/net/guard.ts";
+import { networkOf } from "../../node/net/network.ts";
+import type { Exchange } from "../../node/protocols/contract/driver.ts";
 import { Protocols } from "../../node/protocols/protocols.ts";
 
 /** Only these names resolve, so no test asks a DNS server. */

@@ -1,8 +1,8 @@
 // Decides how many load threads an agent starts, given its memory and its file descriptors.
 
+import { Machine } from "../../budget/machine.ts";
+import { type Limits, MIB, minLimitsFor, threadsWithin } from "../../budget/sizes.ts";
 import { invalidConfig } from "../../common/errors.ts";
-import { Machine } from "../../engine/budget/machine.ts";
-import { type Limits, MIB, minLimitsFor, threadsWithin } from "../../engine/budget/sizes.ts";
 
 export interface Threads {
   readonly workers: number;

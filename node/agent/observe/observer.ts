@@ -2,8 +2,8 @@
 
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Observation } from "../../core/events.ts";
-import type { TargetGuard } from "../../engine/base/guard.ts";
-import type { Network } from "../../engine/base/network.ts";
+import type { TargetGuard } from "../../net/guard.ts";
+import type { Network } from "../../net/network.ts";
 import type { Plan } from "../../plan/types.ts";
 import { HttpDriver } from "../../protocols/http/driver.ts";
 import { CPU_METRIC, MEMORY_METRIC, type ProcessMetrics, processMetricsIn } from "./process-metrics.ts";

@@ -1,8 +1,8 @@
 // Fetches a Prometheus endpoint, and reads the lines of its text format or of OpenMetrics.
 
 import { unescape } from "node:querystring";
-import type { Exchange, PreparedRequest } from "../../engine/base/driver.ts";
-import type { Network } from "../../engine/base/network.ts";
+import type { Network } from "../../net/network.ts";
+import type { Exchange, PreparedRequest } from "../../protocols/contract/driver.ts";
 import type { HttpDriver } from "../../protocols/http/driver.ts";
 
 /** The timeout of a scrape. A target under load may be slow, but a longer timeout would report failures later. */

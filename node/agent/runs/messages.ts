@@ -4,8 +4,8 @@
 import { type Duplex, duplexPair } from "node:stream";
 import { setTimeout as sleep } from "node:timers/promises";
 import { LoadswarmError } from "../../common/errors.ts";
-import { type MailPage, type MailRequest, readMailPage, readMailRequest } from "../../engine/base/mail-schema.ts";
-import { Mailbox } from "../../engine/base/mailbox.ts";
+import { type MailPage, type MailRequest, readMailPage, readMailRequest } from "../../engine/mailbox/mail-schema.ts";
+import { Mailbox } from "../../engine/mailbox/mailbox.ts";
 import type { StreamNetwork } from "../../mesh/network.ts";
 import { type KnownSwarm, reach } from "../known-swarm.ts";
 

@@ -5,8 +5,8 @@
 // the decision, because the allow-list restricts scripts exactly as it restricts plans.
 
 import type { MemberRecord } from "../../core/records.ts";
-import { unbracketed } from "../../engine/base/hosts.ts";
 import { isLoopbackAddress } from "../../mesh/addresses.ts";
+import { unbracketed } from "../../net/hosts.ts";
 import { PLAN_TOOLS } from "../../plan/tools.ts";
 import type { Plan } from "../../plan/types.ts";
 import { planHash } from "../../wire/plan-hash.ts";

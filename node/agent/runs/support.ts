@@ -2,11 +2,11 @@
 // target. Other runs never load this file.
 
 import type { MemberRecord } from "../../core/records.ts";
-import { TargetGuard } from "../../engine/base/guard.ts";
-import { networkOf } from "../../engine/base/network.ts";
-import type { Installed } from "../../engine/base/program.ts";
+import type { Installed } from "../../engine/programs/program.ts";
 import { ENGINE_TOOLS } from "../../engine/threads/tools.ts";
 import type { Network } from "../../mesh/network.ts";
+import { TargetGuard } from "../../net/guard.ts";
+import { networkOf } from "../../net/network.ts";
 import type { BlobRef, Plan } from "../../plan/types.ts";
 import type { CheckedConfig } from "../config/config.ts";
 import { BlobStore } from "../files/blob-store.ts";

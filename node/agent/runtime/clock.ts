@@ -1,6 +1,6 @@
-// Provides this agent's local time and swarm time. node/engine/base/clock.ts explains how the two relate.
+// Provides this agent's local time and swarm time. node/timing/clock.ts explains how the two relate.
 
-import { monotonicMs } from "../../engine/base/clock.ts";
+import { monotonicMs } from "../../timing/clock.ts";
 
 /** If the wall clock is this far ahead of local and swarm time, either someone set it or the machine was suspended. */
 const SLEPT_MS = 10_000;

@@ -1,7 +1,7 @@
 // Estimates how many agents a plan needs, which resources they will use, and which limit is reached first.
 
-import { AGENT_MIB, MIB, minLimitsFor } from "../../engine/budget/sizes.ts";
-import { MAX_IN_FLIGHT_PER_WORKER } from "../../engine/limits.ts";
+import { MAX_IN_FLIGHT_PER_WORKER } from "../../budget/limits.ts";
+import { AGENT_MIB, MIB, minLimitsFor } from "../../budget/sizes.ts";
 import type { Cost } from "./cost.ts";
 import type { Demand } from "./demand.ts";
 import { type Pushes, pushesOf, type PushSettings } from "./pushes.ts";
@@ -157,7 +157,7 @@ function limitsOf({ demand, cost }: Workload, machines: Machines, workers: numbe
       "iterations in flight of the load threads",
       share(demand.iterationsInFlight),
       workers * (cost.processes?.maxVus ?? MAX_IN_FLIGHT_PER_WORKER),
-      cost.processes === undefined ? "set: node/engine/limits.ts" : "assumed: docs/sizing.md",
+      cost.processes === undefined ? "set: node/budget/limits.ts" : "assumed: docs/sizing.md",
     ),
     limit(
       "local ports per target address",

@@ -1,9 +1,9 @@
 // Takes the figures of a capacity estimate from an earlier run of the test.
 
+import { AGENT_MIB } from "../../budget/sizes.ts";
 import type { FailoverClient } from "../../client/failover.ts";
 import { usageError } from "../../common/errors.ts";
 import type { Summary } from "../../core/summary-type.ts";
-import { AGENT_MIB } from "../../engine/budget/sizes.ts";
 import { MIN_MEASURED_SECONDS, overheadCoresOf } from "../../summary/judging/cost.ts";
 import { durationsOfRun, trendOf } from "../../summary/metrics.ts";
 import { allRequests } from "../../summary/warm-up.ts";

@@ -4,12 +4,12 @@ import { mkdirSync, mkdtempSync, readFileSync, realpathSync, rmSync, statSync, w
 import { tmpdir } from "node:os";
 import { dirname, isAbsolute, join, relative, resolve, sep } from "node:path";
 import { LoadswarmError } from "../../common/errors.ts";
-import { addedAuthorities } from "../../engine/base/system-trust.ts";
 import { withAuthorities } from "../../loader/files/authorities.ts";
 import { load, type Loaded } from "../../loader/load.ts";
 import { LEFT_BEHIND } from "../../loader/options/environment.ts";
 import type { SourceValues } from "../../loader/options/source-options.ts";
 import type { Environment } from "../../loader/source.ts";
+import { addedAuthorities } from "../../net/system-trust.ts";
 import { programsIn } from "../../tools/flags.ts";
 import { leftBehindText } from "../follow/left-behind.ts";
 import { errorOf } from "../source/load-source.ts";

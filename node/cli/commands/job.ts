@@ -7,7 +7,7 @@ import { Kubectl } from "../../client/kubernetes/kubectl.ts";
 import { AGENT_SELECTOR } from "../../client/kubernetes/pods.ts";
 import { EXIT, LoadswarmError, usageError } from "../../common/errors.ts";
 import type { Io } from "../../common/io.ts";
-import { timeZoneOf, UTC } from "../../engine/base/time-zone.ts";
+import { timeZoneOf, UTC } from "../../engine/programs/time-zone.ts";
 import { givenVariables } from "../../loader/options/checks.ts";
 import { includedVariables, picked, systemVariables } from "../../loader/options/environment.ts";
 import type { OptionSpec } from "../../loader/options/spec.ts";

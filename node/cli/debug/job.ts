@@ -1,21 +1,21 @@
 // Implements `debug`. A plan runs in the command's own process, and a script runs in a sandbox.
 
 import { EXIT } from "../../common/errors.ts";
-import { monotonicMs } from "../../engine/base/clock.ts";
-import { type GuardPolicy, TargetGuard } from "../../engine/base/guard.ts";
-import type { Phase, RunInputs, RunResources } from "../../engine/base/resources.ts";
 import { allocateArena, type ArenaMemory } from "../../engine/recording/arena.ts";
 import { maskOf } from "../../engine/recording/secret-mask.ts";
 import { SeriesReader } from "../../engine/recording/series-reader.ts";
 import { shapeOf } from "../../engine/recording/shape.ts";
+import type { Phase, RunInputs, RunResources } from "../../engine/resources.ts";
 import type { JobHost } from "../../engine/sandbox/job.ts";
 import type { SessionContext } from "../../engine/session/context.ts";
 import { limitedLog } from "../../engine/threads/log.ts";
 import { standaloneContext } from "../../engine/threads/standalone-context.ts";
 import { runtimeOf } from "../../engine/threads/tools.ts";
 import { FAILURES } from "../../metrics/series/series.ts";
+import { type GuardPolicy, TargetGuard } from "../../net/guard.ts";
 import { phaseTimeoutMs } from "../../plan/phase-limits.ts";
 import type { Plan } from "../../plan/types.ts";
+import { monotonicMs } from "../../timing/clock.ts";
 import { type Masking, NO_MASKING, Secrets } from "./secrets.ts";
 import { Transcript } from "./transcript.ts";
 

@@ -1,12 +1,12 @@
 // Masks credentials in the output of `debug`. Once a value is recognised as a credential, it is masked everywhere.
 
-import type { PreparedRequest } from "../../engine/base/driver.ts";
 import { credentialsIn } from "../../engine/recording/concealed.ts";
 import { type Mask, maskOf } from "../../engine/recording/secret-mask.ts";
 import { maskCredentials } from "../../engine/session/masking.ts";
 import { allRequestsOf } from "../../plan/requests.ts";
 import { isCredentialName, MASK } from "../../plan/syntax/secrets.ts";
 import type { Capture, Plan } from "../../plan/types.ts";
+import type { PreparedRequest } from "../../protocols/contract/driver.ts";
 
 export interface Masking {
   /** Records the credentials in a request. Call this before masking the request or its response. */

@@ -1,14 +1,14 @@
 // Observes the iterations of `debug`, and prints each step with its request, its response and its results.
 
 import { printable } from "../../common/printable.ts";
-import type { Exchange, PreparedRequest } from "../../engine/base/driver.ts";
-import type { LogLine } from "../../engine/base/resources.ts";
+import type { LogLine } from "../../engine/resources.ts";
 import type { ObservedStep, Observer } from "../../engine/session/observer.ts";
 import type { ErrorKind } from "../../metrics/results.ts";
 import { placeOf } from "../../plan/protocols/checks.ts";
 import { allRequestsOf } from "../../plan/requests.ts";
 import { formatDuration } from "../../plan/syntax/units.ts";
 import type { Check, Plan, RequestStep, Step } from "../../plan/types.ts";
+import type { Exchange, PreparedRequest } from "../../protocols/contract/driver.ts";
 import { counted } from "../../summary/format.ts";
 import { hintFor } from "../../summary/judging/hints.ts";
 import type { Style } from "./body-lines.ts";

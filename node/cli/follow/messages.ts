@@ -4,8 +4,8 @@ import { randomUUID } from "node:crypto";
 import type { Duplex } from "node:stream";
 import { setTimeout as sleep } from "node:timers/promises";
 import { LoadswarmError } from "../../common/errors.ts";
-import type { Letter, MailPage, MailRequest } from "../../engine/base/mail-schema.ts";
-import { MailSide } from "../../engine/base/mail-side.ts";
+import type { Letter, MailPage, MailRequest } from "../../engine/mailbox/mail-schema.ts";
+import { MailSide } from "../../engine/mailbox/mail-side.ts";
 
 /** How often the list of agents is polled. A new agent's first message is delayed by up to this long. */
 const MEMBERS_MS = 2000;

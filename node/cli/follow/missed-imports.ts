@@ -2,7 +2,7 @@
 
 import { spawnSync } from "node:child_process";
 import type { Io } from "../../common/io.ts";
-import { findPython } from "../../engine/base/find-python.ts";
+import { findPython } from "../../engine/programs/find-python.ts";
 
 const TIMEOUT_MS = 30_000;
 /** This imports nothing, because the names come from the agents. The project's own modules count as files instead. */

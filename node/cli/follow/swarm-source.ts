@@ -111,7 +111,7 @@ export function swarmSource(client: FailoverClient, run: string, plan?: string):
       async exchange(member, request) {
         const { letters, ...rest } = { letters: null, ...request };
         const how = letters === null ? { method: "GET" } : { method: "POST", body: JSON.stringify(letters) };
-        const { readMailPage } = await import("../../engine/base/mail-schema.ts");
+        const { readMailPage } = await import("../../engine/mailbox/mail-schema.ts");
         const path = `${runPath(run)}/messages?${stringify({ member, ...rest })}`;
         return readMailPage(await askAny({ ...how, path, timeoutMs: SAMPLES_TIMEOUT_MS }));
       },
@@ -150,7 +150,10 @@ export function swarmSource(client: FailoverClient, run: string, plan?: string):
 
 /** Opens a message stream. A failure does not cause a failover, because the agent may just be old or behind a proxy. */
 async function upgrade({ origin, token, dispatcher }: Endpoint, path: string): Promise<Duplex> {
-  const [undici, { PUSH_PROTOCOL }] = await Promise.all([import("undici"), import("../../engine/base/mail-schema.ts")]);
+  const [undici, { PUSH_PROTOCOL }] = await Promise.all([
+    import("undici"),
+    import("../../engine/mailbox/mail-schema.ts"),
+  ]);
   const options = {
     method: "POST",
     protocol: PUSH_PROTOCOL,

@@ -2,7 +2,7 @@
 
 import type { Io } from "../../common/io.ts";
 import { printable } from "../../common/printable.ts";
-import type { LogLine } from "../../engine/base/resources.ts";
+import type { LogLine } from "../../engine/resources.ts";
 
 export function printLogLine({ level, text }: LogLine, io: Pick<Io, "stderr" | "onScriptLog">): void {
   if (io.onScriptLog !== undefined) return io.onScriptLog({ level, text });

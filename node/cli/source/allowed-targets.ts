@@ -9,8 +9,8 @@ import { fileReason } from "../../common/file-errors.ts";
 import type { Io } from "../../common/io.ts";
 import { printable } from "../../common/printable.ts";
 import { decodeText } from "../../common/text-encoding.ts";
-import { TargetGuard, allowEntryError } from "../../engine/base/guard.ts";
-import { proxyAddressFor } from "../../engine/base/proxy-choice.ts";
+import { TargetGuard, allowEntryError } from "../../net/guard.ts";
+import { proxyAddressFor } from "../../net/proxy-choice.ts";
 import type { Plan } from "../../plan/types.ts";
 import { warn } from "../warnings.ts";
 

@@ -2,9 +2,9 @@
 
 import type { Assignment } from "../../plan/schedule/schedule.ts";
 import type { Plan } from "../../plan/types.ts";
-import { monotonicMs } from "../base/clock.ts";
-import type { PhaseResult, RunInputs } from "../base/resources.ts";
+import { monotonicMs } from "../../timing/clock.ts";
 import type { Measured } from "../recording/report.ts";
+import type { PhaseResult, RunInputs } from "../resources.ts";
 import { failedPhase, type PhaseJob } from "../threads/phase.ts";
 import type { ProcessEngine, Usage } from "../threads/process-engine.ts";
 import { type ChildOptions, ChildRun } from "./child-run.ts";

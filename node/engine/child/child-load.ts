@@ -9,7 +9,7 @@ import { AgentMoves, type Holds, NOTHING_HELD } from "../../plan/schedule/moving
 import { poolsOf, type WithRanges } from "../../plan/schedule/pools.ts";
 import { type Assignment, stripeAt } from "../../plan/schedule/schedule.ts";
 import { cut, type Stripe } from "../../plan/schedule/stripe.ts";
-import { monotonicMs, type SharedClock } from "../base/clock.ts";
+import { monotonicMs, type SharedClock } from "../../timing/clock.ts";
 import { nextChangeMs } from "../executors/scenario.ts";
 import { type MeteredShare, VuMeter } from "../executors/vu-meter.ts";
 import type { Arena } from "../recording/arena.ts";

@@ -1,10 +1,10 @@
 // Runs setup or teardown in a process of the test, and records what that process reports meanwhile.
 
 import { phaseTimeoutMs } from "../../plan/phase-limits.ts";
-import { type PhaseResult, type RunInputs, withSetupText } from "../base/resources.ts";
 import { allocateArena, Arena } from "../recording/arena.ts";
 import { SeriesReader } from "../recording/series-reader.ts";
 import { shapeOf } from "../recording/shape.ts";
+import { type PhaseResult, type RunInputs, withSetupText } from "../resources.ts";
 import { cleanerOf } from "../threads/log.ts";
 import { failedPhase, type PhaseJob } from "../threads/phase.ts";
 import type { ChildBatch, ChildTest, FromChild } from "./contract.ts";

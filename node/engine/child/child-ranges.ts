@@ -8,8 +8,8 @@ import type { VuLists } from "../../plan/schedule/moving-vus.ts";
 import type { Range, RangeReport } from "../../plan/schedule/pools.ts";
 import { type Assignment, mergeSegments, type Segment, stripeAt } from "../../plan/schedule/schedule.ts";
 import { EMPTY_STRIPE } from "../../plan/schedule/stripe.ts";
-import { monotonicMs } from "../base/clock.ts";
-import { PolledWait } from "../base/polled-wait.ts";
+import { monotonicMs } from "../../timing/clock.ts";
+import { PolledWait } from "../../timing/polled-wait.ts";
 import { startsOf, type Upcoming } from "./child-arrivals.ts";
 import type { MessageProcess } from "./process.ts";
 

@@ -1,12 +1,12 @@
 // Manages one run of a test on this agent. It starts the child processes, and replaces any that dies during the load.
 
 import { LoadswarmError } from "../../common/errors.ts";
+import { type GuardPolicy, TargetGuard } from "../../net/guard.ts";
 import type { Assignment } from "../../plan/schedule/schedule.ts";
-import { monotonicMs, type SharedClock } from "../base/clock.ts";
-import { type GuardPolicy, TargetGuard } from "../base/guard.ts";
-import type { Mailbox } from "../base/mailbox.ts";
-import { type LogLine, type PhaseResult, type RunInputs } from "../base/resources.ts";
+import { monotonicMs, type SharedClock } from "../../timing/clock.ts";
+import type { Mailbox } from "../mailbox/mailbox.ts";
 import type { Measured } from "../recording/report.ts";
+import { type LogLine, type PhaseResult, type RunInputs } from "../resources.ts";
 import type { EngineListener } from "../threads/listener.ts";
 import { cleanerOf, RunLog } from "../threads/log.ts";
 import type { PhaseJob } from "../threads/phase.ts";

@@ -25,9 +25,9 @@
 import type { VuLists } from "../../plan/schedule/moving-vus.ts";
 import type { Factor } from "../../plan/schedule/scaling.ts";
 import type { Scenario } from "../../plan/types.ts";
-import type { Letter } from "../base/mail-schema.ts";
-import type { LogLine, Phase } from "../base/resources.ts";
+import type { Letter } from "../mailbox/mail-schema.ts";
 import type { Arena } from "../recording/arena.ts";
+import type { LogLine, Phase } from "../resources.ts";
 import type { ValuesRequest } from "../threads/process-engine.ts";
 import type { AboutNumbers } from "./child-ranges.ts";
 import type { Command, OnOutput } from "./process.ts";

@@ -5,7 +5,7 @@ import { hash } from "node:crypto";
 import { closeSync, lstatSync, mkdirSync, openSync, readdirSync, readSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { setImmediate as nextTurn, setTimeout as sleep } from "node:timers/promises";
-import type { Mailbox } from "../base/mailbox.ts";
+import type { Mailbox } from "../mailbox/mailbox.ts";
 
 /** Files are sent in pieces of this size. Larger ones would hold up the agent. */
 export const PIECE_BYTES = 2 ** 20;

@@ -8,12 +8,12 @@ import { setImmediate as nextTurn } from "node:timers/promises";
 import { entriesMatching, isInside } from "../../common/folders.ts";
 import { LIMITS } from "../../plan/defaults.ts";
 import { AUTHORITIES, PACKED_FILES, PYTHON_PACKAGES, TIME_ZONE, unpacked } from "../../plan/own-files.ts";
-import { monotonicMs } from "../base/clock.ts";
-import type { Variables } from "../base/program.ts";
-import type { RunInputs } from "../base/resources.ts";
-import { timeZoneVariables } from "../base/time-zone.ts";
+import { monotonicMs } from "../../timing/clock.ts";
+import type { Variables } from "../programs/program.ts";
+import { timeZoneVariables } from "../programs/time-zone.ts";
 import { LISTS_VARIABLES, Misses, type Reader } from "../recording/misses.ts";
 import type { Recorder } from "../recording/recorder.ts";
+import type { RunInputs } from "../resources.ts";
 import { temporaryFolder } from "./process.ts";
 import { type FileLine, RunFiles } from "./run-files.ts";
 

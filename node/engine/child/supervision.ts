@@ -2,7 +2,7 @@
 // when to restart it.
 
 import type { ChildProcess } from "node:child_process";
-import { monotonicMs } from "../base/clock.ts";
+import { monotonicMs } from "../../timing/clock.ts";
 
 /** The delay before the first restart. It doubles with each consecutive restart. */
 const FIRST_DELAY_MS = 500;

@@ -1,7 +1,7 @@
 // One process of a run, from its start to its end. It is killed if it hangs.
 
 import type { EventLoopUtilization } from "node:perf_hooks";
-import { monotonicMs } from "../base/clock.ts";
+import { monotonicMs } from "../../timing/clock.ts";
 import type { MonitoredThread } from "../recording/diagnosis.ts";
 import type { ChildBatch, FromChild } from "./contract.ts";
 import { type Command, MessageProcess, type OnOutput } from "./process.ts";

@@ -6,6 +6,7 @@
 // other rows are a reserve. Their times are spread over the scenario, so that the VUs of a dead agent can still get
 // rows.
 
+import { MAX_RANGE_WAIT_MS } from "../../budget/limits.ts";
 import { executorDurationMs } from "../../plan/schedule/duration.ts";
 import type { Ownership } from "../../plan/schedule/ownership.ts";
 import { firstRowCount } from "../../plan/schedule/pools.ts";
@@ -13,8 +14,7 @@ import { allocateRanges, RangeTable } from "../../plan/schedule/range-table.ts";
 import { owns } from "../../plan/schedule/stripe.ts";
 import { plannedVus } from "../../plan/schedule/vu-ids.ts";
 import type { Scenario } from "../../plan/types.ts";
-import { PolledWait } from "../base/polled-wait.ts";
-import { MAX_RANGE_WAIT_MS } from "../limits.ts";
+import { PolledWait } from "../../timing/polled-wait.ts";
 
 export const NO_ROW = -1;
 

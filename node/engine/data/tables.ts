@@ -2,7 +2,7 @@
 
 import { vuIdsOf } from "../../plan/schedule/vu-ids.ts";
 import type { DataTable, Plan } from "../../plan/types.ts";
-import type { RunInputs } from "../base/resources.ts";
+import type { RunInputs } from "../resources.ts";
 import { PackedTable } from "./packed-table.ts";
 import { NO_ROW } from "./row-supply.ts";
 import type { UniqueRows } from "./unique-rows.ts";

@@ -2,6 +2,7 @@
 // carries out what arrival.ts explains and decides.
 
 import assert from "node:assert/strict";
+import { BACKLOG_TICK_MS, MAX_DROPS_PER_TURN, OVERDUE_MS } from "../../budget/limits.ts";
 import { DROP_REASONS, type DropReason } from "../../metrics/results.ts";
 import { curveOf, type RateCurve } from "../../plan/schedule/curve.ts";
 import { LATE_LIMIT_MS, LateBacklog, TIMER_ERROR_MS } from "../../plan/schedule/late-backlog.ts";
@@ -14,7 +15,6 @@ import { VuNumbers } from "../../plan/schedule/vu-numbers.ts";
 import type { ThreadVus } from "../../plan/schedule/vu-ownership.ts";
 import { LAST_PASS_MS, type Passed } from "../../plan/schedule/vu-passing.ts";
 import { ownsVu, type Turns, walkOfTurns } from "../../plan/schedule/vu-turns.ts";
-import { BACKLOG_TICK_MS, MAX_DROPS_PER_TURN, OVERDUE_MS } from "../limits.ts";
 import type { Iteration } from "../session/runner.ts";
 import { decide, type Decision, type VuState } from "./arrival.ts";
 import { DroppedNumbers } from "./dropped-numbers.ts";

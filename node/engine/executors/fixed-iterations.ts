@@ -1,11 +1,11 @@
 // The shared-iterations and per-vu-iterations executors: VUs loop until all iterations are taken or time runs out.
 
+import { FULL_TICK_MS } from "../../budget/limits.ts";
 import { DROP_REASONS, type DropReason } from "../../metrics/results.ts";
 import { type Lease, leasedMs, ownedShareAt } from "../../plan/schedule/lease.ts";
 import { LIMITED, type RangeTable } from "../../plan/schedule/range-table.ts";
 import { EMPTY_STRIPE, owns, type Stripe } from "../../plan/schedule/stripe.ts";
 import type { IterationsExecutor } from "../../plan/types.ts";
-import { FULL_TICK_MS } from "../limits.ts";
 import { isEarly, type Paced, PacedUsers } from "./paced-users.ts";
 import { hasRoom, type ScenarioLoad, type ScenarioOptions, type Span } from "./scenario.ts";
 

@@ -1,5 +1,8 @@
 // What all executors share within a worker: their interface, the scenario's time span and its iterations in flight.
 
+import { MAX_IN_FLIGHT_PER_WORKER } from "../../budget/limits.ts";
+import type { ThreadBudget } from "../../budget/thread-budget.ts";
+import { Bag } from "../../common/bag.ts";
 import { executorDurationMs } from "../../plan/schedule/duration.ts";
 import type { Lease } from "../../plan/schedule/lease.ts";
 import type { ThreadMoves } from "../../plan/schedule/moving-vus.ts";
@@ -9,13 +12,10 @@ import type { Segment } from "../../plan/schedule/schedule.ts";
 import type { Stripe } from "../../plan/schedule/stripe.ts";
 import type { VuPlacement } from "../../plan/schedule/vu-placement.ts";
 import type { Scenario } from "../../plan/types.ts";
-import { Bag } from "../base/bag.ts";
-import type { SharedClock } from "../base/clock.ts";
-import type { Gate } from "../base/gate.ts";
-import type { ThreadBudget } from "../base/thread-budget.ts";
+import type { SharedClock } from "../../timing/clock.ts";
 import type { UniqueRows } from "../data/unique-rows.ts";
-import { MAX_IN_FLIGHT_PER_WORKER } from "../limits.ts";
 import type { Arena } from "../recording/arena.ts";
+import type { Gate } from "../session/gate.ts";
 import type { Iteration, OnEnded, Runner } from "../session/runner.ts";
 
 /** Counts a worker's iterations over all runs: those in flight now, and those started since the worker began. */

@@ -1,9 +1,9 @@
 // Numbers the iterations of a script's constant-vus or ramping-vus scenario, for k6's `iterationInTest`.
 
+import { MAX_RANGE_WAIT_MS } from "../../budget/limits.ts";
 import { NONE_LEFT, type RangeTable } from "../../plan/schedule/range-table.ts";
 import { isSpare, spareNumber } from "../../plan/schedule/spare-numbers.ts";
-import { PolledWait } from "../base/polled-wait.ts";
-import { MAX_RANGE_WAIT_MS } from "../limits.ts";
+import { PolledWait } from "../../timing/polled-wait.ts";
 
 /**
  * Scripts index their data with these numbers, so the numbers count up from 0. They come from the ranges that this

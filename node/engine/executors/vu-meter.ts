@@ -1,12 +1,12 @@
 // Counts one load thread's VU time (VUs multiplied by the time they ran) in a constant-vus or ramping-vus scenario.
 
+import { VU_METER_TICK_MS } from "../../budget/limits.ts";
 import { type Lease, leasedMs } from "../../plan/schedule/lease.ts";
 import type { Factor } from "../../plan/schedule/scaling.ts";
 import { type Segment, stripeAt } from "../../plan/schedule/schedule.ts";
 import { ownedBelow, type Stripe } from "../../plan/schedule/stripe.ts";
 import { vuPeriods } from "../../plan/schedule/vu-time.ts";
 import type { Scenario } from "../../plan/types.ts";
-import { VU_METER_TICK_MS } from "../limits.ts";
 import type { Arena } from "../recording/arena.ts";
 import { nextChangeMs } from "./scenario.ts";
 

@@ -1,5 +1,6 @@
 // The constant-vus and ramping-vus executors (closed model): each VU starts its next iteration when its last one ends.
 
+import { FULL_TICK_MS, REFUSED_RETRY_MS } from "../../budget/limits.ts";
 import { DROP_REASONS } from "../../metrics/results.ts";
 import { DEFAULTS } from "../../plan/defaults.ts";
 import { type Factor, factorAt } from "../../plan/schedule/scaling.ts";
@@ -8,7 +9,6 @@ import { EMPTY_STRIPE, type Stripe } from "../../plan/schedule/stripe.ts";
 import { plannedVus } from "../../plan/schedule/vu-ids.ts";
 import { VuPlacement } from "../../plan/schedule/vu-placement.ts";
 import { type VusExecutor, vusWith } from "../../plan/schedule/vu-time.ts";
-import { FULL_TICK_MS, REFUSED_RETRY_MS } from "../limits.ts";
 import type { OnEnded } from "../session/runner.ts";
 import { isEarly, type Paced, PacedUsers } from "./paced-users.ts";
 import {

@@ -2,8 +2,8 @@
 // body.
 
 import { brotliDecompressSync, constants, gunzipSync, inflateSync, zstdDecompressSync } from "node:zlib";
-import { gunzipped, inflated, unbrotlied } from "../base/decompressor.ts";
-import { MAX_KEPT_BODY_BYTES } from "../limits.ts";
+import { MAX_KEPT_BODY_BYTES } from "../../budget/limits.ts";
+import { gunzipped, inflated, unbrotlied } from "../../protocols/http/decompressor.ts";
 
 const LIMIT = { maxOutputLength: MAX_KEPT_BODY_BYTES };
 

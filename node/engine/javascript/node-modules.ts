@@ -8,7 +8,7 @@ import { posix, win32 } from "node:path";
 import { Writable } from "node:stream";
 import { fileURLToPath } from "node:url";
 import { callbackify, promisify } from "node:util";
-import type { LogLine } from "../base/resources.ts";
+import type { LogLine } from "../resources.ts";
 import { FILE_WRITES, isFileWrite } from "./file-writes.ts";
 import { REFUSED_MODULES } from "./package-bundle.ts";
 import { currentOwner, hold } from "./sockets.ts";

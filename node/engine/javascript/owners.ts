@@ -1,8 +1,8 @@
 // Says on whose behalf the code of a package runs, and holds back what that code sends while the run may send nothing.
 
 import { AsyncLocalStorage } from "node:async_hooks";
-import type { Gate } from "../base/gate.ts";
-import type { Refusal } from "../base/guard.ts";
+import type { Refusal } from "../../net/guard.ts";
+import type { Gate } from "../session/gate.ts";
 
 /** A VU for which code runs. `owners` follows it through timers, promises and the events of sockets. */
 export interface Owner {

@@ -3,9 +3,9 @@
 import { compileFunction } from "node:vm";
 import { orElse } from "../../common/or-else.ts";
 import { PACKAGE_SOCKETS } from "../../metrics/series/series.ts";
-import type { Gate } from "../base/gate.ts";
-import type { Refusal } from "../base/guard.ts";
+import type { Refusal } from "../../net/guard.ts";
 import type { Recorder } from "../recording/recorder.ts";
+import type { Gate } from "../session/gate.ts";
 import { seriesKey } from "../session/keys.ts";
 import type { TargetList } from "../session/targets.ts";
 import { NodeModules, type Surroundings, TIMERS } from "./node-modules.ts";

@@ -3,10 +3,10 @@
 
 import dgram from "node:dgram";
 import { isIPv6, Server, Socket } from "node:net";
-import { monotonicMs } from "../base/clock.ts";
-import { refusalListeners } from "../base/confinement.ts";
-import { budgeted, OF_DRIVER } from "../base/socket.ts";
-import { threadBudget } from "../base/thread-budget.ts";
+import { threadBudget } from "../../budget/thread-budget.ts";
+import { refusalListeners } from "../../net/confinement.ts";
+import { budgeted, OF_DRIVER } from "../../net/socket.ts";
+import { monotonicMs } from "../../timing/clock.ts";
 import { type Connections, type Link, type Owner, owners } from "./owners.ts";
 
 /**

@@ -5,7 +5,7 @@ import { DROP_REASONS, nonZero, PHASES, type ScenarioTotals, type Totals } from 
 import type { Tag } from "../../metrics/series/series.ts";
 import { afterWarmUp, DROPPED_IN_WARM_UP } from "../../metrics/series/warm-up.ts";
 import { BUCKETS, EMPTY_SKETCH, mergeSketch, Sketch, type SketchData, STATS } from "../../metrics/sketch.ts";
-import type { Setup } from "../base/driver.ts";
+import type { Setup } from "../../protocols/contract/driver.ts";
 import type { ArenaShape, Layout } from "./arena-layout.ts";
 import * as fields from "./arena-layout.ts";
 import { Recorder } from "./recorder.ts";

@@ -2,7 +2,7 @@
 
 import { unpacked } from "../../common/packed-json.ts";
 import { isCredentialName } from "../../plan/syntax/secrets.ts";
-import type { RunInputs } from "../base/resources.ts";
+import type { RunInputs } from "../resources.ts";
 
 /** Shorter values from setup are not masked, because they would also match ordinary words and numbers. */
 const MIN_CHARS = 8;

@@ -11,10 +11,17 @@ import {
   READ_DELAY,
   STARVED,
 } from "../../metrics/series/series.ts";
-import { monotonicMs } from "../base/clock.ts";
-import type { Exchange } from "../base/driver.ts";
-import { hasKernelTimestamps, lastRead } from "../base/receive-times.ts";
-import { mayHaveWaitedMs, MIN_STALL_MS, noteWork, PROMPT_MS, stalledBetween, stalledUntilMs } from "../base/stalls.ts";
+import type { Exchange } from "../../protocols/contract/driver.ts";
+import { monotonicMs } from "../../timing/clock.ts";
+import { hasKernelTimestamps, lastRead } from "../../timing/receive-times.ts";
+import {
+  mayHaveWaitedMs,
+  MIN_STALL_MS,
+  noteWork,
+  PROMPT_MS,
+  stalledBetween,
+  stalledUntilMs,
+} from "../../timing/stalls.ts";
 import type { Recorder } from "./recorder.ts";
 
 /** A process that is always busy and gets less than this is starved. With more, it is merely too small for its load. */

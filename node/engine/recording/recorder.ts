@@ -1,5 +1,6 @@
 // Writes one load thread's series to shared memory, where they outlive the thread.
 
+import { MAX_FOLDED_SERIES } from "../../budget/limits.ts";
 import { ENDPOINT } from "../../metrics/series/endpoints.ts";
 import { foldedKey, isEvictable, keyOf, rowKey } from "../../metrics/series/merge.ts";
 import {
@@ -17,8 +18,7 @@ import type { TracedRequest } from "../../metrics/series/traces.ts";
 import { trendBucketOf } from "../../metrics/series/trend.ts";
 import { warmUpKeyOf } from "../../metrics/series/warm-up.ts";
 import { bucketOf } from "../../metrics/sketch.ts";
-import type { Exchange } from "../base/driver.ts";
-import { MAX_FOLDED_SERIES } from "../limits.ts";
+import type { Exchange } from "../../protocols/contract/driver.ts";
 import type { Sampler } from "./sampler.ts";
 import { type Mask, maskOf } from "./secret-mask.ts";
 import { parseKey, spellKey } from "./series-key.ts";

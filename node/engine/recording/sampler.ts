@@ -5,9 +5,9 @@ import { type MetricType, pairsOf, SYSTEM_TAGS, systemTagsOf } from "../../metri
 import type { Tag } from "../../metrics/series/series.ts";
 import { k6OptionsOf } from "../../plan/script-settings.ts";
 import type { Plan } from "../../plan/types.ts";
-import { monotonicMs } from "../base/clock.ts";
-import type { Exchange } from "../base/driver.ts";
-import { receivingMsOf } from "../base/receive-times.ts";
+import type { Exchange } from "../../protocols/contract/driver.ts";
+import { monotonicMs } from "../../timing/clock.ts";
+import { receivingMsOf } from "../../timing/receive-times.ts";
 
 /** A batch holds this many doubles, which is about 700 requests. A lower value would cost more messages. */
 const BATCH_NUMBERS = 8192;

@@ -1,5 +1,6 @@
 // Limits the size of series keys, and serializes them for shared memory.
 
+import { MAX_TAG_VALUE_LENGTH } from "../../budget/limits.ts";
 import {
   MAX_KEY_TEXT_LENGTH,
   MAX_TAGS,
@@ -7,7 +8,6 @@ import {
   type SeriesType,
   type Tag,
 } from "../../metrics/series/series.ts";
-import { MAX_TAG_VALUE_LENGTH } from "../limits.ts";
 
 export interface TypedKey extends SeriesKey {
   readonly type: SeriesType;

@@ -3,8 +3,8 @@
 // A request belongs to the warm-up if it began there. Otherwise the slowest requests of a cold target, which end after
 // the warm-up, would be the ones that count.
 
-import { monotonicMs } from "../base/clock.ts";
-import { running } from "../base/wake-ups.ts";
+import { monotonicMs } from "../../timing/clock.ts";
+import { running } from "../../timing/wake-ups.ts";
 
 export class WarmUp {
   readonly #isWithin: (atMs: number) => boolean;

@@ -2,8 +2,8 @@
 
 import { setTimeout as sleep } from "node:timers/promises";
 import { LEASE_RENEWAL_MS } from "../../plan/schedule/lease.ts";
-import type { SharedClock } from "../base/clock.ts";
-import type { PhaseResult, RunInputs } from "../base/resources.ts";
+import type { SharedClock } from "../../timing/clock.ts";
+import type { PhaseResult, RunInputs } from "../resources.ts";
 import { failedPhase, type PhaseJob } from "../threads/phase.ts";
 import type { EngineSettings, FromEngine, FromSandbox, ScriptOfRun, ToEngine } from "./messages.ts";
 import { Sandbox } from "./sandbox.ts";

@@ -1,11 +1,11 @@
 // Runs one script's load, setup and teardown inside its sandbox process, as the agent's messages direct.
 
+import type { OpenCounts } from "../../budget/open-count.ts";
+import { CONNECTION_KIB } from "../../budget/sizes.ts";
 import type { Interval, Snapshot } from "../../metrics/results.ts";
 import type { Assignment } from "../../plan/schedule/schedule.ts";
-import { SharedClock } from "../base/clock.ts";
-import type { OpenCounts } from "../base/open-count.ts";
-import { timeZoneIn } from "../base/time-zone.ts";
-import { CONNECTION_KIB } from "../budget/sizes.ts";
+import { SharedClock } from "../../timing/clock.ts";
+import { timeZoneIn } from "../programs/time-zone.ts";
 import type { Measured } from "../recording/report.ts";
 import { shrinkHeapRegularly } from "../threads/garbage.ts";
 import { runPhaseInThread } from "../threads/phase.ts";

@@ -29,7 +29,7 @@ resolveOwnModulesDirectly();
 const { job } = (await import(moduleUrl)) as { readonly job: JobFunction };
 flushCompileCache();
 const [{ input, guard, files }] = await once(port, "message");
-if (guard !== null) (await import("../base/confinement.ts")).confine(guard);
+if (guard !== null) (await import("../../net/confinement.ts")).confine(guard);
 post({ kind: "began" });
 try {
   const value = await job(input, { files, open, emit: (event) => post({ kind: "event", event }) });

@@ -1,9 +1,9 @@
 // Runs one function in a sandbox. This is used for a script's init code before publishing, for handleSummary and for
 // `debug`.
 
+import { Machine } from "../../budget/machine.ts";
 import { residentBytes } from "../../common/own-memory.ts";
-import type { GuardPolicy } from "../base/guard.ts";
-import { Machine } from "../budget/machine.ts";
+import type { GuardPolicy } from "../../net/guard.ts";
 import type { FromSandbox } from "./messages.ts";
 import { MAX_MEMORY_PER_THREAD_BYTES, Sandbox } from "./sandbox.ts";
 

@@ -2,10 +2,10 @@
 // also ends the process when the parent has exited.
 
 import { flushCompileCache } from "node:module";
+import { Budget } from "../../budget/budget.ts";
+import { connectionsWithin, MIB, reserveBytesOf } from "../../budget/sizes.ts";
 import { residentBytes } from "../../common/own-memory.ts";
 import { resolveOwnModulesDirectly } from "../../common/own-modules.ts";
-import { Budget } from "../budget/budget.ts";
-import { connectionsWithin, MIB, reserveBytesOf } from "../budget/sizes.ts";
 import { collectYoungGarbage } from "../threads/garbage.ts";
 import type {
   Chunk,

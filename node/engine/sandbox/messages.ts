@@ -1,18 +1,18 @@
 // The messages between a sandbox process and the process that started it.
 
+import type { Budget } from "../../budget/budget.ts";
+import type { OpenCounts } from "../../budget/open-count.ts";
+import type { Limits } from "../../budget/sizes.ts";
 import type { Interval, Snapshot } from "../../metrics/results.ts";
 import type { SampleBatch } from "../../metrics/samples/batch.ts";
 import type { Series } from "../../metrics/series/series.ts";
+import type { GuardPolicy } from "../../net/guard.ts";
 import type { Holds } from "../../plan/schedule/moving-vus.ts";
 import type { Assignment } from "../../plan/schedule/schedule.ts";
 import type { Pass, VuEvent } from "../../plan/schedule/vu-passing.ts";
 import type { Plan } from "../../plan/types.ts";
-import type { GuardPolicy } from "../base/guard.ts";
-import type { OpenCounts } from "../base/open-count.ts";
-import type { LogLine, Phase, PhaseResult, RunInputs } from "../base/resources.ts";
-import type { Budget } from "../budget/budget.ts";
-import type { Limits } from "../budget/sizes.ts";
 import type { Measured } from "../recording/report.ts";
+import type { LogLine, Phase, PhaseResult, RunInputs } from "../resources.ts";
 import type { Usage } from "../threads/process-engine.ts";
 import type { ListChanges } from "./list-changes.ts";
 import type { SeriesChanges } from "./series-changes.ts";

@@ -4,8 +4,8 @@ import { existsSync, mkdirSync, realpathSync } from "node:fs";
 import { getCompileCacheDir } from "node:module";
 import { basename, dirname, join, resolve } from "node:path";
 import { fileURLToPath } from "node:url";
-import { mayHaveTimestamps } from "../base/kernel-timestamps.ts";
-import { trustVariables } from "../base/system-trust.ts";
+import { trustVariables } from "../../net/system-trust.ts";
+import { mayHaveTimestamps } from "../../timing/kernel-timestamps.ts";
 
 export interface Restrictions {
   readonly execArgv: readonly string[];

@@ -3,9 +3,9 @@
 import type { Assignment } from "../../plan/schedule/schedule.ts";
 import type { Pass } from "../../plan/schedule/vu-passing.ts";
 import type { Plan } from "../../plan/types.ts";
-import type { SharedClock } from "../base/clock.ts";
-import type { PhaseResult, RunInputs } from "../base/resources.ts";
+import type { SharedClock } from "../../timing/clock.ts";
 import type { Measured } from "../recording/report.ts";
+import type { PhaseResult, RunInputs } from "../resources.ts";
 import type { EngineListener } from "../threads/listener.ts";
 import { failedPhase, type PhaseJob } from "../threads/phase.ts";
 import type { ProcessEngine, Usage } from "../threads/process-engine.ts";

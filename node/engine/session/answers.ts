@@ -2,7 +2,7 @@
 // hanging.
 
 import { REASON } from "../../common/reasons.ts";
-import type { Call, Exchange, PreparedRequest } from "../base/driver.ts";
+import type { Call, Exchange, PreparedRequest } from "../../protocols/contract/driver.ts";
 import type { SessionContext } from "./context.ts";
 
 /**

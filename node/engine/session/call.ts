@@ -1,17 +1,17 @@
 // Handles one request of a VU at a time: waits until load may be sent, calls the driver, and records the result.
 
 import type { CustomMetricType } from "../../plan/types.ts";
+import type { Call, DriverSeries, Exchange, PreparedRequest, Sink } from "../../protocols/contract/driver.ts";
 import { Repeated } from "../../protocols/http/last-exchange.ts";
 import { siteUrlOf } from "../../protocols/http/virtual-host.ts";
-import { monotonicMs } from "../base/clock.ts";
-import type { Call, DriverSeries, Exchange, PreparedRequest, Sink } from "../base/driver.ts";
-import type { Waiter } from "../base/gate.ts";
-import { lastRead } from "../base/receive-times.ts";
-import { mayHaveWaitedMs } from "../base/stalls.ts";
+import { monotonicMs } from "../../timing/clock.ts";
+import { lastRead } from "../../timing/receive-times.ts";
+import { mayHaveWaitedMs } from "../../timing/stalls.ts";
 import { OwnDelays } from "../recording/own-delays.ts";
 import { type Answers, answersOf, isStream, timedOut } from "./answers.ts";
 import { type SessionContext, scenarioKeyOf } from "./context.ts";
 import type { EvaluationSink } from "./evaluation.ts";
+import type { Waiter } from "./gate.ts";
 import { withCredentials } from "./observer.ts";
 import type { Operation } from "./operation.ts";
 

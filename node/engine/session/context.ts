@@ -2,10 +2,10 @@
 
 import type { Stripe } from "../../plan/schedule/stripe.ts";
 import type { Protocols } from "../../protocols/protocols.ts";
-import type { Gate } from "../base/gate.ts";
-import type { RunResources } from "../base/resources.ts";
 import type { UniqueRows } from "../data/unique-rows.ts";
 import type { Arena } from "../recording/arena.ts";
+import type { RunResources } from "../resources.ts";
+import type { Gate } from "./gate.ts";
 import type { Instances } from "./instances.ts";
 import type { Observer } from "./observer.ts";
 import type { TargetList } from "./targets.ts";

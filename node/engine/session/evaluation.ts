@@ -1,7 +1,7 @@
 // The interface that runs a step's checks and captures on a response, whichever tool's syntax they are written in.
 
 import type { CustomMetricType } from "../../plan/types.ts";
-import type { Exchange } from "../base/driver.ts";
+import type { Exchange } from "../../protocols/contract/driver.ts";
 
 /** This is the actual value of a check whose header or JSON member does not exist. */
 export const NO_VALUE = "(absent)";

@@ -4,7 +4,7 @@
 import type { ErrorKind } from "../../metrics/results.ts";
 import { FAILURES, type IterationFailure, MAX_REASONS_PER_STEP, OTHER, type Tag } from "../../metrics/series/series.ts";
 import { isCredentialName, MASK } from "../../plan/syntax/secrets.ts";
-import type { Exchange, PreparedRequest } from "../base/driver.ts";
+import type { Exchange, PreparedRequest } from "../../protocols/contract/driver.ts";
 import type { Recorder } from "../recording/recorder.ts";
 import { type Evaluation, NO_VALUE } from "./evaluation.ts";
 import { reservedTags, seriesKey } from "./keys.ts";

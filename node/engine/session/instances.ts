@@ -2,8 +2,8 @@
 // value of the plan's `backendHeader`. core/summary/outliers.ts compares them.
 
 import { BY_INSTANCE, OTHER, type SeriesKey, UNREACHED } from "../../metrics/series/series.ts";
-import type { Exchange, PreparedRequest } from "../base/driver.ts";
-import type { Peer } from "../base/socket.ts";
+import type { Peer } from "../../net/socket.ts";
+import type { Exchange, PreparedRequest } from "../../protocols/contract/driver.ts";
 import type { Recorder } from "../recording/recorder.ts";
 import { reservedTags, seriesKey } from "./keys.ts";
 

@@ -1,8 +1,8 @@
 // Masks credentials in a target's response: anything that looks like a credential, and any that the request sent.
 
 import { isCredential, isCredentialName, MASK, maskText } from "../../plan/syntax/secrets.ts";
-import type { PreparedRequest } from "../base/driver.ts";
-import { startOf } from "../base/request-body.ts";
+import type { PreparedRequest } from "../../protocols/contract/driver.ts";
+import { startOf } from "../../protocols/contract/request-body.ts";
 import { maskEchoes, MIN_PREFIX_CHARS, spellingsOf } from "../recording/secret-mask.ts";
 import { withCredentials } from "./observer.ts";
 

@@ -1,8 +1,8 @@
 // Records a call that a test times with `measure`. It counts as a request of the protocol "call".
 
+import { classify } from "../../metrics/errors/outcome.ts";
 import { CALL_PROTOCOL, REQUESTS, type Tag } from "../../metrics/series/series.ts";
-import { monotonicMs } from "../base/clock.ts";
-import { classify } from "../base/outcome.ts";
+import { monotonicMs } from "../../timing/clock.ts";
 import type { SessionContext } from "./context.ts";
 import { NO_EVALUATION } from "./evaluation.ts";
 import { StepFailures } from "./failures.ts";

@@ -2,7 +2,7 @@
 
 import { REQUESTS, type Tag } from "../../metrics/series/series.ts";
 import type { CustomMetricType } from "../../plan/types.ts";
-import type { DriverSeries } from "../base/driver.ts";
+import type { DriverSeries } from "../../protocols/contract/driver.ts";
 import type { Recorder } from "../recording/recorder.ts";
 import { reservedTags, seriesKey } from "./keys.ts";
 

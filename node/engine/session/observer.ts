@@ -2,8 +2,8 @@
 
 import type { ErrorKind } from "../../metrics/results.ts";
 import type { Protocol } from "../../plan/types.ts";
+import type { Exchange, PreparedRequest } from "../../protocols/contract/driver.ts";
 import { siteUrlOf } from "../../protocols/http/virtual-host.ts";
-import type { Exchange, PreparedRequest } from "../base/driver.ts";
 
 export interface ObservedStep {
   readonly name: string;

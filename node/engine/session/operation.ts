@@ -4,8 +4,8 @@
 import type { ErrorKind } from "../../metrics/results.ts";
 import { CHECKS, REQUESTS, type Tag } from "../../metrics/series/series.ts";
 import type { Protocol } from "../../plan/types.ts";
-import type { Driver, Exchange, PreparedRequest } from "../base/driver.ts";
-import { receivingMsOf } from "../base/receive-times.ts";
+import type { Driver, Exchange, PreparedRequest } from "../../protocols/contract/driver.ts";
+import { receivingMsOf } from "../../timing/receive-times.ts";
 import type { SessionContext } from "./context.ts";
 import type { Evaluation } from "./evaluation.ts";
 import type { StepFailures } from "./failures.ts";

@@ -1,7 +1,7 @@
 // The interface through which executors start iterations, whatever an iteration does.
 
+import type { Bagged } from "../../common/bag.ts";
 import type { VuPlacement } from "../../plan/schedule/vu-placement.ts";
-import type { Bagged } from "../base/bag.ts";
 
 /** Receives an iteration that has ended, and the monotonic time of its end. */
 export type OnEnded = (iteration: Iteration, endMs: number) => void;

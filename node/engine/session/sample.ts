@@ -1,7 +1,7 @@
 // Turns what a target sent into a short text that is safe to keep in the results.
 
 import { MAX_SAMPLE_BYTES } from "../../metrics/series/series.ts";
-import type { Exchange, PreparedRequest } from "../base/driver.ts";
+import type { Exchange, PreparedRequest } from "../../protocols/contract/driver.ts";
 import type { Mask } from "../recording/secret-mask.ts";
 import { decodedText } from "./decoded-text.ts";
 import { maskCredentials } from "./masking.ts";

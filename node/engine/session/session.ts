@@ -2,15 +2,15 @@
 // keeps the cookies and the requests in flight, and records what happens.
 
 import type { ErrorKind } from "../../metrics/results.ts";
+import type { Cookies, Exchange, PreparedRequest } from "../../protocols/contract/driver.ts";
 import { CookieJar } from "../../protocols/http/cookies.ts";
-import { monotonicMs } from "../base/clock.ts";
-import type { Cookies, Exchange, PreparedRequest } from "../base/driver.ts";
-import { pulse } from "../base/pulse.ts";
+import { monotonicMs } from "../../timing/clock.ts";
 import { concealedOf } from "../recording/concealed.ts";
 import { type Caller, type CallOwner, SessionCall } from "./call.ts";
 import { type SessionContext, scenarioKeyOf } from "./context.ts";
 import { type CallSeries, MeasuredCall } from "./measured-call.ts";
 import type { Operation } from "./operation.ts";
+import { pulse } from "./pulse.ts";
 
 /** This tells why a request cannot or must not be sent. */
 export interface Unsendable {

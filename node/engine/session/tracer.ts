@@ -3,7 +3,7 @@
 import { randomBytes } from "node:crypto";
 import { TRACES } from "../../metrics/series/series.ts";
 import type { Plan } from "../../plan/types.ts";
-import type { Exchange, PreparedRequest } from "../base/driver.ts";
+import type { Exchange, PreparedRequest } from "../../protocols/contract/driver.ts";
 import type { Recorder } from "../recording/recorder.ts";
 
 /** Matches a `traceparent` header: version, trace id, parent id and flags. The lowest flag bit means sampled. */

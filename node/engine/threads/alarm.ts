@@ -4,7 +4,7 @@
 // unread and durations would appear up to 18 times as long. The pacer thread therefore waits on its behalf and wakes it
 // with Atomics.notify.
 
-import { monotonicMs } from "../base/clock.ts";
+import { monotonicMs } from "../../timing/clock.ts";
 
 /**
  * The pacer thread sleeps at least this long. A shorter sleep gains little and costs more CPU (0.15 cores at 0.2 ms).

@@ -2,9 +2,9 @@
 
 import { FAILURES, THREAD_CRASH } from "../../metrics/series/series.ts";
 import type { Plan } from "../../plan/types.ts";
-import type { LogLine } from "../base/resources.ts";
 import type { Arena, ArenaMemory } from "../recording/arena.ts";
 import { Recorder } from "../recording/recorder.ts";
+import type { LogLine } from "../resources.ts";
 import { reservedTags, seriesKey } from "../session/keys.ts";
 
 /**

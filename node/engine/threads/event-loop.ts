@@ -1,7 +1,7 @@
 // What the engine needs from the event loop of a thread. The simulator gives it one in virtual time.
 
-import { afterWork } from "../base/receive-times.ts";
-import { noteWork } from "../base/stalls.ts";
+import { afterWork } from "../../timing/receive-times.ts";
+import { noteWork } from "../../timing/stalls.ts";
 
 export interface Timers {
   setTimeout(call: () => void, delayMs: number): object;

@@ -4,8 +4,8 @@ import type { Snapshot } from "../../metrics/results.ts";
 import type { SampleBatch } from "../../metrics/samples/batch.ts";
 import type { Holds } from "../../plan/schedule/moving-vus.ts";
 import type { VuEvent } from "../../plan/schedule/vu-passing.ts";
-import type { LogLine } from "../base/resources.ts";
 import type { Measured } from "../recording/report.ts";
+import type { LogLine } from "../resources.ts";
 
 export interface EngineListener {
   onSnapshot(s: Snapshot): void;

@@ -1,12 +1,12 @@
 // Limits the rate and the length of a run's log lines, and masks secrets in them.
 
+import { MAX_LOG_BURST_LINES, MAX_LOG_LINE_LENGTH, MAX_LOG_LINES_PER_SECOND } from "../../budget/limits.ts";
 import { k6OptionsOf } from "../../plan/script-settings.ts";
 import { maskConnectionStrings } from "../../plan/syntax/secrets.ts";
 import type { Plan } from "../../plan/types.ts";
-import { monotonicMs } from "../base/clock.ts";
-import type { LogLine, RunInputs } from "../base/resources.ts";
-import { MAX_LOG_BURST_LINES, MAX_LOG_LINE_LENGTH, MAX_LOG_LINES_PER_SECOND } from "../limits.ts";
+import { monotonicMs } from "../../timing/clock.ts";
 import { maskOf } from "../recording/secret-mask.ts";
+import type { LogLine, RunInputs } from "../resources.ts";
 
 /** The number of lines that were left out is reported at most once in this time. */
 const LEFT_OUT_INTERVAL_MS = 1000;

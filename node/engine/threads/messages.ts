@@ -1,6 +1,7 @@
 // The messages between the load engine's main thread and its workers.
 
 import type { SampleBatch } from "../../metrics/samples/batch.ts";
+import type { GuardPolicy } from "../../net/guard.ts";
 import type { LateArrival } from "../../plan/schedule/late-pools.ts";
 import type { Holds } from "../../plan/schedule/moving-vus.ts";
 import type { LateOrders } from "../../plan/schedule/pools.ts";
@@ -9,10 +10,9 @@ import type { Segment, Waits } from "../../plan/schedule/schedule.ts";
 import type { Stripe } from "../../plan/schedule/stripe.ts";
 import type { Passed, VuEvent } from "../../plan/schedule/vu-passing.ts";
 import type { Plan } from "../../plan/types.ts";
-import type { GuardPolicy } from "../base/guard.ts";
-import type { LogLine, Phase, PhaseResult, RunInputs } from "../base/resources.ts";
 import type { ArenaShape } from "../recording/arena-layout.ts";
 import type { ArenaMemory } from "../recording/arena.ts";
+import type { LogLine, Phase, PhaseResult, RunInputs } from "../resources.ts";
 
 /** The settings that a worker receives when it is created. */
 export interface WorkerSettings {

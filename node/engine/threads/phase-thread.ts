@@ -3,13 +3,13 @@
 import { flushCompileCache } from "node:module";
 import { parentPort, workerData } from "node:worker_threads";
 import type { SampleBatch } from "../../metrics/samples/batch.ts";
+import { TargetGuard } from "../../net/guard.ts";
 import { MAX_SETUP_DATA_BYTES } from "../../plan/phase-limits.ts";
-import { monotonicMs } from "../base/clock.ts";
-import { TargetGuard } from "../base/guard.ts";
-import { withSetupText } from "../base/resources.ts";
+import { monotonicMs } from "../../timing/clock.ts";
 import { credentialsIn } from "../recording/concealed.ts";
 import { SamplingArena } from "../recording/sampling-arena.ts";
 import { shapeOf } from "../recording/shape.ts";
+import { withSetupText } from "../resources.ts";
 import type { FromPhase, PhaseEnd, PhaseSettings } from "./messages.ts";
 import { standaloneContext } from "./standalone-context.ts";
 import { threadResources } from "./thread-resources.ts";

@@ -2,13 +2,13 @@
 
 import { Worker } from "node:worker_threads";
 import type { SampleBatch } from "../../metrics/samples/batch.ts";
+import type { GuardPolicy } from "../../net/guard.ts";
 import { FLOW_PHASE_TIMEOUT_MS, phaseTimeoutMs } from "../../plan/phase-limits.ts";
 import type { Plan } from "../../plan/types.ts";
-import type { GuardPolicy } from "../base/guard.ts";
-import type { LogLine, Phase, PhaseResult } from "../base/resources.ts";
 import { allocateArena } from "../recording/arena.ts";
 import { SeriesReader } from "../recording/series-reader.ts";
 import { shapeOf } from "../recording/shape.ts";
+import type { LogLine, Phase, PhaseResult } from "../resources.ts";
 import { cleanerOf, RunLog } from "./log.ts";
 import type { FromPhase, PhaseEnd, PhaseSettings } from "./messages.ts";
 import type { PhaseJob } from "./process-engine.ts";

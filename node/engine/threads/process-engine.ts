@@ -1,14 +1,14 @@
 // The interface of an engine that runs the user's code in other processes. The load engine calls it.
 
+import type { OpenCounts } from "../../budget/open-count.ts";
+import type { GuardPolicy } from "../../net/guard.ts";
 import type { Assignment } from "../../plan/schedule/schedule.ts";
 import type { Plan } from "../../plan/types.ts";
-import type { SharedClock } from "../base/clock.ts";
-import type { GuardPolicy } from "../base/guard.ts";
-import type { Mailbox } from "../base/mailbox.ts";
-import type { OpenCounts } from "../base/open-count.ts";
-import type { Programs } from "../base/program.ts";
-import type { Phase, PhaseResult, RunInputs } from "../base/resources.ts";
+import type { SharedClock } from "../../timing/clock.ts";
+import type { Mailbox } from "../mailbox/mailbox.ts";
+import type { Programs } from "../programs/program.ts";
 import type { Measured } from "../recording/report.ts";
+import type { Phase, PhaseResult, RunInputs } from "../resources.ts";
 import type { EngineListener } from "./listener.ts";
 
 /** The CPU time includes that of processes that have ended. */

@@ -1,5 +1,6 @@
 // Executes one run in one load thread, with all of its scenarios running concurrently.
 
+import { LAPSED_TICK_MS, MAX_STARTS_PER_TURN, VU_START_GRACE_MS } from "../../budget/limits.ts";
 import { intervalMs } from "../../metrics/results.ts";
 import { durationMs } from "../../plan/schedule/duration.ts";
 import type { LateArrival } from "../../plan/schedule/late-pools.ts";
@@ -16,10 +17,8 @@ import { VuPlacement } from "../../plan/schedule/vu-placement.ts";
 import { maySpread, turnsOf } from "../../plan/schedule/vu-turns.ts";
 import type { Executor } from "../../plan/types.ts";
 import type { Protocols } from "../../protocols/protocols.ts";
-import { type SharedClock } from "../base/clock.ts";
-import { Gate } from "../base/gate.ts";
-import { NO_INPUTS } from "../base/resources.ts";
-import { PROMPT_MS, watchPauses } from "../base/stalls.ts";
+import { type SharedClock } from "../../timing/clock.ts";
+import { PROMPT_MS, watchPauses } from "../../timing/stalls.ts";
 import { ArrivalRateLoad, type ArrivalRateLoadOptions } from "../executors/arrival-rate.ts";
 import { type DataOptions, dataOptionsOf } from "../executors/data-options.ts";
 import { FixedIterationsLoad } from "../executors/fixed-iterations.ts";
@@ -27,11 +26,12 @@ import { FreeVus } from "../executors/free-vus.ts";
 import { InFlight, type ScenarioLoad, type Span, spanOf, type WorkerLoad } from "../executors/scenario.ts";
 import { VuMeter } from "../executors/vu-meter.ts";
 import { VusLoad } from "../executors/vus.ts";
-import { LAPSED_TICK_MS, MAX_STARTS_PER_TURN, VU_START_GRACE_MS } from "../limits.ts";
 import { Arena } from "../recording/arena.ts";
 import { OwnDelays } from "../recording/own-delays.ts";
 import { SamplingArena } from "../recording/sampling-arena.ts";
 import { WarmUp } from "../recording/warm-up.ts";
+import { NO_INPUTS } from "../resources.ts";
+import { Gate } from "../session/gate.ts";
 import { Instances } from "../session/instances.ts";
 import { Targets } from "../session/targets.ts";
 import { Tracer } from "../session/tracer.ts";

@@ -2,7 +2,7 @@
 
 import type { Plan } from "../../plan/types.ts";
 import type { Protocols } from "../../protocols/protocols.ts";
-import type { Phase, RunInputs } from "../base/resources.ts";
+import type { Phase, RunInputs } from "../resources.ts";
 import type { SessionContext } from "../session/context.ts";
 import type { Runner } from "../session/runner.ts";
 import type { PhaseEnd } from "./messages.ts";

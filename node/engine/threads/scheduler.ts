@@ -1,7 +1,7 @@
 // Gives the runs of a load thread their turns, and sleeps until the next iteration is due.
 
 import type { Lease } from "../../plan/schedule/lease.ts";
-import type { SharedClock } from "../base/clock.ts";
+import type { SharedClock } from "../../timing/clock.ts";
 import type { Timers } from "./event-loop.ts";
 import type { ToWorker } from "./messages.ts";
 import type { RunLoad } from "./run.ts";

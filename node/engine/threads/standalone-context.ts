@@ -1,13 +1,13 @@
 // Builds the context for code that sends outside a run's schedule, such as setup. It needs no lease from the swarm.
 
+import type { TargetGuard } from "../../net/guard.ts";
 import type { Plan } from "../../plan/types.ts";
 import { Protocols } from "../../protocols/protocols.ts";
-import { Gate } from "../base/gate.ts";
-import type { TargetGuard } from "../base/guard.ts";
-import type { RunResources } from "../base/resources.ts";
 import { Arena, type ArenaMemory } from "../recording/arena.ts";
 import { shapeOf } from "../recording/shape.ts";
+import type { RunResources } from "../resources.ts";
 import type { SessionContext } from "../session/context.ts";
+import { Gate } from "../session/gate.ts";
 import type { Observer } from "../session/observer.ts";
 import { Targets } from "../session/targets.ts";
 import { Tracer } from "../session/tracer.ts";

@@ -1,6 +1,9 @@
 // Executes runs in the load threads of this process, and reports their results once a second.
 
+import { type Budget, SHEDDING_TEXTS } from "../../budget/budget.ts";
+import type { OpenCounts } from "../../budget/open-count.ts";
 import type { Snapshot } from "../../metrics/results.ts";
+import type { GuardPolicy } from "../../net/guard.ts";
 import { arrivalOfRange, latePoolsOf, rangeOfArrival } from "../../plan/schedule/late-pools.ts";
 import { LEASE_RENEWAL_MS } from "../../plan/schedule/lease.ts";
 import { AgentMoves, type Holds, NOTHING_HELD } from "../../plan/schedule/moving-vus.ts";
@@ -10,14 +13,11 @@ import { type Assignment, mergeSegments, type Segment, stripeAt } from "../../pl
 import { CIRCLE, cut, EMPTY_STRIPE, owns, position, type Stripe } from "../../plan/schedule/stripe.ts";
 import type { Pass } from "../../plan/schedule/vu-passing.ts";
 import type { Plan } from "../../plan/types.ts";
-import type { SharedClock } from "../base/clock.ts";
-import type { GuardPolicy } from "../base/guard.ts";
-import type { OpenCounts } from "../base/open-count.ts";
-import type { RunInputs } from "../base/resources.ts";
-import { type Budget, SHEDDING_TEXTS } from "../budget/budget.ts";
+import type { SharedClock } from "../../timing/clock.ts";
 import { allocateFreeVus, FreeVus } from "../executors/free-vus.ts";
 import type { Arena, ArenaMemory } from "../recording/arena.ts";
 import { type Measured, RunReport } from "../recording/report.ts";
+import type { RunInputs } from "../resources.ts";
 import { countCrash } from "./crash-report.ts";
 import { NODE_LOOP, type Timers } from "./event-loop.ts";
 import { returnFreedMemory } from "./garbage.ts";

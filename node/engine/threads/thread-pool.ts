@@ -1,10 +1,10 @@
 // Starts and watches the load threads of an agent, and replaces a thread that crashes or hangs.
 
 import type { Worker } from "node:worker_threads";
+import { Budget } from "../../budget/budget.ts";
+import { OpenCount, type OpenCounts } from "../../budget/open-count.ts";
 import { LoadswarmError } from "../../common/errors.ts";
-import { monotonicMs } from "../base/clock.ts";
-import { OpenCount, type OpenCounts } from "../base/open-count.ts";
-import { Budget } from "../budget/budget.ts";
+import { monotonicMs } from "../../timing/clock.ts";
 import type { MonitoredThread } from "../recording/diagnosis.ts";
 import { lowerHelperThreads } from "./helper-threads.ts";
 import type { FromWorker, ToWorker, WorkerSettings } from "./messages.ts";

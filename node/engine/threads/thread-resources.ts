@@ -1,8 +1,8 @@
 // Builds a thread's `RunResources`, which forward a run's log lines and aborts to the main thread.
 
 import type { Plan } from "../../plan/types.ts";
-import type { RunInputs, RunResources } from "../base/resources.ts";
 import { concealedOf } from "../recording/concealed.ts";
+import type { RunInputs, RunResources } from "../resources.ts";
 import { cleanerOf, LogLimiter } from "./log.ts";
 import type { Notice } from "./messages.ts";
 

@@ -6,11 +6,11 @@ import { workerData } from "node:worker_threads";
 
 enableCompileCache();
 (await import("../../common/own-modules.ts")).resolveOwnModulesDirectly();
-if (!workerData.isPacer) (await import("../base/receive-times.ts")).useKernelTimestamps();
+if (!workerData.isPacer) (await import("../../timing/receive-times.ts")).useKernelTimestamps();
 if (process.platform === "win32") (await import("./timer-resolution.ts")).raiseTimerResolution();
 if (process.permission !== undefined) (await import("./rights.ts")).dropRights();
 if (process.permission !== undefined && workerData.guard !== undefined)
-  (await import("../base/confinement.ts")).confine(workerData.guard);
+  (await import("../../net/confinement.ts")).confine(workerData.guard);
 if (workerData.isPacer) await import("./pacer-thread.ts");
 else {
   await import("../../tools/table.ts");

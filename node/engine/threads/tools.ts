@@ -3,7 +3,7 @@
 import { Registry } from "../../common/registry.ts";
 import type { PlanTool } from "../../plan/tools.ts";
 import type { Plan } from "../../plan/types.ts";
-import type { Installed, Variables } from "../base/program.ts";
+import type { Installed, Variables } from "../programs/program.ts";
 import type { EngineFactory } from "./process-engine.ts";
 import type { Runners, Runtime } from "./runners.ts";
 

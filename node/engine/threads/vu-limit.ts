@@ -1,12 +1,12 @@
 // Finds out whether a plan needs more VUs at once than the load threads or an agent's memory can hold.
 
+import { MAX_IN_FLIGHT_PER_WORKER, MIN_HELD } from "../../budget/limits.ts";
+import { TLS_KIB } from "../../budget/sizes.ts";
+import { isOverTls } from "../../net/hosts.ts";
 import { executorDurationMs } from "../../plan/schedule/duration.ts";
 import type { Assignment } from "../../plan/schedule/schedule.ts";
 import { CIRCLE } from "../../plan/schedule/stripe.ts";
 import type { Plan, Scenario } from "../../plan/types.ts";
-import { isOverTls } from "../base/hosts.ts";
-import { TLS_KIB } from "../budget/sizes.ts";
-import { MAX_IN_FLIGHT_PER_WORKER, MIN_HELD } from "../limits.ts";
 
 /** Returns a warning if the plan's VUs exceed what `loadThreads` threads can run at once, and otherwise null. */
 export function vuLimitWarning(plan: Plan, loadThreads: number): string | null {

@@ -3,7 +3,7 @@
 import { boundedBody } from "../../common/bounded-body.ts";
 import { LoadswarmError } from "../../common/errors.ts";
 import { decodeText } from "../../common/text-encoding.ts";
-import { trustSystem } from "../../engine/base/system-trust.ts";
+import { trustSystem } from "../../net/system-trust.ts";
 import { maskUrl } from "../../plan/syntax/secrets.ts";
 
 /** This is three times the size of the largest public descriptions, and takes a few seconds to read. */

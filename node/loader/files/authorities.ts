@@ -1,6 +1,6 @@
 // Adds the certificate authorities that the user has added on this machine to a run for a swarm. They are public.
 
-import { addedAuthorities } from "../../engine/base/system-trust.ts";
+import { addedAuthorities } from "../../net/system-trust.ts";
 import { LIMITS } from "../../plan/defaults.ts";
 import { AUTHORITIES } from "../../plan/own-files.ts";
 import { type LoadedPlan, withOwnFile } from "./plan-file.ts";

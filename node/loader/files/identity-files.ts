@@ -2,8 +2,8 @@
 
 import { resolve } from "node:path";
 import { LoadswarmError } from "../../common/errors.ts";
-import { contextOf } from "../../engine/base/pem.ts";
 import { PackedTable } from "../../engine/data/packed-table.ts";
+import { contextOf } from "../../net/pem.ts";
 import { LIMITS } from "../../plan/defaults.ts";
 import type { TableDocument } from "../../plan/schema/data.ts";
 import { identityTemplates } from "../../plan/syntax/identity.ts";

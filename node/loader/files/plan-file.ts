@@ -7,7 +7,7 @@ import type { PlanDiagnostic } from "../../common/diagnostic.ts";
 import { LoadswarmError } from "../../common/errors.ts";
 import { fileReason } from "../../common/file-errors.ts";
 import { EncodingError, decodeText, type IsOnlyInComments } from "../../common/text-encoding.ts";
-import type { Installed } from "../../engine/base/program.ts";
+import type { Installed } from "../../engine/programs/program.ts";
 import { LIMITS } from "../../plan/defaults.ts";
 import { fileReferences, hasIdentityRows } from "../../plan/files.ts";
 import { parsePlan } from "../../plan/parse.ts";

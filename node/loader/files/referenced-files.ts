@@ -3,7 +3,7 @@
 import { resolve } from "node:path";
 import { LoadswarmError } from "../../common/errors.ts";
 import { decodeText } from "../../common/text-encoding.ts";
-import { contextOf } from "../../engine/base/pem.ts";
+import { contextOf } from "../../net/pem.ts";
 import type { FileReference } from "../../plan/files.ts";
 import { pathText } from "../../plan/syntax/diagnostics.ts";
 import type { TlsSettings } from "../../plan/types.ts";

@@ -1,7 +1,7 @@
 // Adds the user's time zone to a run for a swarm, so that the test's code sees the same local time there.
 
-import type { Variables } from "../../engine/base/program.ts";
-import { timeZoneFile, timeZoneOf, UTC } from "../../engine/base/time-zone.ts";
+import type { Variables } from "../../engine/programs/program.ts";
+import { timeZoneFile, timeZoneOf, UTC } from "../../engine/programs/time-zone.ts";
 import { LIMITS } from "../../plan/defaults.ts";
 import { TIME_ZONE } from "../../plan/own-files.ts";
 import { type LoadedPlan, withOwnFile } from "./plan-file.ts";

@@ -7,7 +7,7 @@ import { join, relative, resolve, sep } from "node:path";
 import type { LoadedUpload, UploadJob } from "../../common/console-api.ts";
 import type { Diagnostic } from "../../common/diagnostic.ts";
 import { LoadswarmError } from "../../common/errors.ts";
-import type { LogLine } from "../../engine/base/resources.ts";
+import type { LogLine } from "../../engine/resources.ts";
 import "../../tools/table.ts";
 import { programsIn } from "../../tools/flags.ts";
 import { describePlan, descriptionText } from "../describe-plan.ts";

@@ -5,8 +5,8 @@ import { createRequire } from "node:module";
 import type { Socket } from "node:net";
 import type { Duplex } from "node:stream";
 import type { Channel, ChannelModel } from "amqplib";
-import { CLOSED, type ErrorDetail, errorDetail } from "../../engine/base/error-details.ts";
-import { errorOf } from "../../engine/base/outcome.ts";
+import { CLOSED, type ErrorDetail, errorDetail } from "../../metrics/errors/error-details.ts";
+import { errorOf } from "../../metrics/errors/outcome.ts";
 import { refusal } from "../broker/message.ts";
 
 interface RawConnection {

@@ -2,11 +2,11 @@
 // confirms, one for messages without, and one for each subscription.
 
 import type { Channel, ChannelModel, ConfirmChannel, ConsumeMessage, Options } from "amqplib";
-import type { PreparedRequest } from "../../engine/base/driver.ts";
-import { type ErrorDetail, errorDetail } from "../../engine/base/error-details.ts";
-import type { Endpoint } from "../../engine/base/socket.ts";
+import { type ErrorDetail, errorDetail } from "../../metrics/errors/error-details.ts";
+import type { Endpoint } from "../../net/socket.ts";
 import { bufferOf, headersOf } from "../broker/message.ts";
 import { type Done, LibraryTransport, whenWritten } from "../broker/transport.ts";
+import type { PreparedRequest } from "../contract/driver.ts";
 import type { MessageCall } from "../socket/call.ts";
 import type { TransportEvents, Transports } from "../socket/channel.ts";
 import { openStream } from "../socket/tcp-transport.ts";

@@ -1,8 +1,8 @@
 // Converts the parts of a message for the brokers' client libraries, and builds the error for a broker's refusal.
 
-import { type ErrorDetail, errorDetail, withoutValues } from "../../engine/base/error-details.ts";
-import type { Body } from "../../engine/base/request-body.ts";
+import { type ErrorDetail, errorDetail, withoutValues } from "../../metrics/errors/error-details.ts";
 import type { MessageSettings } from "../../plan/types.ts";
+import type { Body } from "../contract/request-body.ts";
 
 export function bufferOf(body: Body): Buffer {
   if (typeof body === "string") return Buffer.from(body);

@@ -3,8 +3,8 @@
 
 import type { Socket } from "node:net";
 import { REASON } from "../../common/reasons.ts";
-import { type ErrorDetail, errorDetail, timedOut } from "../../engine/base/error-details.ts";
-import { openingTimeoutOf } from "../../engine/base/socket.ts";
+import { type ErrorDetail, errorDetail, timedOut } from "../../metrics/errors/error-details.ts";
+import { openingTimeoutOf } from "../../net/socket.ts";
 import type { MessageCall } from "../socket/call.ts";
 import type { Transport, TransportEvents } from "../socket/channel.ts";
 

@@ -1,13 +1,13 @@
 // Makes the gRPC calls of plans: HTTP/2 POSTs whose responses end with a gRPC status code (grpc.io, PROTOCOL-HTTP2).
 
 import { createRequire } from "node:module";
-import type { Call, Driver, Exchange, PreparedRequest, Sink } from "../../engine/base/driver.ts";
-import { type ErrorDetail, errorDetail } from "../../engine/base/error-details.ts";
-import { type Body, piecesOf, sizeOf, startOf } from "../../engine/base/request-body.ts";
-import { Unsent } from "../../engine/base/unsent-exchange.ts";
+import { type ErrorDetail, errorDetail } from "../../metrics/errors/error-details.ts";
 import { type CallSettings, misfitOf } from "../../plan/protocols/grpc-stream.ts";
 import type { MessageType } from "../../plan/schema/proto-json.ts";
 import type { Rpc } from "../../plan/schema/protos.ts";
+import type { Call, Driver, Exchange, PreparedRequest, Sink } from "../contract/driver.ts";
+import { type Body, piecesOf, sizeOf, startOf } from "../contract/request-body.ts";
+import { Unsent } from "../contract/unsent-exchange.ts";
 import { GrpcExchange } from "./exchange.ts";
 import { framed, invalidMessage, jsonOf, onlyMessageOf, PREFIX_BYTES, unaryOf } from "./framing.ts";
 import { PlannedStream } from "./planned-stream.ts";

@@ -1,10 +1,10 @@
 // Presents a gRPC call as an HTTP exchange: the gRPC code becomes an HTTP status, and the message becomes the body.
 
 import { percentDecoded } from "../../common/percent-decoded.ts";
-import type { Exchange, Setup } from "../../engine/base/driver.ts";
-import { type ErrorDetail, errorDetail, withoutValues } from "../../engine/base/error-details.ts";
+import { type ErrorDetail, errorDetail, withoutValues } from "../../metrics/errors/error-details.ts";
 import type { ErrorKind } from "../../metrics/results.ts";
 import { GRPC_CODES, type GrpcCode, numberOfCode, RECEIVED, statusOfCode } from "../../plan/schema/grpc-codes.ts";
+import type { Exchange, Setup } from "../contract/driver.ts";
 import { codeOfError, codeOfHttpStatus } from "./status.ts";
 
 const OK = numberOfCode("OK");

@@ -2,12 +2,12 @@
 // length (grpc.io, PROTOCOL-HTTP2).
 
 import { deflateSync, gunzipSync, gzipSync, inflateSync } from "node:zlib";
-import type { Exchange, PreparedRequest } from "../../engine/base/driver.ts";
-import { type ErrorDetail, errorDetail, withoutValues } from "../../engine/base/error-details.ts";
-import type { Body } from "../../engine/base/request-body.ts";
-import { MAX_KEPT_BODY_BYTES } from "../../engine/limits.ts";
+import { MAX_KEPT_BODY_BYTES } from "../../budget/limits.ts";
+import { type ErrorDetail, errorDetail, withoutValues } from "../../metrics/errors/error-details.ts";
 import type { CallSettings } from "../../plan/protocols/grpc-stream.ts";
 import type { MessageType } from "../../plan/schema/proto-json.ts";
+import type { Exchange, PreparedRequest } from "../contract/driver.ts";
+import type { Body } from "../contract/request-body.ts";
 import { KeptBody, sizeErrorOf } from "../http/body.ts";
 
 export const PREFIX_BYTES = 5;

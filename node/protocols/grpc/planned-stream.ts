@@ -1,10 +1,10 @@
 // Runs a step's gRPC stream: paces the messages, collects the responses, and stops at `maxMessages` or `durationMs`.
 
-import { monotonicMs } from "../../engine/base/clock.ts";
-import type { PreparedRequest, Sink } from "../../engine/base/driver.ts";
-import { type ErrorDetail, errorDetail } from "../../engine/base/error-details.ts";
+import { type ErrorDetail, errorDetail } from "../../metrics/errors/error-details.ts";
 import type { CallSettings } from "../../plan/protocols/grpc-stream.ts";
 import type { Rpc } from "../../plan/schema/protos.ts";
+import { monotonicMs } from "../../timing/clock.ts";
+import type { PreparedRequest, Sink } from "../contract/driver.ts";
 import { KeptBody, sizeErrorOf } from "../http/body.ts";
 import { jsonOf, NOT_ONE_MESSAGE } from "./framing.ts";
 import { GrpcStream, type StreamUser } from "./stream.ts";

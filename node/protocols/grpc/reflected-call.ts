@@ -2,12 +2,12 @@
 // and service, using the connection settings and metadata of the first call.
 
 import type { Root } from "protobufjs";
-import { monotonicMs } from "../../engine/base/clock.ts";
-import type { Call, Driver, Exchange, PreparedRequest, Sink } from "../../engine/base/driver.ts";
-import { type ErrorDetail, errorDetail } from "../../engine/base/error-details.ts";
-import { Unsent } from "../../engine/base/unsent-exchange.ts";
+import { type ErrorDetail, errorDetail } from "../../metrics/errors/error-details.ts";
 import { methodIn, methodsOf, type Rpc, rpcOf } from "../../plan/schema/protos.ts";
 import { didYouMean } from "../../plan/syntax/suggest.ts";
+import { monotonicMs } from "../../timing/clock.ts";
+import type { Call, Driver, Exchange, PreparedRequest, Sink } from "../contract/driver.ts";
+import { Unsent } from "../contract/unsent-exchange.ts";
 import { Reflection, REFLECTION_PATHS, UNIMPLEMENTED } from "./reflection.ts";
 import { GrpcStream } from "./stream.ts";
 

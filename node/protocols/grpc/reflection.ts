@@ -2,7 +2,7 @@
 
 import { createHash } from "node:crypto";
 import type { Root, Type } from "protobufjs";
-import { type ErrorDetail, errorDetail, withoutValues } from "../../engine/base/error-details.ts";
+import { type ErrorDetail, errorDetail, withoutValues } from "../../metrics/errors/error-details.ts";
 import { decodeFile, type FileDescriptor, rootOf } from "../../plan/protobuf/descriptor-set.ts";
 import { parseBuiltIn, textSource } from "../../plan/protobuf/sources.ts";
 import { withoutGeneratedCode } from "../../plan/protobuf/wire.ts";

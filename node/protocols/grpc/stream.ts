@@ -1,8 +1,8 @@
 // Carries one streaming gRPC call. Messages are sent one at a time, when flow control allows and the agent may send.
 
-import { monotonicMs } from "../../engine/base/clock.ts";
-import type { Call, Driver, DriverSeries, Exchange, PreparedRequest, Sink } from "../../engine/base/driver.ts";
-import type { ErrorDetail } from "../../engine/base/error-details.ts";
+import type { ErrorDetail } from "../../metrics/errors/error-details.ts";
+import { monotonicMs } from "../../timing/clock.ts";
+import type { Call, Driver, DriverSeries, Exchange, PreparedRequest, Sink } from "../contract/driver.ts";
 import { KeptBody, sizeErrorOf } from "../http/body.ts";
 import type { Duplex, Http2Request, OpenBody } from "../http/h2/duplex.ts";
 import { GrpcExchange } from "./exchange.ts";

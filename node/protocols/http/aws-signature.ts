@@ -1,8 +1,8 @@
 // Signs a request with AWS Signature Version 4.
 
 import aws4 from "aws4";
-import type { PreparedRequest } from "../../engine/base/driver.ts";
 import type { AwsSigning } from "../../plan/types.ts";
+import type { PreparedRequest } from "../contract/driver.ts";
 
 const BODY_HASH = "x-amz-content-sha256";
 const ADDED = ["x-amz-date", "x-amz-security-token", BODY_HASH, "authorization"];

@@ -1,10 +1,10 @@
 // Buffers response bodies for checks and captures. A buffer grows with the bytes received, whatever length was
 // announced, and all buffers of a thread share one memory budget.
 
+import { MAX_KEPT_BODIES_BYTES, MAX_KEPT_BODY_BYTES } from "../../budget/limits.ts";
+import { threadBudget } from "../../budget/thread-budget.ts";
 import { REASON } from "../../common/reasons.ts";
-import { type ErrorDetail, errorDetail } from "../../engine/base/error-details.ts";
-import { threadBudget } from "../../engine/base/thread-budget.ts";
-import { MAX_KEPT_BODIES_BYTES, MAX_KEPT_BODY_BYTES } from "../../engine/limits.ts";
+import { type ErrorDetail, errorDetail } from "../../metrics/errors/error-details.ts";
 import { FIRST_BODY_BYTES } from "./limits.ts";
 import { returnSpare, spareSizeFor, takeSpare } from "./spare-buffers.ts";
 

@@ -1,16 +1,16 @@
 // Defines the base class of an in-flight request in any protocol. It holds the timings, enforces the timeout and size
 // limits, and notifies the caller's `Sink` when the request ends.
 
-import { monotonicMs } from "../../engine/base/clock.ts";
-import type { Deadlines, Expiring, Queue } from "../../engine/base/deadlines.ts";
-import type { Call, Exchange, PreparedRequest, Setup, Sink } from "../../engine/base/driver.ts";
-import { CLOSED, closedDuring, type ErrorDetail, HELD_BACK, TIMED_OUT } from "../../engine/base/error-details.ts";
-import { lastRead, noteLaterBytes, receivedMs, sentByMs } from "../../engine/base/receive-times.ts";
-import type { Peer } from "../../engine/base/socket.ts";
-import { MIN_STALL_MS, noteWork, stalledBetween, stalledUntilMs } from "../../engine/base/stalls.ts";
-import { beforeFinishedWriteMs } from "../../engine/base/write-times.ts";
-import { MAX_KEPT_BODY_BYTES } from "../../engine/limits.ts";
+import { MAX_KEPT_BODY_BYTES } from "../../budget/limits.ts";
+import { CLOSED, closedDuring, type ErrorDetail, HELD_BACK, TIMED_OUT } from "../../metrics/errors/error-details.ts";
 import type { ErrorKind } from "../../metrics/results.ts";
+import type { Peer } from "../../net/socket.ts";
+import { monotonicMs } from "../../timing/clock.ts";
+import type { Deadlines, Expiring, Queue } from "../../timing/deadlines.ts";
+import { lastRead, noteLaterBytes, receivedMs, sentByMs } from "../../timing/receive-times.ts";
+import { MIN_STALL_MS, noteWork, stalledBetween, stalledUntilMs } from "../../timing/stalls.ts";
+import { beforeFinishedWriteMs } from "../../timing/write-times.ts";
+import type { Call, Exchange, PreparedRequest, Setup, Sink } from "../contract/driver.ts";
 import { KeptBody, sizeErrorOf } from "./body.ts";
 import { extendedStart, FIRST_SAMPLED_STATUS, reasonOfStatus, sampleOf } from "./response-text.ts";
 

@@ -3,8 +3,8 @@
 
 import type { Socket } from "node:net";
 import { performance } from "node:perf_hooks";
-import { monotonicMs } from "../../engine/base/clock.ts";
-import type { ErrorDetail } from "../../engine/base/error-details.ts";
+import type { ErrorDetail } from "../../metrics/errors/error-details.ts";
+import { monotonicMs } from "../../timing/clock.ts";
 import type { HttpCall } from "./call.ts";
 import { HANDSHAKE_IDLE_MS, HANDSHAKE_MS, MAX_HANDSHAKES } from "./limits.ts";
 

@@ -1,9 +1,9 @@
 // Measures the phases of opening a connection: DNS lookup, TCP connect and TLS handshake.
 
 import type { Socket } from "node:net";
-import { monotonicMs } from "../../engine/base/clock.ts";
-import type { Setup } from "../../engine/base/driver.ts";
-import { notedNowMs } from "../../engine/base/stalls.ts";
+import { monotonicMs } from "../../timing/clock.ts";
+import { notedNowMs } from "../../timing/stalls.ts";
+import type { Setup } from "../contract/driver.ts";
 
 export class ConnectTimings {
   readonly #openedMs = monotonicMs();

@@ -1,8 +1,8 @@
 // Renews connections at the plan's `maxConnectionAge`. A TCP balancer, such as a Kubernetes ClusterIP, chooses a backend
 // only for a new connection, so without this a backend that joins during a run gets no load.
 
-import type { Renewable } from "../../engine/base/address-book.ts";
-import type { Network } from "../../engine/base/network.ts";
+import type { Renewable } from "../../net/address-book.ts";
+import type { Network } from "../../net/network.ts";
 
 /** Each connection gets a random age between this part of the maximum and all of it, so that they renew one by one. */
 const MIN_AGE_FRACTION = 0.5;

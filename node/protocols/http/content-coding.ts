@@ -8,8 +8,8 @@ import {
   inflateSync,
   zstdDecompressSync,
 } from "node:zlib";
-import { gunzipped, inflated, unbrotlied } from "../../engine/base/decompressor.ts";
-import { MAX_KEPT_BODY_BYTES } from "../../engine/limits.ts";
+import { MAX_KEPT_BODY_BYTES } from "../../budget/limits.ts";
+import { gunzipped, inflated, unbrotlied } from "./decompressor.ts";
 
 /** `isPartial` is true if the input may end before the compressed stream does. */
 type Decoder = (body: Buffer, maxOutputLength: number, isPartial: boolean) => Buffer;

@@ -1,8 +1,8 @@
 // Implements the cookie jar of one iteration (RFC 6265), with limits on the number and size of cookies.
 
 import { isIP } from "node:net";
-import type { Cookies } from "../../engine/base/driver.ts";
 import { isLoopbackHost } from "../../plan/syntax/url.ts";
+import type { Cookies } from "../contract/driver.ts";
 import { trimmed } from "./grammar.ts";
 import { MAX_COOKIE_BYTES, MAX_COOKIES } from "./limits.ts";
 

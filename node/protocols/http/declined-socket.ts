@@ -2,7 +2,7 @@
 // a second handshake, which k6 and browsers do not.
 
 import type { OnReadOpts, Socket } from "node:net";
-import type { Endpoint } from "../../engine/base/socket.ts";
+import type { Endpoint } from "../../net/socket.ts";
 import type { ConnectTimings } from "./connect-timings.ts";
 
 export interface DeclinedSocket {

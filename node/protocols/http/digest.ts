@@ -1,8 +1,8 @@
 // Answers a challenge of digest authentication (RFC 7616), for plans and scripts.
 
 import { createHash, randomBytes } from "node:crypto";
-import type { PreparedRequest } from "../../engine/base/driver.ts";
-import { type Body, piecesOf } from "../../engine/base/request-body.ts";
+import type { PreparedRequest } from "../contract/driver.ts";
+import { type Body, piecesOf } from "../contract/request-body.ts";
 
 type Credentials = Readonly<Record<"user" | "password", string>>;
 type Asked = Pick<PreparedRequest, "method" | "path" | "body">;

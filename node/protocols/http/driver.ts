@@ -2,10 +2,10 @@
 // and adds redirects and cookies if the scenario enables them.
 
 import { createRequire } from "node:module";
-import type { Call, Driver, HttpOptions, PreparedRequest, Sink } from "../../engine/base/driver.ts";
-import type { TargetGuard } from "../../engine/base/guard.ts";
-import { OpenCount } from "../../engine/base/open-count.ts";
-import { UserPools } from "../../engine/base/user-pools.ts";
+import { OpenCount } from "../../budget/open-count.ts";
+import type { TargetGuard } from "../../net/guard.ts";
+import type { Call, Driver, HttpOptions, PreparedRequest, Sink } from "../contract/driver.ts";
+import { UserPools } from "../contract/user-pools.ts";
 import { Http1Client } from "./h1/client.ts";
 import { RedirectChain } from "./redirect-chain.ts";
 

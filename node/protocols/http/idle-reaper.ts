@@ -1,8 +1,8 @@
 // Closes idle connections, a few at a time, with one timer for all connections of a client.
 
-import type { Bagged } from "../../engine/base/bag.ts";
-import { monotonicMs } from "../../engine/base/clock.ts";
-import { type IdleCloser, threadBudget } from "../../engine/base/thread-budget.ts";
+import { type IdleCloser, threadBudget } from "../../budget/thread-budget.ts";
+import type { Bagged } from "../../common/bag.ts";
+import { monotonicMs } from "../../timing/clock.ts";
 import type { IdleTracker } from "./idle-timeout.ts";
 import { MAX_CLOSES_PER_TICK, CLOSING_TICK_MS, IDLE_SCAN_MS } from "./limits.ts";
 

@@ -2,9 +2,9 @@
 // fail because of an idle timeout.
 
 import type { Socket } from "node:net";
-import { type ErrorDetail, IDLE_CLOSE } from "../../engine/base/error-details.ts";
-import { isClosedByTarget } from "../../engine/base/socket.ts";
+import { type ErrorDetail, IDLE_CLOSE } from "../../metrics/errors/error-details.ts";
 import type { ErrorKind } from "../../metrics/results.ts";
+import { isClosedByTarget } from "../../net/socket.ts";
 import {
   IDLE_CLOSE_SLACK_MS,
   MAX_IDLE_MARGIN_MS,

@@ -1,10 +1,10 @@
 // The base class for reporting several requests as one `Exchange`. By default it gives the last request's values.
 
-import { monotonicMs } from "../../engine/base/clock.ts";
-import type { Exchange, Setup, Sink } from "../../engine/base/driver.ts";
-import type { ErrorDetail } from "../../engine/base/error-details.ts";
-import type { Peer } from "../../engine/base/socket.ts";
+import type { ErrorDetail } from "../../metrics/errors/error-details.ts";
 import type { ErrorKind } from "../../metrics/results.ts";
+import type { Peer } from "../../net/socket.ts";
+import { monotonicMs } from "../../timing/clock.ts";
+import type { Exchange, Setup, Sink } from "../contract/driver.ts";
 
 const NO_BODY = Buffer.alloc(0);
 

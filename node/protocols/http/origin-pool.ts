@@ -1,13 +1,13 @@
 // The base class of the HTTP/1.1 and HTTP/2 pools for one origin (scheme, host and port). It opens, counts and closes
 // connections, and the subclass decides which connection takes a request.
 
-import type { Renewable } from "../../engine/base/address-book.ts";
-import { Bag } from "../../engine/base/bag.ts";
-import { CLIENT_CLOSED } from "../../engine/base/error-details.ts";
-import type { TargetGuard } from "../../engine/base/guard.ts";
-import type { OpenCount } from "../../engine/base/open-count.ts";
-import type { RequestError } from "../../engine/base/outcome.ts";
-import { type Endpoint, endpointOf, type Route } from "../../engine/base/socket.ts";
+import type { OpenCount } from "../../budget/open-count.ts";
+import { Bag } from "../../common/bag.ts";
+import { CLIENT_CLOSED } from "../../metrics/errors/error-details.ts";
+import type { RequestError } from "../../metrics/errors/outcome.ts";
+import type { Renewable } from "../../net/address-book.ts";
+import type { TargetGuard } from "../../net/guard.ts";
+import { type Endpoint, endpointOf, type Route } from "../../net/socket.ts";
 import type { HttpCall } from "./call.ts";
 import { ConnectQueue } from "./connect-queue.ts";
 import { forgetAge, limitAge } from "./connection-age.ts";

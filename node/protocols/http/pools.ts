@@ -1,10 +1,10 @@
 // Finds the connection pool for a request. Requests share a pool if they have the same origin, TLS server name and
 // connection settings, unless the scenario asks for a pool per VU.
 
-import type { HttpOptions, PreparedRequest, Sink } from "../../engine/base/driver.ts";
-import type { Network } from "../../engine/base/network.ts";
-import type { Route } from "../../engine/base/socket.ts";
-import type { Divisible, UserPools } from "../../engine/base/user-pools.ts";
+import type { Network } from "../../net/network.ts";
+import type { Route } from "../../net/socket.ts";
+import type { HttpOptions, PreparedRequest, Sink } from "../contract/driver.ts";
+import type { Divisible, UserPools } from "../contract/user-pools.ts";
 import { IdleReaper, type Pool } from "./idle-reaper.ts";
 import { MAX_POOLS } from "./limits.ts";
 import { hostHeaderOf, serverNameOf } from "./virtual-host.ts";

@@ -1,8 +1,8 @@
 // Adds browser behaviour to a request: it sends and stores cookies, follows redirects and answers 401 challenges.
 
-import { monotonicMs } from "../../engine/base/clock.ts";
-import type { Call, Driver, Exchange, PreparedRequest, Setup, Sink } from "../../engine/base/driver.ts";
-import { type ErrorDetail, errorDetail, timedOut } from "../../engine/base/error-details.ts";
+import { type ErrorDetail, errorDetail, timedOut } from "../../metrics/errors/error-details.ts";
+import { monotonicMs } from "../../timing/clock.ts";
+import type { Call, Driver, Exchange, PreparedRequest, Setup, Sink } from "../contract/driver.ts";
 import { LastExchange } from "./last-exchange.ts";
 import { isRedirect, redirected } from "./redirect.ts";
 import { siteUrlOf } from "./virtual-host.ts";

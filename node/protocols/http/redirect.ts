@@ -1,8 +1,8 @@
 // Builds the request that follows a redirect (RFC 9110, 15.4, with the browser behaviour of WHATWG Fetch, 4.4).
 
 import { isUtf8 } from "node:buffer";
-import type { Exchange, PreparedRequest } from "../../engine/base/driver.ts";
-import { type ErrorDetail, errorDetail } from "../../engine/base/error-details.ts";
+import { type ErrorDetail, errorDetail } from "../../metrics/errors/error-details.ts";
+import type { Exchange, PreparedRequest } from "../contract/driver.ts";
 import { siteUrlOf } from "./virtual-host.ts";
 
 const REDIRECTS: ReadonlySet<number> = new Set([301, 302, 303, 307, 308]);

@@ -1,7 +1,7 @@
 // Describes a response that counts as a failure, with the reason phrase of its status and the start of its body.
 
-import type { Exchange } from "../../engine/base/driver.ts";
-import { PLAIN_TO_TLS } from "../../engine/base/error-details.ts";
+import { PLAIN_TO_TLS } from "../../metrics/errors/error-details.ts";
+import type { Exchange } from "../contract/driver.ts";
 import { decompressedStart } from "./content-coding.ts";
 import { SAMPLE_BYTES } from "./limits.ts";
 

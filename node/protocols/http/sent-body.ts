@@ -3,9 +3,9 @@
 import { createHash, createHmac, type Hash, type Hmac, randomBytes } from "node:crypto";
 import { createRequire } from "node:module";
 import { brotliCompressSync, constants, deflateSync, gzipSync, zstdCompressSync } from "node:zlib";
-import type { PreparedRequest, Signer } from "../../engine/base/driver.ts";
-import { type Body, piecesOf, startOf } from "../../engine/base/request-body.ts";
 import type { AwsSigning, BodyOptions, Coding } from "../../plan/types.ts";
+import type { PreparedRequest, Signer } from "../contract/driver.ts";
+import { type Body, piecesOf, startOf } from "../contract/request-body.ts";
 import { answerDigest } from "./digest.ts";
 
 const require = createRequire(import.meta.url);

@@ -1,6 +1,6 @@
 // Caches the encoded parts that all requests of a step share.
 
-import type { PreparedRequest } from "../../engine/base/driver.ts";
+import type { PreparedRequest } from "../contract/driver.ts";
 
 /** The inputs that a cache entry was built from. The entry is rebuilt if one of them changes. */
 export interface StepFacts {

@@ -4,16 +4,12 @@
 import { createRequire } from "node:module";
 import type { Socket } from "node:net";
 import type { buildConnector, Client, Dispatcher } from "undici";
-import type { Renewable } from "../../engine/base/address-book.ts";
-import { Bag } from "../../engine/base/bag.ts";
-import { monotonicMs } from "../../engine/base/clock.ts";
-import { Deadlines } from "../../engine/base/deadlines.ts";
-import type { Call, Driver, Exchange, PreparedRequest, Sink } from "../../engine/base/driver.ts";
-import { CLOSED, closedDuring, TIMED_OUT } from "../../engine/base/error-details.ts";
-import type { TargetGuard } from "../../engine/base/guard.ts";
-import { classify, errorOf, RequestError } from "../../engine/base/outcome.ts";
-import { SocketReads } from "../../engine/base/receive-times.ts";
-import { piecesOf, sizeOf, SLICE_BYTES, slicesOf } from "../../engine/base/request-body.ts";
+import { Bag } from "../../common/bag.ts";
+import { CLOSED, closedDuring, TIMED_OUT } from "../../metrics/errors/error-details.ts";
+import { classify, errorOf, RequestError } from "../../metrics/errors/outcome.ts";
+import type { ErrorKind } from "../../metrics/results.ts";
+import type { Renewable } from "../../net/address-book.ts";
+import type { TargetGuard } from "../../net/guard.ts";
 import {
   type Peer,
   type Endpoint,
@@ -22,11 +18,15 @@ import {
   openSocket,
   peerOf,
   type Route,
-} from "../../engine/base/socket.ts";
-import { Unsent } from "../../engine/base/unsent-exchange.ts";
-import { UserPools } from "../../engine/base/user-pools.ts";
-import { beforeFinishedWriteMs } from "../../engine/base/write-times.ts";
-import type { ErrorKind } from "../../metrics/results.ts";
+} from "../../net/socket.ts";
+import { monotonicMs } from "../../timing/clock.ts";
+import { Deadlines } from "../../timing/deadlines.ts";
+import { SocketReads } from "../../timing/receive-times.ts";
+import { beforeFinishedWriteMs } from "../../timing/write-times.ts";
+import type { Call, Driver, Exchange, PreparedRequest, Sink } from "../contract/driver.ts";
+import { piecesOf, sizeOf, SLICE_BYTES, slicesOf } from "../contract/request-body.ts";
+import { Unsent } from "../contract/unsent-exchange.ts";
+import { UserPools } from "../contract/user-pools.ts";
 import { HttpCall } from "./call.ts";
 import { ConnectTimings } from "./connect-timings.ts";
 import { forgetAge, limitAge } from "./connection-age.ts";

@@ -1,10 +1,10 @@
 // Finds out why an encoder refused a request. The encoders only say that it is invalid, which keeps them fast.
 
 import { REASON } from "../../common/reasons.ts";
-import type { PreparedRequest } from "../../engine/base/driver.ts";
-import { type ErrorDetail, errorDetail } from "../../engine/base/error-details.ts";
-import { sizeOf } from "../../engine/base/request-body.ts";
+import { type ErrorDetail, errorDetail } from "../../metrics/errors/error-details.ts";
 import { HEADER_VALUE_PATTERN, UNSENDABLE_HEADERS } from "../../plan/syntax/headers.ts";
+import type { PreparedRequest } from "../contract/driver.ts";
+import { sizeOf } from "../contract/request-body.ts";
 import { IS_PATH, IS_TOKEN, listOf } from "./grammar.ts";
 
 export function unsendable(request: PreparedRequest, isHttp2: boolean): ErrorDetail {

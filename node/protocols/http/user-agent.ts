@@ -1,7 +1,7 @@
 // Defines the `user-agent` that a request carries unless its step sets one.
 
 import { readFileSync } from "node:fs";
-import type { HttpOptions } from "../../engine/base/driver.ts";
+import type { HttpOptions } from "../contract/driver.ts";
 
 const PACKAGE = new URL("../../../package.json", import.meta.url);
 

@@ -1,7 +1,7 @@
 // Interprets a step's `host` header. The header names the virtual host. The URL gives the address to connect to.
 
 import { isIP } from "node:net";
-import type { PreparedRequest } from "../../engine/base/driver.ts";
+import type { PreparedRequest } from "../contract/driver.ts";
 
 /** Returns the value of the `host` header, or null if there is none. */
 export function hostHeaderOf(headers: readonly string[]): string | null {

@@ -1,7 +1,7 @@
 // Translates the errors of the Kafka library, which wraps the cause of a failure in several layers.
 
-import { CLOSED, type ErrorDetail, errorDetail, PLAIN_TO_TLS } from "../../engine/base/error-details.ts";
-import { RequestError, errorOf } from "../../engine/base/outcome.ts";
+import { CLOSED, type ErrorDetail, errorDetail, PLAIN_TO_TLS } from "../../metrics/errors/error-details.ts";
+import { RequestError, errorOf } from "../../metrics/errors/outcome.ts";
 import { refusal } from "../broker/message.ts";
 
 type Layer = Error & { readonly code?: string; readonly apiId?: string };

@@ -2,12 +2,12 @@
 
 import { setTimeout as sleep } from "node:timers/promises";
 import type { MessageRecord } from "@platformatic/kafka";
-import type { PreparedRequest } from "../../engine/base/driver.ts";
-import { type ErrorDetail, TIMED_OUT, errorDetail } from "../../engine/base/error-details.ts";
-import { RequestError } from "../../engine/base/outcome.ts";
-import type { Endpoint } from "../../engine/base/socket.ts";
+import { type ErrorDetail, TIMED_OUT, errorDetail } from "../../metrics/errors/error-details.ts";
+import { RequestError } from "../../metrics/errors/outcome.ts";
+import type { Endpoint } from "../../net/socket.ts";
 import { bufferOf, headersOf } from "../broker/message.ts";
 import { type Done, LibraryTransport, whenWritten } from "../broker/transport.ts";
+import type { PreparedRequest } from "../contract/driver.ts";
 import type { MessageCall } from "../socket/call.ts";
 import type { TransportEvents, Transports } from "../socket/channel.ts";
 import { Cluster, type Leaders, NO_LEADER } from "./cluster.ts";

@@ -1,7 +1,7 @@
 // Chooses the version of each Kafka request from those that the broker offers. Kafka-compatible services such as Azure
 // Event Hubs lack the newer versions, and disconnect a client that uses them.
 
-import { RequestError } from "../../engine/base/outcome.ts";
+import { RequestError } from "../../metrics/errors/outcome.ts";
 import { type Connection, apis } from "./library.ts";
 
 /** The supported versions of each request, newest first. The library gives them all the same signature. */

@@ -1,10 +1,10 @@
 // Builds the MQTT packets that need more than one library call, and validates their contents.
 
 import { generate, writeToStream } from "mqtt-packet";
-import type { PreparedRequest } from "../../engine/base/driver.ts";
-import { type ErrorDetail, errorDetail } from "../../engine/base/error-details.ts";
-import { sizeOf } from "../../engine/base/request-body.ts";
+import { type ErrorDetail, errorDetail } from "../../metrics/errors/error-details.ts";
 import type { MessageSettings, MqttSettings } from "../../plan/types.ts";
+import type { PreparedRequest } from "../contract/driver.ts";
+import { sizeOf } from "../contract/request-body.ts";
 
 /** The settings under a scenario's `mqtt` key that cannot contain templates. */
 export interface ConnectionSettings {

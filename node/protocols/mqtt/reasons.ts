@@ -1,6 +1,6 @@
 // Turns the return codes of MQTT 3.1.1 and the reason codes of MQTT 5 into error messages.
 
-import { type ErrorDetail, errorDetail } from "../../engine/base/error-details.ts";
+import { type ErrorDetail, errorDetail } from "../../metrics/errors/error-details.ts";
 
 /** The index of an entry is its CONNACK return code (MQTT 3.1.1, section 3.2.2.3). */
 const RETURN_CODES = [

@@ -4,11 +4,17 @@ import { createRequire } from "node:module";
 import type { Socket } from "node:net";
 import type { Duplex } from "node:stream";
 import { generate, type IConnackPacket, type Packet, parser as newParser } from "mqtt-packet";
-import type { PreparedRequest } from "../../engine/base/driver.ts";
-import { type ErrorDetail, errorDetail, isTlsAlert, PLAIN_TO_TLS, timedOut } from "../../engine/base/error-details.ts";
-import { SLICE_BYTES, piecesOf, sizeOf, writePieces } from "../../engine/base/request-body.ts";
-import { type Endpoint, openingTimeoutOf } from "../../engine/base/socket.ts";
-import { WriteBacklog } from "../../engine/base/write-backlog.ts";
+import {
+  type ErrorDetail,
+  errorDetail,
+  isTlsAlert,
+  PLAIN_TO_TLS,
+  timedOut,
+} from "../../metrics/errors/error-details.ts";
+import { type Endpoint, openingTimeoutOf } from "../../net/socket.ts";
+import { WriteBacklog } from "../../net/write-backlog.ts";
+import type { PreparedRequest } from "../contract/driver.ts";
+import { SLICE_BYTES, piecesOf, sizeOf, writePieces } from "../contract/request-body.ts";
 import type { MessageCall } from "../socket/call.ts";
 import type { Transport, TransportEvents, Transports } from "../socket/channel.ts";
 import { openStream } from "../socket/tcp-transport.ts";

@@ -3,12 +3,12 @@
 
 import { createRequire } from "node:module";
 import type * as Nats from "@nats-io/transport-node";
-import type { PreparedRequest } from "../../engine/base/driver.ts";
-import { type ErrorDetail, errorDetail, withoutValues } from "../../engine/base/error-details.ts";
-import { errorOf } from "../../engine/base/outcome.ts";
-import type { Endpoint } from "../../engine/base/socket.ts";
+import { type ErrorDetail, errorDetail, withoutValues } from "../../metrics/errors/error-details.ts";
+import { errorOf } from "../../metrics/errors/outcome.ts";
+import type { Endpoint } from "../../net/socket.ts";
 import { bufferOf, headersOf, refusal } from "../broker/message.ts";
 import { type Done, LibraryTransport } from "../broker/transport.ts";
+import type { PreparedRequest } from "../contract/driver.ts";
 import type { MessageCall } from "../socket/call.ts";
 import type { TransportEvents, Transports } from "../socket/channel.ts";
 import { Wire, greet } from "./wire.ts";

@@ -3,11 +3,11 @@
 import type { Socket } from "node:net";
 import { connect as connectTls } from "node:tls";
 import type { Transport } from "@nats-io/transport-node";
-import { monotonicMs } from "../../engine/base/clock.ts";
-import { CLOSED, errorDetail } from "../../engine/base/error-details.ts";
-import { errorOf } from "../../engine/base/outcome.ts";
-import { type Endpoint, tlsOptionsOf } from "../../engine/base/socket.ts";
-import { WriteBacklog } from "../../engine/base/write-backlog.ts";
+import { CLOSED, errorDetail } from "../../metrics/errors/error-details.ts";
+import { errorOf } from "../../metrics/errors/outcome.ts";
+import { type Endpoint, tlsOptionsOf } from "../../net/socket.ts";
+import { WriteBacklog } from "../../net/write-backlog.ts";
+import { monotonicMs } from "../../timing/clock.ts";
 import type { Done } from "../broker/transport.ts";
 import type { TransportEvents } from "../socket/channel.ts";
 import { openStream } from "../socket/tcp-transport.ts";

@@ -3,12 +3,12 @@
 import { createRequire } from "node:module";
 import type { Socket } from "node:net";
 import type * as Valkey from "iovalkey";
-import type { PreparedRequest } from "../../engine/base/driver.ts";
-import { CLOSED, type ErrorDetail, errorDetail } from "../../engine/base/error-details.ts";
-import { errorOf } from "../../engine/base/outcome.ts";
-import type { Endpoint } from "../../engine/base/socket.ts";
+import { CLOSED, type ErrorDetail, errorDetail } from "../../metrics/errors/error-details.ts";
+import { errorOf } from "../../metrics/errors/outcome.ts";
+import type { Endpoint } from "../../net/socket.ts";
 import { bufferOf, refusal } from "../broker/message.ts";
 import { type Done, LibraryTransport } from "../broker/transport.ts";
+import type { PreparedRequest } from "../contract/driver.ts";
 import type { MessageCall } from "../socket/call.ts";
 import type { TransportEvents, Transports } from "../socket/channel.ts";
 import { openStream } from "../socket/tcp-transport.ts";

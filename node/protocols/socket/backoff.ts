@@ -1,6 +1,6 @@
 // Spaces out the attempts to connect to a target that is down.
 
-import type { ErrorDetail } from "../../engine/base/error-details.ts";
+import type { ErrorDetail } from "../../metrics/errors/error-details.ts";
 
 const FIRST_DELAY_MS = 100;
 /** The longest delay. A higher value would mean fewer attempts, but more failed messages after the target recovers. */

@@ -1,9 +1,9 @@
 // Holds the state of one in-flight socket message. The call ends when the message is sent or, if it awaits a reply,
 // when the reply arrives.
 
-import type { Exchange, Sink } from "../../engine/base/driver.ts";
-import { type ErrorDetail, TIMED_OUT, timedOut } from "../../engine/base/error-details.ts";
-import type { Body } from "../../engine/base/request-body.ts";
+import { type ErrorDetail, TIMED_OUT, timedOut } from "../../metrics/errors/error-details.ts";
+import type { Exchange, Sink } from "../contract/driver.ts";
+import type { Body } from "../contract/request-body.ts";
 import { HttpCall } from "../http/call.ts";
 import type { Stream, Subscriber } from "./ledger.ts";
 

@@ -1,13 +1,13 @@
 // Manages one VU's connection to a socket target. The connection opens with the first message and carries one message
 // at a time.
 
-import type { Renewable } from "../../engine/base/address-book.ts";
-import { monotonicMs } from "../../engine/base/clock.ts";
-import type { PreparedRequest } from "../../engine/base/driver.ts";
-import type { ErrorDetail } from "../../engine/base/error-details.ts";
-import { errorOf } from "../../engine/base/outcome.ts";
-import { doubtMs, receivedMs } from "../../engine/base/receive-times.ts";
-import type { Endpoint } from "../../engine/base/socket.ts";
+import type { ErrorDetail } from "../../metrics/errors/error-details.ts";
+import { errorOf } from "../../metrics/errors/outcome.ts";
+import type { Renewable } from "../../net/address-book.ts";
+import type { Endpoint } from "../../net/socket.ts";
+import { monotonicMs } from "../../timing/clock.ts";
+import { doubtMs, receivedMs } from "../../timing/receive-times.ts";
+import type { PreparedRequest } from "../contract/driver.ts";
 import type { Carrier, MessageCall } from "./call.ts";
 import type { Device } from "./device.ts";
 import { fillerOf } from "./filler.ts";

@@ -1,9 +1,9 @@
 // Holds the state that one VU keeps for one target across reconnects.
 
 import { hash } from "node:crypto";
-import { monotonicMs } from "../../engine/base/clock.ts";
-import type { Sink } from "../../engine/base/driver.ts";
-import type { ErrorDetail } from "../../engine/base/error-details.ts";
+import type { ErrorDetail } from "../../metrics/errors/error-details.ts";
+import { monotonicMs } from "../../timing/clock.ts";
+import type { Sink } from "../contract/driver.ts";
 import { Backoff } from "./backoff.ts";
 import { Stream, Subscriber } from "./ledger.ts";
 

@@ -1,13 +1,13 @@
 // Sends messages over TCP, TLS and UDP, and to brokers. Like a real device, each VU has its own connection to each target.
 
-import { monotonicMs } from "../../engine/base/clock.ts";
-import { Deadlines } from "../../engine/base/deadlines.ts";
-import type { Call, Driver, PreparedRequest, Sink } from "../../engine/base/driver.ts";
-import { CLIENT_CLOSED } from "../../engine/base/error-details.ts";
-import type { TargetGuard } from "../../engine/base/guard.ts";
-import type { OpenCount } from "../../engine/base/open-count.ts";
-import { type Endpoint, endpointOf } from "../../engine/base/socket.ts";
-import { Unsent } from "../../engine/base/unsent-exchange.ts";
+import type { OpenCount } from "../../budget/open-count.ts";
+import { CLIENT_CLOSED } from "../../metrics/errors/error-details.ts";
+import type { TargetGuard } from "../../net/guard.ts";
+import { type Endpoint, endpointOf } from "../../net/socket.ts";
+import { monotonicMs } from "../../timing/clock.ts";
+import { Deadlines } from "../../timing/deadlines.ts";
+import type { Call, Driver, PreparedRequest, Sink } from "../contract/driver.ts";
+import { Unsent } from "../contract/unsent-exchange.ts";
 import { MessageCall } from "./call.ts";
 import { Channel, type Transports } from "./channel.ts";
 import { Device } from "./device.ts";

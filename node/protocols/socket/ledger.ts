@@ -1,10 +1,10 @@
 // Tracks message delivery for one VU. It stamps each published message with a sequence number and the time, and times
 // and counts received messages. core/summary/delivery.ts computes the figures that need data from all agents.
 
-import { monotonicMs } from "../../engine/base/clock.ts";
-import type { DriverSeries, PreparedRequest, Sink } from "../../engine/base/driver.ts";
-import { receivedMs } from "../../engine/base/receive-times.ts";
 import { LEDGER_SERIES, STAMP_BYTES, STAMP_MARKER } from "../../plan/syntax/ledger.ts";
+import { monotonicMs } from "../../timing/clock.ts";
+import { receivedMs } from "../../timing/receive-times.ts";
+import type { DriverSeries, PreparedRequest, Sink } from "../contract/driver.ts";
 import { Backoff } from "./backoff.ts";
 import { fillerOf } from "./filler.ts";
 import { Sequence } from "./sequence.ts";

@@ -1,11 +1,11 @@
 // Sends messages over TCP or TLS without any framing. A reply is one line.
 
 import type { Socket } from "node:net";
-import { CLOSED, type ErrorDetail, TIMED_OUT } from "../../engine/base/error-details.ts";
-import { errorOf } from "../../engine/base/outcome.ts";
-import { piecesOf, sizeOf, writePieces } from "../../engine/base/request-body.ts";
-import { type Endpoint, openingTimeoutOf, openSocket } from "../../engine/base/socket.ts";
-import { notedNowMs } from "../../engine/base/stalls.ts";
+import { CLOSED, type ErrorDetail, TIMED_OUT } from "../../metrics/errors/error-details.ts";
+import { errorOf } from "../../metrics/errors/outcome.ts";
+import { type Endpoint, openingTimeoutOf, openSocket } from "../../net/socket.ts";
+import { notedNowMs } from "../../timing/stalls.ts";
+import { piecesOf, sizeOf, writePieces } from "../contract/request-body.ts";
 import type { MessageCall } from "./call.ts";
 import type { TransportEvents, Transport } from "./channel.ts";
 

@@ -1,11 +1,11 @@
 // Sends each message as one UDP datagram. A reply is also one datagram.
 
 import { createSocket, type Socket } from "node:dgram";
-import { TIMED_OUT } from "../../engine/base/error-details.ts";
-import { errorOf } from "../../engine/base/outcome.ts";
-import { piecesOf, sizeOf } from "../../engine/base/request-body.ts";
-import type { Endpoint } from "../../engine/base/socket.ts";
-import { threadBudget } from "../../engine/base/thread-budget.ts";
+import { threadBudget } from "../../budget/thread-budget.ts";
+import { TIMED_OUT } from "../../metrics/errors/error-details.ts";
+import { errorOf } from "../../metrics/errors/outcome.ts";
+import type { Endpoint } from "../../net/socket.ts";
+import { piecesOf, sizeOf } from "../contract/request-body.ts";
 import type { MessageCall } from "./call.ts";
 import type { TransportEvents, Transport } from "./channel.ts";
 

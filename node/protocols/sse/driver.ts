@@ -1,10 +1,10 @@
 // Reads server-sent events or lines from a streaming HTTP response, until the step's event count or duration is
 // reached.
 
-import type { Call, Driver, DriverSeries, Exchange, PreparedRequest, Sink } from "../../engine/base/driver.ts";
-import { type ErrorDetail, errorDetail, timedOut } from "../../engine/base/error-details.ts";
-import { doubtMs, intervalStartMs, receivedMs } from "../../engine/base/receive-times.ts";
+import { type ErrorDetail, errorDetail, timedOut } from "../../metrics/errors/error-details.ts";
 import type { SseSettings } from "../../plan/protocols/sse.ts";
+import { doubtMs, intervalStartMs, receivedMs } from "../../timing/receive-times.ts";
+import type { Call, Driver, DriverSeries, Exchange, PreparedRequest, Sink } from "../contract/driver.ts";
 import { LastExchange } from "../http/last-exchange.ts";
 import { EventParser, MAX_EVENT_CHARS, type ServerEvent } from "./event-parser.ts";
 import { LineParser } from "./line-parser.ts";

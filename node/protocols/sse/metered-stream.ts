@@ -1,8 +1,8 @@
 // Measures the tokens of a stream that a script reads. The script's handlers may run long after an event has arrived, so
 // this reads the bytes on their way to the script.
 
-import type { Call, Driver, Exchange, PreparedRequest, Sink } from "../../engine/base/driver.ts";
-import { receivedMs } from "../../engine/base/receive-times.ts";
+import { receivedMs } from "../../timing/receive-times.ts";
+import type { Call, Driver, Exchange, PreparedRequest, Sink } from "../contract/driver.ts";
 import { LastExchange } from "../http/last-exchange.ts";
 import { EventParser, type ServerEvent } from "./event-parser.ts";
 import { LineParser } from "./line-parser.ts";

@@ -1,10 +1,10 @@
 // Follows the events of one stream. If it comes from a model server, this measures its tokens and finds its errors.
 
-import type { DriverSeries } from "../../engine/base/driver.ts";
-import { type ErrorDetail, errorDetail, withoutValues } from "../../engine/base/error-details.ts";
-import { doubtMs, intervalStartMs } from "../../engine/base/receive-times.ts";
+import { type ErrorDetail, errorDetail, withoutValues } from "../../metrics/errors/error-details.ts";
 import { NO_ANSWER_REASON, STREAMS_WITHOUT_ANSWER } from "../../metrics/series/series.ts";
 import { parseObject } from "../../plan/syntax/is-map.ts";
+import { doubtMs, intervalStartMs } from "../../timing/receive-times.ts";
+import type { DriverSeries } from "../contract/driver.ts";
 import type { ServerEvent } from "./event-parser.ts";
 import {
   errorMessageOf,

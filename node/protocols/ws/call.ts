@@ -1,12 +1,12 @@
 // Holds one WebSocket step while it is in flight, and opens a connection for it if there is none.
 
-import { monotonicMs } from "../../engine/base/clock.ts";
-import type { Deadlines } from "../../engine/base/deadlines.ts";
-import type { Exchange, PreparedRequest, Sink } from "../../engine/base/driver.ts";
-import { type ErrorDetail, errorDetail } from "../../engine/base/error-details.ts";
-import type { OpenCount } from "../../engine/base/open-count.ts";
-import { doubtMs, receivedMs } from "../../engine/base/receive-times.ts";
-import type { Endpoint } from "../../engine/base/socket.ts";
+import type { OpenCount } from "../../budget/open-count.ts";
+import { type ErrorDetail, errorDetail } from "../../metrics/errors/error-details.ts";
+import type { Endpoint } from "../../net/socket.ts";
+import { monotonicMs } from "../../timing/clock.ts";
+import type { Deadlines } from "../../timing/deadlines.ts";
+import { doubtMs, receivedMs } from "../../timing/receive-times.ts";
+import type { Exchange, PreparedRequest, Sink } from "../contract/driver.ts";
 import { HttpCall } from "../http/call.ts";
 import type { ConnectTimings } from "../http/connect-timings.ts";
 import { FIRST_SAMPLED_STATUS, reasonOfStatus } from "../http/response-text.ts";

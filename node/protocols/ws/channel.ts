@@ -1,13 +1,19 @@
 // Runs the steps of a plan that share one VU's WebSocket connection. It opens the connection when a step needs it, and
 // again with backoff after it was lost.
 
-import { monotonicMs } from "../../engine/base/clock.ts";
-import type { DriverSeries, PreparedRequest } from "../../engine/base/driver.ts";
-import { type ErrorDetail, errorDetail, TIMED_OUT, timedOut, withoutValues } from "../../engine/base/error-details.ts";
-import { errorOf } from "../../engine/base/outcome.ts";
-import { doubtMs, receivedMs } from "../../engine/base/receive-times.ts";
-import { startOf } from "../../engine/base/request-body.ts";
+import {
+  type ErrorDetail,
+  errorDetail,
+  TIMED_OUT,
+  timedOut,
+  withoutValues,
+} from "../../metrics/errors/error-details.ts";
+import { errorOf } from "../../metrics/errors/outcome.ts";
 import type { WsSettings } from "../../plan/protocols/ws.ts";
+import { monotonicMs } from "../../timing/clock.ts";
+import { doubtMs, receivedMs } from "../../timing/receive-times.ts";
+import type { DriverSeries, PreparedRequest } from "../contract/driver.ts";
+import { startOf } from "../contract/request-body.ts";
 import { Backoff } from "../socket/backoff.ts";
 import { fillerOf } from "../socket/filler.ts";
 import { type Carrier, type Destination, Opening, type OpeningOwner, type WsCall } from "./call.ts";

@@ -1,11 +1,11 @@
 // Implements one WebSocket connection of a plan or a script: the handshake, messages, pings and the closing handshake.
 
 import type { Socket } from "node:net";
-import { CLOSED, type ErrorDetail, errorDetail, timedOut } from "../../engine/base/error-details.ts";
-import type { OpenCount } from "../../engine/base/open-count.ts";
-import { errorOf } from "../../engine/base/outcome.ts";
-import { type Endpoint, openingTimeoutOf, openSocket } from "../../engine/base/socket.ts";
-import { WriteBacklog } from "../../engine/base/write-backlog.ts";
+import type { OpenCount } from "../../budget/open-count.ts";
+import { CLOSED, type ErrorDetail, errorDetail, timedOut } from "../../metrics/errors/error-details.ts";
+import { errorOf } from "../../metrics/errors/outcome.ts";
+import { type Endpoint, openingTimeoutOf, openSocket } from "../../net/socket.ts";
+import { WriteBacklog } from "../../net/write-backlog.ts";
 import { ConnectTimings } from "../http/connect-timings.ts";
 import { READ_BYTES } from "../http/limits.ts";
 import {

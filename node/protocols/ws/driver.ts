@@ -1,12 +1,12 @@
 // Keeps the WebSocket connections of each VU, and closes them when their iteration, their VU or their run ends.
 
-import { monotonicMs } from "../../engine/base/clock.ts";
-import { Deadlines } from "../../engine/base/deadlines.ts";
-import type { Call, Driver, PreparedRequest, Sink } from "../../engine/base/driver.ts";
-import type { TargetGuard } from "../../engine/base/guard.ts";
-import type { OpenCount } from "../../engine/base/open-count.ts";
-import { receivedMs } from "../../engine/base/receive-times.ts";
-import { endpointOf } from "../../engine/base/socket.ts";
+import type { OpenCount } from "../../budget/open-count.ts";
+import type { TargetGuard } from "../../net/guard.ts";
+import { endpointOf } from "../../net/socket.ts";
+import { monotonicMs } from "../../timing/clock.ts";
+import { Deadlines } from "../../timing/deadlines.ts";
+import { receivedMs } from "../../timing/receive-times.ts";
+import type { Call, Driver, PreparedRequest, Sink } from "../contract/driver.ts";
 import { MAX_POOLS } from "../http/limits.ts";
 import { serverNameOf } from "../http/virtual-host.ts";
 import { type Destination, Opening, WsCall } from "./call.ts";

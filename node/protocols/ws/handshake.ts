@@ -2,9 +2,9 @@
 
 import { hash, randomBytes } from "node:crypto";
 import { REASON } from "../../common/reasons.ts";
-import type { PreparedRequest } from "../../engine/base/driver.ts";
-import { type ErrorDetail, errorDetail, isTlsAlert, PLAIN_TO_TLS } from "../../engine/base/error-details.ts";
+import { type ErrorDetail, errorDetail, isTlsAlert, PLAIN_TO_TLS } from "../../metrics/errors/error-details.ts";
 import { HEADER_VALUE_PATTERN } from "../../plan/syntax/headers.ts";
+import type { PreparedRequest } from "../contract/driver.ts";
 import { IS_PATH, IS_TOKEN, listOf } from "../http/grammar.ts";
 import { malformed } from "../http/h1/error-details.ts";
 import { HeadCache } from "../http/h1/head-cache.ts";

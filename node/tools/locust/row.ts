@@ -29,10 +29,9 @@ export const locust: Tool = {
   sources: () => (require("./loader/sources.ts") as typeof import("./loader/sources.ts")).sources,
   engine: () => (require("./runtime/engine.ts") as typeof import("./runtime/engine.ts")).createEngine,
   findProgram: (named, env) =>
-    (require("../../engine/base/find-python.ts") as typeof import("../../engine/base/find-python.ts")).findPython(
-      named,
-      env,
-    ),
+    (
+      require("../../engine/programs/find-python.ts") as typeof import("../../engine/programs/find-python.ts")
+    ).findPython(named, env),
   installed: async (python) => (await import("./runtime/workspace.ts")).installedPackages(python),
   summary: () => (require("./summary.ts") as typeof import("./summary.ts")).locustOf,
   hooks: () => (require("./command/hooks.ts") as typeof import("./command/hooks.ts")).hooks,

@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { threadsFor } from "../../../node/agent/config/threads.ts";
-import { MIB, minLimitsFor } from "../../../node/engine/budget/sizes.ts";
+import { MIB, minLimitsFor } from "../../../node/budget/sizes.ts";
 
 test("threads that just fit start without a warning", () => {
   assert.deepEqual(threadsFor(16, minLimitsFor(16)), { workers: 16, workersWarning: null });

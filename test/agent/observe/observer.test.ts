@@ -6,7 +6,7 @@ import { createServer } from "node:http";
 import { it } from "node:test";
 import { observe } from "../../../node/agent/observe/observer.ts";
 import { processMetricsIn } from "../../../node/agent/observe/process-metrics.ts";
-import { TargetGuard } from "../../../node/engine/base/guard.ts";
+import { TargetGuard } from "../../../node/net/guard.ts";
 import { forSeeds } from "../../support/random.ts";
 
 /** Observes a server that gives these responses in turn. A number is a status without a body. */

@@ -3,9 +3,9 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
+import { defaultMemoryMiB } from "../../../node/budget/sizes.ts";
 import { LAPTOP_SIZE } from "../../../node/cli/cluster/laptop.ts";
 import { DEFAULTS, memoryFor } from "../../../node/cli/cluster/settings.ts";
-import { defaultMemoryMiB } from "../../../node/engine/budget/sizes.ts";
 import { K8S, memoryMiBOf, objectsOf } from "../../kubernetes/manifest.ts";
 
 for (const [what, millicores, earlier, memoryMiB] of [

@@ -2,11 +2,11 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { monotonicMs } from "../../../node/engine/base/clock.ts";
 import { ChildLoad } from "../../../node/engine/child/child-load.ts";
 import { ChildRanges } from "../../../node/engine/child/child-ranges.ts";
 import { UNBOUNDED } from "../../../node/plan/schedule/lease.ts";
 import { cut } from "../../../node/plan/schedule/stripe.ts";
+import { monotonicMs } from "../../../node/timing/clock.ts";
 import { ALL, ENDLESS_MS, iterations, planOf, scenario } from "../support.ts";
 
 const [LOW] = cut([1, 1]);

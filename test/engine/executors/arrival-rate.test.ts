@@ -2,13 +2,13 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { Gate } from "../../../node/engine/base/gate.ts";
+import { MAX_IN_FLIGHT_PER_WORKER } from "../../../node/budget/limits.ts";
 import { ArrivalRateLoad, type ArrivalRateLoadOptions } from "../../../node/engine/executors/arrival-rate.ts";
 import { allocateFreeVus, FreeVus } from "../../../node/engine/executors/free-vus.ts";
 import type { InFlight } from "../../../node/engine/executors/scenario.ts";
-import { MAX_IN_FLIGHT_PER_WORKER } from "../../../node/engine/limits.ts";
 import { allocateArena, Arena } from "../../../node/engine/recording/arena.ts";
 import { shapeOf } from "../../../node/engine/recording/shape.ts";
+import { Gate } from "../../../node/engine/session/gate.ts";
 import type { Iteration } from "../../../node/engine/session/runner.ts";
 import { DROP_REASONS } from "../../../node/metrics/results.ts";
 import { sketchCount } from "../../../node/metrics/sketch.ts";

@@ -3,12 +3,12 @@
 import assert from "node:assert/strict";
 import { suite, test } from "node:test";
 import { Worker } from "node:worker_threads";
-import type { Gate } from "../../../node/engine/base/gate.ts";
+import { MAX_IN_FLIGHT_PER_WORKER } from "../../../node/budget/limits.ts";
 import { FixedIterationsLoad } from "../../../node/engine/executors/fixed-iterations.ts";
 import type { InFlight } from "../../../node/engine/executors/scenario.ts";
-import { MAX_IN_FLIGHT_PER_WORKER } from "../../../node/engine/limits.ts";
 import { allocateArena, Arena } from "../../../node/engine/recording/arena.ts";
 import { shapeOf } from "../../../node/engine/recording/shape.ts";
+import type { Gate } from "../../../node/engine/session/gate.ts";
 import type { Iteration } from "../../../node/engine/session/runner.ts";
 import { DROP_REASONS, type Snapshot } from "../../../node/metrics/results.ts";
 import { UNBOUNDED } from "../../../node/plan/schedule/lease.ts";

@@ -2,13 +2,13 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { Gate } from "../../../node/engine/base/gate.ts";
+import { MAX_IN_FLIGHT_PER_WORKER } from "../../../node/budget/limits.ts";
 import type { InFlight } from "../../../node/engine/executors/scenario.ts";
 import { ScriptNumbers } from "../../../node/engine/executors/script-numbers.ts";
 import { VusLoad } from "../../../node/engine/executors/vus.ts";
-import { MAX_IN_FLIGHT_PER_WORKER } from "../../../node/engine/limits.ts";
 import { allocateArena, Arena } from "../../../node/engine/recording/arena.ts";
 import { shapeOf } from "../../../node/engine/recording/shape.ts";
+import type { Gate } from "../../../node/engine/session/gate.ts";
 import type { Iteration } from "../../../node/engine/session/runner.ts";
 import { DROP_REASONS } from "../../../node/metrics/results.ts";
 import { cut, owns } from "../../../node/plan/schedule/stripe.ts";

@@ -3,10 +3,10 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { lastRead } from "../../../node/engine/base/receive-times.ts";
-import { noteWork } from "../../../node/engine/base/stalls.ts";
 import { OwnDelays } from "../../../node/engine/recording/own-delays.ts";
 import { ADDED_DELAY, ADDED_TO_ARRIVAL, ADDED_TO_SETUP, PAUSE, STARVED } from "../../../node/metrics/series/series.ts";
+import { lastRead } from "../../../node/timing/receive-times.ts";
+import { noteWork } from "../../../node/timing/stalls.ts";
 
 // The only stall lasts from 100 to 110 ms after a time that the real clock never reaches.
 const BASE_MS = 1e12;

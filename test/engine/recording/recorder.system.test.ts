@@ -3,7 +3,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { MAX_FOLDED_SERIES, MAX_TAG_VALUE_LENGTH } from "../../../node/engine/limits.ts";
+import { MAX_FOLDED_SERIES, MAX_TAG_VALUE_LENGTH } from "../../../node/budget/limits.ts";
 import { Recorder } from "../../../node/engine/recording/recorder.ts";
 import { allocateSeries, TOP } from "../../../node/engine/recording/series-layout.ts";
 import { SeriesReader } from "../../../node/engine/recording/series-reader.ts";

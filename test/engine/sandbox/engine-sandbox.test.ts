@@ -5,11 +5,11 @@ import processes from "node:child_process";
 import { EventEmitter } from "node:events";
 import { test } from "node:test";
 import threads from "node:worker_threads";
-import { SharedClock } from "../../../node/engine/base/clock.ts";
-import { Budget } from "../../../node/engine/budget/budget.ts";
+import { Budget } from "../../../node/budget/budget.ts";
 import { EngineSandbox } from "../../../node/engine/sandbox/engine-sandbox.ts";
 import { EngineTenant } from "../../../node/engine/sandbox/engine-tenant.ts";
 import { LEASE_RENEWAL_MS } from "../../../node/plan/schedule/lease.ts";
+import { SharedClock } from "../../../node/timing/clock.ts";
 import { FakeThread, replaceBuiltin, virtualTime } from "../fakes.ts";
 import { assignmentOf, CLOCK_BASE_MS, planOf, rate, scenario } from "../support.ts";
 

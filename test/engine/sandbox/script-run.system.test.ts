@@ -6,8 +6,8 @@ import { once } from "node:events";
 import { createServer } from "node:http";
 import { describe, it } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
-import { SHEDDING_TEXTS } from "../../../node/engine/budget/budget.ts";
-import { MAX_LOG_BURST_LINES } from "../../../node/engine/limits.ts";
+import { SHEDDING_TEXTS } from "../../../node/budget/budget.ts";
+import { MAX_LOG_BURST_LINES } from "../../../node/budget/limits.ts";
 import { startTarget, swarmNow } from "../support.ts";
 import { planOfScript, prepared, until } from "./support.ts";
 

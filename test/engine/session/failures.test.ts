@@ -3,11 +3,11 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { gzipSync } from "node:zlib";
-import { monotonicMs } from "../../../node/engine/base/clock.ts";
-import { TargetGuard } from "../../../node/engine/base/guard.ts";
 import { runAlone } from "../../../node/engine/threads/warmup/run-alone.ts";
 import { MAX_REASONS_PER_STEP, MAX_SAMPLE_BYTES, MAX_SERIES, OTHER } from "../../../node/metrics/series/series.ts";
+import { TargetGuard } from "../../../node/net/guard.ts";
 import { parsePlan } from "../../../node/plan/parse.ts";
+import { monotonicMs } from "../../../node/timing/clock.ts";
 import { compileFlows } from "../../../node/tools/flow/runtime/flow.ts";
 import { FlowRunner } from "../../../node/tools/flow/runtime/runner.ts";
 import { startTarget } from "../support.ts";

@@ -3,9 +3,9 @@
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import type { Exchange } from "../../../node/engine/base/driver.ts";
 import { followPath, reachedText } from "../../../node/engine/session/json-scanner.ts";
 import { jsonPathText } from "../../../node/plan/syntax/json-path.ts";
+import type { Exchange } from "../../../node/protocols/contract/driver.ts";
 import { compileSource, ParsedResponse } from "../../../node/tools/flow/runtime/checks/response.ts";
 import { plainStepsOf, select } from "../../../node/tools/k6/runtime/http/gjson.ts";
 import { IS_NIGHTLY } from "../../support/nightly.ts";

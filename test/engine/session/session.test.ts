@@ -2,16 +2,16 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { monotonicMs } from "../../../node/engine/base/clock.ts";
-import { TargetGuard } from "../../../node/engine/base/guard.ts";
-import { NO_INPUTS } from "../../../node/engine/base/resources.ts";
+import { NO_INPUTS } from "../../../node/engine/resources.ts";
 import { NO_EVALUATION } from "../../../node/engine/session/evaluation.ts";
 import { StepFailures } from "../../../node/engine/session/failures.ts";
 import { reservedTags } from "../../../node/engine/session/keys.ts";
 import { Operation } from "../../../node/engine/session/operation.ts";
 import { Session } from "../../../node/engine/session/session.ts";
 import { runAlone } from "../../../node/engine/threads/warmup/run-alone.ts";
+import { TargetGuard } from "../../../node/net/guard.ts";
 import { Protocols } from "../../../node/protocols/protocols.ts";
+import { monotonicMs } from "../../../node/timing/clock.ts";
 import { compileFlows } from "../../../node/tools/flow/runtime/flow.ts";
 import { FlowRunner } from "../../../node/tools/flow/runtime/runner.ts";
 import { holdClock } from "../../support/held-clock.ts";

@@ -1,11 +1,11 @@
 // Helpers for the tests of sessions: a scenario's context, a fake driver, and readers for the series of an arena.
 
-import { monotonicMs } from "../../../node/engine/base/clock.ts";
-import { OpenCount } from "../../../node/engine/base/open-count.ts";
+import { OpenCount } from "../../../node/budget/open-count.ts";
 import { allocateArena, Arena } from "../../../node/engine/recording/arena.ts";
 import { SeriesReader } from "../../../node/engine/recording/series-reader.ts";
 import { shapeOf } from "../../../node/engine/recording/shape.ts";
 import { Targets } from "../../../node/engine/session/targets.ts";
+import { monotonicMs } from "../../../node/timing/clock.ts";
 import { gateOf } from "../support.ts";
 
 /** Returns the context of a plan's first scenario, and the memory of its arena. */

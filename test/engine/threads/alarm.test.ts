@@ -3,8 +3,8 @@
 import assert from "node:assert/strict";
 import { after, suite, test } from "node:test";
 import { Worker } from "node:worker_threads";
-import { monotonicMs } from "../../../node/engine/base/clock.ts";
 import { Alarm, allocateAlarms } from "../../../node/engine/threads/alarm.ts";
+import { monotonicMs } from "../../../node/timing/clock.ts";
 import { planOf, rate, run, scenario, startTarget, step } from "../support.ts";
 
 suite("alarms of a pacer thread", () => {

@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { it } from "node:test";
-import { NO_INPUTS } from "../../../node/engine/base/resources.ts";
+import { NO_INPUTS } from "../../../node/engine/resources.ts";
 import { needsWarmup, warmupOf } from "../../../node/engine/threads/warmup/warmup-plan.ts";
 import { parsePlan } from "../../../node/plan/parse.ts";
 import { compileFlows } from "../../../node/tools/flow/runtime/flow.ts";

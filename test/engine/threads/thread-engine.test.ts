@@ -2,9 +2,9 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { Budget } from "../../../node/engine/budget/budget.ts";
-import { Machine } from "../../../node/engine/budget/machine.ts";
-import { IDLE_THREADS_MS } from "../../../node/engine/limits.ts";
+import { Budget } from "../../../node/budget/budget.ts";
+import { IDLE_THREADS_MS } from "../../../node/budget/limits.ts";
+import { Machine } from "../../../node/budget/machine.ts";
 import { Arena } from "../../../node/engine/recording/arena.ts";
 import { StopOrder } from "../../../node/engine/threads/stop-order.ts";
 import { ThreadEngine } from "../../../node/engine/threads/thread-engine.ts";

@@ -3,10 +3,10 @@
 import assert from "node:assert/strict";
 import { createServer, type ServerHttp2Stream } from "node:http2";
 import { after, before, describe, it } from "node:test";
-import type { Exchange, PreparedRequest } from "../../../node/engine/base/driver.ts";
 import { GRPC_CODES, numberOfCode } from "../../../node/plan/schema/grpc-codes.ts";
 import { Protos } from "../../../node/plan/schema/protos.ts";
 import { valid } from "../../../node/plan/syntax/read-result.ts";
+import type { Exchange, PreparedRequest } from "../../../node/protocols/contract/driver.ts";
 import { descriptorIn } from "../../support/protos.ts";
 import { skip, startGrpc } from "../../support/servers/grpc.ts";
 import { clientOf, listen, requestTo } from "../http/h1/servers.ts";

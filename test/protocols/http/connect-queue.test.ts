@@ -4,11 +4,11 @@ import assert from "node:assert/strict";
 import { EventEmitter } from "node:events";
 import type { Socket } from "node:net";
 import { describe, it } from "node:test";
-import { Deadlines } from "../../../node/engine/base/deadlines.ts";
-import { CLIENT_CLOSED } from "../../../node/engine/base/error-details.ts";
+import { CLIENT_CLOSED } from "../../../node/metrics/errors/error-details.ts";
 import { ConnectQueue } from "../../../node/protocols/http/connect-queue.ts";
 import { Http1Call } from "../../../node/protocols/http/h1/call.ts";
 import { HANDSHAKE_IDLE_MS, HANDSHAKE_MS, MAX_HANDSHAKES } from "../../../node/protocols/http/limits.ts";
+import { Deadlines } from "../../../node/timing/deadlines.ts";
 import { requestTo } from "./h1/servers.ts";
 
 const MESSAGE = { head: "", body: null, sizeBytes: 0, closes: false };

@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { brotliCompressSync, deflateRawSync, deflateSync, gzipSync, zstdCompressSync } from "node:zlib";
-import { MAX_KEPT_BODY_BYTES } from "../../../node/engine/limits.ts";
+import { MAX_KEPT_BODY_BYTES } from "../../../node/budget/limits.ts";
 import { decompressed } from "../../../node/protocols/http/content-coding.ts";
 import { iterations, planOf, run, scenario, startTarget, step } from "../../engine/support.ts";
 

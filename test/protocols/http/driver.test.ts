@@ -5,8 +5,8 @@ import { createServer as createHttpServer, type RequestListener } from "node:htt
 import { createServer as createHttpsServer } from "node:https";
 import { type AddressInfo, createServer, type Server, type Socket } from "node:net";
 import { test as testOnce } from "node:test";
-import type { Exchange, PreparedRequest } from "../../../node/engine/base/driver.ts";
-import { type GuardPolicy, type Resolve, TargetGuard } from "../../../node/engine/base/guard.ts";
+import { type GuardPolicy, type Resolve, TargetGuard } from "../../../node/net/guard.ts";
+import type { Exchange, PreparedRequest } from "../../../node/protocols/contract/driver.ts";
 import { HttpDriver } from "../../../node/protocols/http/driver.ts";
 import { CERTIFICATE, KEY } from "../../engine/certificate.ts";
 import { holdClock } from "../../support/held-clock.ts";

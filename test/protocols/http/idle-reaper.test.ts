@@ -3,9 +3,9 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { Bag } from "../../../node/engine/base/bag.ts";
-import { threadBudget, useBudget } from "../../../node/engine/base/thread-budget.ts";
-import { Budget } from "../../../node/engine/budget/budget.ts";
+import { Budget } from "../../../node/budget/budget.ts";
+import { threadBudget, useBudget } from "../../../node/budget/thread-budget.ts";
+import { Bag } from "../../../node/common/bag.ts";
 import { IdleReaper } from "../../../node/protocols/http/idle-reaper.ts";
 
 test("at the limit, each new connection closes one that is still idle, and is refused if none is", () => {

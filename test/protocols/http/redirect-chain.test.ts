@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { createServer, type IncomingMessage } from "node:http";
 import { describe, it } from "node:test";
-import type { HttpOptions, PreparedRequest } from "../../../node/engine/base/driver.ts";
+import type { HttpOptions, PreparedRequest } from "../../../node/protocols/contract/driver.ts";
 import { CookieJar } from "../../../node/protocols/http/cookies.ts";
 import { planOf, rate, run, scenario, startTarget, step } from "../../engine/support.ts";
 import { responding, clientOf, listen, OK, onRequest, READY, requestTo } from "./h1/servers.ts";

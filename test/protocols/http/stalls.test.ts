@@ -5,9 +5,9 @@ import assert from "node:assert/strict";
 import { createServer } from "node:http";
 import { Socket } from "node:net";
 import { describe, it } from "node:test";
-import { monotonicMs } from "../../../node/engine/base/clock.ts";
-import { mayHaveTimestamps } from "../../../node/engine/base/kernel-timestamps.ts";
-import { useKernelTimestamps } from "../../../node/engine/base/receive-times.ts";
+import { monotonicMs } from "../../../node/timing/clock.ts";
+import { mayHaveTimestamps } from "../../../node/timing/kernel-timestamps.ts";
+import { useKernelTimestamps } from "../../../node/timing/receive-times.ts";
 import { clientOf, listen, requestTo } from "./h1/servers.ts";
 import { ok, request2, scriptedServer } from "./h2/servers.ts";
 

@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { RequestError } from "../../../node/engine/base/outcome.ts";
+import { RequestError } from "../../../node/metrics/errors/outcome.ts";
 import { REQUESTS } from "../../../node/metrics/series/series.ts";
 import { parsePlan } from "../../../node/plan/parse.ts";
 import { runCli } from "../../cli/fake-io.ts";

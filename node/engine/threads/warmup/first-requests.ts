@@ -1,8 +1,8 @@
 // A new worker sends a few requests to itself, so that the request code is loaded and compiled before a run needs it.
 
+import { TargetGuard } from "../../../net/guard.ts";
 import type { HttpStep, Plan } from "../../../plan/types.ts";
-import { TargetGuard } from "../../base/guard.ts";
-import { NO_INPUTS } from "../../base/resources.ts";
+import { NO_INPUTS } from "../../resources.ts";
 import type { Runtime } from "../runners.ts";
 import { runAlone } from "./run-alone.ts";
 import { startStubServer } from "./stub-server.ts";

@@ -1,11 +1,11 @@
 // Runs iterations of one scenario in the current thread, one after the other and outside any run or swarm.
 
+import type { TargetGuard } from "../../../net/guard.ts";
 import type { Plan } from "../../../plan/types.ts";
-import { monotonicMs } from "../../base/clock.ts";
-import type { TargetGuard } from "../../base/guard.ts";
-import { NO_INPUTS, type RunInputs } from "../../base/resources.ts";
+import { monotonicMs } from "../../../timing/clock.ts";
 import { allocateArena, type ArenaMemory } from "../../recording/arena.ts";
 import { shapeOf } from "../../recording/shape.ts";
+import { NO_INPUTS, type RunInputs } from "../../resources.ts";
 import type { Observer } from "../../session/observer.ts";
 import { standaloneContext } from "../standalone-context.ts";
 import { runtimeOf } from "../tools.ts";

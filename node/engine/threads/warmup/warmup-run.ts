@@ -1,11 +1,11 @@
 // Shortly before a run starts, a worker runs its steps against a stub server, so that V8 has optimized the code in
 // time.
 
+import { TargetGuard } from "../../../net/guard.ts";
 import { stripeAt } from "../../../plan/schedule/schedule.ts";
 import { CIRCLE } from "../../../plan/schedule/stripe.ts";
 import { Protocols } from "../../../protocols/protocols.ts";
-import type { SharedClock } from "../../base/clock.ts";
-import { TargetGuard } from "../../base/guard.ts";
+import type { SharedClock } from "../../../timing/clock.ts";
 import { allocateArena } from "../../recording/arena.ts";
 import { shapeOf } from "../../recording/shape.ts";
 import { NODE_LOOP } from "../event-loop.ts";

@@ -1,8 +1,8 @@
 // Holds the state of one in-flight HTTP/1.1 request and collects its response.
 
-import type { Deadlines } from "../../../engine/base/deadlines.ts";
-import type { Exchange, PreparedRequest, Sink } from "../../../engine/base/driver.ts";
-import { type ErrorDetail, TIMED_OUT } from "../../../engine/base/error-details.ts";
+import { type ErrorDetail, TIMED_OUT } from "../../../metrics/errors/error-details.ts";
+import type { Deadlines } from "../../../timing/deadlines.ts";
+import type { Exchange, PreparedRequest, Sink } from "../../contract/driver.ts";
 import { HttpCall } from "../call.ts";
 import { headersOf, type SharedHead, valuesOf } from "./head-text.ts";
 import type { ResponseParser, ResponseSink } from "./parser.ts";

@@ -2,14 +2,20 @@
 // pending requests when it closes.
 
 import type { OnReadOpts, Socket } from "node:net";
-import type { Renewable } from "../../../engine/base/address-book.ts";
-import { monotonicMs } from "../../../engine/base/clock.ts";
-import { CLOSED, type ErrorDetail, isTlsAlert, PLAIN_TO_TLS, TIMED_OUT } from "../../../engine/base/error-details.ts";
-import { errorOf } from "../../../engine/base/outcome.ts";
-import { lastRead, receivedMs } from "../../../engine/base/receive-times.ts";
-import { writePieces } from "../../../engine/base/request-body.ts";
-import { type Peer, type Endpoint, isClosedByTarget, openingTimeoutOf, peerOf } from "../../../engine/base/socket.ts";
-import { watchWrite } from "../../../engine/base/write-times.ts";
+import {
+  CLOSED,
+  type ErrorDetail,
+  isTlsAlert,
+  PLAIN_TO_TLS,
+  TIMED_OUT,
+} from "../../../metrics/errors/error-details.ts";
+import { errorOf } from "../../../metrics/errors/outcome.ts";
+import type { Renewable } from "../../../net/address-book.ts";
+import { type Peer, type Endpoint, isClosedByTarget, openingTimeoutOf, peerOf } from "../../../net/socket.ts";
+import { monotonicMs } from "../../../timing/clock.ts";
+import { lastRead, receivedMs } from "../../../timing/receive-times.ts";
+import { watchWrite } from "../../../timing/write-times.ts";
+import { writePieces } from "../../contract/request-body.ts";
 import { ConnectTimings } from "../connect-timings.ts";
 import { takeSocket } from "../declined-socket.ts";
 import type { ReapableConnection } from "../idle-reaper.ts";

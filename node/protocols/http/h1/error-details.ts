@@ -1,6 +1,6 @@
 // Defines the errors of HTTP/1.1 responses and connections.
 
-import { type ErrorDetail, errorDetail } from "../../../engine/base/error-details.ts";
+import { type ErrorDetail, errorDetail } from "../../../metrics/errors/error-details.ts";
 import { MAX_HEADER_BYTES } from "../limits.ts";
 import type { ParseError } from "./head.ts";
 

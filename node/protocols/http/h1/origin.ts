@@ -2,10 +2,10 @@
 // first.
 
 import type { OnReadOpts, Socket } from "node:net";
-import { monotonicMs } from "../../../engine/base/clock.ts";
-import { CLIENT_CLOSED } from "../../../engine/base/error-details.ts";
-import { SLICE_BYTES } from "../../../engine/base/request-body.ts";
-import { openSocket } from "../../../engine/base/socket.ts";
+import { CLIENT_CLOSED } from "../../../metrics/errors/error-details.ts";
+import { openSocket } from "../../../net/socket.ts";
+import { monotonicMs } from "../../../timing/clock.ts";
+import { SLICE_BYTES } from "../../contract/request-body.ts";
 import { OriginPool, type PoolOptions } from "../origin-pool.ts";
 import type { Http1Call } from "./call.ts";
 import { Connection, type ConnectionOwner } from "./connection.ts";

@@ -1,9 +1,9 @@
 // Encodes HTTP/1.1 requests. The part that is the same in all requests of one plan step is built only once.
 
-import type { PreparedRequest } from "../../../engine/base/driver.ts";
-import type { ProxyServer } from "../../../engine/base/proxy-choice.ts";
-import { type Body, piecesOf, sizeOf } from "../../../engine/base/request-body.ts";
+import type { ProxyServer } from "../../../net/proxy-choice.ts";
 import { HEADER_VALUE_PATTERN, UNSENDABLE_HEADERS } from "../../../plan/syntax/headers.ts";
+import type { PreparedRequest } from "../../contract/driver.ts";
+import { type Body, piecesOf, sizeOf } from "../../contract/request-body.ts";
 import { IS_PATH, IS_TOKEN, listOf, METHODS_WITH_BODY } from "../grammar.ts";
 import { closesAfterResponse, type StepFacts, StepCache } from "../step-cache.ts";
 import { passesHeader } from "../unsendable.ts";

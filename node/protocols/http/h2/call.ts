@@ -1,8 +1,8 @@
 // Holds the state of one in-flight HTTP/2 request and of its stream.
 
-import type { Deadlines } from "../../../engine/base/deadlines.ts";
-import type { Exchange, Setup, Sink } from "../../../engine/base/driver.ts";
-import { type ErrorDetail, TIMED_OUT } from "../../../engine/base/error-details.ts";
+import { type ErrorDetail, TIMED_OUT } from "../../../metrics/errors/error-details.ts";
+import type { Deadlines } from "../../../timing/deadlines.ts";
+import type { Exchange, Setup, Sink } from "../../contract/driver.ts";
 import { HttpCall } from "../call.ts";
 import { trimmed } from "../grammar.ts";
 import { MAX_HEADER_BYTES } from "../limits.ts";

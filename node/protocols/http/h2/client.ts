@@ -1,12 +1,12 @@
 // Implements the built-in HTTP/2 client. It keeps a connection pool per origin, one timer for all timeouts and one
 // buffer for all reads.
 
-import { Deadlines } from "../../../engine/base/deadlines.ts";
-import type { Call, Driver, Sink } from "../../../engine/base/driver.ts";
-import type { TargetGuard } from "../../../engine/base/guard.ts";
-import type { OpenCount } from "../../../engine/base/open-count.ts";
-import { Unsent } from "../../../engine/base/unsent-exchange.ts";
-import { UserPools } from "../../../engine/base/user-pools.ts";
+import type { OpenCount } from "../../../budget/open-count.ts";
+import type { TargetGuard } from "../../../net/guard.ts";
+import { Deadlines } from "../../../timing/deadlines.ts";
+import type { Call, Driver, Sink } from "../../contract/driver.ts";
+import { Unsent } from "../../contract/unsent-exchange.ts";
+import { UserPools } from "../../contract/user-pools.ts";
 import { READ_BYTES } from "../limits.ts";
 import { Pools } from "../pools.ts";
 import { unsendable } from "../unsendable.ts";

@@ -3,12 +3,12 @@
 
 import type { OnReadOpts, Socket } from "node:net";
 import type { TLSSocket } from "node:tls";
-import type { Renewable } from "../../../engine/base/address-book.ts";
-import { monotonicMs } from "../../../engine/base/clock.ts";
-import { CLOSED, type ErrorDetail } from "../../../engine/base/error-details.ts";
-import { lastRead, receivedMs } from "../../../engine/base/receive-times.ts";
-import { type Peer, type Endpoint, openingTimeoutOf, peerOf } from "../../../engine/base/socket.ts";
-import { WriteBacklog } from "../../../engine/base/write-backlog.ts";
+import { CLOSED, type ErrorDetail } from "../../../metrics/errors/error-details.ts";
+import type { Renewable } from "../../../net/address-book.ts";
+import { type Peer, type Endpoint, openingTimeoutOf, peerOf } from "../../../net/socket.ts";
+import { WriteBacklog } from "../../../net/write-backlog.ts";
+import { monotonicMs } from "../../../timing/clock.ts";
+import { lastRead, receivedMs } from "../../../timing/receive-times.ts";
 import { ConnectTimings } from "../connect-timings.ts";
 import { offerSocket } from "../declined-socket.ts";
 import type { ReapableConnection } from "../idle-reaper.ts";

@@ -1,11 +1,11 @@
 // Sends requests with the built-in HTTP/2 client. With `version: auto`, it falls back to HTTP/1.1 for targets that
 // decline HTTP/2.
 
-import type { Call, Driver, PreparedRequest, Sink } from "../../../engine/base/driver.ts";
-import type { TargetGuard } from "../../../engine/base/guard.ts";
-import type { Network } from "../../../engine/base/network.ts";
-import type { OpenCount } from "../../../engine/base/open-count.ts";
-import type { UserPools } from "../../../engine/base/user-pools.ts";
+import type { OpenCount } from "../../../budget/open-count.ts";
+import type { TargetGuard } from "../../../net/guard.ts";
+import type { Network } from "../../../net/network.ts";
+import type { Call, Driver, PreparedRequest, Sink } from "../../contract/driver.ts";
+import type { UserPools } from "../../contract/user-pools.ts";
 import { MAX_POOLS } from "../limits.ts";
 import { hostHeaderOf } from "../virtual-host.ts";
 import { Http2Client } from "./client.ts";

@@ -1,7 +1,7 @@
 // Lets a caller write the body of a request piece by piece while it reads the response, as gRPC streams do.
 
-import type { Exchange, PreparedRequest } from "../../../engine/base/driver.ts";
-import type { ErrorDetail } from "../../../engine/base/error-details.ts";
+import type { ErrorDetail } from "../../../metrics/errors/error-details.ts";
+import type { Exchange, PreparedRequest } from "../../contract/driver.ts";
 
 /** Only the built-in HTTP/2 client understands these fields. */
 export interface Http2Request extends PreparedRequest {

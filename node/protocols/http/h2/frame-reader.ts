@@ -1,7 +1,7 @@
 // Parses HTTP/2 frames from input that may be split at any byte. DATA payloads are passed on as they arrive, and other
 // frames are reassembled first.
 
-import { noteLaterBytes } from "../../../engine/base/receive-times.ts";
+import { noteLaterBytes } from "../../../timing/receive-times.ts";
 import {
   DATA,
   FRAME_SIZE_ERROR,

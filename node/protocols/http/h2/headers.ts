@@ -1,6 +1,6 @@
 // Validates and interprets HTTP/2 response headers and trailers (RFC 9113, 8.1 to 8.3).
 
-import { withoutValues } from "../../../engine/base/error-details.ts";
+import { withoutValues } from "../../../metrics/errors/error-details.ts";
 import { HEADER_VALUE_PATTERN } from "../../../plan/syntax/headers.ts";
 import { listOf } from "../grammar.ts";
 

@@ -1,7 +1,7 @@
 // Implements `version: auto`: a request uses HTTP/2 if the target selects it by ALPN, and HTTP/1.1 otherwise.
 
-import { monotonicMs } from "../../../engine/base/clock.ts";
-import type { Call, Driver, Exchange, PreparedRequest, Setup, Sink } from "../../../engine/base/driver.ts";
+import { monotonicMs } from "../../../timing/clock.ts";
+import type { Call, Driver, Exchange, PreparedRequest, Setup, Sink } from "../../contract/driver.ts";
 import { LastExchange } from "../last-exchange.ts";
 
 const NO_SETUP: Setup = { blockedMs: 0, connectingMs: 0, tlsMs: 0 };

@@ -3,8 +3,8 @@
 
 import type { OnReadOpts, Socket } from "node:net";
 import type { TLSSocket } from "node:tls";
-import type { ErrorDetail } from "../../../engine/base/error-details.ts";
-import { openSocket } from "../../../engine/base/socket.ts";
+import type { ErrorDetail } from "../../../metrics/errors/error-details.ts";
+import { openSocket } from "../../../net/socket.ts";
 import { OriginPool, type PoolOptions } from "../origin-pool.ts";
 import type { Http2Call } from "./call.ts";
 import { Connection, type ConnectionOwner } from "./connection.ts";

@@ -7,8 +7,8 @@ import {
   isTlsAlert,
   PLAIN_TO_TLS,
   timedOut,
-} from "../../../engine/base/error-details.ts";
-import { errorOf } from "../../../engine/base/outcome.ts";
+} from "../../../metrics/errors/error-details.ts";
+import { errorOf } from "../../../metrics/errors/outcome.ts";
 import type { ErrorKind } from "../../../metrics/results.ts";
 import { saysTlsPort } from "../response-text.ts";
 

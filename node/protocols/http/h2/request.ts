@@ -3,10 +3,10 @@
 // The encoder uses neither Huffman coding nor the dynamic table, so the same bytes are valid on every connection and
 // the target's table stays empty. Browsers send somewhat fewer bytes.
 
-import type { PreparedRequest } from "../../../engine/base/driver.ts";
-import { type ErrorDetail, errorDetail } from "../../../engine/base/error-details.ts";
-import { type Body, Pieces } from "../../../engine/base/request-body.ts";
+import { type ErrorDetail, errorDetail } from "../../../metrics/errors/error-details.ts";
 import { HEADER_VALUE_PATTERN, UNSENDABLE_HEADERS } from "../../../plan/syntax/headers.ts";
+import type { PreparedRequest } from "../../contract/driver.ts";
+import { type Body, Pieces } from "../../contract/request-body.ts";
 import { IS_PATH, IS_TOKEN, listOf, trimmed, METHODS_WITH_BODY } from "../grammar.ts";
 import { closesAfterResponse, type StepFacts, StepCache } from "../step-cache.ts";
 import { passesHeader } from "../unsendable.ts";

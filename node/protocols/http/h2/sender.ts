@@ -2,7 +2,7 @@
 // control allows.
 
 import type { Socket } from "node:net";
-import { monotonicMs } from "../../../engine/base/clock.ts";
+import { monotonicMs } from "../../../timing/clock.ts";
 import { MAX_HEADER_BYTES } from "../limits.ts";
 import type { Http2Call } from "./call.ts";
 import type { OpenBody } from "./duplex.ts";

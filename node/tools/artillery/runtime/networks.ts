@@ -1,7 +1,7 @@
 // Builds the TLS and proxy settings of a request or WebSocket from its options.
 
-import { type Network, networkOf } from "../../../engine/base/network.ts";
-import type { RunInputs } from "../../../engine/base/resources.ts";
+import type { RunInputs } from "../../../engine/resources.ts";
+import { type Network, networkOf } from "../../../net/network.ts";
 import type { Plan } from "../../../plan/types.ts";
 import { TLS_KEYS } from "../plan/client-options.ts";
 import { listOf } from "../plan/values.ts";

@@ -1,7 +1,7 @@
 // Implements Artillery's `expect`, `apdex` and `fake-data` plugins at run time.
 
 import { createRequire } from "node:module";
-import type { Exchange } from "../../../engine/base/driver.ts";
+import type { Exchange } from "../../../protocols/contract/driver.ts";
 import { listOf } from "../plan/values.ts";
 import type { Loose } from "./bundle.ts";
 import { parsed } from "./captures.ts";

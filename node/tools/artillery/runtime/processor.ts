@@ -6,12 +6,12 @@ import { format, promisify } from "node:util";
 import { compileFunction } from "node:vm";
 import { LEAST_UPPER_BOUND, originalPositionFor, TraceMap } from "@jridgewell/trace-mapping";
 import { withoutColours } from "../../../common/printable.ts";
-import type { LogLine } from "../../../engine/base/resources.ts";
 import { hardenRealm } from "../../../engine/javascript/hardening.ts";
 import { type Owner as PackageOwner, owners } from "../../../engine/javascript/owners.ts";
 import { isPackageKey, SCRIPT_MODULE } from "../../../engine/javascript/package-bundle.ts";
 import type { Packages } from "../../../engine/javascript/packages.ts";
 import { bundleStackOf, locateFramesWith } from "../../../engine/javascript/stacks.ts";
+import type { LogLine } from "../../../engine/resources.ts";
 import { ARTILLERY_VERSION } from "../plan/names.ts";
 import {
   COMPUTING_MODULES,

@@ -3,7 +3,7 @@
 import { randomBytes } from "node:crypto";
 import { stringify } from "node:querystring";
 import { REASON } from "../../../common/reasons.ts";
-import type { HttpOptions, PreparedRequest } from "../../../engine/base/driver.ts";
+import type { HttpOptions, PreparedRequest } from "../../../protocols/contract/driver.ts";
 import { ACCEPT_ENCODING, TLS_OPTIONS, traceIdPrefixOf } from "../plan/client-options.ts";
 import { closesConnection } from "../plan/names.ts";
 import type { Loose } from "./bundle.ts";

@@ -2,15 +2,15 @@
 
 import { randomUUID } from "node:crypto";
 import { createRequire } from "node:module";
-import { monotonicMs } from "../../../engine/base/clock.ts";
-import { type Phase, type PhaseResult, agentVariables } from "../../../engine/base/resources.ts";
 import { Dealer } from "../../../engine/data/dealer.ts";
+import { type Phase, type PhaseResult, agentVariables } from "../../../engine/resources.ts";
 import { type SessionContext, scenarioKeyOf } from "../../../engine/session/context.ts";
 import { reservedTags, seriesKey } from "../../../engine/session/keys.ts";
 import type { Iteration, OnEnded, Runner } from "../../../engine/session/runner.ts";
 import { Session } from "../../../engine/session/session.ts";
 import { FLOW_ITERATIONS } from "../../../metrics/series/series.ts";
 import type { Plan } from "../../../plan/types.ts";
+import { monotonicMs } from "../../../timing/clock.ts";
 import type { Loose, Payload } from "./bundle.ts";
 import { fetchFor } from "./fetch.ts";
 import { httpFlowOf } from "./http.ts";

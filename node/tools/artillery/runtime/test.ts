@@ -1,10 +1,7 @@
 // Defines `Test`, the state that a thread's virtual users share, and `Scope`, the state of one scenario or phase.
 
-import type { Exchange, PreparedRequest } from "../../../engine/base/driver.ts";
-import { describeRefusal, type Refusal } from "../../../engine/base/guard.ts";
-import { type Network, networkOf } from "../../../engine/base/network.ts";
-import { type RunResources, agentVariables } from "../../../engine/base/resources.ts";
 import { LISTS_VARIABLES, Misses, watchUnset } from "../../../engine/recording/misses.ts";
+import { type RunResources, agentVariables } from "../../../engine/resources.ts";
 import type { SessionContext } from "../../../engine/session/context.ts";
 import { NO_EVALUATION } from "../../../engine/session/evaluation.ts";
 import { StepFailures } from "../../../engine/session/failures.ts";
@@ -14,9 +11,12 @@ import { Operation } from "../../../engine/session/operation.ts";
 import { AnyTarget } from "../../../engine/session/targets.ts";
 import { ENDPOINT, endpointOf } from "../../../metrics/series/endpoints.ts";
 import { CHECKS, OTHER, REFUSED_HOSTS, type Tag } from "../../../metrics/series/series.ts";
+import { describeRefusal, type Refusal } from "../../../net/guard.ts";
+import { type Network, networkOf } from "../../../net/network.ts";
 import { maskUrl } from "../../../plan/syntax/secrets.ts";
 import { ITERATION_FAILED } from "../../../plan/syntax/thresholds.ts";
 import type { Plan } from "../../../plan/types.ts";
+import type { Exchange, PreparedRequest } from "../../../protocols/contract/driver.ts";
 import { ARTILLERY_BUNDLE } from "../plan/bundle.ts";
 import { timeoutSecondsOf } from "../plan/client-options.ts";
 import { type Bundle, type Loose, TEST_ID_MARK } from "./bundle.ts";

@@ -1,9 +1,9 @@
 // Sends a request and follows its redirects. As in Artillery, each redirect counts as a separate request.
 
-import type { Exchange, PreparedRequest } from "../../../engine/base/driver.ts";
-import { receivingMsOf } from "../../../engine/base/receive-times.ts";
 import { decoded } from "../../../engine/javascript/decoding.ts";
+import type { Exchange, PreparedRequest } from "../../../protocols/contract/driver.ts";
 import { isRedirect, redirected } from "../../../protocols/http/redirect.ts";
+import { receivingMsOf } from "../../../timing/receive-times.ts";
 import { artilleryErrorCode } from "../plan/names.ts";
 import type { Step } from "./test.ts";
 import { Failure, type User } from "./user.ts";

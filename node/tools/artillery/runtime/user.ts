@@ -1,14 +1,14 @@
 // One Artillery virtual user, which loadswarm runs as one iteration. It sends requests, calls the processor's
 // functions, and reports its end exactly once.
 
-import { monotonicMs } from "../../../engine/base/clock.ts";
-import type { Exchange, PreparedRequest } from "../../../engine/base/driver.ts";
-import type { Refusal } from "../../../engine/base/guard.ts";
-import { wakeInTurn } from "../../../engine/base/wake-ups.ts";
 import { type Connections, owners } from "../../../engine/javascript/owners.ts";
 import type { Operation } from "../../../engine/session/operation.ts";
 import type { Iteration, OnEnded } from "../../../engine/session/runner.ts";
 import type { Session } from "../../../engine/session/session.ts";
+import type { Refusal } from "../../../net/guard.ts";
+import type { Exchange, PreparedRequest } from "../../../protocols/contract/driver.ts";
+import { monotonicMs } from "../../../timing/clock.ts";
+import { wakeInTurn } from "../../../timing/wake-ups.ts";
 import { UNCAUGHT } from "../plan/names.ts";
 import type { Loose } from "./bundle.ts";
 import { MAX_CALLBACK_WAIT_MS, type Owner } from "./processor.ts";

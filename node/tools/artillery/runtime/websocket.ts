@@ -1,12 +1,12 @@
 // Runs the scenarios of Artillery's ws engine. Each virtual user keeps one connection open for its whole flow.
 
 import { EventEmitter } from "node:events";
-import type { Exchange, PreparedRequest } from "../../../engine/base/driver.ts";
-import type { ErrorDetail } from "../../../engine/base/error-details.ts";
-import type { Waiter } from "../../../engine/base/gate.ts";
-import { threadBudget } from "../../../engine/base/thread-budget.ts";
+import { threadBudget } from "../../../budget/thread-budget.ts";
 import { owners } from "../../../engine/javascript/owners.ts";
+import type { Waiter } from "../../../engine/session/gate.ts";
 import { Operation } from "../../../engine/session/operation.ts";
+import type { ErrorDetail } from "../../../metrics/errors/error-details.ts";
+import type { Exchange, PreparedRequest } from "../../../protocols/contract/driver.ts";
 import type { Closure, Connection } from "../../../protocols/ws/connection.ts";
 import type { Adopter } from "../../../protocols/ws/driver.ts";
 import { CODES } from "../../../protocols/ws/frames.ts";

@@ -1,6 +1,6 @@
 // Connects a scenario's compiled steps to one thread's protocol drivers and metrics, and records iterations and groups.
 
-import type { Phase } from "../../../engine/base/resources.ts";
+import type { Phase } from "../../../engine/resources.ts";
 import type { SessionContext } from "../../../engine/session/context.ts";
 import { NO_EVALUATION } from "../../../engine/session/evaluation.ts";
 import { StepFailures } from "../../../engine/session/failures.ts";

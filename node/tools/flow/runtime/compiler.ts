@@ -1,7 +1,6 @@
 // Compiles nested steps into a flat list of instructions with jumps.
 
 import { randomInt } from "node:crypto";
-import { monotonicMs } from "../../../engine/base/clock.ts";
 import { Dealer } from "../../../engine/data/dealer.ts";
 import { LIMITS } from "../../../plan/defaults.ts";
 import { fixedRounds, stepsIn } from "../../../plan/steps.ts";
@@ -16,6 +15,7 @@ import type {
   Step,
   ThinkStep,
 } from "../../../plan/types.ts";
+import { monotonicMs } from "../../../timing/clock.ts";
 import type { Controlled, Instruction, Program } from "./instructions.ts";
 import { CompiledRequest, type RequestContext } from "./request.ts";
 import { verbatim } from "./values/escape.ts";

@@ -1,9 +1,9 @@
 // Compiles the steps of a plan's scenarios into instructions. Each load thread does this once per run.
 
 import { createRequire } from "node:module";
-import { networkOf } from "../../../engine/base/network.ts";
-import { NO_INPUTS, type RunInputs } from "../../../engine/base/resources.ts";
+import { NO_INPUTS, type RunInputs } from "../../../engine/resources.ts";
 import { httpOriginsOf } from "../../../engine/session/targets.ts";
+import { networkOf } from "../../../net/network.ts";
 import { requestsOf, reservedValues, sharedEndpoints } from "../../../plan/requests.ts";
 import { identityTemplates } from "../../../plan/syntax/identity.ts";
 import { valid } from "../../../plan/syntax/read-result.ts";

@@ -2,10 +2,10 @@
 // between requests with the same certificate.
 
 import { hash } from "node:crypto";
-import { authoritiesOf, type Network, pemOf } from "../../../engine/base/network.ts";
-import { RequestError } from "../../../engine/base/outcome.ts";
-import { contextOf, type Pems } from "../../../engine/base/pem.ts";
-import type { RunInputs } from "../../../engine/base/resources.ts";
+import type { RunInputs } from "../../../engine/resources.ts";
+import { RequestError } from "../../../metrics/errors/outcome.ts";
+import { authoritiesOf, type Network, pemOf } from "../../../net/network.ts";
+import { contextOf, type Pems } from "../../../net/pem.ts";
 import type { TlsSettings } from "../../../plan/types.ts";
 import { verbatim } from "./values/escape.ts";
 import { compileTemplate } from "./values/template.ts";

@@ -1,11 +1,11 @@
 // Runs a scenario's steps once. An iteration holds the variables that templates read, and tracks how it has ended.
 
-import { monotonicMs } from "../../../engine/base/clock.ts";
-import type { Cookies } from "../../../engine/base/driver.ts";
 import type { Table } from "../../../engine/data/tables.ts";
 import type { Iteration, OnEnded } from "../../../engine/session/runner.ts";
 import type { Session } from "../../../engine/session/session.ts";
+import type { Cookies } from "../../../protocols/contract/driver.ts";
 import { CookieJar } from "../../../protocols/http/cookies.ts";
+import { monotonicMs } from "../../../timing/clock.ts";
 import type { BoundFlow, Failure } from "./bound-flow.ts";
 import { type Shared, Strand } from "./strand.ts";
 

@@ -1,11 +1,11 @@
 // Compiles the bodies that are not text: files, encoded bytes and multipart forms. A file is never copied.
 
 import { randomBytes } from "node:crypto";
-import type { Body } from "../../../engine/base/request-body.ts";
-import type { RunInputs } from "../../../engine/base/resources.ts";
+import type { RunInputs } from "../../../engine/resources.ts";
 import type { Unsendable } from "../../../engine/session/session.ts";
 import { decodeBytes } from "../../../plan/syntax/bytes.ts";
 import type { Bytes, Part, Payload } from "../../../plan/types.ts";
+import type { Body } from "../../../protocols/contract/request-body.ts";
 import { verbatim } from "./values/escape.ts";
 import type { Compile, Template } from "./values/template.ts";
 import type { Variables } from "./values/variables.ts";

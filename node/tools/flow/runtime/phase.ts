@@ -1,12 +1,12 @@
 // Runs the steps of setup or teardown once, as VU 0 with the first row of each table.
 
-import { monotonicMs } from "../../../engine/base/clock.ts";
-import { NO_INPUTS, type Phase, type PhaseResult } from "../../../engine/base/resources.ts";
+import { NO_INPUTS, type Phase, type PhaseResult } from "../../../engine/resources.ts";
 import type { SessionContext } from "../../../engine/session/context.ts";
 import { Session } from "../../../engine/session/session.ts";
 import { phaseScenario } from "../../../plan/steps.ts";
 import { maskText } from "../../../plan/syntax/secrets.ts";
 import type { Plan } from "../../../plan/types.ts";
+import { monotonicMs } from "../../../timing/clock.ts";
 import { BoundFlow } from "./bound-flow.ts";
 import { compileFlows } from "./flow.ts";
 import { FlowIteration } from "./iteration.ts";

@@ -3,13 +3,13 @@
 import { createRequire } from "node:module";
 import { LoadswarmError } from "../../../common/errors.ts";
 import { REASON } from "../../../common/reasons.ts";
-import type { Cookies, PreparedRequest } from "../../../engine/base/driver.ts";
-import type { Network } from "../../../engine/base/network.ts";
-import type { Body } from "../../../engine/base/request-body.ts";
-import type { RunInputs } from "../../../engine/base/resources.ts";
+import type { RunInputs } from "../../../engine/resources.ts";
 import { type Evaluation, NO_EVALUATION } from "../../../engine/session/evaluation.ts";
 import type { Unsendable } from "../../../engine/session/session.ts";
+import type { Network } from "../../../net/network.ts";
 import type { RequestStep } from "../../../plan/types.ts";
+import type { Cookies, PreparedRequest } from "../../../protocols/contract/driver.ts";
+import type { Body } from "../../../protocols/contract/request-body.ts";
 import { httpOptionsOf, settingsOf } from "../../../protocols/http-options.ts";
 import type { Finish } from "../../../protocols/http/sent-body.ts";
 import { siteUrlOf } from "../../../protocols/http/virtual-host.ts";

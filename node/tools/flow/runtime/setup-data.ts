@@ -1,7 +1,7 @@
 // Serializes setup's variables for the other agents. A target may echo a secret, and secrets must not be sent to other
 // agents, so each secret is replaced by its name, which every agent resolves locally.
 
-import type { RunInputs } from "../../../engine/base/resources.ts";
+import type { RunInputs } from "../../../engine/resources.ts";
 import type { Plan } from "../../../plan/types.ts";
 import { parseJson } from "./values/values.ts";
 

@@ -1,11 +1,11 @@
 // A strand runs a range of instructions in order. An iteration has one strand, plus one for each parallel step.
 
-import { monotonicMs } from "../../../engine/base/clock.ts";
-import type { Cookies } from "../../../engine/base/driver.ts";
-import type { Waiter } from "../../../engine/base/gate.ts";
-import { type Sleeper, wakeInTurn } from "../../../engine/base/wake-ups.ts";
 import type { Caller } from "../../../engine/session/call.ts";
+import type { Waiter } from "../../../engine/session/gate.ts";
 import type { Session } from "../../../engine/session/session.ts";
+import type { Cookies } from "../../../protocols/contract/driver.ts";
+import { monotonicMs } from "../../../timing/clock.ts";
+import { type Sleeper, wakeInTurn } from "../../../timing/wake-ups.ts";
 import type { BoundRequest } from "./bound-request.ts";
 import type { Receiver } from "./checks/checks.ts";
 import type { Controlled, Fork, Instruction, Pause } from "./instructions.ts";

@@ -1,7 +1,7 @@
 // Schedules a plan's `loop` steps that never wait for anything, so that they do not block timers and sockets.
 
-import { monotonicMs } from "../../../engine/base/clock.ts";
-import type { Waiter } from "../../../engine/base/gate.ts";
+import type { Waiter } from "../../../engine/session/gate.ts";
+import { monotonicMs } from "../../../timing/clock.ts";
 
 /** A loop yields the thread after running this long without waiting. A longer time would delay arrivals. */
 export const SLICE_MS = 0.1;

@@ -6,7 +6,7 @@ import { tmpdir } from "node:os";
 import { join, relative, resolve } from "node:path";
 import { promisify } from "node:util";
 import { LoadswarmError, usageError } from "../../../common/errors.ts";
-import type { Variables } from "../../../engine/base/program.ts";
+import type { Variables } from "../../../engine/programs/program.ts";
 import { findJava, startVariables } from "../runtime/find-jmeter.ts";
 import { jvmFlags } from "../runtime/java.ts";
 

@@ -4,7 +4,7 @@
 
 import { basename, join } from "node:path";
 import { LoadswarmError } from "../../../common/errors.ts";
-import type { Installed } from "../../../engine/base/program.ts";
+import type { Installed } from "../../../engine/programs/program.ts";
 import { MAX_FILES_BYTES, readBlob, withBlobs } from "../../../loader/files/blobs.ts";
 import { statsOf } from "../../../loader/files/bounded-file.ts";
 import { type LoadedPlan, parseOrThrow } from "../../../loader/files/plan-file.ts";

@@ -1,8 +1,8 @@
 // Converts the batches of results from a JMeter process to the same metrics that any other run records.
 
-import type { Phase } from "../../../engine/base/resources.ts";
 import type { ChildBatch } from "../../../engine/child/contract.ts";
 import type { Arena } from "../../../engine/recording/arena.ts";
+import type { Phase } from "../../../engine/resources.ts";
 import { Instances } from "../../../engine/session/instances.ts";
 import { reservedTags, seriesKey } from "../../../engine/session/keys.ts";
 import { maskCredentials } from "../../../engine/session/masking.ts";

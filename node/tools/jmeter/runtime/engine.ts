@@ -2,14 +2,14 @@
 
 import { join } from "node:path";
 import type { Summary } from "../../../core/summary-type.ts";
-import { networksOf } from "../../../engine/base/guard.ts";
-import type { Variables } from "../../../engine/base/program.ts";
-import { agentVariables, type RunInputs } from "../../../engine/base/resources.ts";
 import { ChildEngine } from "../../../engine/child/child-engine.ts";
 import type { ChildTest } from "../../../engine/child/contract.ts";
 import { rootOfOriginals } from "../../../engine/child/process.ts";
 import { RunFolder } from "../../../engine/child/run-folder.ts";
+import type { Variables } from "../../../engine/programs/program.ts";
+import { agentVariables, type RunInputs } from "../../../engine/resources.ts";
 import type { EngineFactory, ToolEngineOptions } from "../../../engine/threads/process-engine.ts";
+import { networksOf } from "../../../net/guard.ts";
 import { INSTALLED } from "../../../plan/own-files.ts";
 import type { Plan } from "../../../plan/types.ts";
 import { CHANNELS, NEEDED_JARS, ROOT, sendsToCommand, settingsOf, STOP_NOW } from "../plan/types.ts";

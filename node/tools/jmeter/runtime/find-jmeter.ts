@@ -4,7 +4,7 @@ import { spawnSync } from "node:child_process";
 import { existsSync, readdirSync, readFileSync, realpathSync } from "node:fs";
 import { dirname, join, resolve } from "node:path";
 import { invalidConfig } from "../../../common/errors.ts";
-import { findProgram, type Variables } from "../../../engine/base/program.ts";
+import { findProgram, type Variables } from "../../../engine/programs/program.ts";
 
 /** Only 5.6 is supported, because our Java adapter extends JMeter classes that change between minor versions. */
 const SUPPORTED_VERSION = /^5\.6(\.|$)/;

@@ -4,7 +4,7 @@ import { createHash } from "node:crypto";
 import { createReadStream, existsSync, readdirSync, statSync } from "node:fs";
 import { basename, join } from "node:path";
 import { pipeline } from "node:stream/promises";
-import type { Installed } from "../../../engine/base/program.ts";
+import type { Installed } from "../../../engine/programs/program.ts";
 
 /** JMeter loads the jars directly in these folders, in this order. */
 export const JAR_FOLDERS = ["lib", "lib/ext", "lib/junit"];

@@ -1,6 +1,6 @@
 // Reads the entries of JMeter's log, in the format of java/log4j2.xml.
 
-import type { LogLine } from "../../../engine/base/resources.ts";
+import type { LogLine } from "../../../engine/resources.ts";
 
 /** This many frames of each exception are shown. The others are mostly JMeter's own. */
 const MAX_FRAMES = 4;

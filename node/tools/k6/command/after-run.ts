@@ -8,7 +8,7 @@ import { fileReason } from "../../../common/file-errors.ts";
 import { type Io, wantsColour } from "../../../common/io.ts";
 import { withoutColours } from "../../../common/printable.ts";
 import type { Summary } from "../../../core/summary-type.ts";
-import type { LogLine } from "../../../engine/base/resources.ts";
+import type { LogLine } from "../../../engine/resources.ts";
 import { Job } from "../../../engine/sandbox/job.ts";
 import type { LoadedPlan } from "../../../loader/files/plan-file.ts";
 import { filesOf } from "../../../loader/files/plan-files.ts";

@@ -1,13 +1,13 @@
 // Calls a script's handleSummary inside the sandbox that `afterScriptRun` starts.
 
-import { type GuardPolicy, TargetGuard } from "../../../engine/base/guard.ts";
-import type { LogLine, RunInputs } from "../../../engine/base/resources.ts";
 import { allocateArena } from "../../../engine/recording/arena.ts";
 import { maskOf } from "../../../engine/recording/secret-mask.ts";
 import { shapeOf } from "../../../engine/recording/shape.ts";
+import type { LogLine, RunInputs } from "../../../engine/resources.ts";
 import type { JobHost } from "../../../engine/sandbox/job.ts";
 import { limitedLog } from "../../../engine/threads/log.ts";
 import { standaloneContext } from "../../../engine/threads/standalone-context.ts";
+import { type GuardPolicy, TargetGuard } from "../../../net/guard.ts";
 import type { Plan } from "../../../plan/types.ts";
 import { callHandleSummary } from "../runtime/phase.ts";
 import type { K6Summary } from "./summary-data.ts";

@@ -3,7 +3,7 @@
 import { hash } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
 import { isDeepStrictEqual } from "node:util";
-import type { LogLine } from "../../../engine/base/resources.ts";
+import type { LogLine } from "../../../engine/resources.ts";
 import type { JobHost } from "../../../engine/sandbox/job.ts";
 import { limitedLog } from "../../../engine/threads/log.ts";
 import { type Variables, watchedEnv } from "../../../loader/options/environment.ts";

@@ -2,7 +2,7 @@
 // and Node for the packages that cannot be loaded without it.
 
 import { LoadswarmError } from "../../../common/errors.ts";
-import type { LogLine } from "../../../engine/base/resources.ts";
+import type { LogLine } from "../../../engine/resources.ts";
 import { Job } from "../../../engine/sandbox/job.ts";
 import type { CompiledScript, compileScript } from "./compile/compile.ts";
 import type { InitInput, InitOutput } from "./init-job.ts";

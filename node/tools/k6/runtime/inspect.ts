@@ -1,6 +1,6 @@
 // Runs a script's init code once, to find out what its plan must contain.
 
-import type { LogLine } from "../../../engine/base/resources.ts";
+import type { LogLine } from "../../../engine/resources.ts";
 import type { CustomMetricType } from "../../../plan/types.ts";
 import { BUILTINS } from "./builtins.ts";
 import type { Bundle } from "./contract.ts";

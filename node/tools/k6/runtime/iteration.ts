@@ -1,10 +1,10 @@
 // One iteration of a script: it runs the VU's init code if the VU is new, calls the scenario's function, and counts the
 // outcome.
 
-import { monotonicMs } from "../../../engine/base/clock.ts";
 import type { Iteration, OnEnded } from "../../../engine/session/runner.ts";
 import type { Session } from "../../../engine/session/session.ts";
 import { INTERNAL_PREFIX } from "../../../metrics/series/series.ts";
+import { monotonicMs } from "../../../timing/clock.ts";
 import { FIRST_IN_SCENARIO, FIRST_ITER } from "./contract.ts";
 import type { IterationCounter } from "./iteration-counter.ts";
 import { Delay } from "./vu/event-loop.ts";

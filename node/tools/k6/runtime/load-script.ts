@@ -1,7 +1,7 @@
 // Loads the script of a plan from the files of its run.
 
 import { posix } from "node:path";
-import { NO_INPUTS, type RunResources, agentVariables } from "../../../engine/base/resources.ts";
+import { NO_INPUTS, type RunResources, agentVariables } from "../../../engine/resources.ts";
 import type { Plan } from "../../../plan/types.ts";
 import type { Bundle } from "./contract.ts";
 import { Script } from "./vu/script.ts";

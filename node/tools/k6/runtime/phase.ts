@@ -1,12 +1,12 @@
 // Runs the functions of a script that are called once for a whole run: `setup`, `teardown` and `handleSummary`.
 
 import { MAX_UNPACKED_BYTES, packed } from "../../../common/packed-json.ts";
-import { monotonicMs } from "../../../engine/base/clock.ts";
-import type { Phase, PhaseResult } from "../../../engine/base/resources.ts";
+import type { Phase, PhaseResult } from "../../../engine/resources.ts";
 import type { SessionContext } from "../../../engine/session/context.ts";
 import { Session } from "../../../engine/session/session.ts";
 import { MAX_SETUP_DATA_BYTES } from "../../../plan/phase-limits.ts";
 import type { Plan } from "../../../plan/types.ts";
+import { monotonicMs } from "../../../timing/clock.ts";
 import { BUILTINS } from "./builtins.ts";
 import { scriptOf } from "./load-script.ts";
 import { Scope } from "./vu/scope.ts";

@@ -1,7 +1,7 @@
 // The script with which a load thread warms up before a run with an arrival rate. A script reaches HTTP by other code than
 // a plan does, and the user's own script must not send anything before the run starts.
 
-import { NO_INPUTS } from "../../../engine/base/resources.ts";
+import { NO_INPUTS } from "../../../engine/resources.ts";
 import type { Warmup } from "../../../engine/threads/runners.ts";
 import { ENGINE_TOOLS } from "../../../engine/threads/tools.ts";
 import type { Plan } from "../../../plan/types.ts";

@@ -7,7 +7,7 @@ import { launch } from "../../../cli/tool-command/launch.ts";
 import { type Destination, SUMMARY_JSON, SWARM_FLAGS, takeSwarmFlags } from "../../../cli/tool-command/swarm-flags.ts";
 import { EXIT, usageError } from "../../../common/errors.ts";
 import type { Io } from "../../../common/io.ts";
-import { findPython } from "../../../engine/base/find-python.ts";
+import { findPython } from "../../../engine/programs/find-python.ts";
 import { variablesOf } from "../../../loader/options/checks.ts";
 import { ENV, LATE_LIMIT, OWN_CLIENT } from "../../../loader/options/source-options.ts";
 import type { OptionSpec } from "../../../loader/options/spec.ts";

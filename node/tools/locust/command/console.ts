@@ -10,7 +10,7 @@ import { allowedTargets } from "../../../cli/source/allowed-targets.ts";
 import { EXIT, usageError } from "../../../common/errors.ts";
 import type { Io } from "../../../common/io.ts";
 import type { FilledLocustForm, LocustForm } from "../../../common/locust-form.ts";
-import { findPython } from "../../../engine/base/find-python.ts";
+import { findPython } from "../../../engine/programs/find-python.ts";
 import { parseOrThrow } from "../../../loader/files/plan-file.ts";
 import type { Loaded } from "../../../loader/load.ts";
 import { LOAD } from "../../../loader/options/source-options.ts";

@@ -6,7 +6,7 @@ import { warn } from "../../../cli/warnings.ts";
 import { EXIT } from "../../../common/errors.ts";
 import type { Io } from "../../../common/io.ts";
 import type { Summary } from "../../../core/summary-type.ts";
-import { findPython } from "../../../engine/base/find-python.ts";
+import { findPython } from "../../../engine/programs/find-python.ts";
 import { parseOrThrow } from "../../../loader/files/plan-file.ts";
 import type { LoadedLocustfile } from "../loader/plan.ts";
 import { settingsOf } from "../plan/types.ts";

@@ -1,7 +1,7 @@
 // Imports the locustfiles with Locust in the user's Python, to find their user classes, load shape and other files.
 
 import { usageError } from "../../../common/errors.ts";
-import { findPython } from "../../../engine/base/find-python.ts";
+import { findPython } from "../../../engine/programs/find-python.ts";
 import type { Context } from "../../../loader/source.ts";
 import type { MasterKind } from "../plan/types.ts";
 import { runPythonJob } from "../runtime/python.ts";

@@ -5,7 +5,7 @@
 import { join } from "node:path";
 import { LoadswarmError } from "../../../common/errors.ts";
 import { BUILD_PYTHON_IMAGE } from "../../../common/python-image.ts";
-import type { Installed, Variables } from "../../../engine/base/program.ts";
+import type { Installed, Variables } from "../../../engine/programs/program.ts";
 import { MAX_FILES_BYTES, readBlob, withBlobs } from "../../../loader/files/blobs.ts";
 import { statsOf } from "../../../loader/files/bounded-file.ts";
 import { type LoadedPlan, parseOrThrow } from "../../../loader/files/plan-file.ts";

@@ -2,7 +2,7 @@
 
 import { dirname, isAbsolute, relative, resolve, sep } from "node:path";
 import { usageError } from "../../../common/errors.ts";
-import type { Variables } from "../../../engine/base/find-python.ts";
+import type { Variables } from "../../../engine/programs/find-python.ts";
 import { type LoadedPlan, parseOrThrow } from "../../../loader/files/plan-file.ts";
 import { commonFolder, filesIn, withProjectFiles } from "../../../loader/files/project-files.ts";
 import { includedVariables, picked, systemVariables } from "../../../loader/options/environment.ts";

@@ -3,14 +3,14 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { printableLines } from "../../../common/printable.ts";
 import type { Summary } from "../../../core/summary-type.ts";
-import { networksOf } from "../../../engine/base/guard.ts";
-import type { Letter } from "../../../engine/base/mail-schema.ts";
-import type { ProgramSettings } from "../../../engine/base/program.ts";
-import { type RunInputs, agentVariables } from "../../../engine/base/resources.ts";
 import type { ChildTest, RunControl } from "../../../engine/child/contract.ts";
 import type { Command, OnOutput } from "../../../engine/child/process.ts";
+import type { Letter } from "../../../engine/mailbox/mail-schema.ts";
+import type { ProgramSettings } from "../../../engine/programs/program.ts";
 import type { Arena } from "../../../engine/recording/arena.ts";
+import { type RunInputs, agentVariables } from "../../../engine/resources.ts";
 import type { ToolEngineOptions } from "../../../engine/threads/process-engine.ts";
+import { networksOf } from "../../../net/guard.ts";
 import type { Factor } from "../../../plan/schedule/scaling.ts";
 import type { Plan, Scenario } from "../../../plan/types.ts";
 import { settingsOf } from "../plan/types.ts";

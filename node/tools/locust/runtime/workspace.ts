@@ -3,11 +3,11 @@
 import { writeFileSync } from "node:fs";
 import { delimiter, dirname, join } from "node:path";
 import { rootCertificates } from "node:tls";
-import type { Installed, ProgramSettings, Variables } from "../../../engine/base/program.ts";
-import type { RunInputs } from "../../../engine/base/resources.ts";
-import { systemBundle } from "../../../engine/base/system-trust.ts";
 import { rootOfOriginals } from "../../../engine/child/process.ts";
 import { type FolderOptions, RunFolder } from "../../../engine/child/run-folder.ts";
+import type { Installed, ProgramSettings, Variables } from "../../../engine/programs/program.ts";
+import type { RunInputs } from "../../../engine/resources.ts";
+import { systemBundle } from "../../../net/system-trust.ts";
 import { AUTHORITIES } from "../../../plan/own-files.ts";
 import type { Plan } from "../../../plan/types.ts";
 import { type LocustSettings, settingsOf } from "../plan/types.ts";

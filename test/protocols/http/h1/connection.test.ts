@@ -6,7 +6,7 @@ import { createServer, type Socket } from "node:net";
 import { describe, it } from "node:test";
 import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
-import type { Exchange, HttpOptions } from "../../../../node/engine/base/driver.ts";
+import type { Exchange, HttpOptions } from "../../../../node/protocols/contract/driver.ts";
 import type { Http1Call } from "../../../../node/protocols/http/h1/call.ts";
 import { FINISH_UPLOAD_MS } from "../../../../node/protocols/http/h1/limits.ts";
 import { holdClock, timeOutWhen } from "../../../support/held-clock.ts";

@@ -6,9 +6,9 @@ import { createServer as createHttp2 } from "node:http2";
 import { createServer, type Server, type Socket } from "node:net";
 import { test } from "node:test";
 import { createServer as createTls } from "node:tls";
-import { DNS_REFRESH_MS } from "../../../../node/engine/base/dns-cache.ts";
-import type { PreparedRequest } from "../../../../node/engine/base/driver.ts";
-import type { Resolve } from "../../../../node/engine/base/guard.ts";
+import { DNS_REFRESH_MS } from "../../../../node/net/dns-cache.ts";
+import type { Resolve } from "../../../../node/net/guard.ts";
+import type { PreparedRequest } from "../../../../node/protocols/contract/driver.ts";
 import { CERTIFICATE, KEY } from "../../../engine/certificate.ts";
 import { responding, clientOf, listen, OK, onRequest, requestTo } from "./servers.ts";
 

@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import type { PreparedRequest } from "../../../../node/engine/base/driver.ts";
+import type { PreparedRequest } from "../../../../node/protocols/contract/driver.ts";
 import { RequestEncoder } from "../../../../node/protocols/http/h1/request.ts";
 import { USER_AGENT } from "../../../../node/protocols/http/user-agent.ts";
 import { requestTo } from "./servers.ts";

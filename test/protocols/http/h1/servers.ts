@@ -2,8 +2,8 @@
 
 import assert from "node:assert/strict";
 import { type AddressInfo, createServer, type Server, type Socket } from "node:net";
-import type { Call, Driver, Exchange, PreparedRequest, Sink } from "../../../../node/engine/base/driver.ts";
-import { type GuardPolicy, type Resolve, TargetGuard } from "../../../../node/engine/base/guard.ts";
+import { type GuardPolicy, type Resolve, TargetGuard } from "../../../../node/net/guard.ts";
+import type { Call, Driver, Exchange, PreparedRequest, Sink } from "../../../../node/protocols/contract/driver.ts";
 import { Protocols } from "../../../../node/protocols/protocols.ts";
 
 export interface Listening extends AsyncDisposable {

@@ -2,8 +2,8 @@
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { monotonicMs } from "../../../../node/engine/base/clock.ts";
-import type { Exchange } from "../../../../node/engine/base/driver.ts";
+import type { Exchange } from "../../../../node/protocols/contract/driver.ts";
+import { monotonicMs } from "../../../../node/timing/clock.ts";
 import { clientOf, listen } from "../h1/servers.ts";
 import {
   responding,

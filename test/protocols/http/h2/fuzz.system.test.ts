@@ -12,7 +12,7 @@ import {
 } from "node:http2";
 import type { Server } from "node:net";
 import { it } from "node:test";
-import type { Exchange, PreparedRequest } from "../../../../node/engine/base/driver.ts";
+import type { Exchange, PreparedRequest } from "../../../../node/protocols/contract/driver.ts";
 import { Random } from "../../../support/random.ts";
 import { clientOf, listen, requestTo } from "../h1/servers.ts";
 import {

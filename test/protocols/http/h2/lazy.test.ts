@@ -4,7 +4,7 @@
 import assert from "node:assert/strict";
 import { registerHooks } from "node:module";
 import { test } from "node:test";
-import type { Exchange } from "../../../../node/engine/base/driver.ts";
+import type { Exchange } from "../../../../node/protocols/contract/driver.ts";
 import { responding, ok, request2 } from "./servers.ts";
 
 test("the HTTP/2 client is loaded on first use and not before", async () => {

@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { Call, Driver, Exchange, Sink } from "../../../../node/engine/base/driver.ts";
+import type { Call, Driver, Exchange, Sink } from "../../../../node/protocols/contract/driver.ts";
 import { NegotiatedCall } from "../../../../node/protocols/http/h2/negotiation.ts";
 import { READY, requestTo } from "../h1/servers.ts";
 

@@ -1,7 +1,7 @@
 // Provides a frame-level HTTP/2 target for the client's tests, so that a test can send any frame it likes.
 
 import { createServer, type Server, type Socket } from "node:net";
-import type { PreparedRequest } from "../../../../node/engine/base/driver.ts";
+import type { PreparedRequest } from "../../../../node/protocols/contract/driver.ts";
 import { HpackDecoder } from "../../../../node/protocols/http/h2/hpack.ts";
 import { requestTo } from "../h1/servers.ts";
 

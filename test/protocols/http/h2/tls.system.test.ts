@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import type { Socket } from "node:net";
 import { after, before, describe, it } from "node:test";
 import { createServer, getCACertificates, setDefaultCACertificates, type TLSSocket } from "node:tls";
-import type { Exchange, PreparedRequest } from "../../../../node/engine/base/driver.ts";
+import type { Exchange, PreparedRequest } from "../../../../node/protocols/contract/driver.ts";
 import { MAX_HANDSHAKES } from "../../../../node/protocols/http/limits.ts";
 import { CERTIFICATE, KEY } from "../../../engine/certificate.ts";
 import { clientOf, listen, OK, onRequest, requestTo } from "../h1/servers.ts";

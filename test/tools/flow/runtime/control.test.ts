@@ -3,8 +3,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { setImmediate as nextTurn, setTimeout as sleep } from "node:timers/promises";
-import { monotonicMs } from "../../../../node/engine/base/clock.ts";
 import { REQUESTS } from "../../../../node/metrics/series/series.ts";
+import { monotonicMs } from "../../../../node/timing/clock.ts";
 import { compileFlows } from "../../../../node/tools/flow/runtime/flow.ts";
 import { FlowRunner } from "../../../../node/tools/flow/runtime/runner.ts";
 import { contextOf, FakeProtocols, rowsOf } from "../../../engine/session/support.ts";

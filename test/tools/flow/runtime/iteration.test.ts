@@ -3,10 +3,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { setImmediate as nextTurn } from "node:timers/promises";
-import { monotonicMs } from "../../../../node/engine/base/clock.ts";
 import { ERROR_KINDS, type ErrorKind, type Totals } from "../../../../node/metrics/results.ts";
 import { requestsOf } from "../../../../node/plan/requests.ts";
 import type { Capture, Check, Step } from "../../../../node/plan/types.ts";
+import { monotonicMs } from "../../../../node/timing/clock.ts";
 import { compileFlows } from "../../../../node/tools/flow/runtime/flow.ts";
 import { FlowRunner } from "../../../../node/tools/flow/runtime/runner.ts";
 import { contextOf, exchangeOf, FakeProtocols, seriesOf } from "../../../engine/session/support.ts";

@@ -2,8 +2,8 @@
 
 import assert from "node:assert/strict";
 import { buffer } from "node:stream/consumers";
-import { TargetGuard } from "../../../../node/engine/base/guard.ts";
 import { runAlone } from "../../../../node/engine/threads/warmup/run-alone.ts";
+import { TargetGuard } from "../../../../node/net/guard.ts";
 import { parsePlan } from "../../../../node/plan/parse.ts";
 import { failuresOf, rowsOf } from "../../../engine/session/support.ts";
 import { startTarget } from "../../../engine/support.ts";

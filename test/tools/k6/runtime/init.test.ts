@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { it } from "node:test";
-import { pulseInto } from "../../../../node/engine/base/pulse.ts";
+import { pulseInto } from "../../../../node/engine/session/pulse.ts";
 import { UNSET_VARIABLES } from "../../../../node/metrics/series/series.ts";
 import { load } from "./support.ts";
 

@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { it } from "node:test";
 import { gunzipSync } from "node:zlib";
-import { piecesOf, sizeOf, startOf } from "../../../../node/engine/base/request-body.ts";
+import { piecesOf, sizeOf, startOf } from "../../../../node/protocols/contract/request-body.ts";
 import { compressed, encodeBody, FileData } from "../../../../node/tools/k6/runtime/http/body.ts";
 
 it("a file of 1 GiB is not copied into its form", () => {

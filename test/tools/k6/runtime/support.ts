@@ -3,11 +3,11 @@
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join, resolve } from "node:path";
-import { monotonicMs } from "../../../../node/engine/base/clock.ts";
-import { TargetGuard } from "../../../../node/engine/base/guard.ts";
 import { allocateArena } from "../../../../node/engine/recording/arena.ts";
 import { shapeOf } from "../../../../node/engine/recording/shape.ts";
 import { standaloneContext } from "../../../../node/engine/threads/standalone-context.ts";
+import { TargetGuard } from "../../../../node/net/guard.ts";
+import { monotonicMs } from "../../../../node/timing/clock.ts";
 import { compileScript } from "../../../../node/tools/k6/loader/compile/compile.ts";
 import { k6 } from "../../../../node/tools/k6/row.ts";
 import { inspectScript } from "../../../../node/tools/k6/runtime/inspect.ts";

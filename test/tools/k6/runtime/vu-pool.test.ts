@@ -2,9 +2,9 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { monotonicMs } from "../../../../node/engine/base/clock.ts";
 import { cut, owns } from "../../../../node/plan/schedule/stripe.ts";
 import { overlap, vuIdsOf } from "../../../../node/plan/schedule/vu-ids.ts";
+import { monotonicMs } from "../../../../node/timing/clock.ts";
 import { runtime } from "../../../../node/tools/k6/runtime/runtime.ts";
 import { VuPool } from "../../../../node/tools/k6/runtime/vu-pool.ts";
 import { VuIds } from "../../../../node/tools/k6/runtime/vu/ids.ts";

@@ -2,9 +2,9 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { TargetGuard } from "../../../../node/engine/base/guard.ts";
 import { runAlone } from "../../../../node/engine/threads/warmup/run-alone.ts";
 import { startStubServer } from "../../../../node/engine/threads/warmup/stub-server.ts";
+import { TargetGuard } from "../../../../node/net/guard.ts";
 import { warmupOf } from "../../../../node/tools/k6/runtime/warmup.ts";
 import "../../../../node/tools/table.ts";
 import { rowsOf } from "../../../engine/session/support.ts";

@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
-import { RequestError } from "../../../../node/engine/base/outcome.ts";
+import { RequestError } from "../../../../node/metrics/errors/outcome.ts";
 import { REQUESTS } from "../../../../node/metrics/series/series.ts";
 import { gateOf } from "../../../engine/support.ts";
 import { startWebSocketServer } from "../../../support/servers/websocket.ts";

@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { mkdirSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { it } from "node:test";
-import { findPython } from "../../../../node/engine/base/find-python.ts";
+import { findPython } from "../../../../node/engine/programs/find-python.ts";
 import { temporaryFolder } from "../../../support/cli.ts";
 
 it("prefers the flag, the variable, the virtual environment, the Python of locust, and then python3", (t) => {

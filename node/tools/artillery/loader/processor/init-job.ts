@@ -1,7 +1,7 @@
 // Evaluates a processor inside a sandbox, to learn its functions and what it reads while it loads.
 
 import { orElse } from "../../../../common/or-else.ts";
-import type { LogLine } from "../../../../engine/base/resources.ts";
+import type { LogLine } from "../../../../engine/resources.ts";
 import type { JobHost } from "../../../../engine/sandbox/job.ts";
 import { limitedLog } from "../../../../engine/threads/log.ts";
 import { type Variables, watchedEnv } from "../../../../loader/options/environment.ts";

@@ -2,7 +2,7 @@
 
 import { basename, dirname, extname, relative, resolve } from "node:path";
 import { LoadswarmError } from "../../../../common/errors.ts";
-import type { LogLine } from "../../../../engine/base/resources.ts";
+import type { LogLine } from "../../../../engine/resources.ts";
 import { Job } from "../../../../engine/sandbox/job.ts";
 import { mediaTypeOf } from "../../../../loader/convert/http.ts";
 import { filled } from "../../../../loader/convert/plan-text.ts";

@@ -1,6 +1,5 @@
 // Compiles the checks and captures of a step once per run, and evaluates them on each response.
 
-import type { Exchange } from "../../../../engine/base/driver.ts";
 import {
   type CheckLabel,
   type Evaluation,
@@ -12,6 +11,7 @@ import { lastNameOf } from "../../../../plan/protocols/checks.ts";
 import { GRPC_CODES } from "../../../../plan/schema/grpc-codes.ts";
 import { parseJsonPath } from "../../../../plan/syntax/json-path.ts";
 import type { Capture, Check, Failure, RequestStep, Source } from "../../../../plan/types.ts";
+import type { Exchange } from "../../../../protocols/contract/driver.ts";
 import { compileText } from "../values/expression.ts";
 import { boundedJson, boundedText, isTruthy, randomElement } from "../values/values.ts";
 import { NO_VARIABLES, type Scope, type Variables } from "../values/variables.ts";

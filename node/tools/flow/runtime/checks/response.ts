@@ -2,7 +2,6 @@
 
 import { createRequire } from "node:module";
 import type { JSONValue } from "json-p3";
-import type { Exchange } from "../../../../engine/base/driver.ts";
 import { charsetOfBody, decodedText, isKnownCharset } from "../../../../engine/session/decoded-text.ts";
 import type { EvaluationSink } from "../../../../engine/session/evaluation.ts";
 import {
@@ -16,6 +15,7 @@ import type { XmlDocument } from "../../../../engine/session/xml.ts";
 import { compileJsonPath, parseJsonPath } from "../../../../plan/syntax/json-path.ts";
 import { valid } from "../../../../plan/syntax/read-result.ts";
 import type { Source } from "../../../../plan/types.ts";
+import type { Exchange } from "../../../../protocols/contract/driver.ts";
 import { decompressed } from "../../../../protocols/http/content-coding.ts";
 import { valueOfPair, valueSetBy } from "../../../../protocols/http/cookies.ts";
 import { parseJson } from "../values/values.ts";

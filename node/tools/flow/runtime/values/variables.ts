@@ -3,8 +3,8 @@
 import { randomInt, randomUUID } from "node:crypto";
 import { createRequire } from "node:module";
 import { LoadswarmError } from "../../../../common/errors.ts";
-import { NO_INPUTS, type RunInputs } from "../../../../engine/base/resources.ts";
 import type { Table } from "../../../../engine/data/tables.ts";
+import { NO_INPUTS, type RunInputs } from "../../../../engine/resources.ts";
 import { connectsWith, logsInWith, repeatsClientIds } from "../../../../plan/schedule/identities.ts";
 import { vuIdsOf } from "../../../../plan/schedule/vu-ids.ts";
 import { stepsIn } from "../../../../plan/steps.ts";

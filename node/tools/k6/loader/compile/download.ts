@@ -1,8 +1,8 @@
 // Downloads a module that a script imports by its URL.
 
 import { boundedBody } from "../../../../common/bounded-body.ts";
-import { proxiedSchemeOf } from "../../../../engine/base/proxy-choice.ts";
-import { trustSystem } from "../../../../engine/base/system-trust.ts";
+import { proxiedSchemeOf } from "../../../../net/proxy-choice.ts";
+import { trustSystem } from "../../../../net/system-trust.ts";
 import { proxiesIn } from "../../plan/proxy-rules.ts";
 
 /** The size limit for a downloaded module. It bounds the memory and time that a wrong URL can use. */

@@ -2,7 +2,7 @@
 
 import { isIP } from "node:net";
 import { getCiphers } from "node:tls";
-import { opensslNameOf } from "../../../../engine/base/connection-rules.ts";
+import { opensslNameOf } from "../../../../net/connection-rules.ts";
 import { parseAddressRanges } from "../../../../plan/syntax/address-ranges.ts";
 import { duration, type Entries, listOf, matching, objectOf, OptionError, type Reader, refuse } from "./values.ts";
 

@@ -1,10 +1,10 @@
 // Defines a gRPC client's connection (from `connect` to `close`) and the base class of the calls made on it.
 
-import { monotonicMs } from "../../../../engine/base/clock.ts";
-import type { Call, Exchange, PreparedRequest, Sink } from "../../../../engine/base/driver.ts";
 import type { Caller } from "../../../../engine/session/call.ts";
 import { scenarioKeyOf } from "../../../../engine/session/context.ts";
 import type { Operation } from "../../../../engine/session/operation.ts";
+import type { Call, Exchange, PreparedRequest, Sink } from "../../../../protocols/contract/driver.ts";
+import { monotonicMs } from "../../../../timing/clock.ts";
 import type { Vu } from "../vu/vu.ts";
 import type { Destination, Step } from "./destination.ts";
 import type { ScriptRequest } from "./operation.ts";

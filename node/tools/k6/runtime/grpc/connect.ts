@@ -1,6 +1,6 @@
 // Opens a gRPC client's connection and, with `reflect: true`, loads the target's types by server reflection.
 
-import type { Call, Exchange, PreparedRequest } from "../../../../engine/base/driver.ts";
+import type { Call, Exchange, PreparedRequest } from "../../../../protocols/contract/driver.ts";
 import { Reflection, REFLECTION_PATHS, UNIMPLEMENTED } from "../../../../protocols/grpc/reflection.ts";
 import { GrpcStream } from "../../../../protocols/grpc/stream.ts";
 import type { Http2Request } from "../../../../protocols/http/h2/duplex.ts";

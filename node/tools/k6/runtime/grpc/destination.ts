@@ -2,10 +2,10 @@
 
 import { createPrivateKey } from "node:crypto";
 import { getCACertificates } from "node:tls";
-import type { Driver, HttpOptions } from "../../../../engine/base/driver.ts";
-import { authoritiesOf, type Network } from "../../../../engine/base/network.ts";
-import { trustSystem } from "../../../../engine/base/system-trust.ts";
+import { authoritiesOf, type Network } from "../../../../net/network.ts";
+import { trustSystem } from "../../../../net/system-trust.ts";
 import { timeoutText } from "../../../../plan/schema/grpc-codes.ts";
+import type { Driver, HttpOptions } from "../../../../protocols/contract/driver.ts";
 import { areEqual } from "../http/headers.ts";
 import { networkOfScript } from "../vu/network.ts";
 import type { Scope } from "../vu/scope.ts";

@@ -1,8 +1,8 @@
 // Sends one unary gRPC call of a script through the VU's session.
 
-import type { Call, Exchange, PreparedRequest } from "../../../../engine/base/driver.ts";
-import { type ErrorDetail, errorDetail } from "../../../../engine/base/error-details.ts";
-import { Unsent } from "../../../../engine/base/unsent-exchange.ts";
+import { type ErrorDetail, errorDetail } from "../../../../metrics/errors/error-details.ts";
+import type { Call, Exchange, PreparedRequest } from "../../../../protocols/contract/driver.ts";
+import { Unsent } from "../../../../protocols/contract/unsent-exchange.ts";
 import { GrpcExchange } from "../../../../protocols/grpc/exchange.ts";
 import { onlyMessageOf, PREFIX_BYTES, unaryOf, WRONG_TYPE } from "../../../../protocols/grpc/framing.ts";
 import { resumeInStage, type Staged } from "../vu/stages.ts";

@@ -1,10 +1,10 @@
 // Records the metrics of a script's gRPC calls. Calls with the same tags are recorded by one `Operation`.
 
-import type { Call, Driver, Exchange, PreparedRequest, Sink } from "../../../../engine/base/driver.ts";
 import { NO_EVALUATION } from "../../../../engine/session/evaluation.ts";
 import { reservedTags } from "../../../../engine/session/keys.ts";
 import { Operation, type OperationBase } from "../../../../engine/session/operation.ts";
 import { GRPC_CODES, numberOfCode } from "../../../../plan/schema/grpc-codes.ts";
+import type { Call, Driver, Exchange, PreparedRequest, Sink } from "../../../../protocols/contract/driver.ts";
 import type { Scope } from "../vu/scope.ts";
 import type { TagSet } from "../vu/tags.ts";
 

@@ -1,8 +1,8 @@
 // Converts messages, metadata and errors between the forms of gRPC and those that k6 shows to a script.
 
 import { orElse } from "../../../../common/or-else.ts";
-import type { Exchange } from "../../../../engine/base/driver.ts";
 import type { MessageType } from "../../../../plan/schema/proto-json.ts";
+import type { Exchange } from "../../../../protocols/contract/driver.ts";
 import type { GrpcExchange } from "../../../../protocols/grpc/exchange.ts";
 import { framed } from "../../../../protocols/grpc/framing.ts";
 import { codeOf } from "./operation.ts";

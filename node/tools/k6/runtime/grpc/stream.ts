@@ -1,11 +1,11 @@
 // The class `Stream`: it queues the messages that a script writes, and calls its listeners.
 
-import type { Call, DriverSeries, Exchange, PreparedRequest } from "../../../../engine/base/driver.ts";
-import { type ErrorDetail, errorDetail } from "../../../../engine/base/error-details.ts";
-import { threadBudget } from "../../../../engine/base/thread-budget.ts";
-import { Unsent } from "../../../../engine/base/unsent-exchange.ts";
-import { WriteBacklog } from "../../../../engine/base/write-backlog.ts";
+import { threadBudget } from "../../../../budget/thread-budget.ts";
+import { type ErrorDetail, errorDetail } from "../../../../metrics/errors/error-details.ts";
+import { WriteBacklog } from "../../../../net/write-backlog.ts";
 import { numberOfCode } from "../../../../plan/schema/grpc-codes.ts";
+import type { Call, DriverSeries, Exchange, PreparedRequest } from "../../../../protocols/contract/driver.ts";
+import { Unsent } from "../../../../protocols/contract/unsent-exchange.ts";
 import { PREFIX_BYTES, WRONG_TYPE } from "../../../../protocols/grpc/framing.ts";
 import { GrpcStream, type StreamUser } from "../../../../protocols/grpc/stream.ts";
 import { resume, type Steps } from "../contract.ts";

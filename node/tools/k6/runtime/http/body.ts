@@ -2,7 +2,7 @@
 
 import { randomBytes } from "node:crypto";
 import { brotliCompressSync, constants, deflateSync, gzipSync, zstdCompressSync } from "node:zlib";
-import { type Body, sizeOf, startOf } from "../../../../engine/base/request-body.ts";
+import { type Body, sizeOf, startOf } from "../../../../protocols/contract/request-body.ts";
 import { bytesOf } from "../crypto/bytes.ts";
 import { formOf } from "../html/form-encoding.ts";
 import { InvalidRequest } from "./errors.ts";

@@ -1,9 +1,9 @@
 // Caches parsed URLs, operations and encoded request headers for all VUs of a scenario.
 
-import type { Driver, HttpOptions, PreparedRequest } from "../../../../engine/base/driver.ts";
-import type { Network } from "../../../../engine/base/network.ts";
-import type { Body } from "../../../../engine/base/request-body.ts";
 import { ANY_SEGMENT, ENDPOINT } from "../../../../metrics/series/endpoints.ts";
+import type { Network } from "../../../../net/network.ts";
+import type { Driver, HttpOptions, PreparedRequest } from "../../../../protocols/contract/driver.ts";
+import type { Body } from "../../../../protocols/contract/request-body.ts";
 import { USER_AGENT } from "../../../../protocols/http/user-agent.ts";
 import { MAX_CACHED_URLS } from "../vu/limits.ts";
 import { networkOfScript } from "../vu/network.ts";

@@ -1,6 +1,6 @@
 // The cookie jars of scripts, the cookies of one request, and those of a response.
 
-import type { Cookies } from "../../../../engine/base/driver.ts";
+import type { Cookies } from "../../../../protocols/contract/driver.ts";
 import { CookieJar } from "../../../../protocols/http/cookies.ts";
 import { IS_TOKEN } from "../../../../protocols/http/grammar.ts";
 import type { Vu } from "../vu/vu.ts";

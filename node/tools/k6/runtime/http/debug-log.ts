@@ -1,8 +1,8 @@
 // Logs each request and response of a script whose option `httpDebug` is set, in the form that k6 gives them.
 
-import type { Exchange, PreparedRequest } from "../../../../engine/base/driver.ts";
-import { type Body, startOf } from "../../../../engine/base/request-body.ts";
-import { MAX_LOG_LINE_LENGTH } from "../../../../engine/limits.ts";
+import { MAX_LOG_LINE_LENGTH } from "../../../../budget/limits.ts";
+import type { Exchange, PreparedRequest } from "../../../../protocols/contract/driver.ts";
+import { type Body, startOf } from "../../../../protocols/contract/request-body.ts";
 import type { Vu } from "../vu/vu.ts";
 
 export function logRequest(vu: Vu, { method, origin, path, headers, body }: PreparedRequest): void {

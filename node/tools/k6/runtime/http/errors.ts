@@ -1,6 +1,6 @@
 // Maps a failed request to the `error` text and the `error_code` that k6 documents for that failure.
 
-import type { Exchange } from "../../../../engine/base/driver.ts";
+import type { Exchange } from "../../../../protocols/contract/driver.ts";
 
 export interface Failure {
   readonly code: number;

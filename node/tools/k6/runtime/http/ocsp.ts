@@ -1,6 +1,6 @@
 // Reads the OCSP response that a server has stapled to its TLS handshake (RFC 6960, 4.2.1), as k6 shows it.
 
-import type { Peer } from "../../../../engine/base/socket.ts";
+import type { Peer } from "../../../../net/socket.ts";
 
 /** The times are seconds since 1970. */
 export interface Ocsp {

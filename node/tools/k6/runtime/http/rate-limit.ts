@@ -1,13 +1,13 @@
 // Limits a script's HTTP requests to the option `rps`, which is a total for the whole swarm. Each thread's share of the
 // rate equals its share of the VUs, so the shares add up without coordination between agents.
 
-import { monotonicMs } from "../../../../engine/base/clock.ts";
 import { executorDurationMs } from "../../../../plan/schedule/duration.ts";
 import { CIRCLE, ownedBelow, type Stripe } from "../../../../plan/schedule/stripe.ts";
 import { plannedVus } from "../../../../plan/schedule/vu-ids.ts";
 import { hasVuTime, vusAt } from "../../../../plan/schedule/vu-time.ts";
 import { turnsOf, vusIn } from "../../../../plan/schedule/vu-turns.ts";
 import type { Plan } from "../../../../plan/types.ts";
+import { monotonicMs } from "../../../../timing/clock.ts";
 import { Delay } from "../vu/event-loop.ts";
 import type { Scope } from "../vu/scope.ts";
 import type { Script } from "../vu/script.ts";

@@ -1,6 +1,6 @@
 // Builds the request that follows a redirect. It uses k6's rules, which differ from a browser's.
 
-import type { Exchange } from "../../../../engine/base/driver.ts";
+import type { Exchange } from "../../../../protocols/contract/driver.ts";
 import type { Hop } from "./client.ts";
 import { headerOf, receivedText, setHeader, withoutHeaders } from "./headers.ts";
 import type { ScriptRequest } from "./request.ts";

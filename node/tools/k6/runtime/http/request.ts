@@ -1,7 +1,7 @@
 // Reads the arguments of a script's request: its method, URL, body and params.
 
-import type { Body } from "../../../../engine/base/request-body.ts";
 import { readDuration } from "../../../../plan/syntax/units.ts";
+import type { Body } from "../../../../protocols/contract/request-body.ts";
 import type { CookieJar } from "../../../../protocols/http/cookies.ts";
 import type { TagSet } from "../vu/tags.ts";
 import type { Vu } from "../vu/vu.ts";

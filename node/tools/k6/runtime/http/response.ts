@@ -1,11 +1,11 @@
 // The response object that a script sees. Most scripts read little but the status, so other fields are built lazily.
 
 import { createRequire } from "node:module";
-import type { Exchange } from "../../../../engine/base/driver.ts";
-import { receivingMsOf } from "../../../../engine/base/receive-times.ts";
-import { startOf } from "../../../../engine/base/request-body.ts";
 import { decodedPart } from "../../../../engine/javascript/decoding.ts";
 import { followPath, MAX_SCANS, reachedString, reachedText } from "../../../../engine/session/json-scanner.ts";
+import type { Exchange } from "../../../../protocols/contract/driver.ts";
+import { startOf } from "../../../../protocols/contract/request-body.ts";
+import { receivingMsOf } from "../../../../timing/receive-times.ts";
 import { LazyFields } from "../contract.ts";
 import { arrayBufferOf } from "../crypto/bytes.ts";
 import type { Selection } from "../html/selection.ts";

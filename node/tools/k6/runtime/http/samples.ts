@@ -1,8 +1,8 @@
 // Emits a sample with all of k6's tags for each HTTP request. Aggregated results have fewer tags, to limit the series.
 
-import type { Exchange } from "../../../../engine/base/driver.ts";
 import type { Sampler, SeriesHandle } from "../../../../engine/recording/sampler.ts";
 import { maskUrl } from "../../../../plan/syntax/secrets.ts";
+import type { Exchange } from "../../../../protocols/contract/driver.ts";
 import { metadataOf } from "../vu/metadata.ts";
 import type { Hop } from "./client.ts";
 import { type Failure, SWITCHED } from "./errors.ts";

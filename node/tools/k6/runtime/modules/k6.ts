@@ -1,7 +1,7 @@
 // The module `k6`: check, fail, group, randomSeed and sleep.
 
-import { monotonicMs } from "../../../../engine/base/clock.ts";
 import { GROUP_DURATION } from "../../../../metrics/series/series.ts";
+import { monotonicMs } from "../../../../timing/clock.ts";
 import { andThen, isAsyncFunction, isSuspended, suspend } from "../contract.ts";
 import { Response } from "../http/response.ts";
 import { ZERO_SLEEPS_PER_YIELD } from "../vu/limits.ts";

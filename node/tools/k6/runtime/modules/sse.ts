@@ -1,11 +1,11 @@
 // The extension `k6/x/sse`. Its `open` blocks the VU, and calls the client's handlers until the stream has ended.
 
-import { monotonicMs } from "../../../../engine/base/clock.ts";
-import type { Call, Driver, Exchange, PreparedRequest, Sink } from "../../../../engine/base/driver.ts";
 import type { Caller } from "../../../../engine/session/call.ts";
+import type { Call, Driver, Exchange, PreparedRequest, Sink } from "../../../../protocols/contract/driver.ts";
 import { MAX_EVENT_CHARS } from "../../../../protocols/sse/event-parser.ts";
 import { MeteredStream } from "../../../../protocols/sse/metered-stream.ts";
 import { reasonOfErrorEvent, type TokenMeter, type TokenSeries } from "../../../../protocols/sse/token-meter.ts";
+import { monotonicMs } from "../../../../timing/clock.ts";
 import { resume, type Steps, suspend } from "../contract.ts";
 import { cookiesOf } from "../http/cookies.ts";
 import { failureOf, InvalidRequest } from "../http/errors.ts";

@@ -8,7 +8,7 @@ import { createDecipheriv, createHmac, X509Certificate } from "node:crypto";
 import { isIP } from "node:net";
 import { Duplex } from "node:stream";
 import { connect } from "node:tls";
-import { type CompletingNetwork, type Endpoint, openSocket } from "../../../../engine/base/socket.ts";
+import { type CompletingNetwork, type Endpoint, openSocket } from "../../../../net/socket.ts";
 
 /** A server that takes longer, or sends more, is asked again by the next connection. */
 const TIMEOUT_MS = 10_000;

@@ -1,10 +1,10 @@
 // Runs one function of a VU's script and the timers and promises that it starts, like k6's event loop. The compiled
 // code orders the callbacks. This file detects when all of them have finished, and can cancel them.
 
-import { monotonicMs } from "../../../../engine/base/clock.ts";
-import { beginLoading, endLoading } from "../../../../engine/base/pulse.ts";
-import { type Sleeper, wakeInTurn } from "../../../../engine/base/wake-ups.ts";
 import { type Owner, owners } from "../../../../engine/javascript/owners.ts";
+import { beginLoading, endLoading } from "../../../../engine/session/pulse.ts";
+import { monotonicMs } from "../../../../timing/clock.ts";
+import { type Sleeper, wakeInTurn } from "../../../../timing/wake-ups.ts";
 import { andThen } from "../contract.ts";
 import type { Instance } from "../program/program.ts";
 import { MAX_DELAY_MS, MAX_WAITING_HANDLERS } from "./limits.ts";

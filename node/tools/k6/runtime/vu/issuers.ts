@@ -17,7 +17,7 @@ import {
   type Endpoint,
   endpointOf,
   openSocket,
-} from "../../../../engine/base/socket.ts";
+} from "../../../../net/socket.ts";
 
 /** k6's limits: the number of requests per certificate chain, and the duration and size of each request. */
 const MAX_REQUESTS = 5;

@@ -1,6 +1,6 @@
 // Builds the network settings (such as TLS and proxies) for a script's connections from the plan.
 
-import { type Network, networkOf } from "../../../../engine/base/network.ts";
+import { type Network, networkOf } from "../../../../net/network.ts";
 import type { Plan } from "../../../../plan/types.ts";
 import { withChosenCertificate } from "./client-certificates.ts";
 import { withFetchedIssuers } from "./issuers.ts";

@@ -1,7 +1,5 @@
 // Holds what the VUs of one scenario or phase share within a thread, such as the session context and initial tags.
 
-import type { Driver } from "../../../../engine/base/driver.ts";
-import { describeRefusal, type Refusal } from "../../../../engine/base/guard.ts";
 import type { SessionContext } from "../../../../engine/session/context.ts";
 import { NO_EVALUATION } from "../../../../engine/session/evaluation.ts";
 import { StepFailures } from "../../../../engine/session/failures.ts";
@@ -11,8 +9,10 @@ import { AnyTarget } from "../../../../engine/session/targets.ts";
 import { endpointIn } from "../../../../metrics/series/endpoints.ts";
 import { REFUSED_HOSTS } from "../../../../metrics/series/series.ts";
 import { NUMBERS_READ } from "../../../../metrics/series/series.ts";
+import { describeRefusal, type Refusal } from "../../../../net/guard.ts";
 import { subMetricsOf } from "../../../../plan/sub-metrics.ts";
 import type { Plan, Protocol, Scenario } from "../../../../plan/types.ts";
+import type { Driver } from "../../../../protocols/contract/driver.ts";
 import type { Script } from "./script.ts";
 import { type TagSet, TagTable } from "./tags.ts";
 

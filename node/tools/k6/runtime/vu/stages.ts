@@ -2,8 +2,8 @@
 // all their next requests. This uses the CPU's caches better than handling one VU at a time. Each request is still timed
 // from its own write.
 
-import { pulse } from "../../../../engine/base/pulse.ts";
-import { atEndOfTurn, isNobodyWaiting, type Sleeper, wakeInTurn } from "../../../../engine/base/wake-ups.ts";
+import { pulse } from "../../../../engine/session/pulse.ts";
+import { atEndOfTurn, isNobodyWaiting, type Sleeper, wakeInTurn } from "../../../../timing/wake-ups.ts";
 
 /** A VU's request that is started or resumed in a batch. It is skipped if its iteration has ended (`isStale`). */
 export interface Staged {

@@ -1,9 +1,9 @@
 // A VU of a script: its own instance of the code, its event loop, its session, and its tags and cookies.
 
-import type { Refusal } from "../../../../engine/base/guard.ts";
 import { Connections } from "../../../../engine/javascript/owners.ts";
 import type { Sampler } from "../../../../engine/recording/sampler.ts";
 import type { Session } from "../../../../engine/session/session.ts";
+import type { Refusal } from "../../../../net/guard.ts";
 import { CookieJar } from "../../../../protocols/http/cookies.ts";
 import type { VuHost } from "../contract.ts";
 import type { Instance } from "../program/program.ts";

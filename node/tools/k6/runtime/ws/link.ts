@@ -1,17 +1,17 @@
 // Holds one WebSocket connection of `k6/ws` or `k6/websockets`. It connects through the VU's session, delays writes
 // while the agent may not send load, queues what arrives, and records k6's metrics.
 
-import { monotonicMs } from "../../../../engine/base/clock.ts";
-import type { Exchange } from "../../../../engine/base/driver.ts";
-import { errorDetail } from "../../../../engine/base/error-details.ts";
-import type { Waiter } from "../../../../engine/base/gate.ts";
-import { receivedMs } from "../../../../engine/base/receive-times.ts";
-import { threadBudget } from "../../../../engine/base/thread-budget.ts";
+import { threadBudget } from "../../../../budget/thread-budget.ts";
 import type { Caller } from "../../../../engine/session/call.ts";
+import type { Waiter } from "../../../../engine/session/gate.ts";
+import { errorDetail } from "../../../../metrics/errors/error-details.ts";
+import type { Exchange } from "../../../../protocols/contract/driver.ts";
 import type { Closure, Connection } from "../../../../protocols/ws/connection.ts";
 import type { Adopter } from "../../../../protocols/ws/driver.ts";
 import { CODES } from "../../../../protocols/ws/frames.ts";
 import { MAX_UNREAD_BYTES, MAX_UNREAD_MESSAGES } from "../../../../protocols/ws/limits.ts";
+import { monotonicMs } from "../../../../timing/clock.ts";
+import { receivedMs } from "../../../../timing/receive-times.ts";
 import { failureOf, InvalidRequest } from "../http/errors.ts";
 import { type ParsedUrl, parseUrl } from "../http/url.ts";
 import type { TagSet } from "../vu/tags.ts";

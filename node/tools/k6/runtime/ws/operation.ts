@@ -1,9 +1,9 @@
 // Records the handshakes of a script's WebSocket connections. As in k6, they do not count as HTTP requests.
 
-import type { Exchange, PreparedRequest } from "../../../../engine/base/driver.ts";
-import type { ErrorDetail } from "../../../../engine/base/error-details.ts";
-import type { Network } from "../../../../engine/base/network.ts";
 import { Operation } from "../../../../engine/session/operation.ts";
+import type { ErrorDetail } from "../../../../metrics/errors/error-details.ts";
+import type { Network } from "../../../../net/network.ts";
+import type { Exchange, PreparedRequest } from "../../../../protocols/contract/driver.ts";
 import { SWITCHING_PROTOCOLS } from "../../../../protocols/ws/handshake.ts";
 import { networkOfScript } from "../vu/network.ts";
 import type { Scope } from "../vu/scope.ts";

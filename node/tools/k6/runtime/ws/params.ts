@@ -1,6 +1,6 @@
 // Reads the params that `ws.connect()` and `new WebSocket()` have in common.
 
-import type { Cookies } from "../../../../engine/base/driver.ts";
+import type { Cookies } from "../../../../protocols/contract/driver.ts";
 import { USER_AGENT } from "../../../../protocols/http/user-agent.ts";
 import { cookiesOf } from "../http/cookies.ts";
 import { canonicalName, setHeader } from "../http/headers.ts";

@@ -1,6 +1,6 @@
 // The module `k6/ws`. Its `connect` blocks the VU, and runs the socket's handlers and timers until the socket closes.
 
-import type { Exchange } from "../../../../engine/base/driver.ts";
+import type { Exchange } from "../../../../protocols/contract/driver.ts";
 import { CLOSED_ABRUPTLY, type Closure } from "../../../../protocols/ws/connection.ts";
 import { CODES } from "../../../../protocols/ws/frames.ts";
 import { resume, type Steps, suspend } from "../contract.ts";

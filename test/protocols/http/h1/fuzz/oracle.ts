@@ -3,7 +3,7 @@
 import { EventEmitter } from "node:events";
 import type { Socket } from "node:net";
 import { Client, type Dispatcher } from "undici";
-import { classify } from "../../../../../node/engine/base/outcome.ts";
+import { classify } from "../../../../../node/metrics/errors/outcome.ts";
 import { MAX_HEADER_BYTES } from "../../../../../node/protocols/http/limits.ts";
 import { type FuzzCase, headOf, type Outcome } from "./outcome.ts";
 

@@ -3,14 +3,14 @@
 import assert from "node:assert/strict";
 import { EventEmitter } from "node:events";
 import type { OnReadOpts, Socket } from "node:net";
-import { monotonicMs } from "../../../../../node/engine/base/clock.ts";
-import { Deadlines } from "../../../../../node/engine/base/deadlines.ts";
 import { Http1Call } from "../../../../../node/protocols/http/h1/call.ts";
 import { Connection, type ConnectionOwner } from "../../../../../node/protocols/http/h1/connection.ts";
 import { HeadCache } from "../../../../../node/protocols/http/h1/head-cache.ts";
 import { RequestEncoder } from "../../../../../node/protocols/http/h1/request.ts";
 import { IdleTimeout } from "../../../../../node/protocols/http/idle-timeout.ts";
 import { READ_BYTES } from "../../../../../node/protocols/http/limits.ts";
+import { monotonicMs } from "../../../../../node/timing/clock.ts";
+import { Deadlines } from "../../../../../node/timing/deadlines.ts";
 import { type FuzzCase, headOf, type Outcome } from "./outcome.ts";
 
 class FakeSocket extends EventEmitter {

@@ -2,8 +2,8 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { Exchange } from "../../../../../node/engine/base/driver.ts";
 import type { Capture, Check } from "../../../../../node/plan/types.ts";
+import type { Exchange } from "../../../../../node/protocols/contract/driver.ts";
 import { StepEvaluation } from "../../../../../node/tools/flow/runtime/checks/checks.ts";
 import { Scope } from "../../../../../node/tools/flow/runtime/values/variables.ts";
 import { step } from "../../../../engine/support.ts";

@@ -11,7 +11,7 @@ import org.apache.jmeter.samplers.SampleResult;
 final class Stalls {
   /** A stall is seen only from the moment at which the thread was due, so estimates are too low by up to this much. */
   private static final int TICK_MS = 5;
-  /** A shorter stall is ignored. It is longer than in engine/base/stalls.ts, as JMeter counts whole milliseconds. */
+  /** A shorter stall is ignored. It is longer than in timing/stalls.ts, as JMeter counts whole milliseconds. */
   private static final int MIN_STALL_MS = 3;
 
   private record Stall(double fromMs, double toMs) {}

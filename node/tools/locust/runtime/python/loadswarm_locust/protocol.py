@@ -28,7 +28,7 @@ ITERATIONS, PORTION = "loadswarm:iterations", "loadswarm:portion"
 #: In such a run, a worker asks for rows of a CSV reader with WANTED_ROWS, and gets their numbers with ROWS.
 WANTED_ROWS, ROWS = "loadswarm:wanted_rows", "loadswarm:rows"
 
-#: In base64, this fits into MAX_MESSAGE_LENGTH of node/engine/base/mail-schema.ts.
+#: In base64, this fits into MAX_MESSAGE_LENGTH of node/engine/mailbox/mail-schema.ts.
 MAX_MESSAGE_BYTES = 8 * 2**20
 
 

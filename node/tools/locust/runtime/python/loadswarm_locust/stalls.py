@@ -17,7 +17,7 @@ from gevent import monkey
 #: A stall is seen only from the moment at which the timer was due, so estimates are too low by up to this much.
 TICK_SECONDS = 0.005
 PAUSE_TICK_SECONDS = 0.01
-#: A shorter stall is ignored, as in engine/base/stalls.ts.
+#: A shorter stall is ignored, as in timing/stalls.ts.
 MIN_STALL_SECONDS = 0.002
 #: The responses that have waited for a stall are read within this time after it.
 CATCH_UP_SECONDS = 0.01

@@ -1,0 +1,336 @@
+// Tells the drivers when the bytes that they are reading arrived.
+//
+// A thread reads a socket only when it has nothing else to do. If a response were timed then, its duration would include
+// all that happened to the thread meanwhile, such as another VU's computing or a pause by a CPU limit. So before the
+// thread reads, it notes the kernel's timestamp of each socket that has unread bytes (kernel-timestamps.ts). A read of
+// those bytes gets that time. Every other read gets the current time, so an error can only make a duration longer.
+//
+// That is not enough for a first byte, because Linux merges the packets that wait in a socket and keeps only the last
+// one's timestamp. Suppose that the thread sees its sockets empty at 0 ms and computes until 200 ms, while a head arrives
+// at 20 ms and a body at 100 ms. The kernel then tells that two segments have come, and the last one at 100 ms. The
+// response's end is exact, but its first byte came at some time between 0 and 100 ms. The read therefore gets the time
+// 100 ms with a doubt of 100 ms. An interval that ends at the first byte ends at 100 ms, one that starts there starts at
+// 0 ms, and the doubt is reported (own-delays.ts). With a single segment there would be no doubt.
+
+import type { OnReadOpts, Socket } from "node:net";
+import { monotonicMs } from "./clock.ts";
+import { type KernelTimestamps, openKernelTimestamps, type Peek } from "./kernel-timestamps.ts";
+import { asleepUntilMs, mayHaveWaitedMs, noteArrival, noteWork, PROMPT_MS, useScheduler } from "./stalls.ts";
+
+/** A socket that holds this much may have made the target wait, because a TCP window starts at about twice as much. */
+const MIN_BLOCKING_BYTES = 32 * 1024;
+/** A socket that Node has paused stays ready until it is peeked at, so the thread would spin without this limit. */
+const MAX_SKIPPED_PEEKS = 64;
+/**
+ * An interval may start this much after the earliest time of its start. With 0, every response that a thread at full speed
+ * reads in one piece would seem to have taken a turn of that thread to arrive.
+ */
+const MAX_IGNORED_DOUBT_MS = 0.9;
+/** A close may go unseen for this long, which is about the time that it takes across a local network. */
+const MAX_UNSEEN_CLOSE_MS = 0.2;
+
+/** The native object below a socket. One for TLS has the connection below it as its parent. */
+interface Handle {
+  readonly fd: number;
+  readonly bytesRead: number;
+  readonly _parent?: Handle;
+}
+
+interface ResponseTimes {
+  readonly firstByteMs: number;
+  readonly firstByteDoubtMs?: number | undefined;
+  readonly endMs: number;
+}
+
+/** What is known about the unread bytes of one TCP connection. */
+class Unread {
+  readonly handle: Handle;
+  /** The bytes up to this position of the stream had arrived at `arrivedMs`, and those up to `readBytes` are read. */
+  upToBytes = 0;
+  readBytes = 0;
+  arrivedMs = 0;
+  /** The socket was empty at `emptyMs`, and the first of those bytes were noted at `notedMs`. */
+  emptyMs = 0;
+  notedMs = 0;
+  /** True if those bytes came in one segment, so that `arrivedMs` is the time of all of them. */
+  isOneSegment = false;
+  /** True if a FIN has followed them, so that `arrivedMs` may be its time. */
+  isClosed = false;
+  /** At least this many segments are noted or read, and `turn` is the last turn that has added to them. */
+  segments = 0;
+  turn = -1;
+  /** True if those bytes are so many that the target may have had to wait, and `blockingMs` is how long they waited. */
+  isLarge = false;
+  blockingMs = 0;
+  /** The sum of earlier such waits, which delayed the bytes that followed, since a response last ended here. */
+  blockedMs = 0;
+
+  constructor(handle: Handle) {
+    this.handle = handle;
+  }
+
+  note({ sizeBytes, arrivedMs, totalBytes, totalSegments }: Peek): void {
+    const { bytesRead } = this.handle;
+    const upToBytes = bytesRead + sizeBytes;
+    if (upToBytes === this.upToBytes) return;
+    const wasEmpty = bytesRead >= this.upToBytes;
+    const laterBytes = Number.isNaN(arrivedMs) ? -1 : (totalBytes - upToBytes) | 0;
+    if (wasEmpty) this.emptyMs = emptyMs;
+    if (wasEmpty) this.notedMs = checkedMs;
+    this.upToBytes = upToBytes;
+    this.arrivedMs = arrivedMs;
+    this.isOneSegment = wasEmpty && laterBytes === 0 && totalSegments - this.segments === 1;
+    this.isClosed = laterBytes === 1;
+    // If more has arrived since the peek, the kernel's count has segments that are not noted.
+    this.segments = laterBytes === 0 ? totalSegments : Number.NaN;
+    this.isLarge = sizeBytes >= MIN_BLOCKING_BYTES;
+    this.blockedMs += this.blockingMs;
+    this.blockingMs = 0;
+    noteArrival(arrivedMs);
+  }
+
+  /** Returns the earliest time at which any of the noted bytes can have arrived. */
+  get earliestMs(): number {
+    if (this.isOneSegment) return this.arrivedMs;
+    // A socket that Node has paused does not wake the thread, so a later sleep says nothing about it.
+    return asleepUntilMs < this.notedMs ? Math.max(this.emptyMs, asleepUntilMs) : this.emptyMs;
+  }
+
+  /** Notes the end of a response, and returns how long its sender had to wait for the thread. */
+  endResponse(): number {
+    const { blockedMs } = this;
+    this.blockedMs = this.blockingMs = 0;
+    return blockedMs;
+  }
+}
+
+/** Describes one read from a socket. */
+class Read {
+  /** The latest time at which its bytes can have arrived, and the time at which the read took place. */
+  receivedMs = 0;
+  readMs = 0;
+  /** True if `receivedMs` is the kernel's timestamp. */
+  isStamped = false;
+  /** Any of the bytes may have arrived up to `doubtMs` before `receivedMs`, and the last one up to `lateMs`. */
+  doubtMs = 0;
+  lateMs = 0;
+  /** Null if the kernel does not time this connection. */
+  unread: Unread | null = null;
+  /** A response that has ended sets this to learn if other bytes follow it, whose time `receivedMs` then is. */
+  ifFollowed: (() => void) | null = null;
+}
+
+/** The thread's latest read. Each socket has one such object, which its next read overwrites. */
+export let lastRead = new Read();
+
+let kernel: KernelTimestamps | null = null;
+const byFd = new Map<number, Unread>();
+/** The time of the latest look at the sockets. Whatever is unread and not noted has arrived since `emptyMs`. */
+let checkedMs = 0;
+let emptyMs = 0;
+let skipped = 0;
+let isReading = false;
+/** This counts the turns of the event loop in which a socket was ready. */
+let turns = 0;
+
+/** Makes this thread use the kernel's timestamps if it can. In a sandbox, call it before the thread drops its rights. */
+export function useKernelTimestamps(): void {
+  kernel ??= openKernelTimestamps(beforeReads);
+  useScheduler(kernel);
+}
+
+export function hasKernelTimestamps(): boolean {
+  return kernel?.areKept === true;
+}
+
+/** During a read, returns the latest time at which its bytes can have arrived. At any other moment it returns the current time. */
+export function receivedMs(): number {
+  return isReading ? lastRead.receivedMs : monotonicMs();
+}
+
+/** Returns how much earlier than `receivedMs()` the bytes may have arrived. */
+export function doubtMs(): number {
+  return isReading ? lastRead.doubtMs : 0;
+}
+
+/** Returns the start of an interval that begins with an event at `latestMs`, or up to `widthMs` before that. */
+export function intervalStartMs(latestMs: number, widthMs: number): number {
+  return latestMs - Math.max(0, widthMs - MAX_IGNORED_DOUBT_MS);
+}
+
+/**
+ * Returns the time from a response's first byte to its end. With doubt, it overlaps the wait for that byte. Without the
+ * kernel, every response that is read after a stall has doubt, so there the phases simply add up to the duration.
+ */
+export function receivingMsOf({ firstByteMs, firstByteDoubtMs = 0, endMs }: ResponseTimes): number {
+  return endMs - intervalStartMs(firstByteMs, hasKernelTimestamps() ? firstByteDoubtMs : 0);
+}
+
+/** Call this during a read on finding bytes behind a response that has ended. */
+export function noteLaterBytes(): void {
+  const { ifFollowed } = lastRead;
+  if (ifFollowed === null) return;
+  lastRead.ifFollowed = null;
+  ifFollowed();
+}
+
+/** During a read, returns a time by which its socket had sent its latest data. */
+export function sentByMs(): number {
+  const fd = isReading ? lastRead.unread?.handle.fd : undefined;
+  return fd === undefined ? Number.POSITIVE_INFINITY : kernel!.sentByMs(fd);
+}
+
+/** A thread at full speed comes here thousands of times a second, and nothing has waited long enough to be worth a peek. */
+function beforeReads(): void {
+  const nowMs = monotonicMs();
+  turns++;
+  if (nowMs - checkedMs > PROMPT_MS || ++skipped === MAX_SKIPPED_PEEKS || !kernel!.areKept) {
+    noteWork(nowMs);
+    return noteUnread(nowMs);
+  }
+  emptyMs = checkedMs;
+  checkedMs = nowMs;
+}
+
+/** Call this after work that began at `fromMs`, because Node's next step can be a read. Returns how long it took. */
+export function afterWork(fromMs: number): number {
+  const nowMs = monotonicMs();
+  noteWork(nowMs);
+  if (nowMs - fromMs > PROMPT_MS) noteUnread(nowMs, true);
+  return nowMs - fromMs;
+}
+
+function noteUnread(nowMs: number, staysReady = false): void {
+  checkedMs = nowMs;
+  skipped = 0;
+  kernel?.peekAll(onUnread, staysReady);
+  emptyMs = nowMs;
+}
+
+function onUnread(peek: Peek): void {
+  byFd.get(peek.fd)?.note(peek);
+}
+
+function connectionOf(socket: Socket): Handle | null {
+  let handle = (Reflect.get(socket, "_handle") ?? null) as Handle | null;
+  while (handle?._parent !== undefined) handle = handle._parent;
+  return handle;
+}
+
+/** No socket had a close in this turn and at this time. */
+const allOpen = { turn: -1, atMs: 0 };
+let hasFoundClose = false;
+
+/**
+ * Returns true if the target's close has arrived, or null if this thread cannot ask the kernel. A system call for each
+ * request costs 6 % at full speed, so the requests of a moment share one, until a target is seen to close without notice.
+ */
+export function hasClosed(socket: Socket): boolean | null {
+  if (kernel === null) return null;
+  const fd = fdOf(socket);
+  if (!hasFoundClose && byFd.has(fd) && areAllOpen(kernel)) return false;
+  const isClosed = kernel.hasClosed(fd);
+  hasFoundClose ||= isClosed;
+  return isClosed;
+}
+
+function areAllOpen(asked: KernelTimestamps): boolean {
+  const nowMs = monotonicMs();
+  if (allOpen.turn === turns && nowMs - allOpen.atMs < MAX_UNSEEN_CLOSE_MS) return true;
+  if (asked.hasAnyClosed()) return false;
+  allOpen.turn = turns;
+  allOpen.atMs = nowMs;
+  return true;
+}
+
+/** Makes the socket's close a reset, if this thread can ask the kernel. */
+export function resetAtClose(socket: Socket): void {
+  kernel?.resetAtClose(fdOf(socket));
+}
+
+/** Returns the descriptor of a socket's connection, or -1 if it has none, as on Windows. */
+export function fdOf(socket: Socket): number {
+  return connectionOf(socket)?.fd ?? -1;
+}
+
+/** Times the reads of one socket. */
+export class SocketReads {
+  /** The socket's latest read, for a reader that gets its bytes later than within the read. */
+  readonly latest = new Read();
+
+  /** Returns the options with which the socket must be made, if its reader has a buffer of its own. */
+  around({ buffer, callback }: OnReadOpts): OnReadOpts {
+    return { buffer, callback: (count, bytes) => this.#read(callback, count, bytes) };
+  }
+
+  /** Takes the socket, which is connecting, or is a TLS socket on top of a connection that is open. */
+  attach<S extends Socket>(socket: S, hasOwnBuffer: boolean): S {
+    if (!hasOwnBuffer) {
+      const push = socket.push.bind(socket);
+      socket.push = (chunk: unknown, encoding) => (chunk === null ? push(null) : this.#read(push, chunk, encoding));
+    }
+    if (kernel === null) return socket;
+    if (socket.connecting) socket.once("connect", () => this.#watch(socket));
+    else this.#watch(socket);
+    return socket;
+  }
+
+  #watch(socket: Socket): void {
+    const handle = connectionOf(socket);
+    if (handle === null) return;
+    const { fd } = handle;
+    const known = byFd.get(fd);
+    const unread = known?.handle === handle ? known : kernel!.watch(fd) ? new Unread(handle) : null;
+    this.latest.unread = unread;
+    if (unread !== null) byFd.set(fd, unread);
+    // By the time of this event, a new socket may have the same number.
+    socket.once("close", () => byFd.get(fd) === unread && byFd.delete(fd));
+  }
+
+  #read<A, B>(take: (a: A, b: B) => boolean, a: A, b: B): boolean {
+    // A connection through a proxy passes its bytes on within the read of the socket below it.
+    if (isReading) return take(a, b);
+    const read = (lastRead = this.latest);
+    const nowMs = (read.readMs = monotonicMs());
+    noteWork(nowMs);
+    if (read.unread !== null) timeByKernel(read, read.unread);
+    else {
+      read.receivedMs = nowMs;
+      read.isStamped = false;
+      read.doubtMs = read.lateMs = mayHaveWaitedMs(0, nowMs);
+    }
+    isReading = true;
+    try {
+      return take(a, b);
+    } finally {
+      isReading = false;
+      const endMs = monotonicMs();
+      if (endMs - nowMs > PROMPT_MS) noteWork(endMs);
+      // The next socket of this turn is read without another call of `beforeReads`.
+      if (endMs - checkedMs > PROMPT_MS) noteUnread(endMs);
+    }
+  }
+}
+
+function timeByKernel(read: Read, unread: Unread): void {
+  const { bytesRead } = unread.handle;
+  const { readMs } = read;
+  // TLS passes on the records of one system call separately, and they share its times.
+  if (bytesRead === unread.readBytes) return noteLaterBytes();
+  const startsInNote = unread.readBytes < unread.upToBytes;
+  const endsInNote = bytesRead <= unread.upToBytes;
+  unread.readBytes = bytesRead;
+  read.isStamped = endsInNote && unread.arrivedMs <= readMs;
+  if (read.isStamped && unread.arrivedMs === read.receivedMs) noteLaterBytes();
+  read.ifFollowed = null;
+  read.receivedMs = read.isStamped ? unread.arrivedMs : readMs;
+  const unnotedMs = Math.max(emptyMs, asleepUntilMs);
+  read.doubtMs = Math.max(0, read.receivedMs - (startsInNote ? unread.earliestMs : unnotedMs));
+  if (endsInNote) read.lateMs = read.isStamped && !unread.isClosed ? 0 : read.doubtMs;
+  else read.lateMs = Math.max(0, readMs - unnotedMs);
+  if (read.isStamped && unread.isLarge) unread.blockingMs = readMs - unread.arrivedMs;
+  if (endsInNote || unread.turn === turns) return;
+  // A turn empties the socket, so the next turn that finds bytes there has at least one more segment.
+  unread.turn = turns;
+  unread.segments++;
+}
