@@ -132,6 +132,13 @@ const CHECKS = {
     t.after(() => prometheus.stop());
     await follow(t, "grafana", { 9090: new URL(prometheus.url).port });
   },
+  // test/kubernetes/node-pool.nightly.test.ts runs the commands that need a cluster.
+  async "node-pool"() {
+    const [command, shown, plan] = blocksOf(read("docs/guide/node-pool.md"));
+    const folder = temporaryFolder();
+    writeFileSync(join(folder, "pool.yaml"), plan.text);
+    assertPrinted(shown.text, await runIn(folder, command.text));
+  },
   // The stand-in for kubectl starts no pods. test/kubernetes/cluster runs the page's commands to their end.
   async cluster() {
     const [commands, shown] = blocksOf(read("docs/guide/cluster.md").replaceAll("IMAGE", "registry.test/load:a"));

@@ -9,7 +9,7 @@ const PAGE = read("docs/kubernetes.md") + read("docs/helm.md");
 /** Maps a placeholder of the page, or a figure that is too large for this cluster, to what takes its place. */
 export type Replacements = Readonly<Record<string, string>>;
 
-function filledIn(text: string, replacements: Replacements): string {
+export function filledIn(text: string, replacements: Replacements): string {
   return Object.entries(replacements)
     .reduce((result, [old, replacement]) => {
       assert.ok(result.includes(old), `There is no "${old}" in: ${text}`);
@@ -19,11 +19,13 @@ function filledIn(text: string, replacements: Replacements): string {
 }
 
 /** Returns the command, and throws unless the page has it as a line of code or between backticks. */
-export function documented(command: string, replacements: Replacements = {}): string {
-  const isThere = new RegExp(`(^|\`)${RegExp.escape(command)}($|\`| +#)`, "m").test(PAGE);
+export function documentedIn(page: string, command: string, replacements: Replacements = {}): string {
+  const isThere = new RegExp(`(^|\`)${RegExp.escape(command)}($|\`| +#)`, "m").test(page);
   assert.ok(isThere, `The manual lacks the command: ${command}`);
   return filledIn(command, replacements);
 }
+
+export const documented = (command: string, replacements?: Replacements) => documentedIn(PAGE, command, replacements);
 
 /** Returns the first block of code below a heading. */
 export function blockBelow(heading: string, replacements: Replacements = {}): string {

@@ -131,10 +131,10 @@ export class Testbed {
   }
 
   /** Runs a command that follows a run to its end. Its requests have `label` in place of the run's id, if given. */
-  async follow(command: string, label?: string): Promise<Ended> {
+  async follow(command: string, label?: string, timeoutMs?: number): Promise<Ended> {
     const file = join(this.cluster.home, "summary.json");
     rmSync(file, { force: true });
-    const result = await this.cluster.attempt(`${command} --json summary.json`);
+    const result = await this.cluster.attempt(`${command} --json summary.json`, timeoutMs);
     assert.match(result.stdout, /http_reqs/, `\`${command}\` exited with ${result.code}:\n${result.stderr}`);
     const summary: Summary = JSON.parse(readFileSync(file, "utf8"));
     return { ...result, summary, hits: this.target.hits(label ?? summary.run) };
@@ -175,10 +175,14 @@ export class Testbed {
   /** Waits until Prometheus counts as many requests of the run as the target does. */
   async untilInPrometheus({ summary, hits }: Ended): Promise<void> {
     const query = `sum(max_over_time(loadswarm_requests_total{run_id="${summary.run}"}[1h]))`;
-    await this.cluster.until(`Prometheus counts ${hits.length} requests`, async () => {
-      const response = await this.cluster.run(`curl -s ${ADDRESS}:9090/api/v1/query --data-urlencode 'query=${query}'`);
-      return Number(JSON.parse(response).data.result[0]?.value[1]) === hits.length;
-    });
+    const isComplete = async () => (await this.query(query)) === hits.length;
+    await this.cluster.until(`Prometheus counts ${hits.length} requests`, isComplete);
+  }
+
+  /** Returns the present value of a query's first series in Prometheus, or NaN if it has none. */
+  async query(query: string): Promise<number> {
+    const response = await this.cluster.run(`curl -s ${ADDRESS}:9090/api/v1/query --data-urlencode 'query=${query}'`);
+    return Number(JSON.parse(response).data.result[0]?.value[1]);
   }
 
   /** Returns what helps to explain a failure: the pods, and the warnings of Kubernetes and of the agents. */
@@ -194,11 +198,11 @@ export class Testbed {
 }
 
 /** Checks that the target received each arrival of a run at `RATE` once, and that the summary has the same count. */
-export function assertExact({ code, stdout, summary, hits }: Ended): void {
+export function assertExact({ code, stdout, summary, hits }: Ended, exitCode = 0): void {
   const { started, lost } = summary.iterations;
   assert.deepEqual(
     { code, started, requests: summary.requests.total, lost, lostAgents: summary.agents.lost },
-    { code: 0, started: hits.length, requests: hits.length, lost: 0, lostAgents: 0 },
+    { code: exitCode, started: hits.length, requests: hits.length, lost: 0, lostAgents: 0 },
     stdout,
   );
   assert.equal(twice(hits, 0, Infinity), 0, "Arrivals were sent twice.");
