@@ -95,26 +95,29 @@ it("every npm script that is named exists", () => {
   assert.deepEqual(missing, []);
 });
 
-it("the README has at most 1,000 words", () => {
-  const words = read("README.md").match(/\S*[\p{L}\d]\S*/gu)!.length;
-  assert.ok(words <= 1000, `it has ${words}`);
+it("the README has fewer than 900 words", () => {
+  const words = read("README.md").match(/\S+/g)!.length;
+  assert.ok(words < 900, `it has ${words}`);
 });
 
 it("a test or CI runs every command of the README", () => {
   const blocks = [...read("README.md").matchAll(/^```sh\n(.*?)^```/gms)].map(([, block]) =>
     block.replace(/ +#.*/g, "").trim().split("\n"),
   );
-  // A new block needs a test. The system tests here run the tools', and test/kubernetes/cluster.system.test.ts the last.
-  const [, [install, demo, ...ofClone], , ofCluster, ...others] = blocks;
-  assert.deepEqual([ofCluster.length, others], [2, []]);
-  // test/package/install.system.test.ts does this in two steps, so as to leave no file in the checkout.
-  assert.equal(install, 'npm install -g "./$(npm pack --silent)"');
+  // A new block needs a test. examples.system.test.ts runs the third, which has the commands of other tools.
+  const [ofClone, ofCluster, , ...others] = blocks;
+  assert.deepEqual(others, []);
   const ofCi = read(".ci/run")
     .replace(/ \|\| status=\$\?$/gm, "")
     .split("\n");
-  assert.equal(demo, "loadswarm demo");
-  assert.deepEqual(
-    ["npm run demo", ...ofClone].filter((command) => !ofCi.includes(command)),
-    [],
-  );
+  assert.deepEqual(ofClone, ["npm run demo", "npm test"]);
+  for (const command of ofClone) assert.ok(ofCi.includes(command), command);
+  // test/kubernetes/up.nightly.test.ts types these three, and takes the first from the reference.
+  assert.deepEqual(ofCluster, [
+    /^## A swarm that stays$.*?^```sh\n([^\n]*)/ms.exec(read("docs/kubernetes.md"))![1],
+    "loadswarm publish plan.yaml --to k8s://loadswarm",
+    "kubectl -n loadswarm scale deployment/loadswarm --replicas=200",
+  ]);
+  // test/package/install.system.test.ts does this in two steps, so as to leave no file in the checkout.
+  assert.ok(read("README.md").includes('`npm install -g "./$(npm pack --silent)"`'));
 });

@@ -48,9 +48,10 @@ it("a user of examples/shop/artillery.yml logs in, searches and opens a product"
   assert.deepEqual({ logins, searches, views }, { logins: 1, searches: 1, views: 1 });
 });
 
-it("the README's commands for Locust and Artillery each reach the target", LOCUST_2, async () => {
+it("the README's commands for k6, Locust and Artillery each reach the target", LOCUST_2, async () => {
   const folder = temporaryFolder();
   const files = {
+    "script.js": `import http from "k6/http";\nexport default () => void http.post("${target.url}/hit");`,
     "locustfile.py": `from locust import HttpUser, constant, task
 class User(HttpUser):
     host = "${target.url}"

@@ -190,20 +190,3 @@ it("the guide's login with a form sends the hidden token, and keeps the session"
     output,
   );
 });
-
-it("the README's first command prints what it shows, for a shop with slow invoices", async (t) => {
-  const respond = ({ url }, response) => setTimeout(() => response.end(), url.endsWith("/invoice") ? 210 : 10);
-  const port = await portOf(t, createServer(respond));
-  const folder = temporaryFolder();
-  const script = `import http from "k6/http";
-    export const options = { vus: 10, iterations: 30, thresholds: { http_req_duration: ["p(95)<200"] } };
-    export default function () {
-      const order = "http://127.0.0.1:${port}/orders/" + (100 * __VU + __ITER);
-      http.get(order);
-      http.get(order + "/invoice");
-    }`;
-  writeFileSync(join(folder, "script.js"), script);
-  const [command, shown] = blocksOf(read("README.md"));
-  const output = await runIn(folder, command.text);
-  assertPrinted(shown.text, output);
-});

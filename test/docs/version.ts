@@ -9,7 +9,9 @@ export const STATED_VERSION = /(?<=\bloadswarm[:-]|\bnewTag: |^version: |^appVer
 
 export const VERSIONED_FILES = [
   "Dockerfile",
+  "README.md",
   "docs/guide/cluster.md",
+  "docs/guide/node-pool.md",
   "docs/helm.md",
   "docs/install.md",
   "docs/kubernetes.md",

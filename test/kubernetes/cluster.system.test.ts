@@ -1,4 +1,4 @@
-// Runs the README's command on real kubelets, with the image that the Dockerfile builds. The nightly files beside this one
+// Runs the guide's `up --rm` on real kubelets, with the image that the Dockerfile builds. The nightly files beside this one
 // follow the rest of the manual.
 // Kind: real-time, because its run must keep its rate while the cluster needs both cores.
 
@@ -7,16 +7,16 @@ import { before } from "node:test";
 import { twice } from "../chaos/figures.ts";
 import { measure } from "../support/measure.ts";
 import { setUpCompany } from "./cluster/company.ts";
-import { BUILD, leftovers, up } from "./cluster/readme.ts";
 import { bed, inCluster, step } from "./cluster/steps.ts";
 import { RATE } from "./cluster/testbed.ts";
+import { BUILD, leftovers, up } from "./cluster/up-rm.ts";
 import { IMAGE, SMALL } from "./cluster/up-steps.ts";
 import { scriptOf } from "./cluster/users-files.ts";
 
 inCluster(() => {
   before(setUpCompany);
 
-  step("runs the README's command, exits with the test's code and leaves nothing", async () => {
+  step("runs the guide's command for one test, exits with the test's code and leaves nothing", async () => {
     // The cluster's registry already has the image, which buildah has built from the package in Docker's place.
     assert.equal(BUILD, `docker buildx build --target locust -t ${IMAGE} --push "$(npm root -g)/loadswarm"`);
     bed.write("once.js", scriptOf("once", "3s", { http_reqs: ["count<1"] }));

@@ -1,4 +1,4 @@
-// Follows the README with `loadswarm up --rm`, as a user who has only the role admin in a company's namespace.
+// Follows docs/guide/cluster.md with `loadswarm up --rm`, as a user who has only the role admin in a company's namespace.
 // Kind: real-time, because its runs must keep their rates while the cluster needs both cores.
 
 import assert from "node:assert/strict";
@@ -6,9 +6,9 @@ import { before, type TestContext } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 import { twice } from "../chaos/figures.ts";
 import { duringOutage, SECURE_TARGET, secureHits, setUpCompany } from "./cluster/company.ts";
-import { leftovers, up } from "./cluster/readme.ts";
 import { bed, inCluster, step } from "./cluster/steps.ts";
 import { RATE, TARGET } from "./cluster/testbed.ts";
+import { leftovers, up } from "./cluster/up-rm.ts";
 import { IMAGE, SMALL } from "./cluster/up-steps.ts";
 import { scriptOf } from "./cluster/users-files.ts";
 
