@@ -1,6 +1,7 @@
 // Builds the image as an OCI archive without a Docker daemon, from a few Debian packages, this Node and the agent:
 // npm run -s image -- --out loadswarm.tar [--name loadswarm:TAG]
 //
+// Tests can thus run the image where no base image can be pulled.
 // It needs Debian's apt-get and dpkg, and it builds for this machine's architecture. Unlike the Dockerfile's image, the
 // result has no shell and no package manager.
 

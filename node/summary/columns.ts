@@ -1,4 +1,7 @@
 // Measures, shortens and wraps text by the columns that it takes in a terminal.
+//
+// The package `string-width` takes about 70 ms of CPU time to load. It also gives joiners no width, so a target's text
+// could make a line of any length.
 
 /** No line of the full text summary is wider than this. */
 export const MAX_COLUMNS = 100;

@@ -93,10 +93,7 @@ export interface Planned {
   readonly afterAdmissionMs?: Drawn;
 }
 
-/**
- * A guarantee that the simulator checks, with its bound. docs/internals/testing.md maps these names to the documented
- * guarantees.
- */
+/** A guarantee that the simulator checks, with its bound. */
 export type Guarantee =
   /** No second has more than `atMost` times the rate. This is always checked, and a scenario may set another bound. */
   | { readonly name: "never more"; readonly atMost: number }

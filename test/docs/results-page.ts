@@ -13,6 +13,9 @@ const { SUMMARY, ...PARTS } = schemas;
 const typeNameOf = (name) => name.toLowerCase().replace(/(?:^|_)(.)/g, (_, first) => first.toUpperCase());
 const NAMES = new Map(Object.entries(PARTS).map(([name, schema]) => [schema, typeNameOf(name)]));
 
+/** A type that has all members of one of these is written as that type and its further members. */
+const BASES = [PARTS.STEP, PARTS.PART, PARTS.REGRESSION, PARTS.ADDED_DELAY];
+
 const keyOf = (name, schema) => (schema.type === "exact_optional" ? `${name}?` : name);
 const typeOf = (schema) => NAMES.get(schema) ?? shapeOf(schema);
 
@@ -21,7 +24,12 @@ function shapeOf(schema): string {
   const memberOf = ([name, member]) =>
     `${keyOf(name, member)}: ${typeOf(member)}`.replace(/: (?:number|string|boolean|true)(?:\|null)?$/, "");
   const shapes = {
-    object: () => `{${Object.entries(schema.entries).map(memberOf).join(", ")}}`,
+    object() {
+      const isIn = (base) => Object.entries(base.entries).every(([name, member]) => schema.entries[name] === member);
+      const base = BASES.find((each) => each !== schema && isIn(each));
+      const own = Object.entries(schema.entries).filter(([name]) => base?.entries[name] === undefined);
+      return `{${[...(base === undefined ? [] : [`...${NAMES.get(base)}`]), ...own.map(memberOf)].join(", ")}}`;
+    },
     exact_optional: () => typeOf(schema.wrapped),
     nullable: () => `${typeOf(schema.wrapped)}|null`,
     array: () => `${typeOf(schema.item)}[]`,
@@ -30,6 +38,11 @@ function shapeOf(schema): string {
     variant: () => schema.options.map(typeOf).join("|"),
     picklist: () => schema.options.map((option) => `"${option}"`).join("|"),
   };
+  // Its members are fields of the summary, whose types are in the first table.
+  if (schema === PARTS.WHOLE_RUN)
+    return `{${Object.entries(schema.entries)
+      .map(([name, member]) => keyOf(name, member))
+      .join(", ")}}`;
   if (schema === SUMMARY.entries.zones.wrapped) return "Record<string, ZoneSummary>";
   return shapes[schema.type]?.() ?? schema.expects;
 }
@@ -38,8 +51,8 @@ function shapeOf(schema): string {
 function textOf(comment = ""): string {
   const text = comment.replace(/\s+(\* )?/g, " ").trim();
   return text
-    .replace(/ (?:It|The field) is absent if [^.]*\.$/, "")
-    .replace(/^Present (if|while) /, (_, word) => `${word[0].toUpperCase()}${word.slice(1)} `)
+    .replace(/ (?:(?:It|The field|Each) is absent|Absent) if [^.]*\.$/, "")
+    .replace(/^(?:This is present|Present|Set) (if|while) /, (_, word) => `${word[0].toUpperCase()}${word.slice(1)} `)
     .replace(/^This (?:is )?(.)/, (_, first) => first.toUpperCase());
 }
 

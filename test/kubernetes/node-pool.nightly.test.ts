@@ -45,8 +45,8 @@ inCluster(() => {
   step("sizes the test", async () => {
     const plan = blocksOf(PAGE).find(({ language }) => language === "yaml").text;
     bed.write("pool.yaml", plan);
-    await type("loadswarm plan-capacity pool.yaml --node-cores 16 --nodes 20 --latency 20ms --target-addresses 20");
-    const small = { "minAgents: 11": "minAgents: 2", "5m": "2s", 1000000: `${RATE}` };
+    await type("loadswarm plan-capacity pool.yaml --node-cores 16 --nodes 200 --latency 20ms --target-addresses 20");
+    const small = { "minAgents: 101": "minAgents: 2", "5m": "2s", 6000000: `${RATE}` };
     bed.write("pool.yaml", filledIn(plan, { ...small, "/api/movies": `"${NginxTarget.path}"` }));
   });
 
@@ -75,7 +75,7 @@ inCluster(() => {
   step("gives a share to a new node, and to the extra agents", async () => {
     await label("node3");
     await bed.untilCarriedBy(run, await bed.agents(3));
-    await type("kubectl -n loadswarm scale deployment/loadswarm-extra --replicas=5", { 5: "2" });
+    await type("kubectl -n loadswarm scale deployment/loadswarm-extra --replicas=50", { 50: "2" });
     await bed.untilCarriedBy(run, await bed.agents(5));
   });
 

@@ -1,4 +1,5 @@
 // Validates an object against the API server's schema. Unknown fields are errors, as with fieldValidation=Strict.
+// The package `kubernetes-models` would not do: it is 20 MB, and accepts misspelt fields.
 
 import { readFileSync } from "node:fs";
 import { type Fields, type Manifest, nameOf } from "./manifest.ts";

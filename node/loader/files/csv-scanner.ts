@@ -1,5 +1,8 @@
 // Scans CSV text for records and cells without allocating memory for each cell. A file may have millions of rows, and
 // the libraries that keep each cell's raw text need many seconds for such a file.
+//
+// `papaparse` comes close in speed and takes a sixth less memory, but it splits `a, "b,c"` into three cells, joins rows
+// where line ends are mixed, and does not say which cells were quoted.
 
 const QUOTE = 0x22;
 const LINE_FEED = 0x0a;

@@ -1,5 +1,8 @@
 // Converts protobuf messages to and from ProtoJSON (protobuf.dev/programming-guides/json). Plans write request messages
 // in this format, and checks and captures see responses in it.
+//
+// The package `proto3-json-serializer` would not do. It drops unknown fields, ignores `json_name`, turns an invalid
+// number into 0, and needs a second `protobufjs`.
 
 import { createRequire } from "node:module";
 import type { Field, Message, Type } from "protobufjs";

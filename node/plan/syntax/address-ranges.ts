@@ -1,4 +1,6 @@
 // Reads lists of IP addresses, ranges and CIDR blocks, in the format of k6's `localIPs`.
+//
+// The package `ipaddr.js` has no ranges, and reads `::1.2.3.4` as `::ffff:1.2.3.4`, which is another address.
 
 import { isIP } from "node:net";
 

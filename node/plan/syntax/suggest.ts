@@ -1,4 +1,6 @@
 // Finds the known word that is closest to a misspelt one, for "did you mean" hints.
+//
+// The package `fastest-levenshtein` counts two swapped letters as two edits, so `raet` would not suggest `rate`.
 
 /** Returns ` (did you mean x?)`, or an empty string if no known word is close enough. */
 export function didYouMean(word: string, known: Iterable<string>): string {

@@ -1,4 +1,8 @@
 // Implements the cookie jar of one iteration (RFC 6265), with limits on the number and size of cookies.
+//
+// `tough-cookie` 6.1 takes over four times the CPU time, and would change the requests of existing tests. It does not
+// send a cookie whose `Path` is percent-encoded or whose host ends with a dot, and restarts `Max-Age` whenever it sends
+// one.
 
 import { isIP } from "node:net";
 import { isLoopbackHost } from "../../plan/syntax/url.ts";

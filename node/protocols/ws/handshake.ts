@@ -1,4 +1,7 @@
 // Builds the request that opens a WebSocket connection, and reads the response to it (RFC 6455, 4.1).
+//
+// The client of `ws` cannot be given our compression (deflate.ts). It also fails a connection whose server chooses none
+// of the offered subprotocols, which the RFC allows.
 
 import { hash, randomBytes } from "node:crypto";
 import { REASON } from "../../common/reasons.ts";

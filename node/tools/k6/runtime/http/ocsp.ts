@@ -1,4 +1,6 @@
 // Reads the OCSP response that a server has stapled to its TLS handshake (RFC 6960, 4.2.1), as k6 shows it.
+//
+// Loading the package `pkijs` instead takes about 80 ms of CPU time, which would stall a load thread.
 
 import type { Peer } from "../../../../net/socket.ts";
 
