@@ -47,6 +47,7 @@ import { AgentMetrics } from "./metrics/agent-metrics.ts";
 import { type Push, startPushes } from "./metrics/push.ts";
 import { AgentSamples } from "./metrics/samples.ts";
 import { operatorsOf } from "./operators.ts";
+import { OwnScript } from "./own-script.ts";
 import { PendingLoad } from "./pending-load.ts";
 import { checkFactor, checkPublishRequest, factorOf, rampOf } from "./permission.ts";
 import type { PhaseWait } from "./phase-wait.ts";
@@ -140,6 +141,7 @@ export class Agent {
   readonly #guard: TargetGuard;
   readonly #config: CheckedConfig;
   readonly #stateFile: StateFile | null;
+  #ownScript: OwnScript | null = null;
   #support: RunSupport | null = null;
   #loadingSupport: Promise<RunSupport> | null = null;
   #history: History | null = null;
@@ -241,7 +243,8 @@ export class Agent {
    */
   static async start(config: CheckedConfig, apiUrl: string): Promise<Agent> {
     const log = createLog(config.logLevel, config.name, config.node);
-    const operators = operatorsOf(config, log);
+    const ownScript = OwnScript.of(config.planAtStart, log);
+    const operators = operatorsOf(config, ownScript, log);
     if (config.workersWarning !== null) log.warn(config.workersWarning);
     allowTimestamps(config.usesTimestamps);
     if (config.listen === null) {
@@ -263,6 +266,7 @@ export class Agent {
     const owner = { id: mesh.self, key: mesh.key, boundTo: mesh.boundTo };
     const stateFile = config.stateDir === null ? null : StateFile.open(config.stateDir, owner, log);
     const agent = new Agent(config, apiUrl, mesh, mesh.self, log, operators, stateFile);
+    agent.#ownScript = ownScript;
     const services = [agent.samples, agent.messages, agent.#values, agent.#pending];
     await Promise.all([agent.support(), agent.#loadHistory(), ...services.map((one) => one.serve())]).catch(
       async (cause: unknown) => {
@@ -407,6 +411,7 @@ export class Agent {
         log: this.log,
         nowMs: () => this.#clock.nowMs(),
         released: (run) => this.#released(run),
+        ownCodeFor: (run) => this.#ownScript?.codeFor(run, this.#shell.machine.runs, this.#clock.nowMs()) ?? null,
       });
       await this.#support.start();
       return this.#support;
@@ -544,6 +549,11 @@ export class Agent {
   /** The last stop of all runs that came while the plan of `--publish` had no run. */
   get stopOfOwnPlan(): StopOptions | undefined {
     return this.#pending.stopOfOwnPlan;
+  }
+
+  /** The id of the run that the script of `--publish` has in this swarm, whichever release has published it. */
+  get runOfOwnScript(): string | undefined {
+    return this.#ownScript?.runIn(this.#shell.machine.runs, this.#clock.nowMs())?.spec.id;
   }
 
   /**
@@ -818,6 +828,18 @@ export class Agent {
       );
     else this.log.info(event, event.type);
     for (const listener of this.#listeners) listener(event);
+    // The core would only queue a stop now, and the next event would order it again.
+    if (this.#ownScript !== null) queueMicrotask(() => this.#stopDuplicatesOf(this.#ownScript!));
+  }
+
+  #stopDuplicatesOf(script: OwnScript): void {
+    for (const run of script.duplicatesIn(this.#shell.machine.runs, this.#clock.nowMs())) {
+      this.log.warn(
+        { run },
+        "an agent of release 0.7 has published the script of --publish again; that run is stopped",
+      );
+      this.#shell.request({ kind: "stop", run }).catch((err: unknown) => this.log.error({ run, err }, "a stop failed"));
+    }
   }
 
   /** Warns if the plan has more VUs than the members can hold. Skips the check while `minAgents` is not yet reached. */

@@ -6,6 +6,7 @@ import type { RunRecord } from "../core/records.ts";
 import { notAfterOf } from "../core/runs/run-record.ts";
 import { keyedId } from "../core/runs/runs.ts";
 import { factorFor, MAX_FACTOR, type Ramp, rampTo, whyNotScaled } from "../plan/schedule/scaling.ts";
+import { withoutCode } from "../plan/script-settings.ts";
 import type { Plan } from "../plan/types.ts";
 import { keyHashOf, type Operators } from "../wire/permit.ts";
 
@@ -17,9 +18,13 @@ export interface PublishRequest {
   readonly permit: string | null;
 }
 
-/** Derives an idempotency key from the plan, so that publishing it again returns the same run, even a finished one. */
+/**
+ * Derives an idempotency key from the plan, so that publishing it again returns the same run, even a finished one. A
+ * script that states the hash of its sources keeps its key when another release compiles it.
+ */
 export function keyAtStart(document: string): string {
-  return `at start: ${document}`;
+  const { sourcesHash, rest } = withoutCode(document);
+  return `at start: ${sourcesHash === undefined ? document : `${sourcesHash} ${rest}`}`;
 }
 
 export function keyHash(key: string): string {

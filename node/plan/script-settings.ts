@@ -1,6 +1,6 @@
 // Reads the settings that a script's init code has put into the plan. For other plans, these return empty values.
 
-import type { Plan, ScriptSettings } from "./types.ts";
+import type { BlobRef, Plan, ScriptSettings } from "./types.ts";
 
 type Settings = Pick<Plan, "script">;
 
@@ -27,4 +27,13 @@ export function keepsSamples({ script }: Settings): boolean {
 /** Returns the key in `Plan.files` of the compiled code, or null if there is none. */
 export function bundleOf({ script }: Settings): string | null {
   return script?.bundle ?? null;
+}
+
+/** Divides a plan's canonical document into the compiled code, the hash of its sources if it states one, and the rest. */
+export function withoutCode(document: string): { code?: BlobRef; sourcesHash?: string; rest: string } {
+  const { script, files = {}, ...others } = JSON.parse(document);
+  if (script === undefined) return { rest: document };
+  const { sourcesHash, ...options } = script.options ?? {};
+  const { [script.bundle]: code, ...otherFiles } = files;
+  return { code, sourcesHash, rest: JSON.stringify({ ...others, script: { ...script, options }, files: otherFiles }) };
 }

@@ -52,6 +52,17 @@ describe("a run that an operator permits", () => {
     assert.equal(same.refused, 0);
   });
 
+  it("is needed unless a peer's run resembles the agent's own script and claims no permit", () => {
+    const ownScript = { resembles: ({ id }) => id === spec().id };
+    const strict = new Operators([ours.operator], SWARM, { planHash: "other", keyHash: "other", ownScript });
+    const runs = [without(spec()), without(spec({ id: "another" })), spec({ permit: "1.x" })];
+    assert.deepEqual(
+      runs.map((run) => strict.permits(run)),
+      [true, false, false],
+    );
+    assert.match(strict.refusalOf(runs[0]), /no operator has signed/, "a client may not publish it");
+  });
+
   const refused: readonly [string, RunSpec, RegExp][] = [
     ["is not signed", without(spec()), /no operator has signed/],
     ["has a malformed permit", spec({ permit: "1.x" }), /cannot be read/],

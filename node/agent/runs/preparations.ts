@@ -10,7 +10,7 @@ import { networkOf } from "../../net/network.ts";
 import { AUTHORITIES, INSTALLED } from "../../plan/own-files.ts";
 import { bundleOf } from "../../plan/script-settings.ts";
 import { secretNames } from "../../plan/secret-names.ts";
-import type { Plan } from "../../plan/types.ts";
+import type { BlobRef, Plan } from "../../plan/types.ts";
 import type { BlobStore } from "../files/blob-store.ts";
 import type { SwarmFiles } from "../files/swarm-files.ts";
 import type { Logger } from "../log.ts";
@@ -33,11 +33,13 @@ export interface PreparationOptions {
   readonly zone: string;
   readonly log: Logger;
   publishedAtMs(run: string): number;
+  /** Returns this agent's own compiled script if the run is that of its `--publish`, and otherwise null. */
+  ownCodeFor(run: string): BlobRef | null;
   /** Reports that the agent is ready for a run (`refusal` is null) or why it is not. The agent may become ready later. */
   prepared(run: string, refusal: string | null): void;
 }
 
-type Wanted = Pick<RunSpec, "plan" | "planHash">;
+type Wanted = Pick<RunSpec, "plan" | "planHash"> & { readonly permit: string | null };
 
 interface Preparation {
   readonly released: AbortController;
@@ -113,7 +115,7 @@ export class Preparations {
     };
     for (;;) {
       try {
-        const inputs = await this.#gather(wanted, signal, refuse);
+        const inputs = await this.#gather(run, wanted, signal, refuse);
         preparation.inputs = { ...inputs, publishedAtMs: this.#options.publishedAtMs(run) };
         await this.#options.setupResults.fetch(run, signal);
         signal.throwIfAborted();
@@ -129,10 +131,11 @@ export class Preparations {
     this.#options.prepared(run, null);
   }
 
-  async #gather(wanted: Wanted, signal: AbortSignal, refuse: (why: string) => void): Promise<RunInputs> {
+  async #gather(run: string, wanted: Wanted, signal: AbortSignal, refuse: (why: string) => void): Promise<RunInputs> {
     const { plan } = wanted;
     const { store, files: swarm, secrets } = this.#options;
-    this.#checkScript(wanted);
+    const ownCode = this.#options.ownCodeFor(run);
+    if (ownCode === null) this.#checkScript(wanted);
     const tooLarge = swarm.sizeRefusalOf(plan);
     if (tooLarge !== null) throw new Error(tooLarge);
     const named = await secrets.read(secretNames(plan));
@@ -140,7 +143,8 @@ export class Preparations {
     const slow = setTimeout(() => refuse("it is still fetching the files of the run"), SLOW_FETCH_MS);
     await swarm.fetch(refs, signal).finally(() => clearTimeout(slow));
     store.settle(refs);
-    const entries = Object.entries(plan.files ?? {}).map(([name, { sha256 }]) => [name, store.get(sha256)!] as const);
+    const used = { ...plan.files, ...(ownCode && { [bundleOf(plan)!]: ownCode }) };
+    const entries = Object.entries(used).map(([name, { sha256 }]) => [name, store.get(sha256)!] as const);
     const files = Object.fromEntries(entries);
     const all = { ...(await this.#secretsOfScript(plan, files)), ...named };
     const inputs = { files, secrets: all, setupData: null, zone: this.#options.zone };
@@ -151,8 +155,8 @@ export class Preparations {
     return inputs;
   }
 
-  #checkScript({ plan, planHash }: Wanted): void {
-    const refusal = plan.hasCode ? this.#options.scripts.refusalOf(planHash, plan) : null;
+  #checkScript({ plan, planHash, permit }: Wanted): void {
+    const refusal = plan.hasCode ? this.#options.scripts.refusalOf(planHash, plan, permit !== null) : null;
     if (refusal !== null) throw invalidConfig(refusal, "see the manual's page on deployment");
   }
 

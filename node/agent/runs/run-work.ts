@@ -37,6 +37,7 @@ export class RunWork {
         return preparations.begin(run, {
           plan: effect.plan,
           planHash: shell.machine.runs.get(run)?.spec.planHash ?? "",
+          permit: shell.machine.runs.get(run)?.spec.permit ?? null,
         });
       case "runPhase":
         return void this.#runPhase(effect);

@@ -34,13 +34,14 @@ export class ScriptPolicy {
   }
 
   /** Returns why the agent may not run the script of the plan with this hash, or null if it may. */
-  refusalOf(hash: string, plan?: Plan): string | null {
+  refusalOf(hash: string, plan?: Plan, isSigned = true): string | null {
     const { allowScripts, programs, operators, planAtStart } = this.#config;
     if (plan?.program !== undefined && programs[plan.program] === undefined)
       return `it runs no ${PLAN_TOOLS.of(plan).noun}s, because it was started without --${plan.program}${allowScripts ? "" : " and --allow-scripts"}`;
     if (!allowScripts) return "it runs no scripts, because it was started without --allow-scripts";
-    // With `--operators`, every run that gets here has a verified permit or is this agent's `--publish` plan.
-    if (operators.length > 0 || (planAtStart !== null && planHash(planAtStart) === hash)) return null;
+    if (planAtStart !== null && planHash(planAtStart) === hash) return null;
+    // With `--operators`, the permit of every run that gets here has been verified.
+    if (operators.length > 0) return isSigned ? null : "no operator has signed it";
     if (!this.#isReachableFromOutside()) return null;
     return "it can be reached from other machines, so it runs only signed scripts and the one given with --publish; start it with --operators and publish with --operator-key";
   }

@@ -21,6 +21,7 @@ import { SetupResults } from "./setup-results.ts";
 export interface SupportOptions extends Omit<RunWorkOptions, "preparations" | "setupResults"> {
   readonly config: CheckedConfig;
   readonly network: Network;
+  ownCodeFor(run: string): BlobRef | null;
 }
 
 export class RunSupport {
@@ -58,6 +59,7 @@ export class RunSupport {
       zone: config.zone,
       log,
       publishedAtMs: (run) => shell.machine.runs.get(run)?.spec.publishedAtMs ?? 0,
+      ownCodeFor: options.ownCodeFor,
       prepared: (run, refusal) => shell.input({ kind: "prepared", run, refusal }),
     });
     this.work = new RunWork({ ...options, preparations: this.preparations, setupResults: this.setupResults });

@@ -19,6 +19,7 @@ function begin(steps) {
     secrets: { read: step("secrets") },
     log: { warn() {} },
     publishedAtMs: () => 0,
+    ownCodeFor: () => null,
     prepared: (_run, refusal) => told.push(refusal),
   });
   preparations.begin("r", { plan: plan(1, 1, { hasCode: true }), planHash: "h" });

@@ -11,14 +11,20 @@ import { configOf } from "../support.ts";
 
 const LOCAL = { addresses: ["/ip4/127.0.0.1/tcp/1"], api: "http://[::1]:2" };
 
-function refusalOf(config: object, member = LOCAL): string | null {
+function refusalOf(config: object, member = LOCAL, isSigned = true): string | null {
   const checked = { ...checkConfig(configOf({ allowScripts: true })), ...config };
-  return new ScriptPolicy(checked, () => [LOCAL, member]).refusalOf(planHash("the script"));
+  return new ScriptPolicy(checked, () => [LOCAL, member]).refusalOf(planHash("the script"), undefined, isSigned);
 }
 
 it("no script runs without --allow-scripts, not even a signed one or the agent's own", () => {
   const config = { allowScripts: false, operators: [newOperator().operator], planAtStart: "the script" };
   assert.match(refusalOf(config), /without --allow-scripts/);
+});
+
+it("an agent with operators runs no unsigned script but its own, even on loopback", () => {
+  const operators = [newOperator().operator];
+  assert.match(refusalOf({ operators }, LOCAL, false), /no operator has signed/);
+  assert.equal(refusalOf({ operators, planAtStart: "the script" }, LOCAL, false), null);
 });
 
 it("an agent does not start with a script of its own that it may not run", () => {

@@ -59,8 +59,9 @@ describe("an import gets Node", () => {
   });
 
   it("in a bundle that is the same in every folder", async () => {
-    const [a, b] = await Promise.all([1, 2].map(() => compileScript(importing("line-client"), { mustRepeat: true })));
+    const [a, b] = await Promise.all([1, 2].map(() => compileScript(importing("line-client"))));
     assert.deepEqual(a.bundle, b.bundle);
+    assert.equal(await a.hashSources(), await b.hashSources());
     assert.ok(a.files.some((file) => file.endsWith("line-client/index.js")));
   });
 

@@ -51,8 +51,7 @@ export async function job(input: InitInput, host: JobHost<LogLine>): Promise<Ini
   const unsteadyArrays = [...inspection.arrays]
     .filter(([name, rows]) => [again, redrawn].some((other) => !isDeepStrictEqual(rows, other?.arrays.get(name))))
     .map(([name]) => name);
-  // With `mustRepeat`, omit SharedArray rows, as the previous release did. Otherwise the plan's hash would change, and
-  // an upgrade would start a second run.
+  // Rows may differ among the agents that publish a script, and in its plan they would give each a run of its own.
   const arrays = mustRepeat ? new Map() : inspection.arrays;
   return { ...inspection, arrays, read: [...read], unsteady, unsteadyArrays };
 }

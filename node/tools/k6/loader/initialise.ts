@@ -13,7 +13,6 @@ const MAX_COMPUTED_MODULES = 100;
 export type InitJob = Job<InitInput, InitOutput, LogLine>;
 
 export interface Steps<Result> {
-  readonly mustRepeat: boolean;
   compile(compiler: typeof compileScript): Promise<CompiledScript>;
   /** Runs the init code in the job, and reports what it logs to `log`. */
   run(job: InitJob, compiled: CompiledScript, log: (line: LogLine) => void): Promise<Result>;
@@ -31,9 +30,7 @@ export async function initialise<Result extends { readonly init: InitOutput }>(s
     const job: InitJob = new Job(new URL("./init-job.ts", import.meta.url));
     try {
       const { compileScript: compile } = await import("./compile/compile.ts");
-      const compiled = await steps.compile((file, options) =>
-        compile(file, { ...options, required, lackingNode, mustRepeat: steps.mustRepeat }),
-      );
+      const compiled = await steps.compile((file, options) => compile(file, { ...options, required, lackingNode }));
       let lines = 0;
       const result = await steps.run(job, compiled, (line) => {
         // Skip the lines that an earlier run of the init code has already logged.

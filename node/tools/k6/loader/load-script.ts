@@ -73,6 +73,7 @@ export async function loadScript(
   const warnOf: Warn = (message) => context.warn({ file, message });
   const script = await initScript(file, flags, context, loadOptions);
   const { init, bundle, files, opened, env, fromSystem, sources, computesNames, checkExtensions } = script;
+  const sourcesHash = mustRepeat ? await script.hashSources() : undefined;
   return namingScript(file, () => {
     if (init.unsteady.length > 0 && archive === undefined)
       throw new OptionError(["options", init.unsteady[0]!], UNSTEADY);
@@ -94,7 +95,8 @@ export async function loadScript(
       warnOf,
       opened.maxBytes,
     );
-    const parts = { name, env, options, functions, metrics, usesPackages: bundle.packages !== undefined, ...withRows };
+    const usesPackages = bundle.packages !== undefined;
+    const parts = { name, env, options, functions, metrics, usesPackages, sourcesHash, ...withRows };
     const loaded = planOf(file, parts, warnOf);
     checkExtensions([
       ...loaded.plan.scenarios.map(({ exec }) => exec ?? "default"),
@@ -143,7 +145,6 @@ export async function initScript(
   const mayTakeAll = k6?.isLocal === true && all.length + Object.keys(given).length <= LIMITS.variables;
   const { init, compiled, uses, listed } = await initialise({
     compile: (compileScript) => archive?.compile(compileScript) ?? compileScript(file, compiling),
-    mustRepeat,
     log: context.log,
     failure: (text) => initFailed(file, text),
     async run(job, compiled, onEvent) {

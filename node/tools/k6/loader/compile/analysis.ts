@@ -68,8 +68,7 @@ export class Analysis {
   #members: Map<string | undefined, AnyNode[]> | undefined;
   #isGuessing = false;
 
-  /** With `findsIterations` off, the caller lowers them itself and analyses the result. */
-  constructor({ nodes, compounds }: Syntax, refuse: Refuse, findsIterations: boolean) {
+  constructor({ nodes, compounds }: Syntax, refuse: Refuse) {
     this.#refuse = refuse;
     this.#compounds = compounds;
     for (const node of nodes) {
@@ -92,7 +91,6 @@ export class Analysis {
     this.#propagate();
     if (this.generators.size === 0) return;
     for (const node of compounds) if (node.type === "YieldExpression" && node.delegate) this.#mayBlock(node);
-    if (!findsIterations) return;
     for (const node of compounds) if (iteratedBy(node) !== undefined) this.#mayBlock(node, this.iterations);
     this.#propagate();
   }

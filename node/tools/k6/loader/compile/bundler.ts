@@ -44,7 +44,7 @@ const WITHOUT_FIELDS = Object.fromEntries(
   ]),
 );
 
-type Bundled = BundledModule & { files: string[]; packages: PackageBundle | undefined };
+type Bundled = BundledModule & { files: string[]; manifests: string[]; packages: PackageBundle | undefined };
 
 export async function bundle(entry: string, sources: Sources, lowersFields = false): Promise<Bundled> {
   const repairs: Repairs = new Map();
@@ -90,6 +90,8 @@ async function bundleWith(imports: Imports, entry: string, lowersFields: boolean
   const usesPackages = !imports.nodeSide.isEmpty || imports.modules.has(SCRIPT_MODULE);
   const packages = usesPackages ? await imports.nodeSide.bundle() : undefined;
   const inputs = Object.keys(metafile.inputs).filter((input) => !/^(url|jslib):/.test(input));
+  const isOfUser = (file: string): boolean =>
+    !imports.texts.has(file) && !isBuiltInFile(file) && !imports.nodeSide.isShipped(file);
   return {
     code: inOrderOfImports(textOf(".js"), metafile, basename(entry))
       .replace(/^#!/, "//")
@@ -99,9 +101,8 @@ async function bundleWith(imports: Imports, entry: string, lowersFields: boolean
     modules: [...imports.modules].sort(),
     libraries: new Map(await Promise.all(shared)),
     packages: packages?.bundle,
-    files: [...inputs.map((input) => resolve(folder, input)), ...imports.manifests, ...(packages?.files ?? [])].filter(
-      (file) => !imports.texts.has(file) && !isBuiltInFile(file) && !imports.nodeSide.isShipped(file),
-    ),
+    files: [...inputs.map((input) => resolve(folder, input)), ...(packages?.files ?? [])].filter(isOfUser),
+    manifests: [...imports.manifests].filter(isOfUser),
   };
 }
 

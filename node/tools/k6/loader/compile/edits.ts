@@ -1,7 +1,6 @@
 // Applies changes to the bundled script and to its source map. No change adds or removes a line, so only columns move.
 
-import { decodedMappings, encodedMappings, presortedDecodedMap, TraceMap } from "@jridgewell/trace-mapping";
-import { LEAST_UPPER_BOUND, originalPositionFor, type SourceMapSegment, traceSegment } from "@jridgewell/trace-mapping";
+import { encodedMappings, LEAST_UPPER_BOUND, originalPositionFor, TraceMap } from "@jridgewell/trace-mapping";
 import { MagicString } from "magic-string";
 import type { Place } from "../../../../common/diagnostic.ts";
 import { namesByPosition, withMovedColumns } from "./mappings.ts";
@@ -97,34 +96,7 @@ export class Edits {
     return { code: head + this.#changed.toString(), map: JSON.stringify({ version: 3, sources, names, mappings }) };
   }
 
-  /** Does what `apply` does, with the source map of release 0.6. Set `keepsNames` if the code will be edited again. */
-  applyRepeatably(head: string, keepsNames = false): { code: string; map: string } {
-    const changed = this.#changed.prepend(head);
-    for (const [line, segments] of decodedMappings(this.#map).entries())
-      for (const segment of segments) changed.addSourcemapLocation(this.#lineStarts[line]! + segment[0]);
-    const { mappings } = changed.generateDecodedMap();
-    for (const segments of mappings)
-      for (let i = 0; i < segments.length; i++) segments[i] = this.#traced(segments[i]!, keepsNames);
-    const names = keepsNames ? this.#map.names : [];
-    const map = { version: 3 as const, sources: this.#map.sources, names, mappings };
-    return {
-      code: changed.toString(),
-      map: JSON.stringify({ ...map, mappings: encodedMappings(presortedDecodedMap(map)) }),
-    };
-  }
-
   #noteInsertion(position: number, text: string): void {
     this.#inserted.set(position, (this.#inserted.get(position) ?? 0) + text.length);
-  }
-
-  /** Maps a source map segment back to the user's file. Text inserted before a token counts as part of the token. */
-  #traced(segment: SourceMapSegment, keepsNames: boolean): SourceMapSegment {
-    const line = segment[2] ?? 0;
-    const column = segment[3] ?? 0;
-    const start = Math.max(0, segment[0] - (this.#inserted.get(this.#lineStarts[line]! + column) ?? 0));
-    const origin = traceSegment(this.#map, line, column);
-    if (origin === null || origin.length === 1) return [start];
-    if (keepsNames && origin.length === 5) return [start, origin[1], origin[2], origin[3], origin[4]];
-    return [start, origin[1], origin[2], origin[3]];
   }
 }

@@ -2,7 +2,7 @@
 // too. The helpers are put into the bundle.
 
 /** Returns the helpers' declarations on one line. `$` is the name of the VU's `Support` object. */
-export function generatorHelpers($: string, mustRepeat: boolean): string {
+export function generatorHelpers($: string): string {
   return `
     const ${$}marker = { line: 0 }, ${$}native = (function* () {})();
     const ${$}drive = (generator, name, value) => {
@@ -33,7 +33,7 @@ export function generatorHelpers($: string, mustRepeat: boolean): string {
       let iterator = items[Symbol.iterator]();
       const generator = iterator;
       if (generator.${$}isDriven) iterator = ${$}withMethods({}, (name, value) => ${$}native[name].call(generator, value));
-      ${mustRepeat ? "" : forOtherIterators($)}return { [Symbol.iterator]: () => iterator };
+      ${forOtherIterators($)}return { [Symbol.iterator]: () => iterator };
     };`.replace(/\n\s*/g, " ");
 }
 

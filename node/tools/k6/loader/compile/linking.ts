@@ -110,14 +110,14 @@ export class LinkingRewriter {
   }
 
   /** Returns the code to put before and after the program. Call this only after all nodes are rewritten. */
-  aroundProgram(mustRepeat: boolean): [string, string] {
+  aroundProgram(): [string, string] {
     const $ = this.#$;
     // Pass the standard globals in as parameters, because looking them up outside the bundle is slow.
     const names = [...this.#standardNames].join();
     const globals = `const ${$}g = ${$}.globals(${this.#seesGlobalObject});`;
     // V8 scans the whole script once more if it is the body of an arrow function.
-    const [start, end] = mustRepeat ? [`(${$}, ${$}r) => {`, "}"] : [`(function (${$}, ${$}r) {`, "})"];
-    return [`return ((${names}) => ${start}${globals}${[...this.#declarations].join("")}`, `${end})(${names});`];
+    const start = `return ((${names}) => (function (${$}, ${$}r) {`;
+    return [`${start}${globals}${[...this.#declarations].join("")}`, `}))(${names});`];
   }
 
   rewrite(node: AnyNode): void {

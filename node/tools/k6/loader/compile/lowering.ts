@@ -7,7 +7,6 @@ import { endOfArrow, type FunctionNode, isGlobal, nameOf, type Of } from "./synt
 
 /** The texts to put before and after a piece of code. */
 export type Around = readonly [before: string, after: string];
-const NOTHING_AROUND: Around = ["", ""];
 
 /**
  * Moves the parameters into the function's body, where a blocking call in a default value can be awaited. The new body
@@ -17,7 +16,7 @@ export function lowerParameters(
   edits: Edits,
   node: FunctionNode,
   $: string,
-  head = "",
+  head: string,
   aroundResult: Around = ["(", ");"],
 ): void {
   const { params, body } = node;
@@ -58,7 +57,7 @@ export function iteratedBy(node: AnyNode): AnyNode | undefined {
 }
 
 /** Passes the items that the node consumes to a helper, whose call of `next` can be awaited if it blocks. */
-export function lowerIteration(edits: Edits, node: AnyNode, $: string, [before, after] = NOTHING_AROUND): void {
+export function lowerIteration(edits: Edits, node: AnyNode, $: string, [before, after]: Around): void {
   const items = iteratedBy(node);
   if (items === undefined) return;
   if (node.type === "ForOfStatement") return edits.wrap(items, `${before}${$}cursors(`, `)${after}`);
@@ -103,12 +102,11 @@ export function lowerLoop(
   edits: Edits,
   { left, body }: Of<"ForOfStatement">,
   $: string,
-  mustRepeat: boolean,
-  [before, after] = NOTHING_AROUND,
+  [before, after]: Around,
 ): void {
   const [item, isCursor] = [`${$}item`, `${$}item instanceof ${$}Cursor`];
-  // A line break is part of a template literal, and ends a comment. Release 0.6 made a space of it even there.
-  const movesLines = !mustRepeat && /`|\/\//.test(edits.code.slice(left.start, left.end));
+  // A line break is part of a template literal, and ends a comment.
+  const movesLines = /`|\/\//.test(edits.code.slice(left.start, left.end));
   const target = edits.exchange(left, `const ${item}`, movesLines);
   const assignment = `${target} = ${isCursor} ? ${item}.value : ${item}`;
   const statement = left.type === "VariableDeclaration" ? assignment : `(${assignment})`;

@@ -80,8 +80,7 @@ export class ModuleRewriter {
       const isBrowser = absenceOf(String(specifier.value)) === "browser";
       return isBrowser ? `(() => ${this.#standIn(String(specifier.value))})` : undefined;
     }
-    // Use `?.`, so that older agents without `requireIn` can run the bundle. Libraries often have such calls in dead
-    // code.
+    // The `?.` keeps the bundle as release 0.7 writes it, so that commands of both releases join the same run.
     return folder && `(${this.#options.prefix}.requireIn?.(${quote(folder)}, ${name}) ?? ${name})`;
   }
 

@@ -1,6 +1,5 @@
 // Guesses which values are HTTP responses whose properties the script copies or lists. The runtime finds the others
-// (listing.ts and spreads.ts). These guesses must stay as in earlier releases, or an upgraded agent would not recognise
-// the script that it had published.
+// (listing.ts and spreads.ts).
 
 import type { AnyNode } from "acorn";
 import { builtInOf } from "./analysis.ts";

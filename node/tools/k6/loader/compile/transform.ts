@@ -10,9 +10,9 @@ import { Edits } from "./edits.ts";
 import { exampleOf } from "./extensions.ts";
 import { rewriteFirstIterationTest } from "./first-iteration.ts";
 import { LinkingRewriter } from "./linking.ts";
-import { iterationHelpers, loopAround, lowerIteration, lowerLoop, lowerParameters, mappingHelper } from "./lowering.ts";
+import { iterationHelpers, mappingHelper } from "./lowering.ts";
 import { extensionFinder, vusMayMakeCode } from "./requirements.ts";
-import { isFunction, parseScript, type Syntax } from "./syntax.ts";
+import { parseScript, type Syntax } from "./syntax.ts";
 import { WaitingRewriter } from "./waiting.ts";
 
 export interface BundledModule {
@@ -42,53 +42,31 @@ interface Analysed {
 /** Returns null if the module must first be bundled again with its class fields lowered. */
 export function transform(bundled: BundledModule, hasLoweredFields: boolean): Transformed | null {
   // Only the analysis can tell whether the helpers are needed, and they must be part of it if they are.
-  const prefix = unusedPrefix(bundled.code, "$k");
+  const prefix = unusedPrefix(bundled.code);
   const helpers = iterationHelpers(prefix) + mappingHelper(prefix);
-  const analysed = analyse(new Edits(bundled.code + helpers, bundled.map), true);
+  const analysed = analyse(new Edits(bundled.code + helpers, bundled.map));
   const { hasBlockingFields, iterations } = analysed.analysis;
   if (hasBlockingFields && !hasLoweredFields) return null;
-  return rewrite(bundled, analysed, false, iterations.size === 0 ? helpers.length : 0);
+  return rewrite(bundled, analysed, prefix, iterations.size === 0 ? helpers.length : 0);
 }
 
-/** Does what `transform` does, but gives the very text of release 0.6, which parses the code again after each lowering. */
-export function transformRepeatably(bundled: BundledModule, hasLoweredFields: boolean): Transformed | null {
-  let analysed = analyse(new Edits(bundled.code, bundled.map), false);
-  if (analysed.analysis.hasBlockingFields && !hasLoweredFields) return null;
-  for (let hasHelpers = false; ;) {
-    const { edits, syntax, analysis } = analysed;
-    const lowersIteration: boolean = analysis.generators.size > 0 && !hasHelpers;
-    if (!lowersIteration && analysis.parameters.size === 0) return rewrite(bundled, analysed, true, 0);
-    const prefix = unusedPrefix(edits.code, "$l");
-    for (const node of syntax.nodes) {
-      const loop = loopAround(node);
-      if (lowersIteration && loop) lowerLoop(edits, loop, prefix, true);
-      if (lowersIteration) lowerIteration(edits, node, prefix);
-      else if (isFunction(node) && analysis.parameters.has(node)) lowerParameters(edits, node, prefix);
-    }
-    const { code, map } = edits.applyRepeatably("", true);
-    hasHelpers ||= lowersIteration;
-    analysed = analyse(new Edits(lowersIteration ? code + iterationHelpers(prefix) : code, map), false);
-  }
-}
-
-function analyse(edits: Edits, findsIterations: boolean): Analysed {
+function analyse(edits: Edits): Analysed {
   const refuse: Refuse = (node, message, hint) => {
     throw errorAt(edits.originOf(node.start), "PLAN_INVALID", `${message}.`, hint);
   };
   const syntax = parse(edits);
-  return { edits, syntax, analysis: new Analysis(syntax, refuse, findsIterations), refuse };
+  return { edits, syntax, analysis: new Analysis(syntax, refuse), refuse };
 }
 
-function unusedPrefix(code: string, start: string): string {
-  let prefix = start;
+function unusedPrefix(code: string): string {
+  let prefix = "$k";
   while (code.includes(prefix)) prefix += "6";
   return prefix;
 }
 
 /** The last `unusedLength` characters of the analysed code are left out. */
-function rewrite(bundled: BundledModule, analysed: Analysed, mustRepeat: boolean, unusedLength: number): Transformed {
+function rewrite(bundled: BundledModule, analysed: Analysed, prefix: string, unusedLength: number): Transformed {
   const { edits, syntax, analysis, refuse } = analysed;
-  const prefix = unusedPrefix(bundled.code, "$k");
   const libraries = new Map([...bundled.libraries.keys()].map((specifier, i) => [specifier, `${prefix}l${i}`]));
   const waiting = new WaitingRewriter(edits, analysis, prefix);
   const files = filesOf(syntax, edits.code);
@@ -102,21 +80,20 @@ function rewrite(bundled: BundledModule, analysed: Analysed, mustRepeat: boolean
     if (isCompound) waiting.enter(node);
     linking.rewrite(node);
     if (!isCompound) continue;
-    const around = mustRepeat ? null : aroundSpread(node, node.parent);
+    const around = aroundSpread(node, node.parent);
     if (around !== null) edits.wrap(around, around.before, around.after);
     waiting.rewrite(node);
     rewriteFirstIterationTest(edits, node, `${prefix}g`);
   }
 
-  const [outerHead, outerTail] = linking.aroundProgram(mustRepeat);
-  const [innerHead, innerTail] = waiting.aroundProgram(syntax.program, mustRepeat);
+  const [outerHead, outerTail] = linking.aroundProgram();
+  const [innerHead, innerTail] = waiting.aroundProgram(syntax.program);
   const loads = [...libraries.values()].map((name) => `const ${name} = ${name}load();`).join("");
   // The libraries come last, so that the lines of the source map stay as they are.
   const loaders = [...libraries]
     .map(([key, name]) => `\nfunction ${name}load() {${bundled.libraries.get(key)}}`)
-    .map((loader) => (mustRepeat ? loader : withListedSpreads(loader).code));
-  const head = loads + outerHead + innerHead;
-  const { code, map } = mustRepeat ? edits.applyRepeatably(head) : edits.apply(head);
+    .map((loader) => withListedSpreads(loader).code);
+  const { code, map } = edits.apply(loads + outerHead + innerHead);
   const findExtension = extensionFinder(syntax, (specifier) => absenceOf(specifier) === "extension");
   const checkExtensions = (exports: readonly string[]): void => {
     const found = findExtension?.(exports);

@@ -35,17 +35,17 @@ export class WaitingRewriter {
   }
 
   /** Returns the code to put before and after the program. Call this only after all nodes are rewritten. */
-  aroundProgram(program: AnyNode, mustRepeat: boolean): [string, string] {
+  aroundProgram(program: AnyNode): [string, string] {
     const hasFrame = this.#hasTopLevelAwait || this.#analysis.functions.has(program);
     const [before, after] = hasFrame ? this.#frame(this.#hasTopLevelAwait, "", "") : ["", ""];
-    return [(this.#analysis.generators.size > 0 ? generatorHelpers(this.#$, mustRepeat) : "") + before, after];
+    return [(this.#analysis.generators.size > 0 ? generatorHelpers(this.#$) : "") + before, after];
   }
 
   /** Call this before any other rewrite of the node. */
   enter(node: AnyNode): void {
     const { iterations } = this.#analysis;
     const loop = loopAround(node);
-    if (loop && iterations.has(loop)) lowerLoop(this.#edits, loop, this.#$, false, this.#aroundCall(loop, iterations));
+    if (loop && iterations.has(loop)) lowerLoop(this.#edits, loop, this.#$, this.#aroundCall(loop, iterations));
   }
 
   rewrite(node: AnyNode): void {

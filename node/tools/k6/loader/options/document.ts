@@ -20,6 +20,8 @@ export interface ScriptParts {
   readonly functions: readonly string[];
   readonly metrics: Readonly<Record<string, CustomMetricType>>;
   readonly usesPackages?: boolean;
+  /** Set if agents publish the script. They recognise its run by this hash (node/agent/own-script.ts). */
+  readonly sourcesHash?: string | undefined;
 }
 
 export interface ScriptDocument {
@@ -61,6 +63,7 @@ export function documentOf(parts: ScriptParts, warn: Warn): ScriptDocument {
       certificatesByHost,
       rampsAsK6: hasRamp(scenarios) || undefined,
       usesPackages: parts.usesPackages || undefined,
+      sourcesHash: parts.sourcesHash,
     },
   };
   const hosts = unlessEmpty((options.hosts ?? {}) as Entries);

@@ -1,5 +1,5 @@
 // Makes `{ ...value }` and `{ a, ...rest }` see all fields of a response, although V8 tells no object that it is copied.
-// The compiler does this, except in a bundle that must stay as in earlier releases. That is rewritten when it is loaded.
+// The compiler does this, but not for `agent --publish` of release 0.7. Such a bundle is rewritten when it is loaded.
 
 import { createRequire } from "node:module";
 import type { AnyNode } from "acorn";

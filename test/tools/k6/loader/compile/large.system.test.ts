@@ -1,38 +1,25 @@
-// Checks the ways in which the compiler saves time, and that the bundle of `agent --publish` does without them.
+// Checks the ways in which the compiler saves time.
 
 import assert from "node:assert/strict";
-import { hash } from "node:crypto";
 import { it } from "node:test";
-import { compileScript } from "../../../../../node/tools/k6/loader/compile/compile.ts";
 import { LazyFields } from "../../../../../node/tools/k6/runtime/contract.ts";
-import { compile, write } from "./harness.ts";
+import { compile } from "./harness.ts";
 
-const SCRIPT = `import http from "k6/http";
-function* pages() { yield http.get("a"); }
-function visit(first = http.get("b"), { x, ...rest } = {}) { for (const page of pages()) console.log({ ...page, rest }); }
-export default () => visit();`;
-
-async function exportsOf(script, options) {
-  const instance = (await compile({ "main.js": script }, options)).instantiate({ globals: {}, require: () => ({}) });
+async function exportsOf(script) {
+  const instance = (await compile({ "main.js": script })).instantiate({ globals: {}, require: () => ({}) });
   await instance.init();
   return instance.exports;
 }
 
-it("gives agents that publish a script the bundle of release 0.6", async () => {
-  const { bundle } = await compileScript(write({ "main.js": SCRIPT }), { mustRepeat: true });
-  assert.equal(hash("sha256", JSON.stringify(bundle)).slice(0, 16), "ee98114a01b7a953");
-});
-
-for (const mustRepeat of [false, true])
-  it(`copies lazy fields in a spread and a rest, with mustRepeat: ${mustRepeat}`, async () => {
-    class Lazy extends LazyFields {
-      listFields() {
-        this.field = 1;
-      }
+it("copies lazy fields in a spread and a rest", async () => {
+  class Lazy extends LazyFields {
+    listFields() {
+      this.field = 1;
     }
-    const { copy } = await exportsOf("export const copy = (a, { ...b }) => [{ ...a }, b];", { mustRepeat });
-    assert.deepEqual(copy(new Lazy(), new Lazy()), [{ field: 1 }, { field: 1 }]);
-  });
+  }
+  const { copy } = await exportsOf("export const copy = (a, { ...b }) => [{ ...a }, b];");
+  assert.deepEqual(copy(new Lazy(), new Lazy()), [{ field: 1 }, { field: 1 }]);
+});
 
 it("follows a value through thousands of functions", async () => {
   const chain = Array.from(
