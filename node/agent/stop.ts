@@ -16,12 +16,9 @@ export interface Stopped {
   readonly stopped: readonly string[];
   /** The names of the members that may still be sending load. */
   readonly unreached: readonly string[];
-  /** The names of the members of an earlier release, which let their iterations finish although they should not. */
-  readonly outdated: readonly string[];
+  /** This is always empty. It stays because programs may read it in the API's response. */
+  readonly outdated: readonly [];
 }
-
-/** Agents below this protocol level take every stop as a graceful one. */
-const INTERRUPTING_LEVEL = 6;
 
 /** Stops the run `which`, or all runs. Resolves to null if the run is unknown. */
 export async function stopRuns(
@@ -34,7 +31,6 @@ export async function stopRuns(
   // These are read first, because a stop may let an agent without a quorum form a new swarm and forget its members.
   const members = machine.memberShares();
   const names = new Map(members.map(({ member }) => [member.id, member.name]));
-  const older = members.filter(({ member }) => machine.levelOf(member.id) < INTERRUPTING_LEVEL);
   // The members beyond a partition may have runs that this agent has never heard of.
   const cutOff = machine.hasQuorum() ? [] : members.filter(({ state }) => state === "unreachable");
   const unreached = new Set(cutOff.map(({ member }) => member.id));
@@ -71,10 +67,8 @@ export async function stopRuns(
     for (const { id, state } of holding) if (state === "lost") unreached.add(id);
   };
   await Promise.all(checked.map(check));
-  const isIgnored = stopped.length > 0 && options.isGraceful !== true;
-  const outdated = isIgnored ? older : [];
   const nameOf = (id: MemberId): string => names.get(id) || machine.members.get(id)?.name || id;
-  return { stopped, unreached: [...unreached].map(nameOf), outdated: outdated.map(({ member }) => nameOf(member.id)) };
+  return { stopped, unreached: [...unreached].map(nameOf), outdated: [] };
 }
 
 function hasLoad({ summary }: Extract<Reply, { kind: "summary" }>): boolean {

@@ -32,7 +32,7 @@ const STOP = {
     200: shape("What the stop has done", {
       stopped: { ...list(TEXT), description: "The ids of the runs that this request stopped" },
       unreached: { ...list(TEXT), description: "The members that did not respond, and may still be sending load" },
-      outdated: { ...list(TEXT), description: "The members of an earlier release, which let their iterations finish" },
+      outdated: { ...list(TEXT), description: "Always empty" },
     }),
   },
 };

@@ -192,15 +192,14 @@ export async function fetchSummary(caller: Caller, run: string, tablesAtSeconds?
   throw unexpectedResponse(`run ${run}: the agent's response is not a loadswarm.summary/1 document`);
 }
 
-/** An agent of the previous release sends only `stopped`. */
-export type StopResponse = Pick<Stopped, "stopped"> & Partial<Stopped>;
+export type StopResponse = Stopped;
 
 /** Stops a run, or all runs if `run` is undefined. Throws the same errors as `call`. */
 export async function sendStop(caller: Caller, run?: string, isGraceful = false): Promise<StopResponse> {
   const path = run === undefined ? "/api/v1/stop" : `${runPath(run)}/stop`;
   const body = isGraceful && { body: '{"graceful":true}' };
   const json = await caller.call({ method: "POST", path, isGathered: true, ...body });
-  if (Array.isArray(json["stopped"])) return json as unknown as StopResponse;
+  if (Array.isArray(json["stopped"]) && Array.isArray(json["unreached"])) return json as unknown as StopResponse;
   throw unexpectedResponse("the agent's response does not list the stopped runs");
 }
 

@@ -358,7 +358,7 @@ export const SUMMARY = v.object({
   targets: optional(v.array(v.string())),
   /**
    * `shortOfCpu` names up to 200 agents that were short of CPU at some time in the run, and `withoutTokens` counts those
-   * that were too old to measure its tokens. Each is absent if there were none.
+   * of 0.6 that measured no tokens in a run of 0.7. Each is absent if there were none.
    */
   agents: v.object({
     planned: v.number(),

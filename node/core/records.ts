@@ -77,7 +77,7 @@ export interface RunControl {
   readonly stopReason: StopReason | null;
   /**
    * When a stop ordered running iterations to be interrupted. It is absent after a graceful stop. It can be later than
-   * the run's end, because iterations outlast that. Agents of the previous release ignore it, so no digest covers it.
+   * the run's end, because iterations outlast that. No digest covers it.
    */
   readonly interruptedAtMs?: number;
   /** The time of the latest rate change, and all rate factors so far. Absent if the rate was never changed. */

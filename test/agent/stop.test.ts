@@ -23,7 +23,6 @@ async function stop({ which = "r", options = {}, reply, gathers = [], control, o
       member("lost-before", { state: "lost", untilMs: NOW - 1000 }),
     ),
     memberShares: () => view.map((one) => ({ member: one, state: one.id === swarm.unheard ? "unreachable" : "alive" })),
-    levelOf: (id) => (id === swarm.old ? 5 : 6),
     hasQuorum: () => !swarm.isMinority || view.length === 1,
     runs: { all: () => [{ ...run, control: { ...run.control, ...control } }] },
   };
@@ -87,11 +86,3 @@ for (const [summary, isStopped] of [
     assert.deepEqual(stops.slice(1), isStopped ? [{ kind: "stop", run: "r", by: "ann", hadIterations: true }] : []);
   });
 }
-
-it("a stop warns of an earlier release only if that should have interrupted iterations", async () => {
-  const outdated = async (more) => (await stop({ old: "b", ...more })).result.outdated;
-  assert.deepEqual(await outdated({}), ["B"]);
-  assert.deepEqual(await outdated({ options: { isGraceful: false } }), ["B"]);
-  assert.deepEqual(await outdated({ options: { isGraceful: true } }), []);
-  assert.deepEqual(await outdated(REPEATED), []);
-});

@@ -382,7 +382,7 @@ test("status shows members and runs, and stop lists the runs it stopped", async 
   ]);
   assert.equal((await runCli(["stop", "r1", "--to", agent.url])).out, "stopped r1\n");
   assert.equal((await runCli(["stop", "--all", "--to", agent.url])).out, "stopped r1, r2\n");
-  agent.override = { status: 200, body: { stopped: [] } };
+  agent.override = { status: 200, body: { stopped: [], unreached: [] } };
   assert.equal((await runCli(["stop", "--all", "--to", agent.url])).out, "nothing was running\n");
   assert.equal((await runCli(["stop", "r1", "--to", agent.url])).out, "r1 had already ended\n");
   agent.override = { status: 200, body: { hello: "I am something else" } };

@@ -88,11 +88,11 @@ export class FakeAgent {
         };
       case "POST /api/v1/runs/r1/stop":
         this.stopped = true;
-        return { status: 200, body: { stopped: ["r1"] } };
+        return { status: 200, body: { stopped: ["r1"], unreached: [] } };
       case "PUT /api/v1/runs/r1/verdict":
         return { status: 200, body: { run: "r1" } };
       case "POST /api/v1/stop":
-        return { status: 200, body: { stopped: ["r1", "r2"] } };
+        return { status: 200, body: { stopped: ["r1", "r2"], unreached: [] } };
       case "GET /api/v1/members":
         return { status: 200, body: { self: "m0", view: {}, members: this.peers.map((peer, i) => memberOf(peer, i)) } };
     }

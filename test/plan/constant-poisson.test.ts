@@ -2,7 +2,6 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { requiredLevel } from "../../node/plan/required-level.ts";
 import { parsed } from "../tools/flow/runtime/support.ts";
 
 const planOf = (scenario) =>
@@ -17,6 +16,5 @@ test("a constant rate has the Poisson arrivals of a level stage", () => {
       ...staged.scenarios[0].executor,
       kind: "constant-arrival-rate",
     });
-    assert.deepEqual(requiredLevel(constant).features, ["Poisson arrivals at a constant rate"]);
   }
 });

@@ -5,14 +5,12 @@ import { NoAgentsError } from "../../client/endpoint.ts";
 import { EXIT, LoadswarmError, usageError } from "../../common/errors.ts";
 import type { Io } from "../../common/io.ts";
 import { printable } from "../../common/printable.ts";
-import { firstNames } from "../../summary/format.ts";
 import { unreachedText } from "../../summary/rendering/subject.ts";
 import { hasEnded } from "../../summary/state.ts";
 import { runText } from "../cluster/active-runs.ts";
 import { allSwarms, type Answers, askAll, joined, type Swarm, swarmText } from "../follow/all-swarms.ts";
 import { clientOf } from "../follow/swarm-source.ts";
 import type { Invocation } from "../invocation.ts";
-import { warn } from "../warnings.ts";
 
 const UNREACHED_HINT =
   "An agent that is cut off from the majority stops by itself within 10 s, unless the plan has `onMinority: hold`. " +
@@ -28,11 +26,11 @@ export async function command({ values, positionals, io }: Invocation<"stop">): 
   const serious = errors.filter(({ code }) => code !== "RUN_UNKNOWN");
   if (answered.length + cancelled.length === 0) throw joined(serious.length > 0 ? serious : errors);
   const failures = run === undefined ? [...errors] : [];
-  const all = (key: keyof StopResponse): string[] => [
-    ...new Set(answered.flatMap(({ value }) => value[key] ?? []).map(String)),
+  const all = (key: "stopped" | "unreached"): string[] => [
+    ...new Set(answered.flatMap(({ value }) => value[key]).map(String)),
   ];
   for (const { swarm, value } of answered) {
-    if (!value.unreached?.length) continue;
+    if (value.unreached.length === 0) continue;
     const where = swarm.to === null ? "" : `in ${swarmText(swarm)}, `;
     failures.push(new LoadswarmError("UNREACHABLE", printable(where + unreachedText(value.unreached)), UNREACHED_HINT));
   }
@@ -40,16 +38,11 @@ export async function command({ values, positionals, io }: Invocation<"stop">): 
   const names = [...stopped, ...cancelled.map((job) => `${job} while it was starting`)];
   if (values.json)
     io.stdout.write(
-      `${JSON.stringify({ stopped, unreached: all("unreached"), outdated: all("outdated"), ...(cancelled.length > 0 && { cancelled }) })}\n`,
+      `${JSON.stringify({ stopped, unreached: all("unreached"), outdated: [], ...(cancelled.length > 0 && { cancelled }) })}\n`,
     );
   else if (names.length > 0) io.stdout.write(`${printable(`stopped ${names.join(", ")}`)}\n`);
   else if (failures.length === 0)
     io.stdout.write(`${printable(run === undefined ? "nothing was running" : `${run} had already ended`)}\n`);
-  const older = answered.flatMap(
-    ({ swarm, value }) => value.outdated ?? (value.stopped.length > 0 && !values.graceful ? swarm.client.current : []),
-  );
-  if (older.length > 0)
-    warn(`running iterations may finish, because of agents of an earlier release: ${firstNames(older, 3)}`, io);
   if (failures.length > 0) throw joined(failures);
   return EXIT.pass;
 }

@@ -222,11 +222,8 @@ async function concluded(compared: Summary, end: Summary, source: RunSource, opt
   const isNews =
     found.differences === undefined ? outcome!.result === "failed" && end.outcome?.exitCode === EXIT.pass : isOwn;
   if (baseline === undefined && !isNews && !options.observe?.length) return summary;
-  const keep = async (more: Pick<Summary, "observed">) =>
-    source.keepVerdict?.({ outcome: outcome!, ...(baseline && { baseline }), ...more });
-  // Agents of 0.6 refuse `observed`, which must not cost the run its verdict.
-  const keeping = observed?.sources ? keep({ observed }).catch(() => keep({})) : keep({});
-  await keeping.catch((error: unknown) => {
+  const verdict = { outcome: outcome!, ...(baseline && { baseline }), ...(observed?.sources && { observed }) };
+  await source.keepVerdict?.(verdict).catch((error: unknown) => {
     if (!(error instanceof LoadswarmError)) throw error;
     warn(`the verdict was not stored with the run, so its report may differ: ${error.message}`, io);
   });

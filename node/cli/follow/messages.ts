@@ -18,7 +18,7 @@ const LAST_READ_MS = 5000;
 const MAX_WAITING_LENGTH = 256 * 2 ** 20;
 
 export interface MessageSource {
-  members(): Promise<readonly { readonly id: string; readonly name: string; readonly protocolLevel?: number }[]>;
+  members(): Promise<readonly { readonly id: string; readonly name: string }[]>;
   exchange(member: string, request: MailRequest): Promise<MailPage>;
   /** Opens a stream on which messages to and from the member are pushed instead of polled. */
   open(member: string, follower: string): Promise<Duplex>;

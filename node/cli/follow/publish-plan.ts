@@ -18,7 +18,7 @@ import { LoadswarmError } from "../../common/errors.ts";
 import type { Io } from "../../common/io.ts";
 import { newJoinKey } from "../../common/join-key.ts";
 import type { RunState } from "../../core/events.ts";
-import { INSTALLED_LEVEL, TIME_ZONE_LEVEL } from "../../core/view/levels.ts";
+import { LEVEL_OF_0_8 } from "../../core/view/levels.ts";
 import type { Installed } from "../../engine/programs/program.ts";
 import { timeZoneOf } from "../../engine/programs/time-zone.ts";
 import { withAuthorities } from "../../loader/files/authorities.ts";
@@ -72,7 +72,7 @@ export async function publishPlan(client: FailoverClient, given: Publication, io
       hint: "Nothing was started.",
     });
   // An older agent lacks the routes that say what it has. The client would take that for a fault, and try all agents.
-  const isOld = asked !== undefined && (asked.protocolLevel ?? 0) < INSTALLED_LEVEL;
+  const isOld = asked !== undefined && (asked.protocolLevel ?? 0) < LEVEL_OF_0_8;
   const complete = await withInstalled(caller, given.plan, isOld, warnOnce);
   const trusted = withAuthorities(complete, io.env);
   const plan = withTimeZone(trusted, io.env, swarm?.timeZone);
@@ -81,7 +81,7 @@ export async function publishPlan(client: FailoverClient, given: Publication, io
   const plain = complete.blobs.size > given.plan.blobs.size ? complete : given.plan;
   try {
     const published = await send(client, caller, { ...given, plan }, isOld, io);
-    if (isZoneNeeded && swarm?.members.some(({ protocolLevel = 0 }) => protocolLevel < TIME_ZONE_LEVEL))
+    if (isZoneNeeded && swarm?.members.some(({ protocolLevel = 0 }) => protocolLevel < LEVEL_OF_0_8))
       warnOnce("agents of release 0.7 run the test in their own time zone");
     return published;
   } catch (error) {

@@ -213,7 +213,6 @@ export class Assignments {
       assignment: {
         run: run.spec.id,
         plan: run.spec.plan,
-        ...(run.spec.level === undefined ? {} : { level: run.spec.level }),
         startAtMs,
         endAtMs: endMs,
         ...(graceUntilMs !== NEVER && { graceMs: graceUntilMs - endMs }),

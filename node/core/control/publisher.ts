@@ -4,7 +4,6 @@ import { requiredLevel } from "../../plan/required-level.ts";
 import { durationMs } from "../../plan/schedule/duration.ts";
 import { MAX_FACTORS, type Ramp } from "../../plan/schedule/scaling.ts";
 import { PLACEMENT_LEVEL, planAtLevel } from "../../plan/schedule/vu-placement.ts";
-import { maySpread, SPREAD_LEVEL } from "../../plan/schedule/vu-turns.ts";
 import type { Plan } from "../../plan/types.ts";
 import { missingZones } from "../../plan/zones.ts";
 import type { Reply, In } from "../events.ts";
@@ -101,9 +100,9 @@ export class Publisher {
    * release, so it happens only if the swarm has none. `decide` undoes it if one joins while the run waits for agents.
    */
   #levelOf({ plan, level }: Pick<RunSpec, "plan" | "level">): number | undefined {
-    const { view } = this.#membership.agreement;
-    const best = usefulLevelsOf(plan).find((one) => tooOldIn(view, { level: one }).length === 0);
-    return best === undefined ? level : Math.max(level ?? 0, best);
+    const isRaised =
+      gainsFromPlacement(plan) && tooOldIn(this.#membership.agreement.view, { level: PLACEMENT_LEVEL }).length === 0;
+    return isRaised ? Math.max(level ?? 0, PLACEMENT_LEVEL) : level;
   }
 
   /**
@@ -182,9 +181,9 @@ export class Publisher {
 
   /** Returns the spec of a waiting run at a lower level, if a member is too old for the raised one. */
   #loweredSpecOf({ spec, control }: RunRecord): RunSpec | null {
-    if (control.lineage !== null || !usefulLevelsOf(spec.plan).includes(spec.level ?? 0)) return null;
+    if (control.lineage !== null || spec.level !== PLACEMENT_LEVEL || !gainsFromPlacement(spec.plan)) return null;
     const level = this.#levelOf({ plan: spec.plan, level: requiredLevel(spec.plan).level })!;
-    return level < spec.level! ? atLevel(spec, level) : null;
+    return level < spec.level ? atLevel(spec, level) : null;
   }
 
   #changeOf(run: RunRecord, nowMs: number): Partial<RunControl> | null {
@@ -256,11 +255,6 @@ export class Publisher {
   }
 }
 
-/** Returns the levels that a plan does not need but gains from, the highest first. */
-function usefulLevelsOf(plan: Plan): number[] {
-  const parsed = planAtLevel(plan);
-  return [
-    ...(planAtLevel(plan, PLACEMENT_LEVEL) === parsed ? [] : [PLACEMENT_LEVEL]),
-    ...(maySpread(parsed, SPREAD_LEVEL) ? [SPREAD_LEVEL] : []),
-  ];
+function gainsFromPlacement(plan: Plan): boolean {
+  return planAtLevel(plan, PLACEMENT_LEVEL) !== planAtLevel(plan);
 }

@@ -23,8 +23,6 @@ const MAX_BLOCK = 2 ** 20;
 /** A sequence may number the rows of a file. With larger blocks, the lender could give away all rows that are left. */
 const MAX_SEQUENCE_BLOCK = 1024;
 
-/** Members below this protocol level would answer a request for the numbers that are behind with any numbers. */
-export const CATCH_UP_LEVEL = 6;
 /** With a longer interval or fewer partners, the numbers of the agents would drift further apart. */
 const CATCH_UP_MS = 1000;
 const CATCH_UP_PARTNERS = 2;

@@ -3,14 +3,13 @@
 // A pass is neither acknowledged nor repeated, because a second attempt would come too late. One that does not arrive
 // counts as lost.
 
-import { LAST_PASS_MS, MAX_PASSES, type Pass, PASS_LEVEL } from "../../plan/schedule/vu-passing.ts";
+import { LAST_PASS_MS, MAX_PASSES, type Pass } from "../../plan/schedule/vu-passing.ts";
 import { turnsOf } from "../../plan/schedule/vu-turns.ts";
 import type { Frame } from "../frame.ts";
 import type { Membership } from "../membership/membership.ts";
 import type { Outbox } from "../outbox.ts";
 import type { MemberId } from "../records.ts";
 import type { Runs } from "../runs/runs.ts";
-import { canRun } from "../view/levels.ts";
 import { Owners } from "./owners.ts";
 
 export class Passes {
@@ -56,6 +55,6 @@ export class Passes {
     const { agreement, members, self } = this.#membership;
     const member = members.get(id);
     if (id === self || member === undefined || agreement.isExcluded(id)) return false;
-    return canRun(member, { level: PASS_LEVEL }) && nowMs + LAST_PASS_MS < member.untilMs;
+    return nowMs + LAST_PASS_MS < member.untilMs;
   }
 }

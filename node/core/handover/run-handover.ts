@@ -20,8 +20,7 @@ import { HANDOVER } from "../limits.ts";
 import type { Membership } from "../membership/membership.ts";
 import type { Outbox } from "../outbox.ts";
 import type { MemberId, RunRecord } from "../records.ts";
-import { canRun } from "../view/levels.ts";
-import { Blocks, CATCH_UP_LEVEL } from "./blocks.ts";
+import { Blocks } from "./blocks.ts";
 import type { Owners } from "./owners.ts";
 import { firstRemoved, type Pair } from "./removal.ts";
 import { overlap, Reservation } from "./reservation.ts";
@@ -164,9 +163,7 @@ export class RunHandover {
   }
 
   #requestBehind({ recipients }: Owners, nowMs: number): void {
-    const { neighbours, agreement } = this.#membership;
-    const able = neighbours.filter((id) => recipients.includes(id));
-    const partners = able.filter((id) => canRun(agreement.view.memberOf(id)!, { level: CATCH_UP_LEVEL }));
+    const partners = this.#membership.neighbours.filter((id) => recipients.includes(id));
     this.#blocks.requestBehind(() => this.#numbersAt(nowMs), partners, nowMs);
   }
 

@@ -12,8 +12,8 @@ import { endAtMs } from "../runs/run-record.ts";
 
 /** Returns the decision to spread a run, or null if the run cannot spread or does so already. */
 export function decisionToSpread(run: RunRecord, nowMs: number): Decision | null {
-  const { plan, level } = run.spec;
-  if (!maySpread(plan, level) || spreadOf(run.control.decisions) !== undefined) return null;
+  const { plan } = run.spec;
+  if (!maySpread(plan) || spreadOf(run.control.decisions) !== undefined) return null;
   // Agents that are overloaded in the same window make the same decision.
   const decidedAtMs = startOf(windowOf(nowMs));
   const fromMs = decidedAtMs + SPREAD_LEAD_MS;

@@ -2,20 +2,17 @@
 // run's record names it, and reports on both.
 
 import { MAX_SETUP_DATA_BYTES, phaseTimeoutMs } from "../../plan/phase-limits.ts";
-import { MIN_PROTOCOL_LEVEL } from "../../plan/required-level.ts";
-import { turnsOf } from "../../plan/schedule/vu-turns.ts";
 import { assert } from "../assert.ts";
 import type { PhaseResult } from "../events.ts";
 import { LONG_AGO, MAX_REASON_LENGTH, RETURN_LEAD_MS } from "../limits.ts";
 import type { Outbox } from "../outbox.ts";
-import type { MemberId, Phase, PhaseRecord, RunControl, RunRecord, RunSpec } from "../records.ts";
+import type { MemberId, Phase, PhaseRecord, RunControl, RunRecord } from "../records.ts";
 import { isActive, startMsOf, teardownUntilMs } from "../runs/run-record.ts";
 import type { OwnReport } from "./own-report.ts";
 
 const PHASES = ["setup", "teardown"] as const;
 
 const STILL_PREPARING = "it was still fetching the run's files or starting its load threads";
-const BEGUN_TOO_EARLY = "the run began two releases ago; publish it again";
 const READY_LATE = "it became ready after the start, and has not sent any load";
 
 export class Participant {
@@ -52,8 +49,7 @@ export class Participant {
   }
 
   /** Records the outcome of the preparation. Returns whether a report is due. */
-  prepared({ spec, control }: RunRecord, ownRefusal: string | null, nowMs: number): boolean {
-    const refusal = isDividedOtherwise(spec) ? BEGUN_TOO_EARLY : ownRefusal;
+  prepared({ control }: RunRecord, refusal: string | null, nowMs: number): boolean {
     this.isReady = refusal === null;
     this.#readyAtMs = nowMs;
     const wasMissed = this.#hasGivenReason && control.startAtMs !== null;
@@ -136,9 +132,4 @@ export class Participant {
     assert(begun !== undefined, "a phase that ends has begun");
     return { [phase]: { ...begun, result: ended } };
   }
-}
-
-/** The previous release divides a script's arrivals in another way if the run began beside agents that are too old now. */
-function isDividedOtherwise({ plan, level = MIN_PROTOCOL_LEVEL }: RunSpec): boolean {
-  return level < MIN_PROTOCOL_LEVEL && plan.scenarios.some((_, scenario) => turnsOf(plan, scenario) !== null);
 }

@@ -13,14 +13,12 @@ import {
 } from "../../metrics/results.ts";
 import { GENERATOR_VERDICTS, type GeneratorVerdict } from "../../metrics/self-diagnosis.ts";
 import { MAX_ORIGINS, NUMBERS_READ, ORIGINS } from "../../metrics/series/series.ts";
-import { TOKENS_LEVEL } from "../../plan/required-level.ts";
 import { curveOf } from "../../plan/schedule/curve.ts";
 import { durationMs, executorDurationMs, minDurationMs } from "../../plan/schedule/duration.ts";
 import { hasFixedIterations, iterationsDue } from "../../plan/schedule/iteration-shares.ts";
 import { loadIdOf, loadText } from "../../plan/schedule/load-text.ts";
 import { withRates } from "../../plan/schedule/scaling.ts";
 import { hasVuTime } from "../../plan/schedule/vu-time.ts";
-import { customMetricsOf } from "../../plan/script-settings.ts";
 import { isForever } from "../../plan/syntax/forever.ts";
 import { maskUrl } from "../../plan/syntax/secrets.ts";
 import type { Plan, Scenario } from "../../plan/types.ts";
@@ -31,7 +29,6 @@ import type { MemberId, MemberRecord, RunRecord } from "../records.ts";
 import { ownerOf } from "../runs/actions.ts";
 import { closedAtMs, endAtMs, hasEnded } from "../runs/run-record.ts";
 import type { IterationCounts, SeriesPoint, Summary } from "../summary-type.ts";
-import { levelOf } from "../view/levels.ts";
 import {
   exceptionsIn,
   failedCapturesOf,
@@ -138,7 +135,7 @@ export function summarise(
     ...plannedOf(plan, merged),
     ...missesOf(merged, plan),
     ...((!clock.isFinal || state !== clock.state) && endsWithinOf(run, nowMs)),
-    agents: { ...agents, ...shortOfCpuOf(members, merged), ...withoutTokensOf(plan, members, reported, merged) },
+    agents: { ...agents, ...shortOfCpuOf(members, merged) },
     ...gaps,
     ...(!clock.isFinal && loadsOf(members, merged)),
     iterations,
@@ -478,19 +475,6 @@ function takingPart(members: Members, { startAtMs, elapsedMs }: Clock): MemberRe
 
 function silentOf(members: Members, clock: Clock, done: ReadonlySet<MemberId>, rest: AddedUp): MemberRecord[] {
   return takingPart(members, clock).filter(({ id }) => !done.has(id) && !rest.reported.has(id));
-}
-
-/** Only a response shows that a stream has tokens, so agents that cannot measure them are not refused beforehand. */
-function withoutTokensOf(
-  plan: Plan,
-  members: Members,
-  reported: ReadonlySet<MemberId>,
-  { readings }: Merged,
-): Pick<Summary["agents"], "withoutTokens"> {
-  const metric = "llm_time_to_first_token";
-  if (readings.tableOf(metric).all.length === 0 || metric in customMetricsOf(plan)) return {};
-  const tooOld = members.all().filter((member) => reported.has(member.id) && levelOf(member) < TOKENS_LEVEL);
-  return tooOld.length === 0 ? {} : { withoutTokens: tooOld.length };
 }
 
 function shortOfCpuOf(members: Members, { shortOfCpu }: Merged): Pick<Summary["agents"], "shortOfCpu"> {

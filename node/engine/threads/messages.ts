@@ -55,7 +55,6 @@ export interface RunUpdate {
 export interface StartMessage extends RunUpdate {
   readonly kind: "start";
   readonly plan: Plan;
-  readonly level?: number | undefined;
   readonly startAtMs: number;
   /** For each scenario, the time before which scheduled iterations are already handled or belong to another thread. */
   readonly fromMs: readonly number[];

@@ -120,7 +120,7 @@ export class RunLoad {
     this.#gate = new Gate(isOpen, wake);
     this.#moves = new ThreadMoves(start.startAtMs);
     this.#moves.follow(start.segments, start.waits);
-    this.#overload = maySpread(start.plan, start.level) ? new OverloadWatch(start.plan.scenarios.length) : null;
+    this.#overload = maySpread(start.plan) ? new OverloadWatch(start.plan.scenarios.length) : null;
     const runnerOf = deps.runners(start.plan);
     this.#parts = start.plan.scenarios.map((_, scenario) => this.#part(scenario, runnerOf));
   }

@@ -385,7 +385,7 @@ export class ThreadEngine {
   }
 
   #startIn(index: number, run: Run, isFirst: boolean): void {
-    const { plan, level, startAtMs, ignoresLease = false } = run.assignment;
+    const { plan, startAtMs, ignoresLease = false } = run.assignment;
     const { memory, fromMs, late } = run.parts[index]!;
     late.length = 0;
     run.moves.begin(index, this.#now());
@@ -393,7 +393,6 @@ export class ThreadEngine {
       kind: "start",
       ...this.#updateOf(index, run),
       plan,
-      level,
       startAtMs,
       ignoresLease,
       fromMs,

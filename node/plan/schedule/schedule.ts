@@ -23,8 +23,6 @@ export const LAST_REQUEST_LEAD_MS = 200;
 export interface Assignment {
   readonly run: string;
   readonly plan: Plan;
-  /** The protocol level of the run, which decides whether it may spread (vu-turns.ts). */
-  readonly level?: number | undefined;
   /** The swarm time at which the run starts. */
   readonly startAtMs: number;
   /** No iteration starts at or after this instant: the plan's end, the time of a stop, or the run's `notAfter` deadline. */

@@ -3,8 +3,6 @@
 import { CIRCLE, owns, position, type Stripe, WHOLE_CIRCLE } from "./stripe.ts";
 import { placeOf, type Turns, turnsIn, vusIn } from "./vu-turns.ts";
 
-/** Agents below this protocol level are passed no arrivals. */
-export const PASS_LEVEL = 6;
 /** An arrival is passed no further once it has found this many VUs busy. So many drop almost as little as all VUs would. */
 const MAX_BUSY_VUS = 100;
 /** An arrival is passed at most this often. A higher value would cost more messages while the target is too slow for all. */

@@ -11,9 +11,6 @@ import { CIRCLE, isSpread, owns, type Stripe, StripeWalk, type Walk } from "./st
 import { blocksOf } from "./vu-ids.ts";
 import { stripesOfZones } from "./zone-stripes.ts";
 
-/** Agents below this protocol level keep the VUs in their groups for the whole run. */
-export const SPREAD_LEVEL = 6;
-
 /**
  * These bound the VUs and the iterations per second of a group. With higher values, more runs would begin on too few
  * threads. With lower ones, more would use VUs that k6 does not. Both values are part of the protocol.
@@ -97,9 +94,9 @@ function inZones(
   return null;
 }
 
-/** Returns true if a run of the plan with this protocol level spreads when one of its threads is overloaded. */
-export function maySpread(plan: Plan, level = 0): boolean {
-  return level >= SPREAD_LEVEL && plan.scenarios.some((_, scenario) => turnsOf(plan, scenario)?.spread !== undefined);
+/** Returns true if a run of the plan spreads when one of its threads is overloaded. */
+export function maySpread(plan: Plan): boolean {
+  return plan.scenarios.some((_, scenario) => turnsOf(plan, scenario)?.spread !== undefined);
 }
 
 /** Returns the turns that apply while a thread or agent has `stripe`. */

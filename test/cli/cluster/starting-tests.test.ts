@@ -26,7 +26,9 @@ async function clusterOf(t, { jobs = [], pods = [], runs = [], isReadOnly = fals
   const paths = [];
   const agent = createServer(({ url }, response) => {
     paths.push(url);
-    response.setHeader("content-type", "application/json").end(JSON.stringify({ runs, members: [], stopped: [] }));
+    response
+      .setHeader("content-type", "application/json")
+      .end(JSON.stringify({ runs, members: [], stopped: [], unreached: [] }));
   });
   await once(agent.listen(0, "127.0.0.1"), "listening");
   t.after(() => agent.close().closeAllConnections());

@@ -5,9 +5,9 @@ import { it } from "node:test";
 import { FakeAgent } from "../fake-agent.ts";
 import { runCli } from "../fake-io.ts";
 
-it("asks for a graceful stop only with --graceful, and warns if an older agent makes every stop graceful", async (t) => {
+it("asks for a graceful stop only with --graceful", async (t) => {
   const agent = await new FakeAgent().start(t);
-  assert.match((await runCli(["stop", "r1", "--to", agent.url])).err, /iterations may finish, .* earlier release/);
+  assert.equal((await runCli(["stop", "r1", "--to", agent.url])).err, "");
   assert.equal((await runCli(["stop", "r1", "--graceful", "--to", agent.url])).err, "");
   const bodies = agent.received.filter(({ method }) => method === "POST").map(({ body }) => body);
   assert.deepEqual(bodies, ["", '{"graceful":true}']);
@@ -28,9 +28,8 @@ it("fails and names the agents that have not confirmed the stop", async (t) => {
 
 it("fails for one unconfirmed agent of a named run too, whatever the flags", async (t) => {
   const agent = await new FakeAgent().start(t);
-  agent.override = { status: 200, body: { stopped: ["r1"], unreached: ["b"], outdated: ["c"] } };
-  const { code, out, err } = await runCli(["stop", "r1", "--json", "--to", agent.url]);
+  agent.override = { status: 200, body: { stopped: ["r1"], unreached: ["b"], outdated: [] } };
+  const { code, out } = await runCli(["stop", "r1", "--json", "--to", agent.url]);
   assert.deepEqual([code, JSON.parse(out)], [112, agent.override.body]);
-  assert.match(err, /earlier release: c/);
   assert.equal((await runCli(["stop", "r1", "--graceful", "--to", agent.url])).code, 112);
 });

@@ -4,8 +4,7 @@ import assert from "node:assert/strict";
 import { it } from "node:test";
 import { Passes } from "../../../node/core/handover/passes.ts";
 import { Outbox } from "../../../node/core/outbox.ts";
-import { firstIncarnation } from "../../../node/core/view/levels.ts";
-import { LAST_PASS_MS, MAX_PASSES, PASS_LEVEL } from "../../../node/plan/schedule/vu-passing.ts";
+import { LAST_PASS_MS, MAX_PASSES } from "../../../node/plan/schedule/vu-passing.ts";
 import { stubMembership } from "../stub-membership.ts";
 import { NOW } from "../support.ts";
 import { turnsRun } from "./support.ts";
@@ -30,15 +29,14 @@ it("takes each pass of a member once, and none of a stranger", () => {
   }
 });
 
-it("gives arrivals back to be dropped if their owner is too old, about to leave or excluded", () => {
+it("gives arrivals back to be dropped if their owner is about to leave or excluded", () => {
   const outcome = (record, isExcluded = false) => {
     const [out, swarm] = [new Outbox(), stubMembership()];
-    swarm.amend("b", { incarnation: firstIncarnation(PASS_LEVEL), ...record });
+    swarm.amend("b", record);
     swarm.agreement.isExcluded = () => isExcluded;
     new Passes(out, RUNS, swarm).send(PASS, NOW);
     return out.take().map(({ to, pass }) => to ?? pass.arrivals[0].passes);
   };
   assert.deepEqual(outcome({ state: "left", untilMs: NOW + LAST_PASS_MS + 1 }), ["b"]);
-  for (const one of [outcome({ incarnation: 1 }), outcome({ untilMs: NOW + LAST_PASS_MS }), outcome({}, true)])
-    assert.deepEqual(one, [MAX_PASSES]);
+  for (const one of [outcome({ untilMs: NOW + LAST_PASS_MS }), outcome({}, true)]) assert.deepEqual(one, [MAX_PASSES]);
 });

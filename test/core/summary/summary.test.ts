@@ -6,7 +6,6 @@ import { DRAIN_MS } from "../../../node/core/limits.ts";
 import type { MemberRecord, RunRecord } from "../../../node/core/records.ts";
 import { reservedTags } from "../../../node/core/summary/series-table.ts";
 import { summarise } from "../../../node/core/summary/summary.ts";
-import { firstIncarnation } from "../../../node/core/view/levels.ts";
 import type { Snapshot } from "../../../node/metrics/results.ts";
 import { compareSeries } from "../../../node/metrics/series/merge.ts";
 import { NUMBERS_READ } from "../../../node/metrics/series/series.ts";
@@ -43,17 +42,6 @@ function counted(of: string, scheduled: number, dropped: readonly number[] = [],
 
 const summary = (snapshots: Snapshot[], nowMs: number, run: RunRecord = RUN, members: MemberRecord[] = LIVING) =>
   summarise(run, membersOf(...members), snapshots, nowMs);
-
-it("counts the agents that were too old to measure the tokens of a run", () => {
-  const members = Object.entries({ a: 6, b: 5, absent: 5 }).map(([id, level]) =>
-    member(id, { incarnation: firstIncarnation(level) }),
-  );
-  const reports = [counted("a", 50), counted("b", 50)];
-  assert.equal(summary(reports, END + 5000, RUN, members).agents.withoutTokens, undefined);
-  const series = [{ metric: "llm_time_to_first_token", tags: [], value: { type: "trend", sketch: sketch(100) } }];
-  const measured = reports.with(0, snapshot("a", 1, { done: true, totals: totals({ series }) }));
-  assert.equal(summary(measured, END + 5000, RUN, members).agents.withoutTokens, 1);
-});
 
 describe("counts", () => {
   it("scheduled = started + dropped + lost, over all agents", () => {

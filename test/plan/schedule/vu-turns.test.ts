@@ -7,7 +7,7 @@ import { arrivalOfRange, rangeOfArrival } from "../../../node/plan/schedule/late
 import { OwnArrivals } from "../../../node/plan/schedule/schedule.ts";
 import { CIRCLE, cut, owns } from "../../../node/plan/schedule/stripe.ts";
 import { VuNumbers } from "../../../node/plan/schedule/vu-numbers.ts";
-import { maySpread, SPREAD_LEVEL, turnsOf, vusIn, walkOfTurns } from "../../../node/plan/schedule/vu-turns.ts";
+import { maySpread, turnsOf, vusIn, walkOfTurns } from "../../../node/plan/schedule/vu-turns.ts";
 import { planOf, rate, scenario, step } from "../../engine/support.ts";
 import { forSeeds } from "../../support/random.ts";
 
@@ -93,10 +93,9 @@ test("plans, and runs with too few VUs for their zones, keep the division by arr
   );
 });
 
-test("a run may spread only if its VUs form groups, and all its agents know how", () => {
-  assert.equal(maySpread(scriptOf(10, 1, 50), SPREAD_LEVEL), true);
-  assert.equal(maySpread(scriptOf(10, 1, 50), SPREAD_LEVEL - 1), false);
-  assert.equal(maySpread(scriptOf(10, 50, 50), SPREAD_LEVEL), false);
+test("a run may spread only if its VUs form groups", () => {
+  assert.equal(maySpread(scriptOf(10, 1, 50)), true);
+  assert.equal(maySpread(scriptOf(10, 50, 50)), false);
 });
 
 test("the VUs of the example in vu-ownership.ts are on two agents at first, and on all three once the run has spread", () => {
@@ -116,12 +115,12 @@ test("small scenarios that run at the same time share no place once the run has 
     return Math.max(...cut(new Array(16).fill(1)).map((stripe) => vusOf(stripe).length));
   };
   for (const plan of [thrice(scriptOf(10, 1, 1)), thrice(zoned(scriptOf(10, 2, 2), [1, 1]))]) {
-    assert.equal(maySpread(plan, SPREAD_LEVEL), true);
+    assert.equal(maySpread(plan), true);
     assert.equal(mostVusOfThread(plan, false), 3);
     assert.equal(mostVusOfThread(plan, true), 1);
   }
-  assert.equal(maySpread(thrice(scriptOf(10, 1, 1), 60_000), SPREAD_LEVEL), false);
-  assert.equal(maySpread(thrice(scriptOf(10, 500, 500)), SPREAD_LEVEL), false);
+  assert.equal(maySpread(thrice(scriptOf(10, 1, 1), 60_000)), false);
+  assert.equal(maySpread(thrice(scriptOf(10, 500, 500))), false);
 });
 
 test("each arrival has one owner while a run spreads, which from then on owns the arrival's VU", () => {

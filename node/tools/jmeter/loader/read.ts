@@ -257,7 +257,7 @@ function filesOf(project: Project, { warn }: Context) {
     ...properties.values.values().filter((text) => !found.some(({ value }) => value === text)),
   ];
   const flags = withRelativePaths(given, inspection, written, folders);
-  // A relative path also suits agents of release 0.5, but only data sets look for it in the plan's folder.
+  // Only data sets look for a relative path in the plan's folder.
   const isRelative = (name: string): boolean =>
     flags.some(([, entry], i) => entry !== given[i]![1] && entry.startsWith(`${name}=`));
   const absolute = found.filter(({ name }) => folders.plan !== folders.cwd || !isRelative(name));

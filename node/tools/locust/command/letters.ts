@@ -11,9 +11,6 @@ import type { LoadedLocustfile } from "../loader/plan.ts";
 import { FILE_CHANNEL } from "../plan/variables.ts";
 import type { LocustMain } from "./locust-main.ts";
 
-/** Agents return the files of a locustfile from this protocol level on. */
-const FILES_LEVEL = 6;
-
 export class Letters {
   readonly #loaded: Pick<LoadedLocustfile, "returned" | "files">;
   readonly #note: (text: string) => void;
@@ -40,13 +37,6 @@ export class Letters {
       else files?.take(member, data, (reply) => messages.send(member, { process, data: encoded(reply) }));
     };
     const messages = new RunMessages(source, take, note);
-    const warnOfOld = (members: readonly { protocolLevel?: number }[]): void => {
-      if (members.some(({ protocolLevel = FILES_LEVEL }) => protocolLevel < FILES_LEVEL))
-        note(
-          "warning: agents of release 0.6 neither return the files that the test writes nor see those that it lacks",
-        );
-    };
-    if (files !== null) source.members().then(warnOfOld, () => {});
     if (master !== null) master.onPost = (member, letter) => messages.send(member, letter);
     return { end: (summary) => messages.close(summary !== null).then(() => files?.write()) };
   }

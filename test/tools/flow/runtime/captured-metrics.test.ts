@@ -3,7 +3,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { parsePlan } from "../../../../node/plan/parse.ts";
-import { requiredLevel } from "../../../../node/plan/required-level.ts";
 import { runFlow } from "../../../protocols/ws/support.ts";
 import { parsed, SCENARIO, startRecorder } from "./support.ts";
 
@@ -36,9 +35,12 @@ test("a capture records its number in each type of metric, and fails on anything
   );
 });
 
-test("a threshold may name such a metric, which older agents cannot record", () => {
+test("a threshold may name such a metric", () => {
   const plan = parsed(documentOf([{ queue: TREND }], { "queue{scenario:a}": ["p(95)<5"] }));
-  assert.deepEqual(requiredLevel(plan).features, ["a capture with a metric"]);
+  assert.deepEqual(
+    plan.thresholds.map(({ metric }) => metric),
+    ["queue"],
+  );
 });
 
 test("a built-in name, two types for one name and a selector that cannot match are refused", () => {

@@ -42,7 +42,7 @@ export class Support {
     return this.#host.require(specifier);
   }
 
-  /** Imports a k6 extension. Bundles of the previous release call this method too. */
+  /** Imports a k6 extension. */
   extension(specifier: string): Record<string, unknown> {
     return this.import(specifier);
   }

@@ -327,7 +327,7 @@ class Master(Swarm):
         if self._finishing is None or self._finishing.dead:
             self._finishing = self._spawn(self._stop_if_all_end)
         gevent.wait([self._finishing])
-        # Workers of the previous release take any value. Others give these statistics to their last listeners.
+        # The workers give these statistics to their last listeners.
         self._tell(client_id, protocol.FINISH, serialised(self.runner.stats) if self._has_gate else True)
 
     def _stop_if_all_end(self) -> None:
