@@ -11,6 +11,7 @@ import { type Advertise, parseAdvertise } from "../../mesh/addresses.ts";
 import { type HostPort, parseHostPort } from "../../mesh/discovery.ts";
 import type { Detail } from "../../metrics/catalogue/run-readings.ts";
 import { allowEntryError, type GuardPolicy } from "../../net/guard.ts";
+import type { CheckedRemoteWrite } from "../../outputs/remote-write/settings.ts";
 import { MAX_FILES_SIZE_BYTES } from "../../plan/defaults.ts";
 import { toolOfDocument } from "../../plan/tools.ts";
 import { type NamedPrograms, PROGRAMS, programsIn } from "../../tools/flags.ts";
@@ -19,13 +20,7 @@ import { type ApiAccess, type ApiAccessConfig, checkApiAccess } from "./api-acce
 import { usableCores } from "./cores.ts";
 import { isLoopback } from "./loopback.ts";
 import { type CheckedOtlp, checkOtlp, type OtlpConfig } from "./otlp-config.ts";
-import {
-  checkDetail,
-  type CheckedRemoteWrite,
-  checkRemoteWrite,
-  REMOTE_WRITE_DEFAULTS,
-  type RemoteWriteConfig,
-} from "./remote-write-config.ts";
+import { checkDetail, checkRemoteWrite, REMOTE_WRITE_DEFAULTS, type RemoteWriteConfig } from "./remote-write-config.ts";
 import { type Threads, threadsFor } from "./threads.ts";
 
 export interface AgentConfig extends NamedPrograms, ApiAccessConfig {

@@ -7,10 +7,9 @@ import { readOptionFile } from "../../common/option-file.ts";
 import { proxyFor } from "../../common/push-proxy.ts";
 import { decodeText } from "../../common/text-encoding.ts";
 import type { Detail } from "../../metrics/catalogue/run-readings.ts";
-import { TREND_STATS_HINT, type TrendStat, trendStatsOf } from "../../metrics/samples/trend-stats.ts";
+import { TREND_STATS_HINT, trendStatsOf } from "../../metrics/samples/trend-stats.ts";
 import { awsIdentity } from "../../outputs/remote-write/aws-identity.ts";
 import { azureIdentity } from "../../outputs/remote-write/azure-identity.ts";
-import type { Protocol } from "../../outputs/remote-write/receiver-response.ts";
 import {
   K6_SIGV4_VARIABLES,
   OWN_HEADERS,
@@ -18,6 +17,7 @@ import {
 } from "../../outputs/remote-write/receiver-settings.ts";
 import { QUEUE } from "../../outputs/remote-write/send-queue.ts";
 import type { HistogramMode } from "../../outputs/remote-write/series-table.ts";
+import type { CheckedRemoteWrite } from "../../outputs/remote-write/settings.ts";
 import { checkPushInterval, checkPushUrl } from "./push-target.ts";
 
 /** These are the remote write settings as the user gave them. Null and empty values mean "not set". */
@@ -43,17 +43,6 @@ export interface RemoteWriteConfig {
   readonly certFile: string | null;
   readonly keyFile: string | null;
   readonly insecure: boolean;
-}
-
-export interface CheckedRemoteWrite {
-  readonly receiver: Omit<ReceiverSettings, "userAgent">;
-  readonly intervalMs: number;
-  readonly protocol: Protocol | "auto";
-  readonly histograms: HistogramMode;
-  readonly names: "loadswarm" | "k6" | "both";
-  /** When metrics are pushed under k6's names, each trend metric gets one gauge per statistic in this list. */
-  readonly trendStats: readonly TrendStat[];
-  readonly maxAgeMs: number;
 }
 
 /** A longer `intervalMs` would mean fewer samples for the receiver, but wider time windows in the dashboards. */

@@ -3,9 +3,9 @@
 import { withNewExemplars } from "../../metrics/catalogue/exemplars.ts";
 import type { OtlpEvent } from "../../outputs/otlp/otlp.ts";
 import type { SenderEvent } from "../../outputs/remote-write/sender.ts";
+import type { CheckedRemoteWrite } from "../../outputs/remote-write/settings.ts";
 import type { CheckedConfig } from "../config/config.ts";
 import type { CheckedOtlp } from "../config/otlp-config.ts";
-import type { CheckedRemoteWrite } from "../config/remote-write-config.ts";
 import type { Logger } from "../log.ts";
 import type { AgentMetrics } from "./agent-metrics.ts";
 import type { RelayPeers } from "./push-relay.ts";

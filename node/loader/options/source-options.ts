@@ -1,8 +1,11 @@
 // Defines the options that shape what a command runs: the load, the request of a URL, and the inputs of a plan or script.
 
+import { OUTPUTS } from "../../outputs/samples/table.ts";
 import { CONNECTION_AGE_MS } from "../../plan/defaults.ts";
 import { ARTILLERY_OPTIONS, K6_OPTIONS, PROGRAM_INPUTS, SCRIPT_OPTIONS } from "../../tools/flags.ts";
 import { flag, option, toggle, type Values } from "./spec.ts";
+
+const OUTPUT_FORMS = OUTPUTS.map(({ name, argument }) => (argument === undefined ? name : `${name}=${argument}`));
 
 export const LOAD = [
   option("rate", "number", "R", "iterations per second; overrides the peak rate of a plan (default for a URL: 50)", {
@@ -156,7 +159,7 @@ export const SCRIPT_OUTPUTS = [
     "out",
     "repeated",
     "OUTPUT",
-    "an output of k6: json=FILE, csv=FILE, influxdb=URL, experimental-prometheus-rw or opentelemetry",
+    `an output of k6: ${OUTPUT_FORMS.slice(0, -1).join(", ")} or ${OUTPUT_FORMS.at(-1)}`,
     { short: "o" },
   ),
 ] as const;

@@ -1,14 +1,17 @@
-// Reads k6's `--out`, and translates the K6_PROMETHEUS_RW_ variables into our remote write options.
+// Translates the K6_PROMETHEUS_RW_ variables into our remote write options.
 
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import type { pushConfig } from "../../cli/args/push-options.ts";
+import { checkRemoteWrite } from "../../agent/config/remote-write-config.ts";
+import { PUSH, pushConfig } from "../../cli/args/push-options.ts";
 import { warn } from "../../cli/warnings.ts";
-import { invalidConfig, usageError } from "../../common/errors.ts";
+import { invalidConfig } from "../../common/errors.ts";
 import type { Io } from "../../common/io.ts";
 import { truthOf } from "../../common/truth.ts";
 import { K6_SIGV4_VARIABLES } from "../remote-write/receiver-settings.ts";
+import type { CheckedRemoteWrite } from "../remote-write/settings.ts";
+import { outputsOf, REMOTE_WRITE } from "./table.ts";
 import { intervalMsOf } from "./variables.ts";
 
 type PushValues = Parameters<typeof pushConfig>[0];
@@ -16,9 +19,7 @@ type PushValues = Parameters<typeof pushConfig>[0];
 /** The keys are the names of our options. A key is absent if no variable sets it. */
 export type RemoteWriteValues = { -readonly [Name in keyof PushValues]?: PushValues[Name] };
 
-const PREFIX = "K6_PROMETHEUS_RW_";
-export const REMOTE_WRITE = "experimental-prometheus-rw";
-const OUTPUTS = ["json", "csv", "influxdb", REMOTE_WRITE, "opentelemetry"] as const;
+const PREFIX = REMOTE_WRITE.prefix;
 /** k6's default URL for remote write. */
 const DEFAULT_URL = "http://localhost:9090/api/v1/write";
 
@@ -41,33 +42,22 @@ const VARIABLES: Readonly<Record<string, (value: string) => RemoteWriteValues>> 
   SIGV4_TOKEN: () => ({}),
 };
 
-export interface NamedOutput {
-  readonly name: (typeof OUTPUTS)[number];
-  /** This is the text after the first `=`, or empty. */
-  readonly argument: string;
-}
-
-/** Returns the outputs of `--out`, or else of K6_OUT. @throws LoadswarmError USAGE for an unknown output */
-export function outputsOf(out: readonly string[], env: Io["env"]): NamedOutput[] {
-  const given = out.length > 0 ? out : (env["K6_OUT"] ?? "").split(",").filter((name) => name !== "");
-  return [...new Set(given)].map((text) => {
-    const [written = "", ...rest] = text.split("=");
-    const name = OUTPUTS.find((each) => each === written.replace(/^experimental-(?=opentelemetry$)/, ""));
-    if (name !== undefined) return { name, argument: rest.join("=") };
-    throw usageError(`the output ${written} is not available`, `Use one of ${OUTPUTS.join(", ")}.`);
-  });
-}
-
 /**
  * Returns the option overrides that make local agents use remote write, or `{}` if `--out` does not ask for it.
  * @throws LoadswarmError USAGE for an unknown output, CONFIG_INVALID for a bad variable
  */
 export function remoteWriteOf(out: readonly string[], io: Pick<Io, "env" | "stderr">): RemoteWriteValues {
-  return outputsOf(out, io.env).some(({ name }) => name === REMOTE_WRITE) ? remoteWriteVariables(io) : {};
+  return outputsOf(out, io.env).some(({ kind }) => kind === REMOTE_WRITE) ? remoteWriteVariables(io) : {};
 }
 
-/** @throws LoadswarmError CONFIG_INVALID */
-export function remoteWriteVariables(io: Pick<Io, "env" | "stderr">): RemoteWriteValues {
+/** Returns the settings with which the command itself pushes k6's series. @throws LoadswarmError CONFIG_INVALID */
+export function remoteWriteSettings(io: Pick<Io, "env" | "stderr">): CheckedRemoteWrite {
+  const defaults = Object.fromEntries(PUSH.map((option) => [option.name, option.default]));
+  const values = { ...defaults, "remote-write-histograms": "classic", ...remoteWriteVariables(io) };
+  return checkRemoteWrite(pushConfig(values as PushValues).remoteWrite, io.env)!;
+}
+
+function remoteWriteVariables(io: Pick<Io, "env" | "stderr">): RemoteWriteValues {
   const values: RemoteWriteValues = { "remote-write-url": DEFAULT_URL };
   const headers: string[] = [];
   for (const [variable, value] of Object.entries(io.env)) {

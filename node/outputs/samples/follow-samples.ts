@@ -21,20 +21,10 @@ import { trustSystem } from "../../net/system-trust.ts";
 import { parsePlan } from "../../plan/parse.ts";
 import { k6OptionsOf } from "../../plan/script-settings.ts";
 import type { Plan } from "../../plan/types.ts";
-import type { NamedOutput } from "./choice.ts";
+import { remoteWriteSettings } from "./choice.ts";
 import type { OutputContext, PlannedOutput, SampleOutput } from "./output.ts";
 import { SampleReader } from "./reader.ts";
-
-export const MODULES: Record<
-  NamedOutput["name"],
-  () => Promise<{ planOutput(argument: string, context: OutputContext): PlannedOutput }>
-> = {
-  json: () => import("./json.ts"),
-  csv: () => import("./csv.ts"),
-  influxdb: () => import("./influxdb.ts"),
-  opentelemetry: () => import("./opentelemetry.ts"),
-  "experimental-prometheus-rw": () => import("./prometheus.ts"),
-};
+import type { NamedOutput } from "./table.ts";
 
 /**
  * Checks the outputs, and returns a plan that asks the agents for samples. Output files are created only after the run
@@ -47,10 +37,15 @@ export async function followSamples<L extends LoadedPlan>(
   io: Io,
 ): Promise<Follower & { loaded: L }> {
   let warn = (text: string): void => warnAtOnce(text, io);
-  const context = { plan: loaded.plan, io, warn: (text: string) => warn(text) };
+  const context = {
+    plan: loaded.plan,
+    io,
+    warn: (text: string) => warn(text),
+    remoteWrite: () => remoteWriteSettings(io),
+  };
   trustSystem();
   const planned: PlannedOutput[] = [];
-  for (const { name, argument } of named) planned.push((await MODULES[name]()).planOutput(argument, context));
+  for (const { kind, argument } of named) planned.push((await kind.load()).planOutput(argument, context));
   const files = [
     ...Object.entries(options).flatMap(([flag, file]) =>
       REPORT_FLAGS.some((name) => name === flag) && file ? [{ flag: `--${flag}`, file }] : [],

@@ -3,6 +3,7 @@
 import type { Io } from "../../common/io.ts";
 import type { SampleSink } from "../../metrics/samples/sample.ts";
 import type { Plan } from "../../plan/types.ts";
+import type { CheckedRemoteWrite } from "../remote-write/settings.ts";
 
 export interface SampleOutput extends SampleSink {
   /** Called after each batch. A slow output resolves late, and the agents buffer their samples meanwhile. */
@@ -15,6 +16,8 @@ export interface OutputContext {
   readonly plan: Plan;
   readonly io: Io;
   warn(text: string): void;
+  /** Checks k6's variables for remote write as the agents' options are checked. @throws LoadswarmError CONFIG_INVALID */
+  remoteWrite(): CheckedRemoteWrite;
 }
 
 /** An output whose settings have been checked. Nothing is created or sent before `open`. */

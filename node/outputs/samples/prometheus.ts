@@ -1,13 +1,10 @@
 // The output `experimental-prometheus-rw`. The command pushes the whole swarm's totals under k6's metric names.
 
-import { checkRemoteWrite } from "../../agent/config/remote-write-config.ts";
 import { ownVersion } from "../../agent/version.ts";
-import { PUSH, pushConfig } from "../../cli/args/push-options.ts";
 import { invalidConfig } from "../../common/errors.ts";
 import { pairsOf, type SampleSeries } from "../../metrics/samples/sample.ts";
 import { K6Series } from "../remote-write/k6-series.ts";
 import type { SenderEvent } from "../remote-write/sender.ts";
-import { remoteWriteVariables } from "./choice.ts";
 import { type OutputContext, type PlannedOutput, cached } from "./output.ts";
 import { booleanOf } from "./variables.ts";
 
@@ -17,15 +14,10 @@ import { booleanOf } from "./variables.ts";
  */
 export const MAX_SERIES = 20_000;
 
-export function planOutput(argument: string, { io, warn }: OutputContext): PlannedOutput {
+export function planOutput(argument: string, { io, warn, remoteWrite }: OutputContext): PlannedOutput {
   if (argument !== "")
     warn("--out experimental-prometheus-rw takes no argument, as in k6; set K6_PROMETHEUS_RW_SERVER_URL");
-  const defaults = Object.fromEntries(PUSH.map((option) => [option.name, option.default]));
-  const given = { "remote-write-histograms": "classic", ...remoteWriteVariables(io) };
-  const config = checkRemoteWrite(
-    pushConfig({ ...defaults, ...given } as Parameters<typeof pushConfig>[0]).remoteWrite,
-    io.env,
-  )!;
+  const config = remoteWrite();
   const marksStale = booleanOf(io.env["K6_PROMETHEUS_RW_STALE_MARKERS"], "K6_PROMETHEUS_RW_STALE_MARKERS");
   const hasHistograms = config.histograms === "native";
   const labelled = labeller(io.env["K6_PROMETHEUS_RW_LABELS"] ?? "");

@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { after, before, describe, it } from "node:test";
 import { gunzipSync } from "node:zlib";
 import { untilMembers } from "../../../node/cli/local/spawn-agents.ts";
-import { MODULES } from "../../../node/outputs/samples/follow-samples.ts";
+import { OUTPUTS } from "../../../node/outputs/samples/table.ts";
 import { startTarget } from "../../engine/support.ts";
 import { Collector } from "../../outputs/otlp/collector.ts";
 import { AgentProcesses } from "../../support/agents.ts";
@@ -75,7 +75,7 @@ describe("k6's outputs", { skip }, () => {
       -o opentelemetry -o experimental-prometheus-rw`;
     assert.deepEqual(
       new Set(outputs.match(/(?<=-o )[\w-]+/g)),
-      new Set(Object.keys(MODULES)),
+      new Set(OUTPUTS.map(({ name }) => name)),
       "an output is not tried",
     );
     const line = `${env} ${COMMAND} k6 run -u 4 -i 40 --tag testid=one -e BASE=${target.url} ${outputs} ${script}`;

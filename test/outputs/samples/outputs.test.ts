@@ -8,13 +8,14 @@ import { join } from "node:path";
 import { after, describe, it } from "node:test";
 import { gunzipSync } from "node:zlib";
 import { parse } from "csv-parse/sync";
-import { outputsOf } from "../../../node/outputs/samples/choice.ts";
+import { remoteWriteSettings } from "../../../node/outputs/samples/choice.ts";
 import * as csv from "../../../node/outputs/samples/csv.ts";
 import { influxSettingsOf } from "../../../node/outputs/samples/influxdb-settings.ts";
 import * as influxdb from "../../../node/outputs/samples/influxdb.ts";
 import * as json from "../../../node/outputs/samples/json.ts";
 import * as opentelemetry from "../../../node/outputs/samples/opentelemetry.ts";
 import * as prometheus from "../../../node/outputs/samples/prometheus.ts";
+import { outputsOf } from "../../../node/outputs/samples/table.ts";
 import { FakeIo } from "../../cli/fake-io.ts";
 import { startTarget } from "../../engine/support.ts";
 import { temporaryFolder } from "../../support/cli.ts";
@@ -33,7 +34,9 @@ const CHECKS = { metric: "checks", type: "rate", contains: "default", tags: [] }
 
 function contextOf(env = {}, plan = {}) {
   const warnings = [];
-  return { plan: { thresholds: [], ...plan }, io: new FakeIo(env), warn: (text) => warnings.push(text), warnings };
+  const io = new FakeIo(env);
+  const remoteWrite = () => remoteWriteSettings(io);
+  return { plan: { thresholds: [], ...plan }, io, remoteWrite, warn: (text) => warnings.push(text), warnings };
 }
 
 async function written(module, argument, context, samples) {

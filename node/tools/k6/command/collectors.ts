@@ -1,14 +1,7 @@
 // Translates the `collectors` section of k6's configuration file into the equivalent K6_ environment variables.
 
+import { outputNamed } from "../../../outputs/samples/table.ts";
 import { isMap } from "../../../plan/syntax/is-map.ts";
-
-const PREFIXES = new Map([
-  ["csv", "K6_CSV_"],
-  ["influxdb", "K6_INFLUXDB_"],
-  ["experimental-prometheus-rw", "K6_PROMETHEUS_RW_"],
-  ["opentelemetry", "K6_OTEL_"],
-  ["experimental-opentelemetry", "K6_OTEL_"],
-]);
 
 /** The keys whose variable name is not simply the key in UPPER_SNAKE_CASE. */
 const IRREGULAR = new Map([
@@ -22,10 +15,12 @@ export function variablesOfCollectors(
   collectors: Readonly<Record<string, unknown>>,
   outputs: readonly string[],
 ): Record<string, string> {
-  const names = outputs.map((output) => output.split("=")[0]!).filter((name) => PREFIXES.has(name));
-  const entries = names.flatMap((name) =>
-    Object.entries(collectors[name] ?? {}).flatMap(([key, value]) => variablesOf(PREFIXES.get(name)!, key, value)),
-  );
+  const entries = outputs.flatMap((output) => {
+    const [name = ""] = output.split("=");
+    const prefix = outputNamed(name)?.prefix;
+    if (prefix === undefined) return [];
+    return Object.entries(collectors[name] ?? {}).flatMap(([key, value]) => variablesOf(prefix, key, value));
+  });
   return Object.fromEntries(entries);
 }
 

@@ -3,7 +3,8 @@
 import { follower } from "../../../cli/follow/follow.ts";
 import type { CommandHooks } from "../../../cli/hooks.ts";
 import { allowedTargets } from "../../../cli/source/allowed-targets.ts";
-import { outputsOf, REMOTE_WRITE, remoteWriteOf } from "../../../outputs/samples/choice.ts";
+import { remoteWriteOf } from "../../../outputs/samples/choice.ts";
+import { outputsOf, REMOTE_WRITE } from "../../../outputs/samples/table.ts";
 import { pointingToK6 } from "./pointer.ts";
 
 export const hooks: CommandHooks = {
@@ -27,7 +28,7 @@ export const hooks: CommandHooks = {
   },
 
   async follow(loaded, { out, pushesK6Series }, options, io) {
-    const named = outputsOf(out, io.env).filter(({ name }) => pushesK6Series || name !== REMOTE_WRITE);
+    const named = outputsOf(out, io.env).filter(({ kind }) => pushesK6Series || kind !== REMOTE_WRITE);
     if (named.length === 0) return { loaded, ...(await follower(options, io)) };
     return (await import("../../../outputs/samples/follow-samples.ts")).followSamples(named, loaded, options, io);
   },
