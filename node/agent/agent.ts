@@ -6,6 +6,7 @@ import type { PlanDiagnostic } from "../common/diagnostic.ts";
 import type { LoadswarmError } from "../common/errors.ts";
 import { isJoinKey } from "../common/join-key.ts";
 import { timeText } from "../common/time-text.ts";
+import { ownVersion } from "../common/version.ts";
 import type { Reply, SwarmEvent } from "../core/events.ts";
 import type { MemberId, RunRecord } from "../core/records.ts";
 import { ownerOf } from "../core/runs/actions.ts";
@@ -76,7 +77,6 @@ import type { StateFile } from "./runtime/state-file.ts";
 import { type StopOptions, type Stopped, stopRuns } from "./stop.ts";
 import { survivingRun } from "./surviving-run.ts";
 import { refusedTargets } from "./target-check.ts";
-import { ownVersion } from "./version.ts";
 import { zonesRefusal, zoneWarnings } from "./zone-checks.ts";
 
 /** The list of runs waits this long for the members. A higher value would delay `status` while one of them is silent. */

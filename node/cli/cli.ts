@@ -1,9 +1,9 @@
 // Runs the command line: selects the command, reads its options, and turns errors into messages and exit codes.
 
-import { ownVersion } from "../agent/version.ts";
 import { EXIT, LoadswarmError, usageError } from "../common/errors.ts";
 import type { Io } from "../common/io.ts";
 import { printable } from "../common/printable.ts";
+import { ownVersion } from "../common/version.ts";
 import { PlanError } from "../loader/plan-error.ts";
 import { formatDiagnostics } from "../plan/syntax/diagnostics.ts";
 import { nearest } from "../plan/syntax/suggest.ts";

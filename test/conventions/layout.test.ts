@@ -27,7 +27,6 @@ const LAYERS: Record<string, string[]> = {
     "tools/*/row.ts",
     "tools/tool.ts",
     "tools/*/command",
-    "outputs/samples",
     "cli package",
     "client",
     "api",
@@ -47,13 +46,7 @@ const LAYERS: Record<string, string[]> = {
     "plan metrics",
     "common",
   ],
-  "node/agent": [
-    ".",
-    "runs",
-    "files history metrics observe runtime",
-    "config",
-    "known-swarm.ts run-view.ts log.ts version.ts",
-  ],
+  "node/agent": [".", "runs", "files history metrics observe runtime", "config", "known-swarm.ts run-view.ts log.ts"],
   "node/api": ["start.ts", "server.ts", "pages.ts", "console", ".", "access"],
   "node/cli": [
     "cli.ts",
@@ -318,7 +311,6 @@ describe("a tool", () => {
     "node/plan/phase-limits.ts",
     "node/plan/normalise/settings.ts",
     "node/summary/k6-conventions.ts",
-    "node/outputs/samples/follow-samples.ts",
   ];
 
   function questionsIn(text: string, file = "") {

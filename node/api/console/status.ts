@@ -2,8 +2,8 @@
 
 import type { FastifyInstance, FastifyRequest } from "fastify";
 import type { Agent } from "../../agent/agent.ts";
-import { ownVersion } from "../../agent/version.ts";
 import type { Status } from "../../common/console-api.ts";
+import { ownVersion } from "../../common/version.ts";
 
 const MAX_OTHERS = 3;
 

@@ -3,11 +3,11 @@
 import { checkAllowEntry } from "../../agent/config/config.ts";
 import { checkPushInterval, checkPushUrl } from "../../agent/config/push-target.ts";
 import { checkDetail, checkHistograms } from "../../agent/config/remote-write-config.ts";
-import { ownVersion } from "../../agent/version.ts";
 import { defaultMemoryMiB } from "../../budget/sizes.ts";
 import { usageError } from "../../common/errors.ts";
 import type { Io } from "../../common/io.ts";
 import { printable } from "../../common/printable.ts";
+import { ownVersion } from "../../common/version.ts";
 import type { Summary } from "../../core/summary-type.ts";
 import type { Plan } from "../../plan/types.ts";
 import { PROGRAMS } from "../../tools/flags.ts";

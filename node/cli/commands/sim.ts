@@ -1,9 +1,10 @@
 // `loadswarm sim` injects faults into a simulated swarm that runs the real core in virtual time, on one CPU core.
 
 import { EXIT, usageError } from "../../common/errors.ts";
+import { standardStream } from "../../common/standard-stream.ts";
 import type { Invocation } from "../invocation.ts";
 import { inputFiles } from "../output/input-files.ts";
-import { checkFiles, standardStream, writeFiles } from "../output/output-files.ts";
+import { checkFiles, writeFiles } from "../output/output-files.ts";
 
 const GUARANTEE_VIOLATED = EXIT.internal;
 

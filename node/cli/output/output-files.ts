@@ -1,10 +1,10 @@
 // Checks a command's output files before the command starts. Later it writes them, continuing if one of them fails.
 
-import { type BigIntStats, fstatSync, statSync } from "node:fs";
 import { LoadswarmError, usageError } from "../../common/errors.ts";
 import { fileReason } from "../../common/file-errors.ts";
 import type { Io } from "../../common/io.ts";
 import { orElse } from "../../common/or-else.ts";
+import { isSameFile, standardStream, statsOf } from "../../common/standard-stream.ts";
 import { decodeText } from "../../common/text-encoding.ts";
 import { headOf } from "../../loader/files/bounded-file.ts";
 import { checkWritable, type Destination, destinationOf, writeAtomically } from "./atomic-file.ts";
@@ -24,15 +24,6 @@ export interface OutputFile {
 
 export interface Output extends OutputFile {
   render(): string | Promise<string>;
-}
-
-/** Returns stdout or stderr if `file` refers to that stream, as `-`, /dev/stdout or a redirection target does. */
-export function standardStream(file: string, io: Io): Io["stdout"] | null {
-  if (file === "-") return io.stdout;
-  const stats = statsOf(file);
-  // Treat a device such as /dev/null or a terminal as a separate file, because reopening it does no harm.
-  if (stats === undefined || stats.isCharacterDevice()) return null;
-  return [io.stdout, io.stderr].find(({ fd }) => fd !== undefined && isSameFile(stats, statsOf(fd))) ?? null;
 }
 
 /**
@@ -79,18 +70,6 @@ function overwritten(
 function isKey(path: string): boolean {
   // A file may be writable without being readable.
   return orElse(() => KEY_HEAD.test(decodeText(headOf(path, KEY_HEAD_BYTES))), false);
-}
-
-/** Returns the stats of a file or descriptor, or undefined for a name that is not a file, such as a URL. */
-function statsOf(file: string | number): BigIntStats | undefined {
-  return orElse(
-    () => (typeof file === "number" ? fstatSync(file, { bigint: true }) : statSync(file, { bigint: true })),
-    undefined,
-  );
-}
-
-function isSameFile(a: BigIntStats | undefined, b: BigIntStats | undefined): boolean {
-  return a !== undefined && b !== undefined && a.dev === b.dev && a.ino === b.ino;
 }
 
 /**

@@ -3,13 +3,14 @@
 import { EXIT, usageError } from "../../common/errors.ts";
 import { type Io, wantsColour } from "../../common/io.ts";
 import { printableLines } from "../../common/printable.ts";
+import { standardStream } from "../../common/standard-stream.ts";
 import type { Summary } from "../../core/summary-type.ts";
 import { withoutSamples } from "../../summary/failures.ts";
 import { verdictOf, withOutcome } from "../../summary/judging/verdict.ts";
 import { RENDERERS } from "../../summary/rendering/renderers.ts";
 import type { TextOptions } from "../../summary/rendering/text.ts";
 import { unguarded } from "./guarded-stream.ts";
-import { checkFiles, type OutputFile, standardStream, writeFiles } from "./output-files.ts";
+import { checkFiles, type OutputFile, writeFiles } from "./output-files.ts";
 
 /** Each option names the file to write. `-` means stdout, and null means that the format is not wanted. */
 interface OutputFiles {

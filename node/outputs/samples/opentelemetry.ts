@@ -1,8 +1,8 @@
 // The output `opentelemetry`. It exports the whole swarm's totals under k6's metric names, by OTLP over gRPC or HTTP.
 
 import { unescape } from "node:querystring";
-import { ownVersion } from "../../agent/version.ts";
 import { invalidConfig } from "../../common/errors.ts";
+import { ownVersion } from "../../common/version.ts";
 import { Totals } from "../../metrics/samples/totals.ts";
 import { Collector } from "../otlp/collector.ts";
 import { wantsDeltas } from "../otlp/deltas.ts";

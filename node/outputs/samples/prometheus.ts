@@ -1,7 +1,7 @@
 // The output `experimental-prometheus-rw`. The command pushes the whole swarm's totals under k6's metric names.
 
-import { ownVersion } from "../../agent/version.ts";
 import { invalidConfig } from "../../common/errors.ts";
+import { ownVersion } from "../../common/version.ts";
 import { pairsOf, type SampleSeries } from "../../metrics/samples/sample.ts";
 import { K6Series } from "../remote-write/k6-series.ts";
 import type { SenderEvent } from "../remote-write/sender.ts";

@@ -4,9 +4,9 @@ import { createWriteStream, openSync } from "node:fs";
 import type { Writable } from "node:stream";
 import { pipeline } from "node:stream/promises";
 import { createGzip } from "node:zlib";
-import { standardStream } from "../../cli/output/output-files.ts";
 import { LoadswarmError, usageError } from "../../common/errors.ts";
 import { fileReason } from "../../common/file-errors.ts";
+import { standardStream } from "../../common/standard-stream.ts";
 import type { OutputContext } from "./output.ts";
 
 /** Lines are collected in a buffer of this size, which avoids string concatenation and most system calls. */

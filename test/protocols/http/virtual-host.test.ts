@@ -4,7 +4,7 @@
 import assert from "node:assert/strict";
 import { after, before, describe, it } from "node:test";
 import { getCACertificates, setDefaultCACertificates } from "node:tls";
-import { ownVersion } from "../../../node/agent/version.ts";
+import { ownVersion } from "../../../node/common/version.ts";
 import { CookieJar } from "../../../node/protocols/http/cookies.ts";
 import { CERTIFICATE, KEY } from "../../engine/certificate.ts";
 import { CLIENTS } from "./clients.ts";

@@ -1,10 +1,10 @@
 // `loadswarm artillery` takes Artillery's command line, with Artillery's meaning and exit codes.
 
-import { ownVersion } from "../../../agent/version.ts";
 import { flagSection, parseFlags, type PeerFlag } from "../../../cli/tool-command/flag-table.ts";
 import { SWARM_FLAGS, takeSwarmFlags } from "../../../cli/tool-command/swarm-flags.ts";
 import { EXIT, usageError } from "../../../common/errors.ts";
 import type { Io } from "../../../common/io.ts";
+import { ownVersion } from "../../../common/version.ts";
 import { didYouMean } from "../../../plan/syntax/suggest.ts";
 import { ARTILLERY_VERSION } from "../plan/names.ts";
 import { ARTILLERY_EXIT, withExitCode } from "./exit-codes.ts";

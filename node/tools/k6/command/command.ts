@@ -1,10 +1,10 @@
 // `loadswarm k6` takes k6's command line, with k6's meaning and exit codes.
 
-import { ownVersion } from "../../../agent/version.ts";
 import { flagSection, parseFlags, type PeerFlag } from "../../../cli/tool-command/flag-table.ts";
 import { SWARM_FLAGS, takeSwarmFlags } from "../../../cli/tool-command/swarm-flags.ts";
 import { EXIT } from "../../../common/errors.ts";
 import type { Io } from "../../../common/io.ts";
+import { ownVersion } from "../../../common/version.ts";
 import { nearest } from "../../../plan/syntax/suggest.ts";
 import { FEATURES } from "../loader/options/combine.ts";
 import { CommandLineError, withK6ExitCode } from "./errors.ts";

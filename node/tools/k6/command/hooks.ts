@@ -3,9 +3,9 @@
 import { follower } from "../../../cli/follow/follow.ts";
 import type { CommandHooks } from "../../../cli/hooks.ts";
 import { allowedTargets } from "../../../cli/source/allowed-targets.ts";
-import { remoteWriteOf } from "../../../outputs/samples/choice.ts";
 import { outputsOf, REMOTE_WRITE } from "../../../outputs/samples/table.ts";
 import { pointingToK6 } from "./pointer.ts";
+import { remoteWriteOf } from "./remote-write.ts";
 
 export const hooks: CommandHooks = {
   around: pointingToK6,
@@ -30,6 +30,6 @@ export const hooks: CommandHooks = {
   async follow(loaded, { out, pushesK6Series }, options, io) {
     const named = outputsOf(out, io.env).filter(({ kind }) => pushesK6Series || kind !== REMOTE_WRITE);
     if (named.length === 0) return { loaded, ...(await follower(options, io)) };
-    return (await import("../../../outputs/samples/follow-samples.ts")).followSamples(named, loaded, options, io);
+    return (await import("./follow-samples.ts")).followSamples(named, loaded, options, io);
   },
 };

@@ -5,8 +5,8 @@ import { readFileSync, statSync } from "node:fs";
 import { dirname } from "node:path";
 import { describe, it } from "node:test";
 import { filesOf } from "../../../../node/loader/files/plan-files.ts";
-import { remoteWriteOf } from "../../../../node/outputs/samples/choice.ts";
 import { hooks } from "../../../../node/tools/k6/command/hooks.ts";
+import { remoteWriteOf } from "../../../../node/tools/k6/command/remote-write.ts";
 import { loadScript } from "../../../../node/tools/k6/loader/load-script.ts";
 import { scriptFile } from "../../../engine/sandbox/support.ts";
 

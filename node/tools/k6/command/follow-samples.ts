@@ -6,25 +6,25 @@ import {
   follower,
   type FollowOptions,
   type RunSource,
-} from "../../cli/follow/follow.ts";
-import { checkFiles } from "../../cli/output/output-files.ts";
-import { REPORT_FLAGS } from "../../cli/output/outputs.ts";
-import { warn as warnAtOnce } from "../../cli/warnings.ts";
-import { EXIT, LoadswarmError, usageError } from "../../common/errors.ts";
-import type { Io } from "../../common/io.ts";
-import { printable } from "../../common/printable.ts";
-import { vuSeries } from "../../core/summary/vu-gauges.ts";
-import type { LoadedPlan } from "../../loader/files/plan-file.ts";
-import { runTagsOf } from "../../metrics/samples/sample.ts";
-import { VuGauges } from "../../metrics/samples/vu-gauges.ts";
-import { trustSystem } from "../../net/system-trust.ts";
-import { parsePlan } from "../../plan/parse.ts";
-import { k6OptionsOf } from "../../plan/script-settings.ts";
-import type { Plan } from "../../plan/types.ts";
-import { remoteWriteSettings } from "./choice.ts";
-import type { OutputContext, PlannedOutput, SampleOutput } from "./output.ts";
-import { SampleReader } from "./reader.ts";
-import type { NamedOutput } from "./table.ts";
+} from "../../../cli/follow/follow.ts";
+import { checkFiles } from "../../../cli/output/output-files.ts";
+import { REPORT_FLAGS } from "../../../cli/output/outputs.ts";
+import { warn as warnAtOnce } from "../../../cli/warnings.ts";
+import { EXIT, LoadswarmError, usageError } from "../../../common/errors.ts";
+import type { Io } from "../../../common/io.ts";
+import { printable } from "../../../common/printable.ts";
+import { vuSeries } from "../../../core/summary/vu-gauges.ts";
+import type { LoadedPlan } from "../../../loader/files/plan-file.ts";
+import { runTagsOf } from "../../../metrics/samples/sample.ts";
+import { VuGauges } from "../../../metrics/samples/vu-gauges.ts";
+import { trustSystem } from "../../../net/system-trust.ts";
+import type { OutputContext, PlannedOutput, SampleOutput } from "../../../outputs/samples/output.ts";
+import { SampleReader } from "../../../outputs/samples/reader.ts";
+import type { NamedOutput } from "../../../outputs/samples/table.ts";
+import { parsePlan } from "../../../plan/parse.ts";
+import { k6OptionsOf } from "../../../plan/script-settings.ts";
+import type { Plan } from "../../../plan/types.ts";
+import { remoteWriteSettings } from "./remote-write.ts";
 
 /**
  * Checks the outputs, and returns a plan that asks the agents for samples. Output files are created only after the run

@@ -3,16 +3,16 @@
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { checkRemoteWrite } from "../../agent/config/remote-write-config.ts";
-import { PUSH, pushConfig } from "../../cli/args/push-options.ts";
-import { warn } from "../../cli/warnings.ts";
-import { invalidConfig } from "../../common/errors.ts";
-import type { Io } from "../../common/io.ts";
-import { truthOf } from "../../common/truth.ts";
-import { K6_SIGV4_VARIABLES } from "../remote-write/receiver-settings.ts";
-import type { CheckedRemoteWrite } from "../remote-write/settings.ts";
-import { outputsOf, REMOTE_WRITE } from "./table.ts";
-import { intervalMsOf } from "./variables.ts";
+import { checkRemoteWrite } from "../../../agent/config/remote-write-config.ts";
+import { PUSH, pushConfig } from "../../../cli/args/push-options.ts";
+import { warn } from "../../../cli/warnings.ts";
+import { invalidConfig } from "../../../common/errors.ts";
+import type { Io } from "../../../common/io.ts";
+import { truthOf } from "../../../common/truth.ts";
+import { K6_SIGV4_VARIABLES } from "../../../outputs/remote-write/receiver-settings.ts";
+import type { CheckedRemoteWrite } from "../../../outputs/remote-write/settings.ts";
+import { outputsOf, REMOTE_WRITE } from "../../../outputs/samples/table.ts";
+import { intervalMsOf } from "../../../outputs/samples/variables.ts";
 
 type PushValues = Parameters<typeof pushConfig>[0];
 
