@@ -265,3 +265,9 @@ function diagnosticsOf(value: unknown): PlanDiagnostic[] {
     message: printable(String(each?.message ?? "")),
   }));
 }
+
+/** Turns a refusal into null, for a request whose response the caller can do without. */
+export function unlessRefused(error: unknown): null {
+  if (error instanceof RefusedError) return null;
+  throw error;
+}

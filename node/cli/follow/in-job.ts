@@ -5,7 +5,8 @@ import { fetchMembers, fetchRuns, sendStop } from "../../client/client.ts";
 import type { FailoverClient } from "../../client/failover.ts";
 import { LoadswarmError, usageError } from "../../common/errors.ts";
 import type { Io } from "../../common/io.ts";
-import { type Publication, type Published, publishPlan } from "./publish-plan.ts";
+import { publishPlan } from "./publish-plan.ts";
+import type { Publication, Published } from "./send-plan.ts";
 
 /** How long to retry the first request, because a network policy admits a new pod only after some seconds. */
 const FIRST_CONTACT_MS = 15_000;

@@ -1,0 +1,62 @@
+// Adds to a plan what the agents need from the user's machine: installed packages, authorities and the time zone.
+
+import { type Caller, RefusedError } from "../../client/client.ts";
+import type { Io } from "../../common/io.ts";
+import type { Installed } from "../../engine/programs/program.ts";
+import { timeZoneOf } from "../../engine/programs/time-zone.ts";
+import { withAuthorities } from "../../loader/files/authorities.ts";
+import type { LoadedPlan } from "../../loader/files/plan-file.ts";
+import { withTimeZone } from "../../loader/files/time-zone.ts";
+
+/** An agent may have to read hundreds of jars before it can list them. */
+const LISTING_MS = 60_000;
+
+export interface Additions {
+  readonly plan: LoadedPlan;
+  /**
+   * The plan with only the files without which it cannot run. The additions change the plan's hash, by which agents
+   * know their own script and the plan of an idempotency key.
+   */
+  readonly plain: LoadedPlan;
+  readonly hasAuthorities: boolean;
+  /** True if `plan` has a time zone other than that of the agent. */
+  readonly needsZone: boolean;
+}
+
+/** `agent.isOld` is true if the agent cannot list what it has installed. */
+export async function withAdditions(
+  caller: Caller,
+  loaded: LoadedPlan,
+  agent: { readonly isOld: boolean; readonly timeZone: string | undefined },
+  env: Io["env"],
+  onWarning: (text: string) => void,
+): Promise<Additions> {
+  const complete = await withInstalled(caller, loaded, agent.isOld, onWarning);
+  const trusted = withAuthorities(complete, env);
+  const plan = withTimeZone(trusted, env, agent.timeZone);
+  return {
+    plan,
+    plain: complete.blobs.size > loaded.blobs.size ? complete : loaded,
+    hasAuthorities: trusted !== complete,
+    needsZone: plan !== trusted && timeZoneOf(env) !== agent.timeZone,
+  };
+}
+
+async function withInstalled(
+  caller: Caller,
+  loaded: LoadedPlan,
+  isOld: boolean,
+  onWarning: (text: string) => void,
+): Promise<LoadedPlan> {
+  if (loaded.withInstalled === undefined) return loaded;
+  if (isOld) return loaded.withInstalled(loaded, null, onWarning);
+  const request = { method: "GET", path: `/api/v1/programs/${loaded.plan.program}`, timeoutMs: LISTING_MS };
+  try {
+    const { installed } = await caller.call(request);
+    return await loaded.withInstalled(loaded, installed as Installed, onWarning);
+  } catch (error) {
+    if (!(error instanceof RefusedError)) throw error;
+    // An agent that has the route but not the program refuses the plan next, and says more.
+    return error.status === 404 ? loaded.withInstalled(loaded, null, onWarning) : loaded;
+  }
+}

@@ -1,0 +1,33 @@
+// Uploads the files of a plan to an agent, unless it has them already.
+
+import { type Caller, unlessRefused } from "../../client/client.ts";
+import type { LoadedPlan } from "../../loader/files/plan-file.ts";
+
+/** Smaller files are uploaded about as fast as the agent can say that it has them. */
+const MIN_ASKED_BYTES = 256 * 1024;
+
+/** `isOld` is true for an agent that cannot say which files it lacks. */
+export async function uploadFiles(caller: Caller, blobs: LoadedPlan["blobs"], isOld: boolean): Promise<void> {
+  const headers = { "content-type": "application/octet-stream" };
+  const missing = isOld ? null : await missingOf(caller, blobs);
+  for (const [sha256, body] of blobs) {
+    if (missing?.includes(sha256) === false) continue;
+    const path = `/api/v1/blobs/${sha256}`;
+    await caller.call({ method: "PUT", path, headers, body, timeoutMs: transferMs(body.length) });
+  }
+}
+
+/** Returns null if all files are to be uploaded. */
+async function missingOf(caller: Caller, blobs: LoadedPlan["blobs"]): Promise<readonly string[] | null> {
+  const files = Array.from(blobs, ([sha256, { length }]) => ({ sha256, sizeBytes: length }));
+  if (files.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0) < MIN_ASKED_BYTES) return null;
+  const headers = { "content-type": "application/json" };
+  const request = { method: "POST", path: "/api/v1/blobs/missing", headers, body: JSON.stringify({ files }) };
+  const response = await caller.call({ ...request, timeoutMs: transferMs(0) }).catch(unlessRefused);
+  return Array.isArray(response?.["missing"]) ? response["missing"] : null;
+}
+
+/** Returns an upload's timeout. It assumes only 100 kB/s, because the agent first copies the files to its peers. */
+export function transferMs(sizeBytes: number): number {
+  return 15_000 + Math.ceil(sizeBytes / 100);
+}
