@@ -75,7 +75,7 @@ import { SwarmClock } from "./runtime/clock.ts";
 import { Shell, type ShellOptions } from "./runtime/shell.ts";
 import type { StateFile } from "./runtime/state-file.ts";
 import { type StopOptions, type Stopped, stopRuns } from "./stop.ts";
-import { survivingRun } from "./surviving-run.ts";
+import { runToJoin, survivingRun } from "./surviving-run.ts";
 import { refusedTargets } from "./target-check.ts";
 import { zonesRefusal, zoneWarnings } from "./zone-checks.ts";
 
@@ -338,12 +338,9 @@ export class Agent {
     // Check the permit again: copying files and loading libraries took time, and the permit must outlast the run.
     const nowMs = this.#clock.nowMs();
     const hashOfKey = checkPublishRequest(request, this.#operators, nowMs, this.#startLeadMs);
-    // Each permit (an operator's signature) normally creates a separate run. But if the request has no idempotency key
-    // and the same plan is still running, return the existing run.
-    const isSame = ({ spec }: RunRecord) => key === null && permit !== null && spec.planHash === hash;
-    const active = this.#shell.machine.runs.active(nowMs).find(isSame);
-    if (active !== undefined) return { ok: true, run: active, created: false, warnings };
     const joins = permit === null && isJoinKey(key);
+    const active = runToJoin(this.#shell.machine.runs.active(nowMs), request, parsed.document);
+    if (active !== undefined) return { ok: true, run: active, created: false, warnings };
     const reply = await this.#shell.request({
       kind: "publish",
       joins,

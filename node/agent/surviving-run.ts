@@ -1,7 +1,26 @@
-// Finds the run that survives when two commands publish the same plan at two agents at the same moment.
+// Finds the run that a publication joins: an active one of its plan, or the survivor of two published at once.
 
+import { isJoinKey } from "../common/join-key.ts";
 import type { RunRecord } from "../core/records.ts";
 import type { Runs } from "../core/runs/runs.ts";
+import { differInHavingZone } from "../plan/own-files.ts";
+import type { PublishRequest } from "./permission.ts";
+
+/** Returns the active run of the same plan, where the core would not find it because its id says nothing of that. */
+export function runToJoin(
+  active: readonly RunRecord[],
+  request: PublishRequest,
+  document: string,
+): RunRecord | undefined {
+  const { plan, planHash, key, permit } = request;
+  if (key !== null && (permit !== null || !isJoinKey(key))) return undefined;
+  return active.find(({ spec }) => {
+    // Each permit (an operator's signature) would create a separate run.
+    if (spec.planHash === planHash) return permit !== null;
+    // A command sends no time zone if it is of release 0.7, or meets an agent of that release.
+    return spec.plan.name === plan.name && differInHavingZone(spec.document, document);
+  });
+}
 
 /**
  * The two commands have different idempotency keys, so two runs are created and the swarm withdraws one. The client of

@@ -2,13 +2,14 @@
 // has one run. The target counts the setups.
 
 import assert from "node:assert/strict";
-import { spawn } from "node:child_process";
+import { execFile, spawn } from "node:child_process";
 import { once } from "node:events";
 import { mkdirSync, rmSync, writeFileSync } from "node:fs";
 import { createServer } from "node:http";
 import { join } from "node:path";
 import { after, afterEach, before, describe, it } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
+import { promisify } from "node:util";
 import { newOperator } from "../../node/wire/permit.ts";
 import { temporaryFolder } from "../support/cli.ts";
 import { IS_NIGHTLY, itNightly } from "../support/nightly.ts";
@@ -135,4 +136,51 @@ describe("a script that is published again during an upgrade", { skip }, () => {
         );
       },
     );
+
+  /** Each row has the releases of the first command, its agent, the second command and its agent. */
+  const ROWS = Array.from({ length: 16 }, (_, i) => [8, 4, 2, 1].map((bit) => (i & bit ? "today" : "last")));
+
+  for (const isSigned of IS_NIGHTLY ? [false, true] : [true])
+    it(`is joined by a command of either release outside UTC, ${isSigned ? "signed" : "unsigned"}`, async () => {
+      const flags = isSigned ? ["--operators", operator] : [];
+      const today = await start("today", ...flags);
+      const agents = { today, last: await start("last", "--join", today.listen, ...flags) };
+      for (const agent of Object.values(agents)) await untilMembers(agent, 2);
+      const publish = async (release, agent, name) => {
+        const key = isSigned ? ["--operator-key", join(folder, "operator.key")] : [];
+        const args = [mains[release], "publish", scriptOf("v1", name), "--to", agents[agent].api, "--detach", ...key];
+        await promisify(execFile)(process.execPath, args, { env: { ...process.env, TZ: "Asia/Tokyo" } });
+      };
+      const runsOf = async (name) => (await get(today, "runs")).runs.filter(({ plan }) => plan === name);
+      const check = async (name, first, second) => {
+        received = [];
+        await first();
+        await untilReceived("/setup");
+        await second();
+        assert.equal((await runsOf(name)).length, 1, name);
+        await fetch(`${today.api}/api/v1/stop`, { method: "POST" });
+        assert.equal(setups(), 1, name);
+      };
+      const mixed = ROWS.filter(([first, , second]) => first !== second);
+      for (const row of IS_NIGHTLY ? mixed : [mixed[0]]) {
+        const name = row.join("-");
+        await check(
+          name,
+          () => publish(row[0], row[1], name),
+          () => publish(row[2], row[3], name),
+        );
+      }
+      const upgradeAndPublish = async () => {
+        await leave(agents.last);
+        await untilMembers(today, 1);
+        await publish("today", "today", "across");
+      };
+      await check("across", () => publish("last", "last", "across"), upgradeAndPublish);
+      if (IS_NIGHTLY)
+        await check(
+          "after",
+          () => publish("today", "today", "after"),
+          () => publish("last", "today", "after"),
+        );
+    });
 });

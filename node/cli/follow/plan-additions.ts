@@ -19,26 +19,33 @@ export interface Additions {
    */
   readonly plain: LoadedPlan;
   readonly hasAuthorities: boolean;
-  /** True if `plan` has a time zone other than that of the agent. */
+  /** True if the test has code, and the user's time zone is not that of the agent. */
   readonly needsZone: boolean;
 }
 
-/** `agent.isOld` is true if the agent cannot list what it has installed. */
+export interface Receiver {
+  /** True if the agent is of release 0.7, which cannot list what it has installed. */
+  readonly isOld: boolean;
+  /** True if any member is of 0.7. The plan then has no time zone, so that a command of 0.7 finds its run. */
+  readonly hasOldMember: boolean;
+  readonly timeZone: string | undefined;
+}
+
 export async function withAdditions(
   caller: Caller,
   loaded: LoadedPlan,
-  agent: { readonly isOld: boolean; readonly timeZone: string | undefined },
+  agent: Receiver,
   env: Io["env"],
   onWarning: (text: string) => void,
 ): Promise<Additions> {
   const complete = await withInstalled(caller, loaded, agent.isOld, onWarning);
   const trusted = withAuthorities(complete, env);
-  const plan = withTimeZone(trusted, env, agent.timeZone);
+  const zoned = withTimeZone(trusted, env, agent.timeZone);
   return {
-    plan,
+    plan: agent.hasOldMember ? trusted : zoned,
     plain: complete.blobs.size > loaded.blobs.size ? complete : loaded,
     hasAuthorities: trusted !== complete,
-    needsZone: plan !== trusted && timeZoneOf(env) !== agent.timeZone,
+    needsZone: zoned !== trusted && timeZoneOf(env) !== agent.timeZone,
   };
 }
 

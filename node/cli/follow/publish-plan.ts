@@ -32,11 +32,12 @@ export async function publishPlan(client: FailoverClient, given: Publication, io
   if (asked !== undefined) checkLevel(given, asked);
   // An older agent lacks the routes that say what it has. The client would take that for a fault, and try all agents.
   const isOld = asked !== undefined && isOf07(asked);
-  const agent = { isOld, timeZone: swarm?.timeZone };
+  const agent = { isOld, hasOldMember: swarm?.members.some(isOf07) === true, timeZone: swarm?.timeZone };
   const { plan, plain, hasAuthorities, needsZone } = await withAdditions(caller, given.plan, agent, io.env, warnOnce);
   try {
     const published = await sendPlan(client, caller, { ...given, plan }, isOld, io);
-    if (needsZone && swarm?.members.some(isOf07)) warnOnce("agents of release 0.7 run the test in their own time zone");
+    if (needsZone && agent.hasOldMember)
+      warnOnce("the test runs in the agents' own time zone, because the swarm has an agent of release 0.7");
     return published;
   } catch (error) {
     if (plan === plain || !(error instanceof PlanError)) throw error;
