@@ -192,7 +192,7 @@ function scenarioSections(executors: readonly JsonSchema[]): Record<string, stri
     if (stage !== undefined) {
       rows.splice(rows.findIndex(([key]) => key === code("stages")) + 1, 0, ...keyRows(stage, undefined, "stages[]."));
     }
-    return `### ${executor.properties!["executor"]!.const}\n\n${executor.description}\n\n${executorTable(rows)}`;
+    return `### ${executor.properties!["executor"]!.const}\n\n${executorTable(rows)}`;
   });
   return {
     scenario: keyTable([
@@ -230,7 +230,7 @@ function stepSections(step: JsonSchema): Record<string, string> {
   const request = shapeWithKey(step, "get");
   const { expect, capture } = request.properties!;
   const otherMethods = METHODS.filter((method) => method !== "get");
-  const stepTable = tablesWithoutRepeats();
+  const [stepTable, valueTable] = [tablesWithoutRepeats(), tablesWithoutRepeats()];
   const stepRows = (key: string) => rowsWith(shapeWithKey(step, key), "stream", "wait", "until").map(withShortName);
   return {
     request: stepTable(keyRows(request, keysExcept(request, otherMethods))),
@@ -244,9 +244,9 @@ function stepSections(step: JsonSchema): Record<string, string> {
     ]),
     loop: keyTable(keyRows(shapeWithKey(step, "loop").properties!["loop"]!)),
     part: keyTable(keyRows(shapeWithKey(request.properties!["multipart"]!.additionalProperties!, "file"))),
-    tests: keyTable(keyRows(shapeWithKey(expect!.properties!["body"]!, "eq"))),
+    tests: valueTable(keyRows(shapeWithKey(expect!.properties!["body"]!, "eq"))),
     expect: keyTable(keyRows(expect!)),
-    capture: keyTable(keyRows(capture!.additionalProperties!)),
+    capture: valueTable(keyRows(capture!.additionalProperties!)),
   };
 }
 
