@@ -14,6 +14,7 @@ import { needsPreparation } from "../core/runs/phase-record.ts";
 import { isActive, isDraining, runStateAt } from "../core/runs/run-record.ts";
 import { factorNow } from "../core/runs/scale-factors.ts";
 import type { Summary } from "../core/summary-type.ts";
+import { ANY_POINTS } from "../core/summary/series-cursor.ts";
 import { PROTOCOL_LEVEL } from "../core/view/levels.ts";
 import { LoadEngine } from "../engine/engine.ts";
 import type { Measured } from "../engine/recording/report.ts";
@@ -186,7 +187,7 @@ export class Agent {
       onAbort: (run, reason, isException) => this.#shell.input({ kind: "abort", run, reason, isException }),
       onHolds: (run, holds) => this.#shell.input({ kind: "holds", run, holds }),
       onVuEvent: (event) => this.#shell.input(event),
-      gather: (run) => this.#gather(run),
+      gather: (run) => this.#gather(run, undefined, ANY_POINTS),
       share: (run, request) => this.#values.share(run, request),
       mailboxOf: (run) => this.messages.mailboxOf(run),
       onQuit: (run) => this.#shell.input({ kind: "abort", run, reason: "", isFinished: true }),
@@ -445,10 +446,11 @@ export class Agent {
 
   /**
    * Returns a run's summary, gathered from the whole swarm or read from the history. While the run is live, the
-   * per-step tables may be omitted if the caller already has those of `tablesAtSeconds`. Throws RUN_UNKNOWN.
+   * per-step tables may be omitted if the caller already has those of `tablesAtSeconds`, and so may the points of
+   * the time series that the cursor `seriesAfter` covers. Throws RUN_UNKNOWN.
    */
-  async summary(run: string, tablesAtSeconds?: number): Promise<Summary> {
-    const summary = await this.#bestSummary(run, tablesAtSeconds);
+  async summary(run: string, tablesAtSeconds?: number, seriesAfter?: string): Promise<Summary> {
+    const summary = await this.#bestSummary(run, tablesAtSeconds, seriesAfter);
     return summary.outcome === undefined ? withOutcome(summary) : summary;
   }
 
@@ -468,10 +470,10 @@ export class Agent {
     return this.summary(run);
   }
 
-  async #bestSummary(run: string, tablesAtSeconds?: number): Promise<Summary> {
+  async #bestSummary(run: string, tablesAtSeconds?: number, seriesAfter?: string): Promise<Summary> {
     const record = this.#shell.machine.runs.get(run);
     if (record === undefined) return this.#stored(run).then(({ summary, judgement }) => ({ ...summary, ...judgement }));
-    const summary = await this.#gather(run, tablesAtSeconds).catch(async (error: unknown) => {
+    const summary = await this.#gather(run, tablesAtSeconds, seriesAfter).catch(async (error: unknown) => {
       // Fall back to the history: an agent can know a run of an earlier swarm without having any of its results.
       const stored = await this.#history?.readOf(record);
       if (!stored) throw error;
@@ -517,9 +519,9 @@ export class Agent {
     }));
   }
 
-  async #gather(run: string, tablesAtSeconds?: number): Promise<Summary> {
+  async #gather(run: string, tablesAtSeconds?: number, seriesAfter?: string): Promise<Summary> {
     const tables = tablesAtSeconds !== undefined && { tablesAtMs: 1000 * tablesAtSeconds };
-    const reply = await this.#shell.request({ kind: "summarise", run, ...tables });
+    const reply = await this.#shell.request({ kind: "summarise", run, seriesAfter, ...tables });
     if (reply.kind === "unknownRun") throw this.#unknownRun(run);
     if (reply.kind !== "summary") throw unexpected(reply);
     const isLive = !hasEnded(reply.summary);
@@ -791,7 +793,7 @@ export class Agent {
       clockOffsetMs: () => this.#clock.nowMs() - this.#clock.localMs(),
       otherSwarmRuns: () => this.otherSwarmRuns(),
       unmetPerSecond: () => this.#unmet.perSecond(this.#clock.nowMs()),
-      summary: (run, tablesAtSeconds) => this.#gather(run, tablesAtSeconds),
+      summary: (run, tablesAtSeconds) => this.#gather(run, tablesAtSeconds, ANY_POINTS),
       runsRefused: () => this.#shell.machine.runs.refused + this.#operators.refused,
     });
   }

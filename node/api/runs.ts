@@ -59,10 +59,17 @@ function originsOf(header: string | null): string[] {
 }
 
 const TABLES_AT = "The second of the run from which the client has tables. While they are recent, the summary has none";
+const SERIES_AFTER = "The `seriesCursor` of an earlier summary. While its points are right, `series` leaves them out";
 const SUMMARY_SCHEMA = {
   summary: "Get a run's live or final summary, gathered from the whole swarm",
   params: RUN_PARAMS,
-  querystring: { type: "object", properties: { tablesAt: { type: "number", minimum: 0, description: TABLES_AT } } },
+  querystring: {
+    type: "object",
+    properties: {
+      tablesAt: { type: "number", minimum: 0, description: TABLES_AT },
+      seriesAfter: { type: "string", maxLength: 100, description: SERIES_AFTER },
+    },
+  },
 };
 
 export function runRoutes(server: FastifyInstance, agent: () => Agent, targetUrl: string | null): void {
@@ -94,10 +101,10 @@ export function runRoutes(server: FastifyInstance, agent: () => Agent, targetUrl
     },
   );
 
-  server.get<{ Params: { run: string }; Querystring: { tablesAt?: number } }>(
+  server.get<{ Params: { run: string }; Querystring: { tablesAt?: number; seriesAfter?: string } }>(
     "/api/v1/runs/:run",
     { schema: SUMMARY_SCHEMA },
-    async ({ params, query }) => agent().summary(params.run, query.tablesAt),
+    async ({ params, query }) => agent().summary(params.run, query.tablesAt, query.seriesAfter),
   );
 
   againRoute(server, agent);

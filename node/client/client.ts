@@ -185,8 +185,17 @@ export function unexpectedResponse(message: string): LoadswarmError {
 }
 
 /** Fetches the summary of a run. Throws the same errors as `call`. */
-export async function fetchSummary(caller: Caller, run: string, tablesAtSeconds?: number): Promise<Summary> {
-  const query = tablesAtSeconds === undefined ? "" : `?tablesAt=${tablesAtSeconds}`;
+export async function fetchSummary(
+  caller: Caller,
+  run: string,
+  tablesAtSeconds?: number,
+  seriesAfter?: string,
+): Promise<Summary> {
+  const known = new URLSearchParams({
+    ...(tablesAtSeconds !== undefined && { tablesAt: String(tablesAtSeconds) }),
+    ...(seriesAfter !== undefined && { seriesAfter }),
+  });
+  const query = known.size === 0 ? "" : `?${known}`;
   const json = await caller.call({ method: "GET", path: runPath(run) + query, isGathered: true });
   if (json["schema"] === "loadswarm.summary/1") return json as unknown as Summary;
   throw unexpectedResponse(`run ${run}: the agent's response is not a loadswarm.summary/1 document`);

@@ -605,6 +605,10 @@ export const SUMMARY = v.object({
     pauses: optional(v.object({ fraction: amount, avgWaitMs: amount, maxMs: amount })),
   }),
   series: v.array(SERIES_POINT),
+  /** While the run is running, the `seriesAfter` with which the next request gets only the later points of `series`. */
+  seriesCursor: optional(v.string()),
+  /** The number of points that are left out at the start of `series`, because the request's `seriesAfter` covers them. */
+  seriesOmitted: optional(amount),
   /** While the run is running, its last complete second. `agents` counts the agents that are sending load now. */
   current: optional(SERIES_POINT),
   /** The last two minutes, second by second. Present while the run is running, if `series` has longer intervals. */

@@ -125,8 +125,17 @@ export type In =
       readonly ramp?: Omit<Ramp, "from"> | undefined;
       readonly by?: string | undefined;
     }
-  /** `tablesAtMs` says how far into the run the client last got its tables. If it is set, the summary may merge series. */
-  | { readonly kind: "summarise"; readonly token: number; readonly run: RunId; readonly tablesAtMs?: number }
+  /**
+   * `tablesAtMs` says how far into the run the client last got its tables. If it is set, the summary may merge series.
+   * `seriesAfter` is the client's cursor in the time series.
+   */
+  | {
+      readonly kind: "summarise";
+      readonly token: number;
+      readonly run: RunId;
+      readonly tablesAtMs?: number;
+      readonly seriesAfter?: string | undefined;
+    }
   /** This agent's load engine sends a report about once a second during a run. */
   | { readonly kind: "report"; readonly snapshot: Snapshot }
   /** The load engine reports the VUs that it still runs although they have left this agent's stripe. */

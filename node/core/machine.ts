@@ -298,7 +298,7 @@ export class SwarmMachine {
       case "summarise": {
         const run = this.runs.get(input.run);
         if (run === undefined) return this.#out.reply(token, { kind: "unknownRun" });
-        this.#results.gather(run, true, this.#nowMs, input.tablesAtMs).tokens.push(token);
+        this.#results.gather(run, true, this.#nowMs, input.tablesAtMs, input.seriesAfter).tokens.push(token);
       }
     }
   }

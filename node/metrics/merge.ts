@@ -106,8 +106,9 @@ export function intervalsOf(points: readonly Point[]): Interval[] {
   return points.map((point) => ({ ...point, agents: point.started > 0 ? 1 : 0 }));
 }
 
-/** Sums two time series interval by interval and returns the result in ascending order. */
-export function mergeIntervals(a: readonly Interval[], b: readonly Interval[]): Interval[] {
+/** Sums two time series interval by interval. `a` and the result are in ascending order. */
+export function mergeIntervals(a: readonly Interval[], b: readonly Interval[]): readonly Interval[] {
+  if (b.length === 0) return a;
   const byIndex = new Map(a.map((interval) => [interval.index, interval]));
   for (const interval of b) {
     const other = byIndex.get(interval.index);

@@ -40,7 +40,7 @@ export class FakeAgent {
       for await (const chunk of request) body += String(chunk);
       const { method = "", headers } = request;
       // Like an agent of the last release, this one always sends the tables.
-      const url = request.url!.replace(/\?tablesAt=.*/, "");
+      const url = request.url!.replace(/\?(tablesAt|seriesAfter)=.*/, "");
       this.received.push({ method, path: url, body, headers });
       if (this.silent) return;
       if (url === "/api/v1/runs/r1") await sleep(this.gatherMs);

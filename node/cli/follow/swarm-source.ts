@@ -21,6 +21,7 @@ import { FailoverClient, type FailoverOptions } from "../../client/failover.ts";
 import { LoadswarmError, usageError } from "../../common/errors.ts";
 import type { Io } from "../../common/io.ts";
 import { MAX_UNPACKED_BYTES } from "../../common/packed-json.ts";
+import { followingSeries } from "../../summary/live-series.ts";
 import { hasEnded } from "../../summary/state.ts";
 import { warn } from "../warnings.ts";
 import type { RunSource } from "./follow.ts";
@@ -81,6 +82,7 @@ export function swarmSource(client: FailoverClient, run: string, plan?: string):
   // Polled requests try each agent at most once. An error response is final, because all agents would give the same.
   const askAny = (request: Call) => client.firstResponse((endpoint) => call(endpoint, request));
   const members = async () => (await fetchMembers({ call: askAny })).members;
+  const nextSummary = followingSeries((...known) => fetchSummary(client, run, ...known));
   let lost = 0;
   return {
     run,
@@ -125,7 +127,7 @@ export function swarmSource(client: FailoverClient, run: string, plan?: string):
     },
     isOutOfReach: () => client.isOutOfReach,
     async summary(tablesAtSeconds) {
-      const summary = await fetchSummary(client, run, tablesAtSeconds).catch(async (error: unknown) => {
+      const summary = await nextSummary(tablesAtSeconds).catch(async (error: unknown) => {
         // Agents that have restarted no longer know the run.
         if (error instanceof LoadswarmError && error.code === "RUN_UNKNOWN") await client.warnOfKills(Date.now());
         throw error;

@@ -7,6 +7,7 @@ import type { LocustFormHandler } from "../../common/locust-form.ts";
 import type { MAX_FILES_SIZE } from "../../loader/options/source-options.ts";
 import type { Values } from "../../loader/options/spec.ts";
 import { MAX_FILES_SIZE_BYTES } from "../../plan/defaults.ts";
+import { followingSeries } from "../../summary/live-series.ts";
 import { type NamedPrograms, programsIn } from "../../tools/flags.ts";
 import type { AGENTS, ENGINE } from "../args/common-options.ts";
 import { type PUSH, pushConfig, pushEnvironment } from "../args/push-options.ts";
@@ -78,7 +79,7 @@ function localSource(agent: Agent, run: string): RunSource {
   const members = async () => agent.members();
   return {
     run,
-    summary: (tablesAtSeconds) => agent.summary(run, tablesAtSeconds),
+    summary: followingSeries((...known) => agent.summary(run, ...known)),
     logs: (after) => agent.logs(run, after),
     setupData: () => agent.setupData(run),
     samples: { members, read: (...which) => agent.samples.read(run, ...which) },

@@ -18,13 +18,15 @@ export interface Polled<T> {
 
 /**
  * Polls `path` unless it is null or the tab is hidden. `isAtRest` returns true if a value is not expected to change.
- * `queryAfter` takes the latest value and returns the query string for the next request.
+ * `queryAfter` takes the latest value and returns the query string for the next request, and `completed` adds from that
+ * value what the response then leaves out.
  */
 export function usePoll<T>(
   path: string | null,
   intervalMs: number,
   isAtRest?: (value: T) => boolean,
   queryAfter?: (value: T) => string,
+  completed: (earlier: T | null, response: T) => T = (_, response) => response,
 ): Polled<T> {
   const [state, setState] = useState<Omit<Polled<T>, "refresh"> & { path?: string }>({ value: null, error: null });
   const refresh = useRef(() => {});
@@ -44,7 +46,7 @@ export function usePoll<T>(
         if (typeof result === "string") {
           const isSame = result === lastText;
           if (!isSame) {
-            value = parsed<T>(result);
+            value = completed(value, parsed<T>(result));
             lastText = result;
           }
           const usualMs = intervalMs + (1000 * result.length) / CHARS_PER_EXTRA_SECOND;

@@ -10,6 +10,7 @@ import { outcomeOf } from "../../summary/judging/outcome.ts";
 import { partTables } from "../../summary/judging/outliers.ts";
 import { bannerOf } from "../../summary/judging/verdict.ts";
 import { followsK6 } from "../../summary/k6-conventions.ts";
+import { withPointsOf } from "../../summary/live-series.ts";
 import { tablesAtOf, withTablesOf } from "../../summary/live-tables.ts";
 import { factsOf } from "../../summary/rendering/subject.ts";
 import { tilesOf } from "../../summary/rendering/tiles.ts";
@@ -36,7 +37,8 @@ export function Run({ run, tab = "charts", status }: { run: string; tab?: string
     runPath(run),
     1000,
     hasEnded,
-    (one) => `?tablesAt=${tablesAtOf(one)}`,
+    (one) => `?tablesAt=${tablesAtOf(one)}&seriesAfter=${one.seriesCursor ?? ""}`,
+    withPointsOf,
   );
   // The rates by endpoint need tables and totals of the same instant.
   const whole = useRef(value);

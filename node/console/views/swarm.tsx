@@ -12,8 +12,8 @@ import { usePoll } from "../base/poll.ts";
 import { COLLATOR, figures, Table } from "../base/table.tsx";
 import type { RunEntry } from "./runs.tsx";
 
-/** This page shows no tables of a run. Claiming tables from the far future lets the agent leave large ones out. */
-const WITHOUT_TABLES = "tablesAt=1e9";
+/** This page shows neither tables nor charts of a run. Claiming tables from the far future leaves large ones out. */
+const WITHOUT_TABLES = "tablesAt=1e9&seriesAfter=any";
 
 /** An entry of GET /api/v1/members. The load and the verdict are taken from the summary of a run. */
 interface Member {

@@ -17,6 +17,7 @@ import {
 } from "../limits.ts";
 import type { Members } from "../membership/members.ts";
 import type { LineageId, MemberId, RunControl, RunId } from "../records.ts";
+import { ANY_POINTS } from "../summary/series-cursor.ts";
 import {
   copyOf,
   emptyBitset,
@@ -66,6 +67,8 @@ export interface Gather extends Retries {
   retryFromMs: number;
   /** The tokens of the summary requests that are waiting for these results. */
   readonly tokens: number[];
+  /** The cursor that those requests share (`summary/series-cursor.ts`). Without one they get the whole time series. */
+  seriesAfter: string | undefined;
   /** True if `AbortMonitor` is waiting for these results, to check whether a threshold aborts the run. */
   forAbortMonitor: boolean;
   /** The value of `run.control` when the members were queried. */
@@ -127,6 +130,7 @@ export class Coordinator {
           nowMs + GATHER_TIMEOUT_MS + 2 * settings.extraMs + this.#roundTripsMs(TIMEOUT_ROUND_TRIPS + DIAL_ROUND_TRIPS),
         ...noRetries(view.size),
         tokens: [],
+        seriesAfter: ANY_POINTS,
         forAbortMonitor: false,
       },
       lost,

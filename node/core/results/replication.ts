@@ -63,9 +63,9 @@ export class Replication {
    * less often. A final report is never delayed.
    */
   replicate(run: RunId): void {
-    const own = this.#reports.after(run, this.#self, 0);
-    if (own === null) return;
-    const { sequence, atMs, done } = own.snapshot;
+    const own = this.#reports.latest(run, this.#self);
+    if (own === undefined) return;
+    const { sequence, atMs, done } = own;
     const budget = this.#budgetAt(run, atMs);
     const sinceOf = (peer: MemberId): number => this.#replicated.get(peer)?.get(run) ?? 0;
     const replicas = this.#replicas();

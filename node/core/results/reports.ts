@@ -13,16 +13,19 @@ import { Folding } from "../../metrics/series/folding.ts";
 import type { Query, Report } from "../frame.ts";
 import { MAX_HELD_SERIES } from "../limits.ts";
 import type { MemberId, RunId } from "../records.ts";
+import { PointChanges } from "./point-changes.ts";
 import { SeriesChanges } from "./series-changes.ts";
-import { NO_SERIES } from "./series.ts";
+
+/** A query with this value as `fromPoint` requests no time series at all. */
+export const NO_SERIES = 2 ** 32 - 1;
 
 interface Held {
-  /** The newest snapshot without its series and points, which are stored in `series` and `points`. */
-  latest: Snapshot;
+  /** The newest snapshot without its series, points and per-second intervals, which are in the other fields. */
+  readonly latest: Snapshot;
+  readonly recent: readonly Interval[];
   readonly series: SeriesChanges;
   readonly folding: Folding;
-  /** The newest point of each time interval, with the sequence number and swarm time of the report that carried it. */
-  readonly points: Map<number, { readonly point: Point; readonly sequence: number; readonly atMs: number }>;
+  readonly points: PointChanges;
 }
 
 /** The results that an agent reports about itself. */
@@ -57,39 +60,46 @@ export class Reports {
     const known = held?.latest.sequence ?? 0;
     if (snapshot.sequence <= known || since > known) return false;
     const series = held?.series ?? new SeriesChanges();
-    const { series: reported = [], ...totals } = snapshot.totals;
+    const { series: reported = [], recent: seconds = [], ...totals } = snapshot.totals;
     // A report without any series also counts as a delta: it means that no series changed.
     const isDelta = !hasAllSeries(report);
     if (isDelta && series.count + reported.length > MAX_HELD_SERIES) return false;
     if (isDelta) series.addDelta(reported);
     else series.replace(reported, snapshot.sequence);
-    const recent = joined(held?.latest.totals.recent ?? [], snapshot.totals.recent ?? []);
-    const latest = { ...snapshot, points: [], totals: { ...totals, ...nonEmpty({ recent }) } };
-    const points = held?.points ?? new Map();
-    for (const point of snapshot.points)
-      points.set(point.index, { point: packedPoint(point), sequence: snapshot.sequence, atMs: snapshot.atMs });
-    if (held === undefined) members.set(snapshot.member, { latest, series, folding: new Folding(), points });
-    else held.latest = latest;
+    const points = held?.points ?? new PointChanges();
+    points.add(snapshot);
+    members.set(snapshot.member, {
+      latest: { ...snapshot, points: [], totals },
+      recent: joined(held?.recent ?? [], seconds),
+      series,
+      folding: held?.folding ?? new Folding(),
+      points,
+    });
     this.#runs.set(snapshot.run, members);
     return true;
   }
 
+  /** Returns the member's newest stored report, without its series and its time series. */
+  latest(run: RunId, member: MemberId): Snapshot | undefined {
+    return this.#runs.get(run)?.get(member)?.latest;
+  }
+
   /** Returns the sequence number of the member's newest stored report, or 0 if there is none. */
   sequence(run: RunId, member: MemberId): number {
-    return this.#runs.get(run)?.get(member)?.latest.sequence ?? 0;
+    return this.latest(run, member)?.sequence ?? 0;
   }
 
   isDone(run: RunId, member: MemberId): boolean {
-    return this.#runs.get(run)?.get(member)?.latest.done ?? false;
+    return this.latest(run, member)?.done ?? false;
   }
 
   /** Returns the delta that a peer holding sequence `since` needs, or null if nothing is newer. */
   after(run: RunId, member: MemberId, since: number): Report | null {
     const held = this.#runs.get(run)?.get(member);
     if (held === undefined || held.latest.sequence <= since) return null;
-    const points: Point[] = [];
-    for (const { point, sequence } of held.points.values()) if (sequence > since) points.push(point);
-    return { since, snapshot: { ...latestOf(held), points } };
+    const snapshot = latestOf(held);
+    const totals = { ...snapshot.totals, ...nonEmpty({ recent: held.recent }) };
+    return { since, snapshot: { ...snapshot, totals, points: held.points.from(held.points.firstAfter(since), since) } };
   }
 
   /**
@@ -113,20 +123,27 @@ export class Reports {
   own(run: RunId, member: MemberId, { fromPoint, sinceMs, fromSecond = 0, isFolded }: Wanted): OwnReport | null {
     const held = this.#runs.get(run)?.get(member);
     if (held === undefined) return null;
-    const points: Point[] = [];
-    let isStale = false;
-    for (const { point, atMs } of held.points.values()) {
-      if (point.index >= fromPoint) points.push(point);
-      else if (atMs >= sinceMs) isStale = true;
-    }
-    points.sort((a, b) => a.index - b.index);
-    const { totals: all, done, atMs } = latestOf(held, isFolded);
-    const { recent = [], ...bare } = all;
-    const totals =
-      fromPoint === NO_SERIES
-        ? bare
-        : { ...bare, ...nonEmpty({ recent: recent.filter(({ index }) => index >= fromSecond) }) };
-    return { totals, points, isStale, isDone: done, atMs };
+    const { totals, done: isDone, atMs } = latestOf(held, isFolded);
+    if (fromPoint === NO_SERIES) return { totals, points: [], isStale: false, isDone, atMs };
+    const { points, seconds } = this.timeSeries(run, member, { fromPoint, fromSecond });
+    const isStale = held.points.hasChangedBefore(fromPoint, sinceMs);
+    return { totals: { ...totals, ...nonEmpty({ recent: seconds }) }, points, isStale, isDone, atMs };
+  }
+
+  /** Returns the end of the time series and of the per-second intervals of a member whose report is stored. */
+  timeSeries(
+    run: RunId,
+    member: MemberId,
+    { fromPoint, fromSecond }: Required<Pick<Query, "fromPoint" | "fromSecond">>,
+  ): { readonly points: readonly Point[]; readonly seconds: readonly Interval[] } {
+    const { points, recent } = this.#runs.get(run)!.get(member)!;
+    const seconds = recent.slice(recent.findLastIndex(({ index }) => index < fromSecond) + 1);
+    return { points: points.from(fromPoint), seconds };
+  }
+
+  /** Returns the index of the earliest point that a member has changed after its report `since`, or Infinity. */
+  firstPointAfter(run: RunId, member: MemberId, since: number): number {
+    return this.#runs.get(run)?.get(member)?.points.firstAfter(since) ?? Number.POSITIVE_INFINITY;
   }
 
   /** Returns how many of a member's series a query with `isFolded` would merge, rather than send one by one. */
@@ -148,18 +165,18 @@ export class Reports {
 
   /** Returns every stored report on every run, as complete reports rather than deltas. */
   all(): Report[] {
-    return [...this.#runs.keys()].flatMap((run) => this.of(run)).map((snapshot) => ({ since: 0, snapshot }));
+    return this.runs().flatMap((run) => this.of(run).map((snapshot) => ({ since: 0, snapshot })));
   }
 
-  /** Returns the complete snapshot of each member that has reported on a run and is not in `except`. */
-  of(run: RunId, except?: ReadonlySet<MemberId>, isFolded = false): Snapshot[] {
-    const snapshots: Snapshot[] = [];
-    for (const held of this.#runs.get(run)?.values() ?? []) {
-      if (except?.has(held.latest.member)) continue;
-      const points = [...held.points.values()].map((entry) => entry.point);
-      snapshots.push({ ...latestOf(held, isFolded), points: points.sort((a, b) => a.index - b.index) });
-    }
-    return snapshots;
+  /** Returns the complete snapshot of each member that has reported on a run. */
+  of(run: RunId): Snapshot[] {
+    return this.members(run).map((member) => this.after(run, member, 0)!.snapshot);
+  }
+
+  /** Returns the snapshot of each member that has reported on a run and is not in `except`, without its time series. */
+  totalsOf(run: RunId, except: ReadonlySet<MemberId>, isFolded = false): Snapshot[] {
+    const all = [...(this.#runs.get(run)?.values() ?? [])];
+    return all.filter(({ latest }) => !except.has(latest.member)).map((held) => latestOf(held, isFolded));
   }
 
   forget(run: RunId): void {
@@ -173,8 +190,8 @@ function latestOf({ latest, series: { all }, folding }: Held, isFolded = false):
 
 /** Appends a later report's per-second intervals to the stored ones, and keeps the last `RECENT_SECONDS`. */
 function joined(held: readonly Interval[], later: readonly Interval[]): readonly Interval[] {
-  const earlier = held.filter(({ index }) => index < (later[0]?.index ?? Infinity));
-  return [...earlier, ...later.map(packedPoint)].slice(-RECENT_SECONDS);
+  const earlier = held.slice(0, held.findLastIndex(({ index }) => index < (later[0]?.index ?? Infinity)) + 1);
+  return earlier.concat(later.map(packedPoint)).slice(-RECENT_SECONDS);
 }
 
 /**

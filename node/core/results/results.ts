@@ -18,6 +18,7 @@ import type { MemberId, MemberRecord, RunControl, RunId, RunRecord } from "../re
 import { isActive } from "../runs/run-record.ts";
 import type { Summary } from "../summary-type.ts";
 import type { AddedUp } from "../summary/merge-reports.ts";
+import { ANY_POINTS } from "../summary/series-cursor.ts";
 import { summarise } from "../summary/summary.ts";
 import type { ToolFields } from "../summary/tools.ts";
 import { isWithin } from "../view/bitset.ts";
@@ -26,9 +27,9 @@ import { type Gather, Coordinator, type Deps } from "./coordinator.ts";
 import { FanOut } from "./fan-out.ts";
 import { PendingQueries } from "./pending-queries.ts";
 import { Replication } from "./replication.ts";
-import { Reports } from "./reports.ts";
+import { NO_SERIES, Reports } from "./reports.ts";
 import { Responder } from "./responder.ts";
-import { NO_SERIES, Series } from "./series.ts";
+import { Series } from "./series.ts";
 import { listBytes } from "./size.ts";
 import { transferMs, Transfers } from "./transfers.ts";
 
@@ -39,7 +40,7 @@ export class Results {
   readonly #pendingQueries: PendingQueries;
   readonly #coordinator: Coordinator;
   readonly #responder: Responder;
-  readonly #series = new Series();
+  readonly #series = new Series(this.#reports);
   readonly #replication: Replication;
   readonly #transfers: Transfers;
   readonly #toolFieldsOf: ToolFields | undefined;
@@ -152,9 +153,17 @@ export class Results {
   /**
    * Queries all members for a run's results, or returns such a query that is already in progress. Similar series are
    * merged (`isFolded`) if `withSeries` is false, or if the client's detailed tables from `tablesAtMs` are still
-   * recent.
+   * recent. `seriesAfter` is the client's cursor in the time series.
    */
-  gather(run: RunRecord, withSeries: boolean, nowMs: number, tablesAtMs?: number): Gather {
+  gather(run: RunRecord, withSeries: boolean, nowMs: number, tablesAtMs?: number, seriesAfter?: string): Gather {
+    const gather = this.#gatherFor(run, withSeries, nowMs, tablesAtMs);
+    // Clients that share a summary get the whole series if their cursors differ, and have the same one from then on.
+    if (withSeries && seriesAfter !== ANY_POINTS && seriesAfter !== gather.seriesAfter)
+      gather.seriesAfter = gather.seriesAfter === ANY_POINTS ? seriesAfter : undefined;
+    return gather;
+  }
+
+  #gatherFor(run: RunRecord, withSeries: boolean, nowMs: number, tablesAtMs?: number): Gather {
     const id = run.spec.id;
     const isFolded = !withSeries || (tablesAtMs !== undefined && this.#areFresh(run, tablesAtMs, nowMs));
     const inProgress = this.#coordinator.inProgress(id, withSeries, isFolded);
@@ -258,8 +267,9 @@ export class Results {
       atMs,
       living,
       stall: this.#stall,
+      seriesAfter: gather.seriesAfter,
     };
-    const single = this.#reports.of(run.spec.id, reported, params.isFolded);
+    const single = this.#reports.totalsOf(run.spec.id, reported, params.isFolded);
     return summarise(run, this.#membersFor(run), single, nowMs, others, askedAtMs, this.#toolFieldsOf);
   }
 

@@ -27,7 +27,7 @@ import type { AddedDelay, IterationCounts, Summary } from "../summary-type.ts";
 import type { Merged } from "./merge-reports.ts";
 import { round } from "./metrics.ts";
 import { countOf, type Quantile, type Readings, sketchOf } from "./readings.ts";
-import { mergeAll, sum } from "./sums.ts";
+import { mergeAll } from "./sums.ts";
 
 type Generator = Summary["generator"];
 
@@ -71,10 +71,11 @@ export function generatorOf(
 ): Generator {
   const timings = timingsOf(merged.readings);
   const pauses = pausesOf(merged.readings);
-  const bottlenecked = sum(intervals.map((interval) => interval.bottleneck));
+  const bottlenecked = intervals.reduce((all, { bottleneck }) => all + bottleneck, 0);
+  const judged = intervals.reduce((all, interval) => all + interval.judged, 0);
   const verdict = worstVerdict([
     verdictOfLoad(merged, iterations),
-    bottlenecked > MAX_BOTTLENECK_FRACTION * sum(intervals.map((interval) => interval.judged)) ? "bottleneck" : "ok",
+    bottlenecked > MAX_BOTTLENECK_FRACTION * judged ? "bottleneck" : "ok",
     timings.readDelay === undefined && pauses.pauses === undefined ? "ok" : "strained",
   ]);
   const unmet = unmetOf(merged.scenarios.map(({ totals }) => totals));

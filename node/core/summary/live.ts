@@ -12,6 +12,8 @@ export interface LiveInput {
   readonly run: RunRecord;
   readonly members: Members;
   readonly series: readonly SeriesPoint[];
+  /** The number of points before `series`. */
+  readonly seriesOmitted: number;
   readonly widthMs: number;
   readonly recent: readonly Interval[];
   /** Every working agent has reported at least this many milliseconds of the run. */
@@ -21,11 +23,12 @@ export interface LiveInput {
 }
 
 export function liveOf(input: LiveInput): Pick<Summary, "current" | "recent"> {
-  const { run, members, series, widthMs, reportedMs, nowMs } = input;
+  const { run, members, series, seriesOmitted, widthMs, reportedMs, nowMs } = input;
   const working = members.during(nowMs - 1, nowMs).filter(({ state }) => state === "alive");
   const hasSeconds = widthMs > 1000;
   const recent = hasSeconds ? recentOf(input, working.length) : [];
-  const last = hasSeconds ? recent.at(-1) : series[Math.min(series.length, Math.floor(reportedMs / widthMs)) - 1];
+  const reported = Math.min(series.length, Math.floor(reportedMs / widthMs) - seriesOmitted);
+  const last = hasSeconds ? recent.at(-1) : series[reported - 1];
   if (last === undefined || run.control.startAtMs === null) return {};
   return { current: { ...last, agents: working.length }, ...(hasSeconds && { recent }) };
 }

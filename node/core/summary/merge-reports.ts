@@ -1,7 +1,7 @@
 // Merges all agents' reports on a run by adding up totals and series intervals. Percentiles come from merged
 // histograms.
 
-import { emptyTotals, mergeTotals, NO_TOTALS } from "../../metrics/merge.ts";
+import { emptyTotals, intervalsOf, mergeIntervals, mergeTotals, NO_TOTALS } from "../../metrics/merge.ts";
 import {
   DROP_REASONS,
   ERROR_KINDS,
@@ -26,7 +26,6 @@ import { type Delivery, deliveryOf } from "./delivery.ts";
 import { withUnansweredStreamsFailed } from "./model-streams.ts";
 import { countOf, Readings, scenarioSeries } from "./readings.ts";
 import { addCount, sum } from "./sums.ts";
-import { sumOfTimeSeries } from "./time-series.ts";
 import { vuSeries } from "./vu-gauges.ts";
 import { intervalsAfterWarmUp, totalsAfterWarmUp } from "./warm-up.ts";
 
@@ -50,6 +49,8 @@ export interface AddedUp {
   readonly living?: ReadonlySet<MemberId>;
   /** The latest time during which this agent was kept from running, and so could receive no report. */
   readonly stall?: { readonly fromMs: number; readonly untilMs: number } | undefined;
+  /** The cursor of a client that has the earlier points of the time series. */
+  readonly seriesAfter?: string | undefined;
 }
 
 export const NOTHING_ADDED_UP: AddedUp = {
@@ -102,7 +103,7 @@ export function merge(
     return { scenario, totals: whole, measured: measuredOf?.(own, i) ?? whole };
   });
   const planned = requestsOf(plan);
-  const intervals = sumOfTimeSeries(rest.intervals, snapshots);
+  const intervals = snapshots.reduce((all, { points }) => mergeIntervals(all, intervalsOf(points)), rest.intervals);
   const isComplete = rest.done.size === rest.reported.size && snapshots.every(({ done }) => done);
   const delivery = deliveryOf(planned, recorded, isComplete);
   const readingsOf = (series: readonly Series[], part: "totals" | "measured", during: readonly Interval[]): Readings =>

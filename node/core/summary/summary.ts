@@ -13,6 +13,7 @@ import {
 } from "../../metrics/results.ts";
 import { GENERATOR_VERDICTS, type GeneratorVerdict } from "../../metrics/self-diagnosis.ts";
 import { MAX_ORIGINS, NUMBERS_READ, ORIGINS } from "../../metrics/series/series.ts";
+import { quantile, type SketchData } from "../../metrics/sketch.ts";
 import { curveOf } from "../../plan/schedule/curve.ts";
 import { durationMs, executorDurationMs, minDurationMs } from "../../plan/schedule/duration.ts";
 import { hasFixedIterations, iterationsDue } from "../../plan/schedule/iteration-shares.ts";
@@ -58,11 +59,11 @@ import { mayBeMoving } from "./moving-work.ts";
 import { addressesOf, slowAgentsOf } from "./outliers.ts";
 import { endsWithinOf, neverReady, phasesOf } from "./phases.ts";
 import { countOf } from "./readings.ts";
+import { advanceCursor } from "./series-cursor.ts";
 import { slowestOf } from "./slowest.ts";
 import { stepsOf } from "./steps.ts";
 import { sum } from "./sums.ts";
 import { evaluateThreshold } from "./thresholds.ts";
-import { percentilesOf } from "./time-series.ts";
 import type { ToolFields } from "./tools.ts";
 import { unreportedOf } from "./unreported.ts";
 import { type VuLedger, vuLedgerOf } from "./vu-time.ts";
@@ -120,10 +121,11 @@ export function summarise(
   // In a run without a duration, `LAST_INTERVAL` is open-ended, so it is complete only once the run has ended.
   const complete = Math.min(completeIntervals(clock, askedAtMs), LAST_INTERVAL + Number(clock.isFinal));
   const gaps = unreportedOf(agents.lost > 0 ? silentOf(members, clock, done, rest) : [], snapshots, clock, members);
-  const vuLedger = vuLedgerOf(run, merged, clock.elapsedMs, complete, gaps.unreported);
+  const vuLedger = vuLedgerOf(record, merged, clock.elapsedMs, complete, gaps.unreported);
   const { state, ...phases } = phasesOf(run, members, merged, clock.state, nowMs);
   const marked = markedFailedOf(merged);
-  const series = seriesOf(run, members, merged, clock, complete, vuLedger);
+  const intervals = during(merged, clock);
+  const timeSeries = seriesOf(run, members, intervals, clock, complete, vuLedger, rest.seriesAfter);
   return {
     schema: "loadswarm.summary/1",
     run: run.spec.id,
@@ -157,9 +159,9 @@ export function summarise(
     ...(plan.hasCode && { hasCode: plan.hasCode }),
     ...toolFieldsOf?.(merged, plan),
     thresholds,
-    generator: generatorOf(merged, iterations, intervalsAfterWarmUp(plan, during(merged, clock)), clock.elapsedMs),
-    series,
-    ...(clock.state === "running" && liveFiguresOf(run, members, merged, clock, series, askedAtMs)),
+    generator: generatorOf(merged, iterations, intervalsAfterWarmUp(plan, intervals), clock.elapsedMs),
+    ...timeSeries,
+    ...(clock.state === "running" && liveFiguresOf(run, members, merged, clock, timeSeries, askedAtMs)),
   };
 }
 
@@ -547,22 +549,35 @@ function targetOf(scenario: Scenario, elapsedMs: number): number {
   return round(curveOf(scenario.executor).rateAt(elapsedMs - scenario.startTimeMs));
 }
 
-/** Returns the time series. It has at least `complete` points, and more if later intervals have been reported. */
+type TimeSeries = Pick<Summary, "series" | "seriesOmitted" | "seriesCursor">;
+
+/**
+ * Returns the time series. It has at least `complete` points, and more if later intervals have been reported. Until the
+ * load has ended, the points that the client's `cursor` covers are left out.
+ */
 function seriesOf(
   run: RunRecord,
   members: Members,
-  merged: Merged,
+  intervals: readonly Interval[],
   clock: Clock,
   complete: number,
   vuLedger: VuLedger | null,
-): SeriesPoint[] {
+  cursor: string | undefined,
+): TimeSeries {
   const { widthMs } = clock;
-  const reported = during(merged, clock);
-  const byIndex = new Map(reported.map((point) => [point.index, point]));
-  const length = Math.min(LAST_INTERVAL, Math.max(complete, (reported.at(-1)?.index ?? -1) + 1));
   const memberChanges = memberChangesOf(members, clock);
+  const eventsBefore = (end: number): unknown => [
+    [...memberChanges].filter(([index]) => index < end).sort(([a], [b]) => a - b),
+    (run.control.scaling?.factors ?? []).filter(({ fromMs }) => fromMs < end * widthMs),
+  ];
+  const sources = { intervals, vuLedger, eventsBefore };
+  const { known, next } = advanceCursor(cursor, sources, clock.isFinal ? 0 : complete, widthMs);
+  const later = intervals.slice(intervals.findLastIndex(({ index }) => index < known) + 1);
+  const byIndex = new Map(later.map((point) => [point.index, point]));
+  const length = Math.min(LAST_INTERVAL, Math.max(complete, (intervals.at(-1)?.index ?? -1) + 1)) - known;
   const mean = (vuMs: number | undefined, index: number): number => meanVus(vuMs ?? 0, index * widthMs, widthMs, clock);
-  return Array.from({ length }, (_, index) => byIndex.get(index) ?? { ...NO_INTERVAL, index }).map((point) => ({
+  const points = Array.from({ length }, (_, i) => byIndex.get(known + i) ?? { ...NO_INTERVAL, index: known + i });
+  const series = points.map((point) => ({
     ...pointOf(run, point, widthMs, clock),
     ...(vuLedger !== null && { plannedVUs: mean(vuLedger.plannedMs[point.index], point.index) }),
     ...memberChanges.get(point.index),
@@ -571,13 +586,21 @@ function seriesOf(
     ...(point.targetCpu !== undefined && { targetCpu: round(point.targetCpu) }),
     ...(point.targetMemory !== undefined && { targetMemory: point.targetMemory }),
   }));
+  return { series, ...nonZero({ seriesOmitted: known }), ...(next !== null && { seriesCursor: next }) };
 }
+
+/** A client without a cursor gets every point each time, and reading a packed histogram is the costly part of one. */
+const percentiles = new WeakMap<SketchData, Readonly<Record<"p50" | "p95" | "p99", number>>>();
 
 function pointOf({ spec: { plan } }: RunRecord, point: Interval, widthMs: number, clock: Clock): SeriesPoint {
   const [fromMs, perSecond] = [point.index * widthMs, 1000 / widthMs];
   // `vuMs` is exact, but only some executors record it. For the others, use the sampled number of busy VUs.
   const isSampled = point.vuMs === undefined || !plan.scenarios.every(({ executor }) => hasVuTime(executor));
-  const { p50, p95, p99 } = percentilesOf(point.duration);
+  const { p50, p95, p99 } = percentiles.getOrInsertComputed(point.duration, (duration) => ({
+    p50: quantile(duration, 0.5),
+    p95: quantile(duration, 0.95),
+    p99: quantile(duration, 0.99),
+  }));
   return {
     t: fromMs / 1000,
     target: sum(plan.scenarios.map((scenario) => meanTarget(scenario, fromMs, widthMs, clock))),
@@ -597,13 +620,14 @@ function liveFiguresOf(
   members: Members,
   { recent }: Merged,
   clock: Clock,
-  series: readonly SeriesPoint[],
+  { series, seriesOmitted = 0 }: TimeSeries,
   askedAtMs: number,
 ): Pick<Summary, "current" | "recent"> {
   return liveOf({
     run,
     members,
     series,
+    seriesOmitted,
     widthMs: clock.widthMs,
     recent,
     reportedMs: Math.max(0, Math.min(clock.elapsedMs, askedAtMs - REPORT_AGE_MS - clock.startAtMs)),
@@ -643,8 +667,9 @@ function meanVus(vuMs: number, fromMs: number, widthMs: number, clock: Clock): n
 }
 
 /** Returns the series intervals that began before the end of the run. */
-function during({ intervals }: Merged, { startAtMs, endAtMs, widthMs }: Clock): Interval[] {
-  return intervals.filter(({ index }) => index * widthMs < endAtMs - startAtMs);
+function during({ intervals }: Merged, { startAtMs, endAtMs, widthMs }: Clock): readonly Interval[] {
+  const length = intervals.findLastIndex(({ index }) => index * widthMs < endAtMs - startAtMs) + 1;
+  return length === intervals.length ? intervals : intervals.slice(0, length);
 }
 
 /** Returns the planned arrivals per second within a series interval, for comparison with the `started` rate. */

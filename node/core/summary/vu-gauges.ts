@@ -2,7 +2,7 @@
 // are summed, because an ordinary gauge would show only one agent's value.
 
 import type { Interval } from "../../metrics/results.ts";
-import type { Series } from "../../metrics/series/series.ts";
+import type { Gauge, Series } from "../../metrics/series/series.ts";
 import { executorDurationMs } from "../../plan/schedule/duration.ts";
 import { k6OptionsOf } from "../../plan/script-settings.ts";
 import type { Executor, Plan } from "../../plan/types.ts";
@@ -11,8 +11,7 @@ import { sum } from "./sums.ts";
 /** As in k6, `vus` has no samples in a run that ends within a second. */
 export function vuSeries(plan: Plan, intervals: readonly Interval[]): Series[] {
   const { scenarios } = plan;
-  const busy = intervals.flatMap(({ vus }) => vus ?? []);
-  const samples = busy.length === 0 && intervals.length > 1 ? [0] : busy;
+  const busy = busyOf(intervals);
   const written = (k6OptionsOf(plan)["scenarios"] ?? {}) as Readonly<
     Record<string, { preAllocatedVUs?: unknown } | null>
   >;
@@ -22,14 +21,25 @@ export function vuSeries(plan: Plan, intervals: readonly Interval[]): Series[] {
         .filter((one) => one.startTimeMs <= atMs && atMs < one.startTimeMs + executorDurationMs(one.executor))
         .map(({ name, executor }) => plannedVus(executor, written[name]?.preAllocatedVUs)),
     );
-  const most = Math.max(...samples, ...scenarios.map(({ startTimeMs }) => plannedAt(startTimeMs)));
-  return [...gauge("vus", samples), ...gauge("vus_max", [most])];
+  const most = Math.max(busy?.max ?? 0, ...scenarios.map(({ startTimeMs }) => plannedAt(startTimeMs)));
+  return [...(busy === null ? [] : [gauge("vus", busy)]), gauge("vus_max", { value: most, min: most, max: most })];
 }
 
-function gauge(metric: string, values: readonly number[]): Series[] {
-  if (values.length === 0) return [];
-  const [value, min, max] = [values.at(-1)!, Math.min(...values), Math.max(...values)];
-  return [{ metric, tags: [], value: { type: "gauge", value, atMs: 0, min, max } }];
+type Extremes = Pick<Gauge, "value" | "min" | "max">;
+
+function busyOf(intervals: readonly Interval[]): Extremes | null {
+  const busy = { value: 0, min: 0, max: 0 };
+  intervals.forEach(({ vus }) => {
+    if (!vus) return;
+    busy.value = vus;
+    busy.min = Math.min(busy.min || vus, vus);
+    busy.max = Math.max(busy.max, vus);
+  });
+  return busy.max > 0 || intervals.length > 1 ? busy : null;
+}
+
+function gauge(metric: string, extremes: Extremes): Series {
+  return { metric, tags: [], value: { type: "gauge", atMs: 0, ...extremes } };
 }
 
 /** Returns an executor's VUs for `vus_max`. For arrival-rate executors this is `preAllocatedVUs`, as in k6. */

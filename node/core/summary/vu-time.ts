@@ -4,8 +4,8 @@ import { intervalMs, LAST_INTERVAL } from "../../metrics/results.ts";
 import { durationMs } from "../../plan/schedule/duration.ts";
 import { hasVuTime, vuPeriods } from "../../plan/schedule/vu-time.ts";
 import { FOREVER_MS, isForever } from "../../plan/syntax/forever.ts";
-import type { Scenario } from "../../plan/types.ts";
-import type { RunRecord } from "../records.ts";
+import type { Plan, Scenario } from "../../plan/types.ts";
+import type { RunControl, RunRecord } from "../records.ts";
 import type { Summary } from "../summary-type.ts";
 import type { Merged } from "./merge-reports.ts";
 
@@ -31,28 +31,43 @@ export function vuLedgerOf(
   complete: number,
   unreported: Summary["unreported"] = [],
 ): VuLedger | null {
-  const metered = merged.scenarios.filter(({ scenario }) => hasVuTime(scenario.executor));
-  if (metered.length === 0) return null;
-  const widthMs = intervalMs(durationMs(run.spec.plan));
-  const factors = run.control.scaling?.factors ?? [];
-  const plannedMs = new Array<number>(Math.min(LAST_INTERVAL + 1, Math.ceil(elapsedMs / widthMs))).fill(0);
-  for (const { scenario } of metered) {
+  const { plan } = run.spec;
+  if (!plan.scenarios.some(({ executor }) => hasVuTime(executor))) return null;
+  const widthMs = intervalMs(durationMs(plan));
+  const plannedMs = plannedOf(run, widthMs, elapsedMs);
+  if (plan.hasLiveVus) {
+    merged.intervals.forEach(({ index, vuMs = 0, missedVuMs = 0 }) => {
+      if (index < plannedMs.length) plannedMs[index] = vuMs + missedVuMs;
+    });
+    if (unreported.length > 0) estimateUnreported(plannedMs, unreported, widthMs, elapsedMs);
+  }
+  const lostMs = plannedMs.map((planned, index) => (index < complete ? Math.floor(planned) : 0));
+  merged.intervals.forEach(({ index, vuMs = 0 }) => {
+    if (index < lostMs.length) lostMs[index] = Math.max(0, lostMs[index]! - vuMs);
+  });
+  return { plannedMs, lostMs };
+}
+
+/** The planned time of the intervals that have passed. It takes many steps for a ramp, and changes only with `scaling`. */
+const passed = new WeakMap<Plan, { readonly scaling: RunControl["scaling"]; readonly plannedMs: readonly number[] }>();
+
+function plannedOf({ spec: { plan }, control: { scaling } }: RunRecord, widthMs: number, elapsedMs: number): number[] {
+  const factors = scaling?.factors ?? [];
+  const whole = Math.min(LAST_INTERVAL, Math.floor(elapsedMs / widthMs));
+  const known = passed.get(plan);
+  const plannedMs = known !== undefined && known.scaling === scaling ? known.plannedMs.slice(0, whole) : [];
+  const first = plannedMs.length;
+  while (plannedMs.length < Math.min(LAST_INTERVAL + 1, Math.ceil(elapsedMs / widthMs))) plannedMs.push(0);
+  for (const scenario of plan.scenarios) {
     // An endless run may be years old, so the constant load after `steadyMs` is summed at once, not per interval.
     const steadyMs = Math.min(elapsedMs, Math.max(LAST_INTERVAL * widthMs, steadyFromMs(scenario) + widthMs));
-    for (const { interval, vus, fromMs, toMs } of vuPeriods(scenario, factors, widthMs, 0, steadyMs))
+    for (const { interval, vus, fromMs, toMs } of vuPeriods(scenario, factors, widthMs, first * widthMs, steadyMs))
       plannedMs[Math.min(interval, LAST_INTERVAL)]! += vus * (toMs - fromMs);
     for (const { vus, fromMs, toMs } of vuPeriods(scenario, factors, FOREVER_MS, steadyMs, elapsedMs))
       plannedMs[LAST_INTERVAL]! += vus * (toMs - fromMs);
   }
-  const byIndex = new Map(merged.intervals.map((interval) => [interval.index, interval]));
-  for (const { index, vuMs = 0, missedVuMs = 0 } of run.spec.plan.hasLiveVus ? merged.intervals : [])
-    if (index < plannedMs.length) plannedMs[index] = vuMs + missedVuMs;
-  if (run.spec.plan.hasLiveVus) estimateUnreported(plannedMs, unreported, widthMs, elapsedMs);
-  const lostMs = plannedMs.map((planned, index) => {
-    if (index >= complete) return 0;
-    return Math.max(0, Math.floor(planned) - (byIndex.get(index)?.vuMs ?? 0));
-  });
-  return { plannedMs, lostMs };
+  if (whole > first) passed.set(plan, { scaling, plannedMs: plannedMs.slice(0, whole) });
+  return plannedMs;
 }
 
 /**

@@ -35,7 +35,8 @@ export function totalsAfterWarmUp(
 export function intervalsAfterWarmUp(plan: Plan, intervals: readonly Interval[]): readonly Interval[] {
   if (plan.warmUpMs === undefined) return intervals;
   const first = Math.floor(plan.warmUpMs / intervalMs(durationMs(plan)));
-  return intervals.filter(({ index }) => index >= first);
+  const at = intervals.findIndex(({ index }) => index >= first);
+  return intervals.slice(at < 0 ? intervals.length : at);
 }
 
 /** Both kinds of histogram have the same bounds, but a trend's range is wider. */

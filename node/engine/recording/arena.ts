@@ -263,6 +263,15 @@ export class Arena {
     return { scheduled: started + dropped, started, missed };
   }
 
+  /** Returns the number of iterations that have started and not ended. It reads in the same order as `totals`. */
+  inFlight(): number {
+    const numbers = this.#numbers;
+    let inFlight = 0;
+    for (let at = 0; at < this.#layout.refusals; at += SCENARIO_FIELDS)
+      inFlight += -numbers[at + COMPLETED]! - numbers[at + INTERRUPTED]! + numbers[at + STARTED]!;
+    return inFlight;
+  }
+
   /** Returns the pacing errors (intended start to actual start), merged over all scenarios. */
   pacing(): SketchData {
     return this.#scenarioSketches.reduce((sum, [, pacing]) => mergeSketch(sum, pacing.extract()), EMPTY_SKETCH);
@@ -277,6 +286,12 @@ export class Arena {
       requests: numbers[at + INTERVAL_REQUESTS]!,
       failed: numbers[at + INTERVAL_FAILED]!,
     };
+  }
+
+  /** Returns the counters of all intervals, `INTERVAL_FIELDS` for each. The list changes as the worker writes. */
+  intervalNumbers(): Float64Array {
+    const { intervals } = this.#layout;
+    return this.#numbers.subarray(intervals, intervals + this.shape.intervals * INTERVAL_FIELDS);
   }
 
   /** Returns the VU-milliseconds that `vuTime` has counted in an interval. */

@@ -4,6 +4,14 @@ import { packed } from "../../metrics/packed-sketch.ts";
 import { type Interval, nonZero, RECENT_SECONDS } from "../../metrics/results.ts";
 import type { GeneratorVerdict } from "../../metrics/self-diagnosis.ts";
 import { differenceOf, EMPTY_SKETCH, type SketchData } from "../../metrics/sketch.ts";
+import {
+  INTERVAL_DROPPED,
+  INTERVAL_FAILED,
+  INTERVAL_FIELDS,
+  INTERVAL_REQUESTS,
+  INTERVAL_STARTED,
+  INTERVAL_VU_MS,
+} from "./arena-layout.ts";
 import { type Arena, type IntervalCounts, sumCounts } from "./arena.ts";
 
 /** The VU time that a thread had counted up to a swarm time. */
@@ -32,16 +40,18 @@ export class RecentSeconds {
     const index = Math.floor((atMs - this.#startAtMs) / 1000);
     const previous = this.#seconds.at(-1)?.index ?? index - 1;
     if (index <= previous) return;
-    const counts = sumCounts(
-      arenas.flatMap((arena) => Array.from({ length: arena.shape.intervals }, (_, i) => arena.interval(i))),
-    );
+    const total = (field: number): number => arenas.reduce((sum, arena) => sum + totalOf(arena, field), 0);
+    const counts = {
+      started: total(INTERVAL_STARTED),
+      dropped: total(INTERVAL_DROPPED),
+      requests: total(INTERVAL_REQUESTS),
+      failed: total(INTERVAL_FAILED),
+    };
     // If a stall has skipped some seconds, spread the counts evenly over them.
     const length = index - previous;
     const share = (field: keyof IntervalCounts): number =>
       Math.max(0, Math.round((counts[field] - this.#counts[field]) / length));
-    const inFlight = arenas
-      .flatMap((arena) => arena.totals().scenarios)
-      .reduce((sum, one) => sum + one.started - one.completed - one.interrupted, 0);
+    const inFlight = arenas.reduce((sum, arena) => sum + arena.inFlight(), 0);
     const vus = arenas.reduce((sum, arena) => sum + this.#meanVus(arena, atMs), 0);
     const second = {
       started: share("started"),
@@ -66,12 +76,18 @@ export class RecentSeconds {
 
   /** Returns the mean number of VUs since the last call. It divides by the measured period, which is not exactly 1 s. */
   #meanVus(arena: Arena, atMs: number): number {
-    const { scenarios, intervals } = arena.shape;
-    let ranMs = 0;
-    for (let i = 0; i < intervals; i++) ranMs += arena.vuTimeOf(i).ranMs;
+    const { scenarios } = arena.shape;
+    const ranMs = totalOf(arena, INTERVAL_VU_MS);
     const untilMs = Math.max(...Array.from({ length: scenarios }, (_, i) => arena.meteredUntilMs(i))) || atMs;
     const before = this.#metered.get(arena) ?? { ranMs: 0, untilMs: Math.max(this.#startAtMs, atMs - 1000) };
     this.#metered.set(arena, { ranMs, untilMs });
     return untilMs > before.untilMs ? (ranMs - before.ranMs) / (untilMs - before.untilMs) : 0;
   }
+}
+
+function totalOf(arena: Arena, field: number): number {
+  const numbers = arena.intervalNumbers();
+  let total = 0;
+  for (let at = field; at < numbers.length; at += INTERVAL_FIELDS) total += numbers[at]!;
+  return total;
 }

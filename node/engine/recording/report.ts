@@ -12,6 +12,7 @@ import type { Plan } from "../../plan/types.ts";
 import type { ArenaShape } from "./arena-layout.ts";
 import { allocateArena, Arena, type ArenaMemory, sumCounts } from "./arena.ts";
 import { type MonitoredThread, type ThreadDiagnosis, RunDiagnosis } from "./diagnosis.ts";
+import { IntervalChanges } from "./interval-changes.ts";
 import { RecentSeconds } from "./recent-seconds.ts";
 import { SeriesReader } from "./series-reader.ts";
 import { shapeOf } from "./shape.ts";
@@ -38,6 +39,7 @@ export class RunReport {
   readonly #startAtMs: number;
   readonly #widthMs: number;
   readonly #arenas: Arena[] = [];
+  readonly #changes: IntervalChanges[] = [];
   readonly #series: SeriesReader;
   /** Per-second counts for live figures. Null if the run's intervals are already one second wide. */
   readonly #recent: RecentSeconds | null;
@@ -72,6 +74,7 @@ export class RunReport {
     const memory = allocateArena(this.shape);
     const arena = new Arena(this.shape, memory);
     this.#arenas.push(arena);
+    this.#changes.push(new IntervalChanges(arena));
     this.#series.add(memory.series);
     return { arena, memory };
   }
@@ -107,9 +110,10 @@ export class RunReport {
   snapshot(atMs: number, done: boolean): Snapshot {
     const { busy, last } = this.sample(atMs);
     const points: Point[] = [];
-    for (let index = 0; index <= last; index++) {
+    const previous = Math.max(0, Math.min(this.#reported, last) - 1);
+    const first = Math.min(previous, ...this.#changes.map((changes) => changes.readFrom(previous)));
+    for (let index = done ? 0 : first; index <= last; index++) {
       const point = this.#point(index);
-      // Check every interval for changes, because after a stall a thread counts drops in much earlier intervals.
       const events = [point.started, point.dropped, point.requests, point.failed, point.vuMs, point.missedVuMs].join();
       if (!done && index < last - 1 && index !== busy && events === this.#sent[index]) continue;
       points.push(point);

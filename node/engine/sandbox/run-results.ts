@@ -1,6 +1,6 @@
 // Keeps the results of one script run on this agent, even if the run's sandbox process dies and is replaced.
 
-import { emptyTotals, intervalsOf, mergeIntervals, mergeTotals } from "../../metrics/merge.ts";
+import { emptyTotals, intervalsOf, mergeInterval, mergeTotals } from "../../metrics/merge.ts";
 import { packedPoint } from "../../metrics/packed-sketch.ts";
 import { nonEmpty, type Point, type Snapshot, type Totals } from "../../metrics/results.ts";
 import { mergeSeries, sortSeries } from "../../metrics/series/merge.ts";
@@ -19,7 +19,6 @@ interface Results {
   readonly reported: readonly Series[];
   readonly measured: Totals;
   readonly all: readonly Series[];
-  readonly points: Map<number, Point>;
 }
 
 /** The cause is only logged, because it may quote the stderr of the sandbox, in which no secret is masked. */
@@ -32,6 +31,9 @@ export class RunResults {
   /** The sum of the sandboxes that have died, or null if none has. */
   #past: Results | null = null;
   #current: Results;
+  /** The time series of all sandboxes together, and that of those which have died. */
+  readonly #points = new Map<number, Point>();
+  #pastPoints = new Map<number, Point>();
   #threads: Measured["threads"] = [];
   #sequence = 0;
 
@@ -45,7 +47,7 @@ export class RunResults {
   /** Takes a report of the current sandbox, and returns the agent's snapshot. */
   take({ snapshot, reported, recent, measured, all }: ReportMessage): Snapshot & WithRanges {
     const before = this.#current;
-    for (const point of snapshot.points) before.points.set(point.index, packedPoint(point));
+    for (const point of snapshot.points) this.#points.set(point.index, packedPoint(this.#withPast(point)));
     const seconds = applyChanges(before.totals.recent ?? [], recent).map(packedPoint);
     const series = applySeriesChanges(before.all, all);
     this.#threads = measured.threads;
@@ -54,7 +56,6 @@ export class RunResults {
       reported: applyChanges(series, reported),
       measured: measured.totals,
       all: series,
-      points: before.points,
     };
     const { ranges } = snapshot as WithRanges;
     return { ...this.snapshot(snapshot.atMs, snapshot.done, snapshot.points), ...(ranges && { ranges }) };
@@ -65,6 +66,7 @@ export class RunResults {
     const { totals, measured } = this.#current;
     this.#current = { ...this.#current, totals: interrupted(totals), measured: interrupted(measured) };
     this.#past = this.#sum();
+    this.#pastPoints = new Map(this.#points);
     this.#current = this.#empty();
     return totals.scenarios.reduce((sum, one) => sum + one.started - one.completed - one.interrupted, 0);
   }
@@ -79,7 +81,8 @@ export class RunResults {
 
   /** Builds a snapshot with the intervals in `changed`, or with all of them if `changed` is omitted or the run is `done`. */
   snapshot(atMs: number, done: boolean, changed?: readonly Point[]): Snapshot {
-    const { totals, reported, points } = this.#sum();
+    const { totals, reported } = this.#sum();
+    const points = this.#points;
     return {
       run: this.#run,
       member: this.#member,
@@ -97,19 +100,24 @@ export class RunResults {
   }
 
   #empty(): Results {
-    return { totals: this.#none, reported: [], measured: this.#none, all: [], points: new Map() };
+    return { totals: this.#none, reported: [], measured: this.#none, all: [] };
+  }
+
+  #withPast(point: Point): Point {
+    const past = this.#pastPoints.get(point.index);
+    if (past === undefined) return point;
+    const { agents: _agents, ...sum } = intervalsOf([past, point]).reduce(mergeInterval);
+    return sum;
   }
 
   #sum(): Results {
     const [past, current] = [this.#past, this.#current];
     if (past === null) return current;
-    const intervals = mergeIntervals(intervalsOf([...past.points.values()]), intervalsOf([...current.points.values()]));
     return {
       totals: mergeTotals(past.totals, current.totals),
       reported: mergeSeries(past.reported, current.reported),
       measured: mergeTotals(past.measured, current.measured),
       all: sortSeries([...past.all, ...current.all]),
-      points: new Map(intervals.map(({ agents: _agents, ...point }) => [point.index, packedPoint(point)])),
     };
   }
 }

@@ -115,22 +115,22 @@ export class GatherNet {
   }
 
   /** Starts a gather at an agent and advances time until it returns a summary. */
-  gather(id: string, run = RUN): { readonly summary: Summary; readonly tookMs: number } {
+  gather(id: string, run = RUN, seriesAfter?: string): { readonly summary: Summary; readonly tookMs: number } {
     const fromMs = this.nowMs;
-    const found = this.ask(id, run);
+    const found = this.ask(id, run, true, undefined, seriesAfter);
     while (found.length === 0 && this.nowMs < fromMs + 60_000) this.pass(1);
     if (found[0] === undefined) throw new Error(`${id} gave no summary`);
     return { summary: found[0], tookMs: this.nowMs - fromMs };
   }
 
-  ask(id: string, run = RUN, withSeries = true, tablesAtMs?: number): Summary[] {
+  ask(id: string, run = RUN, withSeries = true, tablesAtMs?: number, seriesAfter?: string): Summary[] {
     const found: Summary[] = [];
     const node = this.of(id);
     this.#about = run;
     this.#hopsTo.clear();
     this.hops = 0;
     this.#listeners.set(id, (summary) => found.push(summary));
-    this.#act(node, () => node.results.gather(run, withSeries, this.nowMs, tablesAtMs));
+    this.#act(node, () => node.results.gather(run, withSeries, this.nowMs, tablesAtMs, seriesAfter));
     return found;
   }
 

@@ -66,7 +66,7 @@ const HOLDERS = {
     return () => reports.of("run")[0].points;
   },
   "the cache of a gather"() {
-    const series = new Series();
+    const series = new Series(new Reports());
     const run = { spec: { id: "run", plan }, control: { startAtMs: 0 } };
     const complete = (fromPoint, intervals) =>
       series.complete(
