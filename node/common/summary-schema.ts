@@ -613,4 +613,6 @@ export const SUMMARY = v.object({
   current: optional(SERIES_POINT),
   /** The last two minutes, second by second. Present while the run is running, if `series` has longer intervals. */
   recent: optional(v.array(SERIES_POINT)),
+  /** The same as `seriesOmitted`, for `recent`. */
+  recentOmitted: optional(amount),
 });

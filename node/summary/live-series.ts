@@ -3,9 +3,13 @@
 import type { Summary } from "../core/summary-type.ts";
 
 /** Returns `summary` with the points that it has left out. The request for it had the cursor of `earlier`. */
-export function withPointsOf(earlier: Summary | null, { seriesOmitted, ...summary }: Summary): Summary {
+export function withPointsOf(earlier: Summary | null, { seriesOmitted, recentOmitted, ...summary }: Summary): Summary {
   if (seriesOmitted === undefined || earlier === null) return summary;
-  return { ...summary, series: earlier.series.slice(0, seriesOmitted).concat(summary.series) };
+  const series = earlier.series.slice(0, seriesOmitted).concat(summary.series);
+  if (recentOmitted === undefined) return { ...summary, series };
+  const { recent = [] } = summary;
+  const before = (earlier.recent ?? []).filter(({ t }) => t < (recent[0]?.t ?? 0));
+  return { ...summary, series, recent: before.slice(-recentOmitted).concat(recent) };
 }
 
 /** Wraps a request for a summary, so that each call fetches only the new points and still returns all of them. */

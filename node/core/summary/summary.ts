@@ -40,7 +40,7 @@ import {
 } from "./failures.ts";
 import { generatorOf } from "./generator.ts";
 import { withEffectiveStop, withStopAfterEnd } from "./late-stop.ts";
-import { liveOf } from "./live.ts";
+import { type Live, type LiveInput, liveOf } from "./live.ts";
 import { type AddedUp, type Merged, merge, NOTHING_ADDED_UP } from "./merge-reports.ts";
 import {
   checksByGroupOf,
@@ -59,7 +59,7 @@ import { mayBeMoving } from "./moving-work.ts";
 import { addressesOf, slowAgentsOf } from "./outliers.ts";
 import { endsWithinOf, neverReady, phasesOf } from "./phases.ts";
 import { countOf } from "./readings.ts";
-import { advanceCursor } from "./series-cursor.ts";
+import { advanceInSeries } from "./series-cursor.ts";
 import { slowestOf } from "./slowest.ts";
 import { stepsOf } from "./steps.ts";
 import { sum } from "./sums.ts";
@@ -161,7 +161,8 @@ export function summarise(
     thresholds,
     generator: generatorOf(merged, iterations, intervalsAfterWarmUp(plan, intervals), clock.elapsedMs),
     ...timeSeries,
-    ...(clock.state === "running" && liveFiguresOf(run, members, merged, clock, timeSeries, askedAtMs)),
+    ...(clock.state === "running" &&
+      liveFiguresOf(run, members, merged, clock, { timeSeries, seriesAfter: rest.seriesAfter }, askedAtMs)),
   };
 }
 
@@ -549,8 +550,6 @@ function targetOf(scenario: Scenario, elapsedMs: number): number {
   return round(curveOf(scenario.executor).rateAt(elapsedMs - scenario.startTimeMs));
 }
 
-type TimeSeries = Pick<Summary, "series" | "seriesOmitted" | "seriesCursor">;
-
 /**
  * Returns the time series. It has at least `complete` points, and more if later intervals have been reported. Until the
  * load has ended, the points that the client's `cursor` covers are left out.
@@ -563,7 +562,7 @@ function seriesOf(
   complete: number,
   vuLedger: VuLedger | null,
   cursor: string | undefined,
-): TimeSeries {
+): LiveInput["timeSeries"] {
   const { widthMs } = clock;
   const memberChanges = memberChangesOf(members, clock);
   const eventsBefore = (end: number): unknown => [
@@ -571,7 +570,7 @@ function seriesOf(
     (run.control.scaling?.factors ?? []).filter(({ fromMs }) => fromMs < end * widthMs),
   ];
   const sources = { intervals, vuLedger, eventsBefore };
-  const { known, next } = advanceCursor(cursor, sources, clock.isFinal ? 0 : complete, widthMs);
+  const { known, next } = advanceInSeries(cursor, sources, clock.isFinal ? 0 : complete, widthMs);
   const later = intervals.slice(intervals.findLastIndex(({ index }) => index < known) + 1);
   const byIndex = new Map(later.map((point) => [point.index, point]));
   const length = Math.min(LAST_INTERVAL, Math.max(complete, (intervals.at(-1)?.index ?? -1) + 1)) - known;
@@ -620,14 +619,13 @@ function liveFiguresOf(
   members: Members,
   { recent }: Merged,
   clock: Clock,
-  { series, seriesOmitted = 0 }: TimeSeries,
+  sent: Pick<LiveInput, "timeSeries" | "seriesAfter">,
   askedAtMs: number,
-): Pick<Summary, "current" | "recent"> {
+): Live {
   return liveOf({
     run,
     members,
-    series,
-    seriesOmitted,
+    ...sent,
     widthMs: clock.widthMs,
     recent,
     reportedMs: Math.max(0, Math.min(clock.elapsedMs, askedAtMs - REPORT_AGE_MS - clock.startAtMs)),
