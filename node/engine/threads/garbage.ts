@@ -2,7 +2,7 @@
 // thread would keep the files of every past run alive. V8 also lets a heap grow to several times its live size over
 // about an hour, which looks like a memory leak to the user.
 
-import { getHeapSpaceStatistics, setFlagsFromString } from "node:v8";
+import { getHeapSpaceStatistics, getHeapStatistics, setFlagsFromString } from "node:v8";
 import vm from "node:vm";
 import { callSystem } from "./system-call.ts";
 
@@ -15,6 +15,8 @@ const MAX_PAUSED_SHARE = 1 / 200;
  * take nearly a second, which would delay renewing the agent's lease and so stop the load threads.
  */
 const MAX_SHRUNK_BYTES = 48 * 2 ** 20;
+/** Shrinking takes up to 0.4 s of CPU time and discards compiled code, so a heap must have grown by this much for it. */
+const MIN_GROWTH_BYTES = 12 * 2 ** 20;
 
 let collect: ((options?: object) => void) | undefined;
 
@@ -76,16 +78,20 @@ export function returnFreedMemory(): void {
 }
 
 /**
- * Regularly releases a main thread's unused heap, which pauses the thread for some tens of milliseconds. This also
+ * Releases a main thread's unused heap whenever it has grown, which pauses the thread for some tens of milliseconds. This also
  * shrinks the young generation, which V8 otherwise keeps doubling up to 64 MB. The V8 flags that limit its size are not
  * used, because they would apply to the load threads too and would slow down the start.
  */
 export function shrinkHeapRegularly(): Disposable {
+  let shrunkBytes = getHeapStatistics().total_physical_size;
   const shrink = (): void => {
     const startMs = performance.now();
     const spaces = getHeapSpaceStatistics().filter(({ space_name }) => !space_name.startsWith("new_"));
     const oldBytes = spaces.reduce((sum, { space_used_size }) => sum + space_used_size, 0);
-    if (oldBytes < MAX_SHRUNK_BYTES) shrinkHeap();
+    const hasGrown = getHeapStatistics().total_physical_size > shrunkBytes + MIN_GROWTH_BYTES;
+    const isShrunk = hasGrown && oldBytes < MAX_SHRUNK_BYTES;
+    if (isShrunk) shrinkHeap();
+    shrunkBytes = Math.min(isShrunk ? Infinity : shrunkBytes, getHeapStatistics().total_physical_size);
     timer = setTimeout(shrink, Math.max(INTERVAL_MS, (performance.now() - startMs) / MAX_PAUSED_SHARE)).unref();
   };
   let timer = setTimeout(shrink, INTERVAL_MS).unref();

@@ -33,6 +33,19 @@ it("a main thread gives back a young generation that has grown, and its compile 
   assert.ok(isSameTag);
 });
 
+it("a main thread whose heap has not grown is not paused", async () => {
+  const isKept = await outputOf(`
+    globalThis.old = {};
+    const weak = new WeakRef(globalThis.old);
+    await new Promise(setImmediate);
+    garbage.collectGarbage();
+    delete globalThis.old;
+    garbage.shrinkHeapRegularly();
+    mock.timers.tick(30_000);
+    console.log(weak.deref() !== undefined);`);
+  assert.equal(isKept, true);
+});
+
 it("a main thread with a large heap is not paused", async () => {
   const { beforeMB, afterMB } = await outputOf(`
     garbage.shrinkHeapRegularly();
