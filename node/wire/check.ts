@@ -42,7 +42,11 @@ export function count(from: Loose, field: string, max = Number.MAX_SAFE_INTEGER)
 }
 
 export function counts(from: Loose, field: string): number[] {
-  return list(from, field).map((value) => countOf(value, field, Number.MAX_SAFE_INTEGER));
+  const values = list(from, field).slice() as number[];
+  // A report has thousands of these, so only an invalid one takes the calls that explain it.
+  for (let i = 0; i < values.length; i++)
+    if (!Number.isSafeInteger(values[i]) || values[i]! < 0) countOf(values[i], field, Number.MAX_SAFE_INTEGER);
+  return values;
 }
 
 /** Reads a timestamp or a duration. */

@@ -155,18 +155,23 @@ function pointFromWire(wire: Loose): Point {
 }
 
 function sketchToWire(sketch: SketchData): Loose {
-  const gap = sketch.index.map((bucket, i, index) => bucket - (index[i - 1] ?? 0));
-  return { gap, count: sketch.count, sum: sketch.sum, min: sketch.min, max: sketch.max };
+  const { index, count: times, sum, min, max } = sketch;
+  const gap = index.slice();
+  for (let i = 1; i < index.length; i++) gap[i]! -= index[i - 1]!;
+  return { gap, count: times, sum, min, max };
 }
 
 function sketchFromWire(wire: Loose | null): SketchData {
   if (wire === null) return { index: [], count: [], sum: 0, min: 0, max: 0 };
-  const gaps = counts(wire, "gap");
+  const index = counts(wire, "gap");
   const times = counts(wire, "count");
-  let bucket = 0;
-  const index = gaps.map((gap) => (bucket += gap));
-  const rising = gaps.every((gap, i) => i === 0 || gap > 0);
-  if (!rising || bucket >= BUCKETS || times.length !== index.length) throw invalid("a sketch has impossible buckets");
+  let isRising = true;
+  for (let i = 1; i < index.length; i++) {
+    isRising &&= index[i]! > 0;
+    index[i]! += index[i - 1]!;
+  }
+  if (!isRising || (index.at(-1) ?? 0) >= BUCKETS || times.length !== index.length)
+    throw invalid("a sketch has impossible buckets");
   return {
     index,
     count: times,

@@ -81,7 +81,7 @@ function fixedBytes(...sketches: SketchData[]): number {
   let bytes = SERIES_BYTES;
   for (const { count } of sketches) {
     bytes += SKETCH_BYTES + count.length;
-    for (const times of count) bytes += varintBytes(times);
+    for (let i = 0; i < count.length; i++) bytes += count[i]! < 128 ? 1 : varintBytes(count[i]!);
   }
   return bytes;
 }

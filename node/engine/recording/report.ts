@@ -44,6 +44,7 @@ export class RunReport {
   /** Per-second counts for live figures. Null if the run's intervals are already one second wide. */
   readonly #recent: RecentSeconds | null;
   #sequence = 0;
+  #reportedTotals: Totals | null = null;
   /** The index of the last interval in the previous report. */
   #reported = 0;
   /** The counts that each interval had when it was last sent. */
@@ -120,8 +121,9 @@ export class RunReport {
       this.#sent[index] = events;
     }
     this.#reported = last;
+    this.#reportedTotals = this.#totals();
     const totals = {
-      ...this.#totals(),
+      ...this.#reportedTotals,
       ...nonEmpty({ series: this.#series.bounded(done) }),
       ...(!done && this.#load()),
       ...nonEmpty({ recent: this.#recent?.all ?? [] }),
@@ -131,9 +133,10 @@ export class RunReport {
 
   /** Returns everything that has been counted so far, for the agent's metrics. */
   measure(assignment: Assignment): Measured {
-    const totals = this.#neverFalling(this.#totals());
-    // A sandbox calls this right after each snapshot, so it can reuse the series that the snapshot has just read.
-    const series = this.#plan.runsInSandbox ? this.#series.allAsLastRead() : this.#series.all();
+    // A sandbox calls this right after each snapshot, so it can reuse what that has read, and sends each histogram once.
+    const { runsInSandbox } = this.#plan;
+    const totals = this.#neverFalling((runsInSandbox && this.#reportedTotals) || this.#totals());
+    const series = runsInSandbox ? this.#series.allAsLastRead() : this.#series.all();
     return { assignment, totals, series, threads: this.#threads };
   }
 

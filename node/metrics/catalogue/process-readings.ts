@@ -9,10 +9,10 @@ import { HEALTH_METERS as M } from "./meters.ts";
 import type { Reading } from "./reading.ts";
 
 /**
- * The event loop delay is sampled at this interval. Each wake-up costs 0.1 ms of CPU, so an interval of 20 ms would
- * account for half of an idle agent's CPU time.
+ * The event loop delay is sampled at this interval. Each wake-up costs 0.1 to 0.4 ms of CPU, and an interval of 100 ms
+ * would cause a third of all those of a main thread during a run.
  */
-const DELAY_TICK_MS = 100;
+const DELAY_TICK_MS = 500;
 /** The sampling interval is longer while no run is active, because sampling then causes most of the wake-ups. */
 const IDLE_TICK_MS = 1000;
 /** Event loop utilisation is measured over at least this long, because shorter periods are too noisy. */

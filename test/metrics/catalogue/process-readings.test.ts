@@ -16,7 +16,7 @@ const sampleCount = (readings: ProcessReadings): number => {
 };
 
 for (const [what, isBusy, expected] of [
-  ["a run is active", true, 100],
+  ["a run is active", true, 20],
   ["no run is active", false, 10],
 ] as const) {
   it(`the event loop delay is sampled ${expected} times in ten seconds while ${what}`, () => {
