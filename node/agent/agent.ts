@@ -762,7 +762,7 @@ export class Agent {
   #withCost(snapshot: Snapshot): Snapshot {
     const plan = this.#shell.machine.runs.get(snapshot.run)?.spec.plan;
     const processes = plan && ENGINE_TOOLS.of(plan).cost?.processes?.maxPerAgent(plan);
-    return this.#cost.addTo(snapshot, usageOf(this.#engine), processes ?? this.#config.workers);
+    return this.#cost.addTo(snapshot, usageOf(this.#engine, plan?.hasCode === true), processes ?? this.#config.workers);
   }
 
   #isInEngine(run: string): boolean {

@@ -17,7 +17,7 @@ const WARM_UP_MS = 5000;
 /** A window with this part of the most iterations still counts as the peak of the load. */
 const PEAK_FRACTION = 0.9;
 
-/** CPU times since the agent started. `baseMs` is that of the main thread, which depends little on the load. */
+/** CPU times since the agent started. `baseMs` is that of the threads which send no load, and depends little on it. */
 export interface Usage extends Readonly<Record<"loadMs" | "baseMs" | "memoryBytes", number>> {}
 
 type Sample = Usage & Readonly<Record<"atMs" | "iterations", number>>;
@@ -31,11 +31,13 @@ interface Metered {
   maxBytes: number;
 }
 
-export function usageOf(engine: LoadEngine): Usage {
+/** If the run has code, all its load comes from child processes, and V8's helper threads here serve the main thread alone. */
+export function usageOf(engine: Pick<LoadEngine, "sandboxUsage">, hasCode: boolean): Usage {
   const msOf = ({ user, system }: NodeJS.CpuUsage): number => (user + system) / 1000;
   const children = engine.sandboxUsage();
-  const baseMs = msOf(process.threadCpuUsage());
-  const loadMs = msOf(process.cpuUsage()) - baseMs + 1000 * children.cpuSeconds;
+  const ownMs = msOf(process.cpuUsage());
+  const baseMs = (hasCode ? ownMs : msOf(process.threadCpuUsage())) + 1000 * (children.mainCpuSeconds ?? 0);
+  const loadMs = ownMs + 1000 * children.cpuSeconds - baseMs;
   return { loadMs, baseMs, memoryBytes: residentBytes() + children.residentBytes };
 }
 

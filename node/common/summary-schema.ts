@@ -596,7 +596,7 @@ export const SUMMARY = v.object({
     cpuMsPerIteration: optional(amount),
     /** The most memory that an agent has used, with its child processes. */
     memoryMb: optional(amount),
-    /** In the same seconds, an average agent used `load` cores for iterations and `base` cores for its main thread. */
+    /** In the same seconds, an average agent used `load` cores for iterations and `base` cores for its own work. */
     cores: optional(v.object({ load: amount, base: amount, available: amount })),
     /**
      * Present if the generator was often kept from running. `fraction` is that part of the time. `avgWaitMs` and `maxMs`

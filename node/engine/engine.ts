@@ -218,10 +218,14 @@ export class LoadEngine {
   }
 
   /** Returns the memory that child processes use now, and the total CPU time of all child processes, even ended ones. */
-  sandboxUsage(): Pick<Usage, "cpuSeconds" | "residentBytes"> {
+  sandboxUsage(): Pick<Usage, "cpuSeconds" | "mainCpuSeconds" | "residentBytes"> {
     const usages = this.#processEngines().map((engine) => engine.usage());
-    const sum = (key: keyof Usage): number => usages.reduce((total, usage) => total + usage[key], 0);
-    return { cpuSeconds: sum("cpuSeconds"), residentBytes: sum("residentBytes") };
+    const sum = (key: keyof Usage): number => usages.reduce((total, usage) => total + (usage[key] ?? 0), 0);
+    return {
+      cpuSeconds: sum("cpuSeconds"),
+      mainCpuSeconds: sum("mainCpuSeconds"),
+      residentBytes: sum("residentBytes"),
+    };
   }
 
   /**

@@ -7,6 +7,7 @@ import { connectionsWithin, MIB, reserveBytesOf } from "../../budget/sizes.ts";
 import { residentBytes } from "../../common/own-memory.ts";
 import { resolveOwnModulesDirectly } from "../../common/own-modules.ts";
 import { collectYoungGarbage } from "../threads/garbage.ts";
+import type { Usage } from "../threads/process-engine.ts";
 import type {
   Chunk,
   EngineSettings,
@@ -19,7 +20,8 @@ import type {
   ToSandbox,
 } from "./messages.ts";
 
-const USAGE_INTERVAL_MS = 1000;
+/** This is a little longer than the time between reports, which carry the usage too and so make the timer needless. */
+const USAGE_INTERVAL_MS = 1200;
 /** The process ends itself if ending the threads has not freed enough memory within this time. */
 const MAX_EXHAUSTED_MS = 2000;
 
@@ -27,6 +29,7 @@ const files: Record<string, SharedArrayBuffer> = Object.create(null);
 /** The resident memory at which this process would have used all that its agent had left. */
 let agentLimitBytes = Number.POSITIVE_INFINITY;
 let checkMemory = (): void => {};
+let usageTimer: NodeJS.Timeout | undefined;
 let tenant: Tenant | null = null;
 /** The messages that arrived while the engine or job module (`tenant`) was still loading. */
 const waiting: (ToEngine | ToJob)[] = [];
@@ -53,9 +56,10 @@ function die(): void {
 }
 
 function send(message: FromSandbox): void {
-  // Send the CPU and memory usage first, because the parent may end this process as soon as it has the last answer.
-  if (message.kind === "done" || message.kind === "report") sendUsage();
-  process.send!(message, () => {});
+  // An answer carries the CPU and memory usage, because the parent may end this process as soon as it has the last one.
+  const hasUsage = message.kind === "done" || message.kind === "report" || message.kind === "usage";
+  if (hasUsage) usageTimer?.refresh();
+  process.send!(hasUsage ? { ...message, usage: usageNow() } : message, () => {});
 }
 
 function store({ name, sizeBytes, offset, bytes }: Chunk): void {
@@ -73,16 +77,19 @@ async function begin(purpose: Purpose, memoryBytes: number): Promise<void> {
   tenant = started;
   for (const message of waiting.splice(0)) started.receive(message);
   watchMemory(started, budget, memoryBytes);
-  sendUsage();
-  setInterval(sendUsage, USAGE_INTERVAL_MS);
+  send({ kind: "usage" });
+  usageTimer = setInterval(() => send({ kind: "usage" }), USAGE_INTERVAL_MS);
   flushCompileCache();
 }
 
-function sendUsage(): void {
-  const { user, system } = process.cpuUsage();
-  const counts = tenant?.openCounts?.() ?? { open: 0, made: 0, requests: 0 };
-  const usage = { ...counts, cpuSeconds: (user + system) / 1e6, residentBytes: residentBytes() };
-  send({ kind: "usage", usage });
+function usageNow(): Usage {
+  const secondsOf = ({ user, system }: NodeJS.CpuUsage): number => (user + system) / 1e6;
+  return {
+    ...(tenant?.openCounts?.() ?? { open: 0, made: 0, requests: 0 }),
+    mainCpuSeconds: secondsOf(process.threadCpuUsage()),
+    cpuSeconds: secondsOf(process.cpuUsage()),
+    residentBytes: residentBytes(),
+  };
 }
 
 function budgetOf({ workers, limits }: EngineSettings, memoryBytes: number): Budget {

@@ -13,7 +13,6 @@ import type { Pass, VuEvent } from "../../plan/schedule/vu-passing.ts";
 import type { Plan } from "../../plan/types.ts";
 import type { Measured } from "../recording/report.ts";
 import type { LogLine, Phase, PhaseResult, RunInputs } from "../resources.ts";
-import type { Usage } from "../threads/process-engine.ts";
 import type { ListChanges } from "./list-changes.ts";
 import type { SeriesChanges } from "./series-changes.ts";
 
@@ -108,8 +107,8 @@ export type FromJob =
   | { readonly kind: "failed"; readonly error: string };
 
 export type FromSandbox =
-  /** A sandbox sends this once a second, which also shows that it is alive. */
-  | { readonly kind: "usage"; readonly usage: Usage }
+  /** This only carries the usage, as reports and answers do too. Without those, it shows that the sandbox is alive. */
+  | { readonly kind: "usage" }
   /** The sandbox is about to end itself for this reason. */
   | { readonly kind: "ending"; readonly why: string }
   | FromEngine

@@ -52,14 +52,12 @@ export class Sandbox extends SupervisedProcess {
     // After a large message, Node lets this process exit without reading the channel's end, which `ended` waits for.
     child.channel?.ref();
     this.#stderr = child.stderr ? keepText(child.stderr, "first", MAX_STDERR_LENGTH) : { text: "" };
-    child.on("message", (message: FromSandbox) => {
+    child.on("message", (message: FromSandbox & { readonly usage?: Usage }) => {
       this.silentSeconds = 0;
+      if (message.usage !== undefined && this.usage === NO_USAGE) yieldToAgent(child.pid!);
+      this.usage = message.usage ?? this.usage;
       if (message.kind === "ending") this.#ownReason = message.why;
       else if (message.kind !== "usage") onMessage(message);
-      else {
-        if (this.usage === NO_USAGE) yieldToAgent(child.pid!);
-        this.usage = message.usage;
-      }
     });
     this.killIfSilent(() => MAX_SILENT_SECONDS);
     void this.#sendNow({ ...purpose, memoryBytes });

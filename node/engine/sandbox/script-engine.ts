@@ -107,8 +107,8 @@ export class ScriptEngine implements ProcessEngine {
     this.#sandboxes.add(sandbox);
     void sandbox.process.ended.then(() => {
       this.#sandboxes.delete(sandbox);
-      const { cpuSeconds, made } = sandbox.process.usage;
-      this.#past = added(this.#past, { ...NO_USAGE, cpuSeconds, made });
+      const { cpuSeconds, mainCpuSeconds = 0, made } = sandbox.process.usage;
+      this.#past = added(this.#past, { ...NO_USAGE, cpuSeconds, mainCpuSeconds, made });
     });
     return sandbox;
   }
@@ -117,6 +117,7 @@ export class ScriptEngine implements ProcessEngine {
 function added(a: Usage, b: Usage): Usage {
   return {
     cpuSeconds: a.cpuSeconds + b.cpuSeconds,
+    mainCpuSeconds: (a.mainCpuSeconds ?? 0) + (b.mainCpuSeconds ?? 0),
     residentBytes: a.residentBytes + b.residentBytes,
     open: a.open + b.open,
     made: a.made + b.made,

@@ -14,6 +14,8 @@ import type { EngineListener } from "./listener.ts";
 /** The CPU time includes that of processes that have ended. */
 export interface Usage extends OpenCounts {
   readonly cpuSeconds: number;
+  /** The part of `cpuSeconds` that the main threads of sandboxes have used. They report, and run no iterations. */
+  readonly mainCpuSeconds?: number;
   readonly residentBytes: number;
 }
 
