@@ -40,7 +40,7 @@ export function advanceInSeries(
   const { intervals, vuLedger, eventsBefore } = sources;
   return advance(cursor?.split(".")[0], complete - Math.ceil(UNSETTLED_MS / widthMs), (count) => {
     let hash = checksumOf(intervals, 0, count);
-    for (let i = 0; vuLedger !== null && i < count; i++) hash = mix(hash, vuLedger.plannedMs[i]);
+    if (vuLedger !== null) for (let i = 0; i < count; i++) hash = mix(hash, vuLedger.plannedMs[i]);
     const events = JSON.stringify(eventsBefore(count));
     for (let i = 0; i < events.length; i++) hash = mix(hash, events.charCodeAt(i));
     return hash;

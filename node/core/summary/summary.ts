@@ -124,8 +124,7 @@ export function summarise(
   const vuLedger = vuLedgerOf(record, merged, clock.elapsedMs, complete, gaps.unreported);
   const { state, ...phases } = phasesOf(run, members, merged, clock.state, nowMs);
   const marked = markedFailedOf(merged);
-  const intervals = during(merged, clock);
-  const timeSeries = seriesOf(run, members, intervals, clock, complete, vuLedger, rest.seriesAfter);
+  const timeSeries = seriesOf(run, members, during(merged, clock), clock, complete, vuLedger, rest.seriesAfter);
   return {
     schema: "loadswarm.summary/1",
     run: run.spec.id,
@@ -159,10 +158,9 @@ export function summarise(
     ...(plan.hasCode && { hasCode: plan.hasCode }),
     ...toolFieldsOf?.(merged, plan),
     thresholds,
-    generator: generatorOf(merged, iterations, intervalsAfterWarmUp(plan, intervals), clock.elapsedMs),
+    generator: generatorOf(merged, iterations, intervalsAfterWarmUp(plan, during(merged, clock)), clock.elapsedMs),
     ...timeSeries,
-    ...(clock.state === "running" &&
-      liveFiguresOf(run, members, merged, clock, { timeSeries, seriesAfter: rest.seriesAfter }, askedAtMs)),
+    ...(clock.state === "running" && liveFiguresOf(run, members, merged, clock, timeSeries, rest, askedAtMs)),
   };
 }
 
@@ -619,13 +617,15 @@ function liveFiguresOf(
   members: Members,
   { recent }: Merged,
   clock: Clock,
-  sent: Pick<LiveInput, "timeSeries" | "seriesAfter">,
+  timeSeries: LiveInput["timeSeries"],
+  { seriesAfter }: AddedUp,
   askedAtMs: number,
 ): Live {
   return liveOf({
     run,
     members,
-    ...sent,
+    timeSeries,
+    seriesAfter,
     widthMs: clock.widthMs,
     recent,
     reportedMs: Math.max(0, Math.min(clock.elapsedMs, askedAtMs - REPORT_AGE_MS - clock.startAtMs)),
