@@ -60,7 +60,7 @@ const USAGE = `npm run bench [-- BENCHMARK] [OPTIONS]
   agents      Compare the CPU time of three agents and the command with k6's, for ordinary scripts at a set rate and
               at full speed. The measurement begins --skip seconds after the first request.
               --only one,named,distinct,named-fast,typical  --tools k6,loadswarm  --skip 15  --seconds 20
-  following   Measure what a summary costs after a minute and after four hours of a simulated run.
+  following   Compare the CPU time of a followed agent in the 70th and the 10th minute of a run, in about six minutes.
   receiver    Measure what 200 agents cost one Prometheus, over 50 s.
   dashboards  Measure the CPU time that Prometheus needs to load each dashboard, and exit with 1 if one needs too much.
               --agents 200  --only run-overview,…  --histograms native,classic  --rounds 3
