@@ -111,6 +111,19 @@ describe("a script that is published again during an upgrade", { skip }, () => {
     await untilReceived("/v2");
   });
 
+  itNightly("is not published again if its run was stopped before the upgrade", async () => {
+    const first = await publishing("last", "v1");
+    const old = [first, await publishing("last", "v1", first)];
+    await untilReceived("/faulty");
+    await fetch(`${first.api}/api/v1/stop`, { method: "POST" });
+    const fresh = await Promise.all([1, 2].map(() => publishing("today", "v1", first)));
+    await untilMembers(fresh[0], 4);
+    for (const agent of old) await leave(agent);
+    await untilMembers(fresh[0], 2);
+    await sleep(5000);
+    assert.deepEqual([await statesAt(fresh[0]), setups()], [["stopped"], 1]);
+  });
+
   for (const signed of [[], ["--operators", operator]])
     itNightly(
       `is stopped before its setup if an agent of the last release repeats it (${signed[0] ?? "no operators"})`,
@@ -140,8 +153,8 @@ describe("a script that is published again during an upgrade", { skip }, () => {
   /** Each row has the releases of the first command, its agent, the second command and its agent. */
   const ROWS = Array.from({ length: 16 }, (_, i) => [8, 4, 2, 1].map((bit) => (i & bit ? "today" : "last")));
 
-  for (const isSigned of IS_NIGHTLY ? [false, true] : [true])
-    it(`is joined by a command of either release outside UTC, ${isSigned ? "signed" : "unsigned"}`, async () => {
+  for (const isSigned of [false, true])
+    itNightly(`is joined by a command of either release outside UTC, ${isSigned ? "signed" : "unsigned"}`, async () => {
       const flags = isSigned ? ["--operators", operator] : [];
       const today = await start("today", ...flags);
       const agents = { today, last: await start("last", "--join", today.listen, ...flags) };
@@ -162,7 +175,7 @@ describe("a script that is published again during an upgrade", { skip }, () => {
         assert.equal(setups(), 1, name);
       };
       const mixed = ROWS.filter(([first, , second]) => first !== second);
-      for (const row of IS_NIGHTLY ? mixed : [mixed[0]]) {
+      for (const row of mixed) {
         const name = row.join("-");
         await check(
           name,
@@ -176,11 +189,10 @@ describe("a script that is published again during an upgrade", { skip }, () => {
         await publish("today", "today", "across");
       };
       await check("across", () => publish("last", "last", "across"), upgradeAndPublish);
-      if (IS_NIGHTLY)
-        await check(
-          "after",
-          () => publish("today", "today", "after"),
-          () => publish("last", "today", "after"),
-        );
+      await check(
+        "after",
+        () => publish("today", "today", "after"),
+        () => publish("last", "today", "after"),
+      );
     });
 });

@@ -12,7 +12,7 @@ import { startAgent } from "../../../node/api/start.ts";
 import { publishPlan } from "../../../node/cli/follow/publish-plan.ts";
 import { FailoverClient } from "../../../node/client/failover.ts";
 import { load } from "../../../node/loader/load.ts";
-import { AUTHORITIES } from "../../../node/plan/own-files.ts";
+import { AUTHORITIES, TIME_ZONE } from "../../../node/plan/own-files.ts";
 import { configOf } from "../../agent/support.ts";
 import { CERTIFICATE } from "../../engine/certificate.ts";
 import { temporaryFolder } from "../../support/cli.ts";
@@ -96,6 +96,26 @@ it("an agent of release 0.7 is not given a script with packages, which it would 
   const { code, err } = await runCli(["publish", script, "--to", served.apiUrl]);
   assert.match(err, /too old for this plan, which uses packages.*upgrade old .*Nothing was started/s);
   assert.deepEqual([code, publish.mock.callCount()], [104, 0]);
+});
+
+it("a script gets no time zone beside an agent of release 0.7, and its run is joined after the upgrade", async (t) => {
+  const [self] = served.agent.members();
+  const members = t.mock.method(served.agent, "members", () => [self, { ...self, id: "old", protocolLevel: 6 }]);
+  const publish = t.mock.method(served.agent, "publish");
+  const source =
+    'import { sleep } from "k6"; export const options = { duration: "5m" }; export default () => sleep(1);';
+  const args = ["publish", write("zone.js", source), "--to", served.apiUrl, "--detach"];
+  const inChatham = () => runCli(args, new FakeIo({ TZ: "Pacific/Chatham" }));
+  assert.match((await inChatham()).err, /runs in the agents' own time zone/);
+  members.mock.restore();
+  await inChatham();
+  const [first, second] = await Promise.all(publish.mock.calls.map(({ result }) => result));
+  await served.agent.stop("all");
+  assert.deepEqual(
+    publish.mock.calls.map(({ arguments: [document] }) => document.includes(TIME_ZONE)),
+    [false, true],
+  );
+  assert.deepEqual([second.run.spec.id, second.created], [first.run.spec.id, false]);
 });
 
 it("a large file is uploaded only if the agent lacks it", async (t) => {

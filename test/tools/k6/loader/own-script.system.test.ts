@@ -15,7 +15,8 @@ for (const [what, code] of Object.entries({
   "a template in a loop's variable keeps its line break": "for (const { a = `1\n2` } of g()) log(a);",
   "yield* waits for an iterator that is no generator": `
     const wrap = (it) => ({ [Symbol.iterator]: () => ({ next: (x) => it.next(x) }) });
-    function* outer() { yield* wrap(g()); }
+    function* inner() { yield 0; return http.get(3).body; }
+    function* outer() { log(yield* wrap(inner())); }
     log([...outer()]);`,
 }))
   it(what, async () => {
