@@ -81,7 +81,8 @@ export async function run(): Promise<boolean> {
   try {
     const { apiUrl } = await startSwarm(agents, env);
     const source = `${getItem("named")}export const options = ${JSON.stringify({ scenarios: { one: SCENARIO } })};\n`;
-    const flags = ["--no-usage-report", "-e", `BASE=${target.urls.plain}`, "--to", apiUrl];
+    // Skipping makes timers late. With the default limit, a measured minute would include making up those arrivals.
+    const flags = ["--no-usage-report", "--late-limit", "2s", "-e", `BASE=${target.urls.plain}`, "--to", apiUrl];
     const [program, ...args] = [
       ...installedCommand(),
       "k6",
@@ -141,8 +142,7 @@ async function measureMinute(minute: number, clock: SkippingClock, target: Targe
   const [seconds, after] = [(clock.nowMs() - fromMs) / 1000, cpuMsByPart()];
   const rate = ((await target.counted()) - counted - 1) / seconds;
   console.log(`Minute ${minute} has ended, with ${rate.toFixed(1)} requests/s at the target.`);
-  // Arrivals that were late during the skipping are made up at a slightly higher rate.
-  if (Math.abs(rate / RATE - 1) > 0.06) throw new Error(`The rate of ${RATE}/s did not hold.`);
+  if (Math.abs(rate / RATE - 1) > 0.01) throw new Error(`The rate of ${RATE}/s did not hold.`);
   return new Map([...after].map(([part, ms]) => [part, (ms - before.get(part)!) / seconds]));
 }
 

@@ -17,8 +17,8 @@
 #include <time.h>
 #include <unistd.h>
 
-// A timer fires up to one step late. With more than 50 ms, iterations would be dropped.
-#define STEP_MS 40
+// A timer fires up to one step late. Near 100 ms, the agents would take themselves to be short of CPU.
+#define STEP_MS 50
 #define MAX_LOOPS 256
 #define BUSY INT_MIN
 
