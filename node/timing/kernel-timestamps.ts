@@ -19,9 +19,12 @@ import { monotonicMs } from "./clock.ts";
 export interface Peek {
   fd: number;
   sizeBytes: number;
-  /** The time at which the last packet arrived, or NaN if the kernel's time is in doubt. */
+  /** The timestamp of the last packet, or NaN if it has none. It can be too early, so use it only after `check`. */
   arrivedMs: number;
-  /** All that the connection has received. A FIN counts as a byte but not as a segment, and both counts wrap at 2^32. */
+  /**
+   * After `check`, these are all that the connection has received. A FIN counts as a byte but not as a segment, and both
+   * counts wrap at 2^32.
+   */
   totalBytes: number;
   totalSegments: number;
 }
@@ -36,12 +39,14 @@ export interface KernelTimestamps {
    * true, `onReady` is still called before Node reads them, and so keeps its place ahead of those sockets.
    */
   peekAll(onUnread: (peek: Peek) => void, staysReady: boolean): void;
+  /** Completes a peek with one more system call, and makes its time NaN if that is in doubt. */
+  check(peek: Peek): void;
   /** Returns a time by which the socket had sent its latest data, or Infinity if the kernel does not tell. */
   sentByMs(fd: number): number;
   /** Returns true if a FIN or a reset has arrived, whether or not Node has seen it. */
   hasClosed(fd: number): boolean;
-  /** Returns false if `hasClosed` is false for every socket that is watched. */
-  hasAnyClosed(): boolean;
+  /** Says if `hasClosed` is true for any watched socket, or else if `peekAll` would report any. It consumes nothing. */
+  pollAll(): "closed" | "unread" | "nothing";
   /** Makes the socket's close a reset, which discards what is still unsent. Node cannot do that for TLS. */
   resetAtClose(fd: number): void;
   /** Returns how long this thread has waited for a core since it began, or 0 if the kernel does not tell. */
@@ -52,11 +57,11 @@ export interface KernelTimestamps {
 const [AF_INET, SOCK_DGRAM, CLOEXEC, CLOCK_REALTIME, CLOCK_MONOTONIC_COARSE] = [2, 2, 0x80000, 0, 6];
 const [SOL_SOCKET, SO_LINGER, SO_TIMESTAMPNS, IPPROTO_TCP, TCP_INFO] = [1, 13, 35, 6, 11];
 const [EPOLL_CTL_ADD, EPOLL_CTL_MOD, EPOLLIN_EDGE_TRIGGERED] = [1, 3, 1 | (1 << 31)];
-const [EPOLLERR, POLLHUP, POLLRDHUP] = [0x8, 0x10, 0x2000];
+const [POLLIN, EPOLLERR, POLLHUP, POLLRDHUP] = [0x1, 0x8, 0x10, 0x2000];
 const MSG_PEEK_TRUNC_DONTWAIT = 0x2 | 0x20 | 0x40;
 
 // These are the places of the C structures in `memory`, and of their fields, in units of four bytes.
-const [MSGHDR, IOVEC, CMSG, TIMESPEC, INTEGER, POLLFD, INFO, TEXT, EVENTS] = [0, 16, 20, 32, 36, 38, 40, 104, 128];
+const [MSGHDR, IOVEC, CMSG, POLLFD, TIMESPEC, INTEGER, INFO, TEXT, EVENTS] = [0, 16, 20, 28, 32, 36, 40, 104, 128];
 const [MSG_IOV, MSG_IOVLEN, MSG_CONTROL, MSG_CONTROLLEN] = [MSGHDR + 4, MSGHDR + 6, MSGHDR + 8, MSGHDR + 10];
 const [CMSG_BYTES, CMSG_TIMESPEC] = [32, CMSG + 4];
 const [INFO_BYTES, TEXT_BYTES] = [228, 64n];
@@ -213,8 +218,14 @@ class Timestamps implements KernelTimestamps {
     this.#libc.setsockopt(fd, SOL_SOCKET, SO_LINGER, this.#at.integer, 8);
   }
 
-  hasAnyClosed(): boolean {
-    return this.#libc.epoll_wait(this.#closes, this.#at.events, 1, 0) !== 0;
+  pollAll(): "closed" | "unread" | "nothing" {
+    const memory = this.#memory;
+    memory[POLLFD] = this.#closes;
+    memory[POLLFD + 2] = this.#epoll;
+    memory[POLLFD + 1] = memory[POLLFD + 3] = POLLIN;
+    const count = this.#libc.poll(this.#at.pollfd, 2, 0);
+    if (count === 0) return "nothing";
+    return count < 0 || memory[POLLFD + 1]! >> 16 !== 0 ? "closed" : "unread";
   }
 
   /** The file has three numbers, and the second is this time in nanoseconds. */
@@ -243,9 +254,7 @@ class Timestamps implements KernelTimestamps {
         peek.sizeBytes = this.#libc.recvmsg(fd, this.#at.msghdr, MSG_PEEK_TRUNC_DONTWAIT);
         if (peek.sizeBytes <= 0) continue;
         peek.fd = lastFd = fd;
-        peek.arrivedMs = this.#arrivedMs(fd);
-        peek.totalBytes = memory[BYTES_RECEIVED]!;
-        peek.totalSegments = memory[DATA_SEGS_IN]!;
+        peek.arrivedMs = memory[MSG_CONTROLLEN] === 0 ? Number.NaN : this.#msAt(CMSG_TIMESPEC) - this.#minOffsetMs;
         onUnread(peek);
       }
     }
@@ -253,20 +262,23 @@ class Timestamps implements KernelTimestamps {
   }
 
   /**
-   * Returns the time that the last peek gave. After a loss, the last bytes may have arrived long before the ones that were
-   * sent again, so their time would hide the wait. TCP_INFO shows that, and also a timestamp that is plainly wrong.
+   * After a loss, the last bytes may have arrived long before the ones that were sent again, so their time would hide the
+   * wait. TCP_INFO shows that, and also a timestamp that is plainly wrong.
    */
-  #arrivedMs(fd: number): number {
+  check(peek: Peek): void {
     const memory = this.#memory;
-    if (memory[MSG_CONTROLLEN] === 0 || !this.#readInfo(fd)) return Number.NaN;
+    const { fd, arrivedMs } = peek;
+    peek.arrivedMs = Number.NaN;
+    if (Number.isNaN(arrivedMs) || !this.#readInfo(fd)) return;
     this.areKept = true;
+    peek.totalBytes = memory[BYTES_RECEIVED]!;
+    peek.totalSegments = memory[DATA_SEGS_IN]!;
     const nowMs = monotonicMs();
-    const arrivedMs = this.#msAt(CMSG_TIMESPEC) - this.#minOffsetMs;
     if (this.#outOfOrder[fd] !== memory[RCV_OOOPACK]) this.#reorderedUntilMs[fd] = nowMs;
     this.#outOfOrder[fd] = memory[RCV_OOOPACK]!;
     const isPlausible = arrivedMs <= nowMs && nowMs - arrivedMs <= memory[LAST_DATA_RECV]! + MAX_TICK_MS;
     const wasInOrder = arrivedMs > this.#reorderedUntilMs[fd]!;
-    return isPlausible && wasInOrder && arrivedMs > this.#clockSetMs ? arrivedMs : Number.NaN;
+    if (isPlausible && wasInOrder && arrivedMs > this.#clockSetMs) peek.arrivedMs = arrivedMs;
   }
 
   /**

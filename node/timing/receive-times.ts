@@ -5,7 +5,9 @@
 // thread reads, it notes the kernel's timestamp of each socket that has unread bytes (kernel-timestamps.ts). A read of
 // those bytes gets that time. Every other read gets the current time, so an error can only make a duration longer.
 //
-// That is not enough for a first byte, because Linux merges the packets that wait in a socket and keeps only the last
+// That costs two system calls for each socket, so the thread asks only if bytes may have waited for `MAX_UNNOTED_MS`.
+//
+// A timestamp is not enough for a first byte, because Linux merges the packets that wait in a socket and keeps only the last
 // one's timestamp. Suppose that the thread sees its sockets empty at 0 ms and computes until 200 ms, while a head arrives
 // at 20 ms and a body at 100 ms. The kernel then tells that two segments have come, and the last one at 100 ms. The
 // response's end is exact, but its first byte came at some time between 0 and 100 ms. The read therefore gets the time
@@ -15,7 +17,15 @@
 import type { OnReadOpts, Socket } from "node:net";
 import { monotonicMs } from "./clock.ts";
 import { type KernelTimestamps, openKernelTimestamps, type Peek } from "./kernel-timestamps.ts";
-import { asleepUntilMs, mayHaveWaitedMs, noteArrival, noteWork, PROMPT_MS, useScheduler } from "./stalls.ts";
+import {
+  asleepUntilMs,
+  mayHaveWaitedMs,
+  noteArrival,
+  noteWork,
+  PROMPT_MS,
+  useScheduler,
+  workNotedMs,
+} from "./stalls.ts";
 
 /** A socket that holds this much may have made the target wait, because a TCP window starts at about twice as much. */
 const MIN_BLOCKING_BYTES = 32 * 1024;
@@ -26,6 +36,11 @@ const MAX_SKIPPED_PEEKS = 64;
  * reads in one piece would seem to have taken a turn of that thread to arrive.
  */
 const MAX_IGNORED_DOUBT_MS = 0.9;
+/**
+ * Bytes that cannot have waited longer than this are timed when they are read. It is less than `MIN_STALL_MS`, so that such a
+ * time needs no warning, and more than a turn of a thread at full speed, which would otherwise be a seventh slower.
+ */
+const MAX_UNNOTED_MS = 1.7;
 /** A close may go unseen for this long, which is about the time that it takes across a local network. */
 const MAX_UNSEEN_CLOSE_MS = 0.2;
 
@@ -59,6 +74,8 @@ class Unread {
   /** At least this many segments are noted or read, and `turn` is the last turn that has added to them. */
   segments = 0;
   turn = -1;
+  /** True if the kernel's count was found right when it was last asked for, so that it need not be asked for each time. */
+  isCounted = false;
   /** True if those bytes are so many that the target may have had to wait, and `blockingMs` is how long they waited. */
   isLarge = false;
   blockingMs = 0;
@@ -69,24 +86,46 @@ class Unread {
     this.handle = handle;
   }
 
-  note({ sizeBytes, arrivedMs, totalBytes, totalSegments }: Peek): void {
+  note(peek: Peek): void {
     const { bytesRead } = this.handle;
-    const upToBytes = bytesRead + sizeBytes;
+    const upToBytes = bytesRead + peek.sizeBytes;
     if (upToBytes === this.upToBytes) return;
     const wasEmpty = bytesRead >= this.upToBytes;
-    const laterBytes = Number.isNaN(arrivedMs) ? -1 : (totalBytes - upToBytes) | 0;
     if (wasEmpty) this.emptyMs = emptyMs;
-    if (wasEmpty) this.notedMs = checkedMs;
+    if (wasEmpty) this.notedMs = peekedMs;
     this.upToBytes = upToBytes;
+    this.isLarge = peek.sizeBytes >= MIN_BLOCKING_BYTES;
+    this.blockedMs += this.blockingMs;
+    this.blockingMs = 0;
+    const nowMs = monotonicMs();
+    const showsNoWait = nowMs - Math.min(peek.arrivedMs, Math.max(emptyMs, asleepUntilMs)) < MAX_IGNORED_DOUBT_MS;
+    if (wasEmpty && this.isCounted && showsNoWait) this.#takeTime(nowMs);
+    else this.#takeTimestamp(peek, wasEmpty);
+  }
+
+  /** The bytes have just arrived, so the current time will do, and the timestamp need not be checked. */
+  #takeTime(nowMs: number): void {
+    this.arrivedMs = nowMs;
+    this.isOneSegment = this.isClosed = false;
+    this.countSegment();
+  }
+
+  #takeTimestamp(peek: Peek, wasEmpty: boolean): void {
+    kernel!.check(peek);
+    const { arrivedMs, totalBytes, totalSegments } = peek;
+    const laterBytes = Number.isNaN(arrivedMs) ? -1 : (totalBytes - this.upToBytes) | 0;
     this.arrivedMs = arrivedMs;
-    this.isOneSegment = wasEmpty && laterBytes === 0 && totalSegments - this.segments === 1;
+    this.isOneSegment = this.isCounted = wasEmpty && laterBytes === 0 && totalSegments - this.segments === 1;
     this.isClosed = laterBytes === 1;
     // If more has arrived since the peek, the kernel's count has segments that are not noted.
     this.segments = laterBytes === 0 ? totalSegments : Number.NaN;
-    this.isLarge = sizeBytes >= MIN_BLOCKING_BYTES;
-    this.blockedMs += this.blockingMs;
-    this.blockingMs = 0;
     noteArrival(arrivedMs);
+  }
+
+  /** A turn empties the socket, so the next turn that finds bytes there has at least one more segment. */
+  countSegment(): void {
+    if (this.turn !== turns) this.segments++;
+    this.turn = turns;
   }
 
   /** Returns the earliest time at which any of the noted bytes can have arrived. */
@@ -125,9 +164,11 @@ export let lastRead = new Read();
 
 let kernel: KernelTimestamps | null = null;
 const byFd = new Map<number, Unread>();
-/** The time of the latest look at the sockets. Whatever is unread and not noted has arrived since `emptyMs`. */
-let checkedMs = 0;
+/** The time of the latest peek at the sockets. Whatever is unread and not noted has arrived since `emptyMs`. */
+let peekedMs = 0;
 let emptyMs = 0;
+/** Node reads in this turn all that had arrived by this time. */
+let polledMs = 0;
 let skipped = 0;
 let isReading = false;
 /** This counts the turns of the event loop in which a socket was ready. */
@@ -180,28 +221,26 @@ export function sentByMs(): number {
   return fd === undefined ? Number.POSITIVE_INFINITY : kernel!.sentByMs(fd);
 }
 
-/** A thread at full speed comes here thousands of times a second, and nothing has waited long enough to be worth a peek. */
 function beforeReads(): void {
   const nowMs = monotonicMs();
   turns++;
-  if (nowMs - checkedMs > PROMPT_MS || ++skipped === MAX_SKIPPED_PEEKS || !kernel!.areKept) {
-    noteWork(nowMs);
-    return noteUnread(nowMs);
-  }
-  emptyMs = checkedMs;
-  checkedMs = nowMs;
+  emptyMs = Math.max(emptyMs, polledMs);
+  // The thread may have been paused since Node polled, so only the note before that is certain.
+  polledMs = Math.min(nowMs, workNotedMs);
+  noteWork(nowMs);
+  if (nowMs - emptyMs > MAX_UNNOTED_MS || ++skipped === MAX_SKIPPED_PEEKS || !kernel!.areKept) noteUnread(nowMs);
 }
 
 /** Call this after work that began at `fromMs`, because Node's next step can be a read. Returns how long it took. */
 export function afterWork(fromMs: number): number {
   const nowMs = monotonicMs();
   noteWork(nowMs);
-  if (nowMs - fromMs > PROMPT_MS) noteUnread(nowMs, true);
+  if (nowMs - fromMs > MAX_UNNOTED_MS) noteUnread(nowMs, true);
   return nowMs - fromMs;
 }
 
 function noteUnread(nowMs: number, staysReady = false): void {
-  checkedMs = nowMs;
+  peekedMs = nowMs;
   skipped = 0;
   kernel?.peekAll(onUnread, staysReady);
   emptyMs = nowMs;
@@ -237,7 +276,10 @@ export function hasClosed(socket: Socket): boolean | null {
 function areAllOpen(asked: KernelTimestamps): boolean {
   const nowMs = monotonicMs();
   if (allOpen.turn === turns && nowMs - allOpen.atMs < MAX_UNSEEN_CLOSE_MS) return true;
-  if (asked.hasAnyClosed()) return false;
+  const found = asked.pollAll();
+  if (found === "closed") return false;
+  // This spares the peek for a response that comes at once.
+  if (found === "nothing") emptyMs = nowMs;
   allOpen.turn = turns;
   allOpen.atMs = nowMs;
   return true;
@@ -307,7 +349,7 @@ export class SocketReads {
       const endMs = monotonicMs();
       if (endMs - nowMs > PROMPT_MS) noteWork(endMs);
       // The next socket of this turn is read without another call of `beforeReads`.
-      if (endMs - checkedMs > PROMPT_MS) noteUnread(endMs);
+      if (endMs - emptyMs > MAX_UNNOTED_MS) noteUnread(endMs);
     }
   }
 }
@@ -329,8 +371,5 @@ function timeByKernel(read: Read, unread: Unread): void {
   if (endsInNote) read.lateMs = read.isStamped && !unread.isClosed ? 0 : read.doubtMs;
   else read.lateMs = Math.max(0, readMs - unnotedMs);
   if (read.isStamped && unread.isLarge) unread.blockingMs = readMs - unread.arrivedMs;
-  if (endsInNote || unread.turn === turns) return;
-  // A turn empties the socket, so the next turn that finds bytes there has at least one more segment.
-  unread.turn = turns;
-  unread.segments++;
+  if (!endsInNote) unread.countSegment();
 }

@@ -26,7 +26,8 @@ export let asleepUntilMs = Number.NEGATIVE_INFINITY;
 /** The thread's latest sleep lay between these two notes. */
 let beforeSleepMs = Number.NEGATIVE_INFINITY;
 let afterSleepMs = Number.NEGATIVE_INFINITY;
-let notedMs = Number.POSITIVE_INFINITY;
+/** The time of the latest call of `noteWork`. */
+export let workNotedMs = Number.POSITIVE_INFINITY;
 let notedIdleMs = 0;
 /** The thread's total wait for a core, and the time at which that was read. */
 let notedRunQueueMs = 0;
@@ -43,11 +44,11 @@ export function useScheduler(kernel: typeof scheduler): void {
 /** Call this before each read, and before and after other work that can take long. */
 export function noteWork(nowMs: number): void {
   const idleMs = nodeTiming.idleTime;
-  if (idleMs !== notedIdleMs && nowMs > notedMs) noteSleep(nowMs, idleMs - notedIdleMs);
-  else if (nowMs - notedMs >= MIN_STALL_MS) addStall(notedMs, nowMs);
+  if (idleMs !== notedIdleMs && nowMs > workNotedMs) noteSleep(nowMs, idleMs - notedIdleMs);
+  else if (nowMs - workNotedMs >= MIN_STALL_MS) addStall(workNotedMs, nowMs);
   // A wait for a core while the thread was awake must not be taken for a part of the next sleep.
   if (nowMs - runQueueReadMs >= MIN_STALL_MS) takeRunQueueMs(nowMs);
-  notedMs = nowMs;
+  workNotedMs = nowMs;
   notedIdleMs = idleMs;
 }
 
@@ -60,15 +61,17 @@ export function notedNowMs(): number {
 
 /** It is not known when the sleep began, so it is taken to be as early as possible, and the rest counts as a stall. */
 function noteSleep(nowMs: number, sleptMs: number): void {
-  beforeSleepMs = notedMs;
+  beforeSleepMs = workNotedMs;
   afterSleepMs = nowMs;
+  // No stall fits into so short a time, so the kernel need not be asked.
+  if (nowMs - workNotedMs < PROMPT_MS) return void (asleepUntilMs = workNotedMs);
   const waitedMs = takeRunQueueMs(nowMs);
   // The thread may have waited for its core while Node counted it as asleep, or while it was awake. Only the shortest
   // possible sleep is certain, but the longest decides on a pause, which a wait before the sleep would otherwise hide.
   const shortestMs = Math.max(0, sleptMs - waitedMs);
-  const longestMs = Math.min(sleptMs, nowMs - notedMs - waitedMs);
-  const wasPaused = notedMs + longestMs > Math.max(notedMs, sampleDueMs) + MAX_TIMER_SLACK_MS;
-  asleepUntilMs = wasPaused ? notedMs : notedMs + shortestMs;
+  const longestMs = Math.min(sleptMs, nowMs - workNotedMs - waitedMs);
+  const wasPaused = workNotedMs + longestMs > Math.max(workNotedMs, sampleDueMs) + MAX_TIMER_SLACK_MS;
+  asleepUntilMs = wasPaused ? workNotedMs : workNotedMs + shortestMs;
   if (nowMs - asleepUntilMs >= MIN_STALL_MS) addStall(asleepUntilMs, nowMs);
 }
 

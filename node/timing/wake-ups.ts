@@ -1,18 +1,17 @@
 // Decides when a waiting VU resumes. The thread first reads all responses that have arrived, then resumes VUs for
-// 1 to 3 ms, and then reads again. So a response waits for the work of one VU at most, however many VUs are ready.
+// a moment, and then reads again. So a response waits for the work of one VU at most, however many VUs are ready.
 // Reading and resuming in batches also makes better use of the CPU's caches.
 
 import { MAX_WAKE_UPS_PER_TURN } from "../budget/limits.ts";
 import { monotonicMs } from "./clock.ts";
-import { afterWork, hasKernelTimestamps } from "./receive-times.ts";
-import { noteWork, PROMPT_MS } from "./stalls.ts";
+import { afterWork } from "./receive-times.ts";
+import { noteWork } from "./stalls.ts";
 
 /**
- * If the kernel times the responses, a turn may go on for this long while each VU takes less than `MAX_QUICK_MS`. Shorter
- * turns cost a script at full speed a tenth more. Longer ones would delay what needs the thread, such as handshakes.
+ * A turn ends after this long. With the reads that follow, it must be so short that no response needs the kernel's timestamp
+ * (receive-times.ts). A lower value would cost more turns.
  */
-const MAX_QUICK_TURN_MS = 3;
-const MAX_QUICK_MS = 0.2;
+const MAX_TURN_MS = 0.7;
 
 export interface Sleeper {
   /** Resumes the VU. The implementation must check whether the VU was interrupted while it was queued. */
@@ -26,7 +25,6 @@ let next = 0;
 let steps = 0;
 let isInTurn = false;
 let turnStartMs = 0;
-let lastWakeMs = 0;
 /** A turn schedules at most this many sleepers. It follows how many have fitted, because an unused step takes time too. */
 let maxSleepers = MAX_WAKE_UPS_PER_TURN;
 let atEnd: (() => void) | null = null;
@@ -68,9 +66,7 @@ function step(): void {
   const nowMs = monotonicMs();
   if (!isInTurn) noteWork((turnStartMs = nowMs));
   isInTurn = true;
-  const limitMs = nowMs - lastWakeMs < MAX_QUICK_MS && hasKernelTimestamps() ? MAX_QUICK_TURN_MS : PROMPT_MS;
-  if (nowMs - turnStartMs > limitMs) return void maxSleepers--;
-  lastWakeMs = nowMs;
+  if (nowMs - turnStartMs > MAX_TURN_MS) return void maxSleepers--;
   running.isOfWarmUp = ofWarmUp.size > 0 && ofWarmUp.delete(waiting[next]!);
   waiting[next++]!.wake();
 }

@@ -66,7 +66,11 @@ function kernelWith(t, client, change) {
   mock.restore();
   assert.ok(kernel.watch(client._handle.fd));
   const areUsed = [];
-  const peek = () => kernel.peekAll(({ arrivedMs }) => areUsed.push(!Number.isNaN(arrivedMs)), true);
+  const check = (each) => {
+    kernel.check(each);
+    areUsed.push(!Number.isNaN(each.arrivedMs));
+  };
+  const peek = () => kernel.peekAll(check, true);
   return { kernel, areUsed, peek };
 }
 
