@@ -249,6 +249,11 @@ export function defaultContext(network: Network | undefined): SecureContext {
   return createSecureContext(tlsOfferOf(network?.resumesSessions));
 }
 
+/** Parses the certificate authorities, which would otherwise add 20 ms or more to the first connection. */
+export function preloadTls(): void {
+  defaultContext(undefined);
+}
+
 function secure(endpoint: Endpoint, protocols: readonly string[], transport: ConnectionOptions): TLSSocket {
   const { serverName, session, network } = endpoint;
   const socket = connectTls({

@@ -8,10 +8,10 @@ import { afterWork } from "./receive-times.ts";
 import { noteWork } from "./stalls.ts";
 
 /**
- * A turn ends after this long. With the reads that follow, it must be so short that no response needs the kernel's timestamp
+ * A turn should take this long. With the reads that follow, it must be so short that no response needs the kernel's timestamp
  * (receive-times.ts). A lower value would cost more turns.
  */
-const MAX_TURN_MS = 0.7;
+const TURN_MS = 0.8;
 
 export interface Sleeper {
   /** Resumes the VU. The implementation must check whether the VU was interrupted while it was queued. */
@@ -25,7 +25,8 @@ let next = 0;
 let steps = 0;
 let isInTurn = false;
 let turnStartMs = 0;
-/** A turn schedules at most this many sleepers. It follows how many have fitted, because an unused step takes time too. */
+let woken = 0;
+/** A turn schedules at most this many sleepers. It follows how many have fitted, because their requests are written at its end. */
 let maxSleepers = MAX_WAKE_UPS_PER_TURN;
 let atEnd: (() => void) | null = null;
 
@@ -66,7 +67,8 @@ function step(): void {
   const nowMs = monotonicMs();
   if (!isInTurn) noteWork((turnStartMs = nowMs));
   isInTurn = true;
-  if (nowMs - turnStartMs > MAX_TURN_MS) return void maxSleepers--;
+  if (nowMs - turnStartMs > TURN_MS) return;
+  woken++;
   running.isOfWarmUp = ofWarmUp.size > 0 && ofWarmUp.delete(waiting[next]!);
   waiting[next++]!.wake();
 }
@@ -76,12 +78,14 @@ function endTurn(): void {
   atEnd = null;
   isInTurn = false;
   running.isOfWarmUp = false;
-  maxSleepers = Math.min(2 * maxSleepers, MAX_WAKE_UPS_PER_TURN);
   if (2 * next >= waiting.length) {
     waiting.splice(0, next);
     next = 0;
   }
   if (next < waiting.length) scheduleSteps();
   callback?.();
-  afterWork(turnStartMs);
+  const fitting = Math.ceil((woken * TURN_MS) / afterWork(turnStartMs));
+  // The mean keeps one slow turn, as with a garbage collection, from making the next one tiny.
+  if (woken > 0) maxSleepers = Math.min(Math.ceil((maxSleepers + fitting) / 2), MAX_WAKE_UPS_PER_TURN);
+  woken = 0;
 }

@@ -5,6 +5,9 @@ import type { Exchange } from "../contract/driver.ts";
 import { decompressedStart } from "./content-coding.ts";
 import { SAMPLE_BYTES } from "./limits.ts";
 
+// An import would make Node load its own client for WebSockets too.
+const { STATUS_CODES } = process.getBuiltinModule("node:http");
+
 const BAD_REQUEST = 400;
 /** For this status and higher, the body's start is kept for the failure report, even if bodies are discarded. */
 export const FIRST_SAMPLED_STATUS = 400;
@@ -13,14 +16,10 @@ export const FIRST_SAMPLED_STATUS = 400;
 const SAYS_TLS_PORT = /plain HTTP request was sent to HTTPS port|HTTP request to an HTTPS server|plain HTTP to an SSL/;
 const SEARCHED_BYTES = 512;
 
-let phrases: Readonly<Record<number, string | undefined>> | undefined;
-
 /** Returns the standard reason phrase. The target's own phrase is not used, because it may differ every time. */
 export function reasonOfStatus(status: number, bodyStart: Buffer): string {
   if (status === 0) return "no response";
-  // Load `node:http` only at the first failure, because the built-in clients do not otherwise need it.
-  phrases ??= process.getBuiltinModule("node:http").STATUS_CODES;
-  const phrase = phrases[status] ?? "Nonstandard Status";
+  const phrase = STATUS_CODES[status] ?? "Nonstandard Status";
   return status === BAD_REQUEST && saysTlsPort(bodyStart) ? `${phrase}: ${PLAIN_TO_TLS.reason}` : phrase;
 }
 

@@ -1,5 +1,6 @@
 // Defines `Test`, the state that a thread's virtual users share, and `Scope`, the state of one scenario or phase.
 
+import { preloadFor } from "../../../engine/javascript/preloads.ts";
 import { LISTS_VARIABLES, Misses, watchUnset } from "../../../engine/recording/misses.ts";
 import { type RunResources, agentVariables } from "../../../engine/resources.ts";
 import type { SessionContext } from "../../../engine/session/context.ts";
@@ -23,6 +24,7 @@ import { type Bundle, type Loose, TEST_ID_MARK } from "./bundle.ts";
 import { Metrics } from "./events.ts";
 import type { Files } from "./files.ts";
 import { Networks } from "./networks.ts";
+import { PRELOADS } from "./preloads.ts";
 import { type Fetch, Processor } from "./processor.ts";
 import { SocketLimit } from "./socket-limit.ts";
 import { readerFinder } from "./variable-reader.ts";
@@ -64,6 +66,7 @@ export function loadTest(plan: Plan, resources: RunResources, run: string, fetch
     log: resources.log,
     fetch,
   });
+  preloadFor([bundle.processor.code, JSON.stringify([bundle.config, bundle.scenarios, plan.script!.env])], PRELOADS);
   return { bundle, env, misses, files, processor };
 }
 

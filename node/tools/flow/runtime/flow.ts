@@ -3,7 +3,9 @@
 import { createRequire } from "node:module";
 import { NO_INPUTS, type RunInputs } from "../../../engine/resources.ts";
 import { httpOriginsOf } from "../../../engine/session/targets.ts";
+import { isOverTls } from "../../../net/hosts.ts";
 import { networkOf } from "../../../net/network.ts";
+import { preloadTls } from "../../../net/socket.ts";
 import { requestsOf, reservedValues, sharedEndpoints } from "../../../plan/requests.ts";
 import { identityTemplates } from "../../../plan/syntax/identity.ts";
 import { valid } from "../../../plan/syntax/read-result.ts";
@@ -74,6 +76,7 @@ export function compileFlows(plan: Plan, inputs: RunInputs = NO_INPUTS, scenario
 
 /** Loads the drivers and libraries that a plan's requests need, without connecting to anything. */
 export function loadDrivers(plan: Plan, protocols: Protocols): void {
+  if (plan.targets.some((target) => isOverTls(new URL(target)))) preloadTls();
   for (const { scenario, instructions } of compileFlows(plan)) {
     for (const instruction of instructions) {
       if (instruction.kind !== "request") continue;

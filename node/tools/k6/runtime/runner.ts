@@ -1,6 +1,7 @@
 // Runs the iterations of a scenario that calls a function of a k6 script. Each VU has its own instance of the script.
 
 import { getHeapStatistics } from "node:v8";
+import { preloadFor } from "../../../engine/javascript/preloads.ts";
 import { type SessionContext, scenarioKeyOf } from "../../../engine/session/context.ts";
 import { reservedTags } from "../../../engine/session/keys.ts";
 import type { Iteration, OnEnded, Runner } from "../../../engine/session/runner.ts";
@@ -13,6 +14,7 @@ import { BUILTINS } from "./builtins.ts";
 import { clientOf } from "./http/client.ts";
 import { ScriptIteration, type Seat } from "./iteration.ts";
 import { scriptOf } from "./load-script.ts";
+import { PRELOADS } from "./preloads.ts";
 import { VuPool } from "./vu-pool.ts";
 import { Scope } from "./vu/scope.ts";
 import { Vu } from "./vu/vu.ts";
@@ -105,6 +107,7 @@ export class ScriptRunner implements Runner {
     const { script } = this.#scope;
     if (script.isPrepared) return;
     script.isPrepared = true;
+    preloadFor([script.source.bundle.code, JSON.stringify([script.source.env, script.source.options])], PRELOADS);
     if (script.packages === null) this.#mutedVu();
     else script.packages.preload();
   }

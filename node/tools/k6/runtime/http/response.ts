@@ -19,6 +19,9 @@ import { durationOf, protoOf, tlsVersionOf } from "./operation.ts";
 import type { ScriptRequest, Sender } from "./request.ts";
 import type { Transfer } from "./transfer.ts";
 
+// An import would make Node load its own client for WebSockets too.
+const { STATUS_CODES } = process.getBuiltinModule("node:http");
+
 const require = createRequire(import.meta.url);
 
 export type Navigate = (sender: Sender, ...request: Navigation) => unknown;
@@ -308,7 +311,7 @@ function partOf(transfer: Transfer | null): unknown {
 function statusTextOf(answer: Exchange): string {
   const line = answer.statusLine!();
   if (!line.startsWith("HTTP/2")) return receivedText(line.slice(line.indexOf(" ") + 1));
-  return `${answer.status} ${process.getBuiltinModule("node:http").STATUS_CODES[answer.status] ?? ""}`;
+  return `${answer.status} ${STATUS_CODES[answer.status] ?? ""}`;
 }
 
 function timingsOf(exchange: Exchange | null): object {

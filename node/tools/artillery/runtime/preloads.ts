@@ -1,0 +1,27 @@
+// Lists the code that only some steps of an Artillery file need.
+
+import { createRequire } from "node:module";
+import type { Preloads } from "../../../engine/javascript/preloads.ts";
+import { compileExpression } from "./expression.ts";
+
+const require = createRequire(import.meta.url);
+
+export const PRELOADS: Preloads = [
+  [/"selector"/, usePage],
+  [/"xpath"/, useXml],
+  [/"jmespath"/, () => require("jmespath")],
+  [/"ifTrue"/, () => compileExpression("1")],
+  // Node loads the classes of fetch at their first use.
+  [/\bfetch\b/, () => new Response("")],
+];
+
+function usePage(): void {
+  const { compileSelector } =
+    require("../../../engine/session/html.ts") as typeof import("../../../engine/session/html.ts");
+  compileSelector({ selector: "a[b]" }, true)({ text: '<!doctype html><a b="c">d</a>', document: null });
+}
+
+function useXml(): void {
+  const { compileXPath } = require("../../../engine/session/xml.ts") as typeof import("../../../engine/session/xml.ts");
+  compileXPath("//a", false)({ text: "<a>b</a>", xml: null, problem: null });
+}
