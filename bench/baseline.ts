@@ -1,16 +1,17 @@
-// Implements `npm run bench -- baseline DIR`, which compares this checkout's requests per CPU-second with those of
-// another checkout. Both run as installed packages.
+// Implements `npm run bench -- baseline [DIR]`, which compares this checkout's requests per CPU-second with those of
+// another checkout, or of the last release. Both run as installed packages.
 
 import { spawnSync } from "node:child_process";
 import { mkdtempSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { fileURLToPath } from "node:url";
+import { checkOutRelease } from "../test/support/released-version.ts";
 import { installInto } from "./installed.ts";
 import { among, positive } from "./peers/command.ts";
 import { inTurns, type TimedCommand } from "./peers/in-turns.ts";
 import { K6_SOURCES } from "./peers/k6-sources.ts";
 import { cores, type Pin, pinned, pinSelfToTargetCore } from "./peers/pin.ts";
-import { median } from "./peers/results.ts";
+import { withRange } from "./peers/results.ts";
 import { THREE_STEPS, write } from "./peers/scripts.ts";
 import { Target } from "./peers/target.ts";
 import { CONNECTIONS } from "./peers/tools.ts";
@@ -27,21 +28,22 @@ const FLOWS: Readonly<Record<string, Work>> = {
 };
 
 export async function runBaseline(
-  folder: string,
+  folder: string | undefined,
   flags: { only?: string; rounds?: string; seconds?: string },
 ): Promise<void> {
   const rounds = positive(flags.rounds ?? "5", "--rounds");
   const seconds = positive(flags.seconds ?? "10", "--seconds");
-  const other = resolve(process.env["INIT_CWD"] ?? ".", folder);
   const pins = cores();
   pinSelfToTargetCore(pins);
   const target = await Target.start(pins.target);
   try {
+    const other =
+      folder === undefined ? join(target.folder, "release") : resolve(process.env["INIT_CWD"] ?? ".", folder);
+    if (folder === undefined) checkOutRelease(other);
     for (const name of among(flags.only ?? Object.keys(FLOWS).join(), Object.keys(FLOWS), "--only")) {
       const commands = [ROOT, other].map((root) => flowCommand(root, FLOWS[name]!, target, pins.generator));
       const ratios = await ratiosOf(commands, rounds, seconds, target);
-      const each = ratios.map((ratio) => ratio.toFixed(2)).join(" ");
-      console.log(`${name.padEnd(12)} ${median(ratios).toFixed(2)} x the baseline's requests per CPU-second (${each})`);
+      console.log(`${name.padEnd(12)} ${withRange(ratios, 2)} x the baseline's requests per CPU-second`);
     }
   } finally {
     await target.stop();

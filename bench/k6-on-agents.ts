@@ -9,6 +9,7 @@ import { install, installedCommand } from "./installed.ts";
 import { among, positive } from "./peers/command.ts";
 import { getItem, TYPICAL } from "./peers/k6-sources.ts";
 import { childrenOf, measure, readIf } from "./peers/measure.ts";
+import { median, withRange } from "./peers/results.ts";
 import { write } from "./peers/scripts.ts";
 import { Target } from "./peers/target.ts";
 import { k6Path } from "./peers/tools.ts";
@@ -24,7 +25,7 @@ interface Row {
 const ROWS: Readonly<Record<string, Row>> = {
   one: { rate: 600, source: getItem("one"), goal: 0.8 },
   named: { rate: 600, source: getItem("named"), goal: 0.8 },
-  distinct: { rate: 600, source: getItem("distinct"), goal: 1 },
+  distinct: { rate: 600, source: getItem("distinct"), goal: 0.95 },
   "named-fast": { rate: 3000, source: getItem("named"), goal: 0.5 },
   typical: { source: TYPICAL, goal: 0.5 },
 };
@@ -51,11 +52,13 @@ export async function run(args: string[]): Promise<boolean> {
     options: {
       only: { type: "string", default: Object.keys(ROWS).join() },
       tools: { type: "string", default: "k6,loadswarm" },
+      rounds: { type: "string", default: "3" },
       skip: { type: "string", default: "15" },
       seconds: { type: "string", default: "20" },
     },
   });
   const period = { skip: positive(values.skip, "--skip"), seconds: positive(values.seconds, "--seconds") };
+  const rounds = positive(values.rounds, "--rounds");
   const tools = among(values.tools, ["k6", "loadswarm"], "--tools");
   const names = among(values.only, Object.keys(ROWS), "--only");
   const cacheFolder = install();
@@ -66,22 +69,24 @@ export async function run(args: string[]): Promise<boolean> {
       const row = ROWS[name]!;
       const file = write(target.folder, "script.js", scriptOf(row, period));
       const flags = ["run", "--quiet", "--no-usage-report", "-e", `BASE=${target.urls.plain}`, file];
-      const micros: Record<string, number> = {};
-      for (const tool of tools) {
-        const use = await (tool === "k6"
+      const run = (tool: string): Promise<Use> =>
+        tool === "k6"
           ? useOf([k6Path(), ...flags, "--address", "127.0.0.1:0"], target, period)
-          : onAgents(cacheFolder, (url) =>
-              useOf([...installedCommand(), "k6", ...flags, "--to", url], target, period),
-            ));
-        micros[tool] = report(`${name}, ${tool}`, use);
-        if (row.rate === undefined || Math.abs(use.requestsPerSecond / row.rate - 1) < 0.02) continue;
-        console.log(`${name}, ${tool}: THE RATE OF ${row.rate}/s DID NOT HOLD`);
-        isReached = false;
-      }
+          : onAgents(cacheFolder, (url) => useOf([...installedCommand(), "k6", ...flags, "--to", url], target, period));
+      const micros: Record<string, number[]> = { k6: [], loadswarm: [] };
+      for (let round = 0; round < rounds; round++)
+        for (const tool of round % 2 === 0 ? tools : tools.toReversed()) {
+          const use = await run(tool);
+          micros[tool]!.push(report(`${name}, ${tool}`, use));
+          if (row.rate === undefined || Math.abs(use.requestsPerSecond / row.rate - 1) < 0.02) continue;
+          console.log(`${name}, ${tool}: THE RATE OF ${row.rate}/s DID NOT HOLD`);
+          isReached = false;
+        }
       if (tools.length < 2) continue;
-      const ratio = micros["loadswarm"]! / micros["k6"]!;
-      console.log(`${name}: ${ratio.toFixed(2)} x k6's CPU time per request (goal: at most ${row.goal})\n`);
-      isReached &&= ratio <= row.goal;
+      const ratios = micros["loadswarm"]!.map((ours, round) => ours / micros["k6"]![round]!);
+      console.log(`${name}: ${withRange(micros["loadswarm"]!)} µs for a request, and k6 ${withRange(micros["k6"]!)}`);
+      console.log(`${name}: ${withRange(ratios, 2)} x k6's CPU time (goal: at most ${row.goal})\n`);
+      isReached &&= median(ratios) <= row.goal;
     }
   } finally {
     await target.stop();

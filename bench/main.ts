@@ -10,6 +10,7 @@ import { runSteady } from "./engine/steady.ts";
 import { runThink } from "./engine/think.ts";
 import { printFigures } from "./figures.ts";
 import { runJourneys } from "./journeys.ts";
+import { runLimit } from "./limit.ts";
 import { runPeers, type PeersFlags, runRow, runSite, writeDocs } from "./peers/command.ts";
 import { WORKLOADS } from "./peers/workloads.ts";
 import { runReceiver } from "./receiver.ts";
@@ -24,10 +25,13 @@ const USAGE = `npm run bench [-- BENCHMARK] [OPTIONS]
               The benchmark then runs in a network namespace with nothing but loopback.
   row WORKLOAD [TOOL]  Compare one workload with one tool, in a little over a minute. The workloads are
               ${WORKLOADS.join(", ")}.
-  site        Compare k6 scripts with real k6 on a site with TLS, HTTP/2, gzip, cookies and pages, in six minutes.
-              --only site-visit,site-html,…  --seconds 5
+  site        Compare k6 scripts with real k6 on a site with TLS, HTTP/2, gzip, cookies and pages, in 90 s a row.
+              --only site-visit,site-html,…  --rounds 3  --seconds 5
   docs FILE   Write the results that "peers --json FILE" saved into docs/benchmarks.md and its chart.
-  baseline DIR  Compare requests per CPU-second with the checkout in DIR, for a bare GET, a three-step flow and a script.
+  limit       Compare a script at full speed with wrk, and with itself under --timing read.
+              --only plain,tls  --rounds 3  --seconds 4
+  baseline [DIR]  Compare requests per CPU-second with the checkout in DIR or with the last release, for a bare GET, a
+              three-step flow and a script.
               --only bare,flow,script  --rounds 5  --seconds 10
   scripts     Compare a script with real k6 in the memory of 10,000 VUs, in requests per CPU-second with
               --out json, and in the cost of a large bundle and of a streamed CSV file.
@@ -59,7 +63,7 @@ const USAGE = `npm run bench [-- BENCHMARK] [OPTIONS]
               --slower N slows time down N times, and --logs DIR keeps the logs and the summary.
   agents      Compare the CPU time of three agents and the command with k6's, for ordinary scripts at a set rate and
               at full speed. The measurement begins --skip seconds after the first request.
-              --only one,named,distinct,named-fast,typical  --tools k6,loadswarm  --skip 15  --seconds 20
+              --only one,named,distinct,named-fast,typical  --tools k6,loadswarm  --rounds 3  --skip 15  --seconds 20
   following   Compare the CPU time of a followed agent in the 70th and the 10th minute of a run, in about six minutes.
   receiver    Measure what 200 agents cost one Prometheus, over 50 s.
   dashboards  Measure the CPU time that Prometheus needs to load each dashboard, and exit with 1 if one needs too much.
@@ -132,8 +136,9 @@ if (values.help) console.log(USAGE);
 else if (what === "peers") await runPeers(values as PeersFlags);
 else if (what === "row" && file !== undefined) await runRow(file, tool, values as PeersFlags);
 else if (what === "site") await runSite(values as PeersFlags);
+else if (what === "limit") await runLimit(values as PeersFlags);
 else if (what === "docs" && file !== undefined) writeDocs(file);
-else if (what === "baseline" && file !== undefined) await runBaseline(file, values);
+else if (what === "baseline") await runBaseline(file, values);
 else if (what === "scripts") process.exitCode = (await runScripts(values.only)) ? 0 : 1;
 else if (what === "journeys") process.exitCode = (await runJourneys(values)) ? 0 : 1;
 else if (what === "steady") process.exitCode = (await runSteady(values)) ? 0 : 1;

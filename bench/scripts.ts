@@ -9,7 +9,7 @@ import { installedCommand } from "./installed.ts";
 import { GET_AND_CHECK, IMPORTS } from "./peers/k6-sources.ts";
 import { measure } from "./peers/measure.ts";
 import { cores, pinSelfToTargetCore } from "./peers/pin.ts";
-import { median } from "./peers/results.ts";
+import { median, withRange } from "./peers/results.ts";
 import { write } from "./peers/scripts.ts";
 import { Target } from "./peers/target.ts";
 import { k6Path } from "./peers/tools.ts";
@@ -115,7 +115,7 @@ function report(
   verdict: string,
   isMet: boolean,
 ): boolean {
-  const each = TOOLS.map((tool) => `${tool} ${Math.round(median(figures[tool])).toLocaleString("en-US")}`);
+  const each = TOOLS.map((tool) => `${tool} ${withRange(figures[tool])}`);
   console.log(`${title.padEnd(14)} ${each.join(", ")} ${unit}: ${verdict}${isMet ? "" : " MISSED"}`);
   return isMet;
 }

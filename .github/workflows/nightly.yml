@@ -36,6 +36,7 @@ jobs:
           - console-and-scripts
           - integration
           - others
+          - benchmark
     steps:
       - uses: actions/checkout@v6
         with: { fetch-depth: 0 }

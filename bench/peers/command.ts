@@ -5,11 +5,11 @@ import { resolve } from "node:path";
 import { fileURLToPath } from "node:url";
 import { chart } from "./chart.ts";
 import { type Choice, compare } from "./compare.ts";
-import { inTurns, type Speed } from "./in-turns.ts";
+import { inTurns } from "./in-turns.ts";
 import { enterLoopbackOnly } from "./loopback-only.ts";
 import { measure } from "./measure.ts";
 import { cores, pinned, pinSelfToTargetCore } from "./pin.ts";
-import { type Comparison, figuresOf, OURS } from "./results.ts";
+import { type Comparison, figuresOf, OURS, withRange } from "./results.ts";
 import { SITE_ROWS, SITE_WORKLOADS, siteRowOf } from "./site.ts";
 import { documentOf, textTable } from "./table.ts";
 import { Target } from "./target.ts";
@@ -53,14 +53,14 @@ export async function runRow(name: string, tool: string | undefined, flags: Peer
 }
 
 /** Compares the scripts for a real site with k6, and prints the table that docs/benchmarks.md has of them. */
-export async function runSite({ only, seconds = "5" }: PeersFlags): Promise<void> {
+export async function runSite({ only, seconds = "5", rounds = String(ROUNDS) }: PeersFlags): Promise<void> {
   const workloads = only === undefined ? SITE_WORKLOADS : among(only, SITE_WORKLOADS, "--only");
   const tools = [OURS, "k6"].map((name) => TOOLS.find((tool) => tool.name === name)!);
   const pins = cores();
   pinSelfToTargetCore(pins);
   const target = await Target.start(pins.target);
   console.log(
-    "| Script | Row | loadswarm | k6 | Our ratio | Memory, ours and k6's |\n| --- | --- | ---: | ---: | ---: | ---: |",
+    "| Script | Requests/CPU-s | Times k6's | Memory in MB | k6's memory |\n| --- | ---: | ---: | ---: | ---: |",
   );
   try {
     for (const workload of workloads) {
@@ -72,13 +72,22 @@ export async function runSite({ only, seconds = "5" }: PeersFlags): Promise<void
       });
       // The first start fills the compile cache.
       if (workload === workloads[0]) await measure(commands[0]!(1), 60_000);
-      const [ours, k6] = (await inTurns(commands, positive(seconds, "--seconds"), target)) as [Speed, Speed];
+      const speeds = await Array.fromAsync({ length: positive(rounds, "--rounds") }, () =>
+        inTurns(commands, positive(seconds, "--seconds"), target),
+      );
       // nginx counts each of these uploads twice (see `writeSite`).
       const counted = workload === "site-upload" ? 2 : 1;
-      const speeds = [ours, k6].map((each) => Math.round(each.perCpuSecond / counted).toLocaleString("en-US"));
-      const ratio = `${(ours.perCpuSecond / k6.perCpuSecond).toFixed(2)} x`;
-      const memory = `${ours.peakMB.toFixed(0)} and ${k6.peakMB.toFixed(0)} MB`;
-      console.log(`| ${[title, `\`${workload}\``, ...speeds, ratio, memory].join(" | ")} |`);
+      const cells = [
+        title,
+        withRange(speeds.map(([ours]) => ours!.perCpuSecond / counted)),
+        withRange(
+          speeds.map(([ours, k6]) => ours!.perCpuSecond / k6!.perCpuSecond),
+          2,
+        ),
+        withRange(speeds.map(([ours]) => ours!.peakMB)),
+        withRange(speeds.map(([, k6]) => k6!.peakMB)),
+      ];
+      console.log(`| ${cells.join(" | ")} |`);
     }
   } finally {
     await target.stop();

@@ -65,6 +65,8 @@ export interface Figure {
   readonly peakMB: number;
   readonly pacing: Pacing | null;
   readonly rounds: number;
+  /** These have one value for each round. */
+  readonly each: Readonly<Record<"perCpuSecond" | "ratio" | "steadyPerCpuSecond" | "peakMB", readonly number[]>>;
 }
 
 export const OURS = "loadswarm";
@@ -103,6 +105,12 @@ export function figuresOf({ samples }: Comparison, workload: Workload): Figure[]
       peakMB: of((one) => one.peakMB),
       pacing: paced.length === 0 ? null : medianPacing(paced),
       rounds: all.length,
+      each: {
+        perCpuSecond: all.map(perCpuSecond),
+        ratio: ratios,
+        steadyPerCpuSecond: all.map(steadyOf),
+        peakMB: all.map((one) => one.peakMB),
+      },
     };
   });
   return figures.sort((a, b) => Number(b.tool === OURS) - Number(a.tool === OURS) || b.perCpuSecond - a.perCpuSecond);
@@ -116,6 +124,15 @@ function medianPacing(all: readonly Pacing[]): Pacing {
     maxMs: of((one) => one.maxMs),
     variation: of((one) => one.variation),
   };
+}
+
+/** Writes the median of the rounds with their range, as in "0.70 (0.68–0.75)". */
+export function withRange(values: readonly number[], digits = 0): string {
+  const format = { minimumFractionDigits: digits, maximumFractionDigits: digits };
+  const [middle, min, max] = [median(values), Math.min(...values), Math.max(...values)].map((value) =>
+    value.toLocaleString("en-US", format),
+  );
+  return `${middle} (${min}–${max})`;
 }
 
 /** Returns the median, or NaN for an empty list. */

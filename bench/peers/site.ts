@@ -34,7 +34,7 @@ const VISIT = `const login = http.post(BASE + "/accept", { user: "user" + __VU, 
 const NEW_CONNECTIONS = { noVUConnectionReuse: true };
 
 export const SITE_ROWS = {
-  "site-visit": { title: "A whole visit", port: "site", goal: 1.5, code: VISIT, options: NEW_CONNECTIONS },
+  "site-visit": { title: "A whole visit", port: "site", goal: 1.7, code: VISIT, options: NEW_CONNECTIONS },
   "site-https": { title: "A small JSON body over HTTP/1.1", port: "siteHttp1", goal: 3, code: SMALL },
   "site-http2": { title: "A small JSON body", port: "site", goal: 3, code: SMALL },
   "site-batch": { title: "A batch of six", port: "site", goal: 3, code: `return ${BATCH}[5].status === 200;` },

@@ -1,6 +1,6 @@
 // Formats a comparison as text for the terminal, and as Markdown for docs/benchmarks.md.
 
-import { type Comparison, type Figure, figuresOf, OURS } from "./results.ts";
+import { type Comparison, type Figure, figuresOf, OURS, withRange } from "./results.ts";
 import { DESCRIPTIONS, type Workload } from "./workloads.ts";
 
 export function textTable(workload: Workload, figures: readonly Figure[]): string {
@@ -47,22 +47,24 @@ function cells(workload: Workload, figure: Figure): string[] {
 }
 
 /** The page has tables for these, on which docs/sizing.md rests. Its chart has all workloads. */
-const ON_PAGE: readonly Workload[] = ["bare", "open", "script-given", "locustfile", "artillery-file"];
+const ON_PAGE: readonly Workload[] = ["flow", "script-long", "locustfile", "artillery-file"];
+
+const MIN_ROUNDS = 3;
 
 /** Returns the generated part of docs/benchmarks.md. */
 export function documentOf(comparison: Comparison): string {
   const { machine, settings, startedAt, missing, tools } = comparison;
+  if (settings.rounds < MIN_ROUNDS) throw new Error(`The page needs at least ${MIN_ROUNDS} rounds.`);
   const workloads = ON_PAGE.filter((workload) => figuresOf(comparison, workload).length > 0);
   const absent = missing.length === 0 ? "" : ` These were not installed: ${missing.join(", ")}.`;
   const versions = tools.filter(({ name }) => name !== OURS).map(({ name, version }) => `${name} ${version}`.trim());
-  const rounds = settings.rounds === 1 ? "one round" : `${settings.rounds} rounds`;
   const cores = machine.pinned ? "each had a core to themselves" : "**shared their cores**";
   return `${workloads.map((workload) => section(comparison, workload)).join("\n")}
 ### Hardware and versions
 
 - Measured on ${startedAt.slice(0, 10)} on ${machine.cpu} with ${machine.cores} cores, Linux ${machine.kernel}, Node ${machine.node.slice(1)} and ${machine.nginx}.
 - The load average was ${machine.loadBefore.toFixed(2)} beforehand, and the target and the generator ${cores}.
-- The figures are medians of ${rounds} of ${settings.seconds} s with ${settings.connections} connections.
+- The figures are medians of ${settings.rounds} rounds of ${settings.seconds} s with ${settings.connections} connections.
 - The tools were ${versions.join(", ")}.${absent}
 `;
 }
@@ -70,15 +72,18 @@ export function documentOf(comparison: Comparison): string {
 /** The page has fewer columns than the terminal, so that its tables fit a laptop's screen. */
 function section(comparison: Comparison, workload: Workload): string {
   const figures = figuresOf(comparison, workload);
-  const header = ["Tool", "Requests/CPU-s", "Our ratio", "Range", "After start-up", "Memory"];
-  const rows = figures.map((figure) => {
-    const [tool, perCpu, ours, range, , steady] = cells(workload, figure);
-    return [tool, perCpu, ours, range!.replace(/[()]/g, ""), steady, `${whole(figure.peakMB)} MB`];
-  });
+  const header = ["Tool", "Requests/CPU-s", "Our ratio", "After start-up", "Memory in MB"];
+  const rows = figures.map(({ tool, ratio, each }) => [
+    tool,
+    withRange(each.perCpuSecond),
+    ratio === null ? "" : withRange(each.ratio, ratio.median < 10 ? 2 : 0),
+    withRange(each.steadyPerCpuSecond),
+    withRange(each.peakMB),
+  ]);
   const lines = [header, header.map((_, i) => (i === 0 ? "---" : "---:")), ...rows].map(
     (row) => `| ${row.join(" | ")} |`,
   );
-  return `### ${DESCRIPTIONS[workload].title}\n\n${lines.join("\n")}\n${noteOf(comparison, workload, figures)}`;
+  return `### ${DESCRIPTIONS[workload].title}\n\n${lines.join("\n")}\n${noteOf(comparison, workload)}`;
 }
 
 /** Returns our goal against a tool, and whether it was reached. */
@@ -88,19 +93,10 @@ function goal(workload: Workload, { tool, ratio }: Figure): string {
   return `${min} ${ratio.median >= min ? "reached" : "missed"}`;
 }
 
-/** Notes the rate that each tool was given and the work that it leaves out, since not every tool can do everything. */
-function noteOf({ tools }: Comparison, workload: Workload, figures: readonly Figure[]): string {
-  const rates = tools.flatMap(({ name, rate }) => (workload === "open" && rate ? `${name} ${whole(rate)}` : []));
+/** Not every tool can do everything. */
+function noteOf({ tools }: Comparison, workload: Workload): string {
   const less = tools.flatMap(({ name, without }) => (without[workload] ? `${name}: ${without[workload]}` : []));
-  const late = figures.flatMap(({ tool, pacing }) =>
-    pacing === null ? [] : `${tool} ${pacing.p50Ms.toFixed(1)} and ${pacing.p99Ms.toFixed(1)} ms`,
-  );
-  const sentences = [
-    rates.length > 0 ? `The tools were asked for these rates per second: ${rates.join(", ")}.` : [],
-    less.length > 0 ? `Some tools do less work than loadswarm here (${less.join("; ")}).` : [],
-    late.length > 0 ? `By nginx's log, the median and p99 lag behind an even schedule were: ${late.join(", ")}.` : [],
-  ].flat();
-  return sentences.length === 0 ? "" : `\n${sentences.join(" ")}\n`;
+  return less.length === 0 ? "" : `\nSome tools do less work than loadswarm here (${less.join("; ")}).\n`;
 }
 
 function whole(value: number): string {

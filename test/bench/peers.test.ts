@@ -85,12 +85,13 @@ describe("a comparison", () => {
     const page = documentOf(comparison);
     for (const output of [
       "2026-01-02",
-      "| wrk | 50 | 0.90x | 0.90x–0.90x | 50 | 100 MB |",
+      "| wrk | 50 (1–100) | 0.90 (0.90–0.90) | 50 (1–100) | 100 (100–100) |",
       "oha",
       "wrk 4.1.0",
       "wrk: closed loop",
     ])
       assert.ok(page.includes(output), output);
+    assert.throws(() => documentOf({ ...comparison, settings: { rounds: 2 } }), /at least 3 rounds/);
     assert.equal(chart(comparison).match(/class="(ours|peer)"/g)!.length, 2);
   });
 });

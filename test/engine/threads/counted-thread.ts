@@ -23,7 +23,12 @@ export async function countInThread(file, { iterations = 1, batches = 1 } = {}) 
 
 async function count({ plan, files, iterations, batches }) {
   const loaded = [];
-  registerHooks({ load: (url, context, next) => (url.startsWith("file:") && loaded.push(url), next(url, context)) });
+  registerHooks({
+    load(url, context, next) {
+      if (url.startsWith("file:")) loaded.push(url);
+      return next(url, context);
+    },
+  });
   const { useKernelTimestamps } = await import("../../../node/timing/receive-times.ts");
   useKernelTimestamps();
   await import("../../../node/tools/table.ts");
@@ -61,4 +66,4 @@ async function count({ plan, files, iterations, batches }) {
   return { loadedBefore, loadedDuring: [...loaded, ...process.moduleLoadList.slice(builtIns)], iterationBytes, logs };
 }
 
-if (!isMainThread && workerData?.plan !== undefined) parentPort.postMessage(await count(workerData));
+if (!isMainThread && workerData?.plan !== undefined) parentPort.postMessage(await count(workerData), []);
