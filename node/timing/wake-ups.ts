@@ -11,7 +11,7 @@ import { noteWork } from "./stalls.ts";
  * A turn should take this long. With the reads that follow, it must be so short that no response needs the kernel's timestamp
  * (receive-times.ts). A lower value would cost more turns.
  */
-const TURN_MS = 0.8;
+const TURN_MS = 0.6;
 
 export interface Sleeper {
   /** Resumes the VU. The implementation must check whether the VU was interrupted while it was queued. */
