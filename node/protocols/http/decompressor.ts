@@ -43,7 +43,10 @@ function decompressor(create: () => Gunzip, finish: number, once: Once): (body: 
         stream.close();
         throw new RangeError(`it expands to more than ${MAX_KEPT_BODY_BYTES / 2 ** 20} MiB`);
       }
-      parts.push(Buffer.from(output.subarray(0, OUTPUT_BYTES - unused[0])));
+      // `Buffer.from` would copy twice.
+      const part = Buffer.allocUnsafe(OUTPUT_BYTES - unused[0]);
+      output.copy(part);
+      parts.push(part);
     } while (unused[0] === 0);
     handle.reset();
     spare = stream;
