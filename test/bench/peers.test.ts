@@ -40,7 +40,7 @@ describe("the pacing of requests", () => {
 const sample = (round: number, tool: string, perCpu: number): Sample => ({
   round,
   tool,
-  workload: "bare",
+  workload: "flow",
   requests: perCpu * 2,
   seconds: 10,
   wallSeconds: 10,
@@ -57,7 +57,7 @@ const comparison: Comparison = {
   startedAt: "2026-01-02T03:04:05.000Z",
   machine: { cpu: "cpu", cores: 2, kernel: "6", node: "v26.0.0", nginx: "nginx/1", pinned: true, loadBefore: 0 },
   settings: { rounds: 3, seconds: 10, connections: 64 },
-  tools: [{ name: "wrk", version: "4.1.0", rate: 0, without: { bare: "closed loop" } }],
+  tools: [{ name: "wrk", version: "4.1.0", rate: 0, without: { flow: "closed loop" } }],
   missing: ["oha"],
   // The machine was half as fast in the second round, and loadswarm has no sample in the third.
   samples: [
@@ -71,7 +71,7 @@ const comparison: Comparison = {
 
 describe("a comparison", () => {
   it("takes ratios within a round only, so that a slow minute of the machine affects both tools", () => {
-    const [ours, wrk] = figuresOf(comparison, "bare");
+    const [ours, wrk] = figuresOf(comparison, "flow");
     assert.equal(ours!.ratio, null);
     assert.deepEqual(wrk!.ratio, { median: 0.9, min: 0.9, max: 0.9 });
     assert.deepEqual([ours!.perCpuSecond, wrk!.perCpuSecond, wrk!.rounds], [67.5, 50, 3]);

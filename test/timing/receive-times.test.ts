@@ -190,6 +190,21 @@ describe("the kernel's timestamps", { skip: !mayHaveTimestamps() && "they need L
     assert.ok(atMs - doubtMs <= first.toMs && atMs >= first.toMs + 29, `${doubtMs} ms before ${atMs - first.toMs} ms`);
   });
 
+  it("are asked for after a stall that follows a poll of all sockets, but not for bytes that are read at once", async (t) => {
+    const { client, reads, send } = await pair(t);
+    const readAfter = async (stallMs) => {
+      await sleep(5);
+      hasClosed(client);
+      const write = send();
+      block(stallMs);
+      await until("the read", () => reads.length > 0);
+      assertArrived(reads[0], write);
+      return reads.pop();
+    };
+    assert.equal((await readAfter(30)).isStamped, true);
+    await until("a read without a peek", async () => !(await readAfter(0)).isStamped, 5000);
+  });
+
   it("leave a socket's reset for Node to find", async (t) => {
     const { client, far } = await pair(t);
     far.resetAndDestroy();
