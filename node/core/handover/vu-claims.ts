@@ -195,7 +195,7 @@ export class VuClaims {
     if (isOpen || hasClaims) this.nextMs = Math.min(this.nextMs, nowMs + CLAIMS.repeatMs);
     if (!isAnswer && !isNewClaim && !isNewQuestion && !isRepeat) return;
     const stripe = askedMs > 0 ? (this.#changes?.stripeAt(askedMs) ?? EMPTY_STRIPE) : EMPTY_STRIPE;
-    // The time keeps the numbers rising when this agent restarts as the same member.
+    // The time keeps the numbers rising if this agent forgets the run, and its id is then used again.
     this.#sequence = Math.max(this.#sequence + 1, Math.floor(nowMs));
     assert(this.#sequence > (sent?.sequence ?? 0), "a newer claim has a higher number");
     peer.sent = { run, sequence: this.#sequence, atMs, vus, askedMs, stripe };
