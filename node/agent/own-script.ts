@@ -20,7 +20,7 @@ export class OwnScript {
   readonly #rest: string;
   readonly #code: BlobRef;
   readonly #log: Logger;
-  /** An agent adopts one run at most, so a peer cannot repeat the load without a permit. */
+  /** An agent adopts one run at most, so a peer cannot repeat the load at will by changing the code. */
   #adopted: string | undefined;
 
   /** Returns null unless the plan is that of a script which states its sources. */
@@ -58,12 +58,15 @@ export class OwnScript {
     return spec?.id === run && this.resembles(spec) ? this.#code : null;
   }
 
-  /** Returns the runs that repeat the script's run, because an agent of 0.7 cannot recognise that. */
+  /**
+   * Returns the runs that repeat the script's run, because an agent of 0.7 cannot recognise that. If agents have adopted
+   * different runs, each run would get the whole load, so only the earliest goes on.
+   */
   duplicatesIn(runs: Runs, nowMs: number): string[] {
-    const own = this.runIn(runs, nowMs)?.spec;
-    if (own === undefined || own.id === this.#adopted) return [];
+    const own = this.runIn(runs, nowMs);
+    if (own === undefined || (own.spec.id === this.#adopted && !isActive(own, nowMs))) return [];
     const repeats = (spec: RunSpec): boolean =>
-      spec.id === this.#adopted || (spec.publishedAtMs > own.publishedAtMs && this.resembles(spec));
+      spec.id !== own.spec.id && (spec.id === this.#adopted || (isLater(spec, own.spec) && this.resembles(spec)));
     return runs.all().flatMap((run) => (isActive(run, nowMs) && repeats(run.spec) ? [run.spec.id] : []));
   }
 
@@ -84,4 +87,8 @@ export class OwnScript {
     );
     return latest.id;
   }
+}
+
+function isLater(a: RunSpec, b: RunSpec): boolean {
+  return a.publishedAtMs === b.publishedAtMs ? a.id > b.id : a.publishedAtMs > b.publishedAtMs;
 }

@@ -36,6 +36,11 @@ const OPERATOR = /^ed25519:([\w-]{43})$/;
 const MAX_CACHED_PERMITS = 1000;
 /** The maximum number of refused runs that are logged. Later ones are only counted. */
 const MAX_LOGGED_RUNS = 100;
+/**
+ * An agent accepts this many unsigned runs that resemble its own script. An upgrade needs one or two. A peer can make any
+ * number by changing the code, and those would be forwarded and take the place of signed runs.
+ */
+const MAX_RESEMBLING_RUNS = 4;
 
 /**
  * Returns the swarm's name in permits, a hash that does not reveal the swarm key. A swarm without a key runs on one
@@ -95,6 +100,7 @@ export class Operators {
   readonly #own: OwnPlan | null;
   readonly #onRefused: (run: string, why: string) => void;
   readonly #verified = new Set<string>();
+  readonly #resembling = new Set<string>();
   readonly #logged = new Set<string>();
 
   constructor(
@@ -155,9 +161,15 @@ export class Operators {
   /** Returns true if a run received from a peer is permitted. A refusal is counted and reported. */
   permits(spec: RunSpec): boolean {
     const why = this.refusalOf(spec);
-    if (why === null || (spec.permit === undefined && this.#own?.ownScript?.resembles(spec))) return true;
+    if (why === null || this.#admitsAsOwnScript(spec)) return true;
     this.refuse(spec.id, why);
     return false;
+  }
+
+  #admitsAsOwnScript(spec: RunSpec): boolean {
+    if (spec.permit !== undefined || !this.#own?.ownScript?.resembles(spec)) return false;
+    if (this.#resembling.size < MAX_RESEMBLING_RUNS) this.#resembling.add(spec.id);
+    return this.#resembling.has(spec.id);
   }
 
   /** Counts a refused run from a peer, and reports the reason once per run. */

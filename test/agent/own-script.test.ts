@@ -43,7 +43,34 @@ it("the latest run of release 0.7 with the same plan is adopted, and no further 
       [earlier, later].map((run) => each.codeFor(run, runs, NOW)),
       [null, null],
     );
-  assert.deepEqual(agent.duplicatesIn(runs, NOW), []);
+  assert.deepEqual(agent.duplicatesIn(runs, NOW), [later]);
+});
+
+it("agents that have adopted different runs stop all but one, because each run would get the whole load", () => {
+  for (const offsetMs of [-1, 0, 1]) {
+    const sent = [
+      [documentOf("a"), NOW],
+      [documentOf("b"), NOW + offsetMs],
+    ];
+    const stopped = [sent, sent.toReversed()].flatMap(([first, second]) => {
+      const [runs, agent] = [new Runs(), agentWith("v1")];
+      const id = publish(runs, ...first);
+      assert.equal(runOfAgent(agent, runs), id);
+      publish(runs, ...second);
+      return agent.duplicatesIn(runs, NOW);
+    });
+    assert.equal(stopped.length, 1);
+  }
+});
+
+it("an adopted run that has ended stops no other, which may be that of an edited script", () => {
+  const [runs, agent] = [new Runs(), agentWith("v1")];
+  const id = publish(runs, documentOf("old"));
+  assert.equal(runOfAgent(agent, runs), id);
+  const { spec, control } = runs.get(id);
+  runs.merge({ spec, control: { ...control, sequence: control.sequence + 1, stopAtMs: NOW } }, NOW);
+  publish(runs, documentOf("edited"), NOW + 1);
+  assert.deepEqual(agent.duplicatesIn(runs, NOW + 1), []);
 });
 
 it("a script that is edited after the upgrade does not adopt the run, because newcomers learn of the binding", () => {

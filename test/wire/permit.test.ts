@@ -63,6 +63,13 @@ describe("a run that an operator permits", () => {
     assert.match(strict.refusalOf(runs[0]), /no operator has signed/, "a client may not publish it");
   });
 
+  it("is needed once a peer has sent four runs that resemble that script", () => {
+    const own = { planHash: "other", keyHash: "other", ownScript: { resembles: () => true } };
+    const strict = new Operators([ours.operator], SWARM, own);
+    const permitted = [..."abcdefa"].filter((id) => strict.permits(without(spec({ id }))));
+    assert.deepEqual([permitted.join(""), strict.refused, strict.permits(spec())], ["abcda", 2, true]);
+  });
+
   const refused: readonly [string, RunSpec, RegExp][] = [
     ["is not signed", without(spec()), /no operator has signed/],
     ["has a malformed permit", spec({ permit: "1.x" }), /cannot be read/],

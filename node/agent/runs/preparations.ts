@@ -139,11 +139,12 @@ export class Preparations {
     const tooLarge = swarm.sizeRefusalOf(plan);
     if (tooLarge !== null) throw new Error(tooLarge);
     const named = await secrets.read(secretNames(plan));
-    const refs = Object.values(plan.files ?? {});
+    // The peer's code is not even fetched: no permit covers it, and the agents that had it may be gone.
+    const used = { ...plan.files, ...(ownCode && { [bundleOf(plan)!]: ownCode }) };
+    const refs = Object.values(used);
     const slow = setTimeout(() => refuse("it is still fetching the files of the run"), SLOW_FETCH_MS);
     await swarm.fetch(refs, signal).finally(() => clearTimeout(slow));
     store.settle(refs);
-    const used = { ...plan.files, ...(ownCode && { [bundleOf(plan)!]: ownCode }) };
     const entries = Object.entries(used).map(([name, { sha256 }]) => [name, store.get(sha256)!] as const);
     const files = Object.fromEntries(entries);
     const all = { ...(await this.#secretsOfScript(plan, files)), ...named };

@@ -60,3 +60,21 @@ it("an agent refuses a script that it may not run and files that are too large o
     [["no scripts"], ["too large"], ["it is still fetching the files of the run"], [null]],
   );
 });
+
+it("an agent neither fetches nor executes a peer's code in the run of its own script", async (t) => {
+  const [pass, fetched, executed] = [manualTime(t), [], []];
+  const preparations = new Preparations({
+    store: { claim() {}, settle() {}, get: (sha256) => sha256 },
+    files: { sizeRefusalOf: () => null, fetch: async (files) => fetched.push(...files.map(({ sha256 }) => sha256)) },
+    engine: { prepareRun: async (_run, _plan, { files }) => executed.push(files) },
+    setupResults: { async fetch() {} },
+    secrets: { async read() {} },
+    publishedAtMs: () => 0,
+    ownCodeFor: () => ({ sha256: "own" }),
+    prepared() {},
+  });
+  const files = { code: { sha256: "foreign" }, data: { sha256: "rows" } };
+  preparations.begin("r", { plan: plan(1, 1, { hasCode: true, script: { bundle: "code" }, files }), permit: null });
+  await pass(0);
+  assert.deepEqual([fetched, executed], [["own", "rows"], [{ code: "own", data: "rows" }]]);
+});
