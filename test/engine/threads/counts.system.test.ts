@@ -76,17 +76,35 @@ describe("nothing is loaded during the load", () => {
     return assertLoadsNothing(script(body, imports), ["/failing", "/ntlm", "/31d6cfe0d16ae931b73c59d7e0c089c0"]);
   });
 
+  for (const [module, use] of [
+    ["k6/ws", "ws.connect(url, () => {})"],
+    ["k6/websockets", "new ws.WebSocket(url).onerror = () => {}"],
+  ])
+    it(`of a script with ${module}`, () => {
+      const body = `const url = "${plain.replace("http", "ws")}/socket"; ${use};`;
+      return assertLoadsNothing(script(body, `import ws from "${module}";`), ["/socket"]);
+    });
+
+  it("of a script that signs with Web Crypto", () => {
+    const body = `const bytes = new Uint8Array(32);
+      return crypto.subtle.importKey("raw", bytes, { name: "HMAC", hash: "SHA-256" }, false, ["sign"])
+        .then((key) => crypto.subtle.sign("HMAC", key, bytes))
+        .then(({ byteLength }) => http.asyncRequest("GET", "${plain}/" + byteLength));`;
+    return assertLoadsNothing(script(body), ["/32"]);
+  });
+
   it("of an Artillery file", () => {
     write("hooks.js", `exports.call = async () => { await (await fetch("${plain}/fetched")).json(); };`);
     const flow = [
       { get: { url: "/page", capture: { selector: "input", attr: "value", as: "a" } } },
       { get: { url: "/xml", capture: { xpath: "//b", as: "b" } } },
       { get: { url: "/{{ a }}{{ b }}", ifTrue: "max(1, 2) > 1", expect: [{ jmespath: "id" }] } },
+      { get: { url: "/", capture: { json: "$..id", as: "id" } } },
       { function: "call" },
     ];
     const config = { target: plain, processor: "./hooks.js", plugins: { expect: {} } };
     const file = write("test.yml", { config, scenarios: [{ flow }] });
-    return assertLoadsNothing(file, ["/page", "/xml", "/bc", "/fetched"]);
+    return assertLoadsNothing(file, ["/page", "/xml", "/bc", "/", "/fetched"]);
   });
 
   it("of a plan", () => {

@@ -13,6 +13,8 @@ export const PRELOADS: Preloads = [
   [/ntlm/, () => require("./http/ntlm.ts")],
   [/md4|ntlm/, () => (require("./crypto/md4.ts") as typeof import("./crypto/md4.ts")).md4(Buffer.alloc(0))],
   [/\.stream\s*\(/, () => require("./experimental/streams.ts")],
+  [/k6\/(?:ws|(?:experimental\/)?websockets)\b/, loadWebSockets],
+  [/\bsubtle\b/, useWebCrypto],
 ];
 
 /** V8 compiles a function at its first call, which takes as long as loading the parser. */
@@ -22,4 +24,15 @@ function usePage(): void {
   const form = parseHTML(PAGE).find("#a");
   form.find("a.d").text();
   form.serializeObject();
+}
+
+function loadWebSockets(): void {
+  require("../../../protocols/ws/row.ts");
+  require("../../../protocols/ws/driver.ts");
+}
+
+/** Node loads most of Web Crypto at its first call. */
+function useWebCrypto(): void {
+  const { subtle } = process.getBuiltinModule("node:crypto");
+  void subtle.importKey("raw", new Uint8Array(32), { name: "HMAC", hash: "SHA-256" }, false, ["sign"]);
 }
