@@ -205,6 +205,19 @@ describe("the kernel's timestamps", { skip: !mayHaveTimestamps() && "they need L
     await until("a read without a peek", async () => !(await readAfter(0)).isStamped, 5000);
   });
 
+  it("are not checked if they show no wait, so the bytes get the time of the peek", async (t) => {
+    const { reads, send } = await pair(t);
+    const isTimedByPeek = async () => {
+      await sleep(5);
+      const { toMs } = send();
+      await until("the read", () => reads.length > 0);
+      const { isStamped, atMs } = reads.pop();
+      // The kernel's own time lies within the write.
+      return isStamped && atMs > toMs;
+    };
+    await until("a time after the write", isTimedByPeek, 5000);
+  });
+
   it("leave a socket's reset for Node to find", async (t) => {
     const { client, far } = await pair(t);
     far.resetAndDestroy();
