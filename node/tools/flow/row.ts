@@ -11,7 +11,7 @@ export const flow: Tool = {
   traits: {},
   cost: {
     requestsPerCore: 9000,
-    benchmark: "a request with a template and a check",
+    benchmark: "three steps with a capture and checks",
     runMiB: 35,
     workerMiB: 28,
     vuKiB: 14,

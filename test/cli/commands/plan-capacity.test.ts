@@ -231,7 +231,7 @@ describe("each tool has its own cost", () => {
   it("the manual gives the figures of the rows, and each speed is below its benchmark on a slow core", () => {
     const read = (name) => readFileSync(new URL(`../../../docs/${name}`, import.meta.url), "utf8");
     const numbersIn = (cells) => cells.split("|").map((cell) => Number.parseInt(cell.replaceAll(",", "")));
-    const anchorOf = (section) => section.split("\n")[0].toLowerCase().replace("'", "").replaceAll(" ", "-");
+    const anchorOf = (section) => section.split("\n")[0].toLowerCase().replace(/[',]/g, "").replaceAll(" ", "-");
     const benchmarks = read("benchmarks.md").split("\n### ");
     const rows = [...read("sizing.md").matchAll(/^\| \[.*\(benchmarks\.md#(.*)\) \|(.*)/gm)];
     for (const [i, kind] of ["flow", "k6", "artillery", "locust"].entries()) {
@@ -239,7 +239,7 @@ describe("each tool has its own cost", () => {
       const { requestsPerCore, runMiB, workerMiB, vuKiB } = toolOf({ kind }).cost;
       assert.deepEqual(numbersIn(cells).slice(0, 4), [requestsPerCore, runMiB, workerMiB, vuKiB]);
       const section = benchmarks.find((each) => anchorOf(each) === anchor);
-      const afterStartUp = numbersIn(/^\| loadswarm \|(.*)/m.exec(section)[1])[3];
+      const afterStartUp = numbersIn(/^\| loadswarm \|(.*)/m.exec(section)[1])[2];
       assert.ok(requestsPerCore < afterStartUp / 2, `${kind} is assumed to send ${requestsPerCore} of ${afterStartUp}`);
     }
   });
