@@ -38,7 +38,7 @@ const MAX_SKIPPED_PEEKS = 64;
 const MAX_IGNORED_DOUBT_MS = 0.9;
 /**
  * Bytes that cannot have waited longer than this are timed when they are read. It is less than `MIN_STALL_MS`, so that such a
- * time needs no warning, and more than a turn of a thread at full speed, which would otherwise be a seventh slower.
+ * time needs no warning, and more than a turn of a thread at full speed, for which the peeks would be a tenth of its work.
  */
 const MAX_UNNOTED_MS = 1.9;
 /** A close may go unseen for this long, which is about the time that it takes across a local network. */

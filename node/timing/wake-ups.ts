@@ -1,17 +1,25 @@
 // Decides when a waiting VU resumes. The thread first reads all responses that have arrived, then resumes VUs for
-// a moment, and then reads again. So a response waits for the work of one VU at most, however many VUs are ready.
+// at most 3 ms, and then reads again. So a response waits for the work of one VU at most, however many VUs are ready.
 // Reading and resuming in batches also makes better use of the CPU's caches.
 
 import { MAX_WAKE_UPS_PER_TURN } from "../budget/limits.ts";
 import { monotonicMs } from "./clock.ts";
-import { afterWork } from "./receive-times.ts";
-import { noteWork } from "./stalls.ts";
+import { afterWork, hasKernelTimestamps } from "./receive-times.ts";
+import { noteWork, PROMPT_MS } from "./stalls.ts";
 
 /**
- * A turn should take this long. With the reads that follow, it must be so short that no response needs the kernel's timestamp
- * (receive-times.ts). A lower value would cost more turns.
+ * If the kernel times the responses, a turn may go on for this long while each VU takes less than `MAX_QUICK_MS`. Shorter
+ * turns cost a script that opens connections a tenth more. Longer ones would delay what needs the thread, such as handshakes.
  */
-const TURN_MS = 0.6;
+const MAX_QUICK_TURN_MS = 3;
+const MAX_QUICK_MS = 0.2;
+
+/**
+ * If a VU and the write of its request take less than `MAX_LIGHT_MS`, asking for timestamps would be a large part of the cost.
+ * A turn then wakes only as many as fit into `LIGHT_TURN_MS`, so that no response waits long enough to need one (receive-times.ts).
+ */
+const MAX_LIGHT_MS = 0.05;
+const LIGHT_TURN_MS = 0.6;
 
 export interface Sleeper {
   /** Resumes the VU. The implementation must check whether the VU was interrupted while it was queued. */
@@ -25,9 +33,11 @@ let next = 0;
 let steps = 0;
 let isInTurn = false;
 let turnStartMs = 0;
+let lastWakeMs = 0;
 let woken = 0;
-/** A turn schedules at most this many sleepers. It follows how many have fitted, because their requests are written at its end. */
+/** A turn schedules at most this many sleepers. It follows how many have fitted, because an unused step takes time too. */
 let maxSleepers = MAX_WAKE_UPS_PER_TURN;
+let fitting = MAX_WAKE_UPS_PER_TURN;
 let atEnd: (() => void) | null = null;
 
 /**
@@ -67,7 +77,9 @@ function step(): void {
   const nowMs = monotonicMs();
   if (!isInTurn) noteWork((turnStartMs = nowMs));
   isInTurn = true;
-  if (nowMs - turnStartMs > TURN_MS) return;
+  const limitMs = nowMs - lastWakeMs < MAX_QUICK_MS && hasKernelTimestamps() ? MAX_QUICK_TURN_MS : PROMPT_MS;
+  if (nowMs - turnStartMs > limitMs) return void maxSleepers--;
+  lastWakeMs = nowMs;
   woken++;
   running.isOfWarmUp = ofWarmUp.size > 0 && ofWarmUp.delete(waiting[next]!);
   waiting[next++]!.wake();
@@ -78,14 +90,14 @@ function endTurn(): void {
   atEnd = null;
   isInTurn = false;
   running.isOfWarmUp = false;
+  maxSleepers = Math.min(2 * Math.max(1, maxSleepers), fitting, MAX_WAKE_UPS_PER_TURN);
   if (2 * next >= waiting.length) {
     waiting.splice(0, next);
     next = 0;
   }
   if (next < waiting.length) scheduleSteps();
   callback?.();
-  const fitting = Math.ceil((woken * TURN_MS) / afterWork(turnStartMs));
-  // The mean keeps one slow turn, as with a garbage collection, from making the next one tiny.
-  if (woken > 0) maxSleepers = Math.min(Math.ceil((maxSleepers + fitting) / 2), MAX_WAKE_UPS_PER_TURN);
+  const eachMs = afterWork(turnStartMs) / woken;
+  fitting = eachMs < MAX_LIGHT_MS ? Math.ceil(LIGHT_TURN_MS / eachMs) : MAX_WAKE_UPS_PER_TURN;
   woken = 0;
 }
