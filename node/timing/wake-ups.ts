@@ -16,7 +16,7 @@ const MAX_QUICK_MS = 0.2;
 
 /**
  * If a VU and the write of its request take less than `MAX_LIGHT_MS`, asking for timestamps would be a large part of the cost.
- * A turn then wakes only as many as fit into `LIGHT_TURN_MS`, so that no response waits long enough to need one (receive-times.ts).
+ * A turn then wakes only as many as fit into `LIGHT_TURN_MS`, so that few responses wait long enough to need one (receive-times.ts).
  */
 const MAX_LIGHT_MS = 0.05;
 const LIGHT_TURN_MS = 0.6;
@@ -34,9 +34,11 @@ let steps = 0;
 let isInTurn = false;
 let turnStartMs = 0;
 let lastWakeMs = 0;
+/** The number of sleepers that this turn has woken. */
 let woken = 0;
 /** A turn schedules at most this many sleepers. It follows how many have fitted, because an unused step takes time too. */
 let maxSleepers = MAX_WAKE_UPS_PER_TURN;
+/** The number of sleepers that fit into a turn, judged by what each took in the last one. */
 let fitting = MAX_WAKE_UPS_PER_TURN;
 let atEnd: (() => void) | null = null;
 

@@ -59,7 +59,7 @@ it("a request at 200 a second takes few system calls, with the kernel's timing",
       .split("\n")
       .map((line) => line.trim().split(/\s+/));
     const counts = new Map(rows.filter((row) => /^\d+$/.test(row[3])).map((row) => [row.at(-1), Number(row[3])]));
-    // These wake V8's compiler threads, which are still at work so early in a run.
+    // Calls of futex are left out. They wake V8's compiler threads, which are still at work so early in a run.
     counts.set("total", counts.get("total") - (counts.get("futex") ?? 0));
     return Object.fromEntries([...counts].map(([name, count]) => [name, count / counts.get("read")]));
   };
