@@ -14,6 +14,7 @@
 
 import {
   hasAny,
+  HeldVus,
   type Holds,
   isSameLists,
   joinLists,
@@ -37,6 +38,7 @@ import { Owners } from "./owners.ts";
 interface Peer {
   heard: Claim | null;
   heardAtMs: number;
+  readonly held: HeldVus;
   /** The member's latest question. `isReplyDue` is true from its arrival until the next message to that member. */
   question: Pick<Claim, "askedMs" | "stripe">;
   isReplyDue: boolean;
@@ -85,6 +87,7 @@ export class VuClaims {
     if (claim.sequence <= (peer.heard?.sequence ?? 0)) return;
     peer.heard = claim;
     peer.heardAtMs = nowMs;
+    peer.held.take(claim.atMs, claim.vus);
     if (claim.askedMs === 0) return;
     peer.question = claim;
     peer.isReplyDue = true;
@@ -107,7 +110,8 @@ export class VuClaims {
   }
 
   #waits(): Waits {
-    const vus = joinLists([...this.#peers.values()].map(({ heard }) => heard?.vus ?? []));
+    const untilMs = this.#unreportedMs();
+    const vus = joinLists([...this.#peers.values()].map(({ held }) => held.before(untilMs)));
     const fromMs = this.#changes?.nextMs(this.#answeredMs) ?? NEVER;
     return { fromMs, vus, ...(this.#isRemoved && { isRemoved: true }) };
   }
@@ -130,6 +134,11 @@ export class VuClaims {
   /** Returns the time of the first change of this agent's stripe for which answers are missing. */
   #unansweredMs(): number {
     return this.#changes?.nextMs(this.#answeredMs) ?? NEVER;
+  }
+
+  /** Returns the time of the first change of this agent's stripe after the engine's report, which is valid until then. */
+  #unreportedMs(): number {
+    return this.#changes?.nextMs(this.#holds.sinceMs) ?? NEVER;
   }
 
   /** Returns the members that may have run the VUs which this agent owns from `changeMs` on. */
@@ -177,9 +186,7 @@ export class VuClaims {
   #sendTo(id: MemberId, { run, vus }: Pick<Claim, "run" | "vus">, isAwaited: boolean, nowMs: number): void {
     const peer = this.#peerOf(id);
     const { question, heard, sent } = peer;
-    // The engine's report is valid until the next change of this agent's stripe.
-    const validUntilMs = this.#changes?.nextMs(this.#holds.sinceMs) ?? NEVER;
-    const atMs = Math.min(nowMs, validUntilMs - 1);
+    const atMs = Math.min(nowMs, this.#unreportedMs() - 1);
     const hasClaims = hasAny(heard?.vus ?? []);
     // Ask a member with claims again if it falls silent, because the message that ended them may have been lost.
     const isStale = hasClaims && nowMs >= peer.heardAtMs + 2 * CLAIMS.repeatMs;
@@ -218,8 +225,15 @@ export class VuClaims {
   }
 
   #peerOf(id: MemberId): Peer {
-    const known = { heard: null, heardAtMs: 0, question: NO_QUESTION, isReplyDue: false, sent: null, sentAtMs: 0 };
-    return this.#peers.getOrInsert(id, known);
+    return this.#peers.getOrInsertComputed(id, () => ({
+      heard: null,
+      heardAtMs: 0,
+      held: new HeldVus(),
+      question: NO_QUESTION,
+      isReplyDue: false,
+      sent: null,
+      sentAtMs: 0,
+    }));
   }
 }
 

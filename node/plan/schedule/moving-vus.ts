@@ -97,6 +97,33 @@ export function hasAny(lists: VuLists): boolean {
   return lists.some((vus) => vus.length > 0);
 }
 
+/**
+ * The VUs that one thread or agent has reported as held.
+ *
+ * A VU is missing from a later report if its iteration has ended, but also if it has moved back to the thread that still
+ * runs it. Say that VU 4 moves from A to B at 10 s, and back at 12 s. If B is a millisecond behind, it gets A's empty report
+ * of 12 s while it still owns the VU. So a report frees no VU until its reader has followed the changes that came before it.
+ */
+export class HeldVus {
+  #latest: VuLists = [];
+  #latestAtMs = Number.NEGATIVE_INFINITY;
+  #unreleased: VuLists = [];
+
+  /** `atMs` is Infinity for a sender that will start no more VUs, which lists all that it runs. */
+  take(atMs: number, vus: VuLists): void {
+    const earlier = atMs === Number.POSITIVE_INFINITY ? [] : this.#unreleased;
+    this.#unreleased = joinLists([earlier, vus]).map((list) => [...new Set(list)]);
+    this.#latest = vus;
+    this.#latestAtMs = atMs;
+  }
+
+  /** Returns the held VUs for a reader that has yet to follow a change of its stripe at `changeMs`. */
+  before(changeMs: number): VuLists {
+    if (this.#latestAtMs < changeMs) this.#unreleased = this.#latest;
+    return this.#unreleased;
+  }
+}
+
 /** The side of one load thread. */
 export class ThreadMoves {
   readonly #changes: StripeChanges;
@@ -146,17 +173,34 @@ export class ThreadMoves {
   }
 }
 
+interface ThreadState {
+  readonly changes: StripeChanges;
+  readonly held: HeldVus;
+  /** The latest change that the thread has reported on. */
+  sinceMs: number;
+  waits: Waits;
+}
+
+/** Returns the first change that one of the threads has not reported on, or Infinity. */
+function unreportedMs(threads: readonly ThreadState[]): number {
+  return Math.min(...threads.map(({ changes, sinceMs }) => changes.nextMs(sinceMs)));
+}
+
 /** The side of an agent's engine, which combines the reports of its threads or processes with those of other agents. */
 export class AgentMoves {
   readonly #changes: StripeChanges;
-  readonly #threads: { readonly changes: StripeChanges; holds: Holds; waits: Waits }[];
+  readonly #threads: readonly ThreadState[];
   #waits = NO_WAITS;
   #reported: Holds | null = null;
 
   constructor(startAtMs: number, threads: number) {
     this.#changes = new StripeChanges(startAtMs);
-    const thread = () => ({ changes: new StripeChanges(startAtMs), holds: NOTHING_HELD, waits: NO_WAITS });
-    this.#threads = Array.from({ length: threads }, thread);
+    this.#threads = Array.from({ length: threads }, () => ({
+      changes: new StripeChanges(startAtMs),
+      held: new HeldVus(),
+      sinceMs: NOTHING_HELD.sinceMs,
+      waits: NO_WAITS,
+    }));
   }
 
   /** Takes the agent's segments, those of each thread, and what the core says of other agents. */
@@ -175,14 +219,16 @@ export class AgentMoves {
     this.take(thread, { sinceMs: this.changesOf(thread).lastMs(nowMs), vus: [] });
   }
 
-  take(thread: number, holds: Holds): void {
-    this.#threads[thread]!.holds = holds;
+  take(thread: number, { sinceMs, vus }: Holds): void {
+    this.#threads[thread]!.sinceMs = sinceMs;
+    this.#threads[thread]!.held.take(sinceMs, vus);
   }
 
   waitsOf(thread: number): Waits {
     const others = this.#threads.filter((_, index) => index !== thread);
-    const fromMs = Math.min(this.#waits.fromMs, ...others.map(({ changes, holds }) => changes.nextMs(holds.sinceMs)));
-    const vus = joinLists([this.#waits.vus, ...others.map(({ holds }) => holds.vus)]);
+    const fromMs = Math.min(this.#waits.fromMs, unreportedMs(others));
+    const untilMs = unreportedMs(this.#threads);
+    const vus = joinLists([this.#waits.vus, ...others.map(({ held }) => held.before(untilMs))]);
     return (this.#threads[thread]!.waits = { ...this.#waits, fromMs, vus });
   }
 
@@ -195,9 +241,9 @@ export class AgentMoves {
 
   /** Returns what the whole agent holds, or null if that has not changed. */
   report(): Holds | null {
-    const untilMs = Math.min(...this.#threads.map(({ changes, holds }) => changes.nextMs(holds.sinceMs)));
+    const untilMs = unreportedMs(this.#threads);
     const sinceMs = this.#changes.around(untilMs)[0]!.fromMs;
-    const vus = joinLists(this.#threads.map(({ holds }) => holds.vus));
+    const vus = joinLists(this.#threads.map(({ held }) => held.before(untilMs)));
     if (sinceMs === this.#reported?.sinceMs && isSameLists(vus, this.#reported.vus)) return null;
     return (this.#reported = { sinceMs, vus });
   }

@@ -65,6 +65,7 @@ it("waits for a crashed owner of an earlier view only if the run had started by 
 
 it("lets only a newer message end a claim", () => {
   const c = agent("c");
+  c.holds();
   for (const [sequence, vus, held] of [
     [5, [3], [3]],
     [4, [], [3]],
@@ -73,6 +74,16 @@ it("lets only a newer message end a claim", () => {
     c.hear("b", { sequence, vus: [vus] });
     assert.deepEqual(c.turn(0).vus.flat(), held);
   }
+});
+
+it("keeps a claim that ends at a change until its own engine has followed that change", () => {
+  const b = agent("b");
+  b.hear("c", { atMs: NOW - 1, vus: [[3]] });
+  b.turn(-1);
+  b.hear("c", { sequence: 2 });
+  assert.deepEqual(b.turn(0).vus.flat(), [3], "VU 3 may have moved back to c, which still runs it");
+  b.holds();
+  assert.deepEqual(b.turn(0).vus.flat(), []);
 });
 
 it("asks again when a member stops repeating its claim", () => {

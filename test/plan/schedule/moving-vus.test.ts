@@ -108,3 +108,20 @@ test("an agent confirms a change only when its slowest thread has", () => {
     assert.deepEqual(moves.report(), { sinceMs, vus: [[2, 3]] });
   }
 });
+
+test("a VU that may have moved back stays held until all threads have followed that change", () => {
+  const moves = agentOf();
+  moves.take(0, { sinceMs: 1_000, vus: [[1]] });
+  moves.take(1, { sinceMs: 1_000, vus: [] });
+  moves.take(0, { sinceMs: 2_000, vus: [] });
+  assert.deepEqual([moves.waitsOf(1).vus, moves.report()], [[[1]], { sinceMs: 1_000, vus: [[1]] }]);
+  moves.take(1, { sinceMs: 2_000, vus: [] });
+  assert.deepEqual([moves.waitsOf(1).vus, moves.report()], [[], { sinceMs: 2_000, vus: [] }]);
+});
+
+test("a thread that has ended holds nothing, even while another is behind", () => {
+  const moves = agentOf();
+  moves.take(0, { sinceMs: 1_000, vus: [[1]] });
+  moves.take(0, NOTHING_HELD);
+  assert.deepEqual(moves.waitsOf(1).vus, []);
+});
