@@ -1,5 +1,4 @@
 // Tests that the plan of a random Artillery file sends what the same file sends as a script, which is the reference.
-// SEED chooses another file.
 
 import assert from "node:assert/strict";
 import { mkdtempDisposableSync, writeFileSync } from "node:fs";
@@ -34,6 +33,11 @@ const mixed = () => `a ${variable([...PRESENT, ...ABSENT])}/${variable(PRESENT)}
 /** The manual lists how a plan differs for a header or a JSON member that is only a variable without a value. */
 const value = () => pick([mixed, mixed, () => variable(PRESENT), () => pick([7, true, "x&y=z"])])();
 const field = () => pick([value, () => variable(ABSENT)])();
+/** It also lists that a plan sends a map in `qs` or `form` as JSON, where Artillery loses the map's content. */
+function parameter() {
+  const drawn = field();
+  return drawn === "{{ owner }}" || drawn === "{{ box }}" ? `a ${drawn}` : drawn;
+}
 
 const operand = () => pick([...PLAIN, "soft"]);
 const comparison = () =>
@@ -49,10 +53,10 @@ const condition = () => pick([comparison, () => `${comparison()} ${pick(["and", 
 
 const STEPS = [
   () => ({ get: { url: `/p/${mixed()}?q=${mixed()}` } }),
-  () => ({ get: { url: "/qs", qs: { a: field(), b: [1, mixed()] } } }),
+  () => ({ get: { url: "/qs", qs: { a: parameter(), b: [1, mixed()] } } }),
   () => ({ get: { url: "/header", headers: { "X-A": mixed(), "x-b": variable(["id", "name", "text"]) } } }),
   () => ({ post: { url: "/json", json: { a: value(), b: [field(), { c: value() }] } } }),
-  () => ({ put: { url: "/form", form: { a: field(), b: mixed() } } }),
+  () => ({ put: { url: "/form", form: { a: parameter(), b: mixed() } } }),
   () => ({ post: { url: "/body", body: mixed(), headers: { "content-type": pick(["application/json", "a/b"]) } } }),
   () => ({ get: { url: "/auth", auth: { user: mixed(), pass: "{{ text }}" } } }),
   () => ({ get: { url: "/if", ifTrue: condition() } }),
