@@ -344,9 +344,7 @@ export class ChildLoad {
       const blocked = (): number =>
         part.worker === null ? Number.POSITIVE_INFINITY : (part.worker.last?.blockedUsers?.[inPlan] ?? 0);
       const firstPlace = this.#assignment.plan.scenarios[inPlan]?.firstPlace ?? 0;
-      meters.push(
-        new VuMeter({ scenario: { ...scenario, firstPlace }, index: meters.length, arena, blocked, ...times }, share),
-      );
+      meters.push(new VuMeter({ scenario, firstPlace, index: meters.length, arena, blocked, ...times }, share));
     }
     return meters;
   }

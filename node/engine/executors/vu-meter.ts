@@ -18,7 +18,9 @@ export interface MeteredShare {
 }
 
 export interface VuMeterOptions {
+  /** A live load shape replaces this object's executor during the run, so it must not be a copy. */
   readonly scenario: Scenario;
+  readonly firstPlace: Scenario["firstPlace"];
   /** The index of the scenario in the plan. */
   readonly index: number;
   readonly arena: Arena;
@@ -86,7 +88,7 @@ export class VuMeter {
 
   #owned(stripe: Stripe, vus: number): number {
     if (this.#known?.stripe !== stripe || this.#known.vus !== vus)
-      this.#known = { stripe, vus, owned: ownedBelow(stripe, vus, this.#options.scenario.firstPlace) };
+      this.#known = { stripe, vus, owned: ownedBelow(stripe, vus, this.#options.firstPlace) };
     return this.#known.owned;
   }
 }

@@ -355,9 +355,10 @@ export class RunLoad {
     const { plan, startAtMs } = this.#start;
     const fromMs = Math.max(this.#arena.meteredUntilMs(index), this.#deps.clock.nowMs() - VU_START_GRACE_MS);
     const scenario = plan.scenarios[index]!;
+    const { firstPlace } = scenario;
     const blocked = () => load.blocked;
     return new VuMeter(
-      { scenario, index, arena: this.#arena, startAtMs, widthMs: this.#widthMs, fromMs, blocked },
+      { scenario, firstPlace, index, arena: this.#arena, startAtMs, widthMs: this.#widthMs, fromMs, blocked },
       this.#start,
     );
   }

@@ -95,6 +95,7 @@ describe("an agent with a locustfile", { concurrency: 3 }, () => {
     );
     assert.equal(new Set(target.to("/start").map(({ query }) => query.pid)).size, 2);
     assert.deepEqual([summary.state, target.to("/start").length], ["finished", 6]);
+    assert.ok(summary.vuTime.plannedSeconds > 0, "the VU time follows the shape");
   });
 
   it("records a shape unless it depends on the run", LOCUST_2, async () => {
