@@ -3,7 +3,7 @@
 
 import assert from "node:assert/strict";
 import { once } from "node:events";
-import { readFileSync, writeFileSync } from "node:fs";
+import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { createServer } from "node:http";
 import { join } from "node:path";
 import { after, before, describe, it } from "node:test";
@@ -99,7 +99,8 @@ async function check(t, kind, flags) {
   if (flags.includes("--to") && args[0] === "run") args[0] = "publish";
   const file = join(temporaryFolder(), "summary.json");
   const json = [kind === "Locust" ? "--summary-json" : "--json", file];
-  const { code, stdout, stderr } = await loadswarm(...args, ...WARM_UP, ...json, ...flags);
+  const { code, stdout, stderr } = await loadswarm(...args, ...WARM_UP, ...json, ...flags, ...(PROGRAMS[kind] ?? []));
+  assert.ok(existsSync(file), stderr);
   const summary = JSON.parse(readFileSync(file, "utf8"));
   const { warmUp, requests, metrics, series, failures, thresholds, outcome } = summary;
   // A stall of the machine can cost load, but that is the only reason for which the run may not pass.
@@ -131,7 +132,7 @@ async function check(t, kind, flags) {
 
 describe("on this machine, what began in the warm-up is sent and charted, but not judged", { concurrency: 3 }, () => {
   for (const kind of Object.keys(KINDS))
-    it(kind, optionsOf(kind), (t) => check(t, kind, ["--workers", "1", ...(PROGRAMS[kind] ?? [])]));
+    it(kind, optionsOf(kind), (t) => check(t, kind, ["--workers", "1"]));
 
   it("a test that ends within its warm-up does not pass", async (t) => {
     const { url } = await coldTarget(t);
