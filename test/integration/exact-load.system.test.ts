@@ -137,6 +137,7 @@ describe("real agents", { skip: !isCi && (nginxMissing ?? false) }, () => {
     await once(server.listen(0, "127.0.0.1"), "listening");
     t.after(() => server.close());
     const file = join(folder, "connections.json");
+    const busy = { executor: "constant-arrival-rate", rate: 400, duration: "10s" };
     const scenarios = { s: { ...busy, connections: 40, flow: [{ send: "{{ iterationInTest }}\n" }] } };
     writeFileSync(
       file,
@@ -144,7 +145,9 @@ describe("real agents", { skip: !isCi && (nginxMissing ?? false) }, () => {
     );
     const published = loadswarm("publish", file, "--to", agents[0].api, "--json", "-");
     await Promise.race([published, once(server, "connection")]);
-    await stallAndLeave(leaver);
+    // Making up 400 ms takes 10 s, so most of it is left when the leaver's share ends.
+    for (let i = 0; i < 2; i++) await sleep(1000).then(() => stall([leaver, agents[1].child], 200));
+    leaver.kill("SIGTERM");
     const { code, stdout, stderr } = await published;
     assert.equal(code, 0, stderr);
     // On a busy machine an arrival may find its connection still opening, which is the plan's own limit.
