@@ -131,8 +131,7 @@ async function check(t, kind, flags) {
 }
 
 describe("on this machine, what began in the warm-up is sent and charted, but not judged", { concurrency: 3 }, () => {
-  for (const kind of Object.keys(KINDS))
-    it(kind, optionsOf(kind), (t) => check(t, kind, ["--workers", "1"]));
+  for (const kind of Object.keys(KINDS)) it(kind, optionsOf(kind), (t) => check(t, kind, ["--workers", "1"]));
 
   it("a test that ends within its warm-up does not pass", async (t) => {
     const { url } = await coldTarget(t);
