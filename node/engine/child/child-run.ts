@@ -47,6 +47,8 @@ export class ChildRun implements RunControl {
   #isFollowed = true;
   #killTimer: NodeJS.Timeout | undefined;
   #killAtMs = Number.POSITIVE_INFINITY;
+  /** The processes that were killed because the run had ended, which is no failure of the test. */
+  readonly #killedAtEnd = new Set<Worker>();
   #load: ChildLoad | null = null;
   #phase: ChildPhase | null = null;
   #settled: Promise<void> | undefined;
@@ -231,7 +233,7 @@ export class ChildRun implements RunControl {
     this.#pastCpuSeconds += worker.last?.cpuSeconds ?? 0;
     const hasCrashed = worker.last?.isLast !== true && (this.#load !== null || (worker.isReady && !this.isEnding));
     const [name, cause] = [`${this.#test.subject}'s process`, this.#clean(this.#test.shown(worker.process.cause))];
-    this.#load?.detach(index, hasCrashed && !this.isEnding ? cause : null);
+    this.#load?.detach(index, hasCrashed && !this.#killedAtEnd.has(worker) ? cause : null);
     const restart = (): void => void (this.#workers[index] = this.#start(index));
     const isReplaced = !this.isEnding && this.#restarts[index]!.schedule(restart);
     if (hasCrashed) {
@@ -250,12 +252,20 @@ export class ChildRun implements RunControl {
   #endWithin(graceMs: number): void {
     this.isEnding = true;
     for (const restarts of this.#restarts) restarts.cancel();
-    for (const worker of this.#workers) if (worker?.isReady === false) void worker.process.kill("its run is over");
-    const kill = (): void => this.#workers.forEach((one) => void one?.process.kill("its users did not stop in time"));
+    for (const worker of this.#workers) if (worker?.isReady === false) this.#killAtEnd(worker, "its run is over");
+    const kill = (): void => {
+      for (const worker of this.#workers)
+        if (worker !== null) this.#killAtEnd(worker, "its users did not stop in time");
+    };
     this.#killAtMs = Math.min(this.#killAtMs, monotonicMs() + graceMs);
     clearTimeout(this.#killTimer);
     this.#killTimer = setTimeout(kill, Math.max(0, this.#killAtMs - monotonicMs())).unref();
     setImmediate(() => this.#finishIfIdle());
+  }
+
+  #killAtEnd(worker: Worker, why: string): void {
+    this.#killedAtEnd.add(worker);
+    void worker.process.kill(why);
   }
 
   #finishIfIdle(): void {

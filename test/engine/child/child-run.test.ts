@@ -95,6 +95,15 @@ test("a process that ignores a stop is killed at the first deadline, and that fa
   assert.deepEqual(seen, { isAborted: false, isDone: true, hasCrash: false });
 });
 
+test("a process that crashes while its users finish is reported, and not replaced", async (t) => {
+  const { children, seen, pass, assign } = await setUp(t);
+  assign({ endAtMs: 0, graceMs: 30_000 });
+  await pass(1000);
+  children[0].exit();
+  await pass(5000);
+  assert.deepEqual([children.length, seen], [1, { isAborted: false, isDone: true, hasCrash: true }]);
+});
+
 test("a tool's run takes another start time only until it has begun", async (t) => {
   const { engine, pass, assign } = await setUp(t);
   assign({ startAtMs: 100 });
