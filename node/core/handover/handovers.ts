@@ -78,19 +78,20 @@ export class Handovers {
   }
 
   /** Decides whether overdue iterations are handed over. An agent that leaves well after the run's end runs them itself. */
+  #handsOverLate(run: RunRecord): boolean {
+    const { membership, leavesAtMs } = this.#deps;
+    if (leavesAtMs() === Number.POSITIVE_INFINITY) return false;
+    const isAwaited = leavesAtMs() < endAtMs(run) || leavesInTime(run, membership.own().untilMs);
+    return isAwaited && run.control.stopAtMs === null && this.#hasRecipient(run);
+  }
+
   #lateOrdersOf(run: RunRecord): LateOrders {
     const { membership, leavesAtMs } = this.#deps;
-    const isInTime = (untilMs: number): boolean => untilMs < endAtMs(run) + HANDOVER.lateMs;
-    if (leavesAtMs() !== Number.POSITIVE_INFINITY) {
-      const isAwaited = leavesAtMs() < endAtMs(run) || isInTime(membership.own().untilMs);
-      return {
-        handsOver: isAwaited && run.control.stopAtMs === null && this.#hasRecipient(run),
-        expectsUntilMs: 0,
-      };
-    }
+    if (leavesAtMs() !== Number.POSITIVE_INFINITY) return { handsOver: this.#handsOverLate(run), expectsUntilMs: 0 };
     let expectsUntilMs = 0;
     for (const { state, untilMs } of membership.members.all())
-      if (state === "left" && isInTime(untilMs)) expectsUntilMs = Math.max(expectsUntilMs, untilMs + HANDOVER.lateMs);
+      if (state === "left" && leavesInTime(run, untilMs))
+        expectsUntilMs = Math.max(expectsUntilMs, untilMs + HANDOVER.lateMs);
     return { handsOver: false, expectsUntilMs };
   }
 
@@ -138,7 +139,8 @@ export class Handovers {
       // A leaving agent needs no backup peer, as it hands over its work itself. With `hold`, a backup may be
       // unreachable.
       const keepsBackup = membership.own().state === "alive" && run.spec.plan.onMinority !== "hold";
-      handover.turn(run, ownersAt, isReady(run), keepsBackup, nowMs);
+      const handsOverLate = this.#handsOverLate(run);
+      handover.turn(run, ownersAt, { isReady: isReady(run), keepsBackup, handsOverLate }, nowMs);
       if (handover.takeNewOrders()) reassign(run);
     }
   }
@@ -187,6 +189,10 @@ export class Handovers {
 
 function isOpen(run: RunRecord, nowMs: number): boolean {
   return isActive(run, nowMs) || (hasArrivals(run) && run.control.stopAtMs === null && isEnding(run, nowMs));
+}
+
+function leavesInTime(run: RunRecord, leavesAtMs: number): boolean {
+  return leavesAtMs < endAtMs(run) + HANDOVER.lateMs;
 }
 
 function hasArrivals({ spec }: RunRecord): boolean {

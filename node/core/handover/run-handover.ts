@@ -31,6 +31,18 @@ interface Transfer {
   sentAtMs: number;
 }
 
+interface AgentState {
+  /** True if the engine has the run. */
+  readonly isReady: boolean;
+  /** False if this agent should not back up its ranges with a peer. */
+  readonly keepsBackup: boolean;
+  /**
+   * True if this agent is leaving and hands its late arrivals over. Its engine then gets none, because it returns at once
+   * what it cannot start, and the two would pass that arrival back and forth without a pause.
+   */
+  readonly handsOverLate: boolean;
+}
+
 export class RunHandover {
   /** Instructions to take or give up ranges of iterations, which the engine has not confirmed yet. */
   orders: readonly Order[] = [];
@@ -167,17 +179,9 @@ export class RunHandover {
     this.#blocks.requestBehind(() => this.#numbersAt(nowMs), partners, nowMs);
   }
 
-  /**
-   * Moves each range of iterations one step towards the member that should run it. `isReady` is true if the engine has
-   * the run. `keepsBackup` is false if this agent should not back up its ranges with a peer.
-   */
-  turn(
-    run: RunRecord,
-    ownersAt: (atMs: number) => Owners,
-    isReady: boolean,
-    keepsBackup: boolean,
-    nowMs: number,
-  ): void {
+  /** Moves each range of iterations one step towards the member that should run it. */
+  turn(run: RunRecord, ownersAt: (atMs: number) => Owners, agent: AgentState, nowMs: number): void {
+    const { isReady, keepsBackup, handsOverLate } = agent;
     assert(!this.isClosed || this.orders.length === 0, "an engine that has finished has no open orders");
     this.#followViews(nowMs);
     const reservation = this.#reservation;
@@ -212,7 +216,9 @@ export class RunHandover {
       if (this.readsNumbers && now.staysHere) this.#requestBehind(now, nowMs);
     }
     reservation.repeat(nowMs);
-    const mayAdd = (range: Range): boolean => isCurrent && isReady && !this.isClosed && this.#mayRun(range, run, now);
+    const takesRanges = isCurrent && isReady && !this.isClosed;
+    const mayAdd = (range: Range): boolean =>
+      takesRanges && !(handsOverLate && this.#isLate(range)) && this.#mayRun(range, run, now);
     const add = this.#route(destinationOf, mayAdd);
     // Drop iterations that no member can take, or the last agent of a zone would wait in vain before it exits.
     if (run.spec.plan.zones !== undefined && !keepsBackup && this.isClosed) this.#loose = this.#loose.filter(moves);
