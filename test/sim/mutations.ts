@@ -42,7 +42,7 @@ export const MUTATIONS: readonly Mutation[] = [
   {
     name: "an agent ignores the VUs that others still run",
     file: "handover/vu-claims.ts",
-    from: "map(({ held }) => held.before(untilMs))",
+    from: "map(({ held }) => held.releaseBefore(untilMs))",
     to: "map(() => [])",
     scenario: "long-vus-crash",
     agents: 6,

@@ -26,6 +26,7 @@ import { NUMBERS_READ } from "../../metrics/series/series.ts";
 import { hasLastingVus, type Holds, NOTHING_HELD } from "../../plan/schedule/moving-vus.ts";
 import { type LateOrders, poolsOf, type RangeOrders, type WithRanges } from "../../plan/schedule/pools.ts";
 import type { Segment, Waits } from "../../plan/schedule/schedule.ts";
+import { EMPTY_STRIPE } from "../../plan/schedule/stripe.ts";
 import type { Frame } from "../frame.ts";
 import { HANDOVER, startOf, windowOf } from "../limits.ts";
 import type { Membership } from "../membership/membership.ts";
@@ -140,7 +141,8 @@ export class Handovers {
       // unreachable.
       const keepsBackup = membership.own().state === "alive" && run.spec.plan.onMinority !== "hold";
       const handsOverLate = this.#handsOverLate(run);
-      handover.turn(run, ownersAt, { isReady: isReady(run), keepsBackup, handsOverLate }, nowMs);
+      const stripe = this.#claims.get(id)?.stripeAt(nowMs) ?? EMPTY_STRIPE;
+      handover.turn(run, ownersAt, { isReady: isReady(run), stripe, keepsBackup, handsOverLate }, nowMs);
       if (handover.takeNewOrders()) reassign(run);
     }
   }

@@ -14,6 +14,7 @@ import {
   type Range,
   type RangeReport,
 } from "../../plan/schedule/pools.ts";
+import { owns, type Stripe } from "../../plan/schedule/stripe.ts";
 import { assert } from "../assert.ts";
 import type { Handover } from "../frame.ts";
 import { HANDOVER } from "../limits.ts";
@@ -34,6 +35,8 @@ interface Transfer {
 interface AgentState {
   /** True if the engine has the run. */
   readonly isReady: boolean;
+  /** The stripe that the engine has now. It may gain a VU later than the view does. */
+  readonly stripe: Stripe;
   /** False if this agent should not back up its ranges with a peer. */
   readonly keepsBackup: boolean;
   /**
@@ -181,7 +184,7 @@ export class RunHandover {
 
   /** Moves each range of iterations one step towards the member that should run it. */
   turn(run: RunRecord, ownersAt: (atMs: number) => Owners, agent: AgentState, nowMs: number): void {
-    const { isReady, keepsBackup, handsOverLate } = agent;
+    const { isReady, stripe, keepsBackup, handsOverLate } = agent;
     assert(!this.isClosed || this.orders.length === 0, "an engine that has finished has no open orders");
     this.#followViews(nowMs);
     const reservation = this.#reservation;
@@ -218,7 +221,7 @@ export class RunHandover {
     reservation.repeat(nowMs);
     const takesRanges = isCurrent && isReady && !this.isClosed;
     const mayAdd = (range: Range): boolean =>
-      takesRanges && !(handsOverLate && this.#isLate(range)) && this.#mayRun(range, run, now);
+      takesRanges && !(handsOverLate && this.#isLate(range)) && this.#mayRun(range, run, now, stripe);
     const add = this.#route(destinationOf, mayAdd);
     // Drop iterations that no member can take, or the last agent of a zone would wait in vain before it exits.
     if (run.spec.plan.zones !== undefined && !keepsBackup && this.isClosed) this.#loose = this.#loose.filter(moves);
@@ -238,14 +241,15 @@ export class RunHandover {
 
   /**
    * Returns true if the engine may be given a range. After a removal, one VU's iterations can be split between two agents,
-   * and only its owner is told whether it still runs elsewhere. So any other agent keeps them for the owner of the next
-   * view, except with `hold`, where that view may never come.
+   * and an agent asks whether a VU still runs elsewhere only when its `stripe` gains that VU. So it keeps the iterations
+   * until then, or for the owner of the next view, except with `hold`, where that view may never come.
    */
-  #mayRun(range: Range, { spec }: RunRecord, owners: Owners): boolean {
+  #mayRun(range: Range, { spec }: RunRecord, owners: Owners, stripe: Stripe): boolean {
     if (this.#blocks.isBlock(range)) return true;
     const place = placeOfRange(this.#pools, range);
     const needsOwner = this.#pools[range.pool]!.kind === "iterations" && spec.plan.onMinority !== "hold";
-    return needsOwner ? owners.ownerOf(place) === this.#membership.self : owners.isInOwnZone(place);
+    if (!needsOwner) return owners.isInOwnZone(place);
+    return owners.ownerOf(place) === this.#membership.self && owns(stripe, place);
   }
 
   /**

@@ -78,6 +78,11 @@ export class VuClaims {
     return (this.#assigned = this.#waits());
   }
 
+  /** Returns the stripe that the engine has been assigned for an instant. */
+  stripeAt(atMs: number): Stripe {
+    return this.#changes?.stripeAt(atMs) ?? EMPTY_STRIPE;
+  }
+
   report(holds: Holds): void {
     this.#holds = holds;
   }
@@ -111,7 +116,7 @@ export class VuClaims {
 
   #waits(): Waits {
     const untilMs = this.#unreportedMs();
-    const vus = joinLists([...this.#peers.values()].map(({ held }) => held.before(untilMs)));
+    const vus = joinLists([...this.#peers.values()].map(({ held }) => held.releaseBefore(untilMs)));
     const fromMs = this.#changes?.nextMs(this.#answeredMs) ?? NEVER;
     return { fromMs, vus, ...(this.#isRemoved && { isRemoved: true }) };
   }
@@ -143,7 +148,7 @@ export class VuClaims {
 
   /** Returns the members that may have run the VUs which this agent owns from `changeMs` on. */
   #earlierOwners(run: RunRecord, changeMs: number): MemberId[] {
-    const stripe = this.#changes!.stripeAt(changeMs);
+    const stripe = this.stripeAt(changeMs);
     // A stripe may be gained seconds after the view that grants it, so the owners in earlier views count too.
     const viewsMs = this.#membership.agreement.chain.all().map(({ fromWindow }) => startOf(fromWindow));
     const recentMs = viewsMs.filter((ms) => ms < changeMs && ms > changeMs - CLAIMS.pastMs);
@@ -201,7 +206,7 @@ export class VuClaims {
     if (question.askedMs > nowMs) this.nextMs = Math.min(this.nextMs, question.askedMs);
     if (isOpen || hasClaims) this.nextMs = Math.min(this.nextMs, nowMs + CLAIMS.repeatMs);
     if (!isAnswer && !isNewClaim && !isNewQuestion && !isRepeat) return;
-    const stripe = askedMs > 0 ? (this.#changes?.stripeAt(askedMs) ?? EMPTY_STRIPE) : EMPTY_STRIPE;
+    const stripe = askedMs > 0 ? this.stripeAt(askedMs) : EMPTY_STRIPE;
     // The time keeps the numbers rising if this agent forgets the run, and its id is then used again.
     this.#sequence = Math.max(this.#sequence + 1, Math.floor(nowMs));
     assert(this.#sequence > (sent?.sequence ?? 0), "a newer claim has a higher number");

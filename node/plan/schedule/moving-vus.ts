@@ -117,8 +117,8 @@ export class HeldVus {
     this.#latestAtMs = atMs;
   }
 
-  /** Returns the held VUs for a reader that has yet to follow a change of its stripe at `changeMs`. */
-  before(changeMs: number): VuLists {
+  /** Frees the VUs that a reader may start before its next change of stripe at `changeMs`, and returns those still held. */
+  releaseBefore(changeMs: number): VuLists {
     if (this.#latestAtMs < changeMs) this.#unreleased = this.#latest;
     return this.#unreleased;
   }
@@ -228,7 +228,7 @@ export class AgentMoves {
     const others = this.#threads.filter((_, index) => index !== thread);
     const fromMs = Math.min(this.#waits.fromMs, unreportedMs(others));
     const untilMs = unreportedMs(this.#threads);
-    const vus = joinLists([this.#waits.vus, ...others.map(({ held }) => held.before(untilMs))]);
+    const vus = joinLists([this.#waits.vus, ...others.map(({ held }) => held.releaseBefore(untilMs))]);
     return (this.#threads[thread]!.waits = { ...this.#waits, fromMs, vus });
   }
 
@@ -243,7 +243,7 @@ export class AgentMoves {
   report(): Holds | null {
     const untilMs = unreportedMs(this.#threads);
     const sinceMs = this.#changes.around(untilMs)[0]!.fromMs;
-    const vus = joinLists(this.#threads.map(({ held }) => held.before(untilMs)));
+    const vus = joinLists(this.#threads.map(({ held }) => held.releaseBefore(untilMs)));
     if (sinceMs === this.#reported?.sinceMs && isSameLists(vus, this.#reported.vus)) return null;
     return (this.#reported = { sinceMs, vus });
   }
