@@ -28,7 +28,13 @@ export const MAX_WAKE_UPS_PER_TURN = 64;
  */
 export const OVERDUE_MS = 0.25;
 
-/** One call of `turn` drops at most this many overdue iterations. This bounds the pause after a machine slept for hours. */
+/**
+ * The late arrivals of this period are dropped in one step. A period in which a second ends is dropped one by one, so a
+ * higher value would not be faster.
+ */
+export const DROP_BATCH_MS = 1;
+
+/** One call of `turn` drops overdue iterations at most this often. This bounds the pause after a machine slept for hours. */
 export const MAX_DROPS_PER_TURN = 65_536;
 
 /**

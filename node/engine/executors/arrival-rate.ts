@@ -2,7 +2,7 @@
 // carries out what arrival.ts explains and decides.
 
 import assert from "node:assert/strict";
-import { BACKLOG_TICK_MS, MAX_DROPS_PER_TURN, OVERDUE_MS } from "../../budget/limits.ts";
+import { BACKLOG_TICK_MS, DROP_BATCH_MS, MAX_DROPS_PER_TURN, OVERDUE_MS } from "../../budget/limits.ts";
 import { DROP_REASONS, type DropReason } from "../../metrics/results.ts";
 import { curveOf, type RateCurve } from "../../plan/schedule/curve.ts";
 import { LATE_LIMIT_MS, LateBacklog, TIMER_ERROR_MS } from "../../plan/schedule/late-backlog.ts";
@@ -314,7 +314,22 @@ export class ArrivalRateLoad implements ScenarioLoad {
     this.#followClock();
     const canBeMadeUp = worker.isSaturated !== true || awaitsSpreading?.() === true;
     if (canBeMadeUp && arrival.atMs >= this.#steppedToMs && this.#late.add(arrival, nowMs)) this.#onKeptLate(arrival.k);
-    else this.#drop("late", arrival);
+    else this.#dropLate(arrival);
+  }
+
+  /**
+   * Drops an arrival together with the late ones just after it. At a high enough rate, a thread that looked at each would
+   * never reach one that is on time, and so would send nothing.
+   */
+  #dropLate(arrival: Arrival): void {
+    const { arena, scenario, intervalAt } = this.#options;
+    this.#drop("late", arrival);
+    const fromMs = this.#nextDueMs();
+    const untilMs = Math.min(arrival.atMs + DROP_BATCH_MS, this.#late.stalledUntilMs, this.#lease.untilMs, this.#endMs);
+    if (fromMs >= untilMs || intervalAt(fromMs) !== intervalAt(untilMs)) return;
+    const count = this.#schedule.advanceUntil(untilMs);
+    this.#noteResumeTime();
+    arena.dropped(scenario, intervalAt(fromMs), DROP_REASONS.indexOf("late"), count);
   }
 
   #onKeptLate(k: number): void {

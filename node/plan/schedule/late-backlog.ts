@@ -80,6 +80,10 @@ export class LateBacklog {
     return this.#arrivals.length - this.#first;
   }
 
+  get stalledUntilMs(): number {
+    return this.#stalledUntilMs;
+  }
+
   /** The late arrival that has waited longest, and so starts next. */
   get oldest(): Arrival | undefined {
     return this.#arrivals[this.#first];

@@ -157,6 +157,14 @@ export class OwnArrivals {
     if (this.#k >= this.#endK) this.#enter(this.#segment + 1);
   }
 
+  /** Consumes the arrivals that are due before `swarmMs`, without computing their times, and returns their number. */
+  advanceUntil(swarmMs: number): number {
+    const endK = this.#firstAtOrAfter(swarmMs);
+    let count = 0;
+    for (; this.#k < endK; count++) this.advance();
+    return count;
+  }
+
   /**
    * Applies new segments or a new curve to every arrival that has not been consumed, even if it is already due. Arrival
    * numbers never go back, even if the agent learns of a lower rate after that rate has taken effect.

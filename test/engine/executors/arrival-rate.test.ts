@@ -132,6 +132,25 @@ test("if a script's arrivals cannot follow its VUs, a drop counts against the ge
   assert.deepEqual([dropsOf(cut([1, 1])[0]), dropsOf(ALL)], [{ vus_elsewhere: 1 }, { max_vus: 2 }]);
 });
 
+test("a thread that is too slow to look at every arrival still starts some, and counts the others in their seconds", () => {
+  // Each reading of the clock takes as long as ten arrivals.
+  let nowMs = START + 100;
+  const intervalAt = (atMs) => Math.floor((atMs - START) / 1_000);
+  const executor = rate(100_000, 100_000, 2_000, null);
+  const { load, worker, ks, drops, arena } = setUp(executor, { nowMs: () => (nowMs += 0.1) }, { intervalAt });
+  const handled = [0, 0];
+  const dropped = arena.dropped.bind(arena);
+  arena.dropped = (index, interval, reason, times = 1) => {
+    handled[interval] += times;
+    dropped(index, interval, reason, times);
+  };
+  worker.isSaturated = true;
+  while (!load.isOver(nowMs)) load.turn(nowMs, 64, UNBOUNDED);
+  for (const k of ks) handled[Math.floor(k / 100_000)]++;
+  assert.ok(ks.filter((k) => k >= 100_000).length > 1_000, `${ks.length} started`);
+  assert.deepEqual([handled, drops()], [[100_000, 100_000], { late: 200_000 - ks.length }]);
+});
+
 test("the maxVUs of a stage holds only during that stage", () => {
   const stageVUs = [null, 5, 6].map((maxVUs, i) => ({ untilMs: 1_000 * (i + 1), maxVUs }));
   const { load, ks, drops } = setUp({ ...rate(2, 2, 3_000, null), stageVUs }, { size: 5 });
