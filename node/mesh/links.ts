@@ -40,6 +40,8 @@ export interface LinkEvents {
   frame(peer: string, bytes: Uint8Array): Promise<void>;
   /** Returns how many milliseconds reading from this peer must pause after a frame of this size. */
   waitMs(peer: string, sizeBytes: number): number;
+  /** Returns true if the frames that are still unread when a connection to this peer has closed should be discarded. */
+  discardsUnread(peer: string): boolean;
   /** Called when a peer's stream contained bytes that cannot be a frame. */
   malformed(peer: string, cause: MalformedStream): void;
 }
@@ -259,6 +261,8 @@ export class Links {
       await readFrames(stream, {
         enter: (sizeBytes) => this.#events.enter(peer, sizeBytes),
         frame: (bytes) => {
+          if (connection.status !== "open" && this.#events.discardsUnread(peer))
+            throw new Error("the connection has closed");
           this.#heardAtMs.set(connection, performance.now());
           return this.#events.frame(peer, bytes);
         },

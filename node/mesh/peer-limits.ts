@@ -88,6 +88,13 @@ export class PeerLimits {
     return this.#nonMemberWork.take(0, nowMs);
   }
 
+  /** Returns true if a non-member is blocked, or if its next frame would have to wait. */
+  isOverLimit(peer: string, nowMs: number): boolean {
+    const { frames, frameBytes, work, refusedUntilMs } = this.#of(peer, nowMs);
+    const buckets = [frames, frameBytes, work, this.#nonMemberWork];
+    return nowMs < refusedUntilMs || buckets.some((bucket) => bucket.take(0, nowMs) > 0);
+  }
+
   /** Records a new gossip message from a peer. Returns true if it is within the peer's limits. */
   message(peer: string, sizeBytes: number, nowMs: number): boolean {
     const { messages, messageBytes } = this.#of(peer, nowMs);

@@ -3,9 +3,11 @@
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
+import { setTimeout as sleep } from "node:timers/promises";
 import { multiaddr } from "@multiformats/multiaddr";
 import type { Frame } from "../../node/core/frame.ts";
 import { createHost } from "../../node/mesh/host.ts";
+import { encodeFrame } from "../../node/wire/codec.ts";
 import { until } from "../support/until.ts";
 import { RUN } from "../wire/frames.ts";
 import { listenOn, type Node, startNode, startSilence, startProxy } from "./support.ts";
@@ -124,6 +126,27 @@ it("a member is linked even if only the last of its addresses responds", async (
 });
 
 describe("a peer that connects repeatedly", () => {
+  it("leaves no frames behind that are over its limit", async () => {
+    await using a = await startNode();
+    const peer = await createHost([], null);
+    try {
+      await peer.handle("/loadswarm/frames/1", () => {});
+      const stream = await peer.dialProtocol(multiaddr(a.mesh.addresses[0]), "/loadswarm/frames/1");
+      const frame = encodeFrame(query(1));
+      stream.send(Buffer.concat(Array.from({ length: 5000 }, () => Buffer.of(frame.length, ...frame))));
+      await until("its frames are delayed", () => a.frames.length > 2000);
+    } finally {
+      for (const connection of peer.getConnections()) connection.abort(new Error("gone"));
+      await peer.stop();
+    }
+    await until("the link is down", () => a.links.size === 0);
+    await sleep(500);
+    const read = a.frames.length;
+    await sleep(500);
+    assert.ok(read < 5000);
+    assert.equal(a.frames.length, read);
+  });
+
   it("gets at most two connections and does not disturb other peers", async () => {
     await using a = await startNode();
     await using friend = await startNode({ join: [a.at] });

@@ -119,6 +119,7 @@ describe("links", () => {
             enter: () => null,
             frame: async () => {},
             waitMs: () => 0,
+            discardsUnread: () => false,
             malformed() {},
           }).start();
         }
