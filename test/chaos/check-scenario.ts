@@ -1,6 +1,7 @@
 // Runs a chaos scenario as a test.
 
 import assert from "node:assert/strict";
+import { availableParallelism } from "node:os";
 import { it } from "node:test";
 import { measure } from "../support/measure.ts";
 import { runScenario } from "./run-scenario.ts";
@@ -11,7 +12,10 @@ import { violations, TABLE_HEAD, tableLine } from "./verdict.ts";
 const missing = chaosMissing();
 const skip = process.env["CI"] === undefined && missing !== null ? missing : false;
 
-export function checkScenario(scenario: Scenario, agents = 12): void {
+/** The time bounds assume that no agent is short of CPU. Twelve agents on two cores can wait a third of the time for one. */
+const USUAL_AGENTS = availableParallelism() > 2 ? 12 : 8;
+
+export function checkScenario(scenario: Scenario, agents = USUAL_AGENTS): void {
   const faults = scenario.phases.map(({ name }) => name).join("; ");
   it(`real agents keep their guarantees (${scenario.name}: ${faults})`, { skip }, async (t) => {
     assert.equal(missing, null, "CI must have namespaces, nftables and nginx");
