@@ -15,6 +15,7 @@ import { createLibp2p } from "libp2p";
 import { MAX_FRAME_BYTES } from "../wire/codec.ts";
 import { MAX_PLAN_BYTES } from "../wire/plan-hash.ts";
 import { PeerRecords } from "./peer-records.ts";
+import { SlicedReads } from "./sliced-reads.ts";
 import { writeWhole } from "./whole-writes.ts";
 import { withSafeWindowUpdates } from "./window-updates.ts";
 import { readBeforeClosing } from "./write-errors.ts";
@@ -78,6 +79,8 @@ export interface HostOptions {
   readonly privateKey?: Ed25519PrivateKey;
   /** Returns true for peers with which no connection is allowed, in either direction. */
   readonly isRefused?: (peer: string) => boolean;
+  /** Returns true for present and former members. The data of other peers is read in slices. */
+  readonly wasMember?: (peer: string) => boolean;
   /** Resolves to whether a connection from this IP address is accepted. The handshake waits for the result. */
   readonly mayConnect?: (ip: string) => Promise<boolean>;
   /** Returns true if there is capacity for an inbound connection from this peer. */
@@ -100,6 +103,7 @@ export async function createHost(
   {
     privateKey,
     isRefused = () => false,
+    wasMember = () => true,
     mayConnect = async () => true,
     hasRoom = () => true,
     forgetMs = FORGET_MS,
@@ -107,10 +111,12 @@ export async function createHost(
   }: HostOptions = {},
 ): Promise<Host> {
   const isTooMany = (peer: PeerId) => node.getConnections(peer).length >= MAX_CONNECTIONS_PER_PEER;
+  const slicedReads = new SlicedReads();
   // Patch the sockets here, because the connection gater is the only hook in which libp2p exposes every socket.
   const checkEncrypted = (peer: PeerId, connection: MultiaddrConnection): boolean => {
     readBeforeClosing(connection);
     writeWhole(connection);
+    slicedReads.add(connection, () => wasMember(peer.toString()));
     return isRefused(peer.toString());
   };
   const datastore = new PeerRecords();

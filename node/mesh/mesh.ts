@@ -116,7 +116,7 @@ export class Mesh implements Network {
     this.values = new Calls(host, streamEvents, "/loadswarm/values/1");
     this.stops = new Calls(host, streamEvents, "/loadswarm/stops/1");
     this.messages = new Calls(host, streamEvents, "/loadswarm/messages/1");
-    const wasMember = (peer: string): boolean => this.#events?.wasMember(peer) ?? false;
+    const wasMember = (peer: string): boolean => this.#wasMember(peer);
     this.pushes = new Calls(host, { ...streamEvents, isMember: wasMember }, "/loadswarm/pushes/1");
   }
 
@@ -138,6 +138,7 @@ export class Mesh implements Network {
           privateKey: key,
           identifiesAll: false,
           isRefused: (peer) => limits.isRefused(peer, performance.now()),
+          wasMember: (peer) => mesh.#wasMember(peer),
           mayConnect: (from) => admitAfter(admission.connects(from, performance.now())),
           hasRoom: (peer) => mesh.#hasRoom(peer),
         },
@@ -290,6 +291,10 @@ export class Mesh implements Network {
 
   #isMember(peer: string): boolean {
     return this.#events?.isMember(peer) ?? false;
+  }
+
+  #wasMember(peer: string): boolean {
+    return this.#events?.wasMember(peer) ?? false;
   }
 
   #malformed(peer: string, sizeBytes: number, cause: unknown): void {

@@ -40,7 +40,10 @@ export class Arena implements AsyncDisposable {
     try {
       // Agents grow by about 20 MB in their first minute of link churn. The warm-up keeps that out of the measurement.
       await Promise.all(swarm.agents.map((_, at) => warmUp(swarm, at, isTimed ? 1000 : 200)));
-      return new Arena(swarm, await swarm.metrics(), isTimed);
+      const before = await swarm.metrics();
+      // The timers that the warm-up delays must not count against the first attack.
+      await sleep(SETTLE_MS);
+      return new Arena(swarm, before, isTimed);
     } catch (cause) {
       await swarm.stop();
       throw cause;
