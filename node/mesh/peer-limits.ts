@@ -29,6 +29,8 @@ const NON_MEMBER_WORK = { perSecond: 200, burst: 2000 };
  * The gossip message rate per peer. Run updates are rare, and excess ones are dropped because links also carry them.
  */
 const MESSAGES = { perSecond: 20, burst: 200 };
+/** A non-member's message counts this many times, because every member decodes and forwards it. */
+const NON_MEMBER_MESSAGE_COST = 10;
 const MESSAGE_BYTES = { perSecond: MIB, burst: 8 * MIB };
 /**
  * The rate of all gossipsub traffic per peer, including control messages and duplicates. Gossipsub has no backpressure,
@@ -96,9 +98,10 @@ export class PeerLimits {
   }
 
   /** Records a new gossip message from a peer. Returns true if it is within the peer's limits. */
-  message(peer: string, sizeBytes: number, nowMs: number): boolean {
+  message(peer: string, sizeBytes: number, isMember: boolean, nowMs: number): boolean {
     const { messages, messageBytes } = this.#of(peer, nowMs);
-    return messages.takeIfAny(1, nowMs) && messageBytes.takeIfAny(sizeBytes, nowMs);
+    const cost = isMember ? 1 : NON_MEMBER_MESSAGE_COST;
+    return messages.takeIfAny(cost, nowMs) && messageBytes.takeIfAny(sizeBytes, nowMs);
   }
 
   /** Records gossipsub items (RPCs and their messages) from a peer. Returns true if they may be processed. */

@@ -4,8 +4,8 @@
 import type { Socket } from "node:net";
 import type { MultiaddrConnection } from "@libp2p/interface";
 
-/** A slice of gossip takes about 10 ms to handle. With smaller slices, a joiner would wait longer for the swarm's state. */
-export const SLICE_BYTES = 8 * 1024;
+/** A slice of gossip takes up to 20 ms to handle. With smaller slices, a joiner would wait longer for the swarm's state. */
+export const SLICE_BYTES = 2 * 1024;
 
 interface SocketConnection {
   readonly socket?: Socket;

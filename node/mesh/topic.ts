@@ -62,7 +62,7 @@ export function listenToTopic(
     const sinceMs = performance.now();
     events.heard(data.length);
     const isMember = events.isMember(peer);
-    if (!limits.message(peer, data.length, sinceMs) || (!isMember && limits.nonMemberWaitMs(sinceMs) > 0)) {
+    if (!limits.message(peer, data.length, isMember, sinceMs) || (!isMember && limits.nonMemberWaitMs(sinceMs) > 0)) {
       events.dropped();
       return TopicValidatorResult.Ignore;
     }

@@ -73,11 +73,15 @@ describe("gossip of a peer", () => {
   it("is accepted up to a burst, by number and by size", () => {
     const { limits: some, refused } = limits();
     assert.equal(
-      granted(1000, () => some.message("a", 100, 0)),
+      granted(1000, () => some.message("non-member", 100, false, 0)),
+      20,
+    );
+    assert.equal(
+      granted(1000, () => some.message("a", 100, true, 0)),
       200,
     );
     assert.equal(
-      granted(100, () => some.message("b", MIB, 0)),
+      granted(100, () => some.message("b", MIB, true, 0)),
       8,
     );
     assert.deepEqual(refused, []);
