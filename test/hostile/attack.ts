@@ -91,9 +91,7 @@ export class Arena implements AsyncDisposable {
     const rate = (swarm.hits - hits) / seconds;
     const metrics = await swarm.metrics();
     const growth = peakBytes.map((bytes, i) => bytes - this.#before[i]!.rssBytes);
-    const inTime = Math.min(
-      ...metrics.map((now, i) => (now.timersInTime - before[i]!.timersInTime) / (now.timers - before[i]!.timers)),
-    );
+    const inTime = 1 - Math.max(...metrics.map((now, i) => now.lateMs - before[i]!.lateMs)) / (1000 * seconds);
     const grown = growth.map((bytes) => Math.round(bytes / 2 ** 20)).join(" ");
     const punctual = `${(100 * inTime).toFixed(2)} % of timers within 100 ms`;
     const figures = [`${rate.toFixed(1)} of ${RATE} hits/s`, `RSS +${grown} MiB`, punctual];

@@ -2,7 +2,7 @@
 // API.
 
 import { randomBytes } from "node:crypto";
-import { writeFileSync } from "node:fs";
+import { readFileSync, writeFileSync } from "node:fs";
 import { createServer, type Server } from "node:http";
 import type { AddressInfo } from "node:net";
 import { join } from "node:path";
@@ -17,9 +17,8 @@ const AGENTS = 3;
 
 export interface Metrics {
   readonly rssBytes: number;
-  /** The number of main-thread timer samples, and how many of them fired less than 100 ms late. */
-  readonly timers: number;
-  readonly timersInTime: number;
+  /** The total time in which a main-thread timer that fell due would have fired over 100 ms late. */
+  readonly lateMs: number;
   readonly framesRefused: number;
   readonly framesUnheard: number;
   readonly membersRefused: number;
@@ -31,6 +30,7 @@ export class VictimSwarm {
   readonly key: Uint8Array;
   readonly agents: AgentProcess[] = [];
   readonly #processes = new AgentProcesses();
+  readonly #folder = temporaryFolder();
   readonly #server: Server;
   hits = 0;
   run = "";
@@ -52,11 +52,13 @@ export class VictimSwarm {
     const { agents } = swarm;
     await new Promise<void>((resolve) => swarm.#server.listen(0, "127.0.0.1", resolve));
     const { port } = swarm.#server.address() as AddressInfo;
-    const keyFile = join(temporaryFolder(), "swarm.key");
+    const keyFile = join(swarm.#folder, "swarm.key");
     writeFileSync(keyFile, swarm.key, { mode: 0o600 });
     const flags = ["--workers", "1", "--log-level", "error", "--swarm-key", keyFile];
+    const NODE_OPTIONS = `${process.env.NODE_OPTIONS ?? ""} --import=${new URL("late-timers.mjs", import.meta.url)}`;
+    const envOf = (i: number) => ({ ...process.env, NODE_OPTIONS, LATE_TIMERS_FILE: swarm.#lateFileOf(i) });
     const start = (i: number, join: string[]) =>
-      swarm.#processes.start({ env: process.env, name: `agent-${i}`, join, flags });
+      swarm.#processes.start({ env: envOf(i), name: `agent-${i}`, join, flags });
     agents.push(await start(0, []));
     const others = Array.from({ length: AGENTS - 1 }, (_, i) => start(i + 1, [agents[0]!.listen]));
     agents.push(...(await Promise.all(others)));
@@ -103,7 +105,7 @@ scenarios:
   /** Returns each agent's metrics. The counters are cumulative since the agent started. */
   async metrics(): Promise<Metrics[]> {
     return Promise.all(
-      this.agents.map(async ({ apiUrl }) => {
+      this.agents.map(async ({ apiUrl }, i) => {
         const text = await (await fetch(`${apiUrl}/metrics`)).text();
         const read = (name: string) => {
           const line = text.split("\n").find((one) => one.startsWith(`${name} `));
@@ -112,8 +114,9 @@ scenarios:
         };
         return {
           rssBytes: read("process_resident_memory_bytes"),
-          timers: read("loadswarm_event_loop_delay_seconds_count"),
-          timersInTime: read(`loadswarm_event_loop_delay_seconds_bucket{le="0.1"}`),
+          lateMs: readFileSync(this.#lateFileOf(i), "utf8")
+            .split("\n")
+            .reduce((sum, line) => sum + Number(line), 0),
           framesRefused: read("loadswarm_frames_refused_total"),
           framesUnheard: read("loadswarm_frames_unheard_total"),
           membersRefused: read("loadswarm_members_refused_total"),
@@ -134,6 +137,10 @@ scenarios:
     await this.#processes.killAll();
     this.#server.closeAllConnections();
     await new Promise((resolve) => this.#server.close(resolve));
+  }
+
+  #lateFileOf(agent: number): string {
+    return join(this.#folder, `late-${agent}`);
   }
 
   async #get<T>(agent: number, path: string): Promise<T> {
