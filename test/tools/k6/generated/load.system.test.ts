@@ -64,9 +64,11 @@ function start({ seed, script, file, k6 }) {
 async function compare(t, timed, seeds: number[], hasMoves: boolean) {
   assert.ok(!k6Missing, String(k6Missing));
   for (const { apiUrl } of agents) await untilMembers(apiUrl, 3, 60_000);
-  const runs = (await Promise.all(seeds.map((seed) => runK6(seed, hasMoves)))).map(start);
+  const ofK6 = await Promise.all(seeds.map((seed) => runK6(seed, hasMoves)));
+  target.startTogether(2 * seeds.length);
+  const runs = ofK6.map(start);
   if (hasMoves) {
-    await until("the swarm sends", () => runs.every(({ shared }) => shared.iterations > 0));
+    await until("the swarm sends", () => runs.every(({ shared }) => shared.iterations > 0), 120_000);
     await startAgent();
     await untilMembers(agents[0].apiUrl, 4, 60_000);
     await agents.splice(1, 1)[0].leave();

@@ -33,16 +33,24 @@ export function generateLoad(seed: number, isLong: boolean) {
     { executor: "shared-iterations", vus, iterations: vus * rounds },
   ]);
   const scenario = random.pick(hasTooFewVus ? arrivals : [...arrivals, closed]);
-  // The load starts late, so that the other processes of the test have started by then.
+  // The load starts a little after the last command of the test is ready, because their start takes all cores.
   const source = `import http from "k6/http";
 export const options = ${JSON.stringify({ scenarios: { s: { ...scenario, startTime: "2s" } } })};
+export function setup() { http.get(__ENV.TARGET + "/ready"); }
 export default function () { http.get(__ENV.TARGET + "/" + __VU + "/${holdMs}"); }`;
   return { scenario, holdMs, source, hasTooFewVus };
 }
 
 export async function startSlowTarget() {
   const runs = [];
+  const ready = [];
+  let awaited = 0;
   const server = createServer((request, response) => {
+    if (request.url.endsWith("/ready")) {
+      ready.push(response);
+      if (--awaited <= 0) for (const one of ready.splice(0)) one.end();
+      return;
+    }
     const [run, vu, holdMs] = request.url.split("/").slice(1).map(Number);
     const seen = runs[run];
     seen.iterations++;
@@ -58,6 +66,10 @@ export async function startSlowTarget() {
   server.keepAliveTimeout = 0;
   await once(server.listen(0, "127.0.0.1"), "listening");
   return {
+    /** Holds the setups of the next runs until this many have begun. */
+    startTogether(count: number) {
+      awaited = count;
+    },
     newRun() {
       const seen = { iterations: 0, vus: new Set(), sockets: new Set(), open: [], twice: 0, peak: 0 };
       return { flags: ["-e", `TARGET=http://127.0.0.1:${server.address().port}/${runs.push(seen) - 1}`], seen };
