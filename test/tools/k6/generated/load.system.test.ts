@@ -1,5 +1,5 @@
 // Runs generated scripts against a slow target with real k6, in one process and on three agents, and compares how the VUs
-// are used. The seeds run in fours, and during every other four an agent joins and another leaves.
+// are used. During every other four seeds, an agent joins and another leaves.
 // Kind: real-time, because a delay of the target or of k6 decides whether an arrival finds a free VU.
 
 import assert from "node:assert/strict";
@@ -17,7 +17,12 @@ import { checkOutRelease, hasReleasedCommit } from "../../../support/released-ve
 import { until } from "../../../support/until.ts";
 import { figuresOf, generateLoad, loadViolationsOf, startSlowTarget } from "./load.ts";
 
-const BATCHES = Map.groupBy(seedsOf("2,4,30", "1-48"), (seed) => Math.floor((seed - 1) / 4));
+const hasMovesIn = (seed: number) => (seed - 1) % 8 < 4;
+/** Seeds run in fours, but in pairs with moves. A joiner that starts four sandboxes would starve the others on two cores. */
+const BATCHES = Map.groupBy(
+  seedsOf("2,4,30", "1-48"),
+  (seed) => `${Math.floor((seed - 1) / 4)} ${hasMovesIn(seed) && seed % 2}`,
+);
 const k6Missing =
   spawnSync("k6", ["version"]).status !== 0 && "k6 is not on PATH (.ci/install gets it from conda-forge)";
 
@@ -92,8 +97,8 @@ async function compare(t, timed, seeds: number[], hasMoves: boolean) {
   }
 }
 
-for (const [batch, seeds] of BATCHES) {
-  const hasMoves = batch % 2 === 0;
+for (const seeds of BATCHES.values()) {
+  const hasMoves = hasMovesIn(seeds[0]);
   const name = `seeds ${seeds.join(", ")} use VUs as k6 does${hasMoves ? ", through a join and a leave" : ""}`;
   it(name, { skip: !process.env.CI && k6Missing }, (t) => measure((timed) => compare(t, timed, seeds, hasMoves)));
 }
