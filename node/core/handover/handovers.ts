@@ -65,7 +65,9 @@ export class Handovers {
     const { view } = membership.agreement;
     const handsOver = leavesAtMs() < endAtMs(run) && this.#hasRecipient(run);
     const orders = this.#runs.get(run.spec.id)?.orders ?? [];
-    return { orders, handsOver, isInSwarm: view.size > 1, ...(hasArrivals(run) && { late: this.#lateOrdersOf(run) }) };
+    // A joiner gets the run before it is in the view, and its engine must stay open for the iterations that follow.
+    const isInSwarm = view.ids.some((id) => id !== membership.self);
+    return { orders, handsOver, isInSwarm, ...(hasArrivals(run) && { late: this.#lateOrdersOf(run) }) };
   }
 
   /** Tells the engine which VUs still run on other agents. Returns undefined if the run's VUs need no such care. */

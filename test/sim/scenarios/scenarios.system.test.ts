@@ -73,6 +73,16 @@ it("a VU that has used up its shared iterations stops on its former agent when i
   assertGuarantees({ ...scenarioNamed("fixed-mixture"), executor: "shared-iterations" }, 20, 17);
 });
 
+it("an agent that joins a single one runs its part of the fixed iterations", () => {
+  const timeline = [{ atS: [2, 3], fault: { kind: "join", who: { count: 1 } } }];
+  const scenario = { ...scenarioNamed("fixed-join"), startCount: 1, loadS: 10, seconds: 20, timeline };
+  const { findings } = runScenario({ scenario, agents: 2, seed: 1 });
+  assert.deepEqual(
+    findings.filter(({ held }) => !held),
+    [],
+  );
+});
+
 it("agents that leave lose no fixed iteration although frames take up to 1.5 s", () => {
   const leave = { atS: [3, 4], fault: { kind: "leave", who: { count: 1 } } };
   const timeline = [{ atS: [2, 3], fault: { kind: "network", change: { extraMs: [0, 1500] }, forS: 8 } }, leave, leave];
