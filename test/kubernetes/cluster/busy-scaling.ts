@@ -2,14 +2,17 @@
 
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
+import { availableParallelism } from "node:os";
 import { documented } from "./manual.ts";
 import { bed, step } from "./steps.ts";
 import { assertExact, RATE } from "./testbed.ts";
 import { scriptOf } from "./users-files.ts";
 
 const BUSY_LOOPS = 4;
-/** Both changes must be complete within the run, and the run within the 180 s that a command may take. */
-const SECONDS = 120;
+/** On two cores, five pods that start at once can stall the agents for longer than the 0.7 s that lose nothing. */
+const REPLICAS = availableParallelism() > 2 ? [8, 3] : [4, 5, 6, 7, 8, 6, 4, 3];
+/** All changes must be complete within the run, and the run within the 180 s that a command may take. */
+const SECONDS = 150;
 
 /** The swarm of `up` must have three agents, and has three again afterwards. */
 export function busyScaling(): void {
@@ -24,9 +27,10 @@ export function busyScaling(): void {
     t.after(() => loops.forEach((loop) => loop.kill("SIGKILL")));
     const change = async () => {
       await bed.untilCarriedBy(run, first);
-      for (const replicas of [8, 3]) {
+      for (const replicas of REPLICAS) {
         await bed.cluster.run(`kubectl -n loadswarm scale deployment/loadswarm --replicas=${replicas}`);
-        await bed.untilCarriedBy(run, await bed.agents(replicas));
+        const agents = await bed.agents(replicas);
+        if (replicas === 8 || replicas === 3) await bed.untilCarriedBy(run, agents);
       }
     };
     const publish = documented("loadswarm publish plan.yaml --to k8s://loadswarm", { "plan.yaml": "busy.js" });

@@ -203,7 +203,7 @@ export function assertExact({ code, stdout, summary, hits }: Ended, exitCode = 0
   assert.deepEqual(
     { code, started, requests: summary.requests.total, lost, lostAgents: summary.agents.lost },
     { code: exitCode, started: hits.length, requests: hits.length, lost: 0, lostAgents: 0 },
-    stdout,
+    `${JSON.stringify(summary.iterations)}\n${stdout}`,
   );
   assert.equal(twice(hits, 0, Infinity), 0, "Arrivals were sent twice.");
   const missed = missedIn(hits);
