@@ -66,5 +66,7 @@ function signsOf(now: Sample, before: Sample | undefined): ThreadLoad {
 function utilizationOf({ thread, utilization }: Sample, before: Sample | undefined): number {
   if (thread === null || utilization === null) return ABSENT_UTILIZATION;
   if (before?.thread !== thread || before.utilization === null) return 0;
-  return thread.performance.eventLoopUtilization(utilization, before.utilization).utilization;
+  const measured = thread.performance.eventLoopUtilization(utilization, before.utilization).utilization;
+  // Node reads the clock and another thread's idle time one after the other, so a pause can put this out of range.
+  return Math.min(1, Math.max(0, measured || 0));
 }
