@@ -155,7 +155,7 @@ export class RunReport {
 
   #load(): Pick<Totals, "loads"> {
     if (this.#threads.length === 0) return {};
-    const percent = Math.min(100, Math.round(100 * Math.max(...this.#threads.map((one) => one.utilization || 0))));
+    const percent = Math.round(100 * Math.max(...this.#threads.map((one) => one.utilization)));
     const verdict = GENERATOR_VERDICTS.indexOf(worstVerdict(this.#threads.map((one) => one.verdict)));
     return { loads: [{ member: this.#member, percent, verdict }] };
   }
