@@ -5,6 +5,7 @@ import { describe, it } from "node:test";
 import { Handovers } from "../../../node/core/handover/handovers.ts";
 import { HANDOVER } from "../../../node/core/limits.ts";
 import { Outbox } from "../../../node/core/outbox.ts";
+import { EMPTY_STRIPE, WHOLE_CIRCLE } from "../../../node/plan/schedule/stripe.ts";
 import { stubMembership } from "../stub-membership.ts";
 import { NOW, plan, runOf, snapshot } from "../support.ts";
 import { message, range, reportOf, vuRun } from "./support.ts";
@@ -27,6 +28,12 @@ class Agent {
       isReady: () => this.isReady,
       reassign() {},
     });
+    this.assign(WHOLE_CIRCLE);
+  }
+
+  assign(stripe) {
+    this.handovers.waitsOf(this.run, this.run.control.startAtMs, [{ fromMs: 0, stripe }]);
+    return this;
   }
 
   turn(afterMs = 0) {
@@ -79,6 +86,12 @@ describe("the recipient of a transfer", () => {
     assert.deepEqual(a.ordered("release"), []);
     a.hear("b", "transfer", [range(0)]).turn();
     assert.deepEqual([a.ordered("release"), a.ordered("add")], [[range(1, 100)], [range(0)]]);
+  });
+
+  it("keeps a range until the engine's stripe has its VU", () => {
+    const a = new Agent().assign(EMPTY_STRIPE).hear("b", "transfer", [range(0)]);
+    assert.deepEqual(a.turn().ordered("add"), []);
+    assert.deepEqual(a.assign(WHOLE_CIRCLE).turn().ordered("add"), [range(0)]);
   });
 
   it("ignores rounds that the plan does not have", () => {
