@@ -100,7 +100,7 @@ export class Mesh implements Network {
       frame: (peer, bytes) => this.#frame(peer, bytes),
       waitMs: (peer, sizeBytes) => limits.frame(peer, sizeBytes, performance.now()),
       // Only open connections are limited in number, so the delayed frames of closed ones would pile up without bound.
-      discardsUnread: (peer) => !this.#isMember(peer) && limits.isOverLimit(peer, performance.now()),
+      discardsUnread: (peer) => !this.#wasMember(peer) && limits.isOverLimit(peer, performance.now()),
       malformed: (peer, cause) => this.#malformed(peer, 0, cause),
     });
     const isMember = (peer: string): boolean => this.#isMember(peer);

@@ -126,8 +126,8 @@ it("a member is linked even if only the last of its addresses responds", async (
 });
 
 describe("a peer that connects repeatedly", () => {
-  it("leaves no frames behind that are over its limit", async () => {
-    await using a = await startNode();
+  /** Sends more frames than the limit lets through at once, and resets the connection while the rest are delayed. */
+  async function sendAndVanish(a: Node): Promise<void> {
     const peer = await createHost([], null);
     try {
       await peer.handle("/loadswarm/frames/1", () => {});
@@ -140,11 +140,23 @@ describe("a peer that connects repeatedly", () => {
       await peer.stop();
     }
     await until("the link is down", () => a.links.size === 0);
+  }
+
+  it("leaves no frames behind that are over its limit", async () => {
+    await using a = await startNode();
+    await sendAndVanish(a);
     await sleep(500);
     const read = a.frames.length;
     await sleep(500);
     assert.ok(read < 5000);
     assert.equal(a.frames.length, read);
+  });
+
+  it("has its last frames read if it was a member", async () => {
+    await using a = await startNode({}, () => false, { wasMember: () => true });
+    await sendAndVanish(a);
+    const read = a.frames.length;
+    await until("further frames are read", () => a.frames.length > read + 100);
   });
 
   it("gets at most two connections and does not disturb other peers", async () => {
