@@ -12,6 +12,12 @@ export const BACKLOG_TICK_MS = 5;
  */
 export const LAPSED_TICK_MS = 10;
 
+/**
+ * A subscriber disconnects when its agent has had no lease for this long. Its flow may never subscribe again, so with a
+ * lower value a stall would end it. With a higher one it would still listen after others have taken over from a silent agent.
+ */
+export const CUT_OFF_MS = 4_000;
+
 /** The most iterations that a run starts before sockets are read again. A higher value would delay reading responses. */
 export const MAX_STARTS_PER_TURN = 64;
 

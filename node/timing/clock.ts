@@ -94,8 +94,8 @@ export class SharedClock {
   }
 
   /**
-   * Returns true if this agent may send load at a monotonic instant. The instant must be very recent, because only the
-   * current lease is checked, not earlier gaps between leases.
+   * Returns true if this agent may send load at a monotonic instant. Only the end of the current lease is
+   * checked, so an instant in an earlier gap between leases counts as leased.
    */
   isLeased(monotonic = this.monotonicMs()): boolean {
     return monotonic + this.#baseMs <= this.#numbers[this.#slot(Atomics.load(this.#generation, 0)) + UNTIL]!;

@@ -1,5 +1,6 @@
 // Handles one request of a VU at a time: waits until load may be sent, calls the driver, and records the result.
 
+import { CUT_OFF_MS } from "../../budget/limits.ts";
 import type { CustomMetricType } from "../../plan/types.ts";
 import type { Call, DriverSeries, Exchange, PreparedRequest, Sink } from "../../protocols/contract/driver.ts";
 import { Repeated } from "../../protocols/http/last-exchange.ts";
@@ -164,6 +165,10 @@ export class SessionCall implements Sink, Waiter, EvaluationSink {
 
   mayBegin(): boolean {
     return this.#context.gate.isOpen();
+  }
+
+  isCutOff(): boolean {
+    return this.#context.gate.hasBeenClosedFor(CUT_OFF_MS);
   }
 
   matches(exchange: Exchange): boolean {

@@ -1,6 +1,8 @@
 // Holds back a run's requests while the agent has no lease (permission to send load), and after a stop. Running
 // iterations wait here.
 
+import { monotonicMs } from "../../timing/clock.ts";
+
 /** An iteration that has a request to send once the gate opens. */
 export interface Waiter {
   resume(): void;
@@ -28,6 +30,11 @@ export class Gate {
    */
   isOpen(monotonic?: number): boolean {
     return this.#isOpen(monotonic);
+  }
+
+  /** Returns true if no request may be sent, and the reason for that is at least `ms` old. */
+  hasBeenClosedFor(ms: number): boolean {
+    return !this.#isOpen(monotonicMs() - ms);
   }
 
   wait(waiter: Waiter): void {

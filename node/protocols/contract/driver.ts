@@ -213,6 +213,8 @@ export interface Sink {
   onErrorEvent?(reason: string): void;
   /** Returns whether a delayed request, such as one that had to connect first, may still be written. */
   mayBegin(): boolean;
+  /** Returns true if the agent has had no lease for so long that another agent may be running this VU. */
+  isCutOff?(): boolean;
   /**
    * The driver calls this if `mayBegin` returned false. Nothing was written, the call has ended, and `onSettled` will
    * not be called.

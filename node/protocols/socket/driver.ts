@@ -75,8 +75,7 @@ export class MessageDriver implements Driver {
         return call.skip(sink, subscription.pauses ? SUBSCRIBER_PAUSE_MS : 0);
       const receive = (subscriber.receiver ??= (payload) => {
         subscriber.receive(payload);
-        // Disconnect if this agent may no longer send load, because another agent may already be running this VU.
-        if (!sink.mayBegin() && pool.devices.get(vu) === device) release(pool, vu);
+        if (sink.isCutOff?.() === true && pool.devices.get(vu) === device) release(pool, vu);
       });
       call.subscription = { subscriber, receive };
     }
