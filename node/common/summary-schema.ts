@@ -600,9 +600,10 @@ export const SUMMARY = v.object({
     cores: optional(v.object({ load: amount, base: amount, available: amount })),
     /**
      * Present if the generator was often kept from running. `fraction` is that part of the time. `avgWaitMs` and `maxMs`
-     * say how long a request that was due at a random moment had to wait.
+     * say how long a request that was due at a random moment had to wait. `queuedSeconds` is the VU time that VUs
+     * spent waiting for their thread to start an iteration.
      */
-    pauses: optional(v.object({ fraction: amount, avgWaitMs: amount, maxMs: amount })),
+    pauses: optional(v.object({ fraction: amount, avgWaitMs: amount, maxMs: amount, queuedSeconds: optional(amount) })),
   }),
   series: v.array(SERIES_POINT),
   /** While the run is running, the `seriesAfter` with which the next request gets only the later points of `series`. */

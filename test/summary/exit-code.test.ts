@@ -29,9 +29,9 @@ const ONE_LOST = { iterations: { ...WHOLE, started: 999, lost: 1 } };
 const vusLost = (lostSeconds: number) => ({ vuTime: { plannedSeconds: 1000, lostSeconds } });
 const starved = (fraction: number) => ({ ...vusLost(0), generator: { verdict: "ok", starved: fraction } });
 /** Each of these pauses lasts a second. */
-const paused = (fraction: number, total: number) => ({
+const paused = (fraction: number, total: number, queuedSeconds?: number) => ({
   ...vusLost(0),
-  generator: { verdict: "strained", pauses: { fraction, avgWaitMs: 500 * fraction, maxMs: 1000 } },
+  generator: { verdict: "strained", pauses: { fraction, avgWaitMs: 500 * fraction, maxMs: 1000, queuedSeconds } },
   requests: { ...fullSummary().requests, total },
 });
 
@@ -148,6 +148,9 @@ const CASES: [name: string, change: Partial<Summary>, code: number][] = [
   ["pauses took half of the VUs' time", paused(0.5, 500), 111],
   ["pauses took less than half of the VUs' time", paused(0.49, 5000), 0],
   ["pauses fell mostly into think time", paused(0.9, 499), 0],
+  ["VUs waited half of their time for a paused thread to start them", paused(0.9, 10, 500), 111],
+  ["VUs waited less than half of their time to be started", paused(0.9, 10, 499), 0],
+  ["VUs waited for a thread that was busy, and seldom paused", paused(0.2, 10, 900), 0],
   [
     "what the test lacked takes precedence over a stop",
     { differences: [{ kind: "file", name: "a" }], state: "stopped" },

@@ -17,6 +17,7 @@ import {
   MEMORY,
   PAUSE,
   PAUSE_SAMPLE_MS,
+  QUEUED,
   READ_DELAY,
   STARVED,
 } from "../../metrics/series/series.ts";
@@ -177,7 +178,9 @@ function pausesOf(readings: Readings): Pick<Generator, "pauses"> {
     PERCENTS.filter((percent) => trendQuantile(waits, percent / 100) >= ms).length / PERCENTS.length;
   const long = fractionOver(MIN_PAUSE_MS);
   if (long < MIN_PAUSED_FRACTION || long * count * PAUSE_SAMPLE_MS < MIN_PAUSED_MS) return {};
-  return { pauses: { fraction: fractionOver(1), avgWaitMs: round(waits.sum / count), maxMs: waits.max } };
+  const pauses = { fraction: fractionOver(1), avgWaitMs: round(waits.sum / count), maxMs: waits.max };
+  const queued = readings.read(QUEUED);
+  return { pauses: queued?.type === "counter" ? { ...pauses, queuedSeconds: round(queued.sum / 1000) } : pauses };
 }
 
 function starvedOf(readings: Readings): Pick<Generator, "starved"> {

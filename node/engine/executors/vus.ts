@@ -2,6 +2,7 @@
 
 import { FULL_TICK_MS, REFUSED_RETRY_MS } from "../../budget/limits.ts";
 import { DROP_REASONS } from "../../metrics/results.ts";
+import { QUEUED } from "../../metrics/series/series.ts";
 import { DEFAULTS } from "../../plan/defaults.ts";
 import { type Factor, factorAt } from "../../plan/schedule/scaling.ts";
 import { type Segment, stripeAt } from "../../plan/schedule/schedule.ts";
@@ -26,6 +27,8 @@ import { tickAt, timedNumber } from "./timed-numbers.ts";
 const RAMP_TICK_MS = 50;
 /** A VU that waits for its thread to receive unique rows retries at this interval. */
 const ROW_RETRY_MS = 50;
+/** A shorter wait for the next turn is normal for a busy thread, and recording it would slow that thread down. */
+const MIN_QUEUED_MS = 10;
 
 export interface VusLoadOptions extends ScenarioOptions {
   readonly factors: readonly Factor[];
@@ -99,6 +102,9 @@ export class VusLoad implements ScenarioLoad {
   #threadStarts = 0;
   /** The fraction of an iteration that waiting VUs have missed and that is not yet counted as dropped. */
   #missed = 0;
+  /** The latest call of `turn`, and the number of ready VUs for which it had no time. The number is null before the start. */
+  #turnMs = Number.NEGATIVE_INFINITY;
+  #queued: number | null = null;
 
   constructor(options: VusLoadOptions) {
     this.#options = options;
@@ -121,6 +127,7 @@ export class VusLoad implements ScenarioLoad {
   turn(nowMs: number, limit: number): boolean {
     const { startMs, endMs } = this.#span;
     if (nowMs < startMs) return false;
+    this.#recordQueue(Math.min(nowMs, endMs));
     if (nowMs >= endMs) {
       // The end of the scenario does not extend the grace period of VUs that were ramped down.
       this.#interruptLeaving(nowMs);
@@ -149,7 +156,8 @@ export class VusLoad implements ScenarioLoad {
     // If the loop ended for a reason other than the in-flight limit, VUs that were already waiting still count as
     // waiting, so they are not counted as newly blocked later.
     this.#countMissed(isFull ? readyCount - taken : Math.min(this.#waiting, readyCount - taken), nowMs);
-    return taken === limit && taken < readyCount;
+    this.#queued = taken === limit ? readyCount - taken : 0;
+    return this.#queued > 0;
   }
 
   nextAtMs(nowMs: number): number {
@@ -182,6 +190,17 @@ export class VusLoad implements ScenarioLoad {
       this.#awaited.delete(user);
       this.#resume(user);
     }
+  }
+
+  /** A starved thread starts few iterations, so their times say little about how long all its VUs have waited. */
+  #recordQueue(untilMs: number): void {
+    const { startMs } = this.#span;
+    const waitedMs = untilMs - Math.max(startMs, this.#turnMs);
+    this.#turnMs = untilMs;
+    if (waitedMs < MIN_QUEUED_MS) return;
+    this.#queued ??= [...this.#placement.between(stripeAt(this.#segments, startMs), 0, this.#vusAt(0))].length;
+    const { series } = this.#options.arena;
+    if (this.#queued > 0) series.add(series.intern({ metric: QUEUED, tags: [] }, "counter"), this.#queued * waitedMs);
   }
 
   #mayStart({ v }: User): boolean {

@@ -198,6 +198,8 @@ export const ADDED_TO_SETUP = "loadswarm.added_to_setup";
 export const PAUSE = "loadswarm.pause";
 /** This counter has the milliseconds in which a child process needed a core and got only a small part of one. */
 export const STARVED = "loadswarm.starved";
+/** This counter has the milliseconds, summed over the VUs, in which a VU was ready and waited for its thread to start it. */
+export const QUEUED = "loadswarm.queued";
 /** The counters `COST + part` hold what agent/cost-meter.ts has measured in some seconds of each agent. */
 export const COST = "loadswarm.cost.";
 export type CostPart = "iterations" | "loadMs" | "baseMs" | "elapsedMs" | "availableMs";

@@ -23,6 +23,7 @@ const MEASUREMENTS: ReadonlySet<string> = new Set([
   names.ADDED_TO_SETUP,
   names.PAUSE,
   names.STARVED,
+  names.QUEUED,
   names.STREAMS_WITHOUT_ANSWER,
   names.TRACES,
   ...Object.values(names.BY_INSTANCE),

@@ -84,8 +84,9 @@ export function starvation(summary: Summary): string | null {
     return `its process needed a core and got under a quarter of one for ${share(starved)} of the time`;
   if (pauses === undefined) return null;
   // A moment that falls into a pause waits for half of it on average. A pause within a VU's think time costs nothing, so
-  // each request counts for one pause at most.
+  // each request counts for one pause at most. VUs that wait to be started send no request, and are measured instead.
   const pauseSeconds = (2 * pauses.avgWaitMs) / pauses.fraction / 1000;
-  const lost = Math.min(pauses.fraction, (requests.total * pauseSeconds) / vuTime.plannedSeconds);
+  const waitedSeconds = Math.max(requests.total * pauseSeconds, pauses.queuedSeconds ?? 0);
+  const lost = Math.min(pauses.fraction, waitedSeconds / vuTime.plannedSeconds);
   return lost >= MIN_STARVED_FRACTION ? `its pauses took about ${share(lost)} of their time` : null;
 }

@@ -11,6 +11,7 @@ import {
   ADDED_TO_SETUP,
   PAUSE,
   PAUSE_SAMPLE_MS,
+  QUEUED,
   READ_DELAY,
   STARVED,
 } from "../../../node/metrics/series/series.ts";
@@ -78,6 +79,11 @@ it("pauses are reported if they are long, frequent and more than one short stall
     const { verdict, pauses } = generatorWith([trend(PAUSE, [...times(paused, waitMs), ...times(punctual, 0)])]);
     assert.deepEqual([verdict, pauses?.fraction], [fraction ? "strained" : "ok", fraction]);
   }
+});
+
+it("the wait of ready VUs is given with the pauses", () => {
+  const queued = { metric: QUEUED, tags: [], value: { type: "counter", sum: 1500 } };
+  assert.equal(generatorWith([queued, trend(PAUSE, times(20, 30))]).pauses.queuedSeconds, 1.5);
 });
 
 it("the time without a core is given as a part of the time that was watched", () => {

@@ -99,8 +99,29 @@ function setUp(executor: ConstantVusExecutor | RampingVusExecutor, gate: Gate, s
     return load.turn(nowMs, limit);
   };
   const missed = () => arena.totals().scenarios[0]!.dropped[DROP_REASONS.indexOf("no_connection")];
-  return { load, turn, end, open, started, forgotten, rows, worker, missed };
+  return { load, turn, end, open, started, forgotten, rows, worker, missed, arena };
 }
+
+test("the time that ready VUs wait for their thread is recorded, but not their wait for the lease", (t) => {
+  let isOpen = true;
+  const { turn, arena } = setUp(
+    constant(5, 10_000),
+    gateOf(() => isOpen),
+  );
+  const add = t.mock.method(arena.series, "add");
+  turn(1_000, 1);
+  turn(1_500, 1);
+  turn(1_501, 1);
+  isOpen = false;
+  turn(1_502, 1);
+  isOpen = true;
+  turn(8_000, 1);
+  for (const atMs of [12_000, 13_000]) turn(atMs);
+  assert.deepEqual(
+    add.mock.calls.map((call) => call.arguments[1]),
+    [5 * 1_000, 4 * 500, 1 * 2_000],
+  );
+});
 
 test("a script's VU without a range gets one spare number in each millisecond", () => {
   const { turn, end, rows } = setUp(
