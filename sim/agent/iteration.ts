@@ -18,6 +18,8 @@ export interface Behaviour {
   cpuMs(): number;
   /** Sends the request. Returns false if it has to wait for a data row. */
   send(k: number, atMs: number): boolean;
+  /** Receives the time that an iteration still had to go, if it is interrupted after its request. */
+  onCutShort(leftMs: number): void;
   /** Receives each period in which the VU could have sent requests. */
   readonly onRun: ((vu: number, fromMs: number, toMs: number) => void) | null;
 }
@@ -53,9 +55,10 @@ export class SimulatedIteration implements Iteration {
 
   interrupt(): void {
     if (this.#onEnd === null) return;
-    const { arena, scenario } = this.#behaviour.context;
+    const { thread, context, onCutShort } = this.#behaviour;
     this.#noteRun();
-    arena.interrupted(scenario);
+    if (Number.isFinite(this.#endsMs)) onCutShort(Math.max(0, this.#endsMs - thread.nowMs));
+    context.arena.interrupted(context.scenario);
     this.#end();
   }
 

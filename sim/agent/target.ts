@@ -11,11 +11,14 @@ export class Target {
   readonly byZone = new Map<string, number[]>();
   /** The periods in which each VU could send requests, if iterations take time. */
   readonly periods = new Map<number, { readonly fromMs: number; toMs: number }[]>();
+  /** The time that interrupted iterations would still have taken after their hits. */
+  cutShortMs = 0;
 
-  seenFrom(zone: string): Pick<Target, "hit" | "run"> {
+  seenFrom(zone: string): Pick<Target, "hit" | "run" | "cutShort"> {
     if (zone === "") return this;
     return {
       run: (vu, fromMs, toMs) => this.run(vu, fromMs, toMs),
+      cutShort: (leftMs) => this.cutShort(leftMs),
       hit: (run, k, atMs) => {
         this.byZone.getOrInsert(zone, []).push(k);
         this.hit(run, k, atMs);
@@ -36,6 +39,10 @@ export class Target {
     const periods = this.periods.getOrInsert(vu, []);
     if (periods.at(-1)?.toMs === fromMs) periods.at(-1)!.toMs = toMs;
     else periods.push({ fromMs, toMs });
+  }
+
+  cutShort(leftMs: number): void {
+    this.cutShortMs += leftMs;
   }
 
   /** Returns how many distinct arrivals of a run the target has received. */

@@ -46,7 +46,7 @@ export interface ThreadsOptions {
   readonly index: number;
   readonly queue: EventQueue;
   readonly clock: LocalClock;
-  readonly target: Pick<Target, "hit" | "run">;
+  readonly target: Pick<Target, "hit" | "run" | "cutShort">;
   readonly threading?: Threading | undefined;
   /** Runs a function in the agent's main thread. */
   readonly later: Later;
@@ -138,6 +138,7 @@ export class Threads {
         if (number >= 0) target.hit(scenario === 0 ? run : `${run} ${scenario}`, number, atMs);
         return number >= 0;
       },
+      onCutShort: (leftMs) => target.cutShort(leftMs),
       onRun: hasLastingVus(plan.scenarios[scenario]!)
         ? (vu, fromMs, toMs) => target.run(idOf(vu) - 1, fromMs, toMs)
         : null,

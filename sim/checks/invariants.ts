@@ -348,7 +348,8 @@ function vuTime({ within }: Extract<Guarantee, { name: "vu time" }>, observed: O
   const { target, planned, replies, runs } = observed;
   if (target === null) return NOT_COUNTED;
   const secondsOf = (iterations: number): number => (iterations * VU_ITERATION_MS) / 1000;
-  const missed = planned - target.distinct(runs[0] ?? "");
+  // A hit stands for a whole iteration, unless a ramp or the end of the run has interrupted that iteration.
+  const missed = planned - target.distinct(runs[0] ?? "") + Math.round(target.cutShortMs / VU_ITERATION_MS);
   const errors = replies.map(({ summary }) => {
     if (summary?.vuTime === undefined) return Number.POSITIVE_INFINITY;
     const { plannedSeconds, lostSeconds } = summary.vuTime;
