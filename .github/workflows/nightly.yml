@@ -30,9 +30,11 @@ jobs:
           - jmeter
           - tools
           - guarantees
-          - failing-target-memory
+          - failing-target-memory-plans
+          - failing-target-memory-scripts
           - failing-target-sizes
-          - failing-target-descriptors
+          - failing-target-descriptors-plans
+          - failing-target-descriptors-scripts
           - console-and-scripts
           - integration
           - others

@@ -181,7 +181,7 @@ async function runHealthy(t, { tool }) {
 }
 
 /** Declares the cells whose names, such as `k6, gRPC, drips, 1024 descriptors`, match `usual` or else `CELLS`. */
-export function describeTable(descriptors: number, usual = /^/): void {
+export function describeTable(descriptors: number, usual: RegExp): void {
   const wanted = new RegExp(process.env["CELLS"] || usual);
   const cells = Object.entries(TOOLS).flatMap(([toolName, tool]) =>
     tool.protocols.flatMap((protocol) =>

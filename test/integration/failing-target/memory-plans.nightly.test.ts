@@ -1,6 +1,6 @@
-// Runs the whole table of failing targets on agents whose memory runs out before their descriptors.
+// Runs the rows of plans in the table of failing targets, on agents whose memory runs out first.
 // Kind: real-time, because its load takes all cores, which would fail the tests beside it.
 
 import { describeTable } from "./table.ts";
 
-describeTable(20_000);
+describeTable(20_000, /^plan,/);
