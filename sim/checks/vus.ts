@@ -19,7 +19,8 @@ export function vuFindings({ periods }: Target, vus: number, fromMs: number, unt
     let isTwice = false;
     for (const [i, period] of (periods.get(vu) ?? []).toSorted((a, b) => a.fromMs - b.fromMs).entries()) {
       isTwice ||= i > 0 && period.fromMs < endMs - CLOCK_STEP_MS;
-      idleMs = Math.max(idleMs, period.fromMs - endMs);
+      // A late arrival may start a VU after the run's end, and the time since that end is not idle.
+      idleMs = Math.max(idleMs, Math.min(period.fromMs, untilMs) - endMs);
       endMs = i === 0 ? period.toMs : Math.max(endMs, period.toMs);
     }
     idleMs = Math.max(idleMs, untilMs - endMs);
