@@ -230,9 +230,12 @@ export class Assignments {
 
 /** Asserts that `segments` are ordered and within `share`. The first may be out of order if swarm time jumped back. */
 function assertWithin(segments: readonly Segment[], share: readonly Segment[]): void {
-  segments.forEach(({ fromMs, stripe }, i) => {
+  segments.forEach(({ fromMs }, i) => {
     assert(i < 2 || segments[i - 1]!.fromMs <= fromMs, "the segments of an assignment go forward in time");
-    if (segments === share || stripe.width === 0) return;
+    if (segments === share) return;
+    // Two segments may begin at the same instant, and then only the second applies.
+    const stripe = stripeAt(segments, fromMs);
+    if (stripe.width === 0) return;
     const { low, width } = stripeAt(share, fromMs);
     const isWithin = low <= stripe.low && stripe.low + stripe.width <= low + width;
     assert(isWithin, "an assignment lies within the member's stripe");

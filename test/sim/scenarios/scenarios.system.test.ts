@@ -60,6 +60,7 @@ for (const [what, name, seed] of [
   ["a VU whose iterations a pause has split between two agents runs in one place", "fixed-mixture", 2],
   ["an agent that learns of a view late starts no VU of that view before it has asked", "fixed-mixture", 10],
   ["a leaving agent keeps a late arrival that its threads cannot start until it can hand it over", "spread-scaling", 5],
+  ["an agent survives two changes of its stripe at one instant after a run has spread", "spread-pause", 5],
   ["saturated agents with few arrivals shed their share in time", "saturated", 1],
   ["the load goes on if the pace ends before the shortage does", "cpu-short-crash", 6],
 ] as const)
