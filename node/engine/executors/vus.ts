@@ -6,7 +6,7 @@ import { QUEUED } from "../../metrics/series/series.ts";
 import { DEFAULTS } from "../../plan/defaults.ts";
 import { type Factor, factorAt } from "../../plan/schedule/scaling.ts";
 import { type Segment, stripeAt } from "../../plan/schedule/schedule.ts";
-import { EMPTY_STRIPE, type Stripe } from "../../plan/schedule/stripe.ts";
+import { CIRCLE, EMPTY_STRIPE, type Stripe } from "../../plan/schedule/stripe.ts";
 import { plannedVus } from "../../plan/schedule/vu-ids.ts";
 import { VuPlacement } from "../../plan/schedule/vu-placement.ts";
 import { type VusExecutor, vusWith } from "../../plan/schedule/vu-time.ts";
@@ -102,9 +102,9 @@ export class VusLoad implements ScenarioLoad {
   #threadStarts = 0;
   /** The fraction of an iteration that waiting VUs have missed and that is not yet counted as dropped. */
   #missed = 0;
-  /** The latest call of `turn`, and the number of ready VUs for which it had no time. The number is null before the start. */
+  /** The latest call of `turn`, and the number of ready VUs for which it had no time. */
   #turnMs = Number.NEGATIVE_INFINITY;
-  #queued: number | null = null;
+  #queued = 0;
 
   constructor(options: VusLoadOptions) {
     this.#options = options;
@@ -192,15 +192,23 @@ export class VusLoad implements ScenarioLoad {
     }
   }
 
-  /** A starved thread starts few iterations, so their times say little about how long all its VUs have waited. */
+  /**
+   * A starved thread starts few iterations, so their times say little about how long all its VUs have waited. Those that
+   * wait are the ones left over from the latest turn, and the ones that have become due since.
+   */
   #recordQueue(untilMs: number): void {
+    const { executor, arena } = this.#options;
     const { startMs } = this.#span;
-    const waitedMs = untilMs - Math.max(startMs, this.#turnMs);
+    const fromMs = Math.max(startMs, this.#segments[0]?.fromMs ?? startMs, this.#turnMs);
     this.#turnMs = untilMs;
-    if (waitedMs < MIN_QUEUED_MS) return;
-    this.#queued ??= [...this.#placement.between(stripeAt(this.#segments, startMs), 0, this.#vusAt(0))].length;
-    const { series } = this.#options.arena;
-    if (this.#queued > 0) series.add(series.intern({ metric: QUEUED, tags: [] }, "counter"), this.#queued * waitedMs);
+    if (untilMs - fromMs < MIN_QUEUED_MS) return;
+    let queuedMs = this.#queued * (untilMs - fromMs);
+    for (let atMs = fromMs; atMs < untilMs; atMs += RAMP_TICK_MS) {
+      const added = Math.max(0, vusWith(executor, this.#factors, atMs - startMs) - this.#vus);
+      const share = stripeAt(this.#segments, atMs).width / CIRCLE;
+      queuedMs += added * share * Math.min(RAMP_TICK_MS, untilMs - atMs);
+    }
+    if (queuedMs > 0) arena.series.add(arena.series.intern({ metric: QUEUED, tags: [] }, "counter"), queuedMs);
   }
 
   #mayStart({ v }: User): boolean {

@@ -123,6 +123,19 @@ test("the time that ready VUs wait for their thread is recorded, but not their w
   );
 });
 
+test("the VUs that a ramp adds during a pause count as waiting, and those of a punctual thread do not", (t) => {
+  const stages = [1_000, 9_000].map((durationMs) => ({ durationMs, target: 20 }));
+  const waitedMs = (turnsMs: number[]) => {
+    const { turn, arena } = setUp({ ...RAMP, startVUs: 0, stages }, gateOf());
+    const add = t.mock.method(arena.series, "add");
+    for (const atMs of turnsMs) turn(atMs);
+    return add.mock.calls.reduce((sum, call) => sum + call.arguments[1], 0);
+  };
+  // The ramp adds one VU every 50 ms, so its second has 190 of those periods.
+  assert.equal(waitedMs([0, 3_000]), 190 * 50 + 20 * 2_000);
+  assert.equal(waitedMs(Array.from({ length: 60 }, (_, i) => 50 * i)), 0);
+});
+
 test("a script's VU without a range gets one spare number in each millisecond", () => {
   const { turn, end, rows } = setUp(
     constant(1, 10_000),
