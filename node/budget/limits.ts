@@ -13,8 +13,9 @@ export const BACKLOG_TICK_MS = 5;
 export const LAPSED_TICK_MS = 10;
 
 /**
- * A subscriber disconnects when its agent has had no lease for this long. Its flow may never subscribe again, so with a
- * lower value a stall would end it. With a higher one it would still listen after others have taken over from a silent agent.
+ * A subscriber disconnects when it has got messages for this long while its agent has had no lease. Its flow may never
+ * subscribe again, so with a lower value a stall would end it. With a higher one it would still take messages after others
+ * have taken over from a silent agent.
  */
 export const CUT_OFF_MS = 4_000;
 

@@ -3,6 +3,7 @@
 import assert from "node:assert/strict";
 import { createServer } from "node:net";
 import { test } from "node:test";
+import { setTimeout as sleep } from "node:timers/promises";
 import { generate, parser } from "mqtt-packet";
 import { parsePlan } from "../../node/plan/parse.ts";
 import { started } from "../protocols/support.ts";
@@ -37,20 +38,26 @@ async function setUp(t) {
     return isAcknowledged();
   }
   assert.ok(await deliver());
-  return { engine, seen, deliver };
+  return { engine, deliver };
 }
 
-test("a subscription outlasts a short time without a lease, as after a stall", async (t) => {
+test("a subscription outlasts a stall, after which the lease is long over and is soon renewed", async (t) => {
   const { engine, deliver } = await setUp(t);
-  engine.setLease(swarmNow() - 1);
+  engine.setLease(swarmNow() - 60_000);
   assert.deepEqual([await deliver(), await deliver()], [true, true]);
   engine.setLease(Number.POSITIVE_INFINITY);
   assert.ok(await deliver());
 });
 
-test("a subscriber disconnects when its agent has had no lease for so long that its VU may run elsewhere", async (t) => {
-  const { engine, seen, deliver } = await setUp(t);
-  engine.setLease(swarmNow() - 4_100);
+test("a subscriber disconnects after four seconds of messages without a lease, and not before", async (t) => {
+  const { engine, deliver } = await setUp(t);
+  engine.setLease(swarmNow() - 1);
   await deliver();
-  await until("the subscriber has disconnected", () => seen.includes("close"));
+  await sleep(1_000);
+  engine.setLease(Number.POSITIVE_INFINITY);
+  // The earlier time without a lease must not count.
+  const lapsedMs = swarmNow();
+  engine.setLease(lapsedMs);
+  await until("the subscriber has disconnected", async () => !(await deliver()));
+  assert.ok(swarmNow() - lapsedMs >= 4_000);
 });

@@ -14,6 +14,7 @@ export class Gate {
   readonly #isOpen: (monotonic?: number) => boolean;
   readonly #wake: () => void;
   readonly #waiting = new Set<Waiter>();
+  #closedSinceMs = Number.NEGATIVE_INFINITY;
 
   /** `wake` schedules the run's next `turn` call, which calls `release` if the gate has opened. */
   constructor(isOpen: (monotonic?: number) => boolean, wake: () => void) {
@@ -32,9 +33,15 @@ export class Gate {
     return this.#isOpen(monotonic);
   }
 
-  /** Returns true if no request may be sent, and the reason for that is at least `ms` old. */
+  /**
+   * Returns true if the gate has stayed closed for `ms` since an earlier call found it closed. A thread that resumes
+   * after a pause thus gives its agent that long to renew the lease, however long the pause was.
+   */
   hasBeenClosedFor(ms: number): boolean {
-    return !this.#isOpen(monotonicMs() - ms);
+    const nowMs = monotonicMs();
+    // A lease that covers the earlier instant shows that the gate has been open since.
+    if (this.#isOpen(this.#closedSinceMs)) this.#closedSinceMs = nowMs;
+    return nowMs - this.#closedSinceMs >= ms;
   }
 
   wait(waiter: Waiter): void {
