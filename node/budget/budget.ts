@@ -6,7 +6,7 @@
 //
 //   1. Memory is *short*. A thread holds no more iterations and connections than it has held before, and drops the rest.
 //   2. Memory is *critical*, because what is in flight has grown. A thread closes half of its connections, and from then
-//      on holds half as many.
+//      on holds half as many. Until it gets to that, it gives up each connection whose TLS handshake ends.
 //   3. Memory is *exhausted*. The threads, or the processes of Locust or JMeter, are ended and started again.
 //
 // Starting nothing while memory is short would be simpler, but the rate would never return, because a process keeps much

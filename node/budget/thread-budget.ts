@@ -80,6 +80,21 @@ export class ThreadBudget {
     return this.idleClosers.values().some((closer) => closer.closeOne()) ? null : error;
   }
 
+  /**
+   * Returns a check for the end of a handshake that begins now. Hundreds of handshakes can end in one turn of the event
+   * loop, and their requests would fill the memory before the thread reads the message that makes it halve them.
+   */
+  refusalAfterHandshake(): () => RequestError | null {
+    const wasCritical = this.#budget.isCritical();
+    return () => {
+      if (wasCritical || !this.#budget.isCritical() || this.#open.size <= MIN_HELD) return null;
+      // Otherwise a new iteration would take the place of this one at once.
+      this.#safeConnections = this.#open.size - 1;
+      this.#safeIterations = Math.min(this.#safeIterations, this.#safeConnections);
+      return this.#errorFor("memory");
+    };
+  }
+
   /** Counts a connection until the returned function is called. */
   hold(connection: Connection): () => void {
     const entry = { connection, bagIndex: -1 };

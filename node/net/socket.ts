@@ -159,7 +159,13 @@ export function openSocket(
       port: 1,
       lookup: (_, __, done) => setImmediate(done, refusal, ""),
     });
-  return budgeted(connect(endpoint, reader, protocols, reads));
+  const socket = budgeted(connect(endpoint, reader, protocols, reads));
+  if (!endpoint.isTls) return socket;
+  const refusalNow = threadBudget.refusalAfterHandshake();
+  return socket.prependOnceListener("secureConnect", () => {
+    const error = refusalNow();
+    if (error !== null) socket.destroy(error);
+  });
 }
 
 /**

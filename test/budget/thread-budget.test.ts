@@ -35,6 +35,23 @@ test("while memory is short, a thread holds only as many iterations as earlier i
   assert.equal(admitted(thread), 100);
 });
 
+test("a handshake during which memory has become critical is refused, and nothing takes its place", () => {
+  const { budget, thread } = setUp();
+  thread.admitsIteration(59);
+  const closers = open(thread, 60);
+  const refusal = thread.refusalAfterHandshake();
+  budget.setFree(SHORT_BYTES);
+  assert.equal(refusal(), null);
+  budget.setFree(CRITICAL_BYTES);
+  assert.equal(refusal()?.errorCode, "ENOMEM");
+  closers.pop()();
+  assert.deepEqual([admitted(thread), thread.refusalOfConnection()?.errorCode], [59, "ENOMEM"]);
+  // A process keeps freed memory, so it may stay critical while the connections that it is allowed come and go.
+  assert.equal(thread.refusalAfterHandshake()(), null);
+  for (const close of closers.slice(MIN_HELD)) close();
+  assert.equal(refusal(), null);
+});
+
 test("the threads share the descriptors, and shed iterations before connections fail", () => {
   const { budget, thread, other } = setUp(100);
   const [close] = open(other, 95);

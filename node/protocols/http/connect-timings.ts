@@ -20,6 +20,8 @@ export class ConnectTimings {
     // Node's own listener writes the first message of the TLS handshake, so this one must come before it.
     socket.prependOnceListener("connect", () => (this.#connectedMs = notedNowMs()));
     socket.once(isTls ? "secureConnect" : "connect", () => {
+      // The memory budget may have refused the connection at the end of its handshake.
+      if (socket.destroyed) return;
       this.#securedMs = notedNowMs();
       onOpen();
     });
