@@ -55,7 +55,7 @@ export function compare(trial: Trial): Comparison {
       `too few: ${sent} were sent, and the model sends ${model}`,
     ],
     [
-      overrunMs <= maxOverrunMs(trial, pausedMs, steps.at(-1)!.perSecond),
+      overrunMs <= maxOverrunMs(trial, steps.at(-1)!),
       `too late: a start ${overrunMs} ms after the end, with ${pausedMs} ms of pauses`,
     ],
     [duplicates + vuFindings(world.target, vus, 0, 0).twice === 0, "twice: an iteration or a VU ran twice"],
@@ -70,17 +70,23 @@ export function compare(trial: Trial): Comparison {
 
 /**
  * What is still late at the end follows at the planned rate, which takes as long as the pauses did. Ending exactly then
- * would break one of two guarantees, "never more" or that a short stall loses nothing. So three things add to it:
+ * would break one of two guarantees, "never more" or that a short stall loses nothing. So four things add to it:
  *
  * - A thread may send only in the turns of its own VUs, for which it waits up to one round of all VUs.
  * - An arrival waits for a VU that is moving, for an iteration or until a crash is certain.
  * - A thread keeps its late arrivals when a join takes a part of its turns away.
+ * - What became late before the rate was lowered follows at the lower rate.
  */
-function maxOverrunMs({ kind, agents, vus, iterationMs, events }: Trial, pausedMs: number, lastRate: number): number {
-  const count = (wanted: Event["kind"]): number => events.filter((event) => event.kind === wanted).length;
-  const lateMs = pausedMs + (count("join") + count("leave")) * iterationMs + count("crash") * CRASH_MS;
+function maxOverrunMs({ kind, agents, rate, vus, iterationMs, events }: Trial, last: RateStep): number {
+  const delaysMs = { join: iterationMs, leave: iterationMs, crash: CRASH_MS, scale: 0, slow: 0 };
+  let lateMs = 0;
+  for (const event of events) {
+    const delayMs = event.kind === "pause" ? event.forMs : delaysMs[event.kind];
+    lateMs += event.atMs < last.atMs ? delayMs * Math.max(1, rate / last.perSecond) : delayMs;
+  }
   if (kind === "constant-vus" || lateMs === 0) return LATE_LIMIT_MS;
-  return LATE_LIMIT_MS + lateMs * (1 + count("join") / agents) + (1000 * vus) / lastRate;
+  const joins = events.filter((event) => event.kind === "join").length;
+  return LATE_LIMIT_MS + lateMs * (1 + joins / agents) + (1000 * vus) / last.perSecond;
 }
 
 function modelOf(trial: Trial, schedule: readonly number[], errorMs: number): number {

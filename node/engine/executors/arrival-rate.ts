@@ -402,7 +402,6 @@ export class ArrivalRateLoad implements ScenarioLoad {
   }
 
   #advanceTo(nowMs: number): void {
-    if (this.#nowMs < this.#endMs && nowMs >= this.#endMs) this.#dropKept(this.#late.removeSurplus(), "late");
     this.#notePause(nowMs);
     this.#nowMs = nowMs;
   }

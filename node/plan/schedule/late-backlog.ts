@@ -213,16 +213,6 @@ export class LateBacklog {
     return arrival;
   }
 
-  /** Call this at the end. If the rate was lowered, it removes what would take longer to make up than it took to fall due. */
-  removeSurplus(): Arrival[] {
-    const { factors, startMs, endMs } = this.#schedule;
-    const last = factorAt(factors, endMs - startMs);
-    let slots = 0;
-    return this.remove(
-      ({ atMs }) => Math.ceil(slots) === Math.ceil((slots += last / factorAt(factors, atMs - startMs))),
-    );
-  }
-
   /** Removes the arrivals for which `isRemoved` is true, and returns them. */
   remove(isRemoved: (arrival: Arrival) => boolean): Arrival[] {
     const groups = Map.groupBy(this.#arrivals.slice(this.#first), isRemoved);

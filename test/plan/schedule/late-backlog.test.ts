@@ -88,11 +88,6 @@ test("only a low rate lets an arrival be later, by what rounding up to a whole a
   }
 });
 
-test("at the end, a backlog is thinned as much as the rate was lowered after it fell due", () => {
-  const keptAt = (factor) => 100 - backlogOf(100, { factors: [{ fromMs: 5_000, factor }] }).removeSurplus().length;
-  assert.deepEqual([2, 1, 0.25, 0].map(keptAt), [100, 100, 25, 0]);
-});
-
 test("a backlog holds two seconds of its own share, and adopted arrivals beyond that", () => {
   for (const [more, size] of [
     [HALF_SHARE, 1_000],

@@ -50,6 +50,18 @@ describe("VUs that are enough make up all of a pause", () => {
         const events = [pause(3000, 700), pause(14_200, 600)];
         assert.equal(checked({ kind, iterationMs, agents: 3, events }).sent, 375);
       });
+
+  for (const kind of ["script", "plan", "connections"] as const)
+    for (const factor of [0.5, 0.25, 0.1])
+      it(`${kind}, if an agent leaves and the rate is then lowered to ${factor}`, () => {
+        const events = [
+          pause(1000, 600),
+          { atMs: 2000, kind: "leave" },
+          { atMs: 5000, kind: "scale", factor },
+        ] as const;
+        const { sent, model } = checked({ kind, agents: 4, seconds: 8, rate: 120, vus: 40, iterationMs: 20, events });
+        assert.equal(sent, model);
+      });
 });
 
 describe("the ledger is true", () => {
