@@ -776,6 +776,11 @@ export const HANDOVER = {
    * end.
    */
   lateMs: 1500,
+  /**
+   * After `connections` have moved, agents wait this long for their overdue iterations. Those may be held up by a short
+   * stall, by the engine's next report and by the next window, 2.2 s in all. A higher value would delay the run's end.
+   */
+  movedMs: 3000,
   /** The speed of VUs is measured over at least this time, because a shorter one often has no iteration at all. */
   minSampleMs: 500,
   /**

@@ -27,6 +27,8 @@ export interface Comparison {
   readonly model: number;
   /** How long after the planned end the last iteration started. */
   readonly overrunMs: number;
+  /** The most iterations that started within any one second. */
+  readonly busiestSecond: number;
   readonly summary: Summary;
   readonly faults: readonly string[];
 }
@@ -65,7 +67,18 @@ export function compare(trial: Trial): Comparison {
       `ledger: ${accounted} of ${schedule.length} are accounted for`,
     ],
   ];
-  return { sent, model, overrunMs, summary, faults: checks.filter(([isRight]) => !isRight).map(([, fault]) => fault) };
+  const faults = checks.filter(([isRight]) => !isRight).map(([, fault]) => fault);
+  return { sent, model, overrunMs, busiestSecond: busiestSecondOf(timesMs), summary, faults };
+}
+
+function busiestSecondOf(timesMs: readonly number[]): number {
+  const sorted = timesMs.toSorted((a, b) => a - b);
+  let [first, most] = [0, 0];
+  for (const [last, atMs] of sorted.entries()) {
+    while (atMs - sorted[first]! >= 1000) first++;
+    most = Math.max(most, last - first + 1);
+  }
+  return most;
 }
 
 /**

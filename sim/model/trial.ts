@@ -71,3 +71,35 @@ export function trialOf(seed: number): Trial {
     events: events.sort((a, b) => a.atMs - b.atMs),
   };
 }
+
+/** Draws a test with VUs to spare, and one pause of at most 0.7 s. Agents join and leave, and the rate changes, often near it. */
+export function shortPauseOf(seed: number): Trial {
+  const random = new Random(Math.imul(seed, 7919));
+  const seconds = 8;
+  const anyMs = (): number => Math.round(random.between(0, 1000 * seconds));
+  const pausedAtMs = anyMs();
+  const of = random.pick(["thread", "agent", "agent", "swarm"] as const);
+  const pause: Event = { atMs: pausedAtMs, kind: "pause", of, forMs: Math.round(random.between(60, 700)) };
+  const nearMs = (): number => Math.max(0, Math.round(pausedAtMs + random.between(-2500, 1000)));
+  const some = (counts: readonly number[], make: (atMs: number) => Event): Event[] =>
+    Array.from({ length: random.pick(counts) }, () => make(random.next() < 0.5 ? anyMs() : nearMs()));
+  const events = [
+    pause,
+    ...some([0, 1, 2], (atMs) => ({ atMs, kind: "leave" })),
+    ...some([0, 0, 1], (atMs) => ({ atMs, kind: "join" })),
+    ...some([0, 1], (atMs) => ({ atMs, kind: "scale", factor: random.pick([0.25, 0.5, 1.5, 2]) })),
+  ];
+  return {
+    seed,
+    kind: random.pick(["script", "plan", "connections"] as const),
+    agents: 4,
+    threads: random.pick([1, 2]),
+    seconds,
+    rate: 120,
+    vus: random.pick([40, 400]),
+    preAllocatedVUs: 8,
+    iterationMs: 20,
+    jitter: 0,
+    events: events.sort((a, b) => a.atMs - b.atMs),
+  };
+}

@@ -91,7 +91,9 @@ export class Handovers {
   #lateOrdersOf(run: RunRecord): LateOrders {
     const { membership, leavesAtMs } = this.#deps;
     if (leavesAtMs() !== Number.POSITIVE_INFINITY) return { handsOver: this.#handsOverLate(run), expectsUntilMs: 0 };
-    let expectsUntilMs = 0;
+    // A late arrival follows its connection, and every new view moves connections.
+    const movedAtMs = startOf(membership.agreement.chain.inEffectAt(endAtMs(run) + HANDOVER.lateMs).fromWindow);
+    let expectsUntilMs = hasConnections(run) && movedAtMs > run.control.startAtMs! ? movedAtMs + HANDOVER.movedMs : 0;
     for (const { state, untilMs } of membership.members.all())
       if (state === "left" && leavesInTime(run, untilMs))
         expectsUntilMs = Math.max(expectsUntilMs, untilMs + HANDOVER.lateMs);
@@ -201,4 +203,8 @@ function leavesInTime(run: RunRecord, leavesAtMs: number): boolean {
 
 function hasArrivals({ spec }: RunRecord): boolean {
   return spec.plan.scenarios.some(({ executor }) => "curve" in executor);
+}
+
+function hasConnections({ spec }: RunRecord): boolean {
+  return spec.plan.scenarios.some(({ executor }) => "curve" in executor && executor.connections !== undefined);
 }

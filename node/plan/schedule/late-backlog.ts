@@ -4,7 +4,7 @@
 import type { ArrivalRateExecutor } from "../types.ts";
 import { curveOf, RateCurve } from "./curve.ts";
 import type { LateOrders } from "./pools.ts";
-import { type Factor, factorAt, scaled } from "./scaling.ts";
+import { type Factor, scaled } from "./scaling.ts";
 import { type Arrival, mergeSegments, OwnArrivals, type Segment, stripeAt } from "./schedule.ts";
 import { CIRCLE } from "./stripe.ts";
 import { type Turns, turnsIn, walkOfTurns } from "./vu-turns.ts";
@@ -99,7 +99,7 @@ export class LateBacklog {
     return isCutShort ? endMs : endMs + Math.max(0, hardEndMs - endMs) / 2;
   }
 
-  /** The scenario stays open until this time, even with an empty backlog, since a leaving agent may hand over arrivals. */
+  /** The scenario stays open until this time, even with an empty backlog, since another agent may hand over arrivals. */
   get openUntilMs(): number {
     const { endMs, late } = this.#schedule;
     return Math.max(endMs, Math.min(late?.expectsUntilMs ?? endMs, this.deadlineMs));
@@ -150,13 +150,18 @@ export class LateBacklog {
 
   /** Queues a late arrival. Returns false if the backlog is full or the deadline has passed. */
   add(arrival: Arrival, nowMs: number): boolean {
-    const { executor, segments, startMs, turns } = this.#schedule;
-    // A narrow stripe may hold up to two groups of VUs more than its width suggests, or all those of a stage.
-    const stripe = stripeAt(segments, arrival.atMs);
-    const share = stripe.width / CIRCLE + (turns ? 2 / turnsIn(stripe, turns).groups : 0);
-    const perSecond = this.#curve.rateAt(arrival.atMs - startMs) * (executor.hasStageTurns ? 1 : Math.min(1, share));
+    // What was queued at a higher rate would otherwise fill the backlog as soon as the rate falls.
+    const perSecond = Math.max(this.#ownRateAt(arrival.atMs), this.#ownRateAt((this.oldest ?? arrival).atMs));
     const capacity = Math.min(MAX_BACKLOG, Math.max(MIN_BACKLOG, BACKLOG_SECONDS * perSecond));
     return this.#push(arrival, capacity, nowMs);
+  }
+
+  #ownRateAt(atMs: number): number {
+    const { executor, segments, startMs, turns } = this.#schedule;
+    // A narrow stripe may hold up to two groups of VUs more than its width suggests, or all those of a stage.
+    const stripe = stripeAt(segments, atMs);
+    const share = stripe.width / CIRCLE + (turns ? 2 / turnsIn(stripe, turns).groups : 0);
+    return this.#curve.rateAt(atMs - startMs) * (executor.hasStageTurns ? 1 : Math.min(1, share));
   }
 
   /**
@@ -244,21 +249,21 @@ export class LateBacklog {
   #slotsFrom(nowMs: number): OwnArrivals {
     if (this.#slots !== null) return this.#slots;
     const { executor, factors, segments, startMs, endMs, turns } = this.#schedule;
-    const { startPerSecond, stages } = scaled(executor, factors).curve;
+    const { startPerSecond, stages } = executor.curve;
     const { total, durationMs } = curveOf(executor);
-    const mean = ((1000 * total) / durationMs) * factorAt(factors, durationMs);
-    const last = Math.max(mean, stages.at(-1)!.targetPerSecond);
-    const curve = new RateCurve({
+    const last = Math.max((1000 * total) / durationMs, stages.at(-1)!.targetPerSecond);
+    const unscaled = {
       startPerSecond: MAKE_UP_FRACTION * startPerSecond,
       stages: [
         ...stages.map((stage) => ({ ...stage, targetPerSecond: MAKE_UP_FRACTION * stage.targetPerSecond })),
         { durationMs: 0, targetPerSecond: last },
         { durationMs: this.deadlineMs - endMs, targetPerSecond: last },
       ],
-    });
-    // An agent that joins after the end has nothing to make up, so it takes no slots from those that have.
-    const hadShare = stripeAt(segments, endMs).width > 0;
-    const own = hadShare ? segments.filter(({ fromMs }, i) => i === 0 || fromMs <= endMs) : segments;
+    };
+    const curve = new RateCurve(scaled({ ...executor, curve: unscaled }, factors).curve);
+    // An agent that joins after the end takes no slots from the others, unless it gets their arrivals with `connections`.
+    const keepsSlots = stripeAt(segments, endMs).width > 0 && executor.connections === undefined;
+    const own = keepsSlots ? segments.filter(({ fromMs }, i) => i === 0 || fromMs <= endMs) : segments;
     return (this.#slots = new OwnArrivals(curve, startMs, own, nowMs, walkOfTurns(turns, executor)));
   }
 }

@@ -68,7 +68,7 @@ export interface RangeOrders {
 export interface LateOrders {
   /** True if this agent is leaving. It then passes the late arrivals that it has not started to other agents. */
   readonly handsOver: boolean;
-  /** A leaving agent may hand over late arrivals until this swarm time, so the scenario must stay open until then. */
+  /** Another agent may hand over late arrivals until this swarm time, so the scenario must stay open until then. */
   readonly expectsUntilMs: number;
 }
 

@@ -99,6 +99,28 @@ test("a backlog holds two seconds of its own share, and adopted arrivals beyond 
   }
 });
 
+test("a backlog keeps its size after the rate is lowered, until its older arrivals are made up", () => {
+  const backlog = backlogOf(600, { factors: [{ fromMs: 3_000, factor: 0.1 }] });
+  let k = 3_000;
+  while (backlog.add({ k, atMs: 4_000 }, 4_100)) k++;
+  assert.equal(backlog.size, 2_000);
+  backlog.remove(({ atMs }) => atMs < 3_000);
+  assert.equal(backlog.add({ k, atMs: 4_000 }, 4_100), false);
+});
+
+test("a change of the rate after the scenario's end applies to what is still made up", () => {
+  const factors = [
+    { fromMs: 11_000, factor: 0 },
+    { fromMs: 12_000, factor: 0.1 },
+  ];
+  const backlog = backlogOf(2_000, { factors });
+  const starts = [10_000, 11_001, 12_001].map((fromMs) => startsInSecond(backlog, fromMs));
+  assert.ok(
+    [1_000, 0, 100].every((wanted, i) => Math.abs(starts[i] - wanted) <= 1),
+    `${starts}`,
+  );
+});
+
 for (const [what, more, closesMs, acceptsUntilMs, openUntilMs] of [
   ["halfway through the graceful stop", {}, 15_000, 15_000, 10_000],
   ["at a stop", { endMs: 9_900 }, 9_900, 9_900, 9_900],

@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { compare } from "../../../sim/model/compare.ts";
-import { type Trial, trialOf } from "../../../sim/model/trial.ts";
+import { shortPauseOf, type Trial, trialOf } from "../../../sim/model/trial.ts";
 import { seedsOf } from "../../support/nightly.ts";
 
 const BUSY: Trial = {
@@ -62,6 +62,23 @@ describe("VUs that are enough make up all of a pause", () => {
         const { sent, model } = checked({ kind, agents: 4, seconds: 8, rate: 120, vus: 40, iterationMs: 20, events });
         assert.equal(sent, model);
       });
+});
+
+describe("a short pause loses nothing and adds at most 5 % to a second, whatever else changes", () => {
+  function assertWhole(trial: Trial) {
+    const { sent, model, busiestSecond, summary } = compare(trial);
+    const factor = Math.max(1, ...trial.events.map((event) => (event.kind === "scale" ? event.factor : 1)));
+    assert.deepEqual([sent, summary.iterations.started], [model, model], JSON.stringify(trial));
+    assert.ok(busiestSecond <= Math.ceil(1.05 * factor * trial.rate), `${busiestSecond} in ${JSON.stringify(trial)}`);
+  }
+
+  for (const seed of seedsOf("1-60", "1-1000")) it(`seed ${seed}`, () => assertWhole(shortPauseOf(seed)));
+
+  it("if connections move to agents that join as the run ends", () => {
+    const events = [pause(5125, 571), ...[6020, 6515, 6580].map((atMs) => ({ atMs, kind: "join" }) as const)];
+    const load = { kind: "connections", seconds: 8, rate: 400, vus: 100, iterationMs: 20 } as const;
+    for (const threads of [1, 2]) assertWhole({ ...BUSY, ...load, seed: 129, agents: 3, threads, events });
+  });
 });
 
 describe("the ledger is true", () => {
