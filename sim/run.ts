@@ -37,6 +37,8 @@ const CALM_MS = 1000;
 const LEAD_MS = 2000;
 /** A plan that was refused is published again after this long. */
 const RETRY_MS = 1000;
+/** A change of the rate that was refused is asked for again after this long. */
+const SCALE_RETRY_MS = 100;
 /** All reports have arrived this long after the load has ended. */
 const AFTER_MS = 4000;
 
@@ -131,7 +133,7 @@ class Run {
     const faults = expand(scenario, seed, without);
     const control = {
       stop: (on: Agent, byScript: boolean) => this.#stop(on, byScript),
-      scale: (on: Agent, factor: number) => this.#scale(on, factor),
+      scale: (on: Agent, factor: number, retries: boolean) => this.#scale(on, factor, retries),
       republish: (on: Agent) => this.#publish(on, 0, false),
     };
     const injector = new FaultInjector(this.#world, agents, control, marks);
@@ -267,9 +269,12 @@ class Run {
     else this.#world.stop(on.id, this.#runs[0] ?? "all");
   }
 
-  #scale(on: Agent, factor: number): void {
+  #scale(on: Agent, factor: number, retries: boolean): void {
     this.#world.scale(on.id, this.#runs[0] ?? "", factor, (reply) => {
       if (reply.kind === "scaled") this.#factors = reply.run.control.scaling?.factors ?? [];
+      // An agent may still lack a quorum for a moment after a partition has healed.
+      else if (reply.kind === "noQuorum" && retries)
+        this.#world.at(this.#world.elapsedMs + SCALE_RETRY_MS, () => this.#scale(on, factor, retries));
     });
   }
 

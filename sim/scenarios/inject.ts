@@ -18,7 +18,8 @@ export interface Line {
 /** The operations on the run itself, which the code that published the run provides. */
 export interface Control {
   stop(on: Agent, byScript: boolean): void;
-  scale(on: Agent, factor: number): void;
+  /** If `retries` is true, an agent that refuses for lack of a quorum is asked again. */
+  scale(on: Agent, factor: number, retries: boolean): void;
   republish(on: Agent): void;
 }
 
@@ -87,7 +88,8 @@ export class FaultInjector {
         );
       }
       case "scale":
-        this.#control.scale(fault.onMinority ? this.#oneOfMinority(random) : this.#oneOfMajority(random), fault.to);
+        if (fault.onMinority) this.#control.scale(this.#oneOfMinority(random), fault.to, false);
+        else this.#control.scale(this.#oneOfMajority(random), fault.to, true);
         return this.#log(`one agent is asked to scale the rate by ${fault.to}`);
       case "republish":
         this.#control.republish(random.pick(this.#world.running()));

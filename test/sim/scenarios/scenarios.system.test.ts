@@ -61,6 +61,7 @@ for (const [what, name, seed] of [
   ["an agent that learns of a view late starts no VU of that view before it has asked", "fixed-mixture", 10],
   ["a leaving agent keeps a late arrival that its threads cannot start until it can hand it over", "spread-scaling", 5],
   ["an agent survives two changes of its stripe at one instant after a run has spread", "spread-pause", 5],
+  ["a paused run resumes through an agent that has only just regained its quorum", "missed-pause", 12],
   ["saturated agents with few arrivals shed their share in time", "saturated", 1],
   ["the load goes on if the pace ends before the shortage does", "cpu-short-crash", 6],
 ] as const)
