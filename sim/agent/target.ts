@@ -59,12 +59,17 @@ export class Target {
 
   /** Returns the largest number of hits in any sliding window of one second. */
   worstSecond(): number {
-    const times = Float64Array.from(this.timesMs).sort();
-    let worst = 0;
-    for (let from = 0, to = 0; to < times.length; to++) {
-      while (times[to]! - times[from]! >= 1000) from++;
-      worst = Math.max(worst, to - from + 1);
-    }
-    return worst;
+    return worstSecondOf(this.timesMs);
   }
+}
+
+/** Returns the most of these instants that fall within any one second. */
+export function worstSecondOf(timesMs: readonly number[]): number {
+  const times = Float64Array.from(timesMs).sort();
+  let worst = 0;
+  for (let from = 0, to = 0; to < times.length; to++) {
+    while (times[to]! - times[from]! >= 1000) from++;
+    worst = Math.max(worst, to - from + 1);
+  }
+  return worst;
 }

@@ -1,7 +1,7 @@
 // Records arrival times per run, because `Target` only keeps the times of all runs together.
 
 import type { RunId } from "../../node/core/records.ts";
-import type { Target } from "../agent/target.ts";
+import { type Target, worstSecondOf } from "../agent/target.ts";
 
 export class Arrivals {
   readonly #timesMs = new Map<RunId, number[]>();
@@ -35,12 +35,6 @@ export class Arrivals {
 
   /** Returns the largest number of arrivals of a run in any sliding window of one second. */
   worstSecond(run: RunId): number {
-    const times = Float64Array.from(this.#timesMs.get(run) ?? []).sort();
-    let worst = 0;
-    for (let from = 0, to = 0; to < times.length; to++) {
-      while (times[to]! - times[from]! >= 1000) from++;
-      worst = Math.max(worst, to - from + 1);
-    }
-    return worst;
+    return worstSecondOf(this.#timesMs.get(run) ?? []);
   }
 }

@@ -28,7 +28,7 @@ export interface Comparison {
   /** How long after the planned end the last iteration started. */
   readonly overrunMs: number;
   /** The most iterations that started within any one second. */
-  readonly busiestSecond: number;
+  readonly worstSecond: number;
   readonly summary: Summary;
   readonly faults: readonly string[];
 }
@@ -68,17 +68,7 @@ export function compare(trial: Trial): Comparison {
     ],
   ];
   const faults = checks.filter(([isRight]) => !isRight).map(([, fault]) => fault);
-  return { sent, model, overrunMs, busiestSecond: busiestSecondOf(timesMs), summary, faults };
-}
-
-function busiestSecondOf(timesMs: readonly number[]): number {
-  const sorted = timesMs.toSorted((a, b) => a - b);
-  let [first, most] = [0, 0];
-  for (const [last, atMs] of sorted.entries()) {
-    while (atMs - sorted[first]! >= 1000) first++;
-    most = Math.max(most, last - first + 1);
-  }
-  return most;
+  return { sent, model, overrunMs, worstSecond: world.target.worstSecond(), summary, faults };
 }
 
 /**

@@ -66,10 +66,13 @@ describe("VUs that are enough make up all of a pause", () => {
 
 describe("a short pause loses nothing and adds at most 5 % to a second, whatever else changes", () => {
   function assertWhole(trial: Trial) {
-    const { sent, model, busiestSecond, summary } = compare(trial);
+    const { sent, model, worstSecond, summary, faults } = compare(trial);
+    // The last start is not judged, because an arrival may wait for a leaver to exit before it can use that agent's VU.
+    const judged = faults.filter((fault) => !fault.startsWith("too late:"));
+    assert.deepEqual(judged, [], JSON.stringify(trial));
     const factor = Math.max(1, ...trial.events.map((event) => (event.kind === "scale" ? event.factor : 1)));
     assert.deepEqual([sent, summary.iterations.started], [model, model], JSON.stringify(trial));
-    assert.ok(busiestSecond <= Math.ceil(1.05 * factor * trial.rate), `${busiestSecond} in ${JSON.stringify(trial)}`);
+    assert.ok(worstSecond <= Math.ceil(1.05 * factor * trial.rate), `${worstSecond} in ${JSON.stringify(trial)}`);
   }
 
   for (const seed of seedsOf("1-60", "1-1000")) it(`seed ${seed}`, () => assertWhole(shortPauseOf(seed)));
