@@ -2,7 +2,7 @@
 // another checkout, or of the last release. Both run as installed packages.
 
 import { spawnSync } from "node:child_process";
-import { mkdtempSync } from "node:fs";
+import { copyFileSync, mkdtempSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { fileURLToPath } from "node:url";
 import { checkOutRelease } from "../test/support/released-version.ts";
@@ -13,13 +13,14 @@ import { K6_SOURCES } from "./peers/k6-sources.ts";
 import { cores, type Pin, pinned, pinSelfToTargetCore } from "./peers/pin.ts";
 import { withRange } from "./peers/results.ts";
 import { THREE_STEPS, write } from "./peers/scripts.ts";
+import { type SiteRow, siteRowOf, siteSourceOf, SITE_WORKLOADS } from "./peers/site.ts";
 import { Target } from "./peers/target.ts";
 import { CONNECTIONS } from "./peers/tools.ts";
 
 export const ROOT = fileURLToPath(new URL("..", import.meta.url));
 
-/** The steps of a flow, or the source of a script without its options. */
-type Work = readonly object[] | string;
+/** The steps of a flow, the source of a script without its options, or a row of the benchmark `site`. */
+type Work = readonly object[] | string | SiteRow;
 
 const FLOWS: Readonly<Record<string, Work>> = {
   bare: [{ get: "/" }],
@@ -40,10 +41,12 @@ export async function runBaseline(
     const other =
       folder === undefined ? join(target.folder, "release") : resolve(process.env["INIT_CWD"] ?? ".", folder);
     if (folder === undefined) checkOutRelease(other);
-    for (const name of among(flags.only ?? Object.keys(FLOWS).join(), Object.keys(FLOWS), "--only")) {
-      const commands = [ROOT, other].map((root) => flowCommand(root, FLOWS[name]!, target, pins.generator));
+    const known = [...Object.keys(FLOWS), ...SITE_WORKLOADS];
+    for (const name of among(flags.only ?? Object.keys(FLOWS).join(), known, "--only")) {
+      const work = FLOWS[name] ?? siteRowOf(name)!;
+      const commands = [ROOT, other].map((root) => flowCommand(root, work, target, pins.generator));
       const ratios = await ratiosOf(commands, rounds, seconds, target);
-      console.log(`${name.padEnd(12)} ${withRange(ratios, 2)} x the baseline's requests per CPU-second`);
+      console.log(`${name.padEnd(14)} ${withRange(ratios, 2)} x the baseline's requests per CPU-second`);
     }
   } finally {
     await target.stop();
@@ -58,16 +61,21 @@ export function ratiosOf(commands: TimedCommand[], rounds: number, seconds: numb
   });
 }
 
-export function flowCommand(root: string, flow: Work, target: Target, pin: Pin): TimedCommand {
+export function flowCommand(root: string, work: Work, target: Target, pin: Pin): TimedCommand {
   const cwd = mkdtempSync(join(target.folder, "test-"));
-  const installed = ["env", `XDG_CACHE_HOME=${cwd}`, process.execPath, installInto(cwd, root)];
+  const row = typeof work === "object" && "code" in work ? work : null;
+  const flow = row === null ? work : siteSourceOf(row);
+  const url = target.urls[row?.port ?? "plain"];
+  if (row !== null) copyFileSync(join(target.folder, "upload.bin"), join(cwd, "upload.bin"));
+  const trust = row === null ? [] : [`SSL_CERT_FILE=${target.authority}`];
+  const installed = ["env", `XDG_CACHE_HOME=${cwd}`, ...trust, process.execPath, installInto(cwd, root)];
   const command: TimedCommand = (seconds) => {
     const scenario = { executor: "constant-vus", vus: CONNECTIONS, duration: `${seconds}s` };
-    const plan = { name: "baseline", target: target.urls.plain, scenarios: { one: { ...scenario, flow } } };
-    const options = `export const options = ${JSON.stringify({ scenarios: { one: scenario } })};`;
+    const plan = { name: "baseline", target: url, scenarios: { one: { ...scenario, flow } } };
+    const options = `export const options = ${JSON.stringify({ scenarios: { one: scenario }, ...row?.options })};`;
     const source =
       typeof flow === "string"
-        ? [write(cwd, "script.js", flow + options), "-e", `BASE=${target.urls.plain}`]
+        ? [write(cwd, "script.js", flow + options), "-e", `BASE=${url}`]
         : [write(cwd, "plan.json", JSON.stringify(plan))];
     return { argv: pinned(pin, [...installed, "run", ...source, "--workers", "1"]), cwd };
   };
