@@ -148,7 +148,7 @@ async function compareOutput(bench: Bench): Promise<boolean> {
   return report("--out json", "requests per CPU-second", figures, verdict, ratio >= MIN_OUTPUT_RATIO);
 }
 
-function compareBundle(bench: Bench): Promise<boolean> {
+async function compareBundle(bench: Bench): Promise<boolean> {
   const { outputFiles } = buildSync({
     stdin: { contents: SUITE, resolveDir: import.meta.dirname },
     bundle: true,
@@ -159,7 +159,11 @@ function compareBundle(bench: Bench): Promise<boolean> {
     banner: { js: "globalThis.EventTarget ??= class { dispatchEvent() {} }; globalThis.Event ??= class {};" },
     write: false,
   });
-  return compareCost(bench, "Large bundle", outputFiles[0]!.text, 10, { cpu: 2, memory: 1.5 });
+  const source = outputFiles[0]!.text;
+  // The first start compiles the script, and the later ones find it in the cache.
+  const { userSeconds, systemSeconds } = await run(bench, "loadswarm", source, ["--vus", "10", "--iterations", "10"]);
+  console.log(`First start    loadswarm ${Math.round(1000 * (userSeconds + systemSeconds))} ms of CPU time`);
+  return compareCost(bench, "Large bundle", source, 10, { cpu: 1, memory: 1.5 });
 }
 
 function compareCsv(bench: Bench): Promise<boolean> {

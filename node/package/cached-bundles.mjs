@@ -6,7 +6,7 @@
 
 import { mkdirSync, mkdtempSync, readFileSync, readdirSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { temporaryCacheFolder } from "./cache.mjs";
+import { temporaryCacheFolder } from "../common/cache.mjs";
 
 /** This file lists the bundles and all their inputs. It is written last, so its presence means the folder is complete. */
 const RECORD = "files.json";

@@ -3,7 +3,7 @@
 
 import { join, sep } from "node:path";
 import { fileURLToPath } from "node:url";
-import { cacheFolder } from "./cache.mjs";
+import { cacheFolder } from "../common/cache.mjs";
 import { cachedBundles } from "./cached-bundles.mjs";
 import { suitableNode } from "./runtime.mjs";
 

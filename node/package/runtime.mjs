@@ -6,7 +6,7 @@
 
 import { existsSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { createOnce } from "./cache.mjs";
+import { createOnce } from "../common/cache.mjs";
 
 /** The Node version to fetch. A test keeps it equal to the version that the project is developed with. */
 export const NODE_VERSION = "26.10.0";

@@ -70,6 +70,7 @@ const LAYERS: Record<string, string[]> = {
     "overridden.ts tools.ts",
     "convert source.ts",
     "files overrides.ts packages",
+    "cache",
     "options",
     ".",
   ],

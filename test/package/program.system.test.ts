@@ -20,7 +20,8 @@ function installation(t) {
     writeFileSync(at(path), text);
   };
   const main = (text) => write("loadswarm/node/main.ts", `import word from "word";\n${text}`);
-  cpSync(join(ROOT, "node/package"), at("loadswarm/node/package"), { recursive: true });
+  for (const part of ["node/package", "node/common/cache.mjs"])
+    cpSync(join(ROOT, part), at(`loadswarm/${part}`), { recursive: true });
   for (const name of ["esbuild", "@jridgewell"]) symlinkSync(join(ROOT, "node_modules", name), at(name));
   for (const file of ENTRY_POINTS) write(`loadswarm/${file}`, "");
   write("loadswarm/package.json", '{"type":"module"}');

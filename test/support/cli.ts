@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
-import { mkdtempSync } from "node:fs";
+import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
@@ -11,12 +11,14 @@ import { MAIN } from "./program.ts";
 const ROOT = fileURLToPath(new URL("../..", import.meta.url));
 const NODE_COMPILE_CACHE = join(ROOT, "node_modules/.cache/node");
 
-/** Tests neither store runs in the developer's history nor read the hosts that the developer has allowed. */
+/** Tests use neither the developer's history, nor the hosts that the developer has allowed, nor the compiled tests. */
 export const PRIVATE_FOLDERS = {
   LOADSWARM_HISTORY_RUNS: "0",
   XDG_STATE_HOME: join(tmpdir(), `loadswarm-test-state-${process.pid}`),
   XDG_CONFIG_HOME: join(tmpdir(), `loadswarm-test-config-${process.pid}`),
+  LOADSWARM_COMPILED_TESTS: join(tmpdir(), `loadswarm-test-compiled-${process.pid}`),
 };
+process.once("exit", () => rmSync(PRIVATE_FOLDERS.LOADSWARM_COMPILED_TESTS, { recursive: true, force: true }));
 
 export interface Finished {
   readonly code: number | null;

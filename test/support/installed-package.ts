@@ -8,7 +8,7 @@ import { copyFileSync, existsSync, linkSync, mkdirSync, readdirSync, rmSync, sta
 import { homedir } from "node:os";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
-import { createOnce } from "../../node/package/cache.mjs";
+import { createOnce } from "../../node/common/cache.mjs";
 import { FILES, read, ROOT } from "../conventions/repository.ts";
 
 const HOME = join(homedir(), ".cache/loadswarm-test-packages");

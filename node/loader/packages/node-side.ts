@@ -5,13 +5,13 @@ import { isBuiltin } from "node:module";
 import { extname, isAbsolute, relative, resolve, sep } from "node:path";
 import type { BuildOptions, Plugin } from "esbuild";
 import { CodeSize } from "../../common/code-limits.ts";
-import { build } from "../../common/esbuild.ts";
 import {
   type PackageBundle,
   packageOf,
   REFUSE_ADDON,
   REFUSED_MODULES,
 } from "../../engine/javascript/package-bundle.ts";
+import type { Builder } from "../cache/inputs.ts";
 import { AS_NODE, opensSockets, skippingMissing, type Survey, survey } from "./survey.ts";
 
 /** Packages load their native addons through these. */
@@ -19,6 +19,7 @@ const ADDON_LOADERS = /\.node$|^(?:bindings|node-gyp-build(?:-optional-packages)
 
 /** How a tool bundles the packages that do not need Node. */
 export interface Rules {
+  readonly builder: Builder;
   /** Those packages are resolved with these options, which may choose their builds for browsers. */
   readonly options: BuildOptions;
   /** These packages work without Node, whatever they import. */
@@ -99,9 +100,9 @@ export class NodeSide {
   }
 
   async #decide(specifier: string, resolveDir: string): Promise<string | null> {
-    const { options, skipped = [], fetchClients, works } = this.#rules;
+    const { builder, options, skipped = [], fetchClients, works } = this.#rules;
     const surveyWith = (given: BuildOptions, others: readonly string[] = []): Promise<Survey | null> =>
-      survey(specifier, resolveDir, given, [...skipped, ...others]);
+      survey(builder, specifier, resolveDir, given, [...skipped, ...others]);
     if (skipped.includes(specifier.split("/")[0]!)) return null;
     const forNode = await surveyWith(AS_NODE);
     if (forNode === null || forNode.isOfScript) return null;
@@ -128,7 +129,7 @@ export class NodeSide {
     const entries = [...this.#entries].sort(([a], [b]) => (a < b ? -1 : 1));
     const loaders = entries.map(([key, { path }]) => `${JSON.stringify(key)}: () => require(${JSON.stringify(path)})`);
     const attempt = (plugins: Plugin[]) =>
-      build({
+      this.#rules.builder.build({
         ...AS_NODE,
         stdin: { contents: `module.exports = {${loaders.join()}};`, resolveDir: this.#folder },
         absWorkingDir: this.#folder,

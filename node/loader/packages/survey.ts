@@ -3,8 +3,8 @@
 import { isBuiltin } from "node:module";
 import { resolve } from "node:path";
 import type { BuildFailure, BuildOptions, Plugin } from "esbuild";
-import { build } from "../../common/esbuild.ts";
 import { SCRIPT_MODULE } from "../../engine/javascript/package-bundle.ts";
+import type { Builder } from "../cache/inputs.ts";
 
 /** How Node resolves imports. Unlike a bundler, it ignores the field and the condition `module`. */
 export const AS_NODE = {
@@ -40,6 +40,7 @@ export function opensSockets({ modules }: Survey): boolean {
  * facts about the files leave this function, so it need not check whether the test may read them.
  */
 export async function survey(
+  { build }: Builder,
   specifier: string,
   folder: string,
   options: BuildOptions,

@@ -8,7 +8,6 @@ import { type BuildFailure, type BuildOptions, type OnLoadResult, type Plugin, t
 import { checkNesting, CodeSize, isOverLimit } from "../../../../common/code-limits.ts";
 import { PlacedError } from "../../../../common/diagnostic.ts";
 import { LoadswarmError } from "../../../../common/errors.ts";
-import { build } from "../../../../common/esbuild.ts";
 import { decodeText } from "../../../../common/text-encoding.ts";
 import {
   addonText,
@@ -16,6 +15,8 @@ import {
   packageOf,
   SCRIPT_MODULE,
 } from "../../../../engine/javascript/package-bundle.ts";
+import { compileOnce } from "../../../../loader/cache/compile-once.ts";
+import type { Builder } from "../../../../loader/cache/inputs.ts";
 import { isBare, NodeSide, refusalOfModule } from "../../../../loader/packages/node-side.ts";
 import { COMPUTING_MODULES, HARMLESS_MODULES, HOST, SUBSTITUTED_MODULES } from "../../runtime/bundle.ts";
 
@@ -34,6 +35,7 @@ export interface Compiled {
 
 /** What the builds of one processor have in common. */
 interface Setting {
+  readonly builder: Builder;
   readonly folder: string;
   readonly isConfined: boolean;
   readonly nodeSide: NodeSide;
@@ -77,7 +79,16 @@ export async function compileProcessor(entry: string | null, folder: string, isC
     const unused = { refused: new Map(), usesFs: false };
     return { code: `${HOST}.done({});`, map, sources: new Map(), paths: [], ...unused };
   }
+  return compileOnce({
+    // An upload is stored in another folder each time.
+    settings: isConfined ? null : ["artillery", entry, folder],
+    compile: (builder) => compile(builder, entry, folder, isConfined),
+  });
+}
+
+async function compile(builder: Builder, entry: string, folder: string, isConfined: boolean): Promise<Compiled> {
   const nodeSide = new NodeSide(folder, {
+    builder,
     options: FOR_BROWSERS,
     skipped: ["form-data"],
     fetchClients: FETCH_CLIENTS,
@@ -87,7 +98,7 @@ export async function compileProcessor(entry: string | null, folder: string, isC
       ),
     refusalOf: (path) => (isConfined ? refusalOf(path, folder) : null),
   });
-  const setting = { folder, isConfined, nodeSide };
+  const setting = { builder, folder, isConfined, nodeSide };
   let compiled = await bundle(entry, setting, FOR_NODE);
   if (compiled.refused.size > 0) {
     // The packages that have stayed with the processor work in their builds for browsers, as axios does.
@@ -109,31 +120,33 @@ function refusalOf(path: string, folder: string): string | null {
 }
 
 async function bundle(entry: string, setting: Setting, resolution: BuildOptions): Promise<Compiled> {
-  const { folder, isConfined } = setting;
+  const { builder, folder, isConfined } = setting;
   const sources = new Map<string, string>();
   const refused = new Map<string, string>();
   const contents = `import * as all from ${JSON.stringify(entry)}; ${HOST}.done(all);`;
-  const { outputFiles, metafile } = await build({
-    ...resolution,
-    stdin: { contents, resolveDir: folder },
-    absWorkingDir: folder,
-    outfile: join(folder, "bundle.out.js"),
-    bundle: true,
-    write: false,
-    format: "esm",
-    resolveExtensions: [...EXTENSIONS, ".json"],
-    // Keep NODE_ENV as it is. In a browser build, esbuild would otherwise replace it with a constant.
-    define: { "process.env.NODE_ENV": "process.env.NODE_ENV" },
-    supported: { hashbang: false },
-    // Ignore tsconfig.json in an upload, because its `extends` could read any file on the machine.
-    ...(isConfined && { tsconfigRaw: {} }),
-    legalComments: "none",
-    logLevel: "silent",
-    sourcemap: "external",
-    sourcesContent: false,
-    metafile: true,
-    plugins: [packagesPlugin(setting.nodeSide), importsPlugin(setting, sources, refused)],
-  }).catch((failure) => explain(failure, folder));
+  const { outputFiles, metafile } = await builder
+    .build({
+      ...resolution,
+      stdin: { contents, resolveDir: folder },
+      absWorkingDir: folder,
+      outfile: join(folder, "bundle.out.js"),
+      bundle: true,
+      write: false,
+      format: "esm",
+      resolveExtensions: [...EXTENSIONS, ".json"],
+      // Keep NODE_ENV as it is. In a browser build, esbuild would otherwise replace it with a constant.
+      define: { "process.env.NODE_ENV": "process.env.NODE_ENV" },
+      supported: { hashbang: false },
+      // Ignore tsconfig.json in an upload, because its `extends` could read any file on the machine.
+      ...(isConfined && { tsconfigRaw: {} }),
+      legalComments: "none",
+      logLevel: "silent",
+      sourcemap: "external",
+      sourcesContent: false,
+      metafile: true,
+      plugins: [packagesPlugin(setting.nodeSide), importsPlugin(setting, sources, refused)],
+    })
+    .catch((failure) => explain(failure, folder));
   const textOf = (extension: string): string => outputFiles.find(({ path }) => path.endsWith(extension))!.text;
   const inputs = Object.keys(metafile.inputs);
   const paths = inputs

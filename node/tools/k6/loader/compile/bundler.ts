@@ -6,8 +6,8 @@ import type { BuildFailure, BuildOptions } from "esbuild";
 import { isOverLimit } from "../../../../common/code-limits.ts";
 import { PlacedError } from "../../../../common/diagnostic.ts";
 import { LoadswarmError } from "../../../../common/errors.ts";
-import { build } from "../../../../common/esbuild.ts";
 import { type PackageBundle, SCRIPT_MODULE } from "../../../../engine/javascript/package-bundle.ts";
+import type { Builder } from "../../../../loader/cache/inputs.ts";
 import { inOrderOfImports } from "./evaluation-order.ts";
 import { isBuiltInFile } from "./extensions.ts";
 import { Imports, RESOLUTION, type Repairs, type Sources } from "./imports.ts";
@@ -54,7 +54,7 @@ export async function bundle(entry: string, sources: Sources, lowersFields = fal
   for (;;) {
     const imports: Imports = new Imports(entry, sources, hidesPatterns, repairs);
     try {
-      return await bundleWith(imports, entry, lowersFields);
+      return await bundleWith(sources.builder, imports, entry, lowersFields);
     } catch (failure) {
       if (repairs.size === 0) written = failure;
       // For `require("./" + name)`, esbuild bundles every matching file, even non-modules. Retry with such calls hidden.
@@ -64,9 +64,9 @@ export async function bundle(entry: string, sources: Sources, lowersFields = fal
   }
 }
 
-async function bundleWith(imports: Imports, entry: string, lowersFields: boolean): Promise<Bundled> {
+async function bundleWith(builder: Builder, imports: Imports, entry: string, lowersFields: boolean): Promise<Bundled> {
   const folder = dirname(entry);
-  const { outputFiles, metafile } = await build({
+  const { outputFiles, metafile } = await builder.build({
     ...COMMON,
     entryPoints: [entry],
     absWorkingDir: folder,
@@ -86,7 +86,9 @@ async function bundleWith(imports: Imports, entry: string, lowersFields: boolean
   const textOf = (extension: string): string => outputFiles.find(({ path }) => path.endsWith(extension))!.text;
   const map = JSON.parse(textOf(".map")) as { sources: string[] };
   map.sources = map.sources.map((source) => (source.startsWith("url:") ? source.slice(4) : unescapePath(source)));
-  const shared = [...imports.libraries].sort().map(async ([key, file]) => [key, await bundleLibrary(file)] as const);
+  const shared = [...imports.libraries]
+    .sort()
+    .map(async ([key, file]) => [key, await bundleLibrary(builder, file)] as const);
   const usesPackages = !imports.nodeSide.isEmpty || imports.modules.has(SCRIPT_MODULE);
   const packages = usesPackages ? await imports.nodeSide.bundle() : undefined;
   const inputs = Object.keys(metafile.inputs).filter((input) => !/^(url|jslib):/.test(input));
@@ -110,7 +112,7 @@ function unescapePath(source: string): string {
   return source.replace(/(%[\dA-F]{2})+/gi, (escaped) => Buffer.from(escaped.replaceAll("%", ""), "hex").toString());
 }
 
-async function bundleLibrary(file: string): Promise<string> {
+async function bundleLibrary({ build }: Builder, file: string): Promise<string> {
   const options = { entryPoints: [file], format: "iife" as const, globalName: "library", external: ["stream"] };
   const { outputFiles } = await build({ ...COMMON, ...options, inject: [SHARED_GLOBALS], minifyWhitespace: true });
   return `${outputFiles[0]!.text}return library;`;

@@ -2,6 +2,7 @@
 
 import { readFileSync } from "node:fs";
 import { dirname, join, sep } from "node:path";
+import { type Place, PlacedError } from "../../../../common/diagnostic.ts";
 import { LoadswarmError } from "../../../../common/errors.ts";
 import { orElse } from "../../../../common/or-else.ts";
 import { isMap } from "../../../../plan/syntax/is-map.ts";
@@ -12,7 +13,7 @@ const BUILT_IN_FOLDER = join(import.meta.dirname, "..", "extensions");
 
 const NAME = /^k6\/(?:x|experimental)\/./;
 
-export function exampleOf(specifier: string): string {
+function exampleOf(specifier: string): string {
   return `"loadswarm": {"extensions": {"${specifier}": "./${specifier.split("/").at(-1)}.ts"}}`;
 }
 
@@ -42,6 +43,26 @@ export function findExtension(specifier: string, scriptFolder: string, root?: st
   }
   const { file } = builtInModule(specifier);
   return file === undefined ? null : { target: `./${file}`, folder: BUILT_IN_FOLDER, manifest: null };
+}
+
+/** The import of an extension for which there is no file. */
+export interface AbsentExtension {
+  readonly name: string;
+  readonly place: Place | undefined;
+  /** The exports that use the extension. Null stands for any export. */
+  readonly exports: readonly string[] | null;
+}
+
+/** Throws if one of the exports that will run uses an absent extension. */
+export function refuseAbsent(extensions: readonly AbsentExtension[], running: readonly string[]): void {
+  const used = extensions.find(({ exports }) => exports?.some((name) => running.includes(name)) ?? true);
+  if (used === undefined) return;
+  const reason = `"${used.name}" is an extension of k6 that is not built in.`;
+  const hint =
+    `Write it as a script file around a client from npm, and name that file in package.json: ` +
+    `${exampleOf(used.name)}. Or run only the scenarios that do not use it.`;
+  if (used.place === undefined) throw new LoadswarmError("PLAN_INVALID", `The script: ${reason}`, hint);
+  throw new PlacedError("PLAN_INVALID", used.place, reason, hint);
 }
 
 function extensionsIn(manifest: string): Readonly<Record<string, string>> {

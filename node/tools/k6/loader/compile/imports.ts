@@ -11,6 +11,7 @@ import { LoadswarmError } from "../../../../common/errors.ts";
 import { fileReason } from "../../../../common/file-errors.ts";
 import { decodeText } from "../../../../common/text-encoding.ts";
 import { SCRIPT_MODULE } from "../../../../engine/javascript/package-bundle.ts";
+import type { Builder } from "../../../../loader/cache/inputs.ts";
 import { isBare, NodeSide, refusalOfModule } from "../../../../loader/packages/node-side.ts";
 import { REQUIRED_MODULES } from "../../runtime/contract.ts";
 import { absenceOf, BUILT_IN_MODULES } from "../../runtime/modules.ts";
@@ -30,6 +31,7 @@ export type FetchUrl = (url: string) => Promise<Download>;
 
 /** Says where the modules come from. */
 export interface Sources {
+  readonly builder: Builder;
   /** Gets a module that is imported by URL. */
   readonly fetchUrl: FetchUrl;
   /** The content of the entry script. If it is set, the script's file does not need to exist. */
@@ -84,6 +86,7 @@ export class Imports implements Plugin {
     this.#hidesPatterns = hidesPatterns;
     this.#lackingNode = (sources.lackingNode ?? []).map((file) => resolve(this.#folder, file));
     this.nodeSide = new NodeSide(this.#folder, {
+      builder: sources.builder,
       options: { ...RESOLUTION, preserveSymlinks: true },
       // Many libraries require Node's modules in branches that never run here. They stay, so their callbacks may block.
       works: ({ importsModule, files }) => !importsModule && !files.some((file) => this.#lackingNode.includes(file)),
@@ -113,7 +116,7 @@ export class Imports implements Plugin {
       this.#repaired(path, await this.#download(path)),
     );
     build.onLoad({ filter: /^/, namespace: "jslib" }, async ({ path }) => ({
-      contents: await readJslib(path),
+      contents: await readJslib(path, this.#sources.builder),
     }));
   };
 

@@ -2,6 +2,7 @@
 
 import { readFile } from "node:fs/promises";
 import { fileURLToPath } from "node:url";
+import type { Builder } from "../../../../loader/cache/inputs.ts";
 
 const FILES: Readonly<Record<string, URL>> = {
   formdata: new URL("../jslib/formdata.js", import.meta.url),
@@ -18,8 +19,9 @@ export function jslibAt(url: string): string | undefined {
   return name !== undefined && Object.hasOwn(FILES, name) ? `${name}@${version}` : undefined;
 }
 
-export async function readJslib(library: string): Promise<string> {
+export async function readJslib(library: string, builder: Builder): Promise<string> {
   const [name, version] = library.split("@") as [string, string];
+  builder.willRead(fileURLToPath(FILES[name]!));
   return (await readFile(FILES[name]!, "utf8")).replace("JSLIB_VERSION", version);
 }
 

@@ -37,6 +37,10 @@ export class Reach {
     }
   }
 
+  get exportNames(): string[] {
+    return [...this.#exports.keys()];
+  }
+
   /**
    * Returns the statements reachable from the exports that `isRun` accepts. For each reached statement, `alongside`
    * returns further statements to count as reached.

@@ -29,27 +29,31 @@ function isInCatch({ parent }: AnyNode): boolean {
   return parent.type !== "Program" && (parent.type === "CatchClause" || isInCatch(parent));
 }
 
-/** Returns a function that finds the import of an extension which the named exports or the init code use, or null without such imports. */
-export function extensionFinder(
-  syntax: Syntax,
-  isExtension: (specifier: string) => boolean,
-): ((names: readonly string[]) => Of<"ImportDeclaration"> | undefined) | null {
+export interface ExtensionUse {
+  readonly node: Of<"ImportDeclaration">;
+  /** The exports that use the extension, themselves or through the init code. Null stands for any export. */
+  readonly exports: readonly string[] | null;
+}
+
+export function extensionUses(syntax: Syntax, isExtension: (specifier: string) => boolean): ExtensionUse[] {
   const { body } = syntax.program;
   const imports = body.filter(
     (node): node is Of<"ImportDeclaration"> =>
       node.type === "ImportDeclaration" && isExtension(String(node.source.value)),
   );
-  if (imports.length === 0) return null;
+  if (imports.length === 0) return [];
   const reach = new Reach(syntax);
+  const names = reach.exportNames;
+  if (names.length === 0) return imports.map((node) => ({ node, exports: null }));
   // A declaration counts only if something refers to it. All other top-level statements always run, so they always
   // count.
   const effects = body.filter(({ type }) => !type.endsWith("Declaration"));
-  return (names) => {
+  const reached = names.map((name) => {
     const unreached = [...effects];
-    const reached = reach.from(
-      (name) => names.includes(name),
+    return reach.from(
+      (other) => other === name,
       () => unreached.splice(0),
     );
-    return imports.find((node) => reached.has(node));
-  };
+  });
+  return imports.map((node) => ({ node, exports: names.filter((_, i) => reached[i]!.has(node)) }));
 }

@@ -7,11 +7,11 @@ import { absenceOf } from "../../runtime/modules.ts";
 import { aroundSpread, withListedSpreads } from "../../runtime/program/spreads.ts";
 import { Analysis, type Refuse } from "./analysis.ts";
 import { Edits } from "./edits.ts";
-import { exampleOf } from "./extensions.ts";
+import type { AbsentExtension } from "./extensions.ts";
 import { rewriteFirstIterationTest } from "./first-iteration.ts";
 import { LinkingRewriter } from "./linking.ts";
 import { iterationHelpers, mappingHelper } from "./lowering.ts";
-import { extensionFinder, vusMayMakeCode } from "./requirements.ts";
+import { extensionUses, vusMayMakeCode } from "./requirements.ts";
 import { parseScript, type Syntax } from "./syntax.ts";
 import { WaitingRewriter } from "./waiting.ts";
 
@@ -28,8 +28,7 @@ export interface BundledModule {
 export interface Transformed {
   readonly code: string;
   readonly map: string;
-  /** Throws if one of the named exports, or the init code, uses an extension of k6. */
-  checkExtensions(exports: readonly string[]): void;
+  readonly absentExtensions: readonly AbsentExtension[];
 }
 
 interface Analysed {
@@ -94,24 +93,15 @@ function rewrite(bundled: BundledModule, analysed: Analysed, prefix: string, unu
     .map(([key, name]) => `\nfunction ${name}load() {${bundled.libraries.get(key)}}`)
     .map((loader) => withListedSpreads(loader).code);
   const { code, map } = edits.apply(loads + outerHead + innerHead);
-  const findExtension = extensionFinder(syntax, (specifier) => absenceOf(specifier) === "extension");
-  const checkExtensions = (exports: readonly string[]): void => {
-    const found = findExtension?.(exports);
-    if (found === undefined) return;
-    const hint =
-      `Write it as a script file around a client from npm, and name that file in package.json: ` +
-      `${exampleOf(String(found.source.value))}. Or run only the scenarios that do not use it.`;
-    refuse(found.source, `${found.source.raw} is an extension of k6 that is not built in`, hint);
-  };
+  const absentExtensions = extensionUses(syntax, (specifier) => absenceOf(specifier) === "extension").map(
+    ({ node: { source }, exports }) => ({ name: String(source.value), place: edits.originOf(source.start), exports }),
+  );
   return {
     code: code.slice(0, code.length - unusedLength) + innerTail + outerTail + loaders.join(""),
     map,
-    // The function keeps the whole syntax tree alive, so a script without extensions gets another.
-    checkExtensions: findExtension === null ? checkNothing : checkExtensions,
+    absentExtensions,
   };
 }
-
-function checkNothing(): void {}
 
 /** Finds each statement's file from esbuild's comments, as the source map may name a library's original sources. */
 function filesOf({ program }: Syntax, code: string): Map<AnyNode, string> {

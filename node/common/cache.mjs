@@ -1,4 +1,4 @@
-// Provides the folder in which an installed package keeps what it prepares on its first start.
+// Provides the folder that keeps what a first start prepares. It is plain JavaScript, because the launcher uses it too.
 // @ts-check
 
 import { accessSync, constants, existsSync, lstatSync, mkdirSync, mkdtempSync, renameSync, rmSync } from "node:fs";

@@ -1,0 +1,32 @@
+// Identifies the code that compiles tests. The version number would not do, because a checkout changes without it.
+
+import { createHash } from "node:crypto";
+import { readdirSync, readFileSync, statSync } from "node:fs";
+import { join } from "node:path";
+import { fileURLToPath } from "node:url";
+
+const SOURCES = join(import.meta.dirname, "..", "..");
+/** The compiled result depends on these packages. */
+const PACKAGES = ["esbuild", "acorn", "magic-string", "@jridgewell/trace-mapping"];
+
+let version: string | undefined;
+
+/** Throws if the sources have changed since this process has begun to load them. */
+export function compilerVersion(): string {
+  if (version !== undefined) return version;
+  const sum = createHash("sha256").update(process.version);
+  // In an installed package, this names the bundle that holds the whole command.
+  const own = import.meta.filename;
+  const isBundle = !own.endsWith(".ts");
+  const packages = PACKAGES.map((name) => fileURLToPath(import.meta.resolve(name)));
+  for (const file of [...(isBundle ? [own] : sourceFiles()), ...packages]) {
+    sum.update(readFileSync(file));
+    if (!isBundle && statSync(file).ctimeMs > performance.timeOrigin) throw new Error(`${file} has changed`);
+  }
+  return (version = sum.digest("hex"));
+}
+
+function sourceFiles(): string[] {
+  const names = readdirSync(SOURCES, { recursive: true, encoding: "utf8" }).filter((name) => name.endsWith(".ts"));
+  return names.sort().map((name) => join(SOURCES, name));
+}

@@ -1,0 +1,41 @@
+// Bundles a script and transforms the result. Only a script that is not in the cache needs this file and its imports.
+
+import { stopIfIdle } from "../../../../common/esbuild.ts";
+import { shrinkHeap, withOneCollection } from "../../../../engine/threads/garbage.ts";
+import type { Bundle } from "../../runtime/contract.ts";
+import { bundle } from "./bundler.ts";
+import type { Sources } from "./imports.ts";
+import { transform, type Transformed } from "./transform.ts";
+
+export interface Compiled extends Pick<Transformed, "absentExtensions"> {
+  readonly bundle: Bundle;
+  /** The absolute paths of the user's modules, and of the files named package.json that have supplied an extension. */
+  readonly files: readonly string[];
+  readonly manifests: readonly string[];
+}
+
+/** Above this many characters, a syntax tree takes enough memory to be worth a forced garbage collection. */
+const MIN_LARGE_LENGTH = 300_000;
+
+export async function compile(entry: string, sources: Sources, lowersFields = false): Promise<Compiled> {
+  const bundled = await bundle(entry, sources, lowersFields);
+  const work = (): Transformed | null => transform(bundled, lowersFields);
+  const transformed = bundled.code.length > MIN_LARGE_LENGTH ? await inLittleMemory(work) : work();
+  if (transformed === null) return compile(entry, sources, true);
+  const { code, map, absentExtensions } = transformed;
+  const { modules, files, manifests, packages } = bundled;
+  return {
+    bundle: { format: 1, code, map, modules, listsSpreads: true, ...(packages && { packages }) },
+    files,
+    manifests,
+    absentExtensions,
+  };
+}
+
+/** Frees the bundler's memory before the work, and the syntax tree after it. */
+async function inLittleMemory<T>(work: () => T): Promise<T> {
+  await stopIfIdle();
+  const result = withOneCollection(work);
+  shrinkHeap();
+  return result;
+}
