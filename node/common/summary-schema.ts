@@ -139,6 +139,7 @@ export const SERIES_POINT = v.object({
   p50: v.number(),
   p95: v.number(),
   p99: v.number(),
+  /** The agents that were members in the interval. Before 0.9, only those that started an iteration in it. */
   agents: v.number(),
   /** The requests that ended per second, failed ones included. Only summaries of 0.1.0 lack this field and `vus`. */
   requests: optional(amount),
@@ -235,6 +236,18 @@ export const OUTCOME = v.object({
   exitCode: v.number(),
   /** Why the run did not pass, with the most serious reason first. */
   reasons: v.array(v.string()),
+});
+
+/** A period in which requests waited or failed, and none got an answer. */
+export const OUTAGE = v.object({
+  atSeconds: amount,
+  seconds: amount,
+  /** Set if the target answered nothing at all. Otherwise it answered others than `endpoints`. */
+  total: flag,
+  /** Set if the outage had not ended when the summary was made, or when the run ended. */
+  ongoing: flag,
+  /** Up to ten endpoints that got no answer. With `total`, it is present if only one of several was asked. */
+  endpoints: optional(v.array(v.string())),
 });
 
 /** A sampled request. `atMs` is its start in milliseconds since the Unix epoch. */
@@ -530,6 +543,8 @@ export const SUMMARY = v.object({
    * `__other__`. Only summaries of 0.1.0 lack this field.
    */
   failures: optional(v.array(FAILURE)),
+  /** The 20 longest outages of the target, in their order. Absent if there were none, and in summaries before 0.9. */
+  outages: optional(v.array(OUTAGE)),
   /** With `trace`, these are the ten slowest sampled requests, the slowest first. */
   slowest: optional(v.array(SLOW_REQUEST)),
   /** The plan's `trace.link`. */
@@ -571,6 +586,11 @@ export const SUMMARY = v.object({
     v.array(v.object({ scenario: v.string(), startedAtMs: optional(v.number()), stoppedVus: v.number() })),
   ),
   thresholds: v.array(THRESHOLD_RESULT),
+  /**
+   * The failed requests that no threshold on `http_req_failed` or `call_failed` judges, and those of them that got no
+   * response. Present if there is such a threshold, except in summaries before 0.9.
+   */
+  unjudged: optional(v.object({ failed: amount, withoutResponse: amount })),
   generator: v.object({
     verdict: GENERATOR_VERDICT,
     /** Iterations per second, averaged over the run so far, that agents could not start because of their own limits. */

@@ -39,6 +39,9 @@ export const ERROR_KINDS = [
 ] as const;
 export type ErrorKind = (typeof ERROR_KINDS)[number];
 
+/** With these errors the target sent no response. */
+export const NO_RESPONSE: ReadonlySet<string> = new Set(["timeout", "refused", "reset", "dns", "tls"]);
+
 /**
  * Lists the request phases other than waiting, by k6's names: the delay before connecting, connecting, the TLS
  * handshake, writing the request and reading the response. A phase that a request skips counts as 0.
@@ -95,7 +98,7 @@ export interface Point {
 
 /** An interval is the sum of several agents' points with the same index. */
 export interface Interval extends Point {
-  /** The number of agents that started at least one iteration in this interval. */
+  /** The agents that started an iteration in this interval. The summary also counts the other members. */
   readonly agents: number;
 }
 

@@ -7,6 +7,15 @@ export function isFailing({ ok, level }: ThresholdResult): boolean {
   return !ok && level !== "warn";
 }
 
+/** Returns true if a threshold passes only because it had nothing to judge. It changes no exit code, and has not held. */
+export function lacksData({ ok, value, noData }: ThresholdResult): boolean {
+  return ok && (value === null || noData === true);
+}
+
+export function hasHeld(result: ThresholdResult): boolean {
+  return result.ok && !lacksData(result);
+}
+
 export function hasEnded({ state }: Pick<Summary, "state">): boolean {
   return state !== "scheduled" && state !== "running";
 }

@@ -24,7 +24,7 @@ function swarmOf(...plans) {
         return Array.from(states, ([run, state]) => ({ run, state }));
       },
       storedStates: async () => [],
-      publish: async () => ({ ok: true }),
+      publish: async () => member.published ?? { ok: true },
       async stop(run) {
         states.set(run, "stopped");
         return { stopped: [run] };
@@ -69,6 +69,12 @@ it("a stop through an agent without --publish reaches all that have it, and one 
   const members = swarmOf(null, OWN.document, OWN.document);
   assert.deepEqual(await members[0].pending.stop({}), { stopped: [idAtStart(OWN)], unreached: [] });
   assert.ok(members.slice(1).every(({ pending }) => pending.stopOfOwnPlan));
+});
+
+it("a stop names the member that could not record it, because a later member would start the plan", async () => {
+  const [asked, holder] = swarmOf(null, OWN.document);
+  holder.published = { ok: false, needsUpgrade: true };
+  assert.deepEqual(await asked.pending.stop({}), { stopped: [], unreached: [holder.name] });
 });
 
 it("a stop names a member that does not confirm it, unless that is too old to be asked", async () => {

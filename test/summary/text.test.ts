@@ -57,7 +57,7 @@ test("a check that never ran is skipped in JUnit and has no tick in the text", (
   const xml = junit(summary);
   assert.match(xml, /name="idle"><skipped message="never ran"\/><\/testcase>/);
   assert.match(xml, /name="ran"\/>/);
-  assert.deepEqual(xml.match(/skipped="\d"/g), ['skipped="0"', 'skipped="1"']);
+  assert.deepEqual(xml.match(/skipped="\d"/g), ['skipped="1"', 'skipped="1"']);
   const text = summaryText(summary, { mode: "full" });
   assert.match(text, /✓ ran\n {4}- idle {2}never ran\n/);
 });

@@ -17,6 +17,7 @@ const HELD = { metric: "http_req_failed", expression: "rate<0.01", ok: true, val
 const SLOW = { metric: "http_req_duration", expression: "p(95)<200", ok: false, value: 9900 };
 const FAILING = { ...HELD, ok: false, value: 0.8 };
 const WARNS = { metric: "http_req_waiting", expression: "med<1", ok: false, value: 2, level: "warn" };
+const OUTAGE = { atSeconds: 4.2, seconds: 14.9, total: true };
 const FIRST_BYTES = { verdict: "strained", readDelay: { requests: 50, med: 9, max: 20, sparesDurations: true } };
 const counts = (lost) => ({ scheduled: 500, started: 500 - lost, completed: 500 - lost, dropped: {}, lost });
 const requests = (failed) => ({ total: 500, failed, unanswered: 0, rate: 50, bytesSent: 1, bytesReceived: 1 });
@@ -265,18 +266,57 @@ test("the result names a silent target before the load that full agents dropped,
 });
 
 test("a target that filled the agents is named first, even if it recovered before any timeout", () => {
-  const headline = ({ max = 3500, p50 = 1, dropped = { no_connection: 500 } }) => {
-    const { series, metrics } = healthy();
-    const summary = healthy({
-      iterations: { ...counts(0), scheduled: 1000, dropped },
-      series: [50, 0, 0, 0, 150].map((count, t) => ({ ...series[0], t, target: 50, requests: count, p50 })),
-      metrics: { ...metrics, http_req_duration: { type: "trend", max } },
-    });
-    return verdictOf(summary).headline;
+  const full = healthy({ iterations: { ...counts(0), scheduled: 1000, dropped: { no_connection: 500 } } });
+  const { reasons } = verdictOf({ ...full, outages: [OUTAGE] });
+  assert.equal(reasons[0], "the target did not answer for 15s from 4s");
+  assert.match(reasons[1], /requests that wait for the target use these up$/);
+  assert.doesNotMatch(verdictOf(full).reasons.join(), /target/);
+});
+
+test("an outage leads every verdict and changes no exit code", () => {
+  const down = healthy({ outages: [{ ...OUTAGE, atSeconds: 0, seconds: 3 }, OUTAGE] });
+  const headline = "the target did not answer for 15s from 4s";
+  assert.equal(exitCode(down), 0);
+  assert.equal(verdictOf(down).headline, `${headline}; 2 thresholds held`);
+  assert.equal(verdictOf(down).tone, "warn");
+  assert.equal(exitCode({ ...down, thresholds: [SLOW] }), 99);
+  assert.equal(verdictOf({ ...down, thresholds: [SLOW] }).headline, `${headline}; 1 threshold crossed`);
+  const ofTool = withOutcome(healthy({ outages: [OUTAGE] }), 1, ["Locust's reason"]);
+  assert.deepEqual(ofTool.outcome.reasons, [headline, "Locust's reason"]);
+});
+
+test("the charts shade an outage as the target's, and its endpoint stays text", () => {
+  const outages = [{ atSeconds: 0, seconds: 10, endpoints: ["<b>\x1b[2J"] }];
+  const summary = healthy({ ...saturatedFor(8), outages });
+  const page = summaryPage(summary);
+  assert.match(page, /<rect class="band purple"/);
+  assert.doesNotMatch(page, /class="band red"|<b>/);
+  assert.match(summaryPage(healthy(saturatedFor(8))), /class="band red"/);
+  assert.ok(!summaryText(summary).includes("\x1b[2J"));
+});
+
+test("a threshold without data has not held in any report, and changes no exit code", () => {
+  const summary = healthy({ thresholds: [{ ...SLOW, ok: true, value: null, noData: true }] });
+  assert.equal(exitCode(summary), 0);
+  assert.match(verdictOf(summary).headline, /^0 of 1 threshold held, 1 had no data/);
+  assert.equal(verdictOf(summary).tone, "warn");
+  assert.match(summaryText(summary), /\? .*'p\(95\)<200'/);
+  assert.match(markdown(summary), /❔.*http_req_duration/);
+  assert.match(junit(summary), /<skipped message="the threshold had no data"/);
+  assert.doesNotMatch(summaryPage(summary), /badge good">passed/);
+  assert.match(summaryPage(summary), /0 of 1/);
+});
+
+test("a threshold on failures excuses only the requests that it judges", () => {
+  const result = (failed, unjudged) => {
+    const change = { requests: requests(failed), errors: [{ kind: "refused", count: 450 }], checks: {} };
+    return withOutcome(healthy({ ...change, ...(unjudged && { unjudged }) })).outcome.result;
   };
-  assert.equal(headline({}), "the target stopped answering; 50.00% of the load was not sent");
-  for (const change of [{ max: 20 }, { p50: 3000 }, { dropped: { late: 500 } }])
-    assert.doesNotMatch(headline(change), /target/);
+  assert.equal(result(450, { failed: 450, withoutResponse: 450 }), "incomplete");
+  assert.equal(result(450, { failed: 50, withoutResponse: 50 }), "passed");
+  assert.equal(result(500, { failed: 50, withoutResponse: 0 }), "incomplete");
+  assert.equal(result(500, { failed: 0, withoutResponse: 0 }), "passed");
+  assert.equal(result(450), "passed", "a summary before 0.9 does not say what its thresholds selected");
 });
 
 test("the share of a script's failed handshakes is a number, although they are no requests", () => {

@@ -5,7 +5,8 @@ import { peakAgents } from "../../summary/agents.ts";
 import { causeOf } from "../../summary/failures.ts";
 import { counted, duration, percent, trim } from "../../summary/format.ts";
 import { measuredText, nounOf } from "../../summary/metrics.ts";
-import { isFailing } from "../../summary/state.ts";
+import { mainOutage, outageBrief } from "../../summary/outages.ts";
+import { isFailing, lacksData } from "../../summary/state.ts";
 import { MIN_RATE_FRACTION } from "./live-shortfall.ts";
 
 export interface Figure {
@@ -22,6 +23,18 @@ export function liveFigures(summary: Summary, shortfall: string | null): Figure[
     failuresOf(summary),
     thresholdsOf(summary),
   ];
+}
+
+/** Returns the outage that the progress names before all else. It stays after the target has come back. */
+export function outageFigure(summary: Summary): Figure | null {
+  const outage = mainOutage(summary);
+  return outage === undefined ? null : { text: outageBrief(outage, summary), tone: outage.ongoing ? "bad" : "warn" };
+}
+
+/** Returns a text that changes when an outage begins or ends, and not while it only gets longer. */
+export function outageStatus(summary: Summary): string {
+  const { outages = [] } = summary;
+  return outages.length === 0 ? "" : `${outages.length} ${outages.some(({ ongoing }) => ongoing)}`;
 }
 
 export function shortfallText(reason: string): string {
@@ -66,12 +79,19 @@ function failuresOf({ requests: { total, failed }, failures: [top] = [], steps }
   return [{ text: share + reason, tone: "bad" }];
 }
 
+function heldText(thresholds: Summary["thresholds"]): string {
+  const empty = thresholds.filter(lacksData).length;
+  if (empty === 0) return "thresholds hold";
+  if (empty === thresholds.length) return "thresholds have no data";
+  return `${thresholds.length - empty} of ${thresholds.length} thresholds hold, ${empty} without data`;
+}
+
 function thresholdsOf(summary: Summary): Figure[] {
   const { thresholds } = summary;
   if (thresholds.length === 0) return [];
   const crossed = thresholds.filter(({ ok }) => !ok);
   const worst = crossed.find(isFailing) ?? crossed[0];
-  if (worst === undefined) return [{ text: "thresholds hold", tone: "plain" }];
+  if (worst === undefined) return [{ text: heldText(thresholds), tone: "plain" }];
   const value = worst.value === null ? "" : ` is ${measuredText(worst, summary)}`;
   const text = `${crossed.length} of ${thresholds.length} thresholds crossed: ${worst.metric} ${worst.expression}${value}`;
   return [{ text, tone: isFailing(worst) ? "bad" : "warn" }];

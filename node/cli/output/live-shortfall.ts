@@ -47,6 +47,9 @@ export class LiveShortfall {
     if (summary.durationSeconds - this.#noQuorumAtSeconds <= 2 * WINDOW_SECONDS)
       return "the agents could not reach a majority of the swarm";
     if (summary.failedIterations?.dataExhausted) return "a table has run out of unique rows";
+    // More VUs or agents would only leave more requests waiting.
+    if (reason !== "late" && count > 0 && hasOutageSince(summary, points[0]!.t))
+      return "requests wait for the target, so iterations are dropped";
     // Drops are the cause if they explain at least half of the missed load. Otherwise some agent is not sending.
     if (count === 0 || 2 * count < missed) return whyAgentsAreSilent(summary, points);
     if (reason === "late") return overloadText(summary);
@@ -71,8 +74,13 @@ export class LiveShortfall {
   }
 }
 
+function hasOutageSince({ outages = [] }: Summary, sinceSeconds: number): boolean {
+  return outages.some(({ atSeconds, seconds }) => atSeconds + seconds >= sinceSeconds);
+}
+
 function overloadText(summary: Summary): string {
-  if (isHeldUpByTarget(summary)) return "the target has left requests unanswered, and the generator is overloaded";
+  if (isHeldUpByTarget(summary) || summary.outages?.some(({ ongoing }) => ongoing))
+    return "the target has left requests unanswered, and the generator is overloaded";
   const advice = hasTooFewVus(summary) ? "more agents cannot help, so raise maxVUs" : "add agents or CPU";
   return `the generator is overloaded; ${advice}; ${LATE_LIMIT_ADVICE}`;
 }

@@ -9,7 +9,7 @@ import { counted, duration, trim } from "../../summary/format.ts";
 import { changeText } from "../../summary/judging/warnings.ts";
 import { stateText } from "../../summary/state.ts";
 import { unguarded } from "./guarded-stream.ts";
-import { type Figure, liveFigures, shortfallText } from "./live-figures.ts";
+import { type Figure, liveFigures, outageFigure, outageStatus, shortfallText } from "./live-figures.ts";
 import { LiveShortfall } from "./live-shortfall.ts";
 
 /** Without a terminal, a progress line is printed at this interval. A lower value would flood CI logs. */
@@ -18,7 +18,7 @@ const LINE_EVERY_MS = 5000;
 const EARLY_MS = 50;
 
 /** The time and the live figures take this many rows below the bars. */
-const FIGURE_ROWS = 5;
+const FIGURE_ROWS = 6;
 const COLOURS: Readonly<Record<Figure["tone"], string>> = { plain: "", warn: "\x1b[33m", bad: "\x1b[31m" };
 const DEFAULT_COLOUR = "\x1b[39m";
 
@@ -61,13 +61,17 @@ export async function startProgress(stream: Io["stdout"], io: Io, lineEveryMs = 
   return new BarProgress(bars, stream, lines, wantsColour(stream, io.env));
 }
 
-/** Wraps another tool's progress display, which cannot show why load is missing, and prints each new reason as a note. */
+/** Wraps another tool's progress display, and prints as notes what that cannot show: outages, and why load is missing. */
 export function withShortfallNotes(progress: Progress): Progress {
   const shortfall = new LiveShortfall();
   const said = new Set<string>();
+  let saidOutage = "";
   return {
     update(summary) {
       progress.update(summary);
+      const outage = outageFigure(summary);
+      if (outage !== null && outageStatus(summary) !== saidOutage) progress.note(printable(outage.text));
+      saidOutage = outageStatus(summary);
       const reason = shortfall.reasonOf(summary);
       if (reason === null || said.has(reason)) return;
       said.add(reason);
@@ -116,7 +120,9 @@ class BarProgress implements Progress {
     }
     const elapsed = `${duration(Math.floor(summary.durationSeconds) * 1000)} elapsed`;
     const time: Figure = { text: [elapsed, ...remainingOf(summary)].join(", "), tone: "plain" };
+    const outage = outageFigure(summary);
     const rows = [
+      outage === null ? [] : [outage],
       summary.state === "scheduled" ? [] : [time],
       ...liveFigures(summary, this.#shortfall.reasonOf(summary)),
     ].filter((row) => row.length > 0);
@@ -175,7 +181,7 @@ class LineProgress implements Progress {
     const nowMs = performance.now();
     const conditions = conditionsOf(summary);
     const shortfall = this.#shortfall.reasonOf(summary);
-    const status = [summary.state, ...conditions, shortfall].join();
+    const status = [summary.state, ...conditions, shortfall, outageStatus(summary)].join();
     if (status === this.#lastStatus && nowMs - this.#lastMs < this.#everyMs - EARLY_MS) return;
     this.#lastMs = nowMs;
     this.#lastStatus = status;
@@ -189,7 +195,8 @@ class LineProgress implements Progress {
     );
     const state = `${stateText(summary)} ${duration(summary.durationSeconds * 1000)}`;
     const head = [state, ...remainingOf(summary), ...conditions].join(", ");
-    this.#stream.write(`${printable(`${head}  ${[...scenarios, ...figures].join("; ")}`)}\n`);
+    const outage = outageFigure(summary)?.text ?? [];
+    this.#stream.write(`${printable(`${head}  ${[outage, ...scenarios, ...figures].flat().join("; ")}`)}\n`);
   }
 
   untilNextMs(): number {

@@ -8,7 +8,7 @@ import { causeOf, sampleOf } from "../../summary/failures.ts";
 import { bytes, duration, percent } from "../../summary/format.ts";
 import { hintFor } from "../../summary/judging/hints.ts";
 import { figuresOf, isCustom, isTrend, measuredText, trendValue } from "../../summary/metrics.ts";
-import { hasEnded, isFailing } from "../../summary/state.ts";
+import { hasEnded, isFailing, lacksData } from "../../summary/state.ts";
 import { heading, number } from "../../summary/words.ts";
 import { Badge, Bar, Empty } from "../base/parts.tsx";
 import { type Column, figures, Table } from "../base/table.tsx";
@@ -78,6 +78,7 @@ export function Thresholds({ summary }: { summary: Summary }): VNode {
   const badge = (result: ThresholdResult) => {
     if (!result.ok)
       return isFailing(result) ? <Badge text="failed" tone="bad" /> : <Badge text="warning" tone="warn" />;
+    if (lacksData(result)) return <Badge text="no data" tone="" />;
     return hasEnded(summary) ? <Badge text="passed" tone="good" /> : <Badge text="met so far" tone="" />;
   };
   return (

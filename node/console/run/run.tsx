@@ -12,6 +12,7 @@ import { bannerOf } from "../../summary/judging/verdict.ts";
 import { followsK6 } from "../../summary/k6-conventions.ts";
 import { withPointsOf } from "../../summary/live-series.ts";
 import { tablesAtOf, withTablesOf } from "../../summary/live-tables.ts";
+import { mainOutage, outageText } from "../../summary/outages.ts";
 import { factsOf } from "../../summary/rendering/subject.ts";
 import { tilesOf } from "../../summary/rendering/tiles.ts";
 import { selectZones } from "../../summary/rendering/zones.ts";
@@ -78,6 +79,7 @@ export function Run({ run, tab = "charts", status }: { run: string; tab?: string
   return (
     <>
       {hasEnded(summary) && <Verdict summary={summary} />}
+      {!hasEnded(summary) && <Outage summary={summary} />}
       <div class="heading">
         <Title summary={summary} />
         {!hasEnded(summary) && !status.readOnly && <Controls summary={summary} changed={refresh} />}
@@ -113,6 +115,16 @@ function Verdict({ summary }: { summary: Summary }): VNode {
           ))}
         </ul>
       )}
+    </div>
+  );
+}
+
+/** Stands where the verdict will, which then names the outage itself. */
+function Outage({ summary }: { summary: Summary }): VNode | null {
+  const outage = mainOutage(summary);
+  return outage === undefined ? null : (
+    <div class={`verdict ${outage.ongoing ? "bad" : "warn"}`} role="status">
+      <p>{sentence(outageText(outage, summary))}</p>
     </div>
   );
 }

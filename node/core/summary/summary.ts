@@ -56,6 +56,7 @@ import {
 } from "./metrics.ts";
 import { missesOf } from "./misses.ts";
 import { mayBeMoving } from "./moving-work.ts";
+import { outagesOf } from "./outages.ts";
 import { addressesOf, slowAgentsOf } from "./outliers.ts";
 import { endsWithinOf, neverReady, phasesOf } from "./phases.ts";
 import { countOf } from "./readings.ts";
@@ -63,7 +64,7 @@ import { advanceInSeries } from "./series-cursor.ts";
 import { slowestOf } from "./slowest.ts";
 import { stepsOf } from "./steps.ts";
 import { sum } from "./sums.ts";
-import { evaluateThreshold } from "./thresholds.ts";
+import { evaluateThreshold, unjudgedOf } from "./thresholds.ts";
 import type { ToolFields } from "./tools.ts";
 import { unreportedOf } from "./unreported.ts";
 import { type VuLedger, vuLedgerOf } from "./vu-time.ts";
@@ -152,7 +153,7 @@ export function summarise(
     ...zonesOf(plan, merged.readings, takingPart(members, clock), clock.isFinal ? done : null),
     ...observedOf(merged, plan),
     ...failedCapturesOf(merged),
-    ...outcomesOf(merged),
+    ...outcomesOf(merged, plan, agents, clock),
     ...slowestOf(plan, members, merged),
     ...overflowOf(merged),
     ...(plan.hasCode && { hasCode: plan.hasCode }),
@@ -217,12 +218,19 @@ function wholeRunOf(plan: Plan, measured: Merged, seconds: number): Pick<Summary
   };
 }
 
-function outcomesOf(merged: Merged): Pick<Summary, "status" | "errors" | "failures" | "throwingFlows"> {
+function outcomesOf(
+  merged: Merged,
+  { thresholds, warmUpMs = 0 }: Plan,
+  agents: Summary["agents"],
+  clock: Clock,
+): Pick<Summary, "status" | "errors" | "failures" | "throwingFlows" | "unjudged" | "outages"> {
   return {
     status: Object.fromEntries(merged.status),
     errors: [...merged.errors].map(([kind, count]) => ({ kind, count })).filter(({ count }) => count > 0),
     failures: failuresOf(merged),
     ...throwingFlowsOf(merged),
+    ...unjudgedOf(thresholds, merged.readings),
+    ...outagesOf({ merged, agents, ...clock, warmUpMs }),
   };
 }
 
@@ -574,8 +582,9 @@ function seriesOf(
   const length = Math.min(LAST_INTERVAL, Math.max(complete, (intervals.at(-1)?.index ?? -1) + 1)) - known;
   const mean = (vuMs: number | undefined, index: number): number => meanVus(vuMs ?? 0, index * widthMs, widthMs, clock);
   const points = Array.from({ length }, (_, i) => byIndex.get(known + i) ?? { ...NO_INTERVAL, index: known + i });
+  const membersIn = memberCounter(members, clock);
   const series = points.map((point) => ({
-    ...pointOf(run, point, widthMs, clock),
+    ...pointOf(run, point, widthMs, clock, membersIn),
     ...(vuLedger !== null && { plannedVUs: mean(vuLedger.plannedMs[point.index], point.index) }),
     ...memberChanges.get(point.index),
     ...(byIndex.has(point.index) ? { generator: verdictOf(point) } : {}),
@@ -589,7 +598,13 @@ function seriesOf(
 /** A client without a cursor gets every point each time, and reading a packed histogram is the costly part of one. */
 const percentiles = new WeakMap<SketchData, Readonly<Record<"p50" | "p95" | "p99", number>>>();
 
-function pointOf({ spec: { plan } }: RunRecord, point: Interval, widthMs: number, clock: Clock): SeriesPoint {
+function pointOf(
+  { spec: { plan } }: RunRecord,
+  point: Interval,
+  widthMs: number,
+  clock: Clock,
+  membersIn: MemberCounter,
+): SeriesPoint {
   const [fromMs, perSecond] = [point.index * widthMs, 1000 / widthMs];
   // `vuMs` is exact, but only some executors record it. For the others, use the sampled number of busy VUs.
   const isSampled = point.vuMs === undefined || !plan.scenarios.every(({ executor }) => hasVuTime(executor));
@@ -606,7 +621,8 @@ function pointOf({ spec: { plan } }: RunRecord, point: Interval, widthMs: number
     p50: round(p50),
     p95: round(p95),
     p99: round(p99),
-    agents: point.agents,
+    // An agent that has left the run's swarm has no records of its members, and knows only who has started iterations.
+    agents: Math.max(point.agents, membersIn(fromMs + widthMs)),
     requests: round(point.requests * perSecond),
     vus: Math.max(meanVus(point.vuMs ?? 0, fromMs, widthMs, clock), isSampled ? (point.vus ?? 0) : 0),
   };
@@ -621,6 +637,7 @@ function liveFiguresOf(
   { seriesAfter }: AddedUp,
   askedAtMs: number,
 ): Live {
+  const membersIn = memberCounter(members, clock);
   return liveOf({
     run,
     members,
@@ -630,8 +647,21 @@ function liveFiguresOf(
     recent,
     reportedMs: Math.max(0, Math.min(clock.elapsedMs, askedAtMs - REPORT_AGE_MS - clock.startAtMs)),
     nowMs: clock.startAtMs + clock.elapsedMs,
-    pointOf: (second) => ({ ...pointOf(run, second, 1000, clock), generator: verdictOf(second) }),
+    pointOf: (second) => ({ ...pointOf(run, second, 1000, clock, membersIn), generator: verdictOf(second) }),
   });
+}
+
+/** Returns how many agents were members at the end of a period of the run, or at the run's end if that is earlier. */
+type MemberCounter = (untilMs: number) => number;
+
+function memberCounter(members: Members, clock: Clock): MemberCounter {
+  const { startAtMs, elapsedMs } = clock;
+  const taking = takingPart(members, clock);
+  const passing = taking.filter(({ fromMs, untilMs }) => fromMs > startAtMs || untilMs < startAtMs + elapsedMs);
+  return (endMs) => {
+    const atMs = startAtMs + Math.min(endMs, elapsedMs);
+    return taking.length - passing.filter(({ fromMs, untilMs }) => fromMs >= atMs || untilMs < atMs).length;
+  };
 }
 
 type MemberChanges = Pick<SeriesPoint, "joined" | "left" | "lost">;

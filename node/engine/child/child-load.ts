@@ -15,6 +15,7 @@ import { type MeteredShare, VuMeter } from "../executors/vu-meter.ts";
 import type { Arena } from "../recording/arena.ts";
 import { OwnDelays } from "../recording/own-delays.ts";
 import { type Measured, RunReport } from "../recording/report.ts";
+import { Silences } from "../recording/silences.ts";
 import { WarmUp } from "../recording/warm-up.ts";
 import { reservedTags, seriesKey } from "../session/keys.ts";
 import type { EngineListener } from "../threads/listener.ts";
@@ -159,7 +160,10 @@ export class ChildLoad {
     const atMs = this.#host.clock.swarmOf(worker.monotonicOf(batch.atMs));
     const sinceStartMs = Math.min(atMs - Math.min(batch.elapsedMs / 2, TICK_MS), this.#endAtMs() - 1) - this.startAtMs;
     this.#batchBeganMs = atMs - batch.elapsedMs;
+    const silences = Silences.of(part.arena.series);
+    silences.look(atMs, atMs - this.startAtMs);
     part.recorder.record(batch, Math.max(0, Math.floor(sinceStartMs / this.#widthMs)), atMs);
+    if (batch.isLast) silences.close();
     this.#test.folder?.take(batch.uses, part.arena.series);
     const cpuMs = 1000 * (batch.cpuSeconds - part.cpuSeconds);
     part.cpuSeconds = batch.cpuSeconds;

@@ -51,6 +51,8 @@ export interface ChildBatch {
   readonly isLast: boolean;
   /** For each scenario of the plan, the number of users that should run but cannot. Their time counts as lost. */
   readonly blockedUsers?: readonly number[];
+  /** The names of some requests that are in flight, each with how long it has waited. */
+  readonly waiting?: readonly (readonly [name: string, waitedMs: number])[];
   /** For each request that has waited for the process itself, the most that this can have added to its duration. */
   readonly addedMs?: readonly number[];
   /** The length of each period in which the process was kept from running. */

@@ -1,8 +1,10 @@
 // Records a call that a test times with `measure`. It counts as a request of the protocol "call".
 
 import { classify } from "../../metrics/errors/outcome.ts";
+import type { ErrorKind } from "../../metrics/results.ts";
 import { CALL_PROTOCOL, REQUESTS, type Tag } from "../../metrics/series/series.ts";
 import { monotonicMs } from "../../timing/clock.ts";
+import { Silences, type WatchedEndpoint } from "../recording/silences.ts";
 import type { SessionContext } from "./context.ts";
 import { NO_EVALUATION } from "./evaluation.ts";
 import { StepFailures } from "./failures.ts";
@@ -13,6 +15,7 @@ export class CallSeries {
   readonly context: SessionContext;
   readonly name: string;
   readonly failures: StepFailures;
+  readonly watched: WatchedEndpoint;
   readonly #tags: readonly Tag[];
   readonly #slots: number[] = [];
 
@@ -23,6 +26,7 @@ export class CallSeries {
     this.context = context;
     this.name = name;
     this.failures = new StepFailures(context.arena.series, scenario, name, NO_EVALUATION, isReserved);
+    this.watched = Silences.of(context.arena.series).endpoint(name);
     this.#tags = tags.filter((tag) => !/^(?:protocol|status|expected_response)$/.test(tag.name));
   }
 
@@ -42,6 +46,8 @@ export class MeasuredCall {
   readonly #open: Set<MeasuredCall>;
   readonly #intendedMs: number;
   #startMs = monotonicMs();
+  /** Null while the call waits for the lease, and so is not waiting for the target. */
+  #ticket: number | null = null;
 
   /** The call is in `open` until it ends. `intendedMs` is NaN if it had no scheduled time. */
   constructor(series: CallSeries, intendedMs: number, open: Set<MeasuredCall>) {
@@ -50,11 +56,17 @@ export class MeasuredCall {
     this.#open = open.add(this);
     // Like a request, a call is not timed while it waits for the lease.
     const { gate } = series.context;
-    if (!gate.isOpen(this.#startMs)) gate.wait({ resume: () => (this.#startMs = monotonicMs()) });
+    if (gate.isOpen(this.#startMs)) this.#ticket = series.watched.hold(this.#startMs);
+    else gate.wait({ resume: () => this.#resume() });
+  }
+
+  #resume(): void {
+    this.#startMs = monotonicMs();
+    if (this.#open.has(this)) this.#ticket = this.#series.watched.hold(this.#startMs);
   }
 
   succeed(): void {
-    if (this.#end()) this.#record(null, true);
+    if (this.#end()) this.#record(null, null);
   }
 
   fail(error: unknown): void {
@@ -64,8 +76,7 @@ export class MeasuredCall {
     this.#series.failures.unsent(kind, reason);
     // The agent's own limit is no failure of the target.
     if (kind === "generator") return this.#recordUnanswered();
-    // As with requests, an error of the connection says nothing about response times.
-    this.#record(reason, kind === "other" || kind === "timeout");
+    this.#record(reason, kind);
   }
 
   /** Counts the call as unanswered, unless it has ended. */
@@ -76,6 +87,7 @@ export class MeasuredCall {
   /** Returns false if the call has ended before. */
   #end(): boolean {
     if (!this.#open.delete(this)) return false;
+    if (this.#ticket !== null) this.#series.watched.release(this.#ticket);
     this.#series.context.arena.series.warmUp?.requestBegan(this.#startMs);
     return true;
   }
@@ -84,7 +96,9 @@ export class MeasuredCall {
     this.#series.context.arena.series.unanswered(this.#series.slotOf(false), 0, 0);
   }
 
-  #record(error: string | null, isTimed: boolean): void {
+  #record(error: string | null, kind: ErrorKind | null): void {
+    // As with requests, an error of the connection says nothing about response times.
+    const isTimed = kind === null || kind === "other" || kind === "timeout";
     const isFailed = error !== null;
     const { arena, intervalOf, observer } = this.#series.context;
     const [startMs, endMs] = [this.#startMs, monotonicMs()];
@@ -92,6 +106,7 @@ export class MeasuredCall {
     arena.series.request(slot, 0, 0);
     arena.series.sampleCall(slot, isTimed ? endMs - startMs : null, isFailed);
     arena.requestEnded(intervalOf(endMs), isFailed);
+    if (this.#ticket !== null) this.#series.watched.ended(startMs, endMs, kind);
     const dueMs = Number.isNaN(this.#intendedMs) ? startMs : this.#intendedMs;
     if (isTimed) arena.series.timings(slot, endMs - startMs, endMs - dueMs, -1);
     observer?.onCall?.(this.#series.name, endMs - startMs, error);

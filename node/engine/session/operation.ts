@@ -2,10 +2,12 @@
 // (slots) of its metric series so that the hot path looks up nothing by name.
 
 import type { ErrorKind } from "../../metrics/results.ts";
+import { endpointIn } from "../../metrics/series/endpoints.ts";
 import { CHECKS, REQUESTS, type Tag } from "../../metrics/series/series.ts";
 import type { Protocol } from "../../plan/types.ts";
 import type { Driver, Exchange, PreparedRequest } from "../../protocols/contract/driver.ts";
 import { receivingMsOf } from "../../timing/receive-times.ts";
+import { Silences, type WatchedEndpoint } from "../recording/silences.ts";
 import type { SessionContext } from "./context.ts";
 import type { Evaluation } from "./evaluation.ts";
 import type { StepFailures } from "./failures.ts";
@@ -43,6 +45,7 @@ export class Operation implements ObservedStep {
   readonly #slots: number[] = [];
   readonly #checkSlots: number[] = [];
   #series: NamedSeries | null = null;
+  #watched: WatchedEndpoint | null = null;
 
   /** `tags` are all tags of the requests except `status` and `expected_response`. */
   constructor({ name, protocol, driver, evaluation, context, failures }: OperationBase, tags: readonly Tag[]) {
@@ -61,6 +64,12 @@ export class Operation implements ObservedStep {
   /** Records additional metrics with the tags of this operation. */
   get series(): NamedSeries {
     return (this.#series ??= new NamedSeries(this.context.arena.series, this.tags));
+  }
+
+  get watched(): WatchedEndpoint {
+    return (this.#watched ??= Silences.of(this.context.arena.series).endpoint(
+      endpointIn({ metric: REQUESTS, tags: this.tags }) || this.name,
+    ));
   }
 
   /** Returns the value that a request adds to `http_req_duration`. */

@@ -29,6 +29,7 @@ import { VusLoad } from "../executors/vus.ts";
 import { Arena } from "../recording/arena.ts";
 import { OwnDelays } from "../recording/own-delays.ts";
 import { SamplingArena } from "../recording/sampling-arena.ts";
+import { Silences } from "../recording/silences.ts";
 import { WarmUp } from "../recording/warm-up.ts";
 import { NO_INPUTS } from "../resources.ts";
 import { Gate } from "../session/gate.ts";
@@ -246,9 +247,14 @@ export class RunLoad {
   /** Records the thread's pauses from the start of the run until `close`. */
   recordPauses(): void {
     const delays = OwnDelays.of(this.#arena.series);
-    this.#stopWatchingPauses = watchPauses((elapsedMs, pausedMs) =>
-      delays.onPeriod(elapsedMs, pausedMs, this.#deps.clock.nowMs() - this.startAtMs),
-    );
+    const { clock } = this.#deps;
+    const silences = Silences.of(this.#arena.series);
+    silences.look(clock.monotonicMs(), clock.nowMs() - this.startAtMs);
+    this.#stopWatchingPauses = watchPauses((elapsedMs, pausedMs) => {
+      const runMs = clock.nowMs() - this.startAtMs;
+      delays.onPeriod(elapsedMs, pausedMs, runMs);
+      silences.look(clock.monotonicMs(), runMs);
+    });
   }
 
   /** Interrupts all iterations in flight. */
@@ -260,6 +266,7 @@ export class RunLoad {
   close(): void {
     this.#stopWatchingPauses?.();
     for (const { inFlight } of this.#parts) inFlight.close();
+    Silences.of(this.#arena.series).close();
     this.#resources.flush();
     if (this.#arena instanceof SamplingArena) this.#arena.close();
   }

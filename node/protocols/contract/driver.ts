@@ -235,6 +235,8 @@ export interface Call {
    * owes none. Any other call has waited since it was sent.
    */
   readonly waitingSinceMs?: number | null | undefined;
+  /** An HTTP call says here whether its response has begun, which is all that the target owes an event stream. */
+  readonly hasHeaders?: boolean;
   /** Ends the request without calling the sink, and returns the exchange so far. An overdue one counts as a timeout. */
   abort(isOverdue?: boolean): Exchange;
 }

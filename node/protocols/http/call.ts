@@ -55,6 +55,10 @@ export abstract class HttpCall implements Call, Exchange, Expiring {
     return this.#isSettled;
   }
 
+  get hasHeaders(): boolean {
+    return this.status > 0;
+  }
+
   get body(): Buffer {
     return this.#body === null ? NO_BODY : this.#body.bytes();
   }

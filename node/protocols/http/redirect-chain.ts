@@ -77,6 +77,10 @@ export class RedirectChain extends LastExchange implements Call, Sink {
     this.sink.onDeferred();
   }
 
+  get hasHeaders(): boolean {
+    return this.#call?.hasHeaders ?? true;
+  }
+
   abort(): Exchange {
     if (!this.#isOver) {
       this.#isOver = true;

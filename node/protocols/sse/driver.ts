@@ -71,6 +71,10 @@ class Stream extends LastExchange implements Call, Sink {
     );
   }
 
+  get hasHeaders(): boolean {
+    return this.#call.hasHeaders ?? true;
+  }
+
   override get setup(): Exchange["setup"] {
     return this.last?.setup;
   }

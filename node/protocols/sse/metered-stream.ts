@@ -30,6 +30,10 @@ export class MeteredStream extends LastExchange implements Call, Sink {
     this.#call = http.send({ ...request, onBody, mayCloseSilently: () => this.tokens.isOfModel }, this);
   }
 
+  get hasHeaders(): boolean {
+    return this.#call.hasHeaders ?? true;
+  }
+
   override get setup(): Exchange["setup"] {
     return this.last?.setup;
   }

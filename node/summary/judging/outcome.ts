@@ -1,7 +1,7 @@
 // Says in a few words how a run went, for the heading of a report.
 
 import type { Summary } from "../../core/summary-type.ts";
-import { hasEnded, stateText } from "../state.ts";
+import { hasEnded, lacksData, stateText } from "../state.ts";
 import { decidingOf, warningsOf } from "./findings.ts";
 
 export interface Outcome {
@@ -31,7 +31,8 @@ function ownOutcomeOf(summary: Summary): Outcome {
 
 /** A run with exit code 0 is shown in green only if it has no warnings and was judged by thresholds or a baseline. */
 function outcomeOfPass(summary: Summary): Outcome {
-  const isJudged = summary.verdict !== "none" || summary.baseline?.result === "passed";
+  const hasData = summary.thresholds.length === 0 || !summary.thresholds.every(lacksData);
+  const isJudged = (summary.verdict !== "none" && hasData) || summary.baseline?.result === "passed";
   const text = isJudged ? "passed" : "finished";
   const topics = warningsOf(summary).map(({ topic }) => topic);
   if (topics.length === 0) return { text, tone: isJudged ? "good" : "" };

@@ -16,7 +16,7 @@ import { hasLostTeardown, hasRunOutOfResources, shortfallsOf } from "./missing-l
 import { agentRows, instanceRows, outlierTexts } from "./outliers.ts";
 import { bursts, inflatedTimings } from "./own-delay.ts";
 import { plain, type Reason } from "./reason.ts";
-import { errorCount, silenceOf } from "./silence.ts";
+import { errorCount, outageReasons, silenceOf } from "./silence.ts";
 import { allFailed, mostlyUnanswered, throwingScenarios, untested } from "./untested.ts";
 import * as warnings from "./warnings.ts";
 
@@ -108,7 +108,19 @@ const OF_EXIT_CODES: readonly Rule[] = [
   },
   warns("no quorum", "The run is active, and its agent cannot reach a majority.", warnings.noQuorum),
   {
-    ...warns("no answer", "The target [stopped answering](results/failures.md#a-target-that-hangs).", silenceOf),
+    ...warns(
+      "outage",
+      "The target or an endpoint [answered nothing for seconds](results/failures.md#outages).",
+      outageReasons,
+    ),
+    weight: "cause",
+  },
+  {
+    ...warns(
+      "no answer",
+      "Without an outage, requests [got no answer](results/failures.md#a-target-that-hangs) and cost load.",
+      silenceOf,
+    ),
     weight: "cause",
     explains: UNTESTED,
   },
@@ -243,13 +255,13 @@ const OF_CAUSES: readonly Rule[] = [
   },
   {
     topic: "untested",
-    when: "Over half of the requests got no answer. Those that a threshold on `http_req_failed` judges do not count.",
+    when: "Over half of the requests got no answer. Those that a threshold on `http_req_failed` or `call_failed` selects do not count.",
     weight: "untested",
     find: mostlyUnanswered,
   },
   {
     topic: "untested",
-    when: "Every request failed, and neither a threshold on `http_req_failed` nor a check that always passed expects that.",
+    when: "Every request failed, and neither a check that always passed nor thresholds on failures that select all of them expect that.",
     weight: "untested",
     find: allFailed,
   },

@@ -3,15 +3,16 @@
 
 import type { Summary } from "../../core/summary-type.ts";
 import { isTooMuch } from "../../metrics/self-diagnosis.ts";
-import { counted, duration } from "../format.ts";
-import { durationsOfRun, nounOf } from "../metrics.ts";
+import { counted } from "../format.ts";
+import { nounOf } from "../metrics.ts";
+import { mainOutage, outageBrief, outageText } from "../outages.ts";
+import type { Reason } from "./reason.ts";
 
 /** With a lower share, a few stray timeouts would blame the target for agents that are simply too small. */
 const MIN_SILENT_FRACTION = 0.01;
 
-/** A time without responses must be this long, and this many times the usual wait. Less would blame a slow target. */
-const MIN_GAP_MS = 2000;
-const MIN_GAP_WAITS = 5;
+/** The verdict lists this many outages. The charts and the JSON have the others. */
+const MAX_LISTED_OUTAGES = 5;
 
 export function errorCount({ errors }: Summary, wanted: string): number {
   return errors.find(({ kind }) => kind === wanted)?.count ?? 0;
@@ -44,30 +45,6 @@ function silentCount(summary: Summary): number {
   return isTooMuch(count, whole, MIN_SILENT_FRACTION) ? count : 0;
 }
 
-/**
- * Returns the longest time in which arrivals were due and no response came, or 0. A target that recovers before the
- * requests time out leaves no errors, although it has filled the agents.
- */
-function gapMsOf(summary: Summary): number {
-  const { series } = summary;
-  const maxWaitMs = durationsOfRun(summary)?.max ?? 0;
-  let longestMs = 0;
-  let usualMs = Number.POSITIVE_INFINITY;
-  let sinceSeconds: number | null = null;
-  for (const { t, target, requests, p50 } of series) {
-    if (requests === 0) {
-      if (target > 0) sinceSeconds ??= t;
-      continue;
-    }
-    const gapMs = 1000 * (t - (sinceSeconds ?? t));
-    // If no request has waited that long, the agents had sent none.
-    if (gapMs >= Math.max(MIN_GAP_MS, MIN_GAP_WAITS * usualMs, longestMs) && gapMs <= maxWaitMs) longestMs = gapMs;
-    usualMs = p50;
-    sinceSeconds = null;
-  }
-  return longestMs;
-}
-
 /** Returns true if the agents sent less than planned while the target left requests waiting. */
 export function isHeldUpByTarget(summary: Summary): boolean {
   const { vuTime, agents } = summary;
@@ -77,16 +54,31 @@ export function isHeldUpByTarget(summary: Summary): boolean {
     isTooMuch(vuTime.lostSeconds, vuTime.plannedSeconds, MIN_SILENT_FRACTION);
   const hasShed = shedCount(summary) > 0;
   if (!hasShed && !hasIdleVus) return false;
-  return silentCount(summary) > 0 || (hasShed && gapMsOf(summary) > 0);
+  return silentCount(summary) > 0 || (hasShed && summary.outages !== undefined);
 }
 
-/** Describes the silence if it has cost load, or if the failed requests do not show it. */
-export function silenceOf(summary: Summary): { text: string; brief: string }[] {
+/** Describes the outages, the main one first. A headline has room only for that one. */
+export function outageReasons(summary: Summary): Reason[] {
+  const main = mainOutage(summary);
+  if (main === undefined) return [];
+  const others = summary.outages!.filter((one) => one !== main);
+  const [listed, rest] = [others.slice(0, MAX_LISTED_OUTAGES - 1), others.length - (MAX_LISTED_OUTAGES - 1)];
+  const brief = outageBrief(main, summary);
+  return [main, ...listed]
+    .map((one) => outageText(one, summary))
+    .concat(rest > 0 ? [`there ${rest === 1 ? "was" : "were"} ${counted(rest, "more outage")}`] : [])
+    .map((text) => ({ text, brief }));
+}
+
+/**
+ * Describes the requests that got no answer while others did, if they have cost load or if the failed requests do not
+ * show them.
+ */
+export function silenceOf(summary: Summary): Reason[] {
   const count = silentCount(summary);
   const hasHandshakes = errorCount(summary, "timeout") > summary.requests.failed;
-  if (!(count > 0 && hasHandshakes) && !isHeldUpByTarget(summary)) return [];
+  if (summary.outages !== undefined || count === 0 || !(hasHandshakes || isHeldUpByTarget(summary))) return [];
   const attempts = counted(attemptsOf(summary, count), hasHandshakes ? "attempt" : nounOf(summary));
   const brief = summary.requests.bytesReceived > 0 ? "the target stopped answering" : "the target did not answer";
-  if (count === 0) return [{ brief, text: `${brief}: no response came for at least ${duration(gapMsOf(summary))}` }];
   return [{ brief, text: `${brief}: ${count} of ${attempts} got no response in time` }];
 }

@@ -2,6 +2,7 @@
 
 import { printable } from "../../common/printable.ts";
 import type { Summary } from "../../core/summary-type.ts";
+import { NO_RESPONSE } from "../../metrics/results.ts";
 import { CALL_PROTOCOL } from "../../metrics/series/series.ts";
 import { counted } from "../format.ts";
 import { baseName, nounOf } from "../metrics.ts";
@@ -11,9 +12,6 @@ import { plain, type Reason } from "./reason.ts";
 import { attemptsOf } from "./silence.ts";
 
 export const NO_REQUEST = "no request was sent";
-
-/** With these errors the target sent no response. */
-export const NO_RESPONSE: ReadonlySet<string> = new Set(["timeout", "refused", "reset", "dns", "tls"]);
 
 /** One brief stall of the machine can mark at most this many points of the time series as `bottleneck`. */
 const MAX_STALLED_POINTS = 2;
@@ -62,11 +60,16 @@ function unreachedCount({ errors }: Summary): number {
   return errors.reduce((sum, { kind, count }) => sum + (NO_RESPONSE.has(kind) ? count : 0), 0);
 }
 
-/** A threshold on failures says how many of them the user expects. */
-function hasLimitOnFailures({ thresholds }: Summary): boolean {
-  return thresholds.some(
+/**
+ * Returns the failures that the user has not said to expect, as a threshold on failures does for the requests that it
+ * selects. A summary before 0.9 does not say which those are, so there any such threshold stands for all.
+ */
+function unjudgedOf(summary: Summary): NonNullable<Summary["unjudged"]> {
+  const hasLimit = summary.thresholds.some(
     ({ metric, level }) => level !== "warn" && /^(?:http_req|call)_failed$/.test(baseName(metric)),
   );
+  if (hasLimit) return summary.unjudged ?? { failed: 0, withoutResponse: 0 };
+  return { failed: summary.requests.failed, withoutResponse: unreachedCount(summary) };
 }
 
 export function mostlyUnanswered(summary: Summary): Reason[] {
@@ -76,7 +79,7 @@ export function mostlyUnanswered(summary: Summary): Reason[] {
   const isHttp = Object.values(steps).every(
     ({ protocol = "http" }) => protocol === "http" || protocol === CALL_PROTOCOL,
   );
-  const count = (isHttp ? requests.unanswered : 0) + (hasLimitOnFailures(summary) ? 0 : unreachedCount(summary));
+  const count = (isHttp ? requests.unanswered : 0) + unjudgedOf(summary).withoutResponse;
   const all = attemptsOf(summary, count);
   return count > MAX_UNANSWERED_FRACTION * all
     ? plain(`${count} of ${counted(all, nounOf(summary))} got no answer`)
@@ -87,7 +90,9 @@ export function mostlyUnanswered(summary: Summary): Reason[] {
 export function allFailed(summary: Summary): Reason[] {
   const { requests, checks } = summary;
   const isExpected = Object.values(checks).some(({ passes, fails }) => passes > 0 && fails === 0);
-  return requests.failed < requests.total || isExpected || hasLimitOnFailures(summary) ? [] : failedRequests(summary);
+  return requests.failed < requests.total || isExpected || unjudgedOf(summary).failed === 0
+    ? []
+    : failedRequests(summary);
 }
 
 export function throwingScenarios(summary: Summary): Reason[] {

@@ -6,7 +6,7 @@ import type { Outcome, Summary } from "../../core/summary-type.ts";
 import { shortened, widthOf } from "../columns.ts";
 import { counted } from "../format.ts";
 import { nounOf } from "../metrics.ts";
-import { hasEnded, isFailing, stateText } from "../state.ts";
+import { hasEnded, hasHeld, isFailing, lacksData, stateText } from "../state.ts";
 import { baselineClause, crossedText } from "./causes.ts";
 import { exitCode, type Finding, findingsOf, type Warning, warningsOf } from "./findings.ts";
 import type { Weight } from "./rules.ts";
@@ -47,9 +47,12 @@ export function withOutcome(summary: Summary, code = exitCode(summary), reasons:
   const isIncomplete = INCOMPLETE.includes(code) && has("decides");
   const ofZero = summary.partial || has("untested") ? "incomplete" : "passed";
   const result = code === EXIT.pass ? ofZero : isIncomplete ? "incomplete" : "failed";
-  const all = result === "passed" ? [] : [...reasons, ...reasonsAmong(findings, result).map(({ text }) => text)];
-  const isExplained = result === "failed" ? all.some((text) => text !== NO_REQUEST) : all.length > 0;
-  if (result !== "passed" && !isExplained) all.unshift(`the test set the exit code ${code}`);
+  const own = reasonsAmong(findings, result);
+  // An outage comes even before the tool's reasons, because it is likely to have caused them.
+  const at = own[0]?.topic === "outage" ? own.findLastIndex(({ topic }) => topic === "outage") + 1 : 0;
+  const all = result === "passed" ? [] : own.map(({ text }) => text).toSpliced(at, 0, ...reasons);
+  const isExplained = result === "failed" ? all.slice(at).some((text) => text !== NO_REQUEST) : all.length > 0;
+  if (result !== "passed" && !isExplained) all.splice(at, 0, `the test set the exit code ${code}`);
   return { ...summary, outcome: { result, exitCode: code, reasons: all } };
 }
 
@@ -129,13 +132,15 @@ function shortHeadlines(summary: Summary, { result, reasons }: Outcome): string[
 /** Returns the verdict of a passed run. It is amber if there are warnings, or problems in a run without thresholds. */
 function passed(summary: Summary): Verdict {
   const { thresholds, requests, baseline } = summary;
-  const held = thresholds.filter(({ ok }) => ok).length;
+  const held = thresholds.filter(hasHeld).length;
+  const empty = thresholds.filter(lacksData).length;
   const findings = findingsOf(summary);
   // What causes failures comes before the failures, because the line may have room for only one of them.
   const ordered = findings.toSorted((a, b) => Number(b.weight === "cause") - Number(a.weight === "cause"));
   const doubts = new Set(ordered.map(({ clause }) => clause).filter((clause) => clause !== ""));
   const share = held === thresholds.length ? "" : `${held} of `;
-  const limits = thresholds.length === 0 ? [] : [`${share}${counted(thresholds.length, "threshold")} held`];
+  const rest = empty === 0 ? "" : `, ${empty} had no data`;
+  const limits = thresholds.length === 0 ? [] : [`${share}${counted(thresholds.length, "threshold")} held${rest}`];
   if (baseline !== undefined) {
     limits.push(baselineClause(baseline));
     doubts.delete(baselineClause(baseline));
@@ -146,7 +151,10 @@ function passed(summary: Summary): Verdict {
       ? doubts
       : [`${counted(requests.total, nounOf(summary))}, none failed`]),
   ];
-  while (parts.length > 2 && !fits("PASSED", parts.join("; "))) parts.pop();
+  // An outage comes even before the thresholds, which may hold although the target was down.
+  const outage = findings.find(({ topic }) => topic === "outage");
+  if (outage !== undefined) parts.unshift(...parts.splice(parts.indexOf(outage.clause), 1));
+  while (parts.length > (outage === undefined ? 2 : 1) && !fits("PASSED", parts.join("; "))) parts.pop();
   const isSure =
     held === thresholds.length && findings.every(({ warning }) => warning === null) && (held > 0 || doubts.size === 0);
   return {

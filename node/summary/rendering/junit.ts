@@ -9,7 +9,7 @@ import { adviceFor, explained, hintFor } from "../judging/hints.ts";
 import { lostVuSpans } from "../judging/missing-load.ts";
 import { escaped } from "../markup.ts";
 import { measuredText, phasesOf } from "../metrics.ts";
-import { hasEnded, isFailing } from "../state.ts";
+import { hasEnded, isFailing, lacksData } from "../state.ts";
 import { warmUpTexts } from "../warm-up.ts";
 import { vuTimeText } from "./text.ts";
 
@@ -50,6 +50,7 @@ function thresholdCases(summary: Summary): Case[] {
     const name = `${metric}: ${expression}${result.level === "warn" ? " (warn)" : ""}`;
     // JUnit has no warnings, and CI systems show a skipped case with its message without failing the build.
     if (!ok && !isFailing(result)) return { name, failure: null, skipped: `warning: ${actual}` };
+    if (lacksData(result)) return { name, failure: null, skipped: "the threshold had no data" };
     const skipped = ok && !isFinal ? `${actual} so far, but the final value is unknown` : null;
     return { name, failure: ok ? null : actual, skipped };
   });

@@ -23,7 +23,7 @@ import {
   trendValue,
 } from "../metrics.ts";
 import { byGravity, select, selectChecks, selectFailures, type Selection, selectSteps } from "../selection.ts";
-import { hasEnded, isFailing } from "../state.ts";
+import { hasEnded, isFailing, lacksData } from "../state.ts";
 import { measuredSeconds } from "../warm-up.ts";
 import { subjectOf } from "./subject.ts";
 import { selectZones, zoneColumns } from "./zones.ts";
@@ -135,7 +135,7 @@ function thresholds(summary: Summary): string[] {
   const held = hasEnded(summary) && !summary.partial ? "✅" : "❔";
   const selection = select(byGravity(summary.thresholds), MAX_THRESHOLDS);
   return section("Thresholds", ["", "metric", "must be", "is"], 3, selection, (result) => [
-    result.ok ? held : isFailing(result) ? "❌" : "⚠️",
+    lacksData(result) ? "❔" : result.ok ? held : isFailing(result) ? "❌" : "⚠️",
     code(result.metric),
     `${code(result.expression)}${result.level === "warn" ? " (warn)" : ""}`,
     measuredText(result, summary),

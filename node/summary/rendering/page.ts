@@ -25,7 +25,7 @@ import {
   type Selection,
   selectSteps,
 } from "../selection.ts";
-import { hasEnded, isFailing } from "../state.ts";
+import { hasEnded, isFailing, lacksData } from "../state.ts";
 import { measuredSeconds } from "../warm-up.ts";
 import { heading, number, sentence } from "../words.ts";
 import { barChartsOf } from "./bars.ts";
@@ -112,7 +112,7 @@ function ticked(name: string, isGood: boolean): Markup {
 function thresholds(summary: Summary): Markup[] {
   const isFinal = hasEnded(summary) && !summary.partial;
   const rows = byGravity(summary.thresholds).map((result) => {
-    const ofOk = isFinal ? badge("passed", "good") : badge("met so far", "");
+    const ofOk = lacksData(result) ? badge("no data", "") : isFinal ? badge("passed", "good") : badge("met so far", "");
     const state = result.ok ? ofOk : isFailing(result) ? badge("failed", "bad") : badge("warning", "warn");
     return [result.metric, result.expression, measuredText(result, summary), state];
   });

@@ -19,7 +19,7 @@ import {
   type Selection,
   selectSteps,
 } from "../selection.ts";
-import { hasEnded, isFailing } from "../state.ts";
+import { hasEnded, isFailing, lacksData } from "../state.ts";
 import { leftOutLines, type Style } from "./text-parts.ts";
 import { selectZones, zoneColumns } from "./zones.ts";
 
@@ -37,7 +37,7 @@ export function markedThresholds(
   const marked = shown.map((result) => {
     const { ok, metric, expression } = result;
     const actual = `${aggregatorOf(expression)}=${measuredText(result, summary)}`;
-    const mark = ok ? held : isFailing(result) ? style.bad("✗") : style.warn("!");
+    const mark = lacksData(result) ? "?" : ok ? held : isFailing(result) ? style.bad("✗") : style.warn("!");
     return {
       mark,
       metric,

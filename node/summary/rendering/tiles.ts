@@ -6,7 +6,7 @@ import { peakAgents } from "../agents.ts";
 import { duration, percent } from "../format.ts";
 import type { Outcome } from "../judging/outcome.ts";
 import { durationsOfRun, nounOf } from "../metrics.ts";
-import { hasEnded, isFailing } from "../state.ts";
+import { hasEnded, hasHeld, isFailing } from "../state.ts";
 import { measuredIterations, measuredSeconds } from "../warm-up.ts";
 import { counted, number } from "../words.ts";
 import { completePoints, currentOf } from "./timeline.ts";
@@ -96,7 +96,9 @@ function thresholdTile(summary: Summary): Tile[] {
   const { thresholds } = summary;
   if (thresholds.length === 0) return [];
   const isFinal = hasEnded(summary) && !summary.partial;
-  const met = thresholds.filter(({ ok }) => ok).length;
-  const tone = thresholds.some(isFailing) ? "bad" : met < thresholds.length ? "warn" : isFinal ? "good" : "";
+  const met = thresholds.filter(hasHeld).length;
+  // During the run, a threshold may be without data because its scenario has not started.
+  const isShort = isFinal ? met < thresholds.length : thresholds.some(({ ok }) => !ok);
+  const tone = thresholds.some(isFailing) ? "bad" : isShort ? "warn" : isFinal ? "good" : "";
   return [{ name: "Thresholds", value: `${met} of ${thresholds.length}`, note: isFinal ? "met" : "met so far", tone }];
 }

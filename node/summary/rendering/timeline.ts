@@ -5,6 +5,7 @@ import { type Band, type ChartProps, type Colour, intervalS, type Line, type Mar
 import { mean } from "../comparing/statistics.ts";
 import { bytes, duration, trim } from "../format.ts";
 import { nounOf } from "../metrics.ts";
+import { outageText } from "../outages.ts";
 import { hasEnded } from "../state.ts";
 import { clock, counted, number } from "../words.ts";
 
@@ -68,12 +69,19 @@ function marksOf({ series, changes = [] }: Summary): Mark[] {
   return [...scaled, ...members].sort((a, b) => a.atS - b.atS);
 }
 
-/** Returns the spans in which a load generator was the limit, in red, or close to it, in amber. */
-function bandsOf(points: readonly SeriesPoint[]): Band[] {
+function outageBands({ outages = [] }: Summary): Band[] {
+  return outages.map(({ atSeconds, seconds }) => ({ fromS: atSeconds, toS: atSeconds + seconds, colour: "purple" }));
+}
+
+/**
+ * Returns the spans in which a load generator was the limit, in red, or close to it, in amber. Requests that wait fill
+ * the generator, so an outage is shaded only as the target's.
+ */
+function bandsOf(points: readonly SeriesPoint[], outages: readonly Band[]): Band[] {
   const widthS = intervalS(points.map(({ t }) => t));
   const bands: Band[] = [];
   for (const { t, generator = "ok" } of points) {
-    if (generator === "ok") continue;
+    if (generator === "ok" || outages.some(({ fromS, toS }) => t + widthS > fromS && t < toS)) continue;
     const colour = generator === "bottleneck" ? "red" : "amber";
     const fromS = t - widthS / 2;
     const continues = bands.at(-1)?.colour === colour && bands.at(-1)!.toS >= fromS;
@@ -91,12 +99,15 @@ function warmUpBands({ warmUp }: Summary): Band[] {
 export function timelineOf(summary: Summary): { charts: ChartProps[]; key: { swatch: string; text: string }[] } {
   const points = completePoints(summary);
   if (points.length === 0) return { charts: [], key: [] };
+  const marks = marksOf(summary);
+  const outages = outageBands(summary);
+  const starts = outages.map(({ fromS: atS, colour }): Mark => ({ atS, label: "no answer", text: "", colour }));
   const axis = {
     atS: points.map(({ t }) => t),
-    marks: marksOf(summary),
-    bands: [...warmUpBands(summary), ...bandsOf(points)],
+    marks: [...starts, ...marks].sort((a, b) => a.atS - b.atS),
+    bands: [...warmUpBands(summary), ...outages, ...bandsOf(points, outages)],
   };
-  const earlier = axis.marks.length - MAX_LISTED_MARKS;
+  const earlier = marks.length - MAX_LISTED_MARKS;
   const band = (colour: Colour, state: string) =>
     axis.bands.some((one) => one.colour === colour)
       ? [{ swatch: `band ${colour}`, text: `the load generator was ${state}` }]
@@ -104,8 +115,9 @@ export function timelineOf(summary: Summary): { charts: ChartProps[]; key: { swa
   return {
     charts: chartsOf(points, nounOf(summary), windowOf(summary, points)).map((chart) => ({ ...chart, ...axis })),
     key: [
+      ...(summary.outages ?? []).map((outage) => ({ swatch: "band purple", text: outageText(outage, summary) })),
       ...(earlier > 0 ? [{ swatch: "", text: counted(earlier, "earlier event") }] : []),
-      ...axis.marks
+      ...marks
         .slice(-MAX_LISTED_MARKS)
         .map(({ atS, text, colour }) => ({ swatch: `mark ${colour}`, text: `${text} at ${clock(atS)}` })),
       ...warmUpBands(summary).map(() => ({ swatch: "band faint", text: "the warm-up, which the results leave out" })),
@@ -126,7 +138,7 @@ function windowOf({ requests, iterations, durationSeconds }: Summary, points: re
 
 function valuesOf(points: readonly SeriesPoint[], field: Field, window: number): number[] {
   const values = points.map((point) => point[field] ?? 0);
-  // A point counts only the agents that started an iteration in it, so with none due, they are as many as before.
+  // Before 0.9, a point counted only the agents that started an iteration, so with none due they are as many as before.
   if (field === "agents") {
     for (const [i, { started, target, lostVUs }] of points.entries())
       if (i > 0 && started === 0 && target < 1 && lostVUs === undefined) values[i] ||= values[i - 1]!;

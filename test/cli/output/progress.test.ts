@@ -204,3 +204,27 @@ it("the reason is that of the last seconds, not that of most drops in the run", 
   progress.update(running(Array(30).fill(0), { late: 2000, max_vus: 1000 }));
   assert.match(io.stdout.text, /generator is overloaded.*--late-limit.*\n.*all VUs are busy/);
 });
+
+it("an outage comes first in every display, stays after its end, and brings no advice to raise maxVUs", async () => {
+  const outage = { atSeconds: 0, seconds: 4, total: true };
+  const during = { ...running([100, 0, 0, 0], { max_vus: 300 }), outages: [{ ...outage, ongoing: true }] };
+  const { io, progress } = await terminal(24);
+  const plain = new FakeIo();
+  const notes = [];
+  const silent = withShortfallNotes({ update() {}, note: (text) => notes.push(text) });
+  for (const display of [progress, await startProgress(plain.stdout, plain), silent])
+    for (const live of [during, during, { ...during, outages: [outage] }]) display.update(live);
+  progress.stop();
+  const [going, over] = ["has not answered", "did not answer"].map((verb) => `the target ${verb} for 4s from 0s`);
+  const firstFigures = plain.stdout.text.split("\n").map((line) => /  ([^;]*)/.exec(line)?.[1]);
+  assert.deepEqual(firstFigures, [going, over, undefined]);
+  assert.equal(seen(io.stdout.text)[1], `  ${over}`);
+  assert.deepEqual(notes, [going, "below the plan: requests wait for the target, so iterations are dropped", over]);
+});
+
+it("a threshold without data is not said to hold", async () => {
+  const io = new FakeIo();
+  const thresholds = [{ metric: "http_req_failed", expression: "rate<0.01", ok: true, value: null, noData: true }];
+  (await startProgress(io.stdout, io)).update({ ...summary, thresholds });
+  assert.match(io.stdout.text, /thresholds have no data/);
+});

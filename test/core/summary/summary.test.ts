@@ -382,7 +382,7 @@ describe("verdicts and series", () => {
     assert.equal(summary([], NOW - 1000).generator.unmet, 0, "before it begins");
   });
 
-  it("the series adds agents by interval, includes intervals without reports, and ends with the run", () => {
+  it("the series counts members whether or not they start iterations, includes intervals without reports, and ends with the run", () => {
     const series = summary(
       [
         snapshot("a", 1, { points: [point(0, 4), point(1, 5)] }),
@@ -392,7 +392,7 @@ describe("verdicts and series", () => {
     ).series;
     assert.deepEqual(
       series.map(({ t, started, target, agents }) => [t, started, target, agents]),
-      [[0, 4, 10, 1], [1, 10, 10, 2], ...[2, 3, 4, 5, 6, 7, 8, 9].map((t) => [t, 0, 10, 0])],
+      [[0, 4, 10, 2], [1, 10, 10, 2], ...[2, 3, 4, 5, 6, 7, 8, 9].map((t) => [t, 0, 10, 2])],
     );
   });
 });

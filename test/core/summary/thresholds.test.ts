@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { type Merged, merge } from "../../../node/core/summary/merge-reports.ts";
-import { evaluateThreshold } from "../../../node/core/summary/thresholds.ts";
+import { evaluateThreshold, unjudgedOf } from "../../../node/core/summary/thresholds.ts";
 import { PHASES } from "../../../node/metrics/results.ts";
 import { METRICS } from "../../../node/plan/syntax/thresholds.ts";
 import type { Check, Plan, Threshold } from "../../../node/plan/types.ts";
@@ -316,4 +316,15 @@ describe("evaluation during a run", () => {
       );
     });
   }
+});
+
+it("a threshold on failures judges only the requests that it selects", () => {
+  const unjudged = (...all) => unjudgedOf(all, MERGED.readings).unjudged?.failed;
+  const limit = (tags, metric = "http_req_failed") => threshold("rate<1", metric, { tags });
+  assert.equal(unjudged(limit({})), 0);
+  assert.equal(unjudged(limit({ name: "open" })), 2);
+  assert.equal(unjudged(limit({ name: "search" })), 1);
+  assert.equal(unjudged(limit({ name: "search" }), limit({ scenario: "buy" })), 0);
+  assert.equal(unjudged(limit({}, "call_failed")), 2);
+  assert.equal(unjudged({ ...limit({}), level: "warn" }, limit({}, "http_req_duration")), undefined);
 });

@@ -78,3 +78,15 @@ test("only a plan with a warm-up needs newer agents", () => {
     [false, true],
   );
 });
+
+test("a crash in the warm-up counts for the run, unlike a failed request", () => {
+  const report = new RunReport("run", "agent", PLAN, 0);
+  const { series } = report.addArena().arena;
+  series.warmUp = new WarmUp(() => true);
+  for (const value of ["thread_crash", "process_crash", "timeout"])
+    series.failure(
+      series.intern({ metric: "failures", tags: [{ name: "kind", value, isReserved: true }] }, "failures"),
+    );
+  const { failures } = merge(PLAN, [report.snapshot(500, true)]).readings;
+  assert.deepEqual([...failures.by("kind").keys()], ["process_crash", "thread_crash"]);
+});

@@ -51,6 +51,10 @@ export class NegotiatedCall extends LastExchange implements Call, Sink {
     this.sink.onDeferred();
   }
 
+  get hasHeaders(): boolean {
+    return this.#call?.hasHeaders ?? true;
+  }
+
   abort(): Exchange {
     if (this.#call !== null) this.last = this.#call.abort();
     this.#call = null;

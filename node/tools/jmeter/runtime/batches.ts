@@ -2,6 +2,7 @@
 
 import type { ChildBatch } from "../../../engine/child/contract.ts";
 import type { Arena } from "../../../engine/recording/arena.ts";
+import { Silences } from "../../../engine/recording/silences.ts";
 import type { Phase } from "../../../engine/resources.ts";
 import { Instances } from "../../../engine/session/instances.ts";
 import { reservedTags, seriesKey } from "../../../engine/session/keys.ts";
@@ -74,9 +75,13 @@ export class BatchRecorder {
   record(batch: ChildBatch & { readonly tallies: readonly Tally[] }, interval: number, atMs: number): void {
     const { series } = this.#arena;
     for (const tally of batch.tallies) {
-      const recordOne = this.#recorderOf(tally, interval);
+      const recordOne = this.#recorderOf(tally, interval, atMs);
       for (const [value, count] of Object.entries(tally.values)) for (let i = 0; i < count; i++) recordOne(+value);
     }
+    for (const [name, waitedMs] of batch.waiting ?? [])
+      Silences.of(series)
+        .endpoint(name)
+        .waits(atMs - waitedMs, atMs);
     for (const host of batch.refused) series.add(this.#slot(REFUSED_HOSTS, "counter", -1, {}, { host }), 1);
     for (const [scenario, startMs] of typeof this.#part === "string" ? [] : this.#part.startsMs.entries()) {
       if (startMs === null || this.#announced.has(scenario)) continue;
@@ -85,13 +90,13 @@ export class BatchRecorder {
     }
   }
 
-  #recorderOf(tally: Tally, interval: number): (value: number) => void {
+  #recorderOf(tally: Tally, interval: number, atMs: number): (value: number) => void {
     const { key } = tally;
     const scenario = key[1];
     const arena = this.#arena;
     const { series } = arena;
     const part = this.#part;
-    if (key[0] === "sample") return this.#samples(key, tally, interval);
+    if (key[0] === "sample") return this.#samples(key, tally, interval, atMs);
     if (key[0] === "assertion") {
       const slot = this.#slot(CHECKS, "rate", scenario, {}, { name: key[2], check: key[3] });
       return (value) => series.hit(slot, value === 1);
@@ -126,7 +131,7 @@ export class BatchRecorder {
     }
   }
 
-  #samples(key: SampleKey, { sent, received }: Tally, interval: number): (ms: number) => void {
+  #samples(key: SampleKey, { sent, received }: Tally, interval: number, atMs: number): (ms: number) => void {
     const [, scenario, name, method, code, error, failure] = key;
     const { series } = this.#arena;
     const status = /^\d{1,3}$/.test(code) ? code : "0";
@@ -140,7 +145,9 @@ export class BatchRecorder {
     const isOfCheck = failure !== null && (ownKind === "status" || ownKind === "other");
     const [kind, reason] = isOfCheck ? ["check", failure] : [ownKind, error];
     const failed = error === null ? null : this.#failure(scenario, kind, reason!, status, { name, method });
+    const watched = Silences.of(series).endpoint(name);
     return (ms) => {
+      watched.ended(atMs - ms, atMs, error === null ? null : ownKind);
       this.#arena.requestEnded(interval, failed !== null);
       series.warmUp?.requestTook(ms);
       series.request(slot, 0, 0);

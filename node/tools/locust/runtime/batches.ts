@@ -1,11 +1,12 @@
 // Converts the batches of results from one Python process to the same metrics that any other run records.
 
 import type { Arena } from "../../../engine/recording/arena.ts";
+import { Silences } from "../../../engine/recording/silences.ts";
 import { UrlNames } from "../../../engine/recording/url-names.ts";
 import { Instances } from "../../../engine/session/instances.ts";
 import { reservedTags, seriesKey } from "../../../engine/session/keys.ts";
 import { maskCredentials } from "../../../engine/session/masking.ts";
-import { ENDPOINT, MAX_URL_SERIES, selectedTags } from "../../../metrics/series/endpoints.ts";
+import { ENDPOINT, endpointOf, MAX_URL_SERIES, selectedTags } from "../../../metrics/series/endpoints.ts";
 import {
   FAILURES,
   FLOW_ITERATIONS,
@@ -35,6 +36,8 @@ const KINDS = [
   ["dns", /gaierror|NameResolution/],
   ["tls", /SSL\w*Error/],
 ] as const;
+
+const kindOf = (error: string): string => KINDS.find(([, pattern]) => pattern.test(error))?.[0] ?? "other";
 
 function floatsOf(text: Floats): Float64Array {
   return new Float64Array(new Uint8Array(Buffer.from(text, "base64")).buffer);
@@ -71,6 +74,7 @@ export class BatchRecorder {
     for (let i = 0; i < batch.interrupted; i++) arena.interrupted(0);
     for (const ms of floatsOf(batch.completedMs)) arena.completed(0, ms);
     for (const entry of batch.requests) this.#requests(entry, interval, this.#resetAfter === null);
+    this.#watch(batch, atMs);
     for (const [origin, name, isFailed, timesMs] of this.#resetAfter === null ? batch.instances : []) {
       const record = this.#instances.recorderOf(origin, name, isFailed, interval);
       for (const ms of floatsOf(timesMs)) record(ms);
@@ -115,8 +119,20 @@ export class BatchRecorder {
     arena.series.warmUp?.requestTook(0);
   }
 
+  #watch({ requests, waiting = [] }: Batch, atMs: number): void {
+    const silences = Silences.of(this.#arena.series);
+    // A request in flight does not show whether it has a name, so every name that looks like a path is grouped.
+    const watched = (name: string) => silences.endpoint(/^(?:\/|https?:\/\/)/.test(name) ? endpointOf(name) : name);
+    for (const [, name, status, error, , timesMs] of requests) {
+      const kind = error === null || status > 0 ? null : kindOf(error);
+      const endpoint = watched(name);
+      for (const ms of floatsOf(timesMs)) endpoint.ended(atMs - (ms || 0), atMs, kind);
+    }
+    for (const [name, waitedMs] of waiting) watched(name).waits(atMs - waitedMs, atMs);
+  }
+
   #failureSlot(error: string, status: string, method: string, name: string): number {
-    const kind = KINDS.find(([, pattern]) => pattern.test(error))?.[0] ?? "other";
+    const kind = kindOf(error);
     const reason = messageOf(error);
     // Locust's own report of errors is made from these series, and it names the URL.
     return this.#slot(FAILURES, "failures", { status, kind }, { method, name, reason });

@@ -136,7 +136,7 @@ final class Results {
         && result.getHeadersSize() > 0 && StringUtils.isNumeric(result.getResponseCode());
   }
 
-  private static String clipped(String text) {
+  static String clipped(String text) {
     return text == null ? "" : text.length() > MAX_TEXT_LENGTH ? text.substring(0, MAX_TEXT_LENGTH) : text;
   }
 

@@ -48,6 +48,8 @@ final class User {
   private volatile boolean isDismissed;
   private volatile boolean isCutOff;
   private boolean isSampling;
+  private String samplerName;
+  private double sampleStartMs;
   private boolean hasSampledInLoop;
   private final double createdAtMs;
   private volatile boolean hasStarted;
@@ -141,6 +143,11 @@ final class User {
     });
     waitsSinceMs = Double.POSITIVE_INFINITY;
     return taken;
+  }
+
+  /** Adds the sample that the thread waits for to `waitedMs`, which has the longest wait for each name. */
+  synchronized void noteWait(Map<String, Double> waitedMs, double nowMs) {
+    if (isSampling && !isCutOff) waitedMs.merge(Results.clipped(samplerName), nowMs - sampleStartMs, Math::max);
   }
 
   boolean isBlocked() {
@@ -263,6 +270,8 @@ final class User {
         if (isDismissed || group.worker.isStopping) throw leave();
         hasSampledInLoop = true;
         isSampling = !(sampler instanceof TestAction);
+        samplerName = sampler.getName();
+        sampleStartMs = Link.nowMs();
       }
     }
 

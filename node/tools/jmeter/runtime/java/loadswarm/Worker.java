@@ -404,6 +404,9 @@ final class Worker {
     var uses = Uses.drain(phase == null ? isLoadOver || idleVersion >= 0 : steps.isEmpty());
     if (uses != null) batch.put("uses", uses);
     batch.put("blockedUsers", script.load.stream().map(Group::countBlocked).toList());
+    Map<String, Double> waitedMs = new HashMap<>();
+    for (Group group : script.load) for (User user : group.users.values()) user.noteWait(waitedMs, nowMs);
+    batch.put("waiting", waitedMs.entrySet().stream().map(wait -> List.of(wait.getKey(), wait.getValue())).toList());
     Link.send(batch);
   }
 

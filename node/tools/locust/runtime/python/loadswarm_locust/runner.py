@@ -28,6 +28,7 @@ from .results import Results
 from .shape import change_of
 from .shape_view import ShapeView
 from .totals import Rows, Share, divide_rates
+from .unanswered import Waiting
 from .users import Users, logger, note_start_error, note_unhandled
 
 #: Results are sent to the agent at this interval, and double as a heartbeat. The interval divides one second evenly,
@@ -77,6 +78,7 @@ class AgentRunner:
         self._peak = max((change["users"] for change in self._settings.get("changes", [])), default=0)
         self._results = results
         self._users = Users(environment, results)
+        self._waiting = Waiting()
         self._mix = Mix(environment.user_classes, loaded.all_classes)
         #: The latest command of the kind "users", or None before the run has begun.
         self._wanted: Any = None
@@ -393,6 +395,7 @@ class AgentRunner:
             "exitCode": int(code) if isinstance(code, int) else None,
             "hasUnhandled": has_unhandled,
             "spawned": spawned,
+            "waiting": self._waiting.among(self._runner.user_greenlets),
             "isLast": is_last,
         }
         pipe.send({**batch, **self._results.take(is_last)})

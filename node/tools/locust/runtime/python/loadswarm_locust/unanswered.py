@@ -1,4 +1,4 @@
-"""Finds the request that is in flight when a user is stopped, which Locust would leave out of its results.
+"""Finds the requests that are in flight, which Locust leaves out of its results.
 
 A request counts as overdue by the same rule as in all other tests (node/engine/session/answers.ts).
 """
@@ -7,12 +7,15 @@ from __future__ import annotations
 
 import math
 import time
-from typing import Any, Sequence
+from typing import Any, Iterable, Sequence
 
 MIN_WAIT_MS = 2000
 TIMES_THE_SLOWEST = 2
 TIMES_THE_MEAN = 5
 MIN_WAIT_WITHOUT_ANSWER_MS = 5000
+
+#: Each batch reads the stacks of this many users. More would take the process's time from its users.
+MAX_USERS_READ = 50
 
 ERROR = "Timeout('still unanswered when its user was stopped')"
 
@@ -38,6 +41,18 @@ class Answers:
             return waited_ms > MIN_WAIT_WITHOUT_ANSWER_MS
         mean_ms = self._sum_ms / self._count
         return waited_ms > max(MIN_WAIT_MS, TIMES_THE_SLOWEST * self._max_ms, TIMES_THE_MEAN * mean_ms)
+
+
+class Waiting:
+    """Names some of the requests in flight, so that the agent notices a target that hangs before they time out."""
+
+    def __init__(self) -> None:
+        self._unread: list[Any] = []
+
+    def among(self, greenlets: Iterable[Any]) -> list[tuple[str, float]]:
+        self._unread = self._unread or list(greenlets)
+        taken, self._unread = self._unread[:MAX_USERS_READ], self._unread[MAX_USERS_READ:]
+        return [(str(name), ms) for _, name, ms in filter(None, map(request_of, taken)) if ms >= MIN_WAIT_MS]
 
 
 def request_of(greenlet: Any) -> tuple[str, str, float] | None:

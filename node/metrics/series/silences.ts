@@ -1,0 +1,37 @@
+// Names the series in which each load thread says when the target left it without answers. engine/recording/silences.ts
+// writes them, and core/summary/outages.ts finds the periods on which all threads agree.
+//
+// Every series has the tag `endpoint`, which the series of the whole target lack. Times are milliseconds of the run.
+
+import { INTERNAL_PREFIX } from "./series.ts";
+
+const named = (name: string): string => `${INTERNAL_PREFIX}silence.${name}`;
+
+/** These describe the silences that began in the second of the tag `second`. */
+export const SILENCE = {
+  /** This gauge spans the time in which requests waited or failed. */
+  span: named("span"),
+  /** These gauges have the last answers before the silences, and the first ones after them. */
+  before: named("before"),
+  after: named("after"),
+  /** This counts the threads that saw such a silence after they had had an answer. */
+  threads: named("threads"),
+} as const;
+
+/** These say which threads would have noticed a silence, and how the endpoint usually answers. */
+export const ANSWERS = {
+  /** These trends have the time of each thread's first answer, and of its last one once it has finished. */
+  first: named("first"),
+  last: named("last"),
+  /** This trend has the long times between two answers in which a thread saw no silence, as during a think time. */
+  gaps: named("gaps"),
+  /** This counts the threads that are in such a gap now. */
+  idle: named("idle"),
+  /** This gauge has the shortest wait for an answer. It exists only for an endpoint that has had a silence. */
+  fastest: named("fastest"),
+  /** For each silence that a late answer ended, this trend has the number of answers since the previous one. */
+  between: named("between"),
+} as const;
+
+/** A thread records no shorter silence. A lower value would record the ordinary waits of many slow endpoints. */
+export const MIN_SILENCE_MS = 2000;

@@ -1,0 +1,172 @@
+// Tests which times without answers count as outages, from the load threads' watches to the summary, in virtual time.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { merge } from "../../../node/core/summary/merge-reports.ts";
+import { outagesOf } from "../../../node/core/summary/outages.ts";
+import { RunReport } from "../../../node/engine/recording/report.ts";
+import { Silences } from "../../../node/engine/recording/silences.ts";
+import { intervalMs } from "../../../node/metrics/results.ts";
+import { planOf, rate, scenario, step } from "../../engine/support.ts";
+
+const STEP_MS = 50;
+const FAST = { tookMs: STEP_MS };
+const REFUSED = { tookMs: 0, error: "refused" };
+
+/** Returns a target that keeps the requests of a period until its end. `only` chooses among the requests. */
+const hangs =
+  (fromS, toS, only = () => true, otherwise = () => FAST) =>
+  (request) =>
+    request.atMs >= 1000 * fromS && request.atMs < 1000 * toS && only(request)
+      ? { tookMs: 1000 * toS - request.atMs }
+      : otherwise(request);
+
+/**
+ * Runs agents with one thread each, and returns the outages. A VU asks `names` in turn and then thinks. With `everyMs`,
+ * iterations arrive at that pace instead, and the agents take turns.
+ */
+function outages(options) {
+  const { target, agents = 3, vus = 2, names = ["/a"], thinkMs = 200, everyMs, seconds = 40, isFinal = true } = options;
+  const { isPaused = () => false, isOld = () => false, plannedSeconds = seconds, warmUpMs = 0 } = options;
+  const plan = planOf("http://127.0.0.1", scenario(rate(1, 1, 1000 * plannedSeconds), [step("/")]));
+  const widthMs = intervalMs(1000 * plannedSeconds);
+  const reports = Array.from({ length: agents }, (_, agent) => {
+    const report = new RunReport("run", `agent-${agent}`, plan, 0);
+    const { arena } = report.addArena();
+    const silences = Silences.of(
+      isOld(agent) ? new RunReport("run", "", plan, 0).addArena().arena.series : arena.series,
+    );
+    const starts = everyMs
+      ? Array.from({ length: Math.ceil((1000 * seconds) / everyMs / agents) }, (_, i) => (i * agents + agent) * everyMs)
+      : Array.from({ length: vus }, (_, vu) => ((agent * vus + vu) * thinkMs) / (agents * vus));
+    const users = starts.map((dueMs, vu) => ({ vu, dueMs, step: 0, sent: null }));
+    const advance = (user, nowMs) => {
+      const name = names[user.step];
+      const endpoint = silences.endpoint(name);
+      if (user.sent === null) {
+        const { tookMs, error = null } = target({ name, atMs: nowMs, agent, vu: user.vu });
+        return Object.assign(user, { dueMs: nowMs + tookMs, sent: { nowMs, error, ticket: endpoint.hold(nowMs) } });
+      }
+      endpoint.release(user.sent.ticket);
+      endpoint.ended(user.sent.nowMs, nowMs, user.sent.error);
+      arena.requestEnded(Math.floor(nowMs / widthMs), user.sent.error !== null);
+      const tags = [{ name: "kind", value: user.sent.error, isReserved: true }];
+      if (user.sent.error !== null) arena.series.failure(arena.series.intern({ metric: "failures", tags }, "failures"));
+      const next = (user.step + 1) % names.length;
+      return Object.assign(user, {
+        sent: null,
+        step: next,
+        dueMs: nowMs + (next > 0 ? 0 : everyMs ? Infinity : thinkMs),
+      });
+    };
+    for (let nowMs = 0; nowMs < 1000 * seconds; nowMs += STEP_MS) {
+      if (isPaused(nowMs, agent)) continue;
+      silences.look(nowMs, nowMs);
+      for (const user of users) while (user.dueMs <= nowMs) advance(user, nowMs);
+    }
+    if (isFinal) silences.close();
+    return report.snapshot(1000 * seconds, true);
+  });
+  const counts = { planned: agents, reported: agents, lost: 0, coverage: 1 };
+  const input = { merged: merge(plan, reports), agents: counts, elapsedMs: 1000 * seconds, widthMs, warmUpMs, isFinal };
+  return outagesOf(input).outages ?? [];
+}
+
+/** Compares the times to within `slackS`, and all else exactly. */
+function assertOutages(options, expected, slackS = 0.6) {
+  const found = outages(options);
+  const near = (value, wanted) => (Math.abs(value - wanted) <= slackS ? wanted : value);
+  const rounded = found.map((one, i) => ({
+    ...one,
+    atSeconds: near(one.atSeconds, expected[i]?.atSeconds),
+    seconds: near(one.seconds, expected[i]?.seconds),
+  }));
+  assert.deepEqual(rounded, expected);
+}
+
+const TOTAL = { atSeconds: 10, seconds: 15, total: true };
+const between = (fromS, toS, outcome) => (request) =>
+  request.atMs >= 1000 * fromS && request.atMs < 1000 * toS ? outcome : FAST;
+
+test("a target that hangs, refuses or lets requests time out has an outage, with VUs and with arrivals", () => {
+  const timesOut = between(10, 24.5, { tookMs: 500, error: "timeout" });
+  for (const target of [hangs(10, 25), between(10, 25, REFUSED), timesOut])
+    for (const load of [{}, { agents: 1, vus: 1 }, { everyMs: 100 }]) assertOutages({ target, ...load }, [TOTAL]);
+});
+
+test("an outage keeps its times in a run whose intervals are far longer", () => {
+  assertOutages({ target: hangs(10, 25), plannedSeconds: 36_000 }, [TOTAL]);
+});
+
+test("an outage is found at a rate at which some agents ask nothing during it", () => {
+  assertOutages({ target: hangs(30, 45), agents: 20, everyMs: 1000, seconds: 80 }, [{ ...TOTAL, atSeconds: 30 }]);
+  const live = { target: hangs(30, 99), agents: 20, everyMs: 1000, isFinal: false };
+  assertOutages(live, [{ atSeconds: 30, seconds: 10, total: true, ongoing: true }]);
+});
+
+test("an outage may begin with the run, last until its end, or come again", () => {
+  assertOutages({ target: hangs(0, 15) }, [{ ...TOTAL, atSeconds: 0 }]);
+  assertOutages({ target: hangs(25, 99) }, [{ ...TOTAL, atSeconds: 25, ongoing: true }]);
+  const twice = hangs(10, 25, undefined, hangs(28, 37));
+  for (const load of [{}, { everyMs: 100 }])
+    assertOutages({ target: twice, ...load }, [TOTAL, { atSeconds: 28, seconds: 9, total: true }]);
+});
+
+test("only the endpoint that hung is named while the others answer, also if all VUs end up waiting for it", () => {
+  const target = hangs(10, 25, ({ name }) => name === "/b");
+  const named = [{ atSeconds: 10, seconds: 15, endpoints: ["/b"] }];
+  assertOutages({ target, names: ["/a", "/b"], everyMs: 100 }, named);
+  assertOutages({ target, names: ["/a", "/b"], vus: 10, thinkMs: 4000 }, named);
+  assertOutages({ target, names: ["/a", "/b"], agents: 1, vus: 1 }, [{ ...named[0], total: true }]);
+});
+
+test("a target that hangs as a whole is one outage, however many endpoints wait", () => {
+  assertOutages({ target: hangs(10, 25), names: ["/a", "/b", "/c"], vus: 20 }, [TOTAL]);
+});
+
+test("seconds in which nothing is asked are no outage", () => {
+  for (const load of [{ thinkMs: 12_000 }, { everyMs: 7000 }]) assertOutages({ target: () => FAST, ...load }, []);
+  assertOutages({ target: between(10, 22, REFUSED), agents: 1, vus: 1, thinkMs: 11_000 }, []);
+});
+
+test("an endpoint that is always slow, or a long poll, has no outage", () => {
+  const slow = () => ({ tookMs: 8000 });
+  const poll = ({ atMs }) => ({ tookMs: atMs % 4 === 0 && atMs > 0 ? 9050 : STEP_MS });
+  for (const load of [{}, { agents: 1, vus: 1 }, { everyMs: 100 }, { names: ["/a", "/b"] }]) {
+    assertOutages({ target: slow, ...load }, []);
+    assertOutages({ target: slow, ...load, seconds: 7, isFinal: false }, []);
+  }
+  assertOutages({ target: poll, agents: 1, vus: 1, seconds: 90 }, []);
+  const beside = ({ name }) => (name === "/b" ? slow() : FAST);
+  assertOutages({ target: beside, names: ["/a", "/b"], agents: 1, vus: 1 }, []);
+});
+
+test("requests that are stuck while other threads get answers are no outage", () => {
+  for (const toS of [25, 99])
+    for (const plannedSeconds of [40, 36_000])
+      for (const stuck of [({ vu }) => vu === 0, ({ agent }) => agent < 2])
+        assertOutages({ target: hangs(10, toS, stuck), names: ["/a", "/b"], plannedSeconds }, []);
+});
+
+test("a thread that was stuck before an outage does not make it longer", () => {
+  const target = hangs(2, 35, ({ agent }) => agent === 0, hangs(10, 25));
+  assertOutages({ target, plannedSeconds: 36_000 }, [TOTAL]);
+});
+
+test("a paused generator is no outage, and does not hide one", () => {
+  const isPaused = (nowMs) => nowMs > 10_000 && nowMs < 20_000;
+  for (const agents of [1, 3]) assertOutages({ target: () => ({ tookMs: 400 }), isPaused, agents }, []);
+  assertOutages({ target: hangs(10, 25), isPaused: (nowMs) => nowMs > 15_000 && nowMs < 18_000 }, [TOTAL]);
+});
+
+test("an agent of the last release, which reports no silences, contradicts one only by its successes", () => {
+  const isOld = (agent) => agent === 0;
+  assertOutages({ target: hangs(10, 25), isOld }, [TOTAL]);
+  assertOutages({ target: hangs(10, 25, ({ agent }) => agent > 0), isOld }, []);
+});
+
+test("a target that was never reached, a short silence and one in the warm-up are no outage", () => {
+  assertOutages({ target: () => REFUSED }, []);
+  assertOutages({ target: hangs(10, 12.5) }, []);
+  assertOutages({ target: hangs(2, 9), warmUpMs: 10_000 }, []);
+});
