@@ -26,7 +26,8 @@ const USAGE = `npm run bench [-- BENCHMARK] [OPTIONS]
   row WORKLOAD [TOOL]  Compare one workload with one tool, in a little over a minute. The workloads are
               ${WORKLOADS.join(", ")}.
   site        Compare k6 scripts with real k6 on a site with TLS, HTTP/2, gzip, cookies and pages, in 90 s a row.
-              --only site-visit,site-html,…  --rounds 3  --seconds 5
+              --only site-visit,list-length,…  --rounds 3  --seconds 5
+              --only also takes script-long and script-repeating.
   docs FILE   Write the results that "peers --json FILE" saved into docs/benchmarks.md and its chart.
   limit       Compare a script at full speed with wrk, and with itself under --timing read.
               --only plain,tls  --rounds 3  --seconds 4

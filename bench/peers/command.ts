@@ -10,11 +10,11 @@ import { enterLoopbackOnly } from "./loopback-only.ts";
 import { measure } from "./measure.ts";
 import { cores, pinned, pinSelfToTargetCore } from "./pin.ts";
 import { type Comparison, figuresOf, OURS, withRange } from "./results.ts";
-import { SITE_ROWS, SITE_WORKLOADS, siteRowOf } from "./site.ts";
+import { SITE_WORKLOADS, siteRowOf } from "./site.ts";
 import { documentOf, textTable } from "./table.ts";
 import { Target } from "./target.ts";
 import { commandOf, k6Path, TOOLS } from "./tools.ts";
-import { DESCRIPTIONS, WORKLOADS } from "./workloads.ts";
+import { DESCRIPTIONS, RECORDED, WORKLOADS } from "./workloads.ts";
 
 export interface PeersFlags {
   readonly only?: string;
@@ -54,7 +54,7 @@ export async function runRow(name: string, tool: string | undefined, flags: Peer
 
 /** Compares the scripts for a real site with k6, and prints the table that docs/benchmarks.md has of them. */
 export async function runSite({ only, seconds = "5", rounds = String(ROUNDS) }: PeersFlags): Promise<void> {
-  const workloads = only === undefined ? SITE_WORKLOADS : among(only, SITE_WORKLOADS, "--only");
+  const workloads = only === undefined ? SITE_WORKLOADS : among(only, [...SITE_WORKLOADS, ...RECORDED], "--only");
   const tools = [OURS, "k6"].map((name) => TOOLS.find((tool) => tool.name === name)!);
   const pins = cores();
   pinSelfToTargetCore(pins);
@@ -64,7 +64,7 @@ export async function runSite({ only, seconds = "5", rounds = String(ROUNDS) }: 
   );
   try {
     for (const workload of workloads) {
-      const { port, title } = SITE_ROWS[workload];
+      const { port, title } = DESCRIPTIONS[workload];
       const task = { workload, url: target.urls[port], rate: 0, target, givenScript: undefined };
       const commands = tools.map((tool) => (testSeconds: number) => {
         const command = commandOf(tool, k6Path(), { ...task, seconds: testSeconds });

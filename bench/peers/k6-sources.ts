@@ -1,27 +1,24 @@
 // Holds the k6 scripts of the workloads. They send to `__ENV.BASE`.
 
-import { CATALOG_PATH, CHECKED_ITEM, NEEDLE, titleOf } from "./bodies.ts";
+import { CATALOG_PATH, CHECKED_ITEM, LIST_ITEMS, NEEDLE, RECORDED_URLS, titleOf } from "./bodies.ts";
 import type { Workload } from "./workloads.ts";
 
 export const IMPORTS = 'import http from "k6/http";\nimport { check, sleep } from "k6";\n';
 
 const REQUESTS = 550;
-const URLS = 467;
 
 /**
  * Costs what `benchmark-k6-cluster.js` of retaildevcrews/k6labs costs. That script was converted from a recording: one
  * long function without loops, in which a third of the requests parse their response for a check that is tagged with
- * their URL. Half of those checks expect another length than the target's ten, and fail.
+ * their URL. Half of those checks expect another length than that of the target's lists, and fail.
  */
 function recorded(): string {
   const steps = Array.from({ length: REQUESTS }, (_, i) => {
-    const n = i % URLS;
-    const path = [`movies?pageSize=10&year=${1600 + n}`, `actors/nm${2_000_000 + n}`, `movies/tt${1_000_000 + n}`][
-      n % 3
-    ];
-    const method = i < 4 ? ["del", "put"][i % 2] : "get";
+    const n = i % RECORDED_URLS;
+    const path = [`movies?pageSize=100&page=${n}`, `actors/nm${2_000_000 + n}`, `movies/tt${1_000_000 + n}`][n % 3];
+    const method = i < 4 && n % 3 > 0 ? ["del", "put"][i % 2] : "get";
     const condition =
-      i < 4 ? "status: (r) => r.status === 200" : `length: (r) => r.json().length === ${i % 2 ? 10 : 100}`;
+      i < 4 ? "status: (r) => r.status === 200" : `length: (r) => r.json().length === ${i % 2 ? LIST_ITEMS : 100}`;
     const check = i < 4 || n % 3 === 0 ? `  check(res, { ${condition} }, { url: res.request.url });\n` : "";
     return `  res = http.${method}(base + "/api/${path}");\n${check}  sleep(Math.random() * maxSleep);\n`;
   });
@@ -117,5 +114,6 @@ export const K6_SOURCES: Readonly<Partial<Record<Workload, string>>> = {
   open: TEMPLATED,
   "script-typical": TYPICAL,
   "script-long": recorded(),
+  "script-repeating": recorded(),
   "script-failing": recorded(),
 };

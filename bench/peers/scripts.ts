@@ -4,7 +4,7 @@ import { writeFileSync } from "node:fs";
 import { basename, join } from "node:path";
 import { CATALOG_PATH, CHECKED_ITEM, NEEDLE, titleOf } from "./bodies.ts";
 import { siteRowOf } from "./site.ts";
-import type { Task, Workload } from "./workloads.ts";
+import { RECORDED, type Task, type Workload } from "./workloads.ts";
 
 /** With HTTP/2, all concurrent requests are multiplexed over this many connections. */
 export const H2_CONNECTIONS = 4;
@@ -68,7 +68,7 @@ export const RECORDED_VUS = 10;
 
 export function k6Script(task: Task, connections: number, source: string): string {
   const { workload } = task;
-  if (workload === "script-long" || workload === "script-failing") {
+  if (RECORDED.includes(workload)) {
     const one = { ...executorOf(task, RECORDED_VUS), gracefulStop: "0s" };
     return `${source}export const options = ${JSON.stringify({ scenarios: { one }, tags: { instance: "bench" } })};\n`;
   }

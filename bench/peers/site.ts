@@ -4,11 +4,12 @@ import { chmodSync, mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { gzipSync } from "node:zlib";
 import { Random } from "../../test/support/random.ts";
+import { CHANGING, LIST_ITEMS, moviesOf, NONCE } from "./bodies.ts";
 
 export interface SiteRow {
   readonly title: string;
-  /** The port `site` offers HTTP/2, and `siteHttp1` does not. */
-  readonly port: "site" | "siteHttp1";
+  /** The port `site` offers HTTP/2, and `siteHttp1` does not. `plain` has no TLS and no gzip either. */
+  readonly port: "site" | "siteHttp1" | "plain";
   /** Our goal, as a multiple of k6's requests per CPU-second. */
   readonly goal: number;
   /** The body of the function that makes an iteration's requests. It returns whether the responses were right. */
@@ -18,15 +19,25 @@ export interface SiteRow {
 
 const ITEMS = 170;
 const SMALL = 'return get("/small.json").json("id") === 0;';
-const TOKEN = 'get("/page.html").html().find("input[name=csrf]").attr("value")';
+/** The files in the folder `changing` differ near their end in every response, and those in `same` never do. */
+type Kind = "same" | "changing";
+const token = (kind: Kind): string => `get("/${kind}/page.html").html().find("input[name=csrf]").attr("value")`;
+const links = (kind: Kind): string => `return get("/${kind}/page.html").html().find("a").size() === ${2 * ITEMS};`;
+const items = (kind: Kind): string => `return get("/${kind}/list.json").json().items.length === ${ITEMS};`;
+const movies = (kind: Kind, reading: string): string => `const r = get("/${kind}/movies.json"); ${reading}`;
+const LENGTH = `return r.json().length === ${LIST_ITEMS};`;
+const FEW = `const list = JSON.parse(r.body); return list.length === ${LIST_ITEMS} && list[3].id === 3;`;
+const EVERY = "return r.json().every((movie) => movie.roles.length > 0);";
 const BATCH = 'http.batch([1, 2, 3, 4, 5, 6].map((n) => ["GET", `${BASE}/small.json?n=${n}`, null, params]))';
 const upload = (path: string): string =>
   `return http.post(BASE + "${path}", { f: http.file(file, "a.bin") }, params).status === 200;`;
 
-const VISIT = `const login = http.post(BASE + "/accept", { user: "user" + __VU, password: "secret" }, params);
-  const csrf = ${TOKEN};
+const visit = (
+  kind: Kind,
+): string => `const login = http.post(BASE + "/accept", { user: "user" + __VU, password: "secret" }, params);
+  const csrf = ${token(kind)};
   const assets = ${BATCH};
-  const { items } = get("/list.json").json();
+  const { items } = get("/${kind}/list.json").json();
   const headers = { ...params.headers, "Content-Type": "application/json", "X-Csrf-Token": csrf };
   const order = http.post(BASE + "/accept", JSON.stringify({ item: items[__ITER % ${ITEMS}].id }), { headers });
   return csrf === "abc" && [login, ...assets, order].every(({ status }) => status === 200);`;
@@ -34,33 +45,77 @@ const VISIT = `const login = http.post(BASE + "/accept", { user: "user" + __VU, 
 const NEW_CONNECTIONS = { noVUConnectionReuse: true };
 
 export const SITE_ROWS = {
-  "site-visit": { title: "A whole visit", port: "site", goal: 1.7, code: VISIT, options: NEW_CONNECTIONS },
+  "site-visit": {
+    title: "A whole visit, whose page and list repeat",
+    port: "site",
+    goal: 1.7,
+    code: visit("same"),
+    options: NEW_CONNECTIONS,
+  },
+  "site-visit-changing": {
+    title: "A whole visit, whose page and list change",
+    port: "site",
+    goal: 1.6,
+    code: visit("changing"),
+    options: NEW_CONNECTIONS,
+  },
   "site-https": { title: "A small JSON body over HTTP/1.1", port: "siteHttp1", goal: 3, code: SMALL },
   "site-http2": { title: "A small JSON body", port: "site", goal: 3, code: SMALL },
   "site-batch": { title: "A batch of six", port: "site", goal: 3, code: `return ${BATCH}[5].status === 200;` },
   "site-gzip-json": {
-    title: "A JSON list of 30 kB, parsed",
+    title: "The length of a JSON list of 30 kB that repeats",
     port: "site",
     goal: 2,
-    code: `return get("/list.json").json().items.length === ${ITEMS};`,
+    code: items("same"),
+  },
+  "site-gzip-json-changing": {
+    title: "The length of that list if it changes",
+    port: "site",
+    goal: 2,
+    code: items("changing"),
   },
   "site-json-path": {
-    title: "One value of that list",
+    title: "One value of that list, by a selector",
     port: "site",
     goal: 2,
-    code: 'return get("/list.json").json("items.1.id") === 1;',
+    code: 'return get("/changing/list.json").json("items.1.id") === 1;',
   },
   "site-html": {
-    title: "A field at the top of a page of 50 kB",
+    title: "A field at the top of a page of 50 kB that changes",
     port: "site",
     goal: 1.2,
-    code: `return ${TOKEN} === "abc";`,
+    code: `return ${token("changing")} === "abc";`,
   },
-  "site-html-whole": {
-    title: "All links of that page",
+  "site-html-whole": { title: "All links of a page of 50 kB that repeats", port: "site", goal: 8, code: links("same") },
+  "site-html-whole-changing": {
+    title: "All links of that page if it changes",
     port: "site",
     goal: 1,
-    code: `return get("/page.html").html().find("a").size() === ${2 * ITEMS};`,
+    code: links("changing"),
+  },
+  "list-length": {
+    title: "The length of a list of 41 kB that repeats",
+    port: "plain",
+    goal: 25,
+    code: movies("same", LENGTH),
+  },
+  "list-length-changing": {
+    title: "The length of that list if it changes",
+    port: "plain",
+    goal: 4.5,
+    code: movies("changing", LENGTH),
+  },
+  "list-values": {
+    title: "A few values of that changing list, through `JSON.parse(r.body)`",
+    port: "plain",
+    goal: 15,
+    code: movies("changing", FEW),
+  },
+  "list-items": {
+    title: "Every item of that changing list",
+    port: "plain",
+    goal: 3.3,
+    code: movies("changing", EVERY),
   },
   "site-download": {
     title: "A download of 1 MB",
@@ -101,6 +156,12 @@ export default () => check(iterate(), { right: (isRight) => isRight });
 `;
 }
 
+/** Returns the locations that serve the files of `writeSite` without gzip. */
+export function plainSiteOf(folder: string): string {
+  const files = `root ${join(folder, "site")}; default_type application/json; open_file_cache max=9;`;
+  return `location /same { ${files} } location /changing { ${files} ${CHANGING} }`;
+}
+
 /**
  * Writes the site's files, and returns the directives of its nginx server. nginx reads a whole upload only before it
  * passes the request on, so `/upload` asks `upstream` for the response, and nginx counts two requests.
@@ -108,7 +169,7 @@ export default () => check(iterate(), { right: (isRight) => isRight });
 export function writeSite(folder: string, upstream: string): string {
   const random = new Random(1);
   const word = (): string => Array.from({ length: 7 }, () => random.pick([..."etaoinshrdlu"])).join("");
-  const items = Array.from({ length: ITEMS }, (_, id) => {
+  const list = Array.from({ length: ITEMS }, (_, id) => {
     return {
       id,
       name: word(),
@@ -117,15 +178,23 @@ export function writeSite(folder: string, upstream: string): string {
       text: Array.from({ length: 12 }, word).join(" "),
     };
   });
-  const cards = items.map(({ id, name, text }) => `<div class=card><a href=/p/${id}>${name}</a><p>${text}</p></div>`);
+  const cards = list.map(({ id, name, text }) => `<div class=card><a href=/p/${id}>${name}</a><p>${text}</p></div>`);
   const page = `<html><body><form><input name=csrf value=abc></form>${cards.join("").repeat(2)}`;
   const root = join(folder, "site");
-  mkdirSync(root);
+  for (const kind of ["same", "changing"]) mkdirSync(join(root, kind), { recursive: true });
   // If root starts nginx, its worker reads the files as another user.
   chmodSync(folder, 0o711);
-  writeFileSync(join(root, "small.json"), JSON.stringify(items[0]));
-  writeFileSync(join(root, "list.json.gz"), gzipSync(JSON.stringify({ items })));
-  writeFileSync(join(root, "page.html.gz"), gzipSync(page));
+  writeFileSync(join(root, "small.json"), JSON.stringify(list[0]));
+  const filesOf = (last: string): [string, string][] => [
+    ["list.json", `{"items":${JSON.stringify(list)},"request":"${last}"}`],
+    ["page.html", `${page}<p>${last}</p>`],
+    ["movies.json", moviesOf(1, last)],
+  ];
+  for (const [name, text] of filesOf(NONCE)) writeFileSync(join(root, "changing", name), text);
+  for (const [name, text] of filesOf("0".repeat(32))) {
+    writeFileSync(join(root, "same", name), text);
+    writeFileSync(join(root, "same", `${name}.gz`), gzipSync(text));
+  }
   writeFileSync(join(root, "big.bin"), "x".repeat(1_000_000));
   writeFileSync(join(folder, "upload.bin"), "x".repeat(200_000));
   return `root ${root}; gzip_static on; open_file_cache max=9; keepalive_requests 1000; ssl_protocols TLSv1.3;
@@ -133,6 +202,7 @@ export function writeSite(folder: string, upstream: string): string {
     ${Array.from({ length: 12 }, (_, i) => `add_header x-edge-${i} ${word().repeat(4)};`).join(" ")}
     add_header x-request-id $request_id;
     add_header set-cookie "lb=$request_id; Path=/; Max-Age=600; Secure";
+    location /changing { ${CHANGING} gzip on; gzip_types application/json; }
     location /accept { return 200 '{}'; }
     location /upload {
       client_body_buffer_size 1m; proxy_pass_request_body off; proxy_set_header content-length ""; proxy_pass ${upstream};

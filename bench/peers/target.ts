@@ -5,9 +5,10 @@ import { existsSync, mkdtempSync, readFileSync, rmSync, truncateSync, writeFileS
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { freePort } from "../../test/support/free-port.ts";
-import { CATALOG_PATH, catalogDirectives, FAILING_PATH, FAILURE, LARGE_CATALOG_PATH, MOVIE, MOVIES } from "./bodies.ts";
+import { CATALOG_PATH, catalogDirectives, FAILING_PATH, FAILURE, LARGE_CATALOG_PATH, MOVIE } from "./bodies.ts";
+import { REPEATING_PATH, writeRecordedApi } from "./bodies.ts";
 import { type Pin, pinned } from "./pin.ts";
-import { writeSite } from "./site.ts";
+import { plainSiteOf, writeSite } from "./site.ts";
 
 const BINARY = ["/usr/sbin/nginx", "/usr/local/sbin/nginx", "/usr/bin/nginx"].find((path) => existsSync(path));
 
@@ -16,6 +17,7 @@ export interface Urls {
   /** Requests to this URL go into an access log, with their time to the millisecond. */
   readonly logged: string;
   readonly failing: string;
+  readonly repeating: string;
   readonly tls: string;
   readonly h2: string;
   readonly site: string;
@@ -59,6 +61,7 @@ export class Target {
     const urls = {
       plain: at("http", plain),
       failing: at("http", plain) + FAILING_PATH,
+      repeating: at("http", plain) + REPEATING_PATH,
       logged: at("http", logged),
       tls: at("https", tls),
       h2: at("https", h2),
@@ -133,8 +136,9 @@ function configuration(folder: string, [plain, logged, tls, h2, site, siteHttp1]
         location / { ${response} }
         location ${CATALOG_PATH} { default_type application/json; ${catalogDirectives(1)} }
         location ${LARGE_CATALOG_PATH} { default_type application/json; ${catalogDirectives(10)} }
-        location /api { default_type application/json; return 200 '${MOVIES}'; }
+        ${writeRecordedApi(folder)}
         location ${FAILING_PATH} { default_type application/json; return 503 '${FAILURE}'; }
+        ${plainSiteOf(folder)}
         location /status { stub_status; }
       }
       server {

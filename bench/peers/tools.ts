@@ -12,7 +12,7 @@ import { CATALOG_BY_SELECTOR, K6_SOURCES } from "./k6-sources.ts";
 import type { Command } from "./measure.ts";
 import { artilleryScript, H2_CONNECTIONS, k6Script, locustScript, ourPlan, RECORDED_VUS, write } from "./scripts.ts";
 import { SITE_WORKLOADS, siteRowOf, siteSourceOf } from "./site.ts";
-import { type Task, type Workload, WORKLOADS } from "./workloads.ts";
+import { RECORDED, type Task, type Workload, WORKLOADS } from "./workloads.ts";
 
 /** Every tool uses this many connections, or this many VUs with one connection each. */
 export const CONNECTIONS = 64;
@@ -65,7 +65,7 @@ function locustArguments(task: Task): string[] {
 
 /** wrk is the ceiling of a workload: it gets the same responses on as many connections, by HTTP/1.1, and checks nothing. */
 function wrkArguments({ workload, url, seconds, target }: Task): string[] {
-  const isRecorded = ["script-long", "script-failing", "script-given"].includes(workload);
+  const isRecorded = RECORDED.includes(workload) || workload === "script-given";
   const path = isRecorded ? "/api/movies" : workload === "json" ? CATALOG_PATH : "/";
   const base = workload === "h2" ? target.urls.tls : url;
   return ["-t1", `-c${isRecorded ? RECORDED_VUS : C}`, `-d${seconds}s`, base + path];
@@ -87,7 +87,7 @@ const OURS: Tool = {
       return [...installedCommand(), "locust", "--python", pythonOfLocust(), ...locustArguments(task)];
     if (task.workload === "artillery-file")
       return [...installedCommand(), "artillery", "run", "--workers", "1", "--quiet", writeArtilleryFile(task)];
-    const isScript = /^(script|site)-/.test(task.workload);
+    const isScript = /^(script|site|list)-/.test(task.workload);
     const source = isScript ? k6Arguments(task) : [script(task, "plan.yaml", ourPlan(task, CONNECTIONS))];
     return [...installedCommand(), "run", "--workers", "1", ...source];
   },
@@ -167,17 +167,7 @@ const PEERS: readonly Tool[] = [
   {
     name: "k6",
     binary: "k6",
-    workloads: [
-      "bare",
-      "flow",
-      "json",
-      "open",
-      "script-typical",
-      "script-long",
-      "script-failing",
-      "script-given",
-      ...SITE_WORKLOADS,
-    ],
+    workloads: ["bare", "flow", "json", "open", "script-typical", ...RECORDED, "script-given", ...SITE_WORKLOADS],
     rate: 4000,
     command: (task) => ["run", "--quiet", "--no-usage-report", ...k6Arguments(task)],
     versionArgs: ["version"],
