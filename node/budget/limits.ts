@@ -84,6 +84,12 @@ export const MIN_KEPT_BODIES_BYTES = MAX_KEPT_BODY_BYTES;
 export const MAX_KEPT_BODIES_BYTES = 256 * 1024 * 1024;
 
 /**
+ * The bodies that repeat, with what was derived from them, take at most this much of a load thread's memory. With a lower
+ * value, a test with some hundred lists or some dozen pages would read more of them anew each time.
+ */
+export const MAX_KNOWN_BODIES_BYTES = 12 * 1024 * 1024;
+
+/**
  * A thread may always hold this many iterations and connections. With a lower value, small tests would lose load on a
  * machine that other programs have filled. With a higher one, large requests could exhaust the memory.
  */

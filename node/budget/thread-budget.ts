@@ -4,7 +4,7 @@ import { Bag, type Bagged } from "../common/bag.ts";
 import { REASON } from "../common/reasons.ts";
 import { RequestError } from "../metrics/errors/outcome.ts";
 import { Budget, type Resource } from "./budget.ts";
-import { MAX_KEPT_BODIES_BYTES, MIN_HELD, MIN_KEPT_BODIES_BYTES } from "./limits.ts";
+import { MAX_KEPT_BODIES_BYTES, MAX_KNOWN_BODIES_BYTES, MIN_HELD, MIN_KEPT_BODIES_BYTES } from "./limits.ts";
 
 /**
  * An iteration opens its connection a little after it starts, so up to this part of the descriptors is kept for those
@@ -117,6 +117,11 @@ export class ThreadBudget {
     if (freeBytes !== this.#bodies.freeBytes)
       this.#bodies = { freeBytes, maxBytes: Math.min(MAX_KEPT_BODIES_BYTES, keptBytes + spareBytes / threads / 2) };
     return keptBytes + moreBytes <= this.#bodies.maxBytes;
+  }
+
+  /** Returns true if the thread may remember this much of bodies that repeat. They only save time, so they get little. */
+  admitsKnownBodies(sizeBytes: number): boolean {
+    return sizeBytes <= Math.min(MAX_KNOWN_BODIES_BYTES, this.#budget.spareBytes / this.#budget.threads / 4);
   }
 
   /** Returns how much a connection may read ahead of the script. Thousands of them could otherwise fill what is left. */

@@ -3,7 +3,9 @@
 
 import { brotliDecompressSync, constants, gunzipSync, inflateSync, zstdDecompressSync } from "node:zlib";
 import { MAX_KEPT_BODY_BYTES } from "../../budget/limits.ts";
-import { gunzipped, inflated, unbrotlied } from "../../protocols/http/decompressor.ts";
+import { type CompactBody, compacted } from "../../protocols/http/compact-body.ts";
+import { copyOf, type Decompress, gunzipped, inflated, isLent, unbrotlied } from "../../protocols/http/decompressor.ts";
+import { derivedOf, isKnown, sizeOfBuffer } from "../../protocols/http/known-bodies.ts";
 
 const LIMIT = { maxOutputLength: MAX_KEPT_BODY_BYTES };
 
@@ -14,7 +16,7 @@ const DECODERS = new Map<string, (body: Buffer, options: typeof LIMIT & { finish
   ["zstd", zstdDecompressSync],
 ]);
 
-const WHOLE_DECODERS = new Map<string, (body: Buffer) => Buffer>([
+const WHOLE_DECODERS = new Map<string, Decompress>([
   ["gzip", gunzipped],
   ["deflate", inflated],
   ["br", unbrotlied],
@@ -23,7 +25,19 @@ const WHOLE_DECODERS = new Map<string, (body: Buffer) => Buffer>([
 
 /** `codings` is the value of `content-encoding`. Unknown codings are skipped. Throws if the body is corrupt or too large. */
 export function decoded(body: Buffer, codings: string): Buffer {
-  if (body.length === 0) return body;
+  return body.length === 0 ? body : derivedOf(body, codings, decodeWhole, sizeOfBuffer);
+}
+
+/** Like `decoded`, for a body that may be kept for long. */
+export function compactlyDecoded(body: Buffer, codings: string): CompactBody {
+  if (isKnown(body)) return decoded(body, codings);
+  const decode = body.length > 0 ? WHOLE_DECODERS.get(codings) : undefined;
+  const bytes = decode === undefined ? decoded(body, codings) : decode(body, true);
+  // The result may be the input or the decompressor's buffer, and both may be lent.
+  return compacted(bytes) ?? (bytes === body || isLent(bytes) ? copyOf(bytes) : bytes);
+}
+
+function decodeWhole(body: Buffer, codings: string): Buffer {
   return codings.split(",").reduceRight((bytes, coding) => WHOLE_DECODERS.get(coding.trim())?.(bytes) ?? bytes, body);
 }
 

@@ -2,6 +2,7 @@
 // content type decides, then the declaration of an XML document, and otherwise the body is UTF-8.
 
 import { charsetOf, decoderOf } from "../../plan/syntax/charset.ts";
+import { derivedOf, sizeOfText, utf8Of } from "../../protocols/http/known-bodies.ts";
 
 /** The caches are cleared at this size, because a target can send any number of content types and charsets. */
 const MAX_CACHED = 100;
@@ -36,5 +37,10 @@ export function isKnownCharset(label: string): boolean {
 export function decodedText(body: Buffer, contentType: string | null = null): string {
   const label = charsetOfBody(body, contentType);
   const decoder = label === null ? null : cached(decoders, label, decoderOf);
-  return decoder === null ? body.toString("utf8", hasUtf8Mark(body) ? 3 : 0) : decoder.decode(body);
+  if (decoder !== null) return derivedOf(body, decoder, decodeWith, sizeOfText);
+  return hasUtf8Mark(body) ? utf8Of(body).slice(1) : utf8Of(body);
+}
+
+function decodeWith(body: Buffer, decoder: NonNullable<ReturnType<typeof decoderOf>>): string {
+  return decoder.decode(body);
 }

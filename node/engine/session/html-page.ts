@@ -10,6 +10,7 @@ import type { AnyNode, Document, Element } from "domhandler";
 import * as dom from "domhandler";
 import { Parser, TokenizerMode } from "parse5";
 import { adapter, type Htmlparser2TreeAdapterMap } from "parse5-htmlparser2-tree-adapter";
+import { isKnown, keep, keptFor } from "../../protocols/http/known-bodies.ts";
 import { TextTokenizer } from "./html-tokenizer.ts";
 
 /** In a bundle, each use of a package's export calls a slow getter, so those that every node needs are read once. */
@@ -24,6 +25,10 @@ const MIN_STEP_LENGTH = 512;
  * Browsers stop nesting at 512.
  */
 export const MAX_DEPTH = 5000;
+
+/** These estimate the memory of a parsed page: that of the parser, and that of the nodes for each start or end tag. */
+const PARSER_BYTES = 8192;
+const TAG_BYTES = 250;
 
 const REORDERING = new Set("table template a b big code em font i nobr s small strike strong tt u".split(" "));
 const ROOT_TAG = /<(?:html|body|frameset)/gi;
@@ -62,6 +67,9 @@ const insertText: typeof adapter.insertText = (parent, text) => {
 
 const ADAPTER = { ...adapter, createElement, appendChild, insertText };
 
+type Overrides = Partial<typeof adapter>;
+const NO_OVERRIDES: Overrides = {};
+
 export class HtmlPage {
   readonly #text: string;
   readonly #parser: Parser<Htmlparser2TreeAdapterMap>;
@@ -69,9 +77,20 @@ export class HtmlPage {
   #parsed = 0;
   #lastRootTag: number | undefined;
   #error: RangeError | null = null;
+  /** The page is kept under this key once all of it has been parsed. */
+  #key: Overrides | null = null;
+
+  /** Returns the page of a text. That of a known body may be shared with other responses, so nobody may change it. */
+  static of(text: string, overrides = NO_OVERRIDES): HtmlPage {
+    const kept = keptFor(text, overrides) as HtmlPage | undefined;
+    if (kept !== undefined) return kept;
+    const page = new HtmlPage(text, overrides);
+    page.#key = overrides;
+    return page;
+  }
 
   /** `overrides` replaces functions that build the tree. */
-  constructor(text: string, overrides: Partial<typeof adapter> = {}) {
+  constructor(text: string, overrides = NO_OVERRIDES) {
     const treeAdapter = { ...ADAPTER, onItemPush: () => this.#checkDepth(), ...overrides };
     this.#text = text;
     this.#parser = new Parser({ treeAdapter });
@@ -125,12 +144,20 @@ export class HtmlPage {
     if (this.#parsed >= end) return;
     this.#parser.tokenizer.write(this.#text.slice(this.#parsed, end), end === Number.POSITIVE_INFINITY);
     this.#parsed = end;
+    if (end === Number.POSITIVE_INFINITY && this.#key !== null && isKnown(this.#text))
+      keep(this.#text, this.#key, this, sizeOfPage(this.#text));
   }
 
   #checkDepth(): void {
     if (this.#parser.openElements.stackTop < MAX_DEPTH) return;
     throw (this.#error = new RangeError(`the page's elements are nested more than ${MAX_DEPTH} deep`));
   }
+}
+
+function sizeOfPage(text: string): number {
+  let tags = 0;
+  for (let at = text.indexOf("<"); at >= 0; at = text.indexOf("<", at + 1)) tags++;
+  return PARSER_BYTES + TAG_BYTES * tags + 2 * text.length;
 }
 
 function isWithin(node: AnyNode | null, ancestor: Element): boolean {

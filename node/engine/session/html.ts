@@ -23,7 +23,7 @@ export function compileSelector(
     name === undefined ? textContent(element) : getAttributeValue(element as Element, name);
   const mayStop = looksOnlyBack(selector);
   return (page) => {
-    const html = (page.document ??= new HtmlPage(page.text)) as HtmlPage;
+    const html = (page.document ??= HtmlPage.of(page.text)) as HtmlPage;
     try {
       if (wantsAll) return selectAll(query, html.document).flatMap((element) => valueOf(element) ?? []);
       const element =

@@ -1,8 +1,12 @@
-// Finds a value in the bytes of a JSON document (RFC 8259) without building the document. The whole document is still
+// Finds values in the bytes of a JSON document (RFC 8259) without building the document. The whole document is still
 // validated, so the result is what `JSON.parse` would lead to.
+
+import { derivedOf, isKnown } from "../../protocols/http/known-bodies.ts";
 
 /** A scan takes a fifth of the time of `JSON.parse`, so a caller that needs more values than this should parse instead. */
 export const MAX_SCANS = 4;
+/** The scans of a known body are kept if there is room. A higher value would waste more time if there is none. */
+const MAX_SCANS_OF_KNOWN = 16;
 
 /** Larger documents are left to `JSON.parse`. `TEXT` has this size, but its unused part takes no physical memory. */
 const MAX_SCANNED_BYTES = 4 * 1024 * 1024;
@@ -46,93 +50,133 @@ export interface PathStep {
   readonly index: number | null;
 }
 
-/** Describes the deepest value that was found while following a path. */
-export interface Reached {
-  /** The number of steps that lead to the value. The next step, if there is one, selects nothing in it. */
-  readonly steps: number;
-  readonly from: number;
-  readonly to: number;
-  /** This is the number of elements if the value is an array and the path goes on, and otherwise -1. */
-  readonly elements: number;
+/** Says what to look for in a value. It is a tree of steps, so that one scan follows several paths. */
+export type Query = readonly Branch[];
+
+export interface Branch extends PathStep {
+  readonly query: Query;
 }
 
-const reached = { steps: 0, from: 0, to: 0, elements: -1 };
+/** The place of a value in its document. Responses with the same body share this object. */
+export interface Found {
+  readonly from: number;
+  readonly to: number;
+  /** This is the number of elements if the value is an array and its query is not empty, and otherwise -1. */
+  readonly elements: number;
+  /** Has at each index what the branch of the query with that index selects, if anything. */
+  readonly selected: readonly (Found | undefined)[];
+}
 
-/**
- * Follows a path through a document in UTF-8. Returns null if the bytes are not JSON or exceed a limit. The result is
- * valid until the next call.
- */
-export function followPath(bytes: Uint8Array, path: readonly PathStep[]): Reached | null {
+const NOTHING: Found["selected"] = [];
+/** This is a generous estimate of the memory that one `Found` takes. */
+const FOUND_BYTES = 256;
+
+/** Returns the query that follows one path, and then looks for `rest`. */
+export function queryAlong(path: readonly PathStep[], rest: Query = []): Query {
+  return path.reduceRight<Query>((query, { name, index }) => [{ name, index, query }], rest);
+}
+
+/** Scans a document in UTF-8. Returns null if the bytes are not JSON or exceed a limit. */
+export function scanned(bytes: Buffer, query: Query): Found | null {
+  return derivedOf(bytes, query, scan, sizeOf);
+}
+
+/** Returns true if a further scan is likely to be quicker than parsing. */
+export function isWorthScanning(body: Buffer | string, earlierScans: number): boolean {
+  return earlierScans < MAX_SCANS || (earlierScans < MAX_SCANS_OF_KNOWN && typeof body !== "string" && isKnown(body));
+}
+
+/** Follows a query that begins with one path for at most `maxSteps`. Returns the deepest value and the steps to it. */
+export function deepestOf(document: Found, maxSteps: number): { found: Found; steps: number } {
+  let found = document;
+  let steps = 0;
+  for (; steps < maxSteps && found.selected.at(0) !== undefined; steps++) found = found.selected[0]!;
+  return { found, steps };
+}
+
+export function kindAt(bytes: Buffer, { from }: Found): "array" | "object" | "primitive" {
+  return bytes[from] === OPEN_ARRAY ? "array" : bytes[from] === OPEN_OBJECT ? "object" : "primitive";
+}
+
+/** Builds a value that was found. Every call returns a new array or object. */
+export function builtAt(bytes: Buffer, { from, to }: Found, parse: (text: string) => unknown = JSON.parse): unknown {
+  const isPlainString = bytes[from] === QUOTE && !hasEscape(bytes, from, to);
+  return isPlainString ? bytes.toString("utf8", from + 1, to - 1) : parse(bytes.toString("utf8", from, to));
+}
+
+function scan(bytes: Buffer, query: Query): Found | null {
   if (bytes.length > MAX_SCANNED_BYTES) return null;
   TEXT.set(bytes);
   TEXT[bytes.length] = 0;
-  const end = follow(skipSpace(0), path, 0);
-  return end !== INVALID && skipSpace(end) === bytes.length ? reached : null;
+  const found = find(skipSpace(0), query);
+  return found !== null && skipSpace(found.to) === bytes.length ? found : null;
 }
 
-/** Returns the JSON text of the value that the latest call has reached. */
-export function reachedText(): string {
-  return BUFFER.toString("utf8", reached.from, reached.to);
+function sizeOf(found: Found | null | undefined): number {
+  return found?.selected.reduce((sum, each) => sum + sizeOf(each), FOUND_BYTES) ?? 0;
 }
 
-/** Returns the value that the latest call has reached if it is a string without escapes, and otherwise null. */
-export function reachedString(): string | null {
-  const { from, to } = reached;
-  return TEXT[from] === QUOTE && !hasEscape(from, to) ? BUFFER.toString("utf8", from + 1, to - 1) : null;
+function find(from: number, query: Query): Found | null {
+  if (query.length > 0 && TEXT[from] === OPEN_OBJECT) return findMembers(from, query);
+  if (query.length > 0 && TEXT[from] === OPEN_ARRAY) return findElements(from, query);
+  const to = skipValue(from);
+  return to === INVALID ? null : { from, to, elements: -1, selected: NOTHING };
 }
 
-function follow(from: number, path: readonly PathStep[], steps: number): number {
-  if (steps < path.length && TEXT[from] === OPEN_OBJECT) return followMember(from, path, steps);
-  if (steps < path.length && TEXT[from] === OPEN_ARRAY) return followElement(from, path, steps);
-  return reach(steps, from, skipValue(from), -1);
+/** Finds what a branch selects at an offset, and returns the offset after it. No branch has the index `query.length`. */
+function select(from: number, query: Query, branch: number, selected: Found[]): number {
+  if (branch === query.length) return skipValue(from);
+  const found = find(from, query[branch]!.query);
+  if (found === null) return INVALID;
+  selected[branch] = found;
+  return found.to;
 }
 
-function reach(steps: number, from: number, to: number, elements: number): number {
-  reached.steps = steps;
-  reached.from = from;
-  reached.to = to;
-  reached.elements = elements;
-  return to;
+/** The list has no holes, because a script may give `Array.prototype` elements, which would show through them. */
+function nothingFor(query: Query): Found[] {
+  const selected: unknown[] = [];
+  for (let branch = 0; branch < query.length; branch++) selected.push(undefined);
+  return selected as Found[];
 }
 
-/** Follows the path into an object. If a member name occurs twice, the last one counts, as in `JSON.parse`. */
-function followMember(from: number, path: readonly PathStep[], steps: number): number {
-  const { name } = path[steps]!;
-  let isFound = false;
+/** If a member name occurs twice, the last one counts, as in `JSON.parse`. */
+function findMembers(from: number, query: Query): Found | null {
+  const selected = nothingFor(query);
   let at = skipSpace(from + 1);
   for (let isLast = TEXT[at] === CLOSE_OBJECT; !isLast;) {
     const nameEnd = TEXT[at] === QUOTE ? skipString(at) : INVALID;
     const value = skipColon(nameEnd);
-    if (value === INVALID) return INVALID;
-    const isMatch = name !== null && isName(at, nameEnd, name);
-    isFound ||= isMatch;
-    at = isMatch ? follow(value, path, steps + 1) : skipValue(value);
-    if (at === INVALID) return INVALID;
+    if (value === INVALID) return null;
+    let branch = 0;
+    while (branch < query.length && !isName(at, nameEnd, query[branch]!.name)) branch++;
+    at = select(value, query, branch, selected);
+    if (at === INVALID) return null;
     at = skipSpace(at);
     isLast = TEXT[at] !== COMMA;
     if (!isLast) at = skipSpace(at + 1);
   }
-  if (TEXT[at] !== CLOSE_OBJECT) return INVALID;
-  return isFound ? at + 1 : reach(steps, from, at + 1, -1);
+  return TEXT[at] === CLOSE_OBJECT ? { from, to: at + 1, elements: -1, selected } : null;
 }
 
-function followElement(from: number, path: readonly PathStep[], steps: number): number {
-  const { index } = path[steps]!;
-  let count = 0;
+function findElements(from: number, query: Query): Found | null {
+  const selected = nothingFor(query);
+  let elements = 0;
   let at = skipSpace(from + 1);
-  for (let isLast = TEXT[at] === CLOSE_ARRAY; !isLast;) {
-    at = count++ === index ? follow(at, path, steps + 1) : skipValue(at);
-    if (at === INVALID) return INVALID;
+  for (let isLast = TEXT[at] === CLOSE_ARRAY; !isLast; elements++) {
+    let branch = 0;
+    while (branch < query.length && query[branch]!.index !== elements) branch++;
+    at = select(at, query, branch, selected);
+    if (at === INVALID) return null;
     at = skipSpace(at);
     isLast = TEXT[at] !== COMMA;
     if (!isLast) at = skipSpace(at + 1);
   }
-  if (TEXT[at] !== CLOSE_ARRAY) return INVALID;
-  return index !== null && index < count ? at + 1 : reach(steps, from, at + 1, count);
+  return TEXT[at] === CLOSE_ARRAY ? { from, to: at + 1, elements, selected } : null;
 }
 
 /** Compares a name with the valid string between two offsets, which include its quotes. */
-function isName(from: number, to: number, name: string): boolean {
+function isName(from: number, to: number, name: string | null): boolean {
+  if (name === null) return false;
   for (let at = from + 1; at < to - 1; at++) {
     const byte = TEXT[at]!;
     if (byte === BACKSLASH || byte >= 0x80) return JSON.parse(BUFFER.toString("utf8", from, to)) === name;
@@ -141,8 +185,8 @@ function isName(from: number, to: number, name: string): boolean {
   return to - from - 2 === name.length;
 }
 
-function hasEscape(from: number, to: number): boolean {
-  for (let at = from; at < to; at++) if (TEXT[at] === BACKSLASH) return true;
+function hasEscape(bytes: Buffer, from: number, to: number): boolean {
+  for (let at = from; at < to; at++) if (bytes[at] === BACKSLASH) return true;
   return false;
 }
 

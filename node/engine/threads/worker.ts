@@ -9,6 +9,7 @@ import { threadBudget, useBudget } from "../../budget/thread-budget.ts";
 import { residentBytes } from "../../common/own-memory.ts";
 import { TargetGuard } from "../../net/guard.ts";
 import { HAS_KEYCHAIN, trustSystem } from "../../net/system-trust.ts";
+import { forgetKnownBodies } from "../../protocols/http/known-bodies.ts";
 import { Protocols } from "../../protocols/protocols.ts";
 import { SharedClock } from "../../timing/clock.ts";
 import { loadDataModules } from "../executors/data-options.ts";
@@ -102,6 +103,7 @@ function finish(run: RunLoad): void {
   if (runs.size === 0) {
     protocols.close();
     threadBudget.reset();
+    forgetKnownBodies();
   }
   if (holdsFiles) setTimeout(freeFiles, COLLECT_AFTER_MS).unref();
   notify({ kind: "finished", run: run.run, adopted: run.adopted });
@@ -155,9 +157,10 @@ function freeFiles(): void {
   collectGarbage();
 }
 
-/** Garbage goes first, because collecting it costs the test only a pause. */
+/** Known bodies and garbage go first, because that costs the test only time. */
 function freeMemory(): void {
   const [freeBytes, beforeBytes] = [budget.freeBytes, residentBytes()];
+  forgetKnownBodies();
   shrinkHeap();
   if (budget.isCritical(freeBytes + beforeBytes - residentBytes())) {
     threadBudget.halve(deps.worker.inFlight);

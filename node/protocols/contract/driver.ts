@@ -81,6 +81,8 @@ export interface PreparedRequest {
   readonly keepBody: boolean;
   /** If true, nothing reads the response body after `onSettled` returns, so the driver may reuse its memory. */
   readonly borrowsBody?: boolean;
+  /** If true, the response body may be read much later, and the driver may move it to `Exchange.bodyText`. */
+  readonly compactsBody?: boolean;
   /** If false, the response headers will not be read, so the driver need not keep them. */
   readonly keepHeaders?: boolean;
   /** The same object for all requests of one step. Drivers use it as the key for caching per-step data. */
@@ -178,8 +180,13 @@ export interface Exchange {
   trailer?(name: string): string | null;
   /** This is the error code with which the target reset the HTTP/2 stream, if it did. */
   readonly resetCode?: number | undefined;
-  /** The response body, which is empty unless the request set `keepBody`. */
+  /** The response body, which is empty unless the request set `keepBody`. Responses may share it, so nobody may change it. */
   readonly body: Buffer;
+  /**
+   * If this is set, it has a character for each byte of the body (compact-body.ts), and reading `body` makes a copy. The
+   * caller may take it away, which leaves the body empty.
+   */
+  bodyText?: string | null;
   /** The HTTP clients count the bytes of the response body, whether it is kept or not. */
   readonly bodyBytes?: number;
 }

@@ -5,6 +5,8 @@ import { MAX_KEPT_BODIES_BYTES, MAX_KEPT_BODY_BYTES } from "../../budget/limits.
 import { threadBudget } from "../../budget/thread-budget.ts";
 import { REASON } from "../../common/reasons.ts";
 import { type ErrorDetail, errorDetail } from "../../metrics/errors/error-details.ts";
+import { compacted } from "./compact-body.ts";
+import { forgetKnownBodies, knownBodyAt, knownBytes, recognised } from "./known-bodies.ts";
 import { FIRST_BODY_BYTES } from "./limits.ts";
 import { returnSpare, spareSizeFor, takeSpare } from "./spare-buffers.ts";
 
@@ -40,9 +42,12 @@ export class KeptBody {
   isOverBudget = false;
   readonly #isBorrowed: boolean;
   #memory: Buffer = NOTHING;
+  /** Says where `#memory` comes from. A known body is shared with other responses, and is always full. */
+  #origin: "own" | "spare" | "known" = "own";
   #length = 0;
+  #countedBytes = 0;
 
-  /** If `isBorrowed` is true, the body takes its buffer from spare-buffers.ts, and `recycle` returns it there. */
+  /** If `isBorrowed` is true, the body takes its buffer from spare-buffers.ts, and `recycle` or `compact` returns it. */
   constructor(isBorrowed = false) {
     this.#isBorrowed = isBorrowed;
   }
@@ -51,26 +56,47 @@ export class KeptBody {
   append(bytes: Buffer, from: number, to: number): boolean {
     const needed = this.#length + to - from;
     if (needed > MAX_KEPT_BODY_BYTES) return false;
-    if (needed > this.#memory.length && !this.#grow(needed)) return false;
-    bytes.copy(this.#memory, this.#length, from, to);
+    // Most bodies arrive in one piece, which need not be copied if it is known.
+    const known = this.#length === 0 ? knownBodyAt(bytes, from, to) : null;
+    if (known !== null) this.#replaceMemory(known, "known");
+    else if (needed > this.#memory.length && !this.#grow(needed)) return false;
+    else bytes.copy(this.#memory, this.#length, from, to);
     this.#length = needed;
     return true;
   }
 
+  /** Says that the body is complete. If the thread knows its bytes already, it uses those from now on. */
+  complete(): void {
+    const known = this.#origin === "known" ? null : recognised(this.#memory, this.#length);
+    if (known !== null) this.#replaceMemory(known, "known");
+  }
+
   /** Stops counting the body towards the thread's memory limit. The body can still be read, but not appended to. */
   release(): void {
-    allocatedBytes -= this.#memory.length;
+    allocatedBytes -= this.#countedBytes;
   }
 
   /** Returns a borrowed body's memory to the spare buffers. Call this after `release`, once the body has been read. */
   recycle(): void {
-    returnSpare(this.#memory);
-    this.#memory = NOTHING;
+    this.#replaceMemory(NOTHING, "own");
     this.#length = 0;
+  }
+
+  /** Recycles a borrowed body and returns it as a string. Returns null and changes nothing if a string is not cheaper. */
+  compact(): string | null {
+    const text = this.#origin === "spare" ? compacted(this.bytes()) : null;
+    if (text !== null) this.recycle();
+    return text;
   }
 
   bytes(): Buffer {
     return this.#length === this.#memory.length ? this.#memory : this.#memory.subarray(0, this.#length);
+  }
+
+  #replaceMemory(memory: Buffer, origin: "own" | "spare" | "known"): void {
+    if (this.#origin === "spare") returnSpare(this.#memory);
+    this.#memory = memory;
+    this.#origin = origin;
   }
 
   #grow(needed: number): boolean {
@@ -78,14 +104,15 @@ export class KeptBody {
     const doubled = Math.min(MAX_KEPT_BODY_BYTES, Math.max(this.#memory.length * 2, FIRST_BODY_BYTES));
     const wanted = this.#length === 0 ? needed : Math.max(needed, doubled);
     const size = this.#isBorrowed ? spareSizeFor(wanted) : wanted;
-    const more = size - this.#memory.length;
+    const more = size - this.#countedBytes;
+    if (!threadBudget.admitsBodies(allocatedBytes, knownBytes() + more)) forgetKnownBodies();
     this.isOverBudget = !threadBudget.admitsBodies(allocatedBytes, more);
     if (this.isOverBudget) return false;
     allocatedBytes += more;
+    this.#countedBytes = size;
     const grown = this.#isBorrowed ? takeSpare(size) : Buffer.allocUnsafe(size);
     if (this.#length > 0) this.#memory.copy(grown, 0, 0, this.#length);
-    if (this.#isBorrowed) returnSpare(this.#memory);
-    this.#memory = grown;
+    this.#replaceMemory(grown, this.#isBorrowed ? "spare" : "own");
     return true;
   }
 }

@@ -31,6 +31,7 @@ export abstract class HttpCall implements Call, Exchange, Expiring {
   traceId: string | undefined = undefined;
   bytesReceived = 0;
   bodyBytes = 0;
+  bodyText: string | null = null;
   before: Expiring | null = null;
   after: Expiring | null = null;
   readonly request: PreparedRequest;
@@ -60,6 +61,7 @@ export abstract class HttpCall implements Call, Exchange, Expiring {
   }
 
   get body(): Buffer {
+    if (this.bodyText !== null) return Buffer.from(this.bodyText, "latin1");
     return this.#body === null ? NO_BODY : this.#body.bytes();
   }
 
@@ -73,11 +75,11 @@ export abstract class HttpCall implements Call, Exchange, Expiring {
   }
 
   reason(): string {
-    return this.#errorDetail?.reason ?? reasonOfStatus(this.status, this.#body?.bytes() ?? this.#start);
+    return this.#errorDetail?.reason ?? reasonOfStatus(this.status, this.#body === null ? this.#start : this.body);
   }
 
   sample(): Buffer {
-    return sampleOf(this.#body?.bytes() ?? this.#start, this);
+    return sampleOf(this.#body === null ? this.#start : this.body, this);
   }
 
   header(name: string): string | null {
@@ -148,6 +150,8 @@ export abstract class HttpCall implements Call, Exchange, Expiring {
     const isLate = isOfRead && lastRead.unread !== null && earliestMs - this.startMs > this.request.timeoutMs;
     if (isLate) return this.fail(TIMED_OUT.waiting);
     if (!this.settle(null, endMs)) return;
+    this.#body?.complete();
+    if (this.request.compactsBody === true) this.bodyText = this.#body?.compact() ?? null;
     this.#sink.onSettled(this);
     if (isShared && isOfRead) noteLaterBytes();
     // Do not recycle a redirect's body, because the failure report quotes it if following the redirect fails.
@@ -173,7 +177,7 @@ export abstract class HttpCall implements Call, Exchange, Expiring {
       return true;
     }
     if (this.request.keepBody) {
-      this.#body ??= new KeptBody(this.request.borrowsBody);
+      this.#body ??= new KeptBody(this.request.borrowsBody === true || this.request.compactsBody === true);
       if (!this.#body.append(bytes, from, to)) return false;
     } else if (this.status >= FIRST_SAMPLED_STATUS) this.#start = extendedStart(this.#start, bytes, from, to);
     return true;

@@ -10,6 +10,7 @@ import {
 } from "node:zlib";
 import { MAX_KEPT_BODY_BYTES } from "../../budget/limits.ts";
 import { gunzipped, inflated, unbrotlied } from "./decompressor.ts";
+import { derivedOf, sizeOfBuffer } from "./known-bodies.ts";
 
 /** `isPartial` is true if the input may end before the compressed stream does. */
 type Decoder = (body: Buffer, maxOutputLength: number, isPartial: boolean) => Buffer;
@@ -39,10 +40,14 @@ const MAX_CODINGS = 3;
 export function decompressed(body: Buffer, coding: string | null): Buffer {
   if (coding === null || body.length === 0) return body;
   try {
-    return decodersOf(coding).reduceRight((encoded, decode) => decode(encoded, MAX_KEPT_BODY_BYTES, false), body);
+    return decodersOf(coding).reduceRight((encoded, decode) => derivedOf(encoded, decode, whole, sizeOfBuffer), body);
   } catch {
     return body;
   }
+}
+
+function whole(encoded: Buffer, decode: Decoder): Buffer {
+  return decode(encoded, MAX_KEPT_BODY_BYTES, false);
 }
 
 /** Decodes the start of a body, which may be cut off anywhere. The bytes are returned unchanged if that fails. */

@@ -18,13 +18,18 @@ type Write = (flush: number, input: Buffer, at: number, size: number, output: Bu
 
 type Once = (body: Buffer, options: { maxOutputLength: number }) => Buffer;
 
+/**
+ * Throws if the body is corrupt, is cut off or expands beyond `MAX_KEPT_BODY_BYTES`. With `mayLend`, the result may be
+ * valid only until the next call of any decompressor.
+ */
+export type Decompress = (body: Buffer, mayLend?: boolean) => Buffer;
+
 let output: Buffer | undefined;
 
-/** The returned function throws if the body is corrupt, is cut off or expands beyond `MAX_KEPT_BODY_BYTES`. */
-function decompressor(create: () => Gunzip, finish: number, once: Once): (body: Buffer) => Buffer {
+function decompressor(create: () => Gunzip, finish: number, once: Once): Decompress {
   if (!IS_TESTED_NODE) return (body) => once(body, { maxOutputLength: MAX_KEPT_BODY_BYTES });
   let spare: Gunzip | null = null;
-  return (body) => {
+  return (body, mayLend = false) => {
     // A stream that has failed is not used again. Its error is thrown below, and so needs no listener.
     const stream = spare ?? create().on("error", () => {});
     spare = null;
@@ -43,15 +48,25 @@ function decompressor(create: () => Gunzip, finish: number, once: Once): (body: 
         stream.close();
         throw new RangeError(`it expands to more than ${MAX_KEPT_BODY_BYTES / 2 ** 20} MiB`);
       }
-      // `Buffer.from` would copy twice.
-      const part = Buffer.allocUnsafe(OUTPUT_BYTES - unused[0]);
-      output.copy(part);
-      parts.push(part);
+      const part = output.subarray(0, OUTPUT_BYTES - unused[0]);
+      parts.push(mayLend && unused[0] > 0 ? part : copyOf(part));
     } while (unused[0] === 0);
     handle.reset();
     spare = stream;
     return parts.length === 1 ? parts[0]! : Buffer.concat(parts);
   };
+}
+
+/** Returns true if the next call of a decompressor would overwrite the bytes. */
+export function isLent({ buffer }: Buffer): boolean {
+  return buffer === output?.buffer;
+}
+
+/** `Buffer.from` would copy twice. */
+export function copyOf(bytes: Buffer): Buffer {
+  const copy = Buffer.allocUnsafe(bytes.length);
+  bytes.copy(copy);
+  return copy;
 }
 
 export const gunzipped = decompressor(zlib.createGunzip, constants.Z_FINISH, zlib.gunzipSync);

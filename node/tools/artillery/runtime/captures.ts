@@ -1,8 +1,11 @@
 // Evaluates Artillery's `capture` and `match` on a response or a message.
 
 import { createRequire } from "node:module";
+import { isParseUnchanged, LazyDocument, propertiesOf, Reading } from "../../../engine/javascript/lazy-document.ts";
 import { memoized } from "../../../engine/javascript/memoized.ts";
+import { scanned } from "../../../engine/session/json-scanner.ts";
 import { compileJsonPath, parseJsonPath } from "../../../plan/syntax/json-path.ts";
+import { utf8Of } from "../../../protocols/http/known-bodies.ts";
 import { listOf } from "../plan/values.ts";
 import type { Loose } from "./bundle.ts";
 import { fill, setMember } from "./templates.ts";
@@ -15,17 +18,25 @@ const MAX_CACHED_PATHS = 1000;
 
 const queryOf = memoized(MAX_CACHED_PATHS, compileQuery);
 
+/** Holds for each step the paths that it captures, or null if they need the whole document. */
+const readings = new WeakMap<Loose, { readonly paths: readonly unknown[]; readonly reading: Reading | null }>();
+
 /**
- * Applies a step's `capture` and `match` to `body`, which may be text or parsed JSON. On success, sets all captured
+ * Applies a step's `capture` and `match` to `body`, which may be bytes, text or parsed JSON. On success, sets all captured
  * variables and returns null. On failure, sets no variable and returns the error message.
  */
 export function applyCaptures(options: Loose, body: unknown, headers: Loose, { context }: User): string | null {
   const found: [string, unknown][] = [];
+  const specs = [...listOf(options["capture"]), ...listOf(options["match"])] as Loose[];
   let document: { value: unknown } | null | undefined;
-  for (const spec of [...listOf(options["capture"]), ...listOf(options["match"])] as Loose[]) {
-    if (spec["json"] && document === undefined) document = parsed(body);
+  let text: string | undefined;
+  const textOf = (): string =>
+    (text ??= Buffer.isBuffer(body) ? utf8Of(body) : typeof body === "string" ? body : JSON.stringify(body));
+  for (const spec of specs) {
+    if (spec["json"] && document === undefined)
+      document = Buffer.isBuffer(body) ? (outlineOf(body, options, specs) ?? parsed(textOf())) : parsed(body);
     const isUnreadable = Boolean(spec["json"]) && document === null;
-    const value = isUnreadable ? undefined : extracted(spec, document?.value, body, headers, context);
+    const value = isUnreadable ? undefined : extracted(spec, document?.value, textOf, headers, context);
     if (spec["value"] !== undefined) {
       if (spec["strict"] !== false && (isUnreadable || value !== fill(spec["value"], context)))
         return `${spec["json"] ?? spec["regexp"] ?? spec["header"] ?? spec["selector"] ?? spec["xpath"]} does not match`;
@@ -47,7 +58,34 @@ export function parsed(body: unknown): { value: unknown } | null {
   }
 }
 
-function extracted(spec: Loose, document: unknown, body: unknown, headers: Loose, context: User["context"]): unknown {
+/** Returns as much of the document as the step's paths read, or null if it must be parsed. */
+function outlineOf(body: Buffer, step: Loose, specs: readonly Loose[]): { value: unknown } | null {
+  const paths: unknown[] = specs.map((spec) => spec["json"]).filter(Boolean);
+  let known = readings.get(step);
+  // A hook can change the paths.
+  if (known?.paths.length !== paths.length || known.paths.some((path, i) => path !== paths[i]))
+    readings.set(step, (known = { paths, reading: readingOf(paths) }));
+  const { reading } = known;
+  if (reading === null || !isParseUnchanged() || !reading.shouldScan(body)) return null;
+  const found = scanned(body, reading.properties);
+  if (found === null) reading.noteWaste();
+  const outline = found && new LazyDocument(body, found).outline(reading, body, found, false);
+  return outline && { value: outline[0] };
+}
+
+function readingOf(paths: readonly unknown[]): Reading | null {
+  const all = paths.map((path) => (typeof path === "string" && !path.includes("{{") ? keysOf(standardOf(path)) : null));
+  if (all.some((keys) => keys === null || keys.length === 0)) return null;
+  return new Reading(propertiesOf(all.map((keys) => keys!.map(String))));
+}
+
+function extracted(
+  spec: Loose,
+  document: unknown,
+  textOf: () => string,
+  headers: Loose,
+  context: User["context"],
+): unknown {
   const { json, regexp, header, selector, group, flags, multiple } = spec;
   if (json) {
     if (typeof document !== "object" || document === null) return "";
@@ -55,22 +93,21 @@ function extracted(spec: Loose, document: unknown, body: unknown, headers: Loose
     if (multiple === false) return all.length > 1 ? all : all[0] || "";
     return all[Math.floor(Math.random() * all.length)];
   }
-  const text = typeof body === "string" ? body : JSON.stringify(body);
   if (regexp) {
-    const match = new RegExp(fill(regexp, context), flags).exec(text);
+    const match = new RegExp(fill(regexp, context), flags).exec(textOf());
     return group && match?.groups ? match.groups[group] : (group && match?.[group]) || match?.[0] || "";
   }
   if (header) return headers[fill(header, context)] || "";
   if (spec["xpath"]) {
     const { compileXPath } =
       require("../../../engine/session/xml.ts") as typeof import("../../../engine/session/xml.ts");
-    return compileXPath(String(fill(spec["xpath"], context)), false)({ text, xml: null, problem: null });
+    return compileXPath(String(fill(spec["xpath"], context)), false)({ text: textOf(), xml: null, problem: null });
   }
   if (!selector) return "";
   const { compileSelector } =
     require("../../../engine/session/html.ts") as typeof import("../../../engine/session/html.ts");
   const source = { selector: fill(selector, context), attribute: spec["attr"] };
-  const page = { text, document: null };
+  const page = { text: textOf(), document: null };
   const { index = 0 } = spec;
   // The first match may not need the whole page. If it lacks the attribute, a later match counts as the first.
   const first = index === 0 ? compileSelector(source, false)(page) : undefined;
@@ -79,14 +116,23 @@ function extracted(spec: Loose, document: unknown, body: unknown, headers: Loose
   return all.at(index === "random" ? Math.floor(Math.random() * all.length) : index === "last" ? -1 : Number(index));
 }
 
-/** Compiles a JSON path. Beyond RFC 9535, Artillery accepts JavaScript's operators, `.[0]`, `.0` and `.length`. */
-function compileQuery(written: string): (document: unknown) => unknown[] {
-  const path = (written.startsWith("$") ? written : `$.${written}`)
+/** Beyond the JSON paths of RFC 9535, Artillery accepts JavaScript's operators, `.[0]`, `.0` and `.length`. */
+function standardOf(written: string): string {
+  return (written.startsWith("$") ? written : `$.${written}`)
     .replace(/^\$(?=\w)/, "$.")
     .replace(/(?<!\.)\.(?=\[|$)/g, "")
     .replace(/([=!])==/g, "$1=")
     .replace(/\[\(@\.length\s*-\s*(\d+)\)\]/g, "[-$1]");
-  const keys = parseJsonPath(path.replace(/\.(\d+)(?=[.[]|$)/g, "[$1]"));
+}
+
+/** Returns null unless the path is a simple one. */
+function keysOf(path: string): ReturnType<typeof parseJsonPath> {
+  return parseJsonPath(path.replace(/\.(\d+)(?=[.[]|$)/g, "[$1]"));
+}
+
+function compileQuery(written: string): (document: unknown) => unknown[] {
+  const path = standardOf(written);
+  const keys = keysOf(path);
   if (keys !== null) {
     return (document) => {
       const value = keys.reduce<Loose | undefined>((parent, key) => parent?.[key], document as Loose);

@@ -1,6 +1,7 @@
 // Runs the requests of Artillery's HTTP engine with their hooks and plugins, in Artillery's order.
 
 import { randomUUID } from "node:crypto";
+import { utf8Of } from "../../../protocols/http/known-bodies.ts";
 import { DEFAULT_REDIRECTS } from "../plan/client-options.ts";
 import { apdexThresholdMs, endpointName, endpointOptions, endpointPrefix, FAILED_CAPTURE } from "../plan/names.ts";
 import { listOf } from "../plan/values.ts";
@@ -92,8 +93,8 @@ class RequestStep {
     fillParams(params, written, user);
     const endpoint = grouped ?? this.#endpointOf(params["url"], params["name"]);
     const isCaptured = written["capture"] !== undefined || written["match"] !== undefined;
-    const isSeen =
-      isCaptured || after.ofScenario.length + after.own.length > 0 || Boolean(this.#scope.context.observer);
+    const hasHooks = after.ofScenario.length + after.own.length > 0;
+    const isSeen = isCaptured || hasHooks || Boolean(this.#scope.context.observer);
     let result: Result;
     try {
       const sent = isStreamed(params["body"]) ? await withReadBody(params, this.#step.name, user) : params;
@@ -104,8 +105,11 @@ class RequestStep {
       throw error;
     }
     const isRead = isSeen || this.#plugins.includes("expect");
-    const response = isRead ? this.#responseOf(result, params) : {};
-    const missed = isCaptured ? applyCaptures(written, response["body"], response["headers"], user) : null;
+    const content = isRead ? this.#contentOf(result, params) : null;
+    // Captures read the bytes, so the text is decoded only for others.
+    const text = content !== null && (hasHooks || readsBody(params["expect"])) ? utf8Of(content) : "";
+    const response = isRead ? this.#responseOf(result, params, text) : {};
+    const missed = isCaptured ? applyCaptures(written, content, response["headers"], user) : null;
     if (after.ofScenario.length > 0) await this.#callAll(after.ofScenario, [params, response], AFTER, user);
     for (const plugin of this.#plugins) {
       if (plugin === "expect") this.#expect(params, response, result, user);
@@ -147,8 +151,12 @@ class RequestStep {
     if (endpoint !== "") metrics.count(`${this.#prefix}.${endpoint}.errors.${code}`);
   }
 
+  #contentOf({ request, exchange }: Result, params: Loose): Buffer {
+    return request.keepBody && params["gzip"] !== false ? contentOf(exchange, this.#step.name) : exchange.body;
+  }
+
   /** Returns the parts of Node's IncomingMessage that hooks read. */
-  #responseOf({ request, exchange }: Result, params: Loose): Loose {
+  #responseOf({ request, exchange }: Result, params: Loose, body: string): Loose {
     // Responses with the same headers share the list, and a hook may change it.
     const rawHeaders = [...exchange.headers!()];
     const headers: Loose = {};
@@ -157,7 +165,6 @@ class RequestStep {
       if (name === "set-cookie") (headers[name] ??= []).push(value);
       else headers[name] = Object.hasOwn(headers, name) ? `${headers[name]}, ${value}` : value;
     }
-    const isEncoded = request.keepBody && headers["content-encoding"] !== undefined && params["gzip"] !== false;
     const phases = phasesOf(exchange);
     const end = Date.now();
     const url = request.origin + request.path;
@@ -166,7 +173,7 @@ class RequestStep {
       statusMessage: exchange.statusLine!().slice("HTTP/1.1 200 ".length),
       headers,
       rawHeaders,
-      body: (isEncoded ? contentOf(exchange, this.#step.name) : exchange.body).toString(),
+      body,
       url,
       requestUrl: params["url"],
       timings: { start: end - phases.total, response: end - phases.download, end, phases },

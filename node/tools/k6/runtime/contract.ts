@@ -55,6 +55,17 @@ export abstract class LazyFields {
   abstract listFields(): void;
 }
 
+/**
+ * The compiler describes with the JSON text of this list how a script reads a body (compile/json-reads.ts). The number
+ * tells the places in the script apart. `source` is the selector of `json()`, or `true` for `json()` without one, or
+ * `false` for `JSON.parse(response.body)`. The paths are those of `propertiesOf`. `isHeld` says that the value is put
+ * into a variable.
+ */
+export type JsonRead = [place: number, source: string | boolean, used: string[][], tested: string[][], isHeld: boolean];
+
+/** The module of responses sets this function, which `Support.outline` calls. */
+export const responses = { outlineOf: (_response: unknown, _read: string): [unknown] | null => null };
+
 /** A pattern with a rest element reads this key just before it copies the remaining fields. */
 export const BEFORE_REST = Symbol("before rest");
 

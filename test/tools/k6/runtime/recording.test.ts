@@ -120,3 +120,15 @@ test("a failed check of a successful response is listed with that response", asy
   const [{ name, kind, reason, sample }] = script.rows("failures");
   assert.deepEqual([name, kind, reason, sample], [`${target.url}/cart`, "check", "has items", "sold out"]);
 });
+
+test("a failed check quotes a large body, which the script can still read", async () => {
+  await using target = await startTarget((_, response) => response.end(`sold out ${"é".repeat(20_000)}`));
+  using script = await load(`export default function () {
+    const res = http.get("${target.url}/cart");
+    check(res, { "has items": false });
+    console.log(res.body.length);
+  }`);
+  await script.iterate();
+  assert.match(script.rows("failures")[0].sample, /^sold out ééé/);
+  assert.deepEqual(script.logs, ["20009"]);
+});

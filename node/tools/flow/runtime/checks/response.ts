@@ -5,11 +5,12 @@ import type { JSONValue } from "json-p3";
 import { charsetOfBody, decodedText, isKnownCharset } from "../../../../engine/session/decoded-text.ts";
 import type { EvaluationSink } from "../../../../engine/session/evaluation.ts";
 import {
-  followPath,
-  MAX_SCANS,
-  type PathStep,
-  reachedString,
-  reachedText,
+  builtAt,
+  deepestOf,
+  isWorthScanning,
+  type Query,
+  queryAlong,
+  scanned,
 } from "../../../../engine/session/json-scanner.ts";
 import type { XmlDocument } from "../../../../engine/session/xml.ts";
 import { compileJsonPath, parseJsonPath } from "../../../../plan/syntax/json-path.ts";
@@ -80,14 +81,14 @@ export class ParsedResponse {
     return this.#json;
   }
 
-  /** Returns the JSON value at a simple path. `steps` is the same path in the form that `followPath` takes. */
-  valueAt(path: Path, steps: readonly PathStep[]): unknown {
-    const reached = this.#isParsed || this.#scans++ >= MAX_SCANS ? null : followPath(this.utf8, steps);
-    if (reached === null) return valueAt(this.json, path);
-    if (reached.steps === path.length) return reachedString() ?? parseJson(reachedText());
-    if (path[reached.steps] !== "length") return undefined;
-    const value = reached.elements < 0 ? parseJson(reachedText()) : { length: reached.elements };
-    return valueAt(value, path.slice(reached.steps));
+  /** Returns the JSON value at a simple path. `query` is the same path in the form that the scanner takes. */
+  valueAt(path: Path, query: Query): unknown {
+    const document = this.#isParsed || !isWorthScanning(this.utf8, this.#scans++) ? null : scanned(this.utf8, query);
+    if (document === null) return valueAt(this.json, path);
+    const { found, steps } = deepestOf(document, path.length);
+    if (steps < path.length && path[steps] !== "length") return undefined;
+    const value = found.elements < 0 ? builtAt(this.utf8, found, parseJson) : { length: found.elements };
+    return steps === path.length ? value : valueAt(value, path.slice(steps));
   }
 }
 
@@ -108,10 +109,10 @@ export function compileSource(source: Source, wantsAll = false): Finder {
     case "json": {
       const path = parseJsonPath(source.path);
       if (path === null) return compileQuery(source.path);
-      const steps = path.map((key) =>
-        typeof key === "string" ? { name: key, index: null } : { name: null, index: key },
+      const query = queryAlong(
+        path.map((key) => (typeof key === "string" ? { name: key, index: null } : { name: null, index: key })),
       );
-      return one((response) => response.valueAt(path, steps));
+      return one((response) => response.valueAt(path, query));
     }
     case "header": {
       const name = source.header.toLowerCase();

@@ -9,6 +9,7 @@ import { Analysis, type Refuse } from "./analysis.ts";
 import { Edits } from "./edits.ts";
 import type { AbsentExtension } from "./extensions.ts";
 import { rewriteFirstIterationTest } from "./first-iteration.ts";
+import { JsonReadRewriter } from "./json-reads.ts";
 import { LinkingRewriter } from "./linking.ts";
 import { iterationHelpers, mappingHelper } from "./lowering.ts";
 import { extensionUses, vusMayMakeCode } from "./requirements.ts";
@@ -72,6 +73,7 @@ function rewrite(bundled: BundledModule, analysed: Analysed, prefix: string, unu
   const vusMakeCode = vusMayMakeCode(syntax, (statement) => files.get(statement));
   const options = { ...bundled, prefix, libraries, refuse, analysis, files, vusMakeCode };
   const linking = new LinkingRewriter(edits, syntax, options);
+  const jsonReads = new JsonReadRewriter(edits, syntax, analysis, prefix);
   for (const node of syntax.nodes) {
     if (node.start >= edits.code.length - unusedLength) break;
     const { type } = node;
@@ -82,6 +84,7 @@ function rewrite(bundled: BundledModule, analysed: Analysed, prefix: string, unu
     const around = aroundSpread(node, node.parent);
     if (around !== null) edits.wrap(around, around.before, around.after);
     waiting.rewrite(node);
+    jsonReads.rewrite(node);
     rewriteFirstIterationTest(edits, node, `${prefix}g`);
   }
 

@@ -12,12 +12,14 @@ import {
   type Node,
   nodeName,
   textOf,
+  type Tree,
 } from "./tree.ts";
 
 /** What the elements and selections of one document share. */
 export interface Page {
   /** The URL is empty unless the document came from a response. */
   readonly url: string;
+  readonly tree: Tree;
   readonly element: (node: Node | undefined) => Element | undefined;
   readonly select: (node: Node) => unknown;
 }
@@ -49,6 +51,10 @@ export class Element {
 
   #wrapAll(nodes: readonly Node[]): Element[] {
     return nodes.map((node) => this.#page.element(node)!);
+  }
+
+  #nodeOf(other: Element): Node {
+    return this.#page.tree.adopt(other.#node, other.#page.tree);
   }
 
   #attributeNames(): string[] {
@@ -85,7 +91,7 @@ export class Element {
 
   contains(other: unknown): boolean {
     if (!(other instanceof Element)) return false;
-    let above = other.#node.parent;
+    let above = this.#nodeOf(other).parent;
     while (above !== null && above !== this.#node) above = above.parent;
     return above !== null;
   }
@@ -147,7 +153,7 @@ export class Element {
   }
 
   isSameNode(other: unknown): boolean {
-    return other instanceof Element && other.#node === this.#node;
+    return other instanceof Element && this.#nodeOf(other) === this.#node;
   }
 
   lang(): string | undefined {

@@ -5,7 +5,7 @@ import { type HtmlPage, looksOnlyBack } from "../../../../engine/session/html-pa
 import { mapValues } from "../../../../plan/syntax/is-map.ts";
 import { resume, type Steps } from "../contract.ts";
 import { dataValue, dataValues } from "./data-attributes.ts";
-import { Element, nodeOf, type Page } from "./element.ts";
+import { Element, nodeOf, type Page, pageOf } from "./element.ts";
 import { formOf } from "./form-encoding.ts";
 import { type FormValue, formValues, valueOf } from "./forms.ts";
 import { innerHtml } from "./markup.ts";
@@ -20,8 +20,8 @@ import {
   nearestElement,
   type Node,
   type NodeTest,
-  pageOf,
   textOf,
+  Tree,
 } from "./tree.ts";
 
 type Callback = (index: number, item: unknown) => unknown;
@@ -42,10 +42,11 @@ interface Unparsed {
 export function parseHTML(html: string, url = ""): Selection {
   const page: Page = {
     url,
+    tree: new Tree(String(html ?? "")),
     element: (node) => (node === undefined ? undefined : new (elementClassOf(node))(node, page)),
     select: (node) => new Selection([node], page),
   };
-  const source = pageOf(String(html ?? ""));
+  const { source } = page.tree;
   return new Selection({ all: () => [source.document], first: () => source.document, source }, page);
 }
 
@@ -105,23 +106,24 @@ export class Selection {
   /** Maps each node through `related`, drops duplicates, and keeps the resulting nodes that match `filter`. */
   #related(related: (node: Node) => Node | readonly Node[], filter?: unknown): Selection {
     const nodes = [...new Set(this.#nodes.flatMap(related))];
-    return this.#with(filter === undefined ? nodes : nodes.filter(Selection.#test(filter)));
+    return this.#with(filter === undefined ? nodes : nodes.filter(this.#test(filter)));
   }
 
-  static #nodesOf(value: unknown): readonly Node[] {
-    if (value instanceof Selection) return value.#nodes;
-    if (value instanceof Element) return [nodeOf(value)];
+  #nodesOf(value: unknown): readonly Node[] {
+    const { tree } = this.#page;
+    if (value instanceof Selection) return value.#nodes.map((node) => tree.adopt(node, value.#page.tree));
+    if (value instanceof Element) return [tree.adopt(nodeOf(value), pageOf(value).tree)];
     throw new TypeError(`invalid argument, cannot use a '${typeof value}' as a selector`);
   }
 
-  static #test(selector: unknown): NodeTest {
+  #test(selector: unknown): NodeTest {
     if (typeof selector === "string") return matching(selector);
-    const nodes = new Set(Selection.#nodesOf(selector));
+    const nodes = new Set(this.#nodesOf(selector));
     return (node) => nodes.has(node);
   }
 
   #until(direction: Direction, until: unknown, filter: unknown): Selection {
-    const end = until === undefined || until === null ? undefined : Selection.#test(until);
+    const end = until === undefined || until === null ? undefined : this.#test(until);
     return this.#related((node) => elementsAlong(node, direction, end), filter);
   }
 
@@ -132,13 +134,13 @@ export class Selection {
   /** Tests each node against a selector, a selection or a callback, and passes the list of results to `finish`. */
   #tested<T>(method: string, test: unknown, finish: (passed: unknown[]) => T): T {
     if (typeof test === "function") return forItems(method, this.toArray(), test, finish);
-    return finish(this.#nodes.map(Selection.#test(test)));
+    return finish(this.#nodes.map(this.#test(test)));
   }
 
   add(selector: unknown): Selection {
     const first = this.#nodes[0] ?? (this.#previous === undefined ? undefined : this.#previous.#nodes[0]);
     const search = (css: string) => (first === undefined ? [] : descendants(documentOf(first), matching(css)));
-    const added = typeof selector === "string" ? search(selector) : Selection.#nodesOf(selector);
+    const added = typeof selector === "string" ? search(selector) : this.#nodesOf(selector);
     return this.#with([...new Set([...this.#nodes, ...added])]);
   }
 
@@ -151,7 +153,7 @@ export class Selection {
   }
 
   closest(selector: unknown): Selection {
-    const test = Selection.#test(selector);
+    const test = this.#test(selector);
     return this.#related((node) => [node, ...elementsAlong(node, "parent")].find(test) ?? []);
   }
 
@@ -183,7 +185,7 @@ export class Selection {
   }
 
   find(selector: unknown): Selection {
-    const test = Selection.#test(selector);
+    const test = this.#test(selector);
     const source = this.#unparsed?.source;
     if (source === undefined || typeof selector !== "string" || !looksOnlyBack(selector))
       return this.#related((node) => descendants(node, test));
@@ -199,7 +201,7 @@ export class Selection {
   }
 
   has(selector: unknown): Selection {
-    const test = Selection.#test(selector);
+    const test = this.#test(selector);
     return this.#with(this.#nodes.filter((node) => descendants(node, test).length > 0));
   }
 
@@ -213,7 +215,7 @@ export class Selection {
     if (first === undefined) return -1;
     if (selector === undefined) return elementsAlong(first, "prev").length;
     if (typeof selector === "string") return descendants(documentOf(first), matching(selector)).indexOf(first);
-    return this.#nodes.indexOf(Selection.#nodesOf(selector)[0]!);
+    return this.#nodes.indexOf(this.#nodesOf(selector)[0]!);
   }
 
   is(test: unknown): boolean {

@@ -17,8 +17,34 @@ const TEMPLATES = {
   getTemplateContent: (template: Element) => template as never,
 };
 
-export function pageOf(html: string): HtmlPage {
-  return new HtmlPage(html, TEMPLATES);
+/**
+ * The tree of one call of `parseHTML`. Several calls may share their nodes, although a script must find those of two calls
+ * different. So a node that goes to another call's selection is exchanged for the same node of an unshared copy.
+ */
+export class Tree {
+  readonly source: HtmlPage;
+  readonly #html: string;
+  #copy: Node | null = null;
+
+  constructor(html: string) {
+    this.#html = html;
+    this.source = HtmlPage.of(html, TEMPLATES);
+  }
+
+  /** Returns the node that stands in this tree's selections for a node of another tree's selections. */
+  adopt(node: Node, from: Tree): Node {
+    if (from === this) return node;
+    const document = documentOf(node);
+    if (document === this.#copy) return sameNodeIn(this.source.document, node);
+    if (document !== from.source.document) return node;
+    return sameNodeIn((from.#copy ??= new HtmlPage(from.#html, TEMPLATES).document), node);
+  }
+}
+
+function sameNodeIn(document: Node, node: Node): Node {
+  const indexes: number[] = [];
+  for (let at = node; at.parent !== null; at = at.parent) indexes.push(at.parent.children.indexOf(at));
+  return indexes.reduceRight((parent, index) => childNodes(parent)[index]!, document);
 }
 
 export function childNodes(node: Node): Node[] {

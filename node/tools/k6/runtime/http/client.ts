@@ -161,6 +161,7 @@ export class HttpClient {
       body,
       timeoutMs,
       keepBody,
+      compactsBody: true,
       keepHeaders: true,
       // The HTTP client caches the last body of each `Step`. To save memory, all large bodies share one `Step`.
       step: body === null || (!Array.isArray(body) && body.length <= MAX_CACHED_BODY_LENGTH) ? step : this.#firstUse,

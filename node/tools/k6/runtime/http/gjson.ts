@@ -3,7 +3,7 @@
 import { orElse } from "../../../../common/or-else.ts";
 import { truthOf } from "../../../../common/truth.ts";
 import { memoized } from "../../../../engine/javascript/memoized.ts";
-import type { PathStep } from "../../../../engine/session/json-scanner.ts";
+import { type Query, queryAlong } from "../../../../engine/session/json-scanner.ts";
 import { isMap } from "../../../../plan/syntax/is-map.ts";
 
 type Json = unknown;
@@ -27,11 +27,14 @@ export function select(value: Json, path: string): Json {
   return walk(value, steps, 0, steps.length);
 }
 
-/** Returns the steps of a path that has only plain names, and otherwise null. */
-export function plainStepsOf(path: string): readonly PathStep[] | null {
-  const steps = cachedStepsOf(path);
-  return steps.every(({ name }) => name !== null) ? steps : null;
-}
+/** Returns the scanner's query and the steps for a path that has only plain names, and otherwise null. */
+export const plainPathOf = memoized(
+  MAX_CACHED_PATHS,
+  (path: string): { query: Query; steps: readonly Step[] } | null => {
+    const steps = cachedStepsOf(path);
+    return steps.every(({ name }) => name !== null) ? { query: queryAlong(steps), steps } : null;
+  },
+);
 
 function stepsOf(path: string): readonly Step[] {
   let end = -1;

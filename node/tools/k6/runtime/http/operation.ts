@@ -1,12 +1,13 @@
 // Records k6's HTTP metrics for a script's requests. Requests with the same tags share one `ScriptOperation`.
 
-import { decoded } from "../../../../engine/javascript/decoding.ts";
+import { compactlyDecoded } from "../../../../engine/javascript/decoding.ts";
 import { reservedTags, seriesKey } from "../../../../engine/session/keys.ts";
 import { Operation } from "../../../../engine/session/operation.ts";
 import { PHASES } from "../../../../metrics/results.ts";
 import { ENDPOINT } from "../../../../metrics/series/endpoints.ts";
 import { INTERNAL_PREFIX, OTHER, REQUESTS } from "../../../../metrics/series/series.ts";
 import type { Driver, Exchange, PreparedRequest, Setup } from "../../../../protocols/contract/driver.ts";
+import { type CompactBody, lentBytesOf } from "../../../../protocols/http/compact-body.ts";
 import { receivingMsOf } from "../../../../timing/receive-times.ts";
 import type { Scope } from "../vu/scope.ts";
 import type { TagSet, TagTable } from "../vu/tags.ts";
@@ -76,7 +77,7 @@ export class ScriptOperation extends Operation {
   readonly expected: ExpectedStatuses | null;
   /** `record` sets `failure` and `decodedBody` for each request, and the caller reads them immediately afterwards. */
   failure: Failure | null = null;
-  decodedBody: Buffer | null = null;
+  decodedBody: CompactBody | null = null;
   readonly #table: TagTable;
   readonly #outcomeTags: readonly string[];
   /** The timings, such as `connecting`, that a threshold filters by tag. Other timings are kept only per scenario. */
@@ -193,7 +194,7 @@ export class ScriptOperation extends Operation {
     this.decodedBody = null;
     if (coding === null) return null;
     try {
-      this.decodedBody = decoded(exchange.body, coding);
+      this.decodedBody = compactlyDecoded(lentBytesOf(exchange.bodyText ?? exchange.body), coding);
       return null;
     } catch (error) {
       return { code: DECOMPRESSION, message: `error decompressing response body (${(error as Error).message})` };

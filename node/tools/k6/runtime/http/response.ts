@@ -2,18 +2,19 @@
 
 import { createRequire } from "node:module";
 import { decodedPart } from "../../../../engine/javascript/decoding.ts";
-import { followPath, MAX_SCANS, reachedString, reachedText } from "../../../../engine/session/json-scanner.ts";
 import type { Exchange } from "../../../../protocols/contract/driver.ts";
 import { startOf } from "../../../../protocols/contract/request-body.ts";
+import { type CompactBody, lentBytesOf, textOfBody } from "../../../../protocols/http/compact-body.ts";
 import { receivingMsOf } from "../../../../timing/receive-times.ts";
-import { LazyFields } from "../contract.ts";
+import { LazyFields, responses } from "../contract.ts";
 import { arrayBufferOf } from "../crypto/bytes.ts";
 import type { Selection } from "../html/selection.ts";
 import { pairsOf, responseCookiesOf } from "./cookies.ts";
 import { DECOMPRESSION, errorCodeOf, type Failure } from "./errors.ts";
 import { formRequestOf, linkRequestOf, type Navigation } from "./forms.ts";
-import { plainStepsOf, select } from "./gjson.ts";
+import { select } from "./gjson.ts";
 import { headerOf, receivedText, responseHeadersOf, setHeader } from "./headers.ts";
+import { JsonBody, readOf } from "./json-body.ts";
 import { ocspOf } from "./ocsp.ts";
 import { durationOf, protoOf, tlsVersionOf } from "./operation.ts";
 import type { ScriptRequest, Sender } from "./request.ts";
@@ -27,6 +28,11 @@ const require = createRequire(import.meta.url);
 export type Navigate = (sender: Sender, ...request: Navigation) => unknown;
 
 const UNREAD = Symbol("unread");
+
+/** Returns the getter that reading a property would call, if any. */
+const getterOf: (object: object, name: string) => unknown = Function.prototype.call.bind(
+  Reflect.get(Object.prototype, "__lookupGetter__") as () => unknown,
+);
 
 const REQUEST_KEYS = ["method", "url", "headers", "body", "cookies"];
 
@@ -113,10 +119,14 @@ export class Response extends LazyFields {
   /** The transfer is null if the arguments of the request were invalid. */
   readonly #transfer: Transfer | null;
   readonly #navigate: Navigate;
-  readonly #decodedBody: Buffer | null;
+  /** The body, if it was decompressed or was taken from the exchange. */
+  readonly #content: CompactBody | null;
+  readonly #isTaken: boolean;
   #body: unknown = UNREAD;
   #json: unknown = UNREAD;
-  #scans = 0;
+  #jsonBody: JsonBody | null = null;
+  /** True once the script may have replaced the body, so that the bytes that were received no longer count. */
+  #mayBeReplaced = false;
   #headers: unknown = UNREAD;
   #timings: unknown = UNREAD;
   #request: unknown = UNREAD;
@@ -128,9 +138,12 @@ export class Response extends LazyFields {
     this.error_code = errorCodeOf(this.status, failure);
     this.#transfer = transfer;
     this.#navigate = navigate;
-    this.#decodedBody = transfer?.decodedBody ?? null;
-    // The transfer is older, so only a full garbage collection might free the body there.
+    const answer = this.#answer();
+    this.#isTaken = typeof answer?.bodyText === "string" && transfer!.decodedBody === null;
+    this.#content = transfer?.decodedBody ?? answer?.bodyText ?? null;
+    // The transfer and the exchange are older, so only a full garbage collection might free the body there.
     if (transfer !== null) transfer.decodedBody = null;
+    if (this.#isTaken) answer!.bodyText = null;
   }
 
   static {
@@ -158,6 +171,14 @@ export class Response extends LazyFields {
       };
       Object.defineProperty(this.prototype, name, { get, set, enumerable: true });
     }
+    const [getBody, getJson] = [getterOf(this.prototype, "body"), getterOf(this.prototype, "json")];
+    responses.outlineOf = (response, text) => {
+      if (typeof response !== "object" || response === null || !(#transfer in response)) return null;
+      const read = readOf(text);
+      // Every call of `json()` reads the same document, which the script may have changed. `JSON.parse` makes a new one.
+      if (read.source !== false && (response.#json !== UNREAD || getterOf(response, "json") !== getJson)) return null;
+      return getterOf(response, "body") === getBody ? (response.#scannable()?.outline(read) ?? null) : null;
+    };
   }
 
   /** Adds a failed check to the run's list of failures, unless the response is already listed for its error status. */
@@ -165,21 +186,25 @@ export class Response extends LazyFields {
     if (typeof response !== "object" || response === null || !(#transfer in response)) return;
     const answer = response.#answer();
     const transfer = response.#transfer!;
-    if (answer !== null && answer.status < 400)
-      transfer.operation!.explainFailedCheck(name, transfer.prepared!, answer);
+    if (answer === null || answer.status >= 400) return;
+    // The list may quote the body, so the exchange gets it back meanwhile.
+    if (response.#isTaken) answer.bodyText = response.#content as string;
+    transfer.operation!.explainFailedCheck(name, transfer.prepared!, answer);
+    if (response.#isTaken) answer.bodyText = null;
   }
 
   get body(): unknown {
     if (this.#body !== UNREAD) return this.#body;
     const answer = this.#answer();
     return (this.#body =
-      answer === null ? partOf(this.#transfer) : bodyOf(answer, this.#decodedBody, this.#transfer!.request));
+      answer === null ? partOf(this.#transfer) : bodyOf(answer, this.#content, this.#transfer!.request));
   }
 
   set body(value: unknown) {
     this.#body = value;
     this.#json = UNREAD;
-    this.#scans = MAX_SCANS;
+    this.#jsonBody = null;
+    this.#mayBeReplaced = true;
   }
 
   get headers(): unknown {
@@ -211,9 +236,10 @@ export class Response extends LazyFields {
 
   /** Parses the body. As in k6, invalid JSON throws, unless a selector is given: then the result is undefined. */
   json(selector?: unknown): unknown {
+    const scanned = this.#json === UNREAD && typeof selector === "string" && this.#scannable()?.select(selector);
+    if (scanned) return scanned[0];
+    if (this.#jsonBody?.document) this.#json = this.#jsonBody.document.whole();
     if (this.#json === UNREAD) {
-      const scanned = typeof selector === "string" ? this.#scan(selector) : UNREAD;
-      if (scanned !== UNREAD) return scanned;
       const text = this.#text("JSON");
       // Skip parsing HTML error pages, because an exception from `JSON.parse` costs half as much as a whole request.
       let flaw = text[0] === "<" ? "Unexpected token '<'" : null;
@@ -246,8 +272,7 @@ export class Response extends LazyFields {
 
   listFields(): void {
     if (!(#transfer in this)) return;
-    // The script may now replace the body unnoticed, so selectors must not scan the bytes that were received.
-    this.#scans = MAX_SCANS;
+    this.#mayBeReplaced = true;
     makePlain(this, [...KEYS, ...METHODS]);
   }
 
@@ -264,14 +289,11 @@ export class Response extends LazyFields {
     return this.#transfer?.failure === null ? this.#transfer.exchange : null;
   }
 
-  /** Looks up a JSON selector by scanning the body's bytes. Returns UNREAD if the whole body must be parsed instead. */
-  #scan(selector: string): unknown {
+  /** Returns null unless the body is the text of the bytes that were received. */
+  #scannable(): JsonBody | null {
     const answer = this.#answer();
-    if (answer === null || this.#transfer!.request.responseType !== "text" || this.#scans++ >= MAX_SCANS) return UNREAD;
-    const steps = plainStepsOf(selector);
-    const reached = steps && followPath(this.#decodedBody ?? answer.body, steps);
-    if (reached === null) return UNREAD;
-    return reached.steps < steps!.length ? undefined : (reachedString() ?? JSON.parse(reachedText()));
+    if (answer === null || this.#mayBeReplaced || this.#transfer!.request.responseType !== "text") return null;
+    return hasNoContent(answer) ? null : (this.#jsonBody ??= new JsonBody(this.#content ?? answer.body));
   }
 
   #url(): string {
@@ -291,10 +313,14 @@ export class Response extends LazyFields {
 // Delete `constructor` from these prototypes, so that reading it reaches the getter on `LazyFields.prototype`.
 for (const { prototype } of [Response, RequestView]) Reflect.deleteProperty(prototype, "constructor");
 
-function bodyOf(answer: Exchange, decoded: Buffer | null, { responseType }: ScriptRequest): unknown {
-  if (responseType === "none" || answer.status === 204 || answer.status === 304) return null;
-  const bytes = decoded ?? answer.body;
-  return responseType === "text" ? bytes.toString() : arrayBufferOf(bytes);
+function bodyOf(answer: Exchange, content: CompactBody | null, { responseType }: ScriptRequest): unknown {
+  if (responseType === "none" || hasNoContent(answer)) return null;
+  const body = content ?? answer.body;
+  return responseType === "text" ? textOfBody(body) : arrayBufferOf(lentBytesOf(body));
+}
+
+function hasNoContent({ status }: Exchange): boolean {
+  return status === 204 || status === 304;
 }
 
 /** Returns the part of a broken response's body that has arrived, or null if not even its headers have. */

@@ -3,6 +3,7 @@
 
 import type { Caller } from "../../../../engine/session/call.ts";
 import type { Exchange, PreparedRequest } from "../../../../protocols/contract/driver.ts";
+import { type CompactBody, lentBytesOf } from "../../../../protocols/http/compact-body.ts";
 import { monotonicMs } from "../../../../timing/clock.ts";
 import { resumeInStage, type Staged } from "../vu/stages.ts";
 import { type Authenticator, authenticatorOf, basicOf } from "./auth.ts";
@@ -28,7 +29,7 @@ export class Transfer implements Caller, Staged {
   operation: ScriptOperation | null = null;
   prepared: PreparedRequest | null = null;
   exchange: Exchange | null = null;
-  decodedBody: Buffer | null = null;
+  decodedBody: CompactBody | null = null;
   failure: Failure | null = null;
   /** The `cookie` header of the first request, before any redirect. */
   firstCookie: string | null = null;
@@ -75,7 +76,7 @@ export class Transfer implements Caller, Staged {
     this.decodedBody = operation.decodedBody;
     operation.decodedBody = null;
     if (this.request.sender.vu.script.options.httpDebug !== "")
-      logResponse(this.request.sender.vu, exchange!, this.decodedBody);
+      logResponse(this.request.sender.vu, exchange!, lentBytesOf(this.decodedBody ?? exchange!.body));
     this.#sample();
     if (this.failure !== null) return this.#end();
     const cookies = exchange!.values!("set-cookie");

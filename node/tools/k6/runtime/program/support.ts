@@ -3,7 +3,7 @@
 
 import { isBuiltin } from "node:module";
 import { posix } from "node:path";
-import { andThen, type Callable, COMMON_JS_EXPORTS, suspension, type VuHost } from "../contract.ts";
+import { andThen, type Callable, COMMON_JS_EXPORTS, responses, suspension, type VuHost } from "../contract.ts";
 import { AsyncFrame, Frame } from "./frame.ts";
 import { codeMakersOf } from "./generated-code.ts";
 import { listed } from "./listing.ts";
@@ -128,6 +128,15 @@ export class Support {
   /** Fills in a value's lazy fields before the script copies or enumerates it. This is called without `this`. */
   listed(value: unknown): unknown {
     return listed(value);
+  }
+
+  /**
+   * Returns a list with what stands in for a response's parsed body, or null if the script must parse it. `read` is the
+   * text of a `JsonRead`.
+   */
+  outline(response: unknown, read: string): [unknown] | null {
+    const { JSON: own = JSON } = this.#host.globals;
+    return own === JSON ? responses.outlineOf(response, read) : null;
   }
 
   thrown(value: unknown, line: number): unknown {
