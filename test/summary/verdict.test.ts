@@ -279,6 +279,8 @@ test("an outage leads every verdict and changes no exit code", () => {
   assert.equal(exitCode(down), 0);
   assert.equal(verdictOf(down).headline, `${headline}; 2 thresholds held`);
   assert.equal(verdictOf(down).tone, "warn");
+  const failing = { ...down, thresholds: [], requests: requests(9) };
+  assert.equal(verdictOf(failing).headline, `${headline}; 9 of 500 requests failed`);
   assert.equal(exitCode({ ...down, thresholds: [SLOW] }), 99);
   assert.equal(verdictOf({ ...down, thresholds: [SLOW] }).headline, `${headline}; 1 threshold crossed`);
   const ofTool = withOutcome(healthy({ outages: [OUTAGE] }), 1, ["Locust's reason"]);

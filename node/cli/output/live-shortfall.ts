@@ -48,11 +48,11 @@ export class LiveShortfall {
       return "the agents could not reach a majority of the swarm";
     if (summary.failedIterations?.dataExhausted) return "a table has run out of unique rows";
     // More VUs or agents would only leave more requests waiting.
-    if (reason !== "late" && count > 0 && hasOutageSince(summary, points[0]!.t))
+    if (reason !== "late" && count > 0 && hasOutageIn(summary, points))
       return "requests wait for the target, so iterations are dropped";
     // Drops are the cause if they explain at least half of the missed load. Otherwise some agent is not sending.
     if (count === 0 || 2 * count < missed) return whyAgentsAreSilent(summary, points);
-    if (reason === "late") return overloadText(summary);
+    if (reason === "late") return overloadText(summary, points);
     return DROP_TEXTS.get(reason) ?? `iterations are dropped as ${reason}`;
   }
 
@@ -74,12 +74,12 @@ export class LiveShortfall {
   }
 }
 
-function hasOutageSince({ outages = [] }: Summary, sinceSeconds: number): boolean {
-  return outages.some(({ atSeconds, seconds }) => atSeconds + seconds >= sinceSeconds);
+function hasOutageIn({ outages = [] }: Summary, points: readonly SeriesPoint[]): boolean {
+  return outages.some(({ atSeconds, seconds }) => atSeconds + seconds >= points[0]!.t);
 }
 
-function overloadText(summary: Summary): string {
-  if (isHeldUpByTarget(summary) || summary.outages?.some(({ ongoing }) => ongoing))
+function overloadText(summary: Summary, points: readonly SeriesPoint[]): string {
+  if (isHeldUpByTarget(summary) || hasOutageIn(summary, points))
     return "the target has left requests unanswered, and the generator is overloaded";
   const advice = hasTooFewVus(summary) ? "more agents cannot help, so raise maxVUs" : "add agents or CPU";
   return `the generator is overloaded; ${advice}; ${LATE_LIMIT_ADVICE}`;
@@ -116,7 +116,7 @@ function whyAgentsAreSilent(summary: Summary, points: readonly SeriesPoint[]): s
   );
   const lost = since.reduce((sum, point) => sum + (point.lost ?? 0), 0);
   if (lost > 0) return `the share of ${counted(lost, "lost agent")} was not sent`;
-  if (points.some(({ generator }) => generator === "bottleneck")) return overloadText(summary);
+  if (points.some(({ generator }) => generator === "bottleneck")) return overloadText(summary, points);
   const crash = failures.find(({ kind }) => kind === THREAD_CRASH || kind === PROCESS_CRASH);
   if (crash !== undefined) return `a load thread or process has crashed: ${onOneLine(crash.reason)}`;
   if (agents.shortOfCpu !== undefined) return `${counted(agents.shortOfCpu.length, "agent")} ran short of CPU`;

@@ -166,9 +166,11 @@ function Facts({ summary }: { summary: Summary }): VNode {
   );
 }
 
-/** Shows the run's warnings, except for load changes, which the charts already mark. */
+/** Shows the run's warnings, except for load changes, which the charts already mark, and the outage at the top. */
 function Warnings({ summary, failuresLink }: { summary: Summary; failuresLink: string | null }): VNode | null {
-  const warnings = bannerOf(summary).warnings.filter(({ topic }) => topic !== "load changed");
+  const outage = hasEnded(summary) ? undefined : mainOutage(summary);
+  const shown = outage && outageText(outage, summary);
+  const warnings = bannerOf(summary).warnings.filter(({ topic, text }) => topic !== "load changed" && text !== shown);
   const failure = failuresLink === null ? undefined : summary.failures?.[0];
   if (warnings.length === 0 && failure === undefined) return null;
   return (

@@ -153,6 +153,7 @@ function passed(summary: Summary): Verdict {
   ];
   // An outage comes even before the thresholds, which may hold although the target was down.
   const outage = findings.find(({ topic }) => topic === "outage");
+  if (outage !== undefined && limits.length === 0) parts.push(parts.shift()!);
   if (outage !== undefined) parts.unshift(...parts.splice(parts.indexOf(outage.clause), 1));
   while (parts.length > (outage === undefined ? 2 : 1) && !fits("PASSED", parts.join("; "))) parts.pop();
   const isSure =
