@@ -272,10 +272,13 @@ export const COMMAND_SPECS = {
         { min: 1 },
       ),
       option("target-addresses", "integer", "N", "number of addresses that the target has", { default: 1, min: 1 }),
-      option("exchange-bytes", "number", "B", "bytes in one request plus its response, including headers", {
-        default: 1000,
-        min: 1,
-      }),
+      option(
+        "exchange-bytes",
+        "number",
+        "B",
+        "average bytes in a request plus its response, including headers, which cost CPU time and bandwidth (default: as measured, or 1000)",
+        { min: 1 },
+      ),
       option("node-gbps", "number", "G", "network bandwidth per node, in Gbit/s", { default: 10, min: 0.001 }),
       option("ports", "integer", "N", "local ports available per pod; k8s/ allows 1024 to 65535", {
         default: 64_512,

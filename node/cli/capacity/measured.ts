@@ -30,7 +30,10 @@ export function maxVusPerAgent({ series }: Summary): number {
 }
 
 /** Returns what an iteration of the run did and cost. The memory is never below the `usual` one of its tool. */
-export function figuresOf(run: Summary, usual: Cost): Given & { cost: Cost; latencyMs: number } {
+export function figuresOf(
+  run: Summary,
+  usual: Cost,
+): Given & { cost: Cost; latencyMs: number; exchangeBytes: number | null } {
   const { cpuMsPerIteration, memoryMb = 0, cores } = run.generator;
   const requests = allRequests(run) / run.iterations.started;
   const iterationMs = trendOf(run, "iteration_duration")?.avg ?? 0;
@@ -46,5 +49,7 @@ export function figuresOf(run: Summary, usual: Cost): Given & { cost: Cost; late
   const furtherMs = cpuMsPerIteration! * (1 - (overhead / cores!.load || 0));
   const requestsPerCore = (1000 * requests * (1 - overhead / Math.ceil(cores!.available))) / furtherMs;
   const cost = { ...usual, ...memory, requestsPerCore, isMeasured: true };
-  return { cost, requests, latencyMs, thinkMs: Math.max(0, iterationMs - requests * latencyMs) };
+  // Not every tool counts its bytes.
+  const exchangeBytes = (run.requests.bytesSent + run.requests.bytesReceived) / run.requests.total || null;
+  return { cost, requests, latencyMs, exchangeBytes, thinkMs: Math.max(0, iterationMs - requests * latencyMs) };
 }

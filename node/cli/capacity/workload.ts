@@ -14,8 +14,16 @@ import { figuresOf } from "./measured.ts";
 
 /** The response time that is assumed if neither the user nor a run gives one. */
 const LATENCY_MS = 100;
+/** This size of a request with its response is assumed in the same case, and each tool's usual speed is for that size. */
+const USUAL_EXCHANGE_BYTES = 1000;
+/** Each further kB is assumed to cost this much CPU time, which pays for receiving JSON and reading a few values of it. */
+const MICROSECONDS_PER_KB = 10;
 
-type Flags = Given & { readonly requestsPerCore?: number | null; readonly latencyMs?: number | null };
+type Flags = Given & {
+  readonly requestsPerCore?: number | null;
+  readonly latencyMs?: number | null;
+  readonly exchangeBytes?: number | null;
+};
 
 /** Takes each figure from the user's flags, or else from the `measured` run, or else assumes it. `notes` say which. */
 export function estimateOf(
@@ -23,19 +31,43 @@ export function estimateOf(
   usual: Cost,
   measured: Summary | null,
   flags: Flags = {},
-): { workload: Workload; notes: string[] } {
+): { workload: Workload; exchangeBytes: number; notes: string[] } {
   const ofRun = measured && figuresOf(measured, { ...usual, vuKiB: usual.vuKiB + tlsKiBOf(plan) });
   const given = { requests: flags.requests ?? ofRun?.requests, thinkMs: flags.thinkMs ?? ofRun?.thinkMs };
+  const exchangeBytes = flags.exchangeBytes ?? ofRun?.exchangeBytes ?? USUAL_EXCHANGE_BYTES;
+  const cost = ofRun?.cost ?? withBytes(usual, exchangeBytes);
   const notes = [
     ...(plan.hasLiveVus
       ? ["the test decides its VUs while it runs, so none are counted; size a copy that has a fixed number of VUs"]
       : []),
-    ...(measured === null ? assumptionsOf(plan, usual, flags) : notesOn(measured, plan)),
+    ...(measured === null ? assumptionsOf(plan, cost, flags) : notesOn(measured, plan)),
+    ...sizeNotes(flags, ofRun?.exchangeBytes),
   ];
   return {
-    workload: workloadOf(plan, ofRun?.cost ?? usual, flags.latencyMs ?? ofRun?.latencyMs ?? LATENCY_MS, given),
+    workload: workloadOf(plan, cost, flags.latencyMs ?? ofRun?.latencyMs ?? LATENCY_MS, given),
+    exchangeBytes,
     notes,
   };
+}
+
+function withBytes(usual: Cost, exchangeBytes: number): Cost {
+  const furtherKB = Math.max(0, exchangeBytes - USUAL_EXCHANGE_BYTES) / 1000;
+  const microseconds = 1e6 / usual.requestsPerCore + furtherKB * MICROSECONDS_PER_KB;
+  return { ...usual, requestsPerCore: Number((1e6 / microseconds).toPrecision(3)) };
+}
+
+/** `measuredBytes` is undefined without a measured run, and null if that run has counted no bytes. */
+function sizeNotes({ exchangeBytes, requestsPerCore }: Flags, measuredBytes: number | null | undefined): string[] {
+  if (!exchangeBytes)
+    return measuredBytes
+      ? []
+      : [
+          "a request with its response is assumed to have 1 kB; larger ones need more CPU time and bandwidth, so give their average with --exchange-bytes",
+        ];
+  if (exchangeBytes <= USUAL_EXCHANGE_BYTES || measuredBytes !== undefined || requestsPerCore) return [];
+  return [
+    `each further kB of a response is taken to cost ${MICROSECONDS_PER_KB} µs, as for reading a few values of JSON; a body that is not read costs less, and one that is compressed or parsed whole costs more`,
+  ];
 }
 
 function notesOn(run: Summary, { name }: Plan): string[] {

@@ -192,7 +192,7 @@ export function sizeFor(
 ): Partial<Settings> {
   const usual = (name: string) =>
     COMMAND_SPECS["plan-capacity"].options.find((each) => each.name === name)!.default as number;
-  const { workload, notes } = estimateOf(plan, toolOf(plan).cost, measured);
+  const { workload, exchangeBytes, notes } = estimateOf(plan, toolOf(plan).cost, measured);
   const cores = settings.millicores / 1000;
   const machines = {
     // Add one core, because `capacityFor` reserves one core of each node for the system.
@@ -200,7 +200,7 @@ export function sizeFor(
     nodes: null,
     requestsPerCore: (workload.cost.requestsPerCore * cores) / Math.ceil(cores),
     targetAddresses: usual("target-addresses"),
-    exchangeBytes: usual("exchange-bytes"),
+    exchangeBytes,
     nodeGbps: usual("node-gbps"),
     ports: usual("ports"),
     conntrack: usual("conntrack"),

@@ -29,16 +29,17 @@ export async function command({ values, positionals, io }: Invocation<"plan-capa
     thinkMs: values["think-time"],
     requestsPerCore: values["requests-per-core"],
     latencyMs: values.latency,
+    exchangeBytes: values["exchange-bytes"],
   };
   const measured = await measuredRun(values.measured, () => clientOf(values, io));
-  const { workload, notes: assumptions } = estimateOf(plan, cost, measured, given);
+  const { workload, exchangeBytes, notes: assumptions } = estimateOf(plan, cost, measured, given);
   const { demand } = workload;
   const machines = {
     nodeCores: values["node-cores"],
     nodes: values.nodes,
     requestsPerCore: given.requestsPerCore,
     targetAddresses: values["target-addresses"],
-    exchangeBytes: values["exchange-bytes"],
+    exchangeBytes,
     nodeGbps: values["node-gbps"],
     ports: values.ports,
     conntrack: values.conntrack,

@@ -367,6 +367,17 @@ describe("loadswarm plan-capacity", () => {
     assert.match(out, /first limit reached: requests per second of the load threads, at 4\.5 times this rate/);
   });
 
+  it("counts large responses for the CPU and for the network", async () => {
+    const sized = async (...flags) => (await run(6_000_000, "--nodes", "200", "--latency", "20ms", ...flags)).out;
+    assert.match(await sized(), /note: a request with its response is assumed to have 1 kB/);
+    const large = await sized("--exchange-bytes", "15000");
+    assert.match(large, /3,600 Mbit\/s.*load threads, at 2 times this rate.*3,980 requests\/s.*10 µs/s);
+    assert.match(await sized("--exchange-bytes", "200"), /48 Mbit\/s.*at 4\.5 times this rate/s);
+    const given = await sized("--exchange-bytes", "50000", "--requests-per-core", "9000");
+    assert.match(given, /load threads +30,000 +135,000.*does not fit: megabits per second of a node\n/s);
+    assert.doesNotMatch(given, /10 µs/);
+  });
+
   it("exits with 111 and names the limits when it does not fit", async () => {
     const { code, out } = await run(6_000_000, "--nodes", "10");
     assert.equal(code, 111);
