@@ -1,9 +1,9 @@
 // Identifies the code that compiles tests. The version number would not do, because a checkout changes without it.
 
-import { createHash } from "node:crypto";
 import { readdirSync, readFileSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
+import { crc32 } from "node:zlib";
 
 const SOURCES = join(import.meta.dirname, "..", "..");
 /** The compiled result depends on these packages. */
@@ -14,16 +14,18 @@ let version: string | undefined;
 /** Throws if the sources have changed since this process has begun to load them. */
 export function compilerVersion(): string {
   if (version !== undefined) return version;
-  const sum = createHash("sha256").update(process.version);
+  const parts = [process.version];
   // In an installed package, this names the bundle that holds the whole command.
   const own = import.meta.filename;
   const isBundle = !own.endsWith(".ts");
   const packages = PACKAGES.map((name) => fileURLToPath(import.meta.resolve(name)));
   for (const file of [...(isBundle ? [own] : sourceFiles()), ...packages]) {
-    sum.update(readFileSync(file));
+    // Nobody forges our own files, and SHA-256 would take a tenth of a second at each start.
+    const bytes = readFileSync(file);
+    parts.push(`${bytes.length} ${crc32(bytes)}`);
     if (!isBundle && statSync(file).ctimeMs > performance.timeOrigin) throw new Error(`${file} has changed`);
   }
-  return (version = sum.digest("hex"));
+  return (version = parts.join());
 }
 
 function sourceFiles(): string[] {
