@@ -133,5 +133,9 @@ it("plans with the cost of --measured, and refuses a run that has none", async (
     /14 agents of 1 .*measured in run/s,
   );
   assert.match((await planned(generator, "up", "k8s://a", "--dry-run", "--cpu", "1", "--for")).out, /replicas: 14\n/);
+  run.requests = { ...run.requests, bytesSent: 1000 * run.requests.total, bytesReceived: 40_000 * run.requests.total };
+  const ofLists = JSON.parse((await planned(generator, "plan-capacity", "--node-cores", "2", "--json")).out);
+  const { requestsPerSecond, megabitsPerSecond } = ofLists.perAgent;
+  assert.deepEqual([ofLists.agents, Math.round((megabitsPerSecond * 1e6) / 8 / requestsPerSecond)], [14, 41_000]);
   assert.match((await planned({}, "plan-capacity")).err, /has not measured its cost/);
 });
