@@ -9,6 +9,7 @@ import {
   type ConnectionOptions,
   connect as connectTls,
   createSecureContext,
+  type PeerCertificate,
   type SecureContext,
   TLSSocket,
 } from "node:tls";
@@ -19,6 +20,7 @@ import { fdOf, hasClosed, resetAtClose, SocketReads } from "../timing/receive-ti
 import { AddressBook, type Renewable } from "./address-book.ts";
 import { refusalOfProxy, type TargetGuard } from "./guard.ts";
 import { type Address, addressOf, isOverTls, mapped } from "./hosts.ts";
+import { joinWrites } from "./joined-writes.ts";
 import type { Network } from "./network.ts";
 import type { ProxyServer } from "./proxy-choice.ts";
 import { trustSystem } from "./system-trust.ts";
@@ -45,6 +47,7 @@ const UDP_BEHIND_PROXY = new RequestError("other", "not sent: UDP cannot pass th
 const resolving = new WeakSet<Socket>();
 const addressBooks = new WeakMap<Socket, AddressBook>();
 const ocspResponses = new WeakMap<Socket, Buffer>();
+const certificates = new WeakMap<Endpoint, PeerCertificate>();
 
 /** Completes the certificate chains that servers send without their intermediate certificates. */
 export interface ChainCompleter {
@@ -270,8 +273,10 @@ function secure(endpoint: Endpoint, protocols: readonly string[], transport: Con
     ...(session === null ? {} : { session }),
     ...(network?.asksForOcsp === true && { requestOCSP: true }),
   });
+  joinWrites(socket);
   // Without verification, the chain may be read to find what it lacks (`ChainCompleter`).
-  if (network?.isInsecure !== true) socket.getPeerCertificate = leafCertificate as TLSSocket["getPeerCertificate"];
+  if (network?.isInsecure !== true)
+    socket.getPeerCertificate = (() => leafCertificate(socket, endpoint)) as TLSSocket["getPeerCertificate"];
   if (network?.asksForOcsp === true)
     socket.once("OCSPResponse", (response: Buffer | null) => response && ocspResponses.set(socket, response));
   if (network?.chains !== undefined) socket.once("error", (error) => network.chains!.onError(endpoint, error));
@@ -279,9 +284,16 @@ function secure(endpoint: Endpoint, protocols: readonly string[], transport: Con
   return socket;
 }
 
-/** OpenSSL has verified the chain. Node would copy all of it only to check the name in the first certificate. */
-function leafCertificate(this: TLSSocket): object {
-  return TLSSocket.prototype.getPeerCertificate.call(this, false);
+/**
+ * OpenSSL has verified the chain, and Node asks for the first certificate only to check its name. Describing it takes up to
+ * a quarter of a millisecond, so the description is reused while the endpoint presents the same bytes.
+ */
+function leafCertificate(socket: TLSSocket, endpoint: Endpoint): PeerCertificate {
+  const known = certificates.get(endpoint);
+  if (known?.raw !== undefined && socket.getPeerX509Certificate()?.raw.equals(known.raw) === true) return known;
+  const certificate = TLSSocket.prototype.getPeerCertificate.call(socket, false);
+  certificates.set(endpoint, certificate);
+  return certificate;
 }
 
 function watchLookup(socket: Socket, { host, addresses }: Endpoint): Socket {
