@@ -81,7 +81,7 @@ export async function run(): Promise<boolean> {
   try {
     const { apiUrl } = await startSwarm(agents, env);
     const source = `${getItem("named")}export const options = ${JSON.stringify({ scenarios: { one: SCENARIO } })};\n`;
-    // Skipping makes timers late. With the default limit, a measured minute would include making up those arrivals.
+    // Skipping makes timers late. With the default limit, some arrivals would be dropped.
     const flags = ["--no-usage-report", "--late-limit", "2s", "-e", `BASE=${target.urls.plain}`, "--to", apiUrl];
     const [program, ...args] = [
       ...installedCommand(),

@@ -311,7 +311,7 @@ const LATENCY_DETAILS: Row = {
       {
         title: "Late starts (p99)",
         description:
-          "Delay from the intended to the actual start of an iteration. Above 2 ms the generator is strained, and iterations over 50 ms late are made up later.",
+          "Delay from the intended to the actual start of an iteration. Above 2 ms the generator is strained, and an iteration is dropped once it is 1 s late, unless the plan sets lateLimit.",
         unit: "s",
         limits: [
           [0.002, "orange"],

@@ -1,10 +1,19 @@
 // The limits of the load engine, each with the consequence of changing it.
 
+/** A start that is at most this late is on time. A second then holds at most 1 + 50/1000 = 1.05 times the rate. */
+export const ON_TIME_MS = 50;
+
+/** Delays up to this long are the normal error of a timer. With a lower value, every turn would count as a pause. */
+export const TIMER_ERROR_MS = 2;
+
 /**
- * A thread with overdue iterations wakes at least this often, so that it notices a stall of the machine even when
- * nothing is due. With a higher value, the thread would catch up in seconds in which other threads already do so.
+ * For this long after VUs have moved, their last owner may use them for its overdue arrivals, and those of the new owner
+ * wait. With a higher value, the waiting ones would expire although other threads have free VUs.
  */
-export const BACKLOG_TICK_MS = 5;
+export const MAX_MOVE_MS = 1000;
+
+/** Beyond this many waiting arrivals, further ones stay in the schedule. This bounds the memory with a long `lateLimit`. */
+export const MAX_WAITING_ARRIVALS = 200_000;
 
 /**
  * A thread that may not send because its lease expired checks for a renewal at this interval. Iterations that fall due

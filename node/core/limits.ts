@@ -650,7 +650,7 @@ export const MAX_DIRECTOR_POLL_MS = 3000;
 export const MIN_PREPARED_LEAD_MS = 50;
 /**
  * A run spreads this long after the start of the window in which a thread was found overloaded. With a lower value, all load
- * would pause until the members' receipts are in. With a higher one, the thread's backlog of late arrivals would overflow.
+ * would pause until the members' receipts are in. With a higher one, more of the thread's arrivals would expire.
  */
 export const SPREAD_LEAD_MS = 1500;
 /** When a member is found not ready, the others take over its load this much later, so that all know of it by then. */
@@ -770,17 +770,6 @@ export const HANDOVER = {
    * would lose iterations on a busy machine, and a higher one would leave too little of `DRAIN_MS` to hand them over.
    */
   lastAckMs: 2500,
-  /**
-   * After a leaving agent has stopped, the others wait this long for its overdue iterations. A leave is announced 2 s
-   * ahead, which is longer, so the others learn of it before their engines finish. A higher value would delay the run's
-   * end.
-   */
-  lateMs: 1500,
-  /**
-   * After `connections` have moved, agents wait this long for their overdue iterations. Those may be held up by a short
-   * stall, by the engine's next report and by the next window, 2.2 s in all. A higher value would delay the run's end.
-   */
-  movedMs: 3000,
   /** The speed of VUs is measured over at least this time, because a shorter one often has no iteration at all. */
   minSampleMs: 500,
   /**

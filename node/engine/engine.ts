@@ -189,9 +189,8 @@ export class LoadEngine {
   /**
    * Sets the local time after which no load is sent, except by runs that ignore leases. Infinity means no limit.
    *
-   * Each thread checks the lease before every batch and before every later request of an iteration. Unsent arrivals
-   * that were due before the lease ended are made up later. Arrivals that fall due before a lapsed lease is renewed
-   * are skipped if other agents may own them. Iterations in progress wait for the renewal.
+   * Each thread checks the lease before every batch and before every later request of an iteration. Arrivals wait a
+   * second for a lapsed lease, and are skipped if other agents may own them. Iterations in progress wait for the renewal.
    */
   setLease(untilMs: number, shareKeptSinceMs?: number): void {
     this.#clock.setLease(untilMs, shareKeptSinceMs);

@@ -23,7 +23,7 @@ export interface ThreadLoad {
 const STRAINED_UTILIZATION = 0.8;
 /** Above this utilisation the thread decides how much its VUs send. */
 export const BOTTLENECK_UTILIZATION = 0.95;
-/** The load is late if its p99 start delay exceeds this. It is the default time after which an arrival is made up. */
+/** The load is late if its p99 start delay exceeds this. A start that is later counts in `madeUp`. */
 export const MAX_PACING_ERROR_MS = 50;
 /** With fewer starts than this the p99 start delay is ignored, because a single stall would determine it. */
 export const MIN_STARTS = 20;

@@ -17,6 +17,11 @@ export const DEFAULTS = {
   gracefulStopMs: 30_000,
   /** A VU that is removed by a ramp-down has this long to finish its iteration, as in k6. */
   gracefulRampDownMs: 30_000,
+  /**
+   * An arrival that is this late is dropped. A lower value would let the stalls of a shared machine fail a run, and a higher
+   * one would allow a larger burst after a stall.
+   */
+  lateLimitMs: 1_000,
   /** A `ramping-vus` scenario starts with this many VUs, as in k6. */
   startVUs: 1,
   /** A rate written as a bare number counts iterations per this time unit, as in k6. */

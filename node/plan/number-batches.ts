@@ -66,7 +66,7 @@ export class NumberBatches {
       if (from === round + 1) {
         table.release(vu);
         table.add({ pool, vu, from: round, to }, 0);
-      } else if (table.pool.kind === "iterations") this.ranges.releaseLate({ pool, vu, from: round, to: round + 1 });
+      } else if (table.pool.kind === "iterations") this.ranges.giveUp({ pool, vu, from: round, to: round + 1 });
     }
   }
 

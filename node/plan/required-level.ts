@@ -25,6 +25,11 @@ const FEATURES: readonly Feature[] = [
     isUsedBy: ({ files = {} }) => Object.keys(files).some((name) => name.startsWith(PYTHON_PACKAGES)),
   },
   { name: "a limit or a CSV reader of locust-plugins", level: 7, isUsedBy: (plan) => plan.hasPluginTotals === true },
+  {
+    name: "a lateLimit of 0",
+    level: 8,
+    isUsedBy: ({ scenarios }) => scenarios.some(({ executor }) => "curve" in executor && executor.lateLimitMs === 0),
+  },
 ];
 
 export interface RequiredLevel {

@@ -229,7 +229,7 @@ export interface ArrivalRateExecutor {
   readonly preAllocatedVUs?: number;
   /** The number of VUs across the swarm, which take turns and have one connection each. If set, `maxVUs` equals it. */
   readonly connections?: number;
-  /** An arrival later than this is queued, and queued arrivals are started gradually. Absent unless the plan sets it. */
+  /** An arrival that is older than this is dropped. Absent unless the plan sets it. */
   readonly lateLimitMs?: number;
   /** Each stage's `maxVUs` and its end, counted from the scenario's start. Absent if no stage sets `maxVUs`. */
   readonly stageVUs?: readonly { readonly untilMs: number; readonly maxVUs: number | null }[];

@@ -4,6 +4,8 @@ export class Target {
   readonly #hits = new Map<string, Set<number>>();
   /** The times of all hits, in the order in which they were recorded. */
   readonly timesMs: number[] = [];
+  /** The number of each hit, in the same order. */
+  readonly numbers: number[] = [];
   duplicates = 0;
   /** The highest number of any hit. */
   highest = -1;
@@ -33,6 +35,7 @@ export class Target {
     else hits.add(k);
     this.highest = Math.max(this.highest, k);
     this.timesMs.push(atMs);
+    this.numbers.push(k);
   }
 
   run(vu: number, fromMs: number, toMs: number): void {

@@ -45,9 +45,9 @@ export class Thread {
       beforeWork: () => {},
       afterWork: (beganMs: number) => clock.monotonicMs() - beganMs,
     };
-    const finish = ({ run, adopted }: RunLoad): void => {
+    const finish = ({ run }: RunLoad): void => {
       this.#scheduler.runs.delete(run);
-      notify({ kind: "finished", run, adopted });
+      notify({ kind: "finished", run });
     };
     this.#options = options;
     this.notify = notify;

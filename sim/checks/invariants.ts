@@ -1,5 +1,6 @@
 // Checks a simulated run against its guarantees. Each check finds the worst value and compares it with the bound.
 
+import { DEFAULTS } from "../../node/plan/defaults.ts";
 import { plannedVus } from "../../node/plan/schedule/vu-ids.ts";
 import type { Plan } from "../../node/plan/types.ts";
 import type { Target } from "../agent/target.ts";
@@ -188,9 +189,21 @@ function neverMore({ atMost }: Extract<Guarantee, { name: "never more" }>, obser
     // A one-second window can hold one arrival more than the rate, depending on where the window starts.
     const counted = Math.max(0, observed.target.worstSecond() - 1) / observed.rate;
     detail += `, counted by the target ${counted.toFixed(3)}`;
-    worst = Math.max(worst, counted);
+    worst = Math.max(worst, counted - overdueAllowed(observed));
   }
   return { held: worst <= atMost + ROUNDING, worst, bound: atMost, unit: "x", detail };
+}
+
+/** Returns the seconds of the rate that may be added to a second, because agents stalled or waited for their lease. */
+function overdueAllowed({ marks, loads }: Observations): number {
+  const pausesMs = marks.flatMap(({ kind, atMs }) =>
+    kind === "pause"
+      ? [(marks.find((later) => later.kind === "resume" && later.atMs > atMs)?.atMs ?? Infinity) - atMs]
+      : [],
+  );
+  const isShortOfCpu = marks.some(({ kind }) => kind === "starve" || kind === "saturate");
+  const lapsedMs = SAMPLE_MS * loads[0]!.series.lapsed.filter((agents) => agents > 0).length;
+  return Math.min(DEFAULTS.lateLimitMs, isShortOfCpu ? Infinity : Math.max(0, ...pausesMs) + lapsedMs) / SECOND_MS;
 }
 
 function onceAgain(

@@ -202,7 +202,9 @@ function neverMore(run: Run, _: Summary, execution: Execution): Verdict {
   if (wasClockPaused) return null;
   const { perSecond } = run.drawn;
   const busiest = execution.arrivals.worstSecond(run.id);
-  return busiest <= MAX_RATIO * perSecond + 1 ? null : `${busiest} in a second instead of ${perSecond}`;
+  // After a stall or a lapse of the lease, a second may also hold the arrivals of the second before.
+  const ratio = wasPartitioned(execution) ? MAX_RATIO + 1 : MAX_RATIO;
+  return busiest <= ratio * perSecond + 1 ? null : `${busiest} in a second instead of ${perSecond}`;
 }
 
 /**

@@ -1,20 +1,19 @@
 // Runs a trial on a simulated swarm, and compares what the target received with the model of one k6.
 
 import type { Summary } from "../../node/core/summary-type.ts";
-import { LATE_LIMIT_MS } from "../../node/plan/schedule/late-backlog.ts";
 import type { Executor, Plan } from "../../node/plan/types.ts";
 import { Random } from "../base/random.ts";
 import { vuFindings } from "../checks/vus.ts";
 import { constantRate } from "../world/plan.ts";
 import { EPOCH_MS, World } from "../world/world.ts";
-import { type DurationOf, type RateStep, scheduleOf, startedInLoops, startedOfSchedule } from "./k6.ts";
+import { type DurationOf, type RateStep, scheduleOf, startedInLoops, startsOfSchedule } from "./k6.ts";
+import { dueIn, lateFaults } from "./lateness.ts";
 import type { Event, Trial } from "./trial.ts";
 
 const MAX_FRACTION = 1.01;
 const MIN_FRACTION = 0.95;
 const GRACEFUL_STOP_MS = 30_000;
 const SETTLE_MS = 4000;
-const CRASH_MS = 1000;
 
 /**
  * The model's timers are exact, and real ones are not. If an iteration ends within this time of an arrival, that arrival
@@ -46,19 +45,21 @@ export function compare(trial: Trial): Comparison {
     number,
   ];
   const overrunMs = Math.round(Math.max(...timesMs) - startMs - durationMs);
-  const pausedMs = events.reduce((sum, event) => sum + (event.kind === "pause" ? event.forMs : 0), 0);
+  const pauses = events.filter((event) => event.kind === "pause");
+  // One k6 is never paused, so the load of a pause may be missing. VUs without a schedule lose it in any case.
+  const missed = kind === "constant-vus" && pauses.length > 0 ? Infinity : dueIn(schedule, pauses);
   const hasCrash = events.some((event) => event.kind === "crash");
-  const { scheduled, started, dropped, lost } = summary.iterations;
+  const { scheduled, started, completed, dropped, lost } = summary.iterations;
   const accounted = Object.values(dropped).reduce((a, b) => a + b, started + lost);
   const checks: [isRight: boolean, fault: string][] = [
-    [sent <= MAX_FRACTION * most + vus, `too many: ${sent} were sent, and the model sends ${model}`],
+    // An iteration that is interrupted frees its VU earlier than in the model.
     [
-      hasCrash || pausedMs > 0 || sent >= MIN_FRACTION * fewest,
-      `too few: ${sent} were sent, and the model sends ${model}`,
+      sent <= MAX_FRACTION * most + vus + started - completed,
+      `too many: ${sent} were sent, and the model sends ${model}`,
     ],
     [
-      overrunMs <= maxOverrunMs(trial, steps.at(-1)!),
-      `too late: a start ${overrunMs} ms after the end, with ${pausedMs} ms of pauses`,
+      hasCrash || sent >= MIN_FRACTION * fewest - missed - lost,
+      `too few: ${sent} were sent, and the model sends ${model}`,
     ],
     [duplicates + vuFindings(world.target, vus, 0, 0).twice === 0, "twice: an iteration or a VU ran twice"],
     [hasCrash ? started <= sent : started === sent, `ledger: ${started} started, but ${sent} were sent`],
@@ -67,51 +68,40 @@ export function compare(trial: Trial): Comparison {
       `ledger: ${accounted} of ${schedule.length} are accounted for`,
     ],
   ];
-  const faults = checks.filter(([isRight]) => !isRight).map(([, fault]) => fault);
+  const hits = timesMs.map((atMs, i) => ({ k: world.target.numbers[i]!, atMs: atMs - startMs }));
+  const faults = [
+    ...checks.filter(([isRight]) => !isRight).map(([, fault]) => fault),
+    ...lateFaults(trial, { schedule, hits, summary }),
+  ];
   return { sent, model, overrunMs, worstSecond: world.target.worstSecond(), summary, faults };
-}
-
-/**
- * What is still late at the end follows at the planned rate, which takes as long as the pauses did. Ending exactly then
- * would break one of two guarantees, "never more" or that a short stall loses nothing. So four things add to it:
- *
- * - A thread may send only in the turns of its own VUs, for which it waits up to one round of all VUs.
- * - An arrival waits for a VU that is moving, for an iteration or until a crash is certain.
- * - A thread keeps its late arrivals when a join takes a part of its turns away.
- * - What became late before the rate was lowered follows at the lower rate.
- */
-function maxOverrunMs({ kind, agents, rate, vus, iterationMs, events }: Trial, last: RateStep): number {
-  const delaysMs = { join: iterationMs, leave: iterationMs, crash: CRASH_MS, scale: 0, slow: 0 };
-  let lateMs = 0;
-  for (const event of events) {
-    const delayMs = event.kind === "pause" ? event.forMs : delaysMs[event.kind];
-    lateMs += event.atMs < last.atMs ? delayMs * Math.max(1, rate / last.perSecond) : delayMs;
-  }
-  if (kind === "constant-vus" || lateMs === 0) return LATE_LIMIT_MS;
-  const joins = events.filter((event) => event.kind === "join").length;
-  return LATE_LIMIT_MS + lateMs * (1 + joins / agents) + (1000 * vus) / last.perSecond;
 }
 
 function modelOf(trial: Trial, schedule: readonly number[], errorMs: number): number {
   const { kind, seconds, vus } = trial;
   const durationOf = durationsOf(trial);
   if (kind === "constant-vus") return startedInLoops(1000 * seconds, vus, durationOf);
-  return startedOfSchedule(schedule, vus, (k, atMs) => durationOf(k, atMs) + errorMs, kind === "connections");
+  const starts = startsOfSchedule(schedule, vus, (k, atMs) => durationOf(k, atMs) + errorMs, kind === "connections");
+  return starts.filter(Boolean).length;
 }
 
 function durationsOf({ seed, iterationMs, jitter, events }: Trial): DurationOf {
   const slow = events.find((event) => event.kind === "slow");
+  const hang = events.find((event) => event.kind === "hang");
   return (k, atMs) => {
+    const hungMs = hang !== undefined && atMs >= hang.atMs ? Math.max(0, hang.atMs + hang.forMs - atMs) : 0;
     const factor = slow !== undefined && atMs >= slow.atMs ? slow.factor : 1;
-    return factor * iterationMs * new Random(Math.imul(k + 1, 0x9e3779b1) ^ seed).between(1 - jitter, 1 + jitter);
+    return (
+      hungMs + factor * iterationMs * new Random(Math.imul(k + 1, 0x9e3779b1) ^ seed).between(1 - jitter, 1 + jitter)
+    );
   };
 }
 
-function planOf({ kind, rate, seconds, vus, preAllocatedVUs }: Trial): Plan {
+function planOf({ kind, rate, seconds, vus, preAllocatedVUs, lateLimitMs }: Trial): Plan {
   const plan = constantRate("trial", rate, seconds, GRACEFUL_STOP_MS);
   const scenario = plan.scenarios[0]!;
   const limits = {
     maxVUs: vus,
+    ...(lateLimitMs !== undefined && { lateLimitMs }),
     ...(kind === "script" && { preAllocatedVUs }),
     ...(kind === "connections" && { connections: vus }),
   };

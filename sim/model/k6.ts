@@ -23,20 +23,23 @@ export function scheduleOf(steps: readonly RateStep[], durationMs: number): numb
   return timesMs;
 }
 
-/** An arrival starts if any VU is free, and is dropped otherwise. With `isBound`, arrival k needs VU k mod `vus`. */
-export function startedOfSchedule(
+/**
+ * Returns for each arrival whether it starts. It does if any VU is free, and is dropped otherwise. With `isBound`, arrival k
+ * needs VU k mod `vus`.
+ */
+export function startsOfSchedule(
   timesMs: readonly number[],
   vus: number,
   durationOf: DurationOf,
   isBound = false,
-): number {
+): boolean[] {
   const freeAtMs = new Array<number>(vus).fill(0);
   let started = 0;
-  for (const [k, atMs] of timesMs.entries()) {
+  return timesMs.map((atMs, k) => {
     const vu = freeAtMs.findIndex((freeMs, each) => freeMs <= atMs && (!isBound || each === k % vus));
     if (vu >= 0) freeAtMs[vu] = atMs + durationOf(started++, atMs);
-  }
-  return started;
+    return vu >= 0;
+  });
 }
 
 /** Each VU starts an iteration as soon as its last one has ended. */

@@ -8,6 +8,8 @@ export type Event = { readonly atMs: number } & (
   | { readonly kind: "scale"; readonly factor: number }
   /** From now on, the target takes this many times as long. */
   | { readonly kind: "slow"; readonly factor: number }
+  /** The target answers the requests of this period only at its end. */
+  | { readonly kind: "hang"; readonly forMs: number }
 );
 
 export interface Trial {
@@ -23,6 +25,7 @@ export interface Trial {
   /** An iteration takes this long, give or take the fraction `jitter`. */
   readonly iterationMs: number;
   readonly jitter: number;
+  readonly lateLimitMs?: number;
   readonly events: readonly Event[];
 }
 
@@ -100,6 +103,44 @@ export function shortPauseOf(seed: number): Trial {
     preAllocatedVUs: 8,
     iterationMs: 20,
     jitter: 0,
+    events: events.sort((a, b) => a.atMs - b.atMs),
+  };
+}
+
+/** Draws pauses of the generator beside a target that is fast, slow or hangs, with few or many VUs, joins and leaves. */
+export function pausesAndTargetOf(seed: number): Trial {
+  const random = new Random(Math.imul(seed, 104_729));
+  const seconds = 14;
+  const rate = random.pick([10, 40, 120]);
+  const target = random.pick(["fast", "slow", "hangs", "hangs"] as const);
+  const iterationMs = target === "slow" ? random.pick([430, 1230]) : 20;
+  // Few VUs are half as many as a slow target needs, and last for a quarter of a second when one hangs.
+  const vus = Math.ceil(rate * random.pick([Math.max(0.25, iterationMs / 2000), 3]));
+  const agents = random.pick([1, 3, 4]);
+  const some = (counts: readonly number[], make: (atMs: number) => Event): Event[] =>
+    Array.from({ length: random.pick(counts) }, () => make(Math.round(random.between(0, 1000 * seconds))));
+  const pauseAt = (atMs: number): Event => {
+    const forMs = Math.round(random.next() < 0.75 ? random.between(60, 700) : random.between(700, 2500));
+    return { atMs, kind: "pause", of: random.pick(["thread", "agent", "swarm"] as const), forMs };
+  };
+  const hangAt = (atMs: number): Event => ({ atMs: atMs / 2, kind: "hang", forMs: random.pick([2000, 5000, 9000]) });
+  const events = [
+    ...some([1, 1, 2, 3], pauseAt),
+    ...some([target === "hangs" ? 1 : 0], hangAt),
+    ...some([0, 0, 1], (atMs) => ({ atMs, kind: "join" })),
+    ...some(agents > 1 ? [0, 0, 1] : [0], (atMs) => ({ atMs, kind: "leave" })),
+  ];
+  return {
+    seed,
+    kind: random.pick(["script", "script", "plan", "connections"] as const),
+    agents,
+    threads: random.pick([1, 2]),
+    seconds,
+    rate,
+    vus,
+    preAllocatedVUs: random.pick([vus, Math.ceil(vus / 4)]),
+    iterationMs,
+    jitter: random.pick([0, 0.1]),
     events: events.sort((a, b) => a.atMs - b.atMs),
   };
 }

@@ -108,7 +108,7 @@ const AS_CHECK = "As in [`expect`](reference-steps.md#checks).";
 /** The schema's descriptions of these keys repeat that of another key, or a page of the manual. */
 const REFERRALS: Record<string, string> = {
   order: "[Which row](data.md#which-row-an-iteration-gets) an iteration gets. Default: `sequence`.",
-  lateLimit: "How [late](load.md#late-arrivals) an arrival may be and still start at once. Default: `50ms`.",
+  lateLimit: "How [late](load.md#late-arrivals) an arrival may start before it is dropped. Default: `1s`.",
   onMinority: "What an agent does [without a quorum](../guarantees.md#quorum-and-onminority). Default: `stop`.",
   zones: "Maps each [zone](../zones.md) to its weight. Default: all agents share the load.",
   warmUp: "The length of the [warm-up](../results.md#warm-up).",

@@ -109,8 +109,6 @@ suite("leases", { concurrency: 3 }, () => {
     // Swarm time jumps ten seconds ahead, and the arrivals in between must not be sent.
     engine.setClockOffset(10_000);
     await target.sees(20);
-    // Arrivals that were kept would be made up from a second after the step on.
-    await target.sees(400);
     const beyond = numbersOf(target.seen).filter((k) => k > 1_000);
     assert.ok(Math.min(...beyond) >= 2_000 - 10, `arrival ${Math.min(...beyond)}`);
     engine.setClockOffset(9_999.5);

@@ -37,9 +37,9 @@ function weights(
     get size() {
       return worker.inFlight;
     },
-    start(_k: number, _vu: number, intendedMs: number) {
+    start(_k: number, _vu: number, intendedMs: number | null) {
       worker.inFlight++;
-      arena.started(0, 0, nowMs - intendedMs);
+      arena.started(0, 0, intendedMs === null ? null : nowMs - intendedMs);
     },
   } as unknown as InFlight;
   const load = new ArrivalRateLoad({
@@ -55,6 +55,7 @@ function weights(
     inFlight,
     worker,
     intervalAt: () => 0,
+    isOverloaded: () => turnMs > 50,
   });
   const capacity = new Capacity("a", 4);
   const diagnosis = new RunDiagnosis(() => 0);

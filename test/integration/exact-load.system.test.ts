@@ -111,7 +111,7 @@ describe("real agents", { skip: !isCi && (nginxMissing ?? false) }, () => {
     rmSync(folder, { recursive: true });
   });
 
-  it("make up the arrivals of five stalls each, and no second exceeds 1.05 times the rate", async (t) => {
+  it("send the arrivals of five stalls each, and no second holds more than its own and those of one stall", async (t) => {
     const scenario = { executor: "constant-arrival-rate", rate: 600, duration: `${SECONDS}s` };
     const { iterations, lines } = await run("stalled", scenario, 600 * SECONDS, async () => {
       for (let i = 0; i < 15; i++) {
@@ -124,13 +124,13 @@ describe("real agents", { skip: !isCi && (nginxMissing ?? false) }, () => {
     t.diagnostic(`${iterations.madeUp} made up, and ${busiest} in the busiest second`);
     assert.ok(iterations.madeUp > 0);
     for (const [second, { length }] of perSecond) {
-      // A stall of the machine makes nginx log requests of the second before.
+      // A stall of the machine makes nginx log requests of the second before. An agent sends 200 a second.
       const stallMs = longestStallMs(1000 * (second - 1), 1000 * second);
-      assert.ok(length <= 600 * (1.05 + stallMs / 1000), `${length} after a stall of ${stallMs} ms`);
+      assert.ok(length <= 600 * (1.05 + stallMs / 1000) + 200 * 0.25, `${length} after a stall of ${stallMs} ms`);
     }
   });
 
-  itNightly("make up late arrivals on their connections, wherever a leave moves those", async (t) => {
+  itNightly("send overdue arrivals on their connections, also if a leave moves those meanwhile", async (t) => {
     const leaver = await startLeaver();
     let text = "";
     const server = createServer((socket) => socket.on("error", () => {}).on("data", (data) => (text += data)));
@@ -145,9 +145,9 @@ describe("real agents", { skip: !isCi && (nginxMissing ?? false) }, () => {
     );
     const published = loadswarm("publish", file, "--to", agents[0].api, "--json", "-");
     await Promise.race([published, once(server, "connection")]);
-    // Making up 400 ms takes 10 s, so most of it is left when the leaver's share ends.
-    for (let i = 0; i < 2; i++) await sleep(1000).then(() => stall([leaver, agents[1].child], 200));
     leaver.kill("SIGTERM");
+    // The leaver's share ends about 2 s after the signal.
+    for (let i = 0; i < 5; i++) await sleep(250).then(() => stall([leaver, agents[1].child], 400));
     const { code, stdout, stderr } = await published;
     assert.equal(code, 0, stderr);
     // On a busy machine an arrival may find its connection still opening, which is the plan's own limit.
@@ -196,6 +196,25 @@ describe("real agents", { skip: !isCi && (nginxMissing ?? false) }, () => {
   });
 
   const skip = !isCi && !hasReleasedCommit() && "the last release is not in this clone";
+  it("send nothing twice when an agent of the last release leaves with late arrivals", { skip }, async () => {
+    const old = await start(checkOutRelease(join(folder, "leaving-release")));
+    for (const { api } of [agents[0], old]) await untilMembers(api, 4, 60_000);
+    const flow = [{ get: "/?backlog={{ iterationInTest }}" }];
+    const scenarios = { s: { executor: "constant-arrival-rate", rate: 400, duration: "7s", flow } };
+    const file = join(folder, "backlog.json");
+    writeFileSync(file, JSON.stringify({ name: "backlog", target: nginx.url, scenarios }));
+    const published = loadswarm("publish", file, "--to", agents[0].api, "--json", "-");
+    await until("the load arrives", () => linesOf("backlog").length > 0);
+    // That release needs 15 s to make this up, so it hands most of it over.
+    await stall([old.child], 600);
+    old.child.kill("SIGTERM");
+    const { scheduled, started, dropped, lost } = JSON.parse((await published).stdout).iterations;
+    const uris = linesOf("backlog").map(({ uri }) => uri);
+    assert.deepEqual([uris.length, new Set(uris).size], [started, started]);
+    assert.deepEqual([scheduled, started + dropped.late + lost], [2800, 2800]);
+    assert.ok(dropped.late > 20, JSON.stringify({ dropped, lost }));
+  });
+
   itNightly("share fixed iterations with an agent of the last release", { skip }, async () => {
     const old = await start(checkOutRelease(join(folder, "release")));
     for (const { api } of [agents[0], old]) await untilMembers(api, 4, 60_000);

@@ -221,7 +221,7 @@ async function silentNode(t: TestContext): Promise<void> {
     return agents.filter((agent) => agent.node !== node);
   };
   const reconnect = () => silent[0] && bed.cluster.reconnect(silent[0].node);
-  const { code, stdout, stderr, summary, hits } = await bed.during(agents, change, true).finally(reconnect);
+  const { code, stdout, stderr, summary, hits } = await bed.during(agents, change).finally(reconnect);
   const { scheduled, started, lost } = summary.iterations;
   t.diagnostic(
     `The target received ${hits.length} of ${scheduled} requests. ${started} count as started, and ${lost} as lost.`,

@@ -103,7 +103,6 @@ inCluster(() => {
     const agents = await bed.agents(2);
     assert.deepEqual(nodesOf(agents), ["node1", "node3"]);
     await bed.untilCarriedBy(run, agents);
-    await bed.untilMadeUp(run);
   });
 
   step("stops, and nginx, the summary and the dashboard have each request once", async (t) => {

@@ -2,21 +2,28 @@
 //
 // Only arrivals that the agent's own threads reached too late count. A slow target blocks virtual users and connections
 // but never the threads. That slowness is what the test measures, and moving the share away would hide it.
+//
+// An agent that has 10 % too little CPU drops nothing for ten seconds. It only falls behind, by 100 ms each second, until its
+// arrivals reach `lateLimit`. So the time by which it falls behind counts like the arrivals of that time.
 
-import { DROP_REASONS, type Snapshot } from "../../metrics/results.ts";
+import { DROP_REASONS, type ScenarioTotals, type Snapshot } from "../../metrics/results.ts";
+import { GENERATOR_VERDICTS } from "../../metrics/self-diagnosis.ts";
 import type { Plan } from "../../plan/types.ts";
 import { CAPACITY } from "../limits.ts";
 import type { MemberId, RunId } from "../records.ts";
 import type { AgreedView } from "../view/view.ts";
 
 const LATE = DROP_REASONS.indexOf("late");
+const BOTTLENECK = GENERATOR_VERDICTS.indexOf("bottleneck");
 
 interface Counted {
   readonly scheduled: number;
   readonly late: number;
 }
 
-/** A run's totals in one report. */
+/** A run's totals in one report. `delayMs` is the sum of the delays of the `started` iterations. */
+interface Totals extends Counted, Record<"atMs" | "started" | "madeUp" | "delayMs", number> {}
+
 interface Reported extends Counted {
   readonly atMs: number;
 }
@@ -26,6 +33,11 @@ interface Seen {
   readonly reports: Reported[];
   /** Counts the reports that brought new late arrivals while the late rate has stayed above `CAPACITY.badRate`. */
   bad: number;
+  totals: Totals;
+  /** The mean delay of the starts between the last two reports. */
+  behindMs: number;
+  /** True if a thread was the bottleneck in the last report. */
+  wasBusy: boolean;
 }
 
 /** This agent's weight, its fraction of the load and the swarm's members just before the weight was lowered. */
@@ -62,11 +74,13 @@ export class Capacity {
    * from an earlier view. Returns the new weight, or null if it does not change.
    */
   report(snapshot: Snapshot, plan: Plan, share: number, view: AgreedView, nowMs: number): number | null {
-    const seen = this.#seen.getOrInsert(snapshot.run, { reports: [{ scheduled: 0, late: 0, atMs: nowMs }], bad: 0 });
+    const none = { scheduled: 0, late: 0, started: 0, madeUp: 0, delayMs: 0, atMs: snapshot.atMs - 1000 };
+    const first = { reports: [{ ...none, atMs: nowMs }], bad: 0, totals: none, behindMs: 0, wasBusy: false };
+    const seen = this.#seen.getOrInsert(snapshot.run, first);
     const { reports } = seen;
-    const { scheduled, late } = arrivalsOf(snapshot, plan);
-    const hasNewLate = late > reports.at(-1)!.late;
-    reports.push({ scheduled, late, atMs: nowMs });
+    const newLate = takeLate(seen, snapshot, plan);
+    const hasNewLate = newLate > 0;
+    reports.push({ scheduled: seen.totals.scheduled, late: reports.at(-1)!.late + newLate, atMs: nowMs });
     while (reports[1]!.atMs <= nowMs - CAPACITY.accumulateMs) reports.shift();
     const lateRate = lateRateOf(reports, CAPACITY.minArrivals);
     if (lateRate === null) return null;
@@ -147,16 +161,34 @@ function lateRateOf(reports: readonly Counted[], minArrivals: number): number | 
   return since === undefined ? null : (late - since.late) / (scheduled - since.scheduled);
 }
 
+/** Returns the arrivals that the agent has dropped as late since the last report, or those by which it has fallen behind. */
+function takeLate(seen: Seen, snapshot: Snapshot, plan: Plan): number {
+  const { totals: before, behindMs, wasBusy } = seen;
+  const now = (seen.totals = totalsOf(snapshot, plan));
+  const [started, dropped] = [now.started - before.started, now.late - before.late];
+  if (started > 0) seen.behindMs = (now.delayMs - before.delayMs) / started;
+  // A stall or a cold start delays iterations too, but does not keep a thread busy for two reports.
+  const isBusy = snapshot.totals.loads?.some(({ verdict }) => verdict === BOTTLENECK) === true;
+  seen.wasBusy = isBusy;
+  if (!wasBusy || !isBusy || now.atMs <= before.atMs) return dropped;
+  const growth = (seen.behindMs - behindMs) / (now.atMs - before.atMs);
+  if (growth < -CAPACITY.badRate) return dropped;
+  // An agent that stays late without falling further behind needs only the smallest decrease.
+  const fraction = Math.min(1, Math.max(growth, 2 * CAPACITY.badRate));
+  return Math.max(dropped, Math.min(now.madeUp - before.madeUp, fraction * (now.scheduled - before.scheduled)));
+}
+
 /** Only arrival-rate scenarios count, because other scenarios have no schedule and are never late. */
-function arrivalsOf({ totals }: Snapshot, plan: Plan): Counted {
-  let scheduled = 0;
-  let late = 0;
-  plan.scenarios.forEach(({ executor }, i) => {
-    // A different plan under the same idempotency key may have replaced the plan that this agent ran.
-    const scenario = totals.scenarios[i];
-    if (scenario === undefined || !("curve" in executor)) return;
-    scheduled += scenario.scheduled;
-    late += scenario.dropped[LATE] ?? 0;
-  });
-  return { scheduled, late };
+function totalsOf({ totals, atMs }: Snapshot, plan: Plan): Totals {
+  // A different plan under the same idempotency key may have replaced the plan that this agent ran.
+  const paced = totals.scenarios.filter((_, i) => "curve" in (plan.scenarios[i]?.executor ?? {}));
+  const sum = (of: (scenario: ScenarioTotals) => number): number => paced.reduce((all, one) => all + of(one), 0);
+  return {
+    atMs,
+    scheduled: sum(({ scheduled }) => scheduled),
+    late: sum(({ dropped }) => dropped[LATE] ?? 0),
+    started: sum(({ started }) => started),
+    madeUp: sum(({ madeUp = 0 }) => madeUp),
+    delayMs: sum(({ pacing }) => pacing.sum),
+  };
 }

@@ -4,8 +4,8 @@
 // the agent that runs a VU knows how far it has come. A shared counter would cost a round trip for each iteration, and
 // starting again would repeat work. So each agent counts alone, and sends what is left when a VU moves.
 //
-// A *pool* is a sequence of numbers that are used at most once each: fixed iterations, a script's `iterationInTest`, the
-// rows of a `unique` table, or late arrivals. With V VUs, number n is *round* floor(n / V) of VU n mod V. For fixed
+// A *pool* is a sequence of numbers that are used at most once each: fixed iterations, a script's `iterationInTest`, or the
+// rows of a `unique` table. With V VUs, number n is *round* floor(n / V) of VU n mod V. For fixed
 // iterations, round 7 is simply the VU's eighth iteration. A *range* is a run of consecutive rounds of one VU.
 //
 // For example, agent A runs VU 5, which has the range [0, 100) and starts 4 iterations a second.
@@ -24,16 +24,17 @@
 import type { Snapshot } from "../../metrics/results.ts";
 import { NUMBERS_READ } from "../../metrics/series/series.ts";
 import { hasLastingVus, type Holds, NOTHING_HELD } from "../../plan/schedule/moving-vus.ts";
-import { type LateOrders, poolsOf, type RangeOrders, type WithRanges } from "../../plan/schedule/pools.ts";
+import { poolsOf, type RangeOrders, type WithRanges } from "../../plan/schedule/pools.ts";
 import type { Segment, Waits } from "../../plan/schedule/schedule.ts";
 import { EMPTY_STRIPE } from "../../plan/schedule/stripe.ts";
 import type { Frame } from "../frame.ts";
-import { HANDOVER, startOf, windowOf } from "../limits.ts";
+import { startOf, windowOf } from "../limits.ts";
 import type { Membership } from "../membership/membership.ts";
 import type { Heard, Outbox } from "../outbox.ts";
 import type { MemberId, RunId, RunRecord } from "../records.ts";
-import { endAtMs, isActive, isEnding } from "../runs/run-record.ts";
+import { endAtMs, isActive } from "../runs/run-record.ts";
 import type { Runs } from "../runs/runs.ts";
+import { OldBacklogs } from "./old-backlogs.ts";
 import { isRecipient, Owners } from "./owners.ts";
 import { RunHandover } from "./run-handover.ts";
 import { VuClaims } from "./vu-claims.ts";
@@ -53,9 +54,11 @@ export class Handovers {
   readonly #deps: Deps;
   readonly #runs = new Map<RunId, RunHandover>();
   readonly #claims = new Map<RunId, VuClaims>();
+  readonly #oldBacklogs: OldBacklogs;
 
   constructor(deps: Deps) {
     this.#deps = deps;
+    this.#oldBacklogs = new OldBacklogs(deps.out);
   }
 
   /** Tells the engine which ranges of iterations to take or give up. Returns null if the run has nothing to hand over. */
@@ -67,7 +70,7 @@ export class Handovers {
     const orders = this.#runs.get(run.spec.id)?.orders ?? [];
     // A joiner gets the run before it is in the view, and its engine must stay open for the iterations that follow.
     const isInSwarm = view.ids.some((id) => id !== membership.self);
-    return { orders, handsOver, isInSwarm, ...(hasArrivals(run) && { late: this.#lateOrdersOf(run) }) };
+    return { orders, handsOver, isInSwarm };
   }
 
   /** Tells the engine which VUs still run on other agents. Returns undefined if the run's VUs need no such care. */
@@ -80,31 +83,12 @@ export class Handovers {
     this.#claimsOf(run)?.report(holds);
   }
 
-  /** Decides whether overdue iterations are handed over. An agent that leaves well after the run's end runs them itself. */
-  #handsOverLate(run: RunRecord): boolean {
-    const { membership, leavesAtMs } = this.#deps;
-    if (leavesAtMs() === Number.POSITIVE_INFINITY) return false;
-    const isAwaited = leavesAtMs() < endAtMs(run) || leavesInTime(run, membership.own().untilMs);
-    return isAwaited && run.control.stopAtMs === null && this.#hasRecipient(run);
-  }
-
-  #lateOrdersOf(run: RunRecord): LateOrders {
-    const { membership, leavesAtMs } = this.#deps;
-    if (leavesAtMs() !== Number.POSITIVE_INFINITY) return { handsOver: this.#handsOverLate(run), expectsUntilMs: 0 };
-    // A late arrival follows its connection, and every new view moves connections.
-    const movedAtMs = startOf(membership.agreement.chain.inEffectAt(endAtMs(run) + HANDOVER.lateMs).fromWindow);
-    let expectsUntilMs = hasConnections(run) && movedAtMs > run.control.startAtMs! ? movedAtMs + HANDOVER.movedMs : 0;
-    for (const { state, untilMs } of membership.members.all())
-      if (state === "left" && leavesInTime(run, untilMs))
-        expectsUntilMs = Math.max(expectsUntilMs, untilMs + HANDOVER.lateMs);
-    return { handsOver: false, expectsUntilMs };
-  }
-
   /**
    * Takes the iteration ranges out of an engine's snapshot and returns the rest for the swarm. An idle engine is marked
    * as done. Returns null if the engine was already idle, because a later report would move the run's reported end.
    */
-  report(run: RunRecord, { ranges, ...snapshot }: Snapshot & WithRanges): Snapshot | null {
+  report(run: RunRecord, { ranges, ...ofEngine }: Snapshot & WithRanges): Snapshot | null {
+    const snapshot = this.#oldBacklogs.addTo(ofEngine);
     if (snapshot.done) this.hold(run, NOTHING_HELD);
     if (!this.#hasRanges(run)) return snapshot;
     const handover = this.#of(run);
@@ -124,29 +108,32 @@ export class Handovers {
     const run = runs.get(message.run);
     if (run === undefined || !membership.agreement.chain.remembers(from)) return "needsWork";
     if (handover === undefined) this.#claimsOf(run)?.hear(from, claim!, nowMs);
-    else if (this.#isUnderWay(run, nowMs)) this.#of(run).hear(from, handover, nowMs);
+    else {
+      const rest = this.#oldBacklogs.hear(run, from, handover);
+      if (rest !== null && this.#isUnderWay(run, nowMs)) this.#of(run).hear(from, rest, nowMs);
+    }
     return "needsWork";
   }
 
   turn(nowMs: number): void {
     const { runs, membership, leavesAtMs, isReady, reassign } = this.#deps;
+    this.#oldBacklogs.keep((id) => runs.get(id) !== undefined);
     for (const [id, claims] of this.#claims) {
       const run = runs.get(id);
       claims.nextMs = Number.POSITIVE_INFINITY;
       if (run === undefined) this.#claims.delete(id);
-      else if (runs.isOurs(run) && isOpen(run, nowMs) && claims.turn(run, nowMs)) reassign(run);
+      else if (runs.isOurs(run) && isActive(run, nowMs) && claims.turn(run, nowMs)) reassign(run);
     }
     for (const [id, handover] of this.#runs) {
       const run = runs.get(id);
       if (run === undefined) this.#runs.delete(id);
-      if (run === undefined || !this.#isUnderWay(run, nowMs) || !handover.needsTurns()) continue;
+      if (run === undefined || !this.#isUnderWay(run, nowMs)) continue;
       const ownersAt = (atMs: number) => new Owners(membership, run, handover.isClosed || atMs >= leavesAtMs(), atMs);
       // A leaving agent needs no backup peer, as it hands over its work itself. With `hold`, a backup may be
       // unreachable.
       const keepsBackup = membership.own().state === "alive" && run.spec.plan.onMinority !== "hold";
-      const handsOverLate = this.#handsOverLate(run);
       const stripe = this.#claims.get(id)?.stripeAt(nowMs) ?? EMPTY_STRIPE;
-      handover.turn(run, ownersAt, { isReady: isReady(run), stripe, keepsBackup, handsOverLate }, nowMs);
+      handover.turn(run, ownersAt, { isReady: isReady(run), stripe, keepsBackup }, nowMs);
       if (handover.takeNewOrders()) reassign(run);
     }
   }
@@ -165,16 +152,18 @@ export class Handovers {
   #underWay(nowMs: number): { run: RunRecord; handover: RunHandover }[] {
     return [...this.#runs].flatMap(([id, handover]) => {
       const run = this.#deps.runs.get(id);
-      return run !== undefined && this.#isUnderWay(run, nowMs) && handover.needsTurns() ? [{ run, handover }] : [];
+      return run !== undefined && this.#isUnderWay(run, nowMs) ? [{ run, handover }] : [];
     });
   }
 
   #isUnderWay(run: RunRecord, nowMs: number): boolean {
-    return this.#hasRanges(run) && this.#deps.runs.isOurs(run) && run.control.startAtMs !== null && isOpen(run, nowMs);
+    return (
+      this.#hasRanges(run) && this.#deps.runs.isOurs(run) && run.control.startAtMs !== null && isActive(run, nowMs)
+    );
   }
 
   #hasRanges(run: RunRecord): boolean {
-    return hasArrivals(run) || poolsOf(run.spec.plan).some((pool) => pool.isMovable);
+    return poolsOf(run.spec.plan).some((pool) => pool.isMovable);
   }
 
   #hasRecipient({ spec }: RunRecord): boolean {
@@ -191,20 +180,4 @@ export class Handovers {
     const { membership, out } = this.#deps;
     return this.#runs.getOrInsertComputed(run.spec.id, () => new RunHandover(run, membership, out));
   }
-}
-
-function isOpen(run: RunRecord, nowMs: number): boolean {
-  return isActive(run, nowMs) || (hasArrivals(run) && run.control.stopAtMs === null && isEnding(run, nowMs));
-}
-
-function leavesInTime(run: RunRecord, leavesAtMs: number): boolean {
-  return leavesAtMs < endAtMs(run) + HANDOVER.lateMs;
-}
-
-function hasArrivals({ spec }: RunRecord): boolean {
-  return spec.plan.scenarios.some(({ executor }) => "curve" in executor);
-}
-
-function hasConnections({ spec }: RunRecord): boolean {
-  return spec.plan.scenarios.some(({ executor }) => "curve" in executor && executor.connections !== undefined);
 }

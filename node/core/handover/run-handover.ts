@@ -4,7 +4,6 @@
 // transfer is never redirected, because its first recipient may already be running it.
 
 import { executorDurationMs } from "../../plan/schedule/duration.ts";
-import { latePoolsOf } from "../../plan/schedule/late-pools.ts";
 import {
   keyOf,
   type Order,
@@ -39,11 +38,6 @@ interface AgentState {
   readonly stripe: Stripe;
   /** False if this agent should not back up its ranges with a peer. */
   readonly keepsBackup: boolean;
-  /**
-   * True if this agent is leaving and hands its late arrivals over. Its engine then gets none, because it returns at once
-   * what it cannot start, and the two would pass that arrival back and forth without a pause.
-   */
-  readonly handsOverLate: boolean;
 }
 
 export class RunHandover {
@@ -86,7 +80,7 @@ export class RunHandover {
   constructor(run: RunRecord, membership: Membership, out: Outbox) {
     const { spec } = run;
     this.#membership = membership;
-    this.#pools = [...poolsOf(spec.plan), ...latePoolsOf(spec.plan)];
+    this.#pools = poolsOf(spec.plan);
     this.#send = (to, message) => out.send(to, { handover: { run: spec.id, ...message } });
     this.#reservation = new Reservation(run, membership, this.#send);
     this.#blocks = new Blocks(this.#pools, this.#send);
@@ -98,11 +92,6 @@ export class RunHandover {
     const { view } = this.#membership.agreement;
     const isSending = this.#transfers.values().some(({ to }) => view.has(to));
     return !isSending && this.#applied >= this.#awaited && this.#held.length + this.#loose.length === 0;
-  }
-
-  /** Returns false if `turn` has nothing to do. That is usual for runs that only ever hand over overdue iterations. */
-  needsTurns(): boolean {
-    return this.#limits.length + this.#loose.length + this.#transfers.size > 0;
   }
 
   /** Returns true if `orders` has grown since the last call. */
@@ -184,19 +173,15 @@ export class RunHandover {
 
   /** Moves each range of iterations one step towards the member that should run it. */
   turn(run: RunRecord, ownersAt: (atMs: number) => Owners, agent: AgentState, nowMs: number): void {
-    const { isReady, stripe, keepsBackup, handsOverLate } = agent;
+    const { isReady, stripe, keepsBackup } = agent;
     assert(!this.isClosed || this.orders.length === 0, "an engine that has finished has no open orders");
     this.#followViews(nowMs);
     const reservation = this.#reservation;
     const endsMs = this.#startsMs(run).map(
       (startMs, pool) => startMs + executorDurationMs(run.spec.plan.scenarios[this.#pools[pool]!.scenario]!.executor),
     );
-    // Overdue iterations may run after the run's end. A finished agent drops them, or they would be passed around
-    // forever.
-    const keepsLate = !this.isClosed || this.#membership.own().state === "left";
     const now = ownersAt(nowMs);
     const isNeeded = (range: Range): boolean => {
-      if (this.#isLate(range)) return keepsLate;
       // When leaving, drop the unused rest of a requested block of iteration numbers. That only leaves a gap.
       const isLeftOver = !now.staysHere && this.#blocks.isBlock(range) && this.#blocks.requesterOf(range) === null;
       return nowMs < endsMs[range.pool]! && !isLeftOver;
@@ -220,8 +205,7 @@ export class RunHandover {
     }
     reservation.repeat(nowMs);
     const takesRanges = isCurrent && isReady && !this.isClosed;
-    const mayAdd = (range: Range): boolean =>
-      takesRanges && !(handsOverLate && this.#isLate(range)) && this.#mayRun(range, run, now, stripe);
+    const mayAdd = (range: Range): boolean => takesRanges && this.#mayRun(range, run, now, stripe);
     const add = this.#route(destinationOf, mayAdd);
     // Drop iterations that no member can take, or the last agent of a zone would wait in vain before it exits.
     if (run.spec.plan.zones !== undefined && !keepsBackup && this.isClosed) this.#loose = this.#loose.filter(moves);
@@ -291,7 +275,7 @@ export class RunHandover {
     const sentBefore = this.#sequence;
     for (const range of loose) {
       const to = destinationOf(range);
-      if (to === null && mayAdd(range) && (this.#isLate(range) || !inEngine.has(keyOf(range)))) {
+      if (to === null && mayAdd(range) && !inEngine.has(keyOf(range))) {
         inEngine.add(keyOf(range));
         add.push(range);
       } else if (to === null || this.#reservation.covers(range)) this.#loose.push(range);
@@ -317,8 +301,7 @@ export class RunHandover {
     this.#limits = limits;
     this.#hasNewOrders = true;
     this.orders = [...this.orders, { sequence: ++this.#sequence, release, lend, limits, add }];
-    const changesTables = release.length + lend.length > 0 || add.some((range) => !this.#isLate(range));
-    if (changesTables || limits.some((limit, pool) => limit < before[pool]!)) this.#awaited = this.#sequence;
+    if (changesRanges || limits.some((limit, pool) => limit < before[pool]!)) this.#awaited = this.#sequence;
   }
 
   /**
@@ -358,13 +341,8 @@ export class RunHandover {
     return this.#pools.map(({ scenario }) => control.startAtMs! + spec.plan.scenarios[scenario]!.startTimeMs);
   }
 
-  #isLate({ pool }: Range): boolean {
-    return this.#pools[pool]!.kind === "arrivals";
-  }
-
   #isValid({ pool, vu, from, to }: Range): boolean {
     const known = this.#pools[pool];
-    if (known?.kind === "arrivals" && to !== from + 1) return false;
     return known?.isMovable === true && vu < known.vus && from < to && vu + known.vus * (to - 1) < known.total;
   }
 }

@@ -151,7 +151,9 @@ function withDropCauses(plan: Plan, { executor }: Scenario, totals: ScenarioTota
   const dropped = totals.dropped[DROP_REASONS.indexOf("max_vus")] ?? 0;
   // A VU misses one of its turns for each whole `turnMs` that an iteration lasts.
   const turnMs = (1000 * executor.maxVUs) / peakRateOf(executor.curve);
-  const { index, count, max } = totals.iterationDuration;
+  const { index, count } = totals.iterationDuration;
+  // An iteration that started late has kept its VU from other arrivals since it was due.
+  const max = totals.iterationDuration.max + (totals.madeUp ? totals.pacing.max : 0);
   const explained = sum(count.filter((_, i) => index[i]! >= bucketOf(turnMs))) * Math.floor(max / turnMs);
   // Of the arrivals that fall due during the longest iteration, one k6 starts at least one for each VU.
   const dueMeanwhile = Math.ceil((executor.maxVUs * max) / turnMs);

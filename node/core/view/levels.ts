@@ -8,7 +8,7 @@ import type { MemberId, RunSpec } from "../records.ts";
 import type { AgreedView } from "./view.ts";
 
 /** The protocol level of this release. Raise it when agents get a plan feature, or divide a run differently. */
-export const PROTOCOL_LEVEL = 7;
+export const PROTOCOL_LEVEL = 8;
 /**
  * The level of release 0.8. From it on, an agent lists the files, plug-ins and packages that it has, runs a test in its
  * user's time zone, and stops the load that has no run yet.

@@ -86,7 +86,11 @@ export class ChildLoad {
     const nowMs = host.clock.nowMs();
     this.#isLate = nowMs > startAtMs + FRESH_START_MS;
     this.#meteredFromMs = this.#isLate ? nowMs : startAtMs;
-    const ofRanges = { reportSoon: () => this.#reportSoon(), dropped: this.#dropped.bind(this) };
+    const ofRanges = {
+      reportSoon: () => this.#reportSoon(),
+      dropped: this.#dropped.bind(this),
+      madeUp: (scenario: number, lateMs: number) => this.#parts[0]!.arena.madeUp(scenario, lateMs),
+    };
     this.#ranges = poolsOf(plan).length > 0 ? new ChildRanges(assignment, ofRanges) : null;
     this.#moves = new AgentMoves(startAtMs, test.processes);
     this.#parts = Array.from({ length: test.processes }, (_, index) => {

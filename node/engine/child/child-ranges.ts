@@ -10,22 +10,36 @@ import { type Assignment, mergeSegments, type Segment, stripeAt } from "../../pl
 import { EMPTY_STRIPE } from "../../plan/schedule/stripe.ts";
 import { monotonicMs } from "../../timing/clock.ts";
 import { PolledWait } from "../../timing/polled-wait.ts";
-import { startsOf, type Upcoming } from "./child-arrivals.ts";
 import type { MessageProcess } from "./process.ts";
 
 /** Rows are borrowed from other agents after this wait. The rows of a VU that has moved here come sooner. */
 const BORROW_AFTER_MS = 3000;
 
+/**
+ * Only the process knows when its arrivals are due. It wants the numbers below `to`, and those below `from` have expired.
+ * Arrivals wait in their pool, so they survive a crash of the process and move with their VU.
+ */
+interface Upcoming {
+  readonly kind: "upcoming";
+  readonly pool: number;
+  readonly from: number;
+  readonly to: number;
+}
+
 type Request = (Want & { readonly kind: "want"; readonly id: number }) | Upcoming;
 
-/** "unused" answers a "recall" if it has `running`. "drop" gives up the remaining iterations of a VU. */
+/**
+ * "unused" answers a "recall" if it has `running`. "drop" gives up the remaining iterations of a VU. "late" has the
+ * delays of arrivals that did not start on time, and counts those that expired in the process.
+ */
 export type AboutNumbers =
   | Request
   | { readonly kind: "unused"; readonly numbers: readonly Taken[]; readonly running?: VuLists }
+  | { readonly kind: "late"; readonly pool: number; readonly delaysMs: readonly number[]; readonly expired: number }
   | { readonly kind: "drop"; readonly pool: number; readonly vu: number; readonly reason: DropReason };
 
 export const isAboutNumbers = (message: { readonly kind: string }): message is AboutNumbers =>
-  ["want", "upcoming", "unused", "drop"].includes(message.kind);
+  ["want", "upcoming", "unused", "late", "drop"].includes(message.kind);
 
 interface Worker {
   readonly process: Pick<MessageProcess, "send">;
@@ -35,6 +49,7 @@ interface Worker {
 interface Host {
   reportSoon(): void;
   dropped(scenario: number, reason: DropReason, count: number): void;
+  madeUp(scenario: number, lateMs: number): void;
 }
 
 export class ChildRanges {
@@ -87,6 +102,7 @@ export class ChildRanges {
 
   take(message: AboutNumbers): void {
     if (message.kind === "drop") this.#drop(message.pool, message.vu, message.reason);
+    else if (message.kind === "late") this.#late(message.pool, message.expired, message.delaysMs);
     else if (message.kind === "unused") {
       this.#batches.giveBack(message.numbers);
       if (message.running !== undefined) this.#apply(message.running);
@@ -170,10 +186,23 @@ export class ChildRanges {
     return numbers.length > 0 || isOver ? { kind: "numbers", id: want.id, numbers } : null;
   }
 
-  #starts(upcoming: Upcoming): object {
-    const { dropped, ...starts } = startsOf(this.#batches, upcoming);
-    if (dropped > 0) this.#host.dropped(this.#batches.ranges.tables[upcoming.pool]!.pool.scenario, "late", dropped);
-    return { kind: "starts", pool: upcoming.pool, ...starts };
+  #starts({ pool, from, to }: Upcoming): object {
+    const numbers: Taken[] = [];
+    let expired = 0;
+    while (this.#batches.lowest(pool) < to) {
+      const [taken] = this.#batches.take({ pools: [pool], vu: null, count: 1 });
+      if (taken === undefined) break;
+      if (taken[1] < from) expired++;
+      else numbers.push(taken);
+    }
+    this.#late(pool, expired);
+    return { kind: "starts", pool, numbers };
+  }
+
+  #late(pool: number, expired: number, delaysMs: readonly number[] = []): void {
+    const { scenario } = this.#batches.ranges.tables[pool]!.pool;
+    if (expired > 0) this.#host.dropped(scenario, "late", expired);
+    for (const lateMs of delaysMs) this.#host.madeUp(scenario, lateMs);
   }
 
   #drop(pool: number, vu: number, reason: DropReason): void {

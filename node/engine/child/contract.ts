@@ -12,7 +12,7 @@
 //
 // If agents divide iteration numbers among themselves (plan/schedule/pools.ts), the test must have one process. That
 // process gets "ranges", which lists its VUs. It fetches "numbers" with "want", or the "starts" of arrivals with "upcoming",
-// and answers "recall" with "unused" (child-ranges.ts).
+// reports those that are "late", and answers "recall" with "unused" (child-ranges.ts).
 //
 // If the plan has a setup or a teardown, a process may get "phase" (`phase`, and setup's `data`) and "cancel", and
 // answers with "phaseEnded". Before the load it gets "setupData" (`data`). With a teardown it stays until "exit".

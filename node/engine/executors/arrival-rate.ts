@@ -1,27 +1,37 @@
-// The arrival-rate executors (open model): iterations start on schedule, however the target responds. This file
-// carries out what arrival.ts explains and decides.
+// The arrival-rate executors (open model): iterations start on schedule, however the target responds.
+//
+// One k6 that is never paused has a simple rule: an arrival starts if a VU is free, and is dropped otherwise. A load
+// thread cannot just follow that rule, because its timers are late, it is paused, and it has only some of the VUs. Say that
+// it is paused for 0.5 s at 100 arrivals a second, with 10 VUs and iterations of 20 ms. It wakes to 50 arrivals, and would
+// drop 40 although the VUs are five times as many as the rate needs.
+//
+// So an arrival *waits*, in order, while its VU is busy only because the generator has delayed it. It is *passed on* to
+// another thread if the VU would be busy in that k6 too (plan/schedule/vu-ownership.ts). Once it is older than
+// `lateLimit` it has *expired*, and is dropped.
 
 import assert from "node:assert/strict";
-import { BACKLOG_TICK_MS, DROP_BATCH_MS, MAX_DROPS_PER_TURN, OVERDUE_MS } from "../../budget/limits.ts";
+import * as limits from "../../budget/limits.ts";
 import { DROP_REASONS, type DropReason } from "../../metrics/results.ts";
+import { DEFAULTS } from "../../plan/defaults.ts";
 import { curveOf, type RateCurve } from "../../plan/schedule/curve.ts";
-import { LATE_LIMIT_MS, LateBacklog, TIMER_ERROR_MS } from "../../plan/schedule/late-backlog.ts";
-import { awaitsRenewal, type Lease, skippedUntilMs } from "../../plan/schedule/lease.ts";
-import type { LateOrders } from "../../plan/schedule/pools.ts";
+import { gapSince, type Lease, MAX_KEPT_GAP_MS, UNBOUNDED } from "../../plan/schedule/lease.ts";
+import { MAX_CHECK_MS } from "../../plan/schedule/moving-vus.ts";
 import { type Factor, scaled } from "../../plan/schedule/scaling.ts";
-import { type Arrival, OwnArrivals, type Segment, stripeAt } from "../../plan/schedule/schedule.ts";
+import { type Arrival, mergeSegments, OwnArrivals, type Segment, stripeAt } from "../../plan/schedule/schedule.ts";
 import { ownedBelow, type Stripe } from "../../plan/schedule/stripe.ts";
 import { VuNumbers } from "../../plan/schedule/vu-numbers.ts";
 import type { ThreadVus } from "../../plan/schedule/vu-ownership.ts";
 import { LAST_PASS_MS, type Passed } from "../../plan/schedule/vu-passing.ts";
 import { ownsVu, type Turns, walkOfTurns } from "../../plan/schedule/vu-turns.ts";
 import type { Iteration } from "../session/runner.ts";
-import { decide, type Decision, type VuState } from "./arrival.ts";
 import { DroppedNumbers } from "./dropped-numbers.ts";
 import { Overflow, type OverflowOptions } from "./overflow.ts";
 import { hasRoom, nextChangeMs, type Retarget, type ScenarioLoad, type ScenarioOptions } from "./scenario.ts";
 import { VuDemand } from "./vu-demand.ts";
 import { VuRoundRobin } from "./vu-round-robin.ts";
+import { WaitingArrivals } from "./waiting-arrivals.ts";
+
+const { DROP_BATCH_MS, MAX_DROPS_PER_TURN, MAX_MOVE_MS, ON_TIME_MS, OVERDUE_MS, TIMER_ERROR_MS } = limits;
 
 export interface ArrivalRateLoadOptions extends ScenarioOptions, OverflowOptions {
   readonly factors: readonly Factor[];
@@ -29,37 +39,42 @@ export interface ArrivalRateLoadOptions extends ScenarioOptions, OverflowOptions
   /** This thread ignores arrivals (scheduled iterations) that are due before this swarm time. */
   readonly fromMs: number;
   readonly firstPlace?: number | undefined;
-  readonly gracefulStopMs: number;
-  readonly late?: LateOrders | undefined;
-  /** Receives the numbers of overdue iterations that another thread or agent should start instead. */
-  onReleased(ks: readonly number[]): void;
-  /** Returns true if the run is about to spread, after which other threads can make up this one's late arrivals. */
-  awaitsSpreading?(): boolean;
-  /** Is called for each arrival that starts on time, or is too late for that. */
-  onArrival?(isLate: boolean): void;
+  /** Returns true if the thread has too little CPU for its load, so that its iterations are slow whatever the target does. */
+  isOverloaded(): boolean;
 }
 
 /** An arrival that is due or waiting. It has `passed` and `from` if another thread or agent had no VU for it. */
 interface Due extends Arrival {
+  /** True if it was no longer on time when the thread first saw it. */
+  readonly isOverdue: boolean;
   readonly passed?: Passed;
   readonly from?: "thread" | "agent";
 }
+
+/** A VU is "delayed" if the generator may be why it is not free, and "unknown" until its last owner has reported on it. */
+type VuState = "free" | "busy" | "delayed" | "unknown" | "none";
 
 export class ArrivalRateLoad implements ScenarioLoad {
   readonly #options: ArrivalRateLoadOptions;
   /** An arrival of this thread is in one of these three, until it is started, passed on or dropped. */
   readonly #schedule: OwnArrivals;
-  #waiting: Due[] = [];
-  readonly #late: LateBacklog;
+  readonly #waiting: WaitingArrivals<Due>;
+  #passed: Due[] = [];
+  /** The number of arrivals that have left the schedule or were passed here, and have not met one of those ends. */
+  #open = 0;
 
   readonly #vus: ThreadVus;
   /** Null if the scenario has no limit on its VUs. */
   readonly #demand: VuDemand | null;
   readonly #overflow: Overflow;
   readonly #droppedNumbers = new DroppedNumbers();
+  readonly #limitMs: number;
   #segments: readonly Segment[];
-  #endMs: number;
   #curve: RateCurve;
+  #endMs: number;
+  #hardEndMs: number;
+  /** True if a stop has set `#endMs`. Nothing that is overdue starts after it. */
+  #isStopped = false;
 
   /** The scenario's limit on VUs, and this thread's part of it unless `#vus` itself limits them. */
   #maxVUs = Number.POSITIVE_INFINITY;
@@ -68,113 +83,103 @@ export class ArrivalRateLoad implements ScenarioLoad {
   #agentSlots = Number.POSITIVE_INFINITY;
   /** A thread without load has only VUs that belong to others by now, so it must be passed no arrivals. */
   #hasLoad = true;
-  /** The next swarm time at which those must be updated, as the stage or this thread's share changes. */
+  /** Those hold until the next change of the stripe or of the stage. They are for the stripe at `#stripeAtMs`. */
+  #stripeAtMs = Number.NEGATIVE_INFINITY;
   #stripeUntilMs = Number.NEGATIVE_INFINITY;
-  /** True if `#late` may hold arrivals whose VUs now belong to another thread. */
-  #mayHaveMoved = false;
+  #stageUntilMs = Number.NEGATIVE_INFINITY;
+  settledMs: number;
 
   /** The time of the latest turn, and the time from which a thread that has not run counts as paused. */
   #nowMs = 0;
   #expectedMs = Number.POSITIVE_INFINITY;
-  /** Swarm time was 0 at the monotonic time `#epochMs`, and has last jumped forward to `#steppedToMs`. */
+  /** Swarm time was 0 at this monotonic time. */
   #epochMs: number;
-  #steppedToMs = Number.NEGATIVE_INFINITY;
-  #lease = { generation: 0, untilMs: Number.NEGATIVE_INFINITY };
+  /** Overdue arrivals from before this time have expired, whatever the limit. */
+  #expiredUntilMs = Number.NEGATIVE_INFINITY;
+  #lease: Lease = { ...UNBOUNDED, untilMs: Number.NEGATIVE_INFINITY };
+  /** The first turn after the lease has lapsed, or the latest turn while it is valid. */
+  #lapseSeenMs = Number.NEGATIVE_INFINITY;
 
   constructor(options: ArrivalRateLoadOptions) {
-    const { executor, factors, span, segments, fromMs, gracefulStopMs, late } = options;
-    const turns = turnsOfArrivals(options);
-    const { connections, maxVUs, stageVUs } = executor;
+    const { executor, factors, span, segments, fromMs, clock, firstPlace = 0 } = options;
+    const { connections, maxVUs, stageVUs, lateLimitMs = DEFAULTS.lateLimitMs } = executor;
+    // `connections` take turns too, but cannot take each other's arrivals.
+    const turns = connections ? { vus: connections, groups: connections, firstPlace } : (options.turns ?? null);
     this.#options = options;
-    this.#epochMs = options.clock.monotonicOf(0);
-    this.#vus = threadVusOf(options);
+    this.#epochMs = clock.monotonicOf(0);
+    this.settledMs = clock.swarmOf(clock.monotonicMs());
+    this.#vus = threadVusOf(options, turns, () => this.#nowMs);
     this.#demand = (connections ?? maxVUs ?? stageVUs) === undefined ? null : new VuDemand();
     this.#overflow = new Overflow(options);
-    this.#late = new LateBacklog({ executor, turns, factors, segments, ...span, gracefulStopMs, late });
+    this.#waiting = new WaitingArrivals(connections);
+    this.#limitMs = Math.max(lateLimitMs, TIMER_ERROR_MS);
     this.#segments = segments;
     this.#endMs = span.endMs;
+    this.#hardEndMs = span.hardEndMs;
     this.#curve = curveOf(scaled(executor, factors));
     this.#schedule = new OwnArrivals(this.#curve, span.startMs, segments, fromMs, walkOfTurns(turns, executor));
     this.#noteResumeTime();
   }
 
   turn(nowMs: number, limit: number, lease: Lease): boolean {
-    const { worker } = this.#options;
+    const { worker, gate } = this.#options;
     const maxStarts = worker.starts + limit;
-    this.#advanceTo(nowMs);
+    this.#notePause(nowMs);
+    this.#nowMs = nowMs;
+    this.#followClock();
     this.#followLease(lease);
-    if (this.#waiting.length > 0) this.#retryWaiting(maxStarts);
-    const isDue = (): boolean => nowMs <= lease.untilMs && this.#nextDueMs() <= nowMs;
+    if (nowMs >= this.#endMs && (this.#isStopped || gate.isStopped)) this.#dropAtStop();
+    if (this.#open > 0) this.#retryWaiting(maxStarts);
+    const isDue = (): boolean =>
+      nowMs <= lease.untilMs && this.#nextDueMs() <= nowMs && this.#open < limits.MAX_WAITING_ARRIVALS;
     for (let taken = 0; taken < MAX_DROPS_PER_TURN && worker.starts < maxStarts && isDue(); taken++) {
       const arrival = this.#takeDue();
-      if (this.#handle(arrival) === "wait") this.#waiting.push(arrival);
+      if (this.#waiting.hasBefore(arrival.k) || !this.#handle(arrival)) this.#wait(arrival);
     }
-    if (this.#late.size > 0 && !isDue()) this.#makeUp(nowMs <= lease.untilMs ? maxStarts : 0);
-    const more = isDue() || (worker.starts >= maxStarts && this.#waiting.length + this.#late.size > 0);
+    assert(this.#open === this.#waiting.size + this.#passed.length, "each arrival has met one end, or still waits");
     this.#overflow.flush();
-    // Give up the VUs that moved to another thread only when nothing is due, because earlier iterations still need them.
-    // The next arrival would be too late for that, as the VUs may have come back by then and still run elsewhere.
-    if (!more && this.#isBehind && (this.#vus.bindsArrivals || nowMs < this.#endMs)) this.#followStripe();
+    this.#follow(this.#oldestMs());
     this.#expectedMs = Math.max(nowMs, this.nextAtMs());
-    return more;
+    return isDue() || (worker.starts >= maxStarts && this.#open > 0);
   }
 
   nextAtMs(): number {
-    if (this.#waiting.length > 0) return this.#nowMs;
-    const { openUntilMs, oldest } = this.#late;
-    // A slot stays due while no VU is free, which must not keep the thread from sleeping.
-    const retryMs = this.#nowMs + (oldest && !this.#hasVuFor(oldest.k) ? TIMER_ERROR_MS : 0);
+    if (this.#open > 0) return this.#nowMs;
     // `turn` must also run when this thread's part of the load changes, to close connections that move elsewhere,
     // and when a stage begins, to show the other threads its free VUs.
     const hasStages = this.#options.executor.hasStageTurns === true && this.#nowMs < this.#endMs;
-    return Math.min(
-      this.#nextDueMs(),
-      this.#nowMs < openUntilMs ? openUntilMs : Number.POSITIVE_INFINITY,
-      oldest ? Math.min(Math.max(retryMs, this.#late.nextAtMs(this.#nowMs)), this.#nowMs + BACKLOG_TICK_MS) : Infinity,
-      this.#vus.bindsArrivals || hasStages ? this.#stripeUntilMs : Number.POSITIVE_INFINITY,
-    );
+    const changeMs =
+      this.#vus.bindsArrivals || hasStages ? Math.min(this.#stripeUntilMs, this.#stageUntilMs) : Infinity;
+    return Math.min(this.#nextDueMs(), changeMs, this.#nowMs < this.#endMs ? this.#endMs : Infinity);
   }
 
   isOver(nowMs: number): boolean {
-    if (this.#waiting.length + this.#late.size > 0) return false;
-    return nowMs >= this.#late.openUntilMs && this.#nextDueMs() === Number.POSITIVE_INFINITY;
+    return this.#open === 0 && nowMs >= this.#endMs && this.#nextDueMs() === Number.POSITIVE_INFINITY;
   }
 
-  retarget({ factors, segments, endAtMs, hardEndMs, late }: Retarget, nowMs: number, lease: Lease): void {
-    this.#advanceTo(nowMs);
+  retarget({ factors, segments, endAtMs, hardEndMs }: Retarget): void {
     this.#curve = curveOf(scaled(this.#options.executor, factors));
     this.#schedule.retarget(segments, this.#curve);
-    // An end that has moved into the past drops what is overdue, unless this agent is leaving and hands that over.
-    const isStop = endAtMs < this.#endMs && endAtMs <= nowMs && late?.handsOver !== true;
+    this.#segments = mergeSegments(this.#segments, segments);
+    // The end also moves if this agent leaves. Its stripe ends with it then, and it still starts what was due before.
+    if (endAtMs !== this.#endMs) this.#isStopped = endAtMs < this.#endMs && stripeAt(segments, endAtMs).width > 0;
     this.#endMs = endAtMs;
-    if (isStop) {
-      this.#followLease(lease, false);
-      this.#dropKept(this.#waiting.splice(0), "stopped");
-      while (this.#nextDueMs() < endAtMs) this.#drop("stopped", this.#takeDue());
-    }
+    this.#hardEndMs = hardEndMs;
     this.#noteResumeTime();
-    this.#late.retarget({ factors, segments, endMs: endAtMs, hardEndMs, late });
-    this.#segments = segments;
     this.#stripeUntilMs = Number.NEGATIVE_INFINITY;
-  }
-
-  /** Takes over the late arrival `k` from another thread or agent. */
-  adopt(k: number, nowMs: number): void {
-    const { atMs, isKept } = this.#late.adopt(k, nowMs);
-    if (isKept) this.#onKeptLate(k);
-    else this.#drop("late", { k, atMs });
   }
 
   /** Takes due arrivals from another thread of this process, or another agent. They are handled first in the next turn. */
   takePassed(arrivals: readonly Passed[], isFromThread: boolean): void {
-    const { clock, arena, scenario } = this.#options;
+    const { clock, arena, scenario, span } = this.#options;
     const nowMs = clock.swarmOf(clock.monotonicMs());
-    const from = isFromThread ? "thread" : "agent";
-    const due = arrivals.map((passed): Due => {
+    for (const passed of arrivals) {
+      // An agent that has missed a higher rate takes the arrival to be due now.
+      const atMs = Math.min(nowMs, span.startMs + this.#curve.timeOfMs(passed.k));
+      this.#passed.push({ k: passed.k, atMs, isOverdue: false, passed, from: isFromThread ? "thread" : "agent" });
+      this.#open++;
       arena.deferred(scenario);
-      return { k: passed.k, atMs: this.#late.dueMsOf(passed.k, nowMs), passed, from };
-    });
-    this.#waiting = due.concat(this.#waiting);
+    }
   }
 
   heldOutside(stripe: Stripe): number[] {
@@ -182,7 +187,7 @@ export class ArrivalRateLoad implements ScenarioLoad {
   }
 
   recheck(): void {
-    this.#vus.recheck();
+    this.#vus.recheck?.();
   }
 
   #nextDueMs(): number {
@@ -190,11 +195,18 @@ export class ArrivalRateLoad implements ScenarioLoad {
     return atMs < this.#endMs ? atMs : Number.POSITIVE_INFINITY;
   }
 
-  #takeDue(): Arrival {
-    const arrival = this.#schedule.peek()!;
+  /** Returns when the oldest of this thread's own arrivals was due that is still open, or else the present. */
+  #oldestMs(): number {
+    return Math.min(this.#nowMs, this.#nextDueMs(), this.#waiting.oldestMs());
+  }
+
+  #takeDue(): Due {
+    const { k, atMs } = this.#schedule.peek()!;
+    assert(atMs <= this.#nowMs, "no arrival is taken before its time");
     this.#schedule.advance();
     this.#options.arena.take(this.#options.scenario, this.#nextDueMs());
-    return arrival;
+    this.#open++;
+    return { k, atMs, isOverdue: this.#nowMs - atMs > ON_TIME_MS };
   }
 
   /** A thread that replaces this one after a crash continues at this time. */
@@ -202,56 +214,74 @@ export class ArrivalRateLoad implements ScenarioLoad {
     this.#options.arena.setResumeAtMs(this.#options.scenario, this.#nextDueMs());
   }
 
+  #wait(arrival: Due): void {
+    this.#options.arena.deferred(this.#options.scenario);
+    this.#waiting.add(arrival);
+  }
+
   #retryWaiting(maxStarts: number): void {
     const { arena, scenario, worker } = this.#options;
-    let isBlocked = false;
-    this.#waiting = this.#waiting.filter((arrival) => {
-      if (isBlocked || worker.starts >= maxStarts) return true;
-      arena.takeDeferred(scenario, false);
-      const waits = this.#handle(arrival) === "wait";
-      // If any VU will do, later arrivals have to wait too.
-      isBlocked = waits && !this.#vus.bindsArrivals;
-      return waits;
-    });
+    const retry = (arrival: Due): boolean => {
+      if (worker.starts >= maxStarts) return false;
+      arena.takeDeferred(scenario);
+      if (this.#handle(arrival)) return true;
+      arena.deferred(scenario);
+      return false;
+    };
+    this.#passed = this.#passed.filter((arrival) => !retry(arrival));
+    this.#waiting.removeWhile(retry);
     this.#showFree();
   }
 
-  /** Carries out the decision on an arrival that is due or waiting. The caller keeps one that waits. */
-  #handle(arrival: Due): Decision {
-    const { clock, gate, worker, arena, scenario, onArrival } = this.#options;
-    const { atMs, from = null } = arrival;
+  /** Starts, passes on or drops an arrival that is due. Returns false if it must wait instead. */
+  #handle(arrival: Due): boolean {
+    const { clock, gate, worker } = this.#options;
+    const isPassed = arrival.from !== undefined;
     // The clock is read for each arrival, because the process may have been suspended in the middle of a batch.
     const startMs = clock.monotonicMs();
     const nowMs = clock.swarmOf(startMs);
-    if (this.#isBehind && !this.#vus.bindsArrivals) this.#followStripe();
-    const isOnTime = from === "agent" ? this.#late.isInTime(atMs, nowMs) : !this.#late.isLate(atMs, nowMs);
+    if (!this.#vus.bindsArrivals) this.#follow(isPassed ? this.#oldestMs() : arrival.atMs);
     const vu = this.#vuStateFor(arrival, nowMs);
-    const isLeased = gate.isOpen(startMs);
-    const decision = decide({ isOnTime, isLeased, vu, hasRoom: vu === "free" && hasRoom(worker), from });
-    if (decision === "start") {
-      this.#late.onDelay(nowMs, nowMs - atMs);
-      onArrival?.(false);
-      this.#start(arrival, startMs, clock.monotonicOf(atMs));
-    } else if (decision === "wait") arena.deferred(scenario);
-    else if (decision === "make up") this.#keepLate(arrival, nowMs);
-    else if (decision === "no room") this.#drop("no_connection", arrival);
-    else this.#passOrDrop(arrival, decision === "pass on");
-    return decision;
+    const isExpired = this.#isExpired(arrival.atMs, nowMs);
+    // A passed arrival has found VUs busy at its time, so it does not wait for one, and its delay is not this thread's.
+    if (isPassed && (isExpired || vu !== "free")) this.#passOrDrop(arrival, !isExpired);
+    else if (isExpired || vu === "none") this.#expire(arrival, vu);
+    else if (vu === "delayed" || vu === "unknown" || !gate.isOpen(startMs)) return false;
+    else if (vu === "busy") this.#passOrDrop(arrival, true);
+    else if (hasRoom(worker)) this.#start(arrival, startMs, nowMs);
+    else if (arrival.isOverdue) return false;
+    else this.#drop("no_connection", arrival);
+    return true;
   }
 
-  #vuStateFor({ k, atMs }: Arrival, nowMs: number): VuState {
-    const { executor } = this.#options;
-    if (this.#ownVus() === 0) return "none";
-    if (this.#hasVuFor(k)) return "free";
-    if (this.#hasSlot() && this.#vus.take(k) === "elsewhere") return this.#areVusTooFew(atMs) ? "busy" : "delayed";
-    const delayMs = this.#demand!.delayMs(executor.connections === undefined ? null : k % executor.connections);
+  /** An arrival also expires when the graceful stop is over, because its iteration would be interrupted at once. */
+  #isExpired(atMs: number, nowMs: number): boolean {
+    const lateMs = nowMs - atMs;
+    return lateMs > this.#limitMs || (lateMs > ON_TIME_MS && (nowMs >= this.#hardEndMs || atMs < this.#expiredUntilMs));
+  }
+
+  #vuStateFor(arrival: Arrival, nowMs: number): VuState {
+    const { k, atMs } = arrival;
+    if (this.#ownVus() === 0 || (atMs < this.#stripeAtMs && this.#vus.hasMoved?.(k) === true)) return "none";
+    const state = this.#hasSlot() ? this.#vus.stateFor(k) : "busy";
+    if (state === "free") return state;
+    if (state === "elsewhere") {
+      if (this.#areVusTooFew(arrival)) return "busy";
+      if (this.#options.moves?.awaitsReports(nowMs) === true) return "unknown";
+      const movedAtMs = this.#segments.findLast(({ fromMs }) => fromMs <= nowMs)?.fromMs ?? nowMs;
+      // Its last owner does not notice at once that the iteration has ended.
+      return nowMs < Math.max(movedAtMs + MAX_MOVE_MS, atMs + MAX_CHECK_MS) ? "delayed" : "busy";
+    }
+    const delayMs = this.#demand!.delayMs(this.#connectionOf(k));
     // If the VUs are too few, each arrival that waits would delay the next, for as long as the test lasts.
-    const maxWaitMs = this.#areVusTooFew(atMs) ? Math.min(delayMs, TIMER_ERROR_MS) : delayMs;
+    const maxWaitMs = this.#areVusTooFew(arrival) ? Math.min(delayMs, TIMER_ERROR_MS) : delayMs;
     return nowMs - atMs < maxWaitMs ? "delayed" : "busy";
   }
 
-  #hasVuFor(k: number): boolean {
-    return this.#hasSlot() && this.#vus.isFreeFor(k);
+  /** Returns the VU that an arrival needs, or null if any will do. */
+  #connectionOf(k: number): number | null {
+    const { connections } = this.#options.executor;
+    return connections === undefined ? null : k % connections;
   }
 
   #hasSlot(): boolean {
@@ -259,131 +289,102 @@ export class ArrivalRateLoad implements ScenarioLoad {
     return inFlight.size < this.#slots && (this.#agentSlots === Infinity || (free?.busy() ?? 0) < this.#agentSlots);
   }
 
-  #areVusTooFew(atMs: number, busySinceMs = Number.POSITIVE_INFINITY): boolean {
+  #areVusTooFew({ k, atMs }: Arrival): boolean {
     const { inFlight, span } = this.#options;
-    const demand = this.#demand;
-    if (demand === null) return false;
-    const isFull = inFlight.size >= Math.max(1, this.#ownVus()) || !this.#hasSlot();
-    const areAllBusy = isFull && !demand.wasFreeAfter(busySinceMs - span.startMs);
-    return demand.areVusTooFew(this.#nowMs - span.startMs, this.#roundMsAt(atMs), areAllBusy);
+    const vu = this.#connectionOf(k);
+    const areAllBusy = vu !== null || inFlight.size >= Math.max(1, this.#ownVus()) || !this.#hasSlot();
+    return this.#demand?.areVusTooFew(this.#nowMs - span.startMs, this.#roundMsAt(atMs), areAllBusy, vu) === true;
   }
 
   #roundMsAt(atMs: number): number {
     return (1000 * this.#maxVUs) / this.#curve.rateAt(atMs - this.#options.span.startMs);
   }
 
-  /** An arrival that is made up has no `intendedMs`. The generator caused its delay, which is thus no latency. */
-  #start({ k }: Arrival, startMs: number, intendedMs: number | null): void {
-    const { inFlight, clock, span } = this.#options;
-    const vu = this.#vus.take(k, this.#isBehind);
-    assert(typeof vu === "number", "an arrival starts only if a VU is free");
-    this.#demand?.onStart(vu, clock.swarmOf(startMs) - span.startMs, startMs - (intendedMs ?? -Infinity));
+  /** A late start has no intended time for its requests. The generator caused its delay, which is thus no latency. */
+  #start({ k, atMs, isOverdue }: Due, startMs: number, nowMs: number): void {
+    const { inFlight, clock, span, arena, scenario } = this.#options;
+    const vu = this.#vus.take(k, atMs >= this.#stripeUntilMs);
+    const lateMs = nowMs - atMs;
+    assert(lateMs <= this.#limitMs, "no arrival starts later than its limit");
+    this.#open--;
+    this.#demand?.onStart(vu, nowMs - span.startMs, lateMs, isOverdue);
+    if (lateMs > ON_TIME_MS) arena.madeUp(scenario, lateMs);
+    const intendedMs = lateMs > ON_TIME_MS ? null : clock.monotonicOf(atMs);
     inFlight.start(this.#droppedNumbers.exchange(k), vu, intendedMs, this.#ended, startMs);
     this.#showFree();
   }
 
   readonly #ended = ({ vu }: Iteration, endMs: number): void => {
-    const { arena, scenario, clock, gate, span, free } = this.#options;
+    const { arena, scenario, clock, gate, span } = this.#options;
     const nowMs = clock.swarmOf(endMs);
     this.#vus.release(vu);
     if (this.#demand !== null) {
       this.#showFree();
       this.#notePause(nowMs);
-      const beganMs = this.#demand.onEnd(vu, nowMs - span.startMs);
-      free?.noteEnd(beganMs);
+      this.#demand.onEnd(vu, nowMs - span.startMs);
     }
-    if (this.#waiting.length > 0 || nowMs - arena.resumeAtMs(scenario) > OVERDUE_MS) gate.wake();
+    if (this.#open > 0 || nowMs - arena.resumeAtMs(scenario) > OVERDUE_MS) gate.wake();
   };
 
-  /** An arrival moves only once within an agent, so that it cannot circle. */
   #passOrDrop(arrival: Due, mayPass: boolean): void {
-    const { arena, scenario, span } = this.#options;
+    const { arena, scenario, span, isOverloaded } = this.#options;
     const { k, atMs, from, passed = { k, passes: 0, busyVus: 0 } } = arrival;
     const overflow = this.#overflow;
     const elapsedMs = this.#nowMs - span.startMs;
-    const pass = (): boolean =>
-      (from !== "thread" && overflow.passToThread(passed)) || overflow.passToAgent(passed, elapsedMs);
-    if (mayPass && this.#nowMs < this.#endMs - LAST_PASS_MS && pass()) return arena.passedOn(scenario);
-    const tried = mayPass ? passed : { ...passed, busyVus: 0 };
-    this.#drop(overflow.reasonOf(tried, elapsedMs, this.#roundMsAt(atMs), this.#demand!), arrival);
+    if (mayPass && from === undefined && !arrival.isOverdue) this.#demand!.hasRunOut = true;
+    if (mayPass && this.#nowMs < this.#endMs - LAST_PASS_MS && overflow.pass(passed, from === "thread", elapsedMs)) {
+      this.#open--;
+      return arena.passedOn(scenario);
+    }
+    if (from === undefined && this.#nowMs - atMs > ON_TIME_MS && isOverloaded()) return this.#drop("late", arrival);
+    const isElsewhere = overflow.hasMissedVus(passed) && this.#demand!.areVusToSpare(elapsedMs, this.#roundMsAt(atMs));
+    this.#drop(isElsewhere ? "vus_elsewhere" : "max_vus", arrival);
   }
 
-  #keepLate(arrival: Arrival, nowMs: number): void {
-    const { worker, awaitsSpreading, onArrival } = this.#options;
-    onArrival?.(true);
-    this.#followClock();
-    const canBeMadeUp = worker.isSaturated !== true || awaitsSpreading?.() === true;
-    if (canBeMadeUp && arrival.atMs >= this.#steppedToMs && this.#late.add(arrival, nowMs)) this.#onKeptLate(arrival.k);
-    else this.#dropLate(arrival);
+  /** The plan's limit is to blame if the VUs had run out, or if the arrival was seen on time while they waited for the target. */
+  #expire(arrival: Due, vu: VuState): void {
+    const { span, isOverloaded } = this.#options;
+    const demand = this.#demand;
+    if (demand === null || isOverloaded()) return this.#dropLate(arrival);
+    if (demand.hasRunOut || this.#areVusTooFew(arrival)) return this.#drop("max_vus", arrival);
+    const waitedForVu = !arrival.isOverdue && (vu === "busy" || vu === "delayed");
+    const isLate = !waitedForVu || demand.claimOverdue(arrival.atMs - span.startMs, this.#connectionOf(arrival.k));
+    if (isLate) this.#dropLate(arrival);
+    else this.#drop("max_vus", arrival);
   }
 
   /**
-   * Drops an arrival together with the late ones just after it. At a high enough rate, a thread that looked at each would
-   * never reach one that is on time, and so would send nothing.
+   * Drops an arrival together with the ones just after it. At a high enough rate, a thread that looked at each would
+   * never reach one that has not expired, and so would send nothing.
    */
   #dropLate(arrival: Arrival): void {
     const { arena, scenario, intervalAt } = this.#options;
     this.#drop("late", arrival);
     const fromMs = this.#nextDueMs();
-    const untilMs = Math.min(arrival.atMs + DROP_BATCH_MS, this.#late.stalledUntilMs, this.#lease.untilMs, this.#endMs);
+    const untilMs = Math.min(arrival.atMs + DROP_BATCH_MS, this.#nowMs, this.#lease.untilMs, this.#endMs);
     if (fromMs >= untilMs || intervalAt(fromMs) !== intervalAt(untilMs)) return;
     const count = this.#schedule.advanceUntil(untilMs);
     this.#noteResumeTime();
     arena.dropped(scenario, intervalAt(fromMs), DROP_REASONS.indexOf("late"), count);
   }
 
-  #onKeptLate(k: number): void {
-    this.#options.arena.deferred(this.#options.scenario);
-    this.#mayHaveMoved ||= this.#vus.hasMoved(k);
-  }
-
-  /** Starts the late arrivals whose time has come, and gives up those that this thread will not start. */
-  #makeUp(maxStarts: number): void {
-    const { arena, scenario, worker, clock, gate } = this.#options;
-    const late = this.#late;
-    if (this.#isBehind) this.#followStripe();
-    // The iterations of a thread that is short of CPU are slow through no fault of the target.
-    const isOverloaded = worker.isSaturated === true || this.#options.awaitsSpreading?.() === true;
-    if (!isOverloaded) while (late.size > 0 && this.#lacksVu(late.oldest!)) this.#dropKept([late.shift()], "max_vus");
-    const isClosed = late.isClosed(this.#nowMs) || (worker.isSaturated === true && this.#nowMs >= this.#endMs);
-    // A late arrival follows its VU to another thread, so that no user logs in twice.
-    if (isClosed || this.#mayHaveMoved) this.#release(late.remove(({ k }) => isClosed || this.#vus.hasMoved(k)));
-    this.#mayHaveMoved = false;
-    while (late.size > 0 && worker.starts < maxStarts && this.#hasVuFor(late.oldest!.k) && hasRoom(worker)) {
-      const startMs = clock.monotonicMs();
-      if (!gate.isOpen(startMs) || !late.claimSlot(clock.swarmOf(startMs))) break;
-      const arrival = late.shift();
-      arena.takeDeferred(scenario, true);
-      arena.waited(scenario, startMs - clock.monotonicOf(arrival.atMs));
-      this.#start(arrival, startMs, null);
-    }
-  }
-
-  // VUs that became busy only after a late arrival was due are no reason to drop it. After the end, each slot that finds
-  // them busy is used up and drops one arrival, so that the run does not wait for them.
-  #lacksVu({ atMs }: Arrival): boolean {
-    if (this.#areVusTooFew(atMs, atMs)) return true;
-    return this.#nowMs >= this.#endMs && this.#areVusTooFew(atMs) && this.#late.claimSlot(this.#nowMs);
-  }
-
-  #release(arrivals: readonly Arrival[]): void {
-    const { arena, scenario, onReleased } = this.#options;
-    if (!this.#late.mayMove(this.#nowMs)) return this.#dropKept(arrivals, "late");
-    arena.releaseDeferred(scenario, arrivals.length);
-    if (arrivals.length > 0) onReleased(arrivals.map(({ k }) => k));
-  }
-
-  #dropKept(arrivals: readonly Arrival[], reason: DropReason): void {
-    for (const arrival of arrivals) {
-      this.#options.arena.takeDeferred(this.#options.scenario, false);
-      this.#drop(reason, arrival);
-    }
+  #dropAtStop(): void {
+    const drop = (arrival: Due): boolean => {
+      this.#options.arena.takeDeferred(this.#options.scenario);
+      this.#drop("stopped", arrival);
+      return true;
+    };
+    this.#passed.splice(0).forEach(drop);
+    this.#waiting.removeWhile(drop);
+    while (this.#nextDueMs() <= Math.min(this.#nowMs, this.#lease.untilMs)) this.#drop("stopped", this.#takeDue());
+    this.#schedule.skipUntil(this.#nowMs);
   }
 
   #drop(reason: DropReason, { k, atMs }: Arrival): void {
     const { arena, scenario, intervalAt, executor } = this.#options;
     const lacksVu = reason === "max_vus" || reason === "vus_elsewhere";
     if (lacksVu && executor.preAllocatedVUs !== undefined) this.#droppedNumbers.add(k);
+    this.#open--;
     arena.dropped(scenario, intervalAt(atMs), DROP_REASONS.indexOf(reason));
   }
 
@@ -396,65 +397,53 @@ export class ArrivalRateLoad implements ScenarioLoad {
     free?.set(this.#hasLoad ? this.#ownVus() - inFlight.size : 0, inFlight.size);
   }
 
-  /** True if the thread has yet to follow a change of its stripe. */
-  get #isBehind(): boolean {
-    return this.#nowMs >= this.#stripeUntilMs;
-  }
-
-  #advanceTo(nowMs: number): void {
-    this.#notePause(nowMs);
-    this.#nowMs = nowMs;
-  }
-
   #notePause(nowMs: number): void {
     if (nowMs - this.#expectedMs <= TIMER_ERROR_MS) return;
-    if (this.#late.size > 0) this.#late.onDelay(nowMs, nowMs - this.#expectedMs);
     this.#demand?.onPause(nowMs - this.#expectedMs);
     this.#expectedMs = nowMs;
   }
 
   /** Detects a forward jump of swarm time, as after a pause of the host. Other agents may have sent the skipped load. */
   #followClock(): void {
-    const { clock } = this.#options;
-    const epochMs = clock.monotonicOf(0);
-    if (this.#epochMs - epochMs > LATE_LIMIT_MS) {
-      this.#steppedToMs = clock.swarmOf(clock.monotonicMs());
-      // The jump would be counted as a delay in starting the late arrivals.
-      while (this.#late.size > 0) this.#dropKept([this.#late.shift()], "late");
-    }
+    const epochMs = this.#options.clock.monotonicOf(0);
+    if (this.#epochMs - epochMs > ON_TIME_MS) this.#expiredUntilMs = this.#nowMs;
     this.#epochMs = epochMs;
   }
 
   /** Skips the arrivals that were due while the agent had no lease, unless no other agent can have run them. */
-  #followLease(lease: Lease, mayWait = true): void {
-    const { generation, untilMs } = lease;
-    this.#followClock();
-    if (generation !== this.#lease.generation) {
-      // The lease records only its latest expiry. If this thread missed several expiries, use the last one that it saw.
-      const fromMs = generation === this.#lease.generation + 1 ? lease.lapsedAtMs : this.#lease.untilMs;
-      if (fromMs <= skippedUntilMs(lease)) this.#skip(fromMs, skippedUntilMs(lease));
-    }
+  #followLease(lease: Lease): void {
+    const gap = gapSince(this.#lease, lease);
+    if (gap !== null) this.#skipGap(gap.fromMs, gap.toMs);
+    // The wait counts from when the thread saw the lapse, because after a pause it may wake before its agent does.
+    if (this.#lapseSeenMs <= lease.untilMs) this.#lapseSeenMs = this.#nowMs;
+    else if (this.#nowMs - this.#lapseSeenMs > MAX_KEPT_GAP_MS) this.#skipGap(lease.untilMs, this.#nowMs);
     this.#lease = lease;
-    if (this.#nowMs > untilMs)
-      this.#skip(untilMs, mayWait && awaitsRenewal(lease, this.#nowMs) ? untilMs : this.#nowMs);
   }
 
-  #skip(fromMs: number, toMs: number): void {
-    while (this.#nextDueMs() <= fromMs) this.#keepLate(this.#takeDue(), this.#nowMs);
+  /** The arrivals from before a gap are still this thread's. They wait, unless the gap is so long that the lease was lost. */
+  #skipGap(fromMs: number, toMs: number): void {
+    if (toMs - fromMs > MAX_KEPT_GAP_MS) this.#expiredUntilMs = toMs;
+    while (this.#nextDueMs() <= Math.min(fromMs, this.#nowMs)) this.#wait(this.#takeDue());
     this.#schedule.skipUntil(toMs);
     this.#noteResumeTime();
   }
 
   /**
-   * Updates the VU limit for the stage and for this thread's `stripe`, its part of the load. The thread gets the VUs
-   * below `maxVUs` that lie in `stripe`, and at least one, because no other thread can run its iterations. With
-   * `connections` or `turns` no limit is needed, because the thread gets only the arrivals of its own VUs. With
-   * `hasStageTurns`, the same holds within each stage, so a thread may have no VU.
+   * Updates the VU limit for the stage and for this thread's `stripe`, its part of the load. Both are those of the oldest
+   * arrival, so that one that is overdue has the VUs that it would have had on time.
+   *
+   * The thread gets the VUs below `maxVUs` that lie in `stripe`, and at least one, because no other thread can run its
+   * iterations. With `connections` or `turns` no limit is needed, because the thread gets only the arrivals of its own VUs.
+   * With `hasStageTurns`, the same holds within each stage, so a thread may have no VU.
    */
-  #followStripe(): void {
+  #follow(oldestMs: number): void {
+    this.settledMs = Math.max(this.settledMs, oldestMs, this.#nowMs - MAX_MOVE_MS);
+    if (this.settledMs < this.#stripeUntilMs && oldestMs < this.#stageUntilMs) return;
+    // After the end, the VUs may be another scenario's.
+    if (oldestMs >= this.#endMs && !this.#vus.bindsArrivals && this.#passed.length === 0) return;
     const { executor, turns, inFlight, span } = this.#options;
-    const stripe = stripeAt(this.#segments, this.#nowMs);
-    const stage = executor.stageVUs?.find(({ untilMs }) => this.#nowMs < span.startMs + untilMs);
+    const stripe = stripeAt(this.#segments, this.settledMs);
+    const stage = executor.stageVUs?.find(({ untilMs }) => oldestMs < span.startMs + untilMs);
     const maxVUs = Math.min(executor.maxVUs ?? Infinity, (stage ?? executor.stageVUs?.at(-1))?.maxVUs ?? Infinity);
     const isUnbounded = maxVUs === Infinity || Boolean(turns) || this.#vus.bindsArrivals;
     this.#slots = isUnbounded ? Number.POSITIVE_INFINITY : Math.max(1, ownedBelow(stripe, maxVUs));
@@ -466,26 +455,17 @@ export class ArrivalRateLoad implements ScenarioLoad {
     this.#vus.follow(stripe, () => inFlight.vus(), stageTurns);
     this.#overflow.follow(stripe, maxVUs, stageTurns);
     this.#showFree();
-    this.#mayHaveMoved = true;
-    this.#stripeUntilMs = Math.min(
-      nextChangeMs(this.#segments, this.#nowMs),
-      span.startMs + (stage?.untilMs ?? Infinity),
-    );
+    this.#stripeAtMs = this.settledMs;
+    this.#stripeUntilMs = nextChangeMs(this.#segments, this.settledMs);
+    this.#stageUntilMs = span.startMs + (stage?.untilMs ?? Infinity);
   }
 }
 
-/** `connections` take turns too, but cannot take each other's arrivals. */
-function turnsOfArrivals({ executor, turns = null, firstPlace = 0 }: ArrivalRateLoadOptions): Turns | null {
-  const { connections } = executor;
-  return connections === undefined ? turns : { vus: connections, groups: connections, firstPlace };
-}
-
-function threadVusOf(options: ArrivalRateLoadOptions): ThreadVus {
+function threadVusOf(options: ArrivalRateLoadOptions, turns: Turns | null, nowMs: () => number): ThreadVus {
   const { executor, moves, scenario, inFlight, firstPlace } = options;
-  const turns = turnsOfArrivals(options);
   const { connections, preAllocatedVUs, maxVUs } = executor;
   const owns = (stripe: Stripe, vu: number): boolean => ownsVu(stripe, vu, turns);
-  const mayStart = (vu: number): boolean => moves?.mayStart(scenario, vu, owns) !== false;
+  const mayStart = (vu: number): boolean => moves?.mayStart(scenario, vu, owns, nowMs()) !== false;
   // Without `connections`, a VU keeps no state between iterations, so its move to another worker is not reported.
   const onGone = (vus: readonly number[]): void => inFlight.release(vus, connections !== undefined);
   if (connections !== undefined) return new VuRoundRobin(connections, { onGone, mayStart }, firstPlace);

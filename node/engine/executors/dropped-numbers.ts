@@ -17,7 +17,7 @@ export class DroppedNumbers {
 
   /** Returns the number with which arrival `k` starts. If that is an older one, `k` is kept for a later iteration. */
   exchange(k: number): number {
-    // An arrival that is made up may be older than all of them.
+    // An arrival that was passed here may be older than all of them.
     if (k <= (this.#older.at(-1) ?? this.#newer[0] ?? k)) return k;
     this.#newer.push(k);
     if (this.#older.length === 0) this.#older = this.#newer.splice(0).reverse();

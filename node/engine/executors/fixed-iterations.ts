@@ -38,13 +38,9 @@ export class FixedIterationsLoad implements ScenarioLoad {
   /** The VUs that will start an iteration in the next call of `turn`. */
   readonly #ready = new Set<User>();
   readonly #paced: PacedUsers<User> | null;
-  /** The VUs that have ended an iteration and wait until `pacingMs` allows the next. */
-  readonly #pausing = new Set<User>();
   readonly #resume = (user: User): void => {
-    if (this.#pausing.delete(user)) this.#ready.add(user);
+    if (!user.isBusy && this.#users.get(user.vu) === user) this.#ready.add(user);
   };
-  /** The VUs that may still be running in another thread or agent. */
-  readonly #awaited = new Set<User>();
   #starting = false;
   /** True if the thread's in-flight limit kept ready VUs from starting in the latest call of `turn`. */
   #isFull = false;
@@ -64,7 +60,7 @@ export class FixedIterationsLoad implements ScenarioLoad {
 
   turn(nowMs: number, limit: number, lease: Lease): boolean {
     if (this.isOver(nowMs) || nowMs < this.#span.startMs) return false;
-    if (!this.#hasDealt()) {
+    if (!this.#table.hasDealt(this.#options.thread)) {
       if (this.#awaitsLease(nowMs, lease)) return false;
       // The thread gets no iterations if other agents may have taken over its VUs at the scenario's start.
       const stripe = ownedShareAt(lease, this.#span.startMs) ? this.#assigned : EMPTY_STRIPE;
@@ -83,13 +79,9 @@ export class FixedIterationsLoad implements ScenarioLoad {
     let readyCount = this.#ready.size;
     for (const user of this.#ready) {
       if (readyCount-- === 0) break;
-      if (!this.#hasWork(user)) {
+      // Such a VU becomes ready again through the table, its pacing or `recheck`.
+      if (!this.#hasWork(user) || isEarly(user, nowMs) || !this.#mayStart(user)) {
         this.#ready.delete(user);
-        continue;
-      }
-      if (!this.#mayStart(user)) {
-        this.#ready.delete(user);
-        this.#awaited.add(user);
         continue;
       }
       if (starts++ >= limit) return true;
@@ -103,7 +95,7 @@ export class FixedIterationsLoad implements ScenarioLoad {
       if (this.#options.executor.kind === "shared-iterations") break;
     }
     const isIdle = this.#ready.size === 0 && this.#options.inFlight.size === 0;
-    if (isIdle && ![...this.#pausing, ...this.#awaited].some((user) => this.#hasWork(user))) this.#isSettled = true;
+    if (isIdle && !this.#users.values().some((user) => this.#hasWork(user))) this.#isSettled = true;
     return false;
   }
 
@@ -115,10 +107,10 @@ export class FixedIterationsLoad implements ScenarioLoad {
     return this.#ready.size > 0 ? nowMs : Math.min(this.#span.endMs, this.#paced?.nextAtMs ?? this.#span.endMs);
   }
 
-  /** Updates the end time and, before the start, the VUs that this thread owns. Later changes come through `#table`. */
+  /** `assigned` matters only until the start. Later changes come through `#table`. */
   retarget({ endAtMs, assigned }: { endAtMs: number; assigned: Stripe }): void {
     this.#span = { ...this.#span, endMs: endAtMs };
-    if (!this.#hasDealt()) this.#assigned = assigned;
+    this.#assigned = assigned;
   }
 
   isOver(nowMs: number): boolean {
@@ -136,8 +128,7 @@ export class FixedIterationsLoad implements ScenarioLoad {
   }
 
   recheck(): void {
-    for (const user of this.#awaited) if (!user.isBusy) this.#ready.add(user);
-    this.#awaited.clear();
+    this.#users.forEach(this.#resume);
   }
 
   /** The table decides which of an agent's threads runs a VU, so only the stripe of the whole agent matters. */
@@ -153,10 +144,6 @@ export class FixedIterationsLoad implements ScenarioLoad {
     return untilMs < this.#span.startMs && nowMs < this.#span.endMs && this.#assigned.width > 0;
   }
 
-  #hasDealt(): boolean {
-    return this.#table.hasDealt(this.#options.thread);
-  }
-
   /** Marks the VUs that the table assigns to this thread as ready, and releases idle VUs that have moved away. */
   #followTable(hasEnded: boolean): void {
     const { thread, inFlight } = this.#options;
@@ -166,22 +153,15 @@ export class FixedIterationsLoad implements ScenarioLoad {
       if (this.#table.threadOf(vu) !== thread) continue;
       const user = this.#users.get(vu) ?? { vu, isBusy: false, dueMs: Number.NEGATIVE_INFINITY, isPaced: false };
       this.#users.set(vu, user);
-      if (!user.isBusy && !this.#pausing.has(user)) this.#ready.add(user);
+      this.#resume(user);
     }
     const gone = [...this.#users.values()].filter(({ vu, isBusy }) => !isBusy && this.#table.threadOf(vu) !== thread);
-    for (const user of gone) this.#forget(user);
-    if (gone.length > 0 && !hasEnded)
-      inFlight.release(
-        gone.map(({ vu }) => vu),
-        true,
-      );
-  }
-
-  #forget(user: User): void {
-    this.#users.delete(user.vu);
-    this.#ready.delete(user);
-    this.#pausing.delete(user);
-    this.#awaited.delete(user);
+    for (const user of gone) {
+      this.#users.delete(user.vu);
+      this.#ready.delete(user);
+    }
+    const vus = gone.map(({ vu }) => vu);
+    if (!hasEnded) inFlight.release(vus, true);
   }
 
   #followLease(nowMs: number, lease: Lease): void {
@@ -228,14 +208,11 @@ export class FixedIterationsLoad implements ScenarioLoad {
     user.isBusy = false;
     if (nowMs >= this.#span.endMs) return;
     if (this.#table.threadOf(user.vu) !== this.#options.thread) {
-      this.#forget(user);
+      this.#users.delete(user.vu);
       this.#options.inFlight.release([user.vu], true);
       return gate.wake();
     }
-    if (isEarly(user, nowMs) && this.#hasWork(user)) {
-      this.#pausing.add(user);
-      return gate.wake();
-    }
+    if (isEarly(user, nowMs)) return gate.wake();
     // If the iteration ended synchronously (its target is blocked), leave the VU to the next `turn` to avoid recursion.
     const goesOn = !this.#starting && this.#hasWork(user) && hasRoom(this.#options.worker);
     if (goesOn && gate.isOpen(startMs) && this.#start(user, startMs)) {
@@ -254,10 +231,7 @@ export class FixedIterationsLoad implements ScenarioLoad {
     return endMs < startMs + this.#options.executor.maxDurationMs ? "stopped" : "max_duration";
   }
 
-  /**
-   * Counts the iterations of VUs that are blocked by the in-flight limit. With shared iterations, each such VU would
-   * have started at least one.
-   */
+  /** Counts the iterations that the in-flight limit has blocked. With shared iterations, that is one for each VU. */
   #blockedIterations(): number {
     if (!this.#isFull) return 0;
     const { kind } = this.#options.executor;

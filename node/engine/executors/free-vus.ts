@@ -3,8 +3,7 @@
 /** Each thread has a cache line of its own for each scenario, because it writes there twice in every iteration. */
 const WORDS = 16;
 const FREE = 0;
-const ENDED = 1;
-const BUSY = 2;
+const BUSY = 1;
 
 export function allocateFreeVus(scenarios: number, threads: number): SharedArrayBuffer[] {
   return Array.from({ length: scenarios }, () => new SharedArrayBuffer(4 * WORDS * threads));
@@ -42,17 +41,5 @@ export class FreeVus {
       best = at;
     }
     return best >= 0 && Atomics.sub(this.#words, best + FREE, 1) > 0 ? best / WORDS : -1;
-  }
-
-  /** Notes that an iteration has ended which began `beganMs` after the scenario's start. */
-  noteEnd(beganMs: number): void {
-    this.#words[this.#own + ENDED] = Math.max(this.#words[this.#own + ENDED]!, Math.min(2 ** 31 - 1, beganMs));
-  }
-
-  /** Returns the latest `beganMs` that any thread has passed to `noteEnd`. */
-  latestEndedMs(): number {
-    let latestMs = 0;
-    for (let at = ENDED; at < this.#words.length; at += WORDS) latestMs = Math.max(latestMs, this.#words[at]!);
-    return latestMs;
   }
 }

@@ -1,7 +1,7 @@
 // Implements constant pacing. A VU starts each iteration a fixed time after it started the previous iteration, or later
 // if the previous iteration is still running.
 
-import { LATE_LIMIT_MS } from "../../plan/schedule/late-backlog.ts";
+import { ON_TIME_MS } from "../../budget/limits.ts";
 
 export interface Paced {
   /** The VU starts no iteration before this swarm time. */
@@ -31,7 +31,7 @@ export class PacedUsers<U extends Paced> {
 
   /** Schedules the VU's next start. Small timer delays are ignored, because they would add up and lower the rate. */
   onStart(user: U, nowMs: number): void {
-    const isOnTime = nowMs - user.dueMs <= Math.min(LATE_LIMIT_MS, this.#pacingMs / 2);
+    const isOnTime = nowMs - user.dueMs <= Math.min(ON_TIME_MS, this.#pacingMs / 2);
     user.dueMs = (isOnTime ? user.dueMs : nowMs) + this.#pacingMs;
     user.isPaced = true;
     this.#queue.push({ user, dueMs: user.dueMs });

@@ -1,12 +1,12 @@
 // What all executors share within a worker: their interface, the scenario's time span and its iterations in flight.
 
+import assert from "node:assert/strict";
 import { MAX_IN_FLIGHT_PER_WORKER } from "../../budget/limits.ts";
 import type { ThreadBudget } from "../../budget/thread-budget.ts";
 import { Bag } from "../../common/bag.ts";
 import { executorDurationMs } from "../../plan/schedule/duration.ts";
 import type { Lease } from "../../plan/schedule/lease.ts";
 import type { ThreadMoves } from "../../plan/schedule/moving-vus.ts";
-import type { LateOrders } from "../../plan/schedule/pools.ts";
 import type { Factor } from "../../plan/schedule/scaling.ts";
 import type { Segment } from "../../plan/schedule/schedule.ts";
 import type { Stripe } from "../../plan/schedule/stripe.ts";
@@ -22,7 +22,7 @@ import type { Iteration, OnEnded, Runner } from "../session/runner.ts";
 export interface WorkerLoad {
   inFlight: number;
   starts: number;
-  /** True while the thread has had no idle time for seconds, and so has no capacity to catch up on late arrivals. */
+  /** True while the thread has had no idle time for seconds. */
   isSaturated?: boolean;
   readonly budget?: Pick<ThreadBudget, "admitsIteration">;
 }
@@ -48,7 +48,7 @@ export interface ScenarioOptions {
   readonly keepsIdleVus?: boolean | undefined;
   readonly placement?: VuPlacement | undefined;
   /** Tells which VUs may still be running elsewhere. Absent if the scenario's VUs need no such care. */
-  readonly moves?: Pick<ThreadMoves, "mayStart" | "isHeld"> | undefined;
+  readonly moves?: Pick<ThreadMoves, "mayStart" | "isHeld" | "awaitsReports"> | undefined;
   /** This is set if the scenario reads a table with `order: unique`. */
   readonly uniqueRows?: UniqueRows | null;
   /** Returns the index of the time series interval that contains an instant in swarm time. */
@@ -57,6 +57,8 @@ export interface ScenarioOptions {
 
 /** Runs one scenario in one worker. All times are in swarm time. */
 export interface ScenarioLoad {
+  /** If this is set, the VUs that have left the thread's stripe after this time may still start here. */
+  readonly settledMs?: number;
   /** Starts at most `limit` due iterations, and none while `lease` has expired. Returns true if more are already due. */
   turn(nowMs: number, limit: number, lease: Lease): boolean;
   /** Returns when `turn` must be called next, assuming a valid lease, or Infinity if nothing is left to start. */
@@ -80,12 +82,9 @@ export interface Retarget {
   readonly endAtMs: number;
   /** Iterations in flight are interrupted at this time. */
   readonly hardEndMs: number;
-  readonly late?: LateOrders | undefined;
 }
 
-/**
- * The period in which a scenario runs. If the run is stopped before the scenario begins, `endMs` is before `startMs`.
- */
+/** The period in which a scenario runs. If the run is stopped before it begins, `endMs` is before `startMs`. */
 export interface Span {
   readonly startMs: number;
   readonly endMs: number;
@@ -107,8 +106,7 @@ export function spanOf(
 
 /** Returns when this thread's part of the load next changes, which is the start of the next segment, or Infinity. */
 export function nextChangeMs(segments: readonly Segment[], nowMs: number): number {
-  for (let i = 1; i < segments.length; i++) if (segments[i]!.fromMs > nowMs) return segments[i]!.fromMs;
-  return Number.POSITIVE_INFINITY;
+  return segments.find(({ fromMs }, i) => i > 0 && fromMs > nowMs)?.fromMs ?? Number.POSITIVE_INFINITY;
 }
 
 /** Starts and tracks the in-flight iterations of one scenario. */
@@ -117,7 +115,8 @@ export class InFlight {
   readonly #worker: WorkerLoad;
   readonly #active = new Bag<Iteration>();
   readonly #ended = (iteration: Iteration, endMs: number): void => {
-    this.#active.delete(iteration);
+    const wasActive = this.#active.delete(iteration);
+    assert(wasActive, "an iteration ends once");
     this.#worker.inFlight--;
     iteration.onEnded!(iteration, endMs);
   };
@@ -131,10 +130,7 @@ export class InFlight {
     return this.#active.size;
   }
 
-  /**
-   * Starts an iteration. `onEnded` is called when it ends, possibly before this method returns. `startMs` is the
-   * current monotonic time.
-   */
+  /** Starts an iteration at the monotonic time `startMs`. It may call `onEnded` before this method returns. */
   start(k: number, vu: number, intendedMs: number | null, onEnded: OnEnded, startMs: number, row = k): void {
     const iteration = this.#runner.iterationOf(k, vu, row, this.#ended);
     iteration.onEnded = onEnded;

@@ -3,94 +3,107 @@
 // No thread sees the others' VUs, but its own iterations are a sample of theirs. By Little's law, the scenario needs the
 // rate times the mean duration in VUs.
 
+import assert from "node:assert/strict";
+import { ON_TIME_MS } from "../../budget/limits.ts";
+
 /** One k6 begins to drop random arrivals when its VUs are about this busy. A higher value would blame the division more. */
 const MAX_BUSY = 0.9;
+
+/** With fewer VUs than this, one slow iteration cannot be told from a target that has stopped responding. */
+const MIN_VUS_FOR_STALL = 4;
 
 /** A mean duration covers about this many iterations. With more, it would notice a slower target later. */
 const RECENT_ITERATIONS = 32;
 
-/** A VU's latest iteration. `pausedMs` is the sum of the thread's pauses before it, and `lateMs` is Infinity if it was made up. */
+/** A VU's latest iteration. `pausedMs` is the sum of the thread's pauses before it. */
 type Start = Record<"beganMs" | "pausedMs" | "lateMs", number> & { hasEnded: boolean };
 
 const NO_START: Start = { beganMs: 0, pausedMs: 0, lateMs: 0, hasEnded: true };
 
 export class VuDemand {
   readonly #starts = new Map<number, Start>();
-  /** The latest iteration, the one in flight that is the most delayed, and the number in flight that were made up. */
   #latest = NO_START;
-  #mostDelayed = NO_START;
-  #madeUp = 0;
+  /** The iterations that are more delayed than all later ones. The first that has not ended is the most delayed. */
+  readonly #delayed: Start[] = [];
+  /** The overdue arrivals that have taken a VU since the VUs were last on time, less the drops that they have caused. */
+  #overdue = 0;
   #pausedMs = 0;
-  /** These sum the durations of the `#ended` recent iterations, with and without pauses. They fade as others end. */
-  #endedMs = 0;
+  /** The sum of the durations of the `#ended` recent iterations, without pauses. They fade as others end. */
   #unpausedMs = 0;
   #ended = 0;
-  /** `#beganMs` sums the start times of the `#running` iterations. */
-  #beganMs = 0;
+  /** The latest start among the iterations that have ended. */
+  #answeredMs = 0;
   #running = 0;
-  /** The arrivals since the latest drop, and how many of the recent arrivals one k6 would have dropped as well. */
-  #arrivals = 0;
-  #unavoidable = 0;
+  /** True if an arrival has found all VUs busy, and none has become free since. */
+  hasRunOut = false;
 
   onPause(forMs: number): void {
     this.#pausedMs += forMs;
   }
 
-  onStart(vu: number, beganMs: number, lateMs: number): void {
+  onStart(vu: number, beganMs: number, lateMs: number, isOverdue = false): void {
+    assert(this.#starts.get(vu)?.hasEnded !== false, "a VU runs one iteration at a time");
     const start = (this.#latest = { beganMs, pausedMs: this.#pausedMs, lateMs, hasEnded: false });
     this.#starts.set(vu, start);
-    if (lateMs === Number.POSITIVE_INFINITY) this.#madeUp++;
-    else if (lateMs >= this.#delayMsOf(this.#mostDelayed) || this.#mostDelayed.hasEnded) this.#mostDelayed = start;
-    this.#beganMs += beganMs;
+    const delayed = this.#delayed;
+    while (delayed.length > 0 && (delayed.at(-1)!.hasEnded || this.#delayMsOf(delayed.at(-1)!) <= lateMs))
+      delayed.pop();
+    delayed.push(start);
+    if (isOverdue) this.#overdue++;
+    else if (this.#overdue > 0 && this.delayMs(null) <= ON_TIME_MS) this.#overdue = 0;
+    this.hasRunOut = false;
     this.#running++;
-    this.#arrivals++;
   }
 
-  /** Returns when the iteration began. */
-  onEnd(vu: number, nowMs: number): number {
+  onEnd(vu: number, nowMs: number): void {
     const start = this.#starts.get(vu)!;
     const tookMs = nowMs - start.beganMs;
     // The target works on during a pause, so the true duration lies between two bounds. It is taken to be the usual one.
     const unpausedMs = Math.max(this.#ranMsOf(start, nowMs), Math.min(tookMs, this.#unpausedMs / this.#ended || 0));
     const kept = 1 - 1 / Math.max(RECENT_ITERATIONS, this.#running);
-    this.#endedMs = kept * this.#endedMs + tookMs;
     this.#unpausedMs = kept * this.#unpausedMs + unpausedMs;
     this.#ended = kept * this.#ended + 1;
-    this.#beganMs -= start.beganMs;
+    this.#answeredMs = Math.max(this.#answeredMs, start.beganMs);
     this.#running--;
     start.hasEnded = true;
-    if (start.lateMs === Number.POSITIVE_INFINITY) this.#madeUp--;
-    if (start === this.#mostDelayed) this.#mostDelayed = this.#latest;
-    return start.beganMs;
+    this.hasRunOut = false;
+    while (this.#delayed[0]?.hasEnded === true) this.#delayed.shift();
   }
 
   /** Returns how much earlier this VU, or any, might be free if the generator had been punctual. */
   delayMs(vu: number | null): number {
-    if (vu !== null) return this.#delayMsOf(this.#starts.get(vu) ?? NO_START);
-    return this.#madeUp > 0 ? Number.POSITIVE_INFINITY : this.#delayMsOf(this.#mostDelayed);
+    return this.#delayMsOf((vu === null ? this.#delayed[0] : undefined) ?? this.#startOf(vu));
   }
 
-  /** `roundMs` is the time in which each of the scenario's VUs gets one arrival. A target that hangs ends no iteration. */
-  areVusTooFew(nowMs: number, roundMs: number, areAllBusy: boolean): boolean {
-    return this.#unpausedMs > roundMs * this.#ended || (areAllBusy && this.#ranMsOf(this.#latest, nowMs) > roundMs);
+  /**
+   * `roundMs` is the time in which each of the scenario's VUs gets one arrival. A target that hangs ends no iteration, so
+   * the one in flight counts too: that of `vu`, or the latest if any VU will do and all are busy.
+   */
+  areVusTooFew(nowMs: number, roundMs: number, areAllBusy: boolean, vu: number | null = null): boolean {
+    if (this.#unpausedMs > roundMs * this.#ended) return true;
+    const start = this.#startOf(vu);
+    return areAllBusy && (vu === null || !start.hasEnded) && this.#ranMsOf(start, nowMs) > roundMs;
   }
 
-  /** Returns true if an iteration began after `atMs`. Until one has ended, that would also hold for a target that hangs. */
-  wasFreeAfter(atMs: number): boolean {
-    return this.#ended > 0 && this.#latest.beganMs > atMs;
+  /**
+   * Returns true if overdue arrivals are the reason why one that was due at `atMs` got no VU. Each is the reason at most
+   * once, and only if a VU that would do has become free since `atMs`, which none does while the target hangs.
+   */
+  claimOverdue(atMs: number, vu: number | null = null): boolean {
+    if (this.#overdue === 0 || this.#ended === 0 || this.#startOf(vu).beganMs <= atMs + ON_TIME_MS) return false;
+    this.#overdue--;
+    return true;
   }
 
-  /** Call this once for each drop. Arrivals beyond what all VUs can carry would be dropped by one k6 too. */
-  wasFreeElsewhere(nowMs: number, roundMs: number): boolean {
-    const meanMs = (this.#endedMs + this.#running * nowMs - this.#beganMs) / this.#ended;
-    const carried = (MAX_BUSY * roundMs) / meanMs;
-    if (!(carried > 0)) return false;
-    const added = (this.#arrivals + 1) * Math.max(0, 1 - carried);
-    this.#unavoidable = Math.min(RECENT_ITERATIONS, this.#unavoidable + added);
-    this.#arrivals = 0;
-    if (this.#unavoidable <= 0) return true;
-    this.#unavoidable--;
-    return false;
+  /** Returns true if one k6 would rarely find all its VUs busy, although this thread does. */
+  areVusToSpare(nowMs: number, roundMs: number): boolean {
+    const hasStalled = this.#running >= MIN_VUS_FOR_STALL && nowMs - this.#answeredMs > roundMs;
+    const areEnough = this.#unpausedMs < MAX_BUSY * roundMs * this.#ended;
+    return areEnough && !hasStalled && !this.areVusTooFew(nowMs, roundMs, true);
+  }
+
+  #startOf(vu: number | null): Start {
+    return vu === null ? this.#latest : (this.#starts.get(vu) ?? NO_START);
   }
 
   #delayMsOf({ lateMs, pausedMs }: Start): number {

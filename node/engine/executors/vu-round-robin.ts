@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { usersOf } from "../../plan/schedule/round-robin.ts";
 import { owns, type Stripe } from "../../plan/schedule/stripe.ts";
-import type { NoVu, ThreadVus, ThreadVusOptions } from "../../plan/schedule/vu-ownership.ts";
+import type { Availability, ThreadVus, ThreadVusOptions } from "../../plan/schedule/vu-ownership.ts";
 
 /** The VUs are numbered from 0 to `users` - 1. This class tracks the VUs that belong to this thread. */
 export class VuRoundRobin implements ThreadVus {
@@ -30,9 +30,6 @@ export class VuRoundRobin implements ThreadVus {
     if (gone.length > 0) this.#options.onGone?.(gone);
   }
 
-  /** `take` asks `mayStart` each time, so no VU is set aside. */
-  recheck(): void {}
-
   /** An idle VU is held too, for as long as its connection is open here. */
   heldOutside(stripe: Stripe, busy: readonly number[]): number[] {
     return [...new Set([...this.#own, ...busy])].filter((vu) => !owns(stripe, this.#firstPlace + vu));
@@ -42,16 +39,16 @@ export class VuRoundRobin implements ThreadVus {
     return !this.#own.has(k % this.#users);
   }
 
-  isFreeFor(k: number): boolean {
-    return this.#busy[k % this.#users] === 0 && this.#options.mayStart?.(k % this.#users) !== false;
+  stateFor(k: number): Availability {
+    if (this.#options.mayStart?.(k % this.#users) === false) return "elsewhere";
+    return this.#busy[k % this.#users] === 0 ? "free" : "busy";
   }
 
-  take(k: number, isBehind = false): number | NoVu {
+  take(k: number, isBehind = false): number {
     const vu = k % this.#users;
-    if (this.#options.mayStart?.(vu) === false) return "elsewhere";
+    assert(this.#busy[vu] === 0, "a VU runs one iteration at a time");
     // Keep the connection open until the next call of `follow` says whose it is.
     if (isBehind) this.#own.add(vu);
-    if (this.#busy[vu] === 1) return "busy";
     this.#busy[vu] = 1;
     return vu;
   }

@@ -1,5 +1,6 @@
 // The constant-vus and ramping-vus executors (closed model): each VU starts its next iteration when its last one ends.
 
+import assert from "node:assert/strict";
 import { FULL_TICK_MS, REFUSED_RETRY_MS } from "../../budget/limits.ts";
 import { DROP_REASONS } from "../../metrics/results.ts";
 import { QUEUED } from "../../metrics/series/series.ts";
@@ -243,8 +244,11 @@ export class VusLoad implements ScenarioLoad {
     const vus = this.#vusAt(nowMs - this.#span.startMs);
     const moved = stripe.low !== this.#stripe.low || stripe.width !== this.#stripe.width;
     if (moved || vus !== this.#vus) {
-      for (const v of this.#placement.between(stripe, moved ? 0 : Math.min(vus, this.#vus), vus))
-        this.#activate(this.#userOf(v));
+      for (const v of this.#placement.between(stripe, moved ? 0 : Math.min(vus, this.#vus), vus)) {
+        const user = this.#userOf(v);
+        user.leavesAtMs = Number.POSITIVE_INFINITY;
+        if (!user.isBusy) this.#makeReady(user);
+      }
       this.#stripe = stripe;
       this.#vus = vus;
       for (const user of this.#ready) user.isReady = this.#isOwned(user.v);
@@ -292,11 +296,6 @@ export class VusLoad implements ScenarioLoad {
     return user;
   }
 
-  #activate(user: User): void {
-    user.leavesAtMs = Number.POSITIVE_INFINITY;
-    if (!user.isBusy) this.#makeReady(user);
-  }
-
   #retryRefused(): void {
     this.#retryAtMs = Number.POSITIVE_INFINITY;
     for (const user of this.#refused) if (!user.isBusy && this.#isOwned(user.v)) this.#makeReady(user);
@@ -339,6 +338,8 @@ export class VusLoad implements ScenarioLoad {
 
   #start(user: User, nowMs: number, startMs: number): void {
     const { inFlight, uniqueRows, scriptNumbers } = this.#options;
+    assert(!user.isBusy, "a VU runs one iteration at a time");
+    assert(this.#placement.owns(this.#stripe, user.v), "a thread starts only its own VUs");
     if (!this.#mayStart(user)) {
       this.#refused.delete(user);
       return void this.#awaited.add(user);

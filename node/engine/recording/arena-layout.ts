@@ -29,7 +29,7 @@ export const SINGLE_CHUNK_RESPONSES = 5;
 export const CLAIMED = 6;
 /** The swarm time up to which the running time of the scenario's VUs has been counted. */
 export const METERED_UNTIL = 7;
-/** `DEFERRED` counts the overdue iterations that are queued now, and `MADE_UP` those that were started from that queue. */
+/** `DEFERRED` counts the iterations that are due and wait now, and `MADE_UP` those that started late. */
 export const DEFERRED = 8;
 export const MADE_UP = 9;
 export const DROPPED = 10;

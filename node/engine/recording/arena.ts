@@ -199,29 +199,24 @@ export class Arena {
     this.#numbers[at + CLAIMED] = 1;
   }
 
-  /** Counts the iteration marked by `take` as overdue and queued to start later. */
+  /** Counts the iteration marked by `take` as waiting. */
   deferred(scenario: number): void {
     const at = scenario * SCENARIO_FIELDS;
     this.#numbers[at + DEFERRED]!++;
     this.#numbers[at + CLAIMED] = 0;
   }
 
-  /** Takes an iteration from the queue of overdue ones. It is about to be started (`isMadeUp`) or dropped. */
-  takeDeferred(scenario: number, isMadeUp: boolean): void {
+  /** Marks a waiting iteration as `take` does. */
+  takeDeferred(scenario: number): void {
     const at = scenario * SCENARIO_FIELDS;
     this.#numbers[at + DEFERRED]!--;
     this.#numbers[at + CLAIMED] = 1;
-    if (isMadeUp) this.#numbers[at + MADE_UP]!++;
   }
 
-  /** Records how late an iteration from the queue of overdue ones was started, as its pacing error. */
-  waited(scenario: number, waitMs: number): void {
-    this.#paced(scenario, waitMs);
-  }
-
-  /** Removes iterations from the queue of overdue ones, because they were handed over to another thread or agent. */
-  releaseDeferred(scenario: number, count = 1): void {
-    this.#numbers[scenario * SCENARIO_FIELDS + DEFERRED]! -= count;
+  /** Counts an iteration that starts `lateMs` after its time, and is not on time. `started` gets no pacing error for it. */
+  madeUp(scenario: number, lateMs: number): void {
+    this.#numbers[scenario * SCENARIO_FIELDS + MADE_UP]!++;
+    this.#paced(scenario, lateMs);
   }
 
   /** Forgets the iteration marked by `take`, because another thread counts it from now on. */
@@ -229,16 +224,9 @@ export class Arena {
     this.#numbers[scenario * SCENARIO_FIELDS + CLAIMED] = 0;
   }
 
-  /** Returns the number of overdue iterations that are queued to start later, in all scenarios. */
-  backlog(): number {
-    let waiting = 0;
-    for (let at = 0; at < this.#layout.refusals; at += SCENARIO_FIELDS) waiting += this.#numbers[at + DEFERRED]!;
-    return waiting;
-  }
-
   /**
    * Makes the counts add up after the writing thread has exited. An iteration marked by `take` counts as started, all
-   * iterations in flight count as interrupted, and queued overdue iterations count as dropped ("late").
+   * iterations in flight count as interrupted, and waiting iterations count as dropped ("late").
    */
   abandon(): void {
     for (let scenario = 0; scenario < this.shape.scenarios; scenario++) {

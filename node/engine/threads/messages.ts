@@ -2,9 +2,7 @@
 
 import type { SampleBatch } from "../../metrics/samples/batch.ts";
 import type { GuardPolicy } from "../../net/guard.ts";
-import type { LateArrival } from "../../plan/schedule/late-pools.ts";
 import type { Holds } from "../../plan/schedule/moving-vus.ts";
-import type { LateOrders } from "../../plan/schedule/pools.ts";
 import type { Factor } from "../../plan/schedule/scaling.ts";
 import type { Segment, Waits } from "../../plan/schedule/schedule.ts";
 import type { Stripe } from "../../plan/schedule/stripe.ts";
@@ -47,7 +45,6 @@ export interface RunUpdate {
   readonly segments: readonly Segment[];
   /** For each scenario, the part of the load that this thread owns when the scenario starts. */
   readonly assigned: readonly Stripe[];
-  readonly late?: LateOrders | undefined;
   readonly waits?: Waits;
 }
 
@@ -78,13 +75,6 @@ export interface StartMessage extends RunUpdate {
 
 export interface RetargetMessage extends RunUpdate {
   readonly kind: "retarget";
-}
-
-/** Carries overdue iterations from a worker that cannot start them, or to the worker that should. */
-export interface LateMessage {
-  readonly kind: "late";
-  readonly run: string;
-  readonly arrivals: readonly LateArrival[];
 }
 
 /** Carries due iterations to the worker `thread`, from a worker or another agent whose VUs are all busy. */
@@ -128,7 +118,6 @@ export type ToWorker =
   | PreloadMessage
   | StartMessage
   | RetargetMessage
-  | LateMessage
   | PassMessage
   | WaitsMessage
   | WakeMessage
@@ -139,8 +128,6 @@ export type ToWorker =
 export interface FinishedMessage {
   readonly kind: "finished";
   readonly run: string;
-  /** How many overdue iterations were handed to the worker before it finished. It ignores any that arrive afterwards. */
-  readonly adopted: number;
 }
 
 /** Reports that the thread has started and warmed up. It now handles the messages that were sent to it earlier. */
@@ -163,7 +150,6 @@ export interface LimitedMessage {
 
 export type FromWorker =
   | LimitedMessage
-  | LateMessage
   | PassMessage
   | HoldsMessage
   | { readonly kind: "vus"; readonly event: VuEvent }

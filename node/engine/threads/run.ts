@@ -3,7 +3,6 @@
 import { LAPSED_TICK_MS, MAX_STARTS_PER_TURN, VU_START_GRACE_MS } from "../../budget/limits.ts";
 import { intervalMs } from "../../metrics/results.ts";
 import { durationMs } from "../../plan/schedule/duration.ts";
-import type { LateArrival } from "../../plan/schedule/late-pools.ts";
 import { type Lease, UNBOUNDED } from "../../plan/schedule/lease.ts";
 import { hasLastingVus, ThreadMoves } from "../../plan/schedule/moving-vus.ts";
 import { OverloadWatch } from "../../plan/schedule/overload.ts";
@@ -88,8 +87,6 @@ export class RunLoad {
   /** An iteration's first piece of work may be long, so the starts of one turn are limited by what earlier ones took. */
   #maxStarts = 1;
   #stopWatchingPauses: (() => void) | null = null;
-  /** The number of overdue iterations that this thread has taken over from other threads or agents. */
-  adopted = 0;
 
   /** `preloaded` holds the resources with which the thread has already loaded the run's script. */
   constructor(start: StartMessage, deps: RunDeps, preloaded?: ThreadResources) {
@@ -121,7 +118,7 @@ export class RunLoad {
     this.#gate = new Gate(isOpen, wake);
     this.#moves = new ThreadMoves(start.startAtMs);
     this.#moves.follow(start.segments, start.waits);
-    this.#overload = maySpread(start.plan) ? new OverloadWatch(start.plan.scenarios.length) : null;
+    this.#overload = maySpread(start.plan) ? new OverloadWatch() : null;
     const runnerOf = deps.runners(start.plan);
     this.#parts = start.plan.scenarios.map((_, scenario) => this.#part(scenario, runnerOf));
   }
@@ -191,7 +188,7 @@ export class RunLoad {
   retarget(message: RetargetMessage, nowMs: number): void {
     const { plan, startAtMs } = this.#start;
     const lease = this.#lease();
-    const { segments, assigned, late } = message;
+    const { segments, assigned } = message;
     this.#segments = segments;
     plan.scenarios.forEach((scenario, index) => {
       const part = this.#parts[index]!;
@@ -200,7 +197,7 @@ export class RunLoad {
       part.span = spanOf(scenario, startAtMs, message.endAtMs, message.graceMs);
       const factors = factorsOf(scenario, message.factors);
       const { endMs: endAtMs, hardEndMs } = part.span;
-      part.load.retarget({ factors, segments, assigned: assigned[index]!, endAtMs, hardEndMs, late }, nowMs, lease);
+      part.load.retarget({ factors, segments, assigned: assigned[index]!, endAtMs, hardEndMs }, nowMs, lease);
     });
     this.wait(segments, message.waits);
   }
@@ -219,7 +216,8 @@ export class RunLoad {
 
   #reportHolds(nowMs: number): void {
     const { run, plan } = this.#start;
-    const holds = this.#moves.report(nowMs, (stripe) =>
+    const settledMs = Math.min(nowMs, ...this.#parts.map(({ load }) => load.settledMs ?? nowMs));
+    const holds = this.#moves.report(settledMs, (stripe) =>
       this.#parts.map(({ load, inFlight }, index) => {
         const vus = hasLastingVus(plan.scenarios[index]!) ? load.heldOutside(stripe) : [];
         const lost = new Set(this.#moves.isRemoved ? vus : []);
@@ -228,15 +226,6 @@ export class RunLoad {
       }),
     );
     if (holds !== null) this.#deps.notify({ kind: "holds", run, holds });
-  }
-
-  /** Takes over overdue iterations from another thread or agent. */
-  adopt(arrivals: readonly LateArrival[], nowMs: number): void {
-    this.adopted += arrivals.length;
-    for (const { scenario, k } of arrivals) {
-      const { load } = this.#parts[scenario]!;
-      if (load instanceof ArrivalRateLoad) load.adopt(k, nowMs);
-    }
   }
 
   takePassed({ scenario, arrivals, isFromThread }: PassMessage): void {
@@ -312,9 +301,7 @@ export class RunLoad {
     const span = spanOf(scenario, startAtMs, endAtMs, graceMs);
     const factors = factorsOf(scenario, this.#start.factors);
     const common = { scenario: index, span, factors, segments, arena, inFlight, worker, gate, clock, intervalAt };
-    const { pacingMs, gracefulStopMs } = scenario;
-    const onReleased = (ks: readonly number[]): void =>
-      this.#deps.notify({ kind: "late", run, arrivals: ks.map((k) => ({ scenario: index, k })) });
+    const { pacingMs } = scenario;
     const onPassedToThread = (thread: number, arrivals: readonly Passed[]): void =>
       this.#deps.notify({ kind: "pass", run, scenario: index, thread, isFromThread: true, arrivals });
     const onPassedToAgent = (place: number, arrivals: readonly Passed[]): void =>
@@ -325,12 +312,9 @@ export class RunLoad {
       ...common,
       ...data,
       pacingMs,
-      gracefulStopMs,
-      onReleased,
       onPassedToThread,
       onPassedToAgent,
-      onArrival: (isLate: boolean) => this.#overload?.onArrival(isLate),
-      awaitsSpreading: () => this.#overload?.isOverloaded === true,
+      isOverloaded: () => worker.isSaturated === true || this.#overload?.isOverloaded === true,
       keepsIdleVus,
       placement,
       moves,
@@ -379,13 +363,13 @@ function loadOf(executor: Executor, common: CommonOptions, start: StartMessage):
   switch (executor.kind) {
     case "constant-arrival-rate":
     case "ramping-arrival-rate": {
-      const { plan, freeVus, thread, fromMs, late } = start;
+      const { plan, freeVus, thread, fromMs } = start;
       const isLimited = executor.maxVUs !== null || executor.hasStageTurns === true;
       const isShared = freeVus !== undefined && isLimited && executor.connections === undefined;
       const free = isShared ? new FreeVus(freeVus[scenario]!, thread) : undefined;
       const turns = turnsOf(plan, scenario);
       const { firstPlace } = plan.scenarios[scenario]!;
-      return new ArrivalRateLoad({ ...common, executor, turns, firstPlace, free, fromMs: fromMs[scenario]!, late });
+      return new ArrivalRateLoad({ ...common, executor, turns, firstPlace, free, fromMs: fromMs[scenario]! });
     }
     case "constant-vus":
     case "ramping-vus":

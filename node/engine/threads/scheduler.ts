@@ -72,7 +72,6 @@ export class Scheduler {
   deliver(message: ToWorker): void {
     const run = "run" in message ? this.runs.get(message.run) : undefined;
     if (message.kind === "retarget") run?.retarget(message, this.#host.clock.nowMs());
-    else if (message.kind === "late") run?.adopt(message.arrivals, this.#host.clock.nowMs());
     else if (message.kind === "waits") run?.wait([], message.waits);
     else if (message.kind === "pass") run?.takePassed(message);
   }

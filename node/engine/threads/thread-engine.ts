@@ -4,10 +4,9 @@ import { type Budget, SHEDDING_TEXTS } from "../../budget/budget.ts";
 import type { OpenCounts } from "../../budget/open-count.ts";
 import type { Snapshot } from "../../metrics/results.ts";
 import type { GuardPolicy } from "../../net/guard.ts";
-import { arrivalOfRange, latePoolsOf, rangeOfArrival } from "../../plan/schedule/late-pools.ts";
 import { LEASE_RENEWAL_MS } from "../../plan/schedule/lease.ts";
 import { AgentMoves, type Holds, NOTHING_HELD } from "../../plan/schedule/moving-vus.ts";
-import { placeOfRange, poolsOf, type Range, type WithRanges } from "../../plan/schedule/pools.ts";
+import type { WithRanges } from "../../plan/schedule/pools.ts";
 import { RunRanges } from "../../plan/schedule/run-ranges.ts";
 import { type Assignment, mergeSegments, type Segment, stripeAt } from "../../plan/schedule/schedule.ts";
 import { CIRCLE, cut, EMPTY_STRIPE, owns, position, type Stripe } from "../../plan/schedule/stripe.ts";
@@ -23,7 +22,7 @@ import { NODE_LOOP, type Timers } from "./event-loop.ts";
 import { returnFreedMemory } from "./garbage.ts";
 import type { EngineListener } from "./listener.ts";
 import { RunLog } from "./log.ts";
-import type { FinishedMessage, LateMessage, Notice, RunUpdate, ToWorker } from "./messages.ts";
+import type { Notice, RunUpdate, ToWorker } from "./messages.ts";
 import { Precision } from "./precision.ts";
 import { isStuck, StopOrder } from "./stop-order.ts";
 import { type LoadThreads, ThreadPool, type ThreadPoolOptions } from "./thread-pool.ts";
@@ -76,8 +75,6 @@ interface Part {
   readonly memory: ArenaMemory;
   readonly fromMs: readonly number[];
   finished: boolean;
-  /** The overdue iterations that have been handed to the thread since it last started the run. */
-  late: Range[];
 }
 
 interface Run {
@@ -139,9 +136,8 @@ export class ThreadEngine {
         alarms: this.#precision.alarms,
       },
       onMessage: (index, message) => {
-        if (message.kind === "finished") this.#partFinished(index, message);
+        if (message.kind === "finished") this.#partFinished(index, message.run);
         else if (message.kind === "limited") this.#reportNow(this.#runs.get(message.run));
-        else if (message.kind === "late") this.#released(message);
         else if (message.kind === "holds") this.#held(this.#runs.get(message.run), index, message.holds);
         else if (message.kind === "pass") this.#threads.post(message.thread, message);
         else if (message.kind === "vus") options.onVuEvent?.(message.event);
@@ -208,7 +204,6 @@ export class ThreadEngine {
       if (finished) return void this.#resume(index, run);
       this.#threads.post(index, { kind: "retarget", ...this.#updateOf(index, run) });
     });
-    this.#passLate(run);
     this.#timers.queueMicrotask(() => this.#reportHolds(run));
     // Report asynchronously, because the caller may be the core, which is not re-entrant.
     if (isAwaited || isIdle(run)) this.#timers.setImmediate(() => this.#reportNow(run, isAwaited));
@@ -331,10 +326,9 @@ export class ThreadEngine {
     const isFresh = !beginning.isResumed && nowMs < startAtMs + FRESH_START_MS;
     const fromMs = plan.scenarios.map(() => (isFresh ? Math.min(nowMs, startAtMs) : nowMs));
     for (let index = 0; index < this.#threads.count; index++) {
-      run.parts.push({ ...report.addArena(), fromMs, finished: false, late: [] });
+      run.parts.push({ ...report.addArena(), fromMs, finished: false });
       this.#startIn(index, run, !beginning.isResumed);
     }
-    this.#passLate(run);
     this.#scheduleReport(run);
   }
 
@@ -367,10 +361,10 @@ export class ThreadEngine {
       this.#closed || run.parts[index]!.finished || order.isAcknowledgedBy(index) || this.#threads.at(index) !== worker;
     if (worker === null || !(await isStuck(worker, hasReacted))) return;
     await this.#threads.retire(index);
-    const { arena, late, finished } = run.parts[index]!;
+    const { arena, finished } = run.parts[index]!;
     if (finished || this.#closed) return;
     arena.abandon();
-    this.#partFinished(index, { kind: "finished", run: run.assignment.run, adopted: late.length });
+    this.#partFinished(index, run.assignment.run);
   }
 
   /** Compiles the plan on the main thread first, because a compile error would crash every load thread that gets it. */
@@ -386,8 +380,7 @@ export class ThreadEngine {
 
   #startIn(index: number, run: Run, isFirst: boolean): void {
     const { plan, startAtMs, ignoresLease = false } = run.assignment;
-    const { memory, fromMs, late } = run.parts[index]!;
-    late.length = 0;
+    const { memory, fromMs } = run.parts[index]!;
     run.moves.begin(index, this.#now());
     this.#threads.post(index, {
       kind: "start",
@@ -408,7 +401,7 @@ export class ThreadEngine {
   }
 
   #updateOf(index: number, run: Run): RunUpdate {
-    const { run: id, plan, startAtMs, endAtMs, factors, ranges } = run.assignment;
+    const { run: id, plan, startAtMs, endAtMs, factors } = run.assignment;
     const graceMs = Math.min(run.assignment.graceMs ?? Infinity, new StopOrder(run.stop).interruptAtMs - endAtMs);
     const weights = new Array<number>(this.#threads.count).fill(1);
     const part = (stripe: Stripe): Stripe => ({ ...cut(weights, stripe)[index]!, within: stripe });
@@ -416,7 +409,7 @@ export class ThreadEngine {
       startAtMs + startTimeMs < run.resumedAtMs ? EMPTY_STRIPE : part(stripeAt(run.shares, startAtMs + startTimeMs)),
     );
     const [segments, waits] = [run.threadShares[index]!, run.moves.waitsOf(index)];
-    return { run: id, endAtMs, graceMs, factors, late: ranges?.late, segments, assigned, waits };
+    return { run: id, endAtMs, graceMs, factors, segments, assigned, waits };
   }
 
   /** Passes on which VUs a thread still runs outside its stripe, to the other threads and to the core. */
@@ -436,38 +429,6 @@ export class ThreadEngine {
     if (holds !== null) this.#options.onHolds?.(id, holds);
   }
 
-  /** Distributes overdue iterations that were handed over. Each goes to its VU's thread, or else to any active thread. */
-  #passLate(run: Run): void {
-    const late = run.ranges.takeLate();
-    if (late.length === 0) return;
-    const { run: id, plan } = run.assignment;
-    if (isIdle(run)) return late.forEach((range) => run.ranges.releaseLate(range));
-    const pools = [...poolsOf(plan), ...latePoolsOf(plan)];
-    const byThread = Map.groupBy(late, (range) => this.#threadOf(run, placeOfRange(pools, range))!);
-    for (const [index, ranges] of byThread) {
-      run.parts[index]!.late = run.parts[index]!.late.concat(ranges);
-      this.#threads.post(index, {
-        kind: "late",
-        run: id,
-        arrivals: ranges.map((one) => arrivalOfRange(plan, one)),
-      });
-    }
-  }
-
-  /**
-   * Queues overdue iterations that a thread gave up, for the core to reassign. Only a leaving agent reports them at
-   * once. On other agents, an iteration would then bounce between the core and the threads while they disagree on its
-   * owner.
-   */
-  #released({ run: id, arrivals }: LateMessage): void {
-    const run = this.#runs.get(id);
-    if (run === undefined) return;
-    const { plan, segments } = run.assignment;
-    const stripe = stripeAt(segments, this.#now());
-    for (const arrival of arrivals) run.ranges.releaseLate(rangeOfArrival(plan, arrival, stripe));
-    if (run.assignment.ranges?.late?.handsOver === true) this.#reportNow(run);
-  }
-
   #noticed(notice: Notice): void {
     const run = this.#runs.get(notice.run);
     if (run === undefined) return;
@@ -481,12 +442,11 @@ export class ThreadEngine {
     }
   }
 
-  #partFinished(index: number, { run: id, adopted }: FinishedMessage): void {
+  #partFinished(index: number, id: string): void {
     const run = this.#runs.get(id);
     if (run === undefined) return;
     run.parts[index]!.finished = true;
     this.#held(run, index, NOTHING_HELD);
-    for (const range of run.parts[index]!.late.splice(adopted)) run.ranges.releaseLate(range);
     if (this.#resume(index, run) || !isIdle(run)) return;
     const atMs = Math.min(this.#now(), run.assignment.endAtMs) - 1;
     const { startAtMs } = run.assignment;

@@ -12,7 +12,6 @@ import { HAS_KEYCHAIN, trustSystem } from "../../net/system-trust.ts";
 import { forgetKnownBodies } from "../../protocols/http/known-bodies.ts";
 import { Protocols } from "../../protocols/protocols.ts";
 import { SharedClock } from "../../timing/clock.ts";
-import { loadDataModules } from "../executors/data-options.ts";
 import { allocateArena } from "../recording/arena.ts";
 import { concealedOf } from "../recording/concealed.ts";
 import { shapeOf } from "../recording/shape.ts";
@@ -106,7 +105,7 @@ function finish(run: RunLoad): void {
     forgetKnownBodies();
   }
   if (holdsFiles) setTimeout(freeFiles, COLLECT_AFTER_MS).unref();
-  notify({ kind: "finished", run: run.run, adopted: run.adopted });
+  notify({ kind: "finished", run: run.run });
   // Write the compile cache while the thread is idle. `preload` also writes it, but does not run for every plan.
   if (runs.size === 0) flushCompileCache();
 }
@@ -128,7 +127,6 @@ function loadScript({ run, plan, inputs }: Omit<PreloadMessage, "kind">): Runner
 
 async function preload(message: PreloadMessage): Promise<void> {
   const { plan } = message;
-  loadDataModules(plan);
   let vuBytes = 0;
   if (runsScripts) {
     whileLoading(() => {

@@ -120,8 +120,8 @@ export const LATE_LIMIT = flag(
   "late-limit",
   "duration",
   "TIME",
-  "start an arrival at once if it is at most this late, and make up later ones gradually (default: 50ms)",
-  { min: 1 },
+  "drop an arrival that has not started this long after its time (default: 1s)",
+  { min: 0 },
 );
 
 export const INPUTS = [

@@ -83,9 +83,9 @@ const TIME_UNIT = optional(positiveDuration("The period that rates without their
 const VUS = integer("The number of VUs across the whole swarm.", 1, LIMITS.vus);
 const ARRIVAL_VUS = {
   lateLimit: optional(
-    positiveDuration(
-      "How late an arrival may be and still start at once. Later ones are made up at 4 % of the rate. Above the " +
-        "default of `50ms`, a second after a stall can exceed the rate by more than 5 %.",
+    duration(
+      "An arrival that has not started this long after its time is dropped. Until then, what a stall has delayed " +
+        "starts at once. With `50ms`, no second exceeds the rate by more than 5 %. Default: `1s`.",
     ),
   ),
   preAllocatedVUs: optional(

@@ -59,25 +59,16 @@ export class RateCurve {
   /** Returns the rate per second at `elapsedMs`, or 0 outside the curve. */
   rateAt(elapsedMs: number): number {
     const s = elapsedMs / 1000;
-    for (const leg of this.#legs) {
-      if (s >= leg.fromS && s < leg.fromS + leg.lengthS) return leg.startPerSecond + leg.slope * (s - leg.fromS);
-    }
-    return 0;
+    const leg = this.#legs.find(({ fromS, lengthS }) => s >= fromS && s < fromS + lengthS);
+    return leg === undefined ? 0 : leg.startPerSecond + leg.slope * (s - leg.fromS);
   }
 
   /** Returns the integral of the rate from 0 to `elapsedMs`. */
   #integral(elapsedMs: number): number {
-    const s = elapsedMs / 1000;
-    if (s <= 0) return 0;
-    let sum = 0;
-    for (const leg of this.#legs) {
-      if (s < leg.fromS + leg.lengthS) {
-        const into = s - leg.fromS;
-        return leg.before + into * (leg.startPerSecond + (leg.slope * into) / 2);
-      }
-      sum = leg.before + leg.within;
-    }
-    return sum;
+    const leg = this.#legs.findLast(({ fromS }) => fromS <= elapsedMs / 1000);
+    if (leg === undefined) return 0;
+    const into = Math.min(elapsedMs / 1000 - leg.fromS, leg.lengthS);
+    return leg.before + into * (leg.startPerSecond + (leg.slope * into) / 2);
   }
 
   /** Returns when arrival `k` is due, in milliseconds since the start, or Infinity if k >= total. */
@@ -92,10 +83,7 @@ export class RateCurve {
     return (leg.fromS + Math.min(seconds, leg.lengthS)) * 1000;
   }
 
-  /**
-   * Returns the first arrival that is due at or after `elapsedMs`, or `total` if there is none. The result agrees
-   * exactly with `timeOfMs`.
-   */
+  /** Returns the first arrival that `timeOfMs` puts at or after `elapsedMs`, or `total` if there is none. */
   firstAtOrAfter(elapsedMs: number): number {
     let k = Math.min(this.total, Math.max(0, Math.ceil(this.#integral(elapsedMs))));
     while (k > 0 && this.timeOfMs(k - 1) >= elapsedMs) k--;
@@ -123,9 +111,7 @@ export class RateCurve {
 
 const curves = new WeakMap<ArrivalRateExecutor, RateCurve>();
 
-/**
- * Returns the rate curve of an executor. Curves are cached, because a summary needs one for each point of its series.
- */
+/** Curves are cached, because a summary needs one for each point of its series. */
 export function curveOf(executor: ArrivalRateExecutor): RateCurve {
   return curves.getOrInsertComputed(executor, () => new RateCurve(executor.curve, executor.poisson));
 }

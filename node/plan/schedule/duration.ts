@@ -21,10 +21,7 @@ export function durationMs(plan: Plan): number {
 
 const durations = new WeakMap<Plan, number>();
 
-/**
- * Returns the shortest time that a run can last. Executors with a fixed number of iterations are ignored, because they
- * may finish at any time.
- */
+/** Returns the shortest time that a run can last. Fixed iterations do not count, since they may end at any time. */
 export function minDurationMs(plan: Plan): number {
   if (plan.mayEndEarly) return 0;
   const timed = plan.scenarios.filter(({ executor }) => !hasFixedIterations(executor));

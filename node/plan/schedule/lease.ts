@@ -1,9 +1,6 @@
 // Describes when an agent was allowed to send load.
 
-/**
- * The main thread must renew the load threads' permission to send (their lease) within this time. Otherwise they stop,
- * because the main thread may be stalled.
- */
+/** The load threads stop if the main thread has not renewed their lease within this time, since it may be stalled. */
 export const LEASE_RENEWAL_MS = 1000;
 
 /** The time until which an agent may send load, and the latest gap in that permission. All times use the same clock. */
@@ -28,24 +25,24 @@ export const UNBOUNDED: Lease = {
 };
 
 /** Returns the time after a lease lapse from which no other agent can have held this agent's part of the load. */
-export function ownedAgainFromMs({ renewedAtMs, shareKeptSinceMs }: Lease): number {
+function ownedAgainFromMs({ renewedAtMs, shareKeptSinceMs }: Lease): number {
   return Math.min(renewedAtMs, shareKeptSinceMs);
 }
 
 /**
- * The longest lease lapse whose missed arrivals are still started late, unless another agent has taken them. A higher
- * value would overflow the queue of late arrivals, because a stall can last a second longer than the lapse.
+ * Arrivals wait this long for a lease that has lapsed. After that the lease counts as lost, and they are never sent. A lower
+ * value would lose the arrivals of a stall, and with a higher one an agent would send old ones when its quorum is back.
  */
-const MAX_KEPT_GAP_MS = 1000;
+export const MAX_KEPT_GAP_MS = 1000;
 
-/** Returns true if the lease has lapsed so recently that the arrivals since then should wait for its renewal. */
-export function awaitsRenewal({ untilMs }: Lease, nowMs: number): boolean {
-  return nowMs - untilMs <= MAX_KEPT_GAP_MS;
-}
-
-/** Returns the time until which this agent must skip the arrivals of the latest gap in its lease. */
-export function skippedUntilMs(lease: Lease): number {
-  return lease.renewedAtMs - lease.lapsedAtMs <= MAX_KEPT_GAP_MS ? ownedAgainFromMs(lease) : lease.renewedAtMs;
+/**
+ * Returns the period in which others may have held this agent's part of the load, if the lease has lapsed since it was
+ * `seen`. A lease records only its latest expiry, so after several the period begins where `seen` ended.
+ */
+export function gapSince(seen: Lease, lease: Lease): { readonly fromMs: number; readonly toMs: number } | null {
+  if (lease.generation === seen.generation) return null;
+  const fromMs = lease.generation === seen.generation + 1 ? lease.lapsedAtMs : seen.untilMs;
+  return fromMs < ownedAgainFromMs(lease) ? { fromMs, toMs: ownedAgainFromMs(lease) } : null;
 }
 
 /** Returns true if this agent certainly held its part of the load at `atMs`. Only the lease's latest lapse is known. */

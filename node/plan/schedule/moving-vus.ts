@@ -28,7 +28,7 @@ export const NO_WAITS: Waits = { fromMs: Number.POSITIVE_INFINITY, vus: [] };
  */
 const CHECK_FRACTION = 0.1;
 const MIN_CHECK_MS = 2;
-const MAX_CHECK_MS = 250;
+export const MAX_CHECK_MS = 250;
 
 /** Returns false for an arrival rate without a limit whose VUs have no rows or setup. Their numbers mean nothing. */
 export function hasLastingVus({ executor, vuTables = [], vuSetup }: Scenario): boolean {
@@ -130,7 +130,7 @@ export class ThreadMoves {
   #waits = NO_WAITS;
   #held: readonly ReadonlySet<number>[] = [];
   /** The thread's stripe just before `Waits.fromMs`, and the later ones. */
-  #unconfirmed: readonly Stripe[] = [];
+  #unconfirmed: readonly Segment[] = [];
   #reported: Holds = { sinceMs: Number.NEGATIVE_INFINITY, vus: [] };
   /** The swarm time at which `report` is due. */
   nextAtMs = Number.POSITIVE_INFINITY;
@@ -147,18 +147,24 @@ export class ThreadMoves {
     this.#changes.follow(segments);
     this.#waits = waits;
     this.#held = waits.vus.map((vus) => new Set(vus));
-    this.#unconfirmed = this.#changes.around(waits.fromMs).map(({ stripe }) => stripe);
+    this.#unconfirmed = this.#changes.around(waits.fromMs);
     if (segments.length > 0) this.nextAtMs = Number.NEGATIVE_INFINITY;
+  }
+
+  /** Returns true if a thread or agent has yet to say which VUs it holds since a change up to `atMs`. */
+  awaitsReports(atMs: number): boolean {
+    return this.#waits.fromMs <= atMs;
   }
 
   isHeld(scenario: number, vu: number): boolean {
     return this.#held[scenario]?.has(vu) === true;
   }
 
-  /** Returns false if the VU may be running elsewhere. `owns` tells whether a stripe has the VU. */
-  mayStart(scenario: number, vu: number, owns: (stripe: Stripe, vu: number) => boolean): boolean {
-    const stripes = this.#unconfirmed;
-    for (let i = 1; i < stripes.length; i++) if (owns(stripes[i]!, vu) && !owns(stripes[i - 1]!, vu)) return false;
+  /** Returns false if the VU may be running elsewhere at `atMs`, or ever. `owns` tells whether a stripe has the VU. */
+  mayStart(scenario: number, vu: number, owns: (stripe: Stripe, vu: number) => boolean, atMs = Infinity): boolean {
+    const segments = this.#unconfirmed;
+    for (let i = 1; i < segments.length && segments[i]!.fromMs <= atMs; i++)
+      if (owns(segments[i]!.stripe, vu) && !owns(segments[i - 1]!.stripe, vu)) return false;
     return !this.isHeld(scenario, vu);
   }
 

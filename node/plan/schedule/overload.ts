@@ -8,19 +8,6 @@ const PERIOD_MS = 400;
 export class OverloadWatch {
   #period: { readonly fromMs: number; readonly busyMs: number } | null = null;
   #busyPeriods = 0;
-  readonly #scenarios: number;
-  /** The arrivals of this period that started on time, and those that were too late for that. */
-  #onTime = 0;
-  #late = 0;
-
-  constructor(scenarios = 1) {
-    this.#scenarios = scenarios;
-  }
-
-  onArrival(isLate: boolean): void {
-    if (isLate) this.#late++;
-    else this.#onTime++;
-  }
 
   get isOverloaded(): boolean {
     return this.#busyPeriods >= 2;
@@ -31,14 +18,9 @@ export class OverloadWatch {
     const before = this.#period;
     if (before !== null && nowMs < before.fromMs + PERIOD_MS) return false;
     this.#period = { fromMs: nowMs, busyMs: busyMs() };
-    // If the arrivals of several scenarios are due together, one that computes makes the others late. The thread then
-    // idles although it cannot carry its load, so the work of the late ones counts too.
-    const duePerStart = Math.min(this.#scenarios, 1 + this.#late / Math.max(1, this.#onTime));
-    this.#onTime = 0;
-    this.#late = 0;
     if (before === null) return false;
     const utilization = (this.#period.busyMs - before.busyMs) / (nowMs - before.fromMs);
-    this.#busyPeriods = utilization * duePerStart > MAX_UTILIZATION ? this.#busyPeriods + 1 : 0;
+    this.#busyPeriods = utilization > MAX_UTILIZATION ? this.#busyPeriods + 1 : 0;
     return this.isOverloaded;
   }
 }

@@ -1,7 +1,7 @@
 // Remembers a load thread's stripe (its interval of the positions that divide the load) at each past instant. Stripes
 // never overlap, so work that is tied to a position and an instant is divided among threads without messages.
 
-import { type Lease, ownedAgainFromMs } from "./lease.ts";
+import { gapSince, type Lease, UNBOUNDED } from "./lease.ts";
 import { mergeSegments, type Segment, stripeAt } from "./schedule.ts";
 import { EMPTY_STRIPE, type Stripe } from "./stripe.ts";
 
@@ -20,8 +20,7 @@ export class Ownership {
   #segments: readonly Segment[];
   /** The thread owned nothing in these periods. */
   readonly #gaps: { readonly fromMs: number; readonly toMs: number }[];
-  #generation = 0;
-  #leasedUntilMs = Number.NEGATIVE_INFINITY;
+  #seen: Lease = { ...UNBOUNDED, untilMs: Number.NEGATIVE_INFINITY };
 
   constructor({ startMs, fromMs, segments, lease }: OwnershipOptions) {
     this.startMs = startMs;
@@ -37,14 +36,10 @@ export class Ownership {
   /** Records any new lapse of the lease, and returns its expiry. Call this often, as a lease keeps only its last lapse. */
   followLease(): number {
     const lease = this.#lease();
-    const { generation, lapsedAtMs, untilMs } = lease;
-    if (generation !== this.#generation) {
-      const isOnlyGap = generation === this.#generation + 1;
-      const gap = { fromMs: isOnlyGap ? lapsedAtMs : this.#leasedUntilMs, toMs: ownedAgainFromMs(lease) };
-      if (gap.fromMs < gap.toMs) this.#gaps.push(gap);
-      this.#generation = generation;
-    }
-    return (this.#leasedUntilMs = untilMs);
+    const gap = gapSince(this.#seen, lease);
+    if (gap !== null) this.#gaps.push(gap);
+    this.#seen = lease;
+    return lease.untilMs;
   }
 
   /** Returns the thread's stripe (its part of the load) at the start of the scenario, which must be in the past. */

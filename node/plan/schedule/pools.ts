@@ -16,11 +16,8 @@ export const MAX_SCRIPT_NUMBER = 2 ** 40;
 const MAX_ROWS_WITHOUT_RESERVE = 100;
 
 export interface Pool {
-  /**
-   * What the numbers stand for: fixed iterations, a script's `iterationInTest`, rows of a `unique` data table, late
-   * arrivals (late-pools.ts), or one of `Scenario.sequences`.
-   */
-  readonly kind: "iterations" | "numbers" | "rows" | "arrivals" | "sequence";
+  /** "numbers" are a script's `iterationInTest`, "rows" a `unique` table's, and "sequence" is of `Scenario.sequences`. */
+  readonly kind: "iterations" | "numbers" | "rows" | "sequence";
   readonly scenario: number;
   readonly table?: string;
   readonly vus: number;
@@ -61,15 +58,6 @@ export interface RangeOrders {
   readonly handsOver: boolean;
   /** True if the swarm has other agents. A load engine that has run out of iterations then waits, as it may get more. */
   readonly isInSwarm: boolean;
-  readonly late?: LateOrders | undefined;
-}
-
-/** Tells the backlogs of late arrivals whether this agent or another agent is leaving. */
-export interface LateOrders {
-  /** True if this agent is leaving. It then passes the late arrivals that it has not started to other agents. */
-  readonly handsOver: boolean;
-  /** Another agent may hand over late arrivals until this swarm time, so the scenario must stay open until then. */
-  readonly expectsUntilMs: number;
 }
 
 /** The load engine's report to the swarm logic (core/) about its unused numbers. It never leaves the agent. */

@@ -171,7 +171,8 @@ export class RangeTable {
   /** Returns the next number of one VU, NONE_LEFT or LIMITED. */
   takeOf(vu: number): number {
     const number = this.#takeOf(vu);
-    return number === LIMITED ? this.#limited() : number;
+    if (number === LIMITED) this.askForMore();
+    return number;
   }
 
   /** Returns a number, NONE_LEFT or LIMITED. It takes from the VUs in turn, so that the numbers count up. */
@@ -190,7 +191,8 @@ export class RangeTable {
         limited = 0;
       }
     }
-    return open.length === 0 ? NONE_LEFT : this.#limited();
+    if (open.length > 0) this.askForMore();
+    return open.length > 0 ? LIMITED : NONE_LEFT;
   }
 
   #takeOf(vu: number): number {
@@ -201,11 +203,6 @@ export class RangeTable {
       if (Atomics.compareExchange(this.#next, vu, round, round + 1n) === round)
         return vu + this.pool.vus * Number(round);
     }
-  }
-
-  #limited(): number {
-    this.askForMore();
-    return LIMITED;
   }
 
   /** Sets a VU's range. `#next` is `CLOSED` meanwhile, so that no thread combines the old start with the new end. */

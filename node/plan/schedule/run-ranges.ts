@@ -19,8 +19,6 @@ export class RunRanges {
   #added = 0;
   /** The threads of the VUs that were released, by `keyOf`. */
   readonly #formerThreads = new Map<string, number>();
-  /** Late arrivals that were received from other agents, and that `takeLate` has not yet passed on. */
-  readonly #late: Range[] = [];
 
   /** Orders with a sequence number up to `applied` are skipped, because an earlier process may have applied them. */
   constructor(plan: Plan, threads: number, applied = 0) {
@@ -49,24 +47,15 @@ export class RunRanges {
       const isLowered = limits.some((limit, pool) => limit < (this.#limits[pool] ?? Number.POSITIVE_INFINITY));
       this.#limits = limits;
       limits.forEach((limit, pool) => this.tables[pool]!.setLimit(limit));
-      isAwaited ||= isLowered || release.length + lend.length > 0;
-      for (const range of add) {
-        const table = this.tables[range.pool];
-        if (table === undefined) this.#late.push(range);
-        else if (!table.add(range, this.#threadFor(range))) this.#released.push(range);
-        isAwaited ||= table !== undefined;
-      }
+      isAwaited ||= isLowered || release.length + lend.length + add.length > 0;
+      for (const range of add)
+        if (!this.tables[range.pool]!.add(range, this.#threadFor(range))) this.#released.push(range);
     }
     return isAwaited;
   }
 
-  /** Returns the late arrivals that orders have added since the last call. */
-  takeLate(): Range[] {
-    return this.#late.splice(0);
-  }
-
-  /** Gives up a late arrival, so that the next `report` offers it to other agents. */
-  releaseLate(range: Range): void {
+  /** Gives up numbers that are in no table, so that the next `report` offers them to other agents. */
+  giveUp(range: Range): void {
     this.#released.push(range);
   }
 

@@ -54,10 +54,7 @@ export function factorsOf({ name, startTimeMs }: Scenario, factors: readonly Fac
   });
 }
 
-/**
- * Applies a scenario's factors to an arrival-rate executor. The duration stays the same, and so do the times of all
- * arrivals before a factor takes effect.
- */
+/** Applies factors to an arrival rate. The duration stays the same, and so do the arrivals before each factor. */
 export function scaled(executor: ArrivalRateExecutor, factors: readonly Factor[]): ArrivalRateExecutor {
   return factors.length === 0 ? executor : { ...executor, curve: multiplyCurve(executor.curve, factors) };
 }

@@ -9,10 +9,7 @@ const PHI = 2654435769;
 /** The size of the circle on which the stripes lie. */
 export const CIRCLE = 2 ** 32;
 
-/**
- * A half-open interval [low, low + width) of the circle, which never wraps around. A stripe of width 0 owns no
- * arrivals, and a stripe of width `CIRCLE` owns all of them.
- */
+/** The interval [low, low + width) of the circle, which never wraps around. With the width 0 it owns no arrivals. */
 export interface Stripe {
   readonly low: number;
   readonly width: number;
@@ -57,8 +54,7 @@ export function ownedBelow(stripe: Stripe, total: number, first = 0): number {
  * up exactly to the width of `within`, unless all weights are 0.
  */
 export function cut(weights: readonly number[], within = WHOLE_CIRCLE): Stripe[] {
-  let total = 0;
-  for (const weight of weights) total += weight;
+  const total = weights.reduce((sum, weight) => sum + weight, 0);
   if (!(total > 0)) return weights.map(() => ({ low: within.low, width: 0 }));
   const stripes: Stripe[] = [];
   let sum = 0;
@@ -136,10 +132,7 @@ export class StripeWalk implements Walk {
     return this.#k;
   }
 
-  /**
-   * Runs Euclid's algorithm on the two shifts, replacing the larger one by the difference in each round. The resulting
-   * steps are Fibonacci numbers.
-   */
+  /** Runs Euclid's algorithm by subtraction on the two shifts. The resulting steps are Fibonacci numbers. */
   #findSteps(width: number): void {
     const up = this.#up;
     const down = this.#down;
@@ -160,19 +153,13 @@ export class StripeWalk implements Walk {
   }
 }
 
-/**
- * Returns the smallest n >= 0 with (n * PHI mod 2^32) in [from, from + width). The computation uses BigInt, because the
- * products reach 2^64.
- */
+/** Returns the smallest n >= 0 with (n * PHI mod 2^32) in [from, from + width). The products reach 2^64. */
 function firstHit(from: number, width: number): number {
   const low = BigInt(from);
-  const hit = firstInRange(BigInt(PHI), BigInt(CIRCLE), low, low + BigInt(width) - 1n);
-  return Number(hit);
+  return Number(firstInRange(BigInt(PHI), BigInt(CIRCLE), low, low + BigInt(width) - 1n));
 }
 
-/**
- * Returns the smallest n >= 0 with low <= (a * n mod m) <= high, or -1 if none exists. Requires 0 <= low <= high < m.
- */
+/** Returns the smallest n >= 0 with low <= (a * n mod m) <= high, or -1 if none exists. Requires 0 <= low <= high < m. */
 function firstInRange(a: bigint, m: bigint, low: bigint, high: bigint): bigint {
   if (low === 0n) return 0n;
   if (a === 0n) return -1n;

@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { isSpread, type Stripe, StripeWalk, WHOLE_CIRCLE } from "./stripe.ts";
-import type { NoVu, ThreadVus, ThreadVusOptions } from "./vu-ownership.ts";
+import type { Availability, ThreadVus, ThreadVusOptions } from "./vu-ownership.ts";
 import { ownsVu, type Turns, vusIn } from "./vu-turns.ts";
 
 export interface VuNumbersOptions extends ThreadVusOptions {
@@ -96,33 +96,27 @@ export class VuNumbers implements ThreadVus {
     this.#spare.sort((a, b) => b - a);
   }
 
-  /** Returns true if `take` would return a VU. */
-  isFreeFor(): boolean {
-    if (this.#idle.length > this.#first || this.#spare.length > 0) return true;
+  stateFor(): Availability {
+    if (this.#idle.length > this.#first || this.#spare.length > 0) return "free";
     this.#skipTaken();
-    return this.#next < Number.POSITIVE_INFINITY && !this.#isBlocked;
+    if (this.#next < Number.POSITIVE_INFINITY && !this.#isBlocked) return "free";
+    return this.#isBlocked || this.#awaited.length > 0 ? "elsewhere" : "busy";
   }
 
-  take(): number | NoVu {
+  take(): number {
     const { preAllocatedVUs } = this.#options;
     const hasIdle = this.#idle.length > this.#first;
     if (!hasIdle || this.#next < (preAllocatedVUs ?? 0)) this.#skipTaken();
     const hasUnusedPreallocated = !this.#isBlocked && this.#next < (preAllocatedVUs ?? 0);
     if (hasIdle && !hasUnusedPreallocated)
       return preAllocatedVUs === undefined ? this.#idle.pop()! : this.#takeOldest();
-    const vu = this.#spare.pop() ?? this.#takeNext();
-    if (vu === null) return this.#isBlocked || this.#awaited.length > 0 ? "elsewhere" : "busy";
+    const vu = this.#spare.pop() ?? this.#next;
+    assert(vu < this.#next || (vu < Infinity && !this.#isBlocked), "an arrival starts only if a VU is free");
+    if (vu === this.#next) this.#next = this.#following();
     assert(this.#owns(vu), "a thread starts only its own VUs");
     assert(!this.#carriedOver.has(vu), "a VU that runs since before a change of the stripe is not started again");
     this.#known.add(vu);
     return vu;
-  }
-
-  /** Spreading leaves a thread few VUs, so it would take too long to make up the backlog of the whole group. */
-  hasMoved(k: number): boolean {
-    const { turns } = this.#options;
-    if (this.size === 0) return true;
-    return turns?.spread !== undefined && isSpread(this.#stripe ?? WHOLE_CIRCLE) && !this.#owns(k % turns.vus);
   }
 
   heldOutside(stripe: Stripe, running: readonly number[]): number[] {
@@ -159,13 +153,6 @@ export class VuNumbers implements ThreadVus {
       if (isFree || this.#isBlocked) return;
       this.#awaited.push(vu);
     }
-  }
-
-  #takeNext(): number | null {
-    const vu = this.#next;
-    if (vu === Number.POSITIVE_INFINITY || this.#isBlocked) return null;
-    this.#next = this.#following();
-    return vu;
   }
 
   #takeOldest(): number {

@@ -19,7 +19,7 @@
 //
 //   4. If the target slows down, arrival 6 may find A's VUs busy. Dropping it would leave B's free VU idle until its own
 //      turn. Keeping it for a VU of A would be worse: a target that recovers from a stall would get the kept arrivals of
-//      all agents at once. So A *passes* it to B, and B to C. It starts on the first free VU while it is still on time, and
+//      all agents at once. So A *passes* it to B, and B to C. It starts on the first free VU that it finds, and
 //      is dropped if it has seen all VUs busy (vu-passing.ts).
 //
 //   5. When the run spreads or the stripes change, VU 4 may get the owner B while A still runs it. A *holds* it until the
@@ -32,29 +32,29 @@
 import type { Stripe } from "./stripe.ts";
 import type { Turns } from "./vu-turns.ts";
 
-/** Why an arrival gets no VU: those that would do are "busy" here, or one of them may still be running "elsewhere". */
-export type NoVu = "busy" | "elsewhere";
+/** Of the VUs that would do for an arrival, one is "free", all are "busy" here, or one may still be running "elsewhere". */
+export type Availability = "free" | "busy" | "elsewhere";
 
 /** The VUs that one load thread owns in a scenario with an arrival rate. `k` is the number of an arrival. */
 export interface ThreadVus {
   /**
-   * True if each arrival needs one particular VU, and false if any will do. A thread must then start the arrivals that
-   * were due before a change of its stripe first, and call `follow` promptly afterwards.
+   * True if each arrival needs one particular VU, and false if any will do. A thread must then call `follow`
+   * promptly after a change of its stripe, because it holds its idle VUs too.
    */
   readonly bindsArrivals: boolean;
   /** The number of VUs that the thread owns, or Infinity if it is not known here. */
   readonly size: number;
   /** Takes the thread's new stripe, and the turns of the present stage. `inUse` returns the VUs that are running. */
   follow(stripe: Stripe, inUse: () => readonly number[], turns?: Turns | null): void;
-  /** Tries the VUs again that may have been running elsewhere. */
-  recheck(): void;
-  isFreeFor(k: number): boolean;
-  /** Marks a VU as running and returns it. `isBehind` is true if the thread has yet to follow a change of its stripe. */
-  take(k: number, isBehind?: boolean): number | NoVu;
+  /** Tries the VUs again that may have been running elsewhere, if any were set aside. */
+  recheck?(): void;
+  stateFor(k: number): Availability;
+  /** Marks a free VU as running and returns it. `isBehind` is true if the thread has yet to follow a change of its stripe. */
+  take(k: number, isBehind?: boolean): number;
   /** Marks a VU as idle. */
   release(vu: number): void;
-  /** Returns true if a late arrival should follow its VU to another thread. */
-  hasMoved(k: number): boolean;
+  /** Returns true if the one VU that can run an arrival now belongs to another thread. */
+  hasMoved?(k: number): boolean;
   /** Returns the VUs that are not in `stripe`, but may not start anywhere else yet. `running` lists those in flight. */
   heldOutside(stripe: Stripe, running: readonly number[]): number[];
 }

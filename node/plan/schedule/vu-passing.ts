@@ -54,9 +54,9 @@ export class Passing {
     return this.#routeOf().place;
   }
 
-  /** Returns true if the arrival has found all VUs of the swarm busy, so that one k6 would have dropped it too. */
-  hasTriedAll({ busyVus }: Passed): boolean {
-    return busyVus + this.#agentVus >= this.#turns.vus;
+  /** Returns true if the arrival has found all VUs of the swarm busy, or so many that one k6 would have dropped it too. */
+  hasTriedEnough({ busyVus }: Passed): boolean {
+    return busyVus + this.#agentVus >= Math.min(this.#turns.vus, this.#agentVus + MAX_PASSES);
   }
 
   /** Returns the arrival as the owner of `nextPlace` should get it, or null if it goes no further. */

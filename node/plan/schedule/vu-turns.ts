@@ -131,7 +131,7 @@ export function walkOfTurns(turns: Turns | null | undefined, executor?: ArrivalR
   return turns ? (stripe) => new RoundRobinWalk(stripe, turns.vus, vusIn(stripe, turns)) : undefined;
 }
 
-/** Each stage has turns of its own. The last one has no end, because late arrivals are made up after it. */
+/** Each stage has turns of its own. */
 function walkOfStages({ stageVUs = [], maxVUs }: ArrivalRateExecutor, stripe: Stripe, curve: RateCurve): Walk {
   function* arrivalsFrom(fromK: number): Generator<number, undefined> {
     for (const stage of stageVUs) {

@@ -232,7 +232,7 @@ it("an agent neither closes a link nor leaves until the last hold on its frames 
   assert.deepEqual(calls, ['unlink "b"', "left"]);
 });
 
-it("a lease tells the engine since when the share was kept, so that it makes up nothing that others have sent", (t) => {
+it("a lease tells the engine since when the share was kept, so that it sends nothing that others have sent", (t) => {
   const lease = t.mock.fn();
   setUp(t, () => [{ kind: "lease", untilMs: 9, shareKeptSinceMs: 4 }], { lease }).shell.start();
   assert.deepEqual(lease.mock.calls[0].arguments, [9, 4]);

@@ -6,6 +6,8 @@ import { describe, it } from "node:test";
 import { Capacity } from "../../../node/core/control/capacity.ts";
 import { CAPACITY } from "../../../node/core/limits.ts";
 import { DROP_REASONS, type DropReason, type ScenarioTotals } from "../../../node/metrics/results.ts";
+import { GENERATOR_VERDICTS } from "../../../node/metrics/self-diagnosis.ts";
+import { EMPTY_SKETCH } from "../../../node/metrics/sketch.ts";
 import type { Scenario } from "../../../node/plan/types.ts";
 import { viewMember, viewOf } from "../agreement/support.ts";
 import { NOW, plan, scenarioTotals, snapshot, totals } from "../support.ts";
@@ -71,6 +73,32 @@ describe("a weight decrease", () => {
       [],
     );
     assert.notEqual(weights.at(-1), null);
+  });
+
+  /** Returns the weights of an agent that drops nothing, and whose starts are on average this late in each second. */
+  function weightsWhenBehind(delaysMs: number[], verdict: string): (number | null)[] {
+    const capacity = new Capacity("a", 100);
+    let [madeUp, sum] = [0, 0];
+    return delaysMs.map((delayMs, i) => {
+      madeUp += delayMs > 50 ? 1000 : 0;
+      sum += 1000 * delayMs;
+      const started = 1000 * (i + 1);
+      const scenario = scenarioTotals({ scheduled: started, started, madeUp, pacing: { ...EMPTY_SKETCH, sum } });
+      const loads = [{ member: "a", percent: 100, verdict: GENERATOR_VERDICTS.indexOf(verdict) }];
+      const report = snapshot("a", 1, { atMs: NOW + started, totals: totals({ scenarios: [scenario], loads }) });
+      return capacity.report(report, plan(1000, 60), 0.2, among("bc", 100), report.atMs);
+    });
+  }
+
+  it("follows as soon if a busy agent only falls behind, and has the size of what it cannot send", () => {
+    const weights = weightsWhenBehind([1, 150, 450], "bottleneck");
+    assert.deepEqual(weights.slice(0, 2), [null, null]);
+    near(weights[2], 100 * 0.7 * CAPACITY.margin);
+  });
+
+  it("is not caused by stalls, or by a busy agent that catches up", () => {
+    assert.deepEqual(weightsWhenBehind([100, 200, 300], "strained"), [null, null, null]);
+    assert.deepEqual(weightsWhenBehind([900, 800, 700], "bottleneck"), [null, null, null]);
   });
 
   const nothing: readonly [string, (engine: Engine) => (number | null)[]][] = [

@@ -54,6 +54,19 @@ function rangesOf(lease = UNBOUNDED, nowMs = 0) {
   };
 }
 
+test("a process gets each of its upcoming arrivals once, and those that have expired count as late", () => {
+  const { ranges, worker, dropped } = rangesOf();
+  for (const [from, to] of [
+    [0, 2],
+    [0, 3],
+    [6, 8],
+  ])
+    ranges.take({ kind: "upcoming", pool: 0, from, to });
+  ranges.take({ kind: "late", pool: 0, expired: 1, delaysMs: [] });
+  const served = worker.got("starts").map(({ numbers }) => numbers.map(([, k]) => k));
+  assert.deepEqual([served, dropped], [[[0, 1], [2], [6, 7]], { late: 4 }]);
+});
+
 test("a process gets the agent's lease, also when that becomes shorter", (t) => {
   const lease = { ...UNBOUNDED, untilMs: 700 };
   const { load, got } = loadOf(t, {}, lease);

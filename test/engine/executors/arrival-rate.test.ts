@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { MAX_IN_FLIGHT_PER_WORKER } from "../../../node/budget/limits.ts";
+import { MAX_IN_FLIGHT_PER_WORKER, TIMER_ERROR_MS } from "../../../node/budget/limits.ts";
 import { ArrivalRateLoad, type ArrivalRateLoadOptions } from "../../../node/engine/executors/arrival-rate.ts";
 import { allocateFreeVus, FreeVus } from "../../../node/engine/executors/free-vus.ts";
 import type { InFlight } from "../../../node/engine/executors/scenario.ts";
@@ -12,7 +12,6 @@ import { Gate } from "../../../node/engine/session/gate.ts";
 import type { Iteration } from "../../../node/engine/session/runner.ts";
 import { DROP_REASONS } from "../../../node/metrics/results.ts";
 import { sketchCount } from "../../../node/metrics/sketch.ts";
-import { TIMER_ERROR_MS } from "../../../node/plan/schedule/late-backlog.ts";
 import { type Lease, UNBOUNDED } from "../../../node/plan/schedule/lease.ts";
 import { cut, EMPTY_STRIPE, owns, type Stripe } from "../../../node/plan/schedule/stripe.ts";
 import type { ArrivalRateExecutor } from "../../../node/plan/types.ts";
@@ -58,14 +57,13 @@ function setUp(
     arena.started(0, 0, null);
   };
   const gone: number[] = [];
-  const released: number[] = [];
   const inFlight = {
     size: more.size ?? 0,
     start,
     vus: () => vus,
     release: (some: readonly number[]) => void gone.push(...some),
   } as unknown as InFlight;
-  const worker = { inFlight: more.inFlight ?? 0, starts: 0, isSaturated: false };
+  const worker = { inFlight: more.inFlight ?? 0, starts: 0 };
   let turnMs = START;
   const nowMs = more.nowMs ?? (() => turnMs);
   const load = new ArrivalRateLoad({
@@ -81,15 +79,25 @@ function setUp(
     inFlight,
     worker,
     intervalAt: () => 0,
-    gracefulStopMs: 10_000,
-    onReleased: (some) => released.push(...some),
+    isOverloaded: () => false,
     ...shared,
   });
   const turn = load.turn.bind(load);
   load.turn = (atMs, ...rest) => turn((turnMs = atMs), ...rest);
+  let waiting = 0;
+  for (const [method, change] of [
+    ["deferred", 1],
+    ["takeDeferred", -1],
+  ]) {
+    const call = arena[method].bind(arena);
+    arena[method] = (index) => {
+      waiting += change;
+      call(index);
+    };
+  }
   const drops = () => {
     const { dropped } = arena.totals().scenarios[0]!;
-    const counts = [...DROP_REASONS.map((reason, i) => [reason, dropped[i]!]), ["waiting", arena.backlog()]];
+    const counts = [...DROP_REASONS.map((reason, i) => [reason, dropped[i]!]), ["waiting", waiting]];
     return Object.fromEntries(counts.filter(([, count]) => count !== 0));
   };
   return {
@@ -101,7 +109,6 @@ function setUp(
     vus,
     ends,
     gone,
-    released,
     drops,
     arena,
     resumeAtMs: () => arena.resumeAtMs(0) - START,
@@ -137,14 +144,13 @@ test("a thread that is too slow to look at every arrival still starts some, and 
   let nowMs = START + 100;
   const intervalAt = (atMs) => Math.floor((atMs - START) / 1_000);
   const executor = rate(100_000, 100_000, 2_000, null);
-  const { load, worker, ks, drops, arena } = setUp(executor, { nowMs: () => (nowMs += 0.1) }, { intervalAt });
+  const { load, ks, drops, arena } = setUp(executor, { nowMs: () => (nowMs += 0.1) }, { intervalAt });
   const handled = [0, 0];
   const dropped = arena.dropped.bind(arena);
   arena.dropped = (index, interval, reason, times = 1) => {
     handled[interval] += times;
     dropped(index, interval, reason, times);
   };
-  worker.isSaturated = true;
   while (!load.isOver(nowMs)) load.turn(nowMs, 64, UNBOUNDED);
   for (const k of ks) handled[Math.floor(k / 100_000)]++;
   assert.ok(ks.filter((k) => k >= 100_000).length > 1_000, `${ks.length} started`);
@@ -253,16 +259,28 @@ test("overdue arrivals follow a change of the share that is learnt late", () => 
   assert.deepEqual([ks, drops()], [range(0, 21).filter((k) => owns(k <= 10 ? left : right, k)), {}]);
 });
 
-for (const [what, learntMs, expected] of [
-  ["start just after an end that was known", 0, [range(0, 10), {}]],
-  ["are dropped by a stop in the past", 12, [[], { stopped: 10 }]],
+for (const [what, last, expected] of [
+  ["start after the end of an agent that leaves", EMPTY_STRIPE, [range(0, 10), {}]],
+  ["are dropped by a stop", ALL, [[], { stopped: 10 }]],
 ])
-  test(`overdue arrivals ${what}, and later ones do not count`, () => {
-    const { load, ks, drops } = setUp(dense);
-    load.retarget({ ...END, factors: [], segments: WHOLE, endAtMs: START + 10 }, START + learntMs, UNBOUNDED);
-    load.turn(START + 15, 64, UNBOUNDED);
-    assert.deepEqual([ks, drops()], expected);
+  test(`overdue arrivals ${what}, whenever the thread learns of it, and later ones do not count`, () => {
+    for (const learntMs of [0, 12]) {
+      const { load, ks, drops } = setUp({ ...dense, maxVUs: 20 }, {}, { turns: { vus: 20, groups: 20 } });
+      const segments = [...WHOLE, { fromMs: START + 10, stripe: last }];
+      load.retarget({ ...END, factors: [], segments, endAtMs: START + 10 }, START + learntMs, UNBOUNDED);
+      load.turn(START + 600, 64, UNBOUNDED);
+      assert.deepEqual([ks, drops()], expected);
+    }
   });
+
+test("a stop after the planned end drops what is still overdue", () => {
+  const gate = gateOf();
+  const { load, ks, drops } = setUp(dense, { gate });
+  load.turn(START + 1_000, 64, UNBOUNDED);
+  gate.isStopped = true;
+  load.turn(START + 1_001, 64, UNBOUNDED);
+  assert.deepEqual([ks, drops(), load.isOver(START + 1_001)], [range(0, 64), { stopped: 936 }, true]);
+});
 
 test("an arrival that was starting when its thread died counts as interrupted, and the replacement resumes after it", () => {
   const { load, arena, resumeAtMs } = setUp(dense, { diesAt: 3 });
@@ -275,30 +293,17 @@ test("an arrival that was starting when its thread died counts as interrupted, a
 test("nothing starts during a lease lapse: earlier arrivals wait, and those in the lapse are skipped", () => {
   const { load, ks, drops, resumeAtMs } = setUp(dense);
   load.turn(START + 10.5, 64, until(20.5));
-  assert.deepEqual(ks, range(0, 11));
   for (const ms of [30.5, 100.5, 299.5]) assert.equal(load.turn(START + ms, 64, until(20.5)), false);
-  assert.deepEqual([ks.length, drops()], [11, { waiting: 10 }]);
-  assert.equal(resumeAtMs(), 21);
-  // The lease is renewed at 310 ms and seen at 315 ms. Arrivals due since the renewal are owned again and on time.
+  assert.deepEqual([ks, resumeAtMs()], [range(0, 11), 11]);
   load.turn(START + 315.5, 64, until(9_000, 1, 20.5, 310));
-  assert.deepEqual(ks.slice(11), range(310, 316));
-  assert.deepEqual(drops(), { waiting: 10 });
+  assert.deepEqual([ks, drops()], [[...range(0, 21), ...range(310, 316)], {}]);
 });
 
-test("a thread that slept through a lapse starts no arrival from the lapse, and keeps only arrivals that it owned", () => {
+test("a thread that slept through a lapse starts only the arrivals that it owned", () => {
   const { load, ks, drops } = setUp(dense);
   load.turn(START + 10.5, 64, until(40.5));
   load.turn(START + 420.5, 64, until(9_000, 1, 40.5, 400));
-  assert.deepEqual(ks, [...range(0, 11), ...range(400, 421)]);
-  assert.deepEqual(drops(), { waiting: 30 });
-});
-
-test("a stall after a lease renewal keeps the late arrivals and causes no burst", () => {
-  const { load, ks, drops } = setUp(dense);
-  load.turn(START + 0.5, 64, until(0.5));
-  load.turn(START + 700.5, 64, until(9_000, 1, 0.5, 400));
-  assert.deepEqual(ks, [0, ...range(676, 701)]);
-  assert.deepEqual(drops(), { waiting: 276 });
+  assert.deepEqual([ks, drops()], [[...range(0, 41), ...range(400, 421)], {}]);
 });
 
 test("if the share changes during a lapse, arrivals due before the renewal start under neither share", () => {
@@ -306,21 +311,31 @@ test("if the share changes during a lapse, arrivals due before the renewal start
   load.turn(START + 10.5, 64, until(20.5));
   load.retarget({ factors: [], segments: WHOLE, assigned: ALL, ...END }, START + 60.5, until(20.5));
   load.turn(START + 80.5, 64, until(9_000, 1, 20.5, 70));
-  assert.deepEqual(ks, [...range(0, 11), ...range(70, 81)]);
-  assert.deepEqual(drops(), { waiting: 10 });
+  assert.deepEqual([ks, drops()], [[...range(0, 21), ...range(70, 81)], {}]);
 });
 
-for (const [what, renewedAtMs, keptSinceMs, waiting] of [
-  ["wait for the renewal and are made up if the share was kept", 300, -5000, 265],
-  ["are skipped as far as another agent may have owned them", 300, 200, 106],
+for (const [what, keptSinceMs, expected] of [
+  ["start after the renewal if the share was kept", -5000, range(0, 301)],
+  ["are skipped as far as another agent may have owned them", 200, [...range(0, 41), ...range(200, 301)]],
 ] as const) {
   test(`the arrivals of a short lapse ${what}`, () => {
     const { load, ks, drops } = setUp(dense);
     for (const atMs of [10.5, 100.5, 200.5]) load.turn(START + atMs, 64, until(40.5));
-    load.turn(START + 300.5, 64, { ...until(9_000, 1, 40.5, renewedAtMs), shareKeptSinceMs: START + keptSinceMs });
-    assert.deepEqual([ks, drops()], [[...range(0, 11), ...range(276, 301)], { waiting }]);
+    load.turn(START + 300.5, 999, { ...until(9_000, 1, 40.5, 300), shareKeptSinceMs: START + keptSinceMs });
+    assert.deepEqual([ks, drops()], [expected, {}]);
   });
 }
+
+for (const [what, turnsMs, expected] of [
+  ["is lost sends nothing that was overdue, whatever the limit", [500, 1_600, 2_950], [[0, 30], { late: 4 }]],
+  ["has lapsed only because of a pause keeps to the limit", [2_950], [range(0, 31), {}]],
+] as const)
+  test(`a lease that ${what}`, () => {
+    const { load, ks, drops } = setUp({ ...rate(10, 10, 9_000), lateLimitMs: 60_000 });
+    for (const atMs of [0, ...turnsMs]) load.turn(START + atMs, 64, until(450));
+    load.turn(START + 3_000, 64, { ...until(9_000, 1, 450, 2_990), shareKeptSinceMs: 0 });
+    assert.deepEqual([ks, drops()], expected);
+  });
 
 test("a batch stops as soon as the lease ends", () => {
   let gateChecks = 0;
@@ -330,11 +345,12 @@ test("a batch stops as soon as the lease ends", () => {
   assert.deepEqual([ks, drops()], [[0, 1, 2], { waiting: 7 }]);
 });
 
-test("if the process stalls during a batch, arrivals that have become too late wait", () => {
-  const nowMs = () => START + (ks.length < 3 ? 9.5 : 56.5);
-  const { load, ks, drops } = setUp(dense, { nowMs });
+test("if the process stalls during a batch, arrivals that have expired meanwhile are dropped", () => {
+  let started = [];
+  const { load, ks, drops } = setUp(dense, { nowMs: () => START + (started.length < 3 ? 9.5 : 1_056.5) });
+  started = ks;
   load.turn(START + 9.5, 64, until(9_000));
-  assert.deepEqual([ks, drops()], [[0, 1, 2], { waiting: 7 }]);
+  assert.deepEqual([ks, drops()], [[0, 1, 2], { late: 7 }]);
 });
 
 test("a lapse that lasts until the scenario's end leaves nothing to start", () => {
@@ -511,135 +527,114 @@ function stalled(executor: ArrivalRateExecutor, stalls: number[][], each = (_atM
 
 const long = rate(1_000, 1_000, 10_000) as ArrivalRateExecutor;
 
-for (const [what, stalls, madeUp] of [
-  ["one stall", [[1_000, 200]], 175],
-  ["a stall at the start", [[0, 1_500]], 1_475],
-  ["a stall across the end", [[9_900, 300]], 100],
-  [
-    "stalls within the limit while the backlog drains",
-    [
-      [1_000, 300],
-      [3_000, 48],
-      [4_500, 20],
-      [5_000, 35],
-    ],
-    275,
-  ],
+for (const [what, lateLimitMs, stall, expected] of [
+  ["a stall", undefined, [1_000, 700], { late: 0, madeUp: 650, busiest: 1_700 }],
+  ["a stall at the start", undefined, [0, 900], { late: 0, madeUp: 850, busiest: 1_900 }],
+  ["a stall across the end", undefined, [9_900, 300], { late: 0, madeUp: 100, busiest: 1_000 }],
+  ["a stall beyond the limit", undefined, [1_000, 3_000], { late: 2_000, madeUp: 950, busiest: 2_000 }],
+  ["a stall beyond a limit of 50 ms", 50, [1_000, 700], { late: 650, madeUp: 0, busiest: 1_050 }],
+  ["a stall with a limit of 0, which allows for a timer", 0, [1_000, 700], { late: 698, madeUp: 0, busiest: 1_002 }],
+  ["a stall with a limit beyond the run", 60_000, [1_000, 15_000], { late: 0, madeUp: 9_000, busiest: 9_000 }],
+  ["a stall beyond the graceful stop", 60_000, [1_000, 25_000], { late: 9_000, madeUp: 0, busiest: 1_000 }],
 ] as const) {
-  test(`after ${what}, every arrival starts once and no second exceeds 1.05 times the rate`, () => {
-    const run = stalled(long, stalls);
-    assert.deepEqual([run.ks.toSorted((a, b) => a - b), run.drops(), run.madeUp], [range(0, 10_000), {}, madeUp]);
-    assert.ok(run.busiest <= 1_050, `${run.busiest}`);
+  test(`after ${what}, each arrival starts at once and in order, or never`, () => {
+    const { ks, startsMs, drops, madeUp, busiest } = stalled({ ...long, lateLimitMs }, [stall]);
+    const { late = 0, ...others } = drops();
+    assert.deepEqual([{ late, madeUp, busiest }, others], [expected, {}]);
+    assert.deepEqual(ks, [...range(0, stall[0]), ...range(stall[0] + late, 10_000)]);
+    assert.ok(ks.every((k, i) => startsMs[i] === (k < stall[0] ? k : Math.max(k, stall[0] + stall[1]))));
   });
 }
 
-test("late arrivals are made up during the run, which delays none of the others and leaves no gap", () => {
-  const { ks, startsMs, busiest } = stalled(long, [[1_000, 200]]);
-  assert.deepEqual([busiest, startsMs.at(-1)], [1_040, 9_999]);
-  assert.deepEqual([...new Set(startsMs)], [...range(0, 1_000), ...range(1_200, 10_000)]);
-  assert.ok(ks.every((k, i) => k < 1_200 || startsMs[i] === k));
-});
-
-for (const [perSecond, stallMs, connections, busiestAllowed] of [
-  [40, 100, undefined, 42],
-  [10, 700, undefined, 11],
-  [1_000, 700, undefined, 1_050],
-  [1_000, 2_000, undefined, 1_050],
-  [1_000, 700, 100, 1_050],
-] as const) {
-  test(`all arrivals start without a burst after a stall of ${stallMs} ms at ${perSecond}/s with ${connections ?? "any"} connections`, () => {
-    const executor = { ...(rate(perSecond, perSecond, 10_000) as ArrivalRateExecutor), connections };
-    const { ks, busiest } = stalled(executor, [[1_000, stallMs]], (_atMs, { ends, vus }) => {
-      for (const [i, vu] of vus.splice(0).entries()) ends[i]({ vu } as Iteration, 0);
-    });
-    assert.deepEqual(
-      ks.toSorted((a, b) => a - b),
-      range(0, 10 * perSecond),
-    );
-    assert.ok(busiest <= busiestAllowed, `${busiest} in a second`);
-  });
-}
-
-test("the wait of an arrival that is made up counts as pacing error, and not as latency", () => {
+test("the wait of an arrival that is over 50 ms late counts as pacing error, and not as latency", () => {
   const { intendedMsOf, arena } = stalled(long, [[1_000, 200]]);
-  assert.deepEqual([intendedMsOf.get(1_174), intendedMsOf.get(1_175)], [null, START + 1_175]);
+  assert.deepEqual([intendedMsOf.get(1_149), intendedMsOf.get(1_150)], [null, START + 1_150]);
   const late = [...intendedMsOf.values()].filter((intendedMs) => intendedMs === null);
   assert.equal(sketchCount(arena.totals().scenarios[0].pacing), late.length);
 });
 
-test("what exceeds two seconds of arrivals is dropped as late", () => {
-  const { ks, drops } = stalled(long, [[1_000, 3_025]]);
-  assert.deepEqual([ks.length, drops()], [9_000, { late: 1_000 }]);
+test("a crash of the thread drops the waiting arrivals as late", () => {
+  const { load, arena } = setUp(dense, { gate: gateOf(() => false) });
+  load.turn(START + 9.5, 64, UNBOUNDED);
+  arena.abandon();
+  assert.deepEqual(arena.ledger(), { scheduled: 10, started: 0, missed: 10 });
 });
 
-test("a higher lateLimit starts the arrivals of a stall at once", () => {
-  const { ks, madeUp, busiest } = stalled({ ...long, lateLimitMs: 500 }, [[1_000, 200]]);
-  assert.deepEqual([ks, madeUp, busiest], [range(0, 10_000), 0, 1_200]);
+/** Runs a scenario with a turn every 2 ms outside the stalls. An iteration that starts at `atMs` ends at `endOf(atMs)`. */
+function withTarget(executor, stalls, endOf: (atMs: number) => number, shared = {}) {
+  let nowMs = START;
+  const { load, inFlight, ks, vus, ends, drops } = setUp(executor, { nowMs: () => nowMs }, shared);
+  const endsMs = [];
+  inFlight.vus = () => vus.filter((_, i) => endsMs[i] !== Infinity);
+  for (let atMs = 0; !load.isOver(nowMs); atMs += 2) {
+    if (stalls.some(([fromMs, forMs]) => atMs >= fromMs && atMs < fromMs + forMs)) continue;
+    nowMs = START + atMs;
+    for (let more = true; more;) {
+      more = load.turn(nowMs, 1, UNBOUNDED);
+      if (endsMs.length < ks.length) endsMs.push(endOf(atMs));
+      inFlight.size = inFlight.vus().length;
+    }
+    for (const i of [...endsMs.keys()].filter((each) => endsMs[each] <= atMs)) {
+      endsMs[i] = Infinity;
+      inFlight.size--;
+      ends[i]({ vu: vus[i] }, nowMs);
+    }
+  }
+  return { ks, drops: drops() };
+}
+
+const hangs = (atMs: number) => (atMs >= 4_000 && atMs < 19_000 ? 19_000 : atMs + 10);
+
+for (const limit of [{ maxVUs: 40 }, { maxVUs: 40, connections: 40 }])
+  for (const stall of [
+    [3_000, 500],
+    [3_800, 900],
+    [6_000, 2_000],
+    [9_500, 2_500],
+  ])
+    test(`with ${Object.keys(limit).at(-1)}, a stall of ${stall[1]} ms at ${stall[0]} ms is not blamed for a target that hangs`, () => {
+      const { ks, drops } = withTarget({ ...rate(10, 10, 22_000), ...limit }, [stall], hangs);
+      const { late = 0, max_vus: maxVus, ...others } = drops;
+      // Only what expired while VUs were free is the generator's.
+      assert.deepEqual([late, others, ks.length + late + maxVus], [stall[0] === 6_000 ? 10 : 0, {}, 220]);
+      assert.ok(maxVus >= 100, `${maxVus}`);
+    });
+
+test("VUs that are barely enough work off a stall, however long their iterations are", () => {
+  for (const durationMs of [100, 3_000]) {
+    const executor = rate(50, 50, 20_000, Math.ceil((1.1 * 50 * durationMs) / 1000));
+    const { ks, drops } = withTarget(executor, [[5_000, 700]], (atMs) => atMs + durationMs);
+    assert.deepEqual([ks, drops], [range(0, 1_000), {}]);
+  }
 });
 
-test("at a low rate, a late arrival starts at once if the second stays within the bound", () => {
-  const { startsMs, madeUp } = stalled(rate(2, 2, 2_000) as ArrivalRateExecutor, [[400, 300]]);
-  assert.deepEqual([startsMs, madeUp], [[0, 700, 1_000, 1_500], 1]);
+test("an overdue arrival has the maxVUs of its own stage", () => {
+  const stageVUs = [100, 1].map((maxVUs, i) => ({ untilMs: 1_000 * (i + 1), maxVUs }));
+  const executor = { ...rate(10, 10, 2_000, null), stageVUs, hasStageTurns: true };
+  const { ks, drops } = withTarget(executor, [[250, 900]], (atMs) => atMs + 2_000);
+  assert.deepEqual([ks, drops], [range(0, 10), { max_vus: 10 }]);
 });
 
-test("a saturated thread drops its late arrivals, and does not prolong the run", () => {
-  const saturate = (atMs: number, { worker }) => (worker.isSaturated = atMs > 9_500);
-  const { drops, startsMs } = stalled(
-    long,
-    [
-      [9_000, 200],
-      [9_600, 200],
-    ],
-    saturate,
-  );
-  assert.deepEqual([drops(), startsMs.at(-1)], [{ late: 350 }, 9_999]);
+test("the drops of an overloaded thread are its own, although its slow iterations use up the VUs", () => {
+  const stalls = range(0, 10).map((i) => [100 + 500 * i, 400]);
+  const dropsOf = (isOverloaded) =>
+    withTarget(rate(100, 100, 5_000, 2), stalls, (atMs) => atMs + 80, { isOverloaded }).drops;
+  const [overloaded, paused] = [true, false].map((answer) => dropsOf(() => answer));
+  assert.ok(overloaded.late > 300 && paused.late === undefined, JSON.stringify([overloaded, paused]));
 });
 
-test("a leaver gives back its backlog, with a stall across its end, and the next owner makes all of it up", () => {
-  const late = { handsOver: true, expectsUntilMs: 0 };
-  const leave = { factors: [], segments: WHOLE, assigned: ALL, endAtMs: START + 3_000, hardEndMs: START + 7_000, late };
-  const stalls = [
-    [1_000, 200],
-    [2_900, 300],
-  ];
-  const leaver = stalled(long, stalls, (atMs, { load }) => {
-    if (atMs === 1_500) load.retarget(leave, START + atMs, UNBOUNDED);
-  });
-  assert.deepEqual([[...leaver.ks, ...leaver.released].sort((a, b) => a - b), leaver.drops()], [range(0, 3_000), {}]);
-  const next = stalled(long, [], (atMs, { load }) => {
-    if (atMs === 3_200) for (const k of leaver.released) load.adopt(k, START + atMs);
-  });
-  assert.deepEqual([next.madeUp, next.drops(), next.busiest], [leaver.released.length, {}, 1_040]);
-  assert.ok(next.madeUp > 200);
-});
-
-test("late arrivals are given back as soon as their connections move, wherever they are in the backlog", () => {
-  const [kept] = cut([1, 1]);
-  const late = { handsOver: false, expectsUntilMs: 0 };
-  const segments = [...WHOLE, { fromMs: START + 1_500, stripe: kept }];
-  const move = { factors: [], segments, assigned: ALL, endAtMs: START + 10_000, hardEndMs: START + 20_000, late };
-  let nowMs = START + 1_000;
-  const { load, released, arena } = setUp({ ...long, connections: 2_000 }, { nowMs: () => nowMs });
-  load.turn(nowMs, 2_000, UNBOUNDED);
-  load.retarget(move, nowMs, UNBOUNDED);
-  load.turn((nowMs = START + 1_500), 2_000, UNBOUNDED);
-  assert.deepEqual(
-    released,
-    range(0, 1_475).filter((k) => !owns(kept, k) && (k < 975 || k > 1_000)),
-  );
-  assert.ok(arena.backlog() > 700);
-});
-
-test("a stop or a crash of the thread drops the backlog as late", () => {
-  const stop = { factors: [], segments: WHOLE, assigned: ALL, endAtMs: START + 1_500, hardEndMs: START + 9_000 };
-  const stopped = stalled(long, [[1_000, 200]], (atMs, { load }) => {
-    if (atMs === 1_500) load.retarget(stop, START + atMs, UNBOUNDED);
-  });
-  assert.deepEqual([stopped.drops(), stopped.startsMs.at(-1)], [{ late: 175 }, 1_499]);
-  const crashed = setUp(dense);
-  crashed.load.turn(START + 200, 64, UNBOUNDED);
-  crashed.arena.abandon();
-  assert.deepEqual(crashed.drops(), { late: 175 });
+test("a thread keeps the VUs that have moved until its overdue arrivals have started, but for at most a second", () => {
+  const segments = [...WHOLE, { fromMs: START + 500, stripe: EMPTY_STRIPE }];
+  const settledOf = (atMs: number) => {
+    const executor = { ...rate(10, 10, 5_000, 10), lateLimitMs: 9_000 };
+    const { load, ks, drops } = setUp(executor, {}, { segments, turns: { vus: 10, groups: 10 } });
+    load.turn(START + atMs, 2, UNBOUNDED);
+    const settledMs = load.settledMs - START;
+    load.turn(START + atMs, 64, UNBOUNDED);
+    return [settledMs, load.settledMs - START, ks, drops()];
+  };
+  assert.deepEqual(settledOf(900), [200, 900, range(0, 5), {}]);
+  assert.deepEqual(settledOf(2_000), [2_000, 2_000, [], { late: 5 }]);
 });
 
 test("a thread that is behind from its first arrival keeps its connections", () => {
@@ -654,7 +649,7 @@ test("a VU that leaves and comes back between two arrivals does not start while 
   for (const stripe of [cut([1, 1]).find((half) => !owns(half, 0))!, EMPTY_STRIPE]) {
     let nowMs = START;
     const isHeld = (_: number, vu: number): boolean => vu === 0 && nowMs > START;
-    const moves = { isHeld, mayStart: (index: number, vu: number) => !isHeld(index, vu) };
+    const moves = { isHeld, awaitsReports: () => false, mayStart: (index: number, vu: number) => !isHeld(index, vu) };
     const { load, vus, ends } = setUp(rate(1, 1, 2_000, 5) as ArrivalRateExecutor, { nowMs: () => nowMs }, { moves });
     load.turn(nowMs, 64, UNBOUNDED);
     ends[0]!({ vu: vus.pop() } as Iteration, nowMs);
@@ -679,9 +674,16 @@ test("a thread that has lost its load offers no VU to the other threads", () => 
 });
 
 /** Runs a script on agents of one thread, between which an arrival takes `hopMs`. Returns the starts and the drops. */
-function swarmOf(agents: number, vus: number, perSecond: number, endOf: (startMs: number) => number, hopMs = 1) {
+function swarmOf(
+  agents: number,
+  vus: number,
+  perSecond: number,
+  endOf: (startMs: number) => number,
+  hopMs = 1,
+  lateLimitMs = 1000,
+) {
   let nowMs = START;
-  const executor = { ...rate(perSecond, perSecond, 14_000, vus), preAllocatedVUs: vus };
+  const executor = { ...rate(perSecond, perSecond, 14_000, vus), preAllocatedVUs: vus, lateLimitMs };
   const inTransit = [];
   const onPassedToAgent = (place, arrivals) => inTransit.push({ atMs: nowMs + hopMs, place, arrivals });
   const shared = { turns: { vus, groups: vus }, onPassedToAgent };
@@ -733,33 +735,10 @@ test("a script's later iterations get the numbers of the arrivals that found no 
   assert.ok(unused < maxVus / 2, `${unused} numbers unused after ${maxVus} drops`);
 });
 
-test("an arrival that is late when it reaches another agent is dropped there, and is not made up", () => {
-  const { startsMs, maxVus, elsewhere } = swarmOf(3, 6, 6.5, (startMs) => startMs + 1000, 90);
-  assert.ok(startsMs.length < 70 && elsewhere > 0, `${startsMs.length} started, ${elsewhere} elsewhere`);
+test("an arrival that has expired when it reaches another agent is dropped there", () => {
+  const { startsMs, maxVus, elsewhere } = swarmOf(3, 6, 6.5, (startMs) => startMs + 1000, 90, 50);
+  assert.ok(startsMs.length < 70, `${startsMs.length} started`);
   assert.equal(startsMs.length + maxVus + elsewhere, 91);
-});
-
-test("a saturated thread keeps its late arrivals while the run is about to spread, and then gives them to their VUs", () => {
-  const executor = { ...rate(100, 100, 10_000, 50), preAllocatedVUs: 1 };
-  const turns = { vus: 50, groups: 1, spread: { vus: 50, groups: 50 } };
-  const [stripe] = cut([1, 1]);
-  let nowMs = START + 1000;
-  const shared = { turns, awaitsSpreading: () => true };
-  const { load, worker, released, drops } = setUp(executor, { stripe, nowMs: () => nowMs }, shared);
-  worker.isSaturated = true;
-  load.turn(nowMs, 64, UNBOUNDED);
-  assert.deepEqual(drops(), { waiting: 98 });
-  const segments = [
-    { fromMs: 0, stripe },
-    { fromMs: nowMs + 5, stripe: { ...stripe, isSpread: true } },
-  ];
-  const end = { endAtMs: START + 10_000, hardEndMs: START + 20_000, late: { handsOver: false, expectsUntilMs: 0 } };
-  load.retarget({ factors: [], segments, assigned: ALL, ...end }, nowMs, UNBOUNDED);
-  load.turn((nowMs += 5), 64, UNBOUNDED);
-  assert.deepEqual(
-    released,
-    range(0, 98).filter((k) => !owns(stripe, k % 50)),
-  );
 });
 
 test("a thread that has missed several lapses keeps no arrival since the last lease that it saw", () => {
@@ -777,52 +756,36 @@ test("arrivals from before a jump of swarm time are dropped, because others may 
     monotonicMs: () => START,
   };
   const { load, ks, drops } = setUp(rate(100, 100, 1_000), {}, { clock });
-  load.adopt(99, START);
   offsetMs = 500;
   load.turn(START + 500, 64, UNBOUNDED);
-  assert.deepEqual([ks, drops()], [[48, 49, 50], { late: 49 }]);
+  assert.deepEqual([ks, drops()], [range(45, 51), { late: 45 }]);
 });
 
 test("a stop drops the arrivals whose VUs still run elsewhere", () => {
-  const moves = { mayStart: () => false, isHeld: () => true };
+  const moves = { mayStart: () => false, isHeld: () => true, awaitsReports: () => true };
   const { load, drops } = setUp(rate(1, 1, 1_000, 1), {}, { moves });
   load.turn(START, 64, UNBOUNDED);
   assert.equal(load.isOver(END.endAtMs), false);
   load.retarget({ ...END, factors: [], segments: WHOLE, endAtMs: START + 5 }, START + 5, UNBOUNDED);
+  load.turn(START + 5, 64, UNBOUNDED);
   assert.deepEqual([drops(), load.isOver(START + 5)], [{ stopped: 1 }, true]);
 });
 
-for (const [what, more, starts] of [
-  ["starts if nothing prevents it", {}, 1],
-  ["waits while the gate is closed", { gate: gateOf(() => false) }, 0],
-  ["waits at maxVUs", { size: 5 }, 0],
-  ["waits at the in-flight limit", { inFlight: MAX_IN_FLIGHT_PER_WORKER }, 0],
-]) {
-  test(`an adopted arrival ${what}`, () => {
-    const nowMs = START + 100;
-    const { load, ks, arena } = setUp(rate(1, 1, 1_000, 5), { ...more, nowMs: () => nowMs }, { fromMs: nowMs });
-    load.adopt(0, nowMs);
-    load.turn(nowMs, 64, UNBOUNDED);
-    assert.deepEqual([ks.length, arena.backlog()], [starts, 1 - starts]);
-    if (more.size) assert.ok(load.nextAtMs() > nowMs, "the thread sleeps while its VUs are busy");
-  });
-}
-
-test("an arrival that is adopted or passed too long after the end counts as dropped", () => {
-  const { load, ks, drops } = setUp(rate(2, 2, 1_000), {}, { fromMs: END.endAtMs });
+test("an arrival that is passed too long after the end counts as dropped", () => {
+  const { load, ks, drops } = setUp(rate(2, 2, 1_000, 5), {}, { fromMs: END.endAtMs });
+  load.turn(END.endAtMs, 64, UNBOUNDED);
   load.takePassed([{ k: 1, passes: 0, busyVus: 0 }], true);
   load.turn(END.endAtMs + 5_000, 64, UNBOUNDED);
-  load.adopt(0, END.endAtMs + 5_000);
-  assert.deepEqual([ks, drops()], [[], { late: 2 }]);
+  assert.deepEqual([ks, drops()], [[], { max_vus: 1 }]);
 });
 
-/** Runs one VU of a script at 5/s for 10 s, and pauses it from 2.5 s to 4 s. Returns when it was over, too. */
+/** Runs one VU of a script at 5/s for 10 s, and pauses it from 2.5 s to 3.2 s. Returns when it was over, too. */
 function pausedOnce(durationMsAt: (elapsedMs: number) => number) {
   let nowMs = START;
   let endsAtMs = Infinity;
   const executor = { ...rate(5, 5, 10_000, 1), preAllocatedVUs: 1 };
   const { load, inFlight, ks, ends, drops } = setUp(executor, { nowMs: () => nowMs });
-  for (; !load.isOver(nowMs); nowMs += nowMs === START + 2500 ? 1500 : 2) {
+  for (; !load.isOver(nowMs); nowMs += nowMs === START + 2500 ? 700 : 2) {
     if (nowMs >= endsAtMs) {
       inFlight.size = 0;
       endsAtMs = Infinity;
@@ -835,16 +798,16 @@ function pausedOnce(durationMsAt: (elapsedMs: number) => number) {
   return { ks, drops: drops(), overMs: nowMs - START };
 }
 
-for (const slowAtMs of [6000, 10_200])
+for (const slowAtMs of [6000, 9_000])
   test(`a slow iteration at ${slowAtMs} ms costs the arrivals of its own time, and not those of an earlier pause`, () => {
     const { ks, drops } = pausedOnce((atMs) => (Math.abs(atMs - slowAtMs) < 100 ? 500 : 10));
     assert.deepEqual([ks.length, drops], [48, { max_vus: 2 }]);
   });
 
-test("a target that hangs keeps no late arrival waiting for longer than the pause", () => {
+test("a target that hangs keeps no arrival waiting beyond the end", () => {
   for (const [fromMs, maxOverMs] of [
     [2000, 10_000],
-    [6000, 11_500],
+    [6000, 10_000],
   ]) {
     const { drops, overMs } = pausedOnce((atMs) => (atMs >= fromMs ? Infinity : 10));
     assert.deepEqual(Object.keys(drops), ["max_vus"]);

@@ -15,7 +15,7 @@ function dropsOf(own, durationMs) {
     const nowMs = (i * 600) / own;
     for (const { vu, endMs } of running) if (endMs <= nowMs) demand.onEnd(vu, endMs);
     running = running.filter(({ endMs }) => endMs > nowMs);
-    if (running.length === own) drops[demand.wasFreeElsewhere(nowMs, 600) ? "elsewhere" : "plan"] += 1 / 2000;
+    if (running.length === own) drops[demand.areVusToSpare(nowMs, 600) ? "elsewhere" : "plan"] += 1 / 2000;
     else {
       demand.onStart(i, nowMs, 0);
       running.push({ vu: i, endMs: nowMs + durationMs() });
@@ -62,7 +62,7 @@ test("a pause makes the VUs seem neither too few nor enough", () => {
     demand.onStart(0, 200, 0);
     demand.onPause(2000);
     assert.equal(demand.areVusTooFew(2200, 100, true), usualMs > 100);
-    assert.equal(demand.onEnd(0, 2200), 200);
+    demand.onEnd(0, 2200);
     assert.equal(demand.areVusTooFew(2200, 100, false), usualMs > 100);
   }
 });
@@ -76,7 +76,7 @@ test("the VUs are too few once all have waited a round for a target that hangs",
   assert.equal(demand.areVusTooFew(151, 100, false), false);
 });
 
-test("a VU is delayed by its late start and by later pauses, and without bound if it makes up an arrival", () => {
+test("a VU is delayed by its late start and by later pauses", () => {
   const demand = new VuDemand();
   demand.onPause(500);
   demand.onStart(0, 500, 7);
@@ -87,23 +87,35 @@ test("a VU is delayed by its late start and by later pauses, and without bound i
     [27, 21, 27],
   );
   demand.onEnd(0, 530);
-  demand.onStart(0, 530, Infinity);
-  assert.equal(demand.delayMs(null), Infinity);
-  demand.onEnd(0, 540);
   assert.equal(demand.delayMs(null), 21);
 });
 
-test("the delay of an iteration that has ended is forgotten, although others are always in flight", () => {
-  for (const lateMs of [40, Infinity]) {
-    const demand = new VuDemand();
-    demand.onStart(0, 0, 5);
-    demand.onStart(1, 1, 1);
-    demand.onStart(2, 2, lateMs);
-    demand.onEnd(0, 10);
-    demand.onEnd(2, 11);
-    demand.onStart(0, 12, 1);
-    assert.equal(demand.delayMs(null), 1);
-  }
+test("the delay of an iteration that has ended is forgotten, and that of the others is not", () => {
+  const demand = new VuDemand();
+  [5, 900, 800, 1].forEach((lateMs, vu) => demand.onStart(vu, vu, lateMs));
+  const delaysMs = [1, 0, 2].map((vu) => {
+    demand.onEnd(vu, 10);
+    return demand.delayMs(null);
+  });
+  assert.deepEqual(delaysMs, [800, 800, 1]);
+});
+
+test("overdue arrivals explain at most as many drops as they are, and none while no VU becomes free", () => {
+  const demand = new VuDemand();
+  for (const vu of [0, 1]) demand.onStart(vu, 1000, 900, true);
+  assert.equal(demand.claimOverdue(1000), false);
+  demand.onEnd(0, 1500);
+  demand.onStart(0, 1500, 500);
+  assert.deepEqual(
+    [0, 1, 2].map(() => demand.claimOverdue(1100)),
+    [true, true, false],
+  );
+});
+
+test("a VU that starts a second iteration trips an assertion", () => {
+  const demand = new VuDemand();
+  demand.onStart(0, 0, 0);
+  assert.throws(() => demand.onStart(0, 1, 0), /one iteration at a time/);
 });
 
 test("a thread finds each free VU of the other threads once", () => {

@@ -9,15 +9,10 @@ const [half, other] = cut([1, 1]);
 
 test("each arrival belongs to one VU, which misses it while busy with an earlier arrival", () => {
   const turns = new VuRoundRobin(3);
-  assert.deepEqual(
-    [0, 1, 2, 3, 4].map((k) => turns.take(k)),
-    [0, 1, 2, "busy", "busy"],
-  );
+  const take = (k) => (turns.stateFor(k) === "free" ? turns.take(k) : turns.stateFor(k));
+  assert.deepEqual([0, 1, 2, 3, 4].map(take), [0, 1, 2, "busy", "busy"]);
   turns.release(1);
-  assert.deepEqual(
-    [6, 7, 8].map((k) => turns.take(k)),
-    ["busy", 1, "busy"],
-  );
+  assert.deepEqual([6, 7, 8].map(take), ["busy", 1, "busy"]);
 });
 
 test("a VU that has moved to another worker is reported as gone once it is idle", () => {

@@ -102,6 +102,16 @@ function setUp(executor: ConstantVusExecutor | RampingVusExecutor, gate: Gate, s
   return { load, turn, end, open, started, forgotten, rows, worker, missed, arena };
 }
 
+test("a script's VU that has moved since the last turn does not start again here", () => {
+  const scriptNumbers = { mustWait: () => false, isEmpty: false, take: (k) => k };
+  const { load, turn, end, started } = setUp(constant(2, 10_000), gateOf(), scriptNumbers);
+  const [kept] = cut([1, 1]);
+  turn(0);
+  load.retarget({ factors: [], segments: [{ fromMs: 0, stripe: kept }], endAtMs: 10_000 });
+  for (const vu of [0, 1]) end(vu);
+  assert.deepEqual(started, [0, 1, ...[0, 1].filter((vu) => owns(kept, vu))]);
+});
+
 test("the time that ready VUs wait for their thread is recorded, but not their wait for the lease", (t) => {
   let isOpen = true;
   const { turn, arena } = setUp(

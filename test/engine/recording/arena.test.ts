@@ -103,14 +103,13 @@ test("an arena fits every interval of the plan, and its size is bounded for long
   assert.ok(of(7 * 86_400_000, 86_400_000).intervals <= 721);
 });
 
-test("after a crash, overdue arrivals count as dropped unless they were taken or handed over", () => {
+test("after a crash, waiting arrivals count as dropped unless they were taken", () => {
   const { writer, reader } = setUp();
-  for (let i = 0; i < 4; i++) writer.deferred(1);
-  writer.releaseDeferred(1);
-  writer.takeDeferred(1, true);
+  for (let i = 0; i < 3; i++) writer.deferred(1);
+  writer.takeDeferred(1);
   writer.take(0);
   writer.deferred(0);
   reader.abandon();
   reader.abandon();
-  assert.deepEqual([reader.ledger(), reader.backlog()], [{ scheduled: 4, started: 1, missed: 3 }, 0]);
+  assert.deepEqual(reader.ledger(), { scheduled: 4, started: 1, missed: 3 });
 });

@@ -52,7 +52,7 @@ test("a sandbox's threads follow the agent's clock and lease, and never restart 
   clock.setLease(clock.localMs() + 700);
   tenant.receive({ kind: "clock", words: new BigInt64Array(clock.memory) });
   assert.deepEqual(new SharedClock(CLOCK_BASE_MS, thread.settings.clock).lease(), clock.lease());
-  thread.say("finished", { adopted: 0 });
+  thread.say("finished");
   tenant.receive({ kind: "assign", assignment, isResumed: true });
   assert.deepEqual([thread.messages.map(({ kind }) => kind), thread.last("start").isFirst], [["start", "wake"], false]);
 });

@@ -9,7 +9,6 @@ import { Arena } from "../../../node/engine/recording/arena.ts";
 import { StopOrder } from "../../../node/engine/threads/stop-order.ts";
 import { ThreadEngine } from "../../../node/engine/threads/thread-engine.ts";
 import { ThreadPool } from "../../../node/engine/threads/thread-pool.ts";
-import { rangeOfArrival } from "../../../node/plan/schedule/late-pools.ts";
 import { LEASE_RENEWAL_MS } from "../../../node/plan/schedule/lease.ts";
 import { NO_WAITS } from "../../../node/plan/schedule/moving-vus.ts";
 import { stripeAt } from "../../../node/plan/schedule/schedule.ts";
@@ -21,13 +20,11 @@ const [LOW] = cut([1, 1]);
 const plan = planOf("http://127.0.0.1", scenario(rate(10, 10, 60_000), [step("/")]));
 const FIXED = planOf("http://127.0.0.1", scenario(iterations(2, 10), []));
 const ASSIGNMENT = { run: "run-1", plan, startAtMs: 0, endAtMs: 60_000, segments: [{ fromMs: 0, stripe: ALL }] };
-const ARRIVALS = [3, 4].map((k) => ({ scenario: 0, k }));
-const LATE = ARRIVALS.map((one) => rangeOfArrival(plan, one));
 const IN_SWARM = { orders: [], handsOver: false, isInSwarm: true };
 const adding = (add) => ({ ranges: { ...IN_SWARM, orders: [{ sequence: 1, release: [], limits: [], add }] } });
 const arenaOf = (thread) => new Arena(thread.last("start").shape, thread.last("start").memory);
 const orderOf = (thread) => new StopOrder(thread.last("start").stop);
-const finish = (thread, adopted = 0) => thread.say("finished", { adopted });
+const finish = (thread) => thread.say("finished");
 
 function setUp(t, options) {
   const pass = virtualTime(t);
@@ -55,13 +52,13 @@ for (const [what, atMs, isResumed, fromMs] of [
     assert.deepEqual([start.fromMs, start.isFirst, start.ignoresLease], [[fromMs], !isResumed, false]);
   });
 
-test("a resumed run repeats neither a scenario that has begun nor an earlier handover", async (t) => {
+test("a resumed run repeats no scenario that has begun", async (t) => {
   const { threads, assign, pass } = setUp(t);
   await pass(100);
   const scenarios = [0, 500].map((startTimeMs) => ({ ...plan.scenarios[0], startTimeMs }));
-  assign({ plan: { ...plan, scenarios }, ...adding(LATE) }, true);
+  assign({ plan: { ...plan, scenarios } }, true);
   const [begun, later] = threads[0].last("start").assigned;
-  assert.deepEqual([begun.width, later.width, threads[0].last("late")], [0, ALL.width, undefined]);
+  assert.deepEqual([begun.width, later.width], [0, ALL.width]);
 });
 
 test("a run takes another start time only until it has begun", async (t) => {
@@ -167,38 +164,6 @@ for (const [what, end] of [
     await end(threads[0]);
     assert.deepEqual(held(), [[], []]);
   });
-
-test("late arrivals go to a thread that still runs, and only those that it never took are given back", (t) => {
-  const { threads, reports, assign } = setUp(t, { workers: 2 });
-  assign();
-  finish(threads[0]);
-  assign(adding(LATE));
-  assert.deepEqual(threads[1].last("late").arrivals, ARRIVALS);
-  finish(threads[1], 1);
-  assert.deepEqual(reports.at(-1).ranges.released, [LATE[1]]);
-});
-
-test("late arrivals that a crashed thread may have sent are not offered again", async (t) => {
-  const { threads, reports, assign, pass } = setUp(t);
-  assign(adding(LATE));
-  assert.deepEqual(threads[0].last("late").arrivals, ARRIVALS);
-  await threads[0].terminate();
-  await pass(1001);
-  finish(threads[1]);
-  assert.deepEqual([threads[1].last("late"), reports.flatMap(({ ranges }) => ranges.released)], [undefined, []]);
-});
-
-test("only a leaving agent reports at once the late arrivals that a thread gives up", (t) => {
-  const { threads, reports, assign } = setUp(t);
-  for (const [i, handsOver] of [false, true].entries()) {
-    assign({ ranges: { ...IN_SWARM, late: { handsOver } } });
-    threads[0].say("late", { arrivals: [ARRIVALS[i]] });
-  }
-  assert.deepEqual(
-    reports.map(({ ranges }) => ranges.released),
-    [LATE],
-  );
-});
 
 test("an idle agent takes over fixed iterations until the run ends, and gives back the rest", async (t) => {
   const { threads, reports, assign, pass } = setUp(t);

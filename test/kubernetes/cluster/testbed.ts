@@ -144,7 +144,7 @@ export class Testbed {
    * Publishes a run without an end, and calls `change` once these agents carry it. `change` returns the agents that
    * should carry it afterwards, and when they do, the run is stopped. One `loadswarm publish` follows it all along.
    */
-  async during(agents: readonly Agent[], change: () => Promise<readonly Agent[]>, mayLose = false): Promise<Ended> {
+  async during(agents: readonly Agent[], change: () => Promise<readonly Agent[]>): Promise<Ended> {
     // A node that was silent can still retransmit a request of the run before.
     const earlier = this.target.runs();
     this.target.clearLog();
@@ -155,21 +155,10 @@ export class Testbed {
       const run = await this.cluster.until("the run begins", async () => this.target.runs().find(isNew));
       await this.untilCarriedBy(run, agents);
       await this.untilCarriedBy(run, await change());
-      if (!mayLose) await this.untilMadeUp(run);
     })();
     await Promise.race([changed, endedEarly]);
     await this.type("loadswarm stop --all --to k8s://loadswarm");
     return ended;
-  }
-
-  /** A pod that starts can stall the agents on these few cores, and a stop would drop what they are still making up. */
-  async untilMadeUp(run: string): Promise<void> {
-    await this.cluster.until("no arrival is missing", async () => {
-      const hits = this.target.hits(run);
-      // An arrival that has waited for a second changes places with a new one, so a backlog can hide among the newest.
-      const earlier = hits.filter(({ atMs }) => atMs < hits.at(-1)!.atMs - 500);
-      return [hits, earlier].every((some) => missedIn(some, RATE / 10).length === 0);
-    });
   }
 
   /** Waits until Prometheus counts as many requests of the run as the target does. */

@@ -126,7 +126,7 @@ export function restarts(): void {
       });
       return agents;
     };
-    const { code, stdout, summary, hits } = await bed.during(agents, kill, true);
+    const { code, stdout, summary, hits } = await bed.during(agents, kill);
     assert.deepEqual([code, summary.agents.lost, twice(hits, 0, Infinity)], [111, 2, 0], stdout);
     assert.deepEqual(summary.unreported?.map(({ agent }) => agent).sort(), killed.toSorted());
     await kubectl(`wait --for=condition=Ready --timeout=60s pod/${killed[0]}`);
@@ -192,7 +192,6 @@ export function jobs(): void {
       return stdout.includes(`run ${run} of this plan is already running`);
     });
     await bed.untilCarriedBy(run, await bed.agents(3));
-    await bed.untilMadeUp(run);
     await kubectl("delete job killed --cascade=foreground");
     const ended = await bed.follow(`loadswarm watch ${run} --to k8s://loadswarm`);
     // The plan has no end, so only a stop finishes it.

@@ -20,18 +20,3 @@ test("one stall is no overload, however long it is", () => {
     undefined,
   );
 });
-
-test("a thread that is half busy is overloaded if one scenario makes the arrivals of the others late", () => {
-  const isOverloaded = (scenarios: number, utilization: number, late: number): boolean => {
-    const watch = new OverloadWatch(scenarios);
-    for (let nowMs = 0; nowMs <= 800; nowMs += 100) {
-      for (let i = 0; i < 3; i++) watch.onArrival(i < late);
-      watch.check(nowMs, () => utilization * nowMs);
-    }
-    return watch.isOverloaded;
-  };
-  assert.equal(isOverloaded(3, 0.5, 2), true);
-  assert.equal(isOverloaded(3, 0.5, 0), false);
-  assert.equal(isOverloaded(3, 0.1, 3), false);
-  assert.equal(isOverloaded(1, 0.5, 2), false);
-});

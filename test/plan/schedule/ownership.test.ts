@@ -2,28 +2,26 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { awaitsRenewal, leasedMs, ownedShareAt, skippedUntilMs, UNBOUNDED } from "../../../node/plan/schedule/lease.ts";
+import { leasedMs, ownedShareAt, UNBOUNDED } from "../../../node/plan/schedule/lease.ts";
 import { Ownership } from "../../../node/plan/schedule/ownership.ts";
 import { cut, EMPTY_STRIPE as NONE } from "../../../node/plan/schedule/stripe.ts";
 
 const [LOW, HIGH] = cut([1, 1]);
 const LAPSED = { generation: 1, lapsedAtMs: 100, shareKeptSinceMs: 200, renewedAtMs: 300, untilMs: 900 };
 const ownershipOf = (lease, more) =>
-  new Ownership({ startMs: 0, fromMs: -Infinity, segments: [{ fromMs: 0, stripe: LOW }], lease: () => lease, ...more });
+  new Ownership({
+    startMs: 0,
+    fromMs: -Infinity,
+    segments: [{ fromMs: 0, stripe: LOW }],
+    lease: () => ({ ...lease }),
+    ...more,
+  });
 
 test("a share is certain up to a lapse, and from when it was kept until the lease ends", () => {
   assert.deepEqual(
     [100, 101, 199, 200, 900, 901].filter((atMs) => ownedShareAt(LAPSED, atMs)),
     [100, 200, 900],
   );
-});
-
-test("the arrivals of a lapse are kept only if it lasts at most a second", () => {
-  assert.deepEqual(
-    [150, 1_100, 1_101].map((renewedAtMs) => skippedUntilMs({ ...LAPSED, renewedAtMs })),
-    [150, 200, 1_101],
-  );
-  assert.deepEqual([awaitsRenewal(LAPSED, 1_900), awaitsRenewal(LAPSED, 1_901)], [true, false]);
 });
 
 test("leased time excludes the whole lapse and everything after the expiry", () => {

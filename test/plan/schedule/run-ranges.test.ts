@@ -37,10 +37,10 @@ for (const [what, more, held, released] of [
   });
 }
 
-test("late arrivals are passed on once, and not if an earlier process may have had them", () => {
-  const { ranges } = setUp(1);
-  for (const sequence of [1, 2, 2]) ranges.apply(order(sequence, { add: [range(sequence, 0, 1, 1)] }));
-  assert.deepEqual([ranges.takeLate(), ranges.takeLate()], [[range(2, 0, 1, 1)], []]);
+test("an order is skipped if an earlier process may have applied it", () => {
+  const { ranges, table } = setUp(1);
+  for (const sequence of [1, 2]) ranges.apply(order(sequence, { add: [range(1, sequence, 5)] }));
+  assert.deepEqual(table.roundsOf(1), { from: 2, to: 5 });
 });
 
 test("a lower limit is confirmed, and without a lease only the numbers below it count as dropped", () => {

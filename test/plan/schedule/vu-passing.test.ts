@@ -14,7 +14,7 @@ test("an arrival goes to the next agent until it has found all VUs busy", () => 
   const passed = passing.onward(FRESH, 0);
   assert.deepEqual([passed, passing.nextPlace], [{ k: 7, passes: 1, busyVus: 2 }, 1]);
   assert.deepEqual(
-    [passing.hasTriedAll({ busyVus: 1 }), passing.hasTriedAll(passed), passing.onward(passed, 0)],
+    [passing.hasTriedEnough({ busyVus: 1 }), passing.hasTriedEnough(passed), passing.onward(passed, 0)],
     [false, true, null],
   );
 });

@@ -3,7 +3,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { curveOf } from "../../../node/plan/schedule/curve.ts";
-import { arrivalOfRange, rangeOfArrival } from "../../../node/plan/schedule/late-pools.ts";
 import { cut, ownedBelow, owns } from "../../../node/plan/schedule/stripe.ts";
 import { vuIdsOf } from "../../../node/plan/schedule/vu-ids.ts";
 import { PLACEMENT_LEVEL, planAtLevel } from "../../../node/plan/schedule/vu-placement.ts";
@@ -72,7 +71,7 @@ test("with zones, a plan's arrivals follow its maxVUs unless those are too few",
   assert.deepEqual([turnsOf(plan, 0).vus, turnsOf(plan, 1), placesOf(plan)], [2, null, [0, 0]]);
 });
 
-test("each arrival goes to a VU that its stage allows, and a late one to a VU that all stages allow", () => {
+test("each arrival goes to a VU that its stage allows", () => {
   const limits = [3, null, 2];
   const stageVUs = limits.map((maxVUs, i) => ({ untilMs: 1000 * (i + 1), maxVUs }));
   const plan = placed(planWith(scenario({ ...rate(10, 10, 3000, null), stageVUs }, [])));
@@ -84,6 +83,4 @@ test("each arrival goes to a VU that its stage allows, and a late one to a VU th
     const isOwn = (k) => owns(stripe, k % (limits[Math.floor(k / 10)] ?? Infinity));
     assert.deepEqual(found, [...Array(30).keys()].filter(isOwn));
   }
-  const range = rangeOfArrival(plan, { scenario: 0, k: 17 });
-  assert.deepEqual([range.vu, arrivalOfRange(plan, range).k], [1, 17]);
 });

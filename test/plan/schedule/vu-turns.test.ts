@@ -3,11 +3,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { curveOf } from "../../../node/plan/schedule/curve.ts";
-import { arrivalOfRange, rangeOfArrival } from "../../../node/plan/schedule/late-pools.ts";
 import { OwnArrivals } from "../../../node/plan/schedule/schedule.ts";
-import { CIRCLE, cut, owns } from "../../../node/plan/schedule/stripe.ts";
+import { CIRCLE, cut } from "../../../node/plan/schedule/stripe.ts";
 import { VuNumbers } from "../../../node/plan/schedule/vu-numbers.ts";
-import { maySpread, turnsOf, vusIn, walkOfTurns } from "../../../node/plan/schedule/vu-turns.ts";
+import { maySpread, ownsVu, turnsOf, vusIn, walkOfTurns } from "../../../node/plan/schedule/vu-turns.ts";
 import { planOf, rate, scenario, step } from "../../engine/support.ts";
 import { forSeeds } from "../../support/random.ts";
 
@@ -26,7 +25,7 @@ function vusOfArrivals(plan, weights, busy, total) {
     for (let k = walk.seek(0); k < total; k = walk.next()) {
       while (running[0] + busy <= k) numbers.release(taken[running.shift()]);
       assert.equal(taken[k], undefined);
-      taken[k] = numbers.isFreeFor() ? numbers.take() : null;
+      taken[k] = numbers.stateFor() === "free" ? numbers.take() : null;
       if (taken[k] !== null) running.push(k);
     }
   }
@@ -61,7 +60,7 @@ test("a high rate is spread over more threads than there are preallocated VUs", 
 
 const zoned = (plan, weights) => ({ ...plan, zones: weights.map((weight, i) => ({ name: `z${i}`, weight })) });
 
-test("zones keep their weights, drop nothing while maxVUs is enough, and keep their late arrivals", () => {
+test("zones keep their weights, and drop nothing while maxVUs is enough", () => {
   forSeeds(100, (random) => {
     const maxVUs = 200 + Math.floor(random.next() * 200);
     const weights = Array.from({ length: 2 + random.next() * 2 }, () => 1 + random.next());
@@ -70,11 +69,7 @@ test("zones keep their weights, drop nothing while maxVUs is enough, and keep th
     for (const zone of cut(weights)) {
       const walk = walkOfTurns(turnsOf(plan, 0))(zone);
       let count = 0;
-      for (let k = walk.seek(maxVUs); k < 2 * maxVUs; k = walk.next()) {
-        count++;
-        const range = rangeOfArrival(plan, { scenario: 0, k });
-        assert.deepEqual([owns(zone, range.vu), arrivalOfRange(plan, range).k], [true, k]);
-      }
+      for (let k = walk.seek(maxVUs); k < 2 * maxVUs; k = walk.next()) count++;
       assert.ok(Math.abs(count / maxVUs / (zone.width / CIRCLE) - 1) <= 0.05);
     }
   });
@@ -138,8 +133,7 @@ test("each arrival has one owner while a run spreads, which from then on owns th
       const arrivals = new OwnArrivals(curveOf(plan.scenarios[0].executor), 0, segments, 0, walkOfTurns(turns));
       const own = [];
       for (let next; (next = arrivals.peek()) !== null; arrivals.advance()) own.push(next.k);
-      for (const k of own.filter((one) => one >= 400))
-        assert.ok(owns(stripe, rangeOfArrival(plan, { scenario: 0, k }, spread).vu));
+      for (const k of own.filter((one) => one >= 400)) assert.ok(ownsVu(spread, k % maxVUs, turns));
       return own;
     });
     assert.deepEqual(
@@ -154,14 +148,14 @@ test("after waiting for its new VUs, a thread again uses only the preallocated o
   const options = { turns: { vus: 50, groups: 2 }, preAllocatedVUs: 2, maxVUs: 50, mayStart: () => isConfirmed };
   const numbers = new VuNumbers(options);
   numbers.follow(cut([1])[0], () => []);
-  assert.equal(numbers.take(), "elsewhere");
+  assert.equal(numbers.stateFor(), "elsewhere");
   isConfirmed = true;
   numbers.recheck();
   for (const expected of [0, 1, 0, 1, 0]) {
     assert.equal(numbers.take(), expected);
     numbers.release(expected);
   }
-  const all = Array.from({ length: 50 }, () => numbers.isFreeFor() && numbers.take());
+  const all = Array.from({ length: 50 }, () => numbers.take());
   assert.deepEqual(all, [1, 0, ...Array.from({ length: 48 }, (_, i) => i + 2)]);
-  assert.equal(numbers.take(), "busy");
+  assert.equal(numbers.stateFor(), "busy");
 });

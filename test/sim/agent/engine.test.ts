@@ -75,18 +75,18 @@ describe("the simulated engine", () => {
     assert.equal(report().totals.scenarios[0]?.scheduled, target.timesMs.length);
   });
 
-  it("makes up the arrivals of a pause at 4 % of the rate, and counts the rest as late", () => {
+  it("starts the last second of a pause at once, and counts the rest as late", () => {
     const { one, target, runUntil, report } = engine();
     one.setLease(Infinity);
     runUntil(2000);
     one.pause(LEAD_MS + 4000);
     runUntil(4000);
     runUntil(15_000);
-    assert.deepEqual(secondsOf(target), [100, 100, 1, 0, 102, 103, 104, 104, 104, 104]);
+    assert.deepEqual(secondsOf(target), [100, 100, 1, 0, 200, 100, 100, 100, 100, 100]);
     const [scenario] = report().totals.scenarios;
     assert.deepEqual(
       [scenario?.scheduled, scenario?.started, scenario?.madeUp, scenario?.dropped[0]],
-      [1000, 822, 19, 178],
+      [1000, 901, 95, 99],
     );
   });
 

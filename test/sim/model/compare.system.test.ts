@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { compare } from "../../../sim/model/compare.ts";
-import { shortPauseOf, type Trial, trialOf } from "../../../sim/model/trial.ts";
+import { pausesAndTargetOf, shortPauseOf, type Trial, trialOf } from "../../../sim/model/trial.ts";
 import { seedsOf } from "../../support/nightly.ts";
 
 const BUSY: Trial = {
@@ -30,7 +30,11 @@ function checked(change: Partial<Trial>) {
 
 for (const seed of seedsOf("1-60", "1-1000")) it(`seed ${seed}`, () => void checked(trialOf(seed)));
 
-describe("VUs that are too few make up nothing, and end on time", () => {
+describe("pauses beside a target that is fast, slow or hangs", () => {
+  for (const seed of seedsOf("1-60", "1-1000")) it(`seed ${seed}`, () => void checked(pausesAndTargetOf(seed)));
+});
+
+describe("VUs that are too few send no more after a pause, and end on time", () => {
   const cases = {
     "after one pause": [pause(5000, 2000)],
     "after a pause before any iteration has ended": [pause(300, 2000)],
@@ -43,7 +47,7 @@ describe("VUs that are too few make up nothing, and end on time", () => {
     });
 });
 
-describe("VUs that are enough make up all of a pause", () => {
+describe("VUs that are enough send all of a pause", () => {
   for (const kind of ["script", "plan", "connections"] as const)
     for (const iterationMs of [20, 150])
       it(`${kind}, with iterations of ${iterationMs} ms`, () => {
@@ -64,15 +68,17 @@ describe("VUs that are enough make up all of a pause", () => {
       });
 });
 
-describe("a short pause loses nothing and adds at most 5 % to a second, whatever else changes", () => {
+describe("a short pause loses nothing and adds only its own arrivals to a second, whatever else changes", () => {
   function assertWhole(trial: Trial) {
     const { sent, model, worstSecond, summary, faults } = compare(trial);
-    // The last start is not judged, because an arrival may wait for a leaver to exit before it can use that agent's VU.
-    const judged = faults.filter((fault) => !fault.startsWith("too late:"));
-    assert.deepEqual(judged, [], JSON.stringify(trial));
+    assert.deepEqual(faults, [], JSON.stringify(trial));
     const factor = Math.max(1, ...trial.events.map((event) => (event.kind === "scale" ? event.factor : 1)));
     assert.deepEqual([sent, summary.iterations.started], [model, model], JSON.stringify(trial));
-    assert.ok(worstSecond <= Math.ceil(1.05 * factor * trial.rate), `${worstSecond} in ${JSON.stringify(trial)}`);
+    const { forMs } = trial.events.find((event) => event.kind === "pause");
+    assert.ok(
+      worstSecond <= Math.ceil((1.05 + forMs / 1000) * factor * trial.rate),
+      `${worstSecond} in ${JSON.stringify(trial)}`,
+    );
   }
 
   for (const seed of seedsOf("1-60", "1-1000")) it(`seed ${seed}`, () => assertWhole(shortPauseOf(seed)));
@@ -84,7 +90,21 @@ describe("a short pause loses nothing and adds at most 5 % to a second, whatever
   });
 });
 
+it("with a lateLimit of 50 ms, no second exceeds 1.05 times the rate", () => {
+  const load = { agents: 3, rate: 200, vus: 100, iterationMs: 20, lateLimitMs: 50 };
+  const { worstSecond, summary } = checked({ ...load, events: [pause(3000, 700), pause(6000, 45)] });
+  assert.ok(worstSecond <= 211 && summary.iterations.dropped.late >= 129, `${worstSecond} in a second`);
+});
+
 describe("the ledger is true", () => {
+  for (const [lateLimitMs, sent] of [
+    [0, 101],
+    [60_000, 125],
+  ])
+    it(`with a lateLimit of ${lateLimitMs} ms`, () => {
+      assert.equal(checked({ seconds: 5, iterationMs: 20, lateLimitMs, events: [pause(1010, 980)] }).sent, sent);
+    });
+
   it("with one VU on 200 agents", () => {
     const { sent, summary } = checked({ kind: "plan", agents: 200, threads: 1, seconds: 2, vus: 1 });
     assert.deepEqual([sent, summary.iterations.dropped.max_vus], [2, 48]);

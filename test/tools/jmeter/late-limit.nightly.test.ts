@@ -15,7 +15,6 @@ import { until } from "../../support/until.ts";
 
 it("--late-limit covers the arrivals that were due before a group's first turn", { skip: JMETER.skip }, async (t) => {
   await using target = await startTarget();
-  // During the pause, no later arrival can give its start to a missed one.
   const second = "rate(10/sec) even_arrivals(1 sec) rate(10/sec)";
   const schedule = { "OpenModelThreadGroup.schedule": `${second} pause(598 sec) ${second}` };
   const text = Buffer.from(jmx(element("OpenModelThreadGroup", "open", schedule, http(target.url, "/"))));

@@ -38,7 +38,7 @@ final class Schedule {
   /** The time of each arrival in an Open Model group. Null for other kinds of group. */
   long[] arrivalsMs;
   /** The highest rate of an Open Model group, per second. */
-  double peakRate;
+  private double peakRate;
   /** The number of loops per thread, or negative if the threads loop until their time is over. */
   final int loops;
   final long[] startsMs;

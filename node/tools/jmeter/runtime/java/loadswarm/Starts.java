@@ -1,4 +1,5 @@
-// Starts the threads of an Open Model group at the times that the agent gives (engine/child/child-arrivals.ts).
+// Starts the threads of an Open Model group for the arrivals that the agent owns (engine/child/child-ranges.ts). One that is
+// overdue starts at once, or is dropped when it is older than the limit.
 
 package loadswarm;
 
@@ -7,66 +8,72 @@ import java.util.*;
 import org.apache.jmeter.util.JMeterUtils;
 
 final class Starts {
-  /** Starts are fetched at least this long before they are due, and at most twice as long. A crash loses those. */
+  /** Arrivals are fetched at least this long before they are due, and at most twice as long. A crash loses those. */
   private static final int AHEAD_MS = 100;
-  /** The main loop alone delays a start by up to this much. */
-  private static final int MAX_HARMLESS_DELAY_MS = 20;
+  /** These two are explained in plan/defaults.ts and budget/limits.ts. */
+  private static final int LATE_LIMIT_MS = 1000;
+  private static final int ON_TIME_MS = 50;
+  /** The main loop alone delays a start by up to this much, so a lower limit would drop arrivals without any stall. */
+  private static final int MIN_LIMIT_MS = 20;
 
   private final Group group;
-  private final Deque<Double> timesMs = new ArrayDeque<>();
-  private final Deque<JsonNode> numbers = new ArrayDeque<>();
-  /** The value of --late-limit (plan/format.ts), or null. */
-  private final Double lateLimitMs =
-      Optional.ofNullable(JMeterUtils.getProperty("loadswarm.lateLimitMs")).map(Double::valueOf).orElse(null);
-  private long next;
+  /** Each entry is a pool and the number of an arrival. Those of a VU that has moved here may be older than the others. */
+  private final Queue<JsonNode> numbers = new PriorityQueue<>(Comparator.comparingInt(Starts::arrivalOf));
+  /** The property has the value of --late-limit (plan/format.ts). */
+  private final double limitMs =
+      Math.max(MIN_LIMIT_MS, JMeterUtils.getPropDefault("loadswarm.lateLimitMs", (double) LATE_LIMIT_MS));
+  /** The arrivals below `from` have expired, and those below `to` have been asked for. */
+  private int from;
+  private int to;
   private boolean isAsking;
-  /** The agent gives this with the times, but the first turn may already be late. */
-  private double limitMs = Objects.requireNonNullElse(lateLimitMs, 0.0);
-  private double delayedAtMs = Double.NEGATIVE_INFINITY;
+  private double askedAtMs = Double.NEGATIVE_INFINITY;
 
   Starts(Group group) {
     this.group = group;
   }
 
   void receive(JsonNode message) {
-    message.get("timesMs").forEach(atMs -> timesMs.add(atMs.asDouble()));
     message.get("numbers").forEach(numbers::add);
-    limitMs = message.get("limitMs").asDouble();
     isAsking = false;
   }
 
   void turn(double nowMs) {
-    // After a stall the overdue arrivals start together and take longer to connect, so fewer of them may start.
-    double allowedMs = !timesMs.isEmpty() && nowMs - timesMs.peek() > limitMs ? limitMs / 2 : limitMs;
-    // Threads that cannot get going, as in a new JVM or on a busy machine, would all send at once later.
-    boolean isHeldUp = group.users.values().stream().anyMatch(user -> user.isStartingSince(nowMs - limitMs));
-    while (!timesMs.isEmpty() && timesMs.peek() <= nowMs) {
-      double lateMs = group.elapsedMs() - timesMs.poll();
-      if (isHeldUp || lateMs > MAX_HARMLESS_DELAY_MS) delayedAtMs = nowMs;
-      if (isHeldUp || lateMs > allowedMs) continue;
-      int arrival = numbers.poll().get(1).asInt();
-      group.start(arrival % group.schedule.threads, arrival);
-    }
-    if (isAsking || timeOfMs(next) > nowMs + AHEAD_MS) return;
-    while (timeOfMs(next) < nowMs - Math.max(limitMs, 2 * AHEAD_MS)) next++;
-    List<Double> upcoming = new ArrayList<>();
-    while (timeOfMs(next) <= nowMs + 2 * AHEAD_MS) upcoming.add(timeOfMs(next++));
+    startDue(nowMs);
+    if (isAsking || nowMs < askedAtMs + AHEAD_MS) return;
+    long[] timesMs = group.schedule.arrivalsMs;
+    while (from < timesMs.length && timesMs[from] < nowMs - limitMs) from++;
+    while (to < timesMs.length && timesMs[to] <= nowMs + 2 * AHEAD_MS) to++;
     isAsking = true;
-    Link.send(Link.object("kind", "upcoming", "pool", group.firstPool, "first", next - upcoming.size(),
-        "timesMs", upcoming, "peakRate", group.schedule.peakRate, "spare", numbers.size() - timesMs.size(),
-        "wasDelayed", nowMs < delayedAtMs + 1000, "lateLimitMs", lateLimitMs));
+    askedAtMs = nowMs;
+    Link.send(Link.object("kind", "upcoming", "pool", group.firstPool, "from", from, "to", to));
   }
 
   void giveBack() {
-    if (!numbers.isEmpty()) Link.send(Link.object("kind", "unused", "numbers", numbers));
+    List<JsonNode> unused = new ArrayList<>(numbers);
+    if (!unused.isEmpty()) Link.send(Link.object("kind", "unused", "numbers", unused));
     numbers.clear();
-    timesMs.clear();
+    askedAtMs = Double.NEGATIVE_INFINITY;
   }
 
-  /** The times continue at the mean rate after the last arrival, so that a final pause is used to catch up. */
-  private double timeOfMs(long arrival) {
-    long[] all = group.schedule.arrivalsMs;
-    if (arrival < all.length) return all[(int) arrival];
-    return Math.max(1000.0, all[all.length - 1]) * (arrival + 1) / all.length;
+  private void startDue(double nowMs) {
+    long[] timesMs = group.schedule.arrivalsMs;
+    List<Double> delaysMs = new ArrayList<>();
+    int expired = 0;
+    while (!numbers.isEmpty() && timesMs[arrivalOf(numbers.peek())] <= nowMs) {
+      int arrival = arrivalOf(numbers.poll());
+      double lateMs = group.elapsedMs() - timesMs[arrival];
+      if (lateMs > limitMs) {
+        expired++;
+        continue;
+      }
+      if (lateMs > ON_TIME_MS) delaysMs.add(lateMs);
+      group.start(arrival % group.schedule.threads, arrival);
+    }
+    if (expired > 0 || !delaysMs.isEmpty())
+      Link.send(Link.object("kind", "late", "pool", group.firstPool, "delaysMs", delaysMs, "expired", expired));
+  }
+
+  private static int arrivalOf(JsonNode number) {
+    return number.get(1).asInt();
   }
 }

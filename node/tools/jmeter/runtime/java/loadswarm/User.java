@@ -51,7 +51,6 @@ final class User {
   private String samplerName;
   private double sampleStartMs;
   private boolean hasSampledInLoop;
-  private final double createdAtMs;
   private volatile boolean hasStarted;
   private volatile double waitsSinceMs = Double.POSITIVE_INFINITY;
   private Throwable death;
@@ -97,12 +96,6 @@ final class User {
     jmeter.setScheduled(endMs != Schedule.NEVER);
     if (endMs != Schedule.NEVER) jmeter.setEndTime(System.currentTimeMillis() + Math.round(endMs - group.elapsedMs()));
     thread = new Thread(this::run, jmeter.getThreadName());
-    createdAtMs = group.elapsedMs();
-  }
-
-  /** Returns true if the thread was created before `atMs` of its group, and JMeter is still preparing it. */
-  boolean isStartingSince(double atMs) {
-    return !hasStarted && createdAtMs < atMs && thread.isAlive();
   }
 
   /** Stops the thread after its current sample, and ends a pause at once. */
