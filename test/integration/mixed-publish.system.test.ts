@@ -1,4 +1,4 @@
-// Tests with real agents and commands of the last release that a script which is published again during an upgrade
+// Tests with real agents and commands of release 0.7 that a script which is published again during an upgrade
 // has one run. The target counts the setups.
 
 import assert from "node:assert/strict";
@@ -14,7 +14,7 @@ import { newOperator } from "../../node/wire/permit.ts";
 import { temporaryFolder } from "../support/cli.ts";
 import { IS_NIGHTLY, itNightly } from "../support/nightly.ts";
 import { MAIN } from "../support/program.ts";
-import { checkOutRelease, hasReleasedCommit } from "../support/released-version.ts";
+import { checkOutRelease, COMMIT_OF_0_7, hasReleasedCommit } from "../support/released-version.ts";
 import { until } from "../support/until.ts";
 
 const skip = process.env["CI"] === undefined && !hasReleasedCommit() && "the last release is not in this clone";
@@ -31,7 +31,7 @@ describe("a script that is published again during an upgrade", { skip }, () => {
 
   before(async () => {
     await once(target.listen(0, "127.0.0.1"), "listening");
-    mains.last = checkOutRelease(join(folder, "last"));
+    mains.last = checkOutRelease(join(folder, "last"), COMMIT_OF_0_7);
     writeFileSync(join(folder, "operator.key"), pem, { mode: 0o600 });
   });
   afterEach(async () => {

@@ -111,12 +111,14 @@ describe("a swarm with an agent of the last release", { skip: skipWithout() }, (
     assert.doesNotMatch(fresh.log + last.log, /refused|rejected/);
   });
 
-  it("refuses a plan with a warm-up, which the older agent would count", async () => {
-    const scenarios = { s: { executor: "constant-vus", vus: 2, duration: "5s", flow: [{ get: "/warm" }] } };
-    const plan = { name: "warm", target: `http://127.0.0.1:${server.address().port}`, warmUp: "1s", scenarios };
+  it("refuses a plan with a lateLimit of 0, which the older agent cannot read", async () => {
+    const scenarios = {
+      s: { executor: "constant-arrival-rate", rate: 2, duration: "5s", lateLimit: "0s", flow: [{ get: "/new" }] },
+    };
+    const plan = { name: "new", target: `http://127.0.0.1:${server.address().port}`, scenarios };
     const [ofFresh, ofLast] = await Promise.all([fresh, last].map((one) => call(one, "/runs", JSON.stringify(plan))));
-    assert.match(JSON.stringify(ofFresh.json), /a warm-up.*\blast\b/);
-    assert.deepEqual([ofFresh.status >= 400, ofLast.status >= 400, received["/warm"]], [true, true, undefined]);
+    assert.match(JSON.stringify(ofFresh.json), /a lateLimit of 0.*\blast\b/);
+    assert.deepEqual([ofFresh.status >= 400, ofLast.status >= 400, received["/new"]], [true, true, undefined]);
   });
 });
 

@@ -9,7 +9,9 @@ import { fileURLToPath } from "node:url";
 
 const ROOT = fileURLToPath(new URL("../..", import.meta.url));
 /** This is the last release, whose agents share a swarm with today's. */
-export const RELEASED_COMMIT = "72293bb830a54ea04ae9eeadbad35c96e9b29cc2";
+export const RELEASED_COMMIT = "1428e939762d49d781c9fead6fdb0bd0b79eb864";
+/** Agents of 0.7 can still join too. */
+export const COMMIT_OF_0_7 = "72293bb830a54ea04ae9eeadbad35c96e9b29cc2";
 /** These are the releases 0.1.0 to 0.6.0. Their agents are refused, but what they stored must still open. */
 export const OLDER_COMMITS = [
   "1b2c4404302ca5f04a3ab25549fdf7264a5b025a",
