@@ -211,9 +211,12 @@ interface Described extends Period {
 function ofWholeTarget(found: Found, endpoints: readonly Subject[], known: number): Described[] {
   const asked = endpoints.filter(({ seen }) => seen.some((one) => overlap(one, found)));
   const hung = asked.filter((subject) => subject.isUnusual(found));
-  const stoppedWithAll = ({ seen, fastestMs }: Subject): boolean =>
-    seen.some((one) => overlap(one, found) && one.fromMs >= found.fromMs - SLACK_MS - fastestMs) &&
-    !seen.some((one) => overlap(one, found) && one.fromMs < found.fromMs - SLACK_MS - fastestMs && asked.length === 1);
+  const stoppedWithAll = ({ seen, fastestMs }: Subject): boolean => {
+    const own = seen.filter((one) => overlap(one, found));
+    const isWithAll = ({ fromMs }: Seen): boolean => fromMs >= found.fromMs - SLACK_MS - fastestMs;
+    // If only one endpoint waited, the threads that reached it late do not show that the others had stopped too.
+    return asked.length === 1 ? own.every(isWithAll) : own.some(isWithAll);
+  };
   if (asked.length > 0 && !(known === 1 ? hung.length > 0 : hung.some(stoppedWithAll))) return [];
   const names = asked.length === 1 && known > 1 && asked[0]!.name !== OTHER ? [asked[0]!.name] : [];
   return [{ ...found, isTotal: true, names }];
