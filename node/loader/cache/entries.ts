@@ -5,7 +5,7 @@ import { mkdirSync, readdirSync, readFileSync, renameSync, rmSync, statSync, uti
 import { join } from "node:path";
 import { orElse } from "../../common/or-else.ts";
 
-/** With lower bounds, tests would be compiled again sooner. One with several large packages takes about 20 MiB. */
+/** With lower bounds, tests would be compiled again sooner. One with several large packages takes about 6 MiB. */
 export const MAX_CACHE_BYTES = 256 * 2 ** 20;
 export const MAX_ENTRIES = 500;
 /** Matches the entries and their drafts. Nothing else in the folder is ever deleted. */
