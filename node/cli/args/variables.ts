@@ -6,7 +6,19 @@ import { variableOf } from "./options.ts";
 const PREFIX = "LOADSWARM_";
 
 /** Variables that match no option, but are read by the program, its launcher, the example CI jobs or the tests. */
-const OTHERS = ["config", "token", "user", "cron-job", "debug", "library", "python", "runtime", "package", "bench"];
+const OTHERS = [
+  "config",
+  "token",
+  "user",
+  "cron-job",
+  "debug",
+  "library",
+  "python",
+  "runtime",
+  "package",
+  "bench",
+  "compiled-tests",
+];
 
 /** Matches the variables that Kubernetes sets in every pod for a Service whose name starts with `loadswarm`. */
 const OF_SERVICE = /_SERVICE_(?:HOST|PORT(?:_\w+)?)$|_PORT_\d+_(?:TCP|UDP|SCTP)(?:_(?:ADDR|PORT|PROTO))?$/;

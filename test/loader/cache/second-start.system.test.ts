@@ -42,6 +42,13 @@ for (const [file, warning] of [
     assert.deepEqual(await validate(WITHOUT_ESBUILD, file), first);
   });
 
+it("keeps nothing if the cache is turned off, and knows the variable for that", async (t) => {
+  const { validate, entries } = project(t);
+  const { code, stderr } = await validate({ LOADSWARM_COMPILED_TESTS: "off" }, "test.yml");
+  assert.deepEqual([code, entries()], [0, []]);
+  assert.doesNotMatch(stderr, /is ignored/);
+});
+
 it("gives a kept script the current variables and data, and stores neither", async (t) => {
   const { home, validate, entries } = project(t);
   await validate({}, "script.js", "-e", "WORD=first-word");
