@@ -3,16 +3,11 @@
 
 import { InsertionMode, type Parser, type Token, Tokenizer } from "parse5";
 import type { Htmlparser2TreeAdapterMap } from "parse5-htmlparser2-tree-adapter";
+import { buildPlainContent, PLAIN_TEXT } from "./html-plain-content.ts";
+import { tagAt } from "./html-tag.ts";
 
 const { IN_BODY, IN_CELL, TEXT } = InsertionMode;
-/** Matches the characters that stand for themselves in any text. */
-const PLAIN_TEXT = /[^<&\0\r]+/y;
 const PLAIN_VALUE = /[^"&\0\r]+/y;
-const TAG_NAME = /[a-z][a-z\d-]*/y;
-/** Matches an attribute that needs no decoding, with the white space before it. */
-const ATTRIBUTE = /[ \t\n]+([a-z][a-z\d:_-]*)(?:="([^"&\0\r]*)"|='([^'&\0\r]*)'|=([^\s"'&>\0]+))?/y;
-/** Each attribute is compared with the earlier ones, so a tag with more is left to parse5. */
-const MAX_ATTRIBUTES = 32;
 
 export class TextTokenizer extends Tokenizer {
   readonly #parser: Parser<Htmlparser2TreeAdapterMap>;
@@ -44,32 +39,25 @@ export class TextTokenizer extends Tokenizer {
     if (this.state === state && codePoint > 0x20) this.#extendRunOver(PLAIN_VALUE);
   }
 
-  /** Reads the tag whose "<" was just consumed. If the tag is unusual or incomplete, this reads nothing and returns false. */
+  /**
+   * Reads the tag whose "<" was just consumed, and any plain content that it begins. If the tag is unusual or incomplete,
+   * this reads nothing and returns false.
+   */
   #readTag(): boolean {
-    const { html, pos } = this.preprocessor;
-    const isEnd = html[pos + 1] === "/";
-    const nameStart = pos + (isEnd ? 2 : 1);
-    TAG_NAME.lastIndex = nameStart;
-    if (!TAG_NAME.test(html)) return false;
-    const attributes: Token.Attribute[] = [];
-    let end = TAG_NAME.lastIndex;
-    while (html[end] !== ">") {
-      ATTRIBUTE.lastIndex = end;
-      const found = ATTRIBUTE.exec(html);
-      if (found === null || attributes.length === MAX_ATTRIBUTES) return false;
-      const name = found[1]!;
-      if (attributes.some((earlier) => earlier.name === name)) return false;
-      const value = found[2] ?? found[3] ?? found[4] ?? "";
-      // V8 makes a longer substring a view of the page, which a value that the test keeps would keep alive.
-      attributes.push({ name, value: value.length < 13 ? value : ` ${value}`.slice(1) });
-      end = ATTRIBUTE.lastIndex;
-    }
-    if (isEnd) this._createEndTagToken();
+    const { preprocessor } = this;
+    const tag = tagAt(preprocessor.html, preprocessor.pos);
+    if (tag === null) return false;
+    // The text before the tag may change the parser's state.
+    this._emitCurrentCharacterToken(null);
+    const end = buildPlainContent(this.#parser, preprocessor.html, tag);
+    preprocessor.pos = (end < 0 ? tag.end : end) - 1;
+    if (end >= 0) return true;
+    if (tag.isEnd) this._createEndTagToken();
     else this._createStartTagToken();
     const token = this.currentToken as Token.TagToken;
-    token.tagName = html.slice(nameStart, TAG_NAME.lastIndex);
-    token.attrs = attributes;
-    this.preprocessor.pos = end;
+    token.tagName = tag.name;
+    token.attrs = tag.attributes;
+    token.selfClosing = tag.isSelfClosing;
     this.emitCurrentTagToken();
     return true;
   }

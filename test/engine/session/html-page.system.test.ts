@@ -2,9 +2,9 @@
 
 import assert from "node:assert/strict";
 import { it } from "node:test";
-import { selectOne } from "css-select";
+import { selectAll, selectOne } from "css-select";
 import { textContent } from "domutils";
-import { parse, serialize } from "parse5";
+import { parse, Parser, serialize } from "parse5";
 import { adapter } from "parse5-htmlparser2-tree-adapter";
 import { HtmlPage, looksOnlyBack, MAX_DEPTH } from "../../../node/engine/session/html-page.ts";
 import { compileSelector } from "../../../node/engine/session/html.ts";
@@ -100,6 +100,42 @@ it("the tree of a whole page is parse5's, also beyond the 64 kB after which it d
     const [ours, theirs] = [page.document, parse(text, { treeAdapter: adapter })];
     assert.ok(serialize(ours, { treeAdapter: adapter }) === serialize(theirs, { treeAdapter: adapter }));
   });
+});
+
+it("pages that are mostly well nested give parse5's tree, and few of their tags reach parse5", (t) => {
+  const plain = "div div p p ul ul li li ol h1 h2 a a b b i em span span label section br img input".split(" ");
+  const contentOf = (random, depth, odd) =>
+    Array.from({ length: random.integer(0, 4) }, () => {
+      const isOdd = () => random.next() < odd;
+      const name = random.pick(isOdd() ? [...RARE, "form", "dd", "object", "foreignObject", "mi", "hr"] : plain);
+      if (depth === 0 || random.integer(0, 3) === 0) return random.pick(isOdd() ? TEXTS : ["x", " ", "\ny z"]);
+      const start = `<${name}${random.pick(["", "", " class=k", ' a="1" b', " c='é' ", "/", " /", " d=e/"])}>`;
+      const end = isOdd() ? random.pick(["", `</${random.pick(plain)}>`, `</${name} x>`]) : `</${name}>`;
+      return start + contentOf(random, depth - 1, odd) + (/^(br|img|input)$/.test(name) && !isOdd() ? "" : end);
+    }).join("");
+  // Unlike the markup, this shows where one text node ends and the next begins.
+  const shapeOf = ({ type, name, namespace, attribs, data, children = [] }) =>
+    JSON.stringify([type, name, namespace, attribs, data]) + `[${children.map(shapeOf)}]`;
+  forSeeds(4000, (random) => {
+    const start = random.pick([
+      "x",
+      "x",
+      "",
+      "<!doctype html>x",
+      "<table><tr><td>x",
+      "x<pre>",
+      "x<svg><desc>",
+      "x<p><button>",
+    ]);
+    const text = start + contentOf(random, 5, random.pick([0, 0.05, 0.3]));
+    const page = new HtmlPage(text);
+    if (random.integer(0, 2) === 0) page.first(() => false);
+    assert.ok(shapeOf(page.document) === shapeOf(parse(text, { treeAdapter: adapter })), JSON.stringify(text));
+  });
+  const startTags = t.mock.method(Parser.prototype, "onStartTag");
+  const cards = '<div class="card"><h2><a href="/1">a</a></h2><img src="b" /><p>c<br>d</p></div>\n'.repeat(100);
+  assert.equal(selectAll("a", new HtmlPage(`<body>${cards}`).document).length, 100);
+  assert.equal(startTags.mock.callCount(), 1);
 });
 
 it("the parser stops soon after the first match", () => {
