@@ -27,7 +27,7 @@ const USAGE = `npm run bench [-- BENCHMARK] [OPTIONS]
               ${WORKLOADS.join(", ")}.
   site        Compare k6 scripts with real k6 on a site with TLS, HTTP/2, gzip, cookies and pages, in 90 s a row.
               --only site-visit,list-length,…  --rounds 3  --seconds 5
-              --only also takes script-long and script-repeating.
+              --only also takes script-long, script-changing and script-repeating.
   docs FILE   Write the results that "peers --json FILE" saved into docs/benchmarks.md and its chart.
   limit       Compare a script at full speed with wrk, and with itself under --timing read.
               --only plain,tls  --rounds 3  --seconds 4

@@ -12,9 +12,13 @@ const ID = "tt$connection-$connection_requests";
 export const NEEDLE = "The Matrix";
 export const MOVIE = `{"id":"${ID}","title":"${NEEDLE}","year":1999}`;
 
-/** The lists below this path are the same for every request of a URL. Elsewhere they differ near their end. */
-export const REPEATING_PATH = "/repeating";
 export const LIST_ITEMS = 41;
+/** The script with 550 requests gets this list of ten objects, unless its paths begin with one of the next two. */
+export const MOVIES = `[${Array.from({ length: 10 }, (_, i) => (i === 0 ? MOVIE : MOVIE.replace(ID, `tt${i}`))).join(",")}]`;
+/** The lists below this path are the same for every request of a URL. */
+export const REPEATING_PATH = "/repeating-lists";
+/** The lists below this path differ near their end. */
+export const CHANGING_PATH = "/changing-lists";
 /** The script with 550 requests asks for the lists with every third of this many numbers. */
 export const RECORDED_URLS = 467;
 /** nginx replaces this with 32 random digits in a location that has the directives `CHANGING`. */
@@ -83,8 +87,8 @@ export function writeRecordedApi(folder: string): string {
   const lists = `root ${root}; default_type application/json; open_file_cache max=999;`;
   const movie = (id: string): string =>
     `default_type application/json; return 200 '${JSON.stringify({ ...JSON.parse(moviesOf(1, ""))[0], id })}';`;
-  return `location ~ ^/api/[a-z]+$ { ${lists} ${CHANGING} try_files /changing-$arg_page /changing-0 =404; }
+  return `location ~ ^${CHANGING_PATH}/api/[a-z]+$ { ${lists} ${CHANGING} try_files /changing-$arg_page =404; }
     location ~ ^${REPEATING_PATH}/api/[a-z]+$ { ${lists} try_files /repeating-$arg_page =404; }
-    location /api { ${movie(ID)} }
+    location ${CHANGING_PATH} { ${movie(ID)} }
     location ${REPEATING_PATH} { ${movie("tt1")} }`;
 }

@@ -12,13 +12,13 @@ const REQUESTS = 550;
  * long function without loops, in which a third of the requests parse their response for a check that is tagged with
  * their URL. Half of those checks expect another length than that of the target's lists, and fail.
  */
-function recorded(): string {
+function recorded(listItems: number): string {
   const steps = Array.from({ length: REQUESTS }, (_, i) => {
     const n = i % RECORDED_URLS;
     const path = [`movies?pageSize=100&page=${n}`, `actors/nm${2_000_000 + n}`, `movies/tt${1_000_000 + n}`][n % 3];
     const method = i < 4 && n % 3 > 0 ? ["del", "put"][i % 2] : "get";
     const condition =
-      i < 4 ? "status: (r) => r.status === 200" : `length: (r) => r.json().length === ${i % 2 ? LIST_ITEMS : 100}`;
+      i < 4 ? "status: (r) => r.status === 200" : `length: (r) => r.json().length === ${i % 2 ? listItems : 100}`;
     const check = i < 4 || n % 3 === 0 ? `  check(res, { ${condition} }, { url: res.request.url });\n` : "";
     return `  res = http.${method}(base + "/api/${path}");\n${check}  sleep(Math.random() * maxSleep);\n`;
   });
@@ -113,7 +113,8 @@ export const K6_SOURCES: Readonly<Partial<Record<Workload, string>>> = {
   json: catalogCheck(`r.json().items[${CHECKED_ITEM}].title`),
   open: TEMPLATED,
   "script-typical": TYPICAL,
-  "script-long": recorded(),
-  "script-repeating": recorded(),
-  "script-failing": recorded(),
+  "script-long": recorded(10),
+  "script-changing": recorded(LIST_ITEMS),
+  "script-repeating": recorded(LIST_ITEMS),
+  "script-failing": recorded(10),
 };

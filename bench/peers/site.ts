@@ -159,7 +159,7 @@ export default () => check(iterate(), { right: (isRight) => isRight });
 /** Returns the locations that serve the files of `writeSite` without gzip. */
 export function plainSiteOf(folder: string): string {
   const files = `root ${join(folder, "site")}; default_type application/json; open_file_cache max=9;`;
-  return `location /same { ${files} } location /changing { ${files} ${CHANGING} }`;
+  return `location /same/ { ${files} } location /changing/ { ${files} ${CHANGING} }`;
 }
 
 /**

@@ -47,7 +47,7 @@ function cells(workload: Workload, figure: Figure): string[] {
 }
 
 /** The page has tables for these, on which docs/sizing.md rests. Its chart has all workloads. */
-const ON_PAGE: readonly Workload[] = ["flow", "script-long", "script-repeating", "locustfile", "artillery-file"];
+const ON_PAGE: readonly Workload[] = ["flow", "script-long", "locustfile", "artillery-file"];
 
 const MIN_ROUNDS = 3;
 

@@ -5,8 +5,8 @@ import { existsSync, mkdtempSync, readFileSync, rmSync, truncateSync, writeFileS
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { freePort } from "../../test/support/free-port.ts";
-import { CATALOG_PATH, catalogDirectives, FAILING_PATH, FAILURE, LARGE_CATALOG_PATH, MOVIE } from "./bodies.ts";
-import { REPEATING_PATH, writeRecordedApi } from "./bodies.ts";
+import { CATALOG_PATH, catalogDirectives, FAILING_PATH, FAILURE, LARGE_CATALOG_PATH, MOVIE, MOVIES } from "./bodies.ts";
+import { CHANGING_PATH, REPEATING_PATH, writeRecordedApi } from "./bodies.ts";
 import { type Pin, pinned } from "./pin.ts";
 import { plainSiteOf, writeSite } from "./site.ts";
 
@@ -17,6 +17,7 @@ export interface Urls {
   /** Requests to this URL go into an access log, with their time to the millisecond. */
   readonly logged: string;
   readonly failing: string;
+  readonly changing: string;
   readonly repeating: string;
   readonly tls: string;
   readonly h2: string;
@@ -61,6 +62,7 @@ export class Target {
     const urls = {
       plain: at("http", plain),
       failing: at("http", plain) + FAILING_PATH,
+      changing: at("http", plain) + CHANGING_PATH,
       repeating: at("http", plain) + REPEATING_PATH,
       logged: at("http", logged),
       tls: at("https", tls),
@@ -136,6 +138,7 @@ function configuration(folder: string, [plain, logged, tls, h2, site, siteHttp1]
         location / { ${response} }
         location ${CATALOG_PATH} { default_type application/json; ${catalogDirectives(1)} }
         location ${LARGE_CATALOG_PATH} { default_type application/json; ${catalogDirectives(10)} }
+        location /api { default_type application/json; return 200 '${MOVIES}'; }
         ${writeRecordedApi(folder)}
         location ${FAILING_PATH} { default_type application/json; return 503 '${FAILURE}'; }
         ${plainSiteOf(folder)}

@@ -66,7 +66,7 @@ function locustArguments(task: Task): string[] {
 /** wrk is the ceiling of a workload: it gets the same responses on as many connections, by HTTP/1.1, and checks nothing. */
 function wrkArguments({ workload, url, seconds, target }: Task): string[] {
   const isRecorded = RECORDED.includes(workload) || workload === "script-given";
-  const path = isRecorded ? "/api/movies" : workload === "json" ? CATALOG_PATH : "/";
+  const path = isRecorded ? "/api/movies?page=0" : workload === "json" ? CATALOG_PATH : "/";
   const base = workload === "h2" ? target.urls.tls : url;
   return ["-t1", `-c${isRecorded ? RECORDED_VUS : C}`, `-d${seconds}s`, base + path];
 }

@@ -12,6 +12,7 @@ export const WORKLOADS = [
   "h2",
   "script-typical",
   "script-long",
+  "script-changing",
   "script-repeating",
   "script-failing",
   "script-given",
@@ -22,7 +23,7 @@ export const WORKLOADS = [
 export type Workload = (typeof WORKLOADS)[number];
 
 /** These workloads run our imitation of a recorded script. */
-export const RECORDED: readonly Workload[] = ["script-long", "script-repeating", "script-failing"];
+export const RECORDED: readonly Workload[] = ["script-long", "script-changing", "script-repeating", "script-failing"];
 
 interface Description {
   readonly title: string;
@@ -50,13 +51,19 @@ export const DESCRIPTIONS: Readonly<Record<Workload, Description>> = {
   h2: { title: "Bare GET over HTTP/2 and TLS", port: "h2", goals: { h2load: 0.7 } },
   "script-typical": { title: "Our k6 script as people write it", port: "plain", goals: { k6: 5 } },
   "script-long": {
-    title: "Our imitation of a stranger's k6 script with 550 requests, with lists that change",
+    title: "Our imitation of a stranger's k6 script with 550 requests",
     port: "plain",
+    goals: { k6: 5.5 },
+    timeFactor: 2,
+  },
+  "script-changing": {
+    title: "The script with 550 requests, with lists of 41 kB that change",
+    port: "changing",
     goals: { k6: 4.5 },
     timeFactor: 2,
   },
   "script-repeating": {
-    title: "That script, with lists that repeat",
+    title: "The script with 550 requests, with lists of 41 kB that repeat",
     port: "repeating",
     goals: { k6: 11 },
     timeFactor: 2,
