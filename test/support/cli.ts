@@ -18,6 +18,8 @@ export const PRIVATE_FOLDERS = {
   XDG_CONFIG_HOME: join(tmpdir(), `loadswarm-test-config-${process.pid}`),
   LOADSWARM_COMPILED_TESTS: join(tmpdir(), `loadswarm-test-compiled-${process.pid}`),
 };
+// A test file that is started without the runner may compile scripts in its own process.
+process.env["LOADSWARM_COMPILED_TESTS"] ??= PRIVATE_FOLDERS.LOADSWARM_COMPILED_TESTS;
 process.once("exit", () => rmSync(PRIVATE_FOLDERS.LOADSWARM_COMPILED_TESTS, { recursive: true, force: true }));
 
 export interface Finished {

@@ -13,6 +13,8 @@ import { k6 } from "../../../../node/tools/k6/row.ts";
 import { inspectScript } from "../../../../node/tools/k6/runtime/inspect.ts";
 import { ScriptRunner } from "../../../../node/tools/k6/runtime/runner.ts";
 import { rowsOf, seriesOf } from "../../../engine/session/support.ts";
+// This keeps the compiled scripts out of the developer's cache.
+import "../../../support/cli.ts";
 
 function shared(bytes: Uint8Array) {
   const memory = new SharedArrayBuffer(bytes.length);

@@ -7,6 +7,8 @@ import { setImmediate } from "node:timers/promises";
 import { compileScript } from "../../../../../node/tools/k6/loader/compile/compile.ts";
 import { andThen, resume, suspend } from "../../../../../node/tools/k6/runtime/contract.ts";
 import { Program } from "../../../../../node/tools/k6/runtime/program/program.ts";
+// This keeps the compiled scripts out of the developer's cache.
+import "../../../../support/cli.ts";
 
 const ROOT = mkdtempSync(join(tmpdir(), "loadswarm-compile-"));
 process.on("exit", () => rmSync(ROOT, { recursive: true, force: true }));
