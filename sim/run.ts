@@ -310,6 +310,7 @@ class Run {
       world: this.#world,
       meter: this.#meter,
       plan: this.#plan("", this.#options.scenario.seconds),
+      isComputing: this.#options.scenario.threading?.cpuMs !== undefined,
       loads: this.#loads,
       rate: this.#rate * Math.max(1, ...this.#factors.map(({ factor }) => factor)),
       target: this.#hasArrivals ? this.#world.target : null,

@@ -7,7 +7,7 @@ import { failuresOf, inOrder, type Result, worseOf } from "./soak-table.ts";
 
 /** These checks measure a quantity, and this is what the manual calls it. The others only hold or fail. */
 const QUANTITIES: Partial<Record<GuaranteeName, string>> = {
-  "never more": "never more: the busiest second",
+  "never more": "never more: the busiest second, less a stall's arrivals",
   "zone shares": "never more: the busiest second of a zone",
   "once again": "never more: two swarms merge their run",
   "takes over": "takeover",

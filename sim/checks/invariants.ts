@@ -63,6 +63,8 @@ export interface Observations {
   readonly target: Target | null;
   /** The total number of arrivals in the plan. */
   readonly planned: number;
+  /** True if the iterations use CPU time, so that they can overload a thread. */
+  readonly isComputing: boolean;
   readonly views: ViewWatch;
   readonly marks: readonly Mark[];
   readonly stopAtMs: number | null;
@@ -195,13 +197,13 @@ function neverMore({ atMost }: Extract<Guarantee, { name: "never more" }>, obser
 }
 
 /** Returns the seconds of the rate that may be added to a second, because agents stalled or waited for their lease. */
-function overdueAllowed({ marks, loads }: Observations): number {
+function overdueAllowed({ marks, loads, isComputing }: Observations): number {
   const pausesMs = marks.flatMap(({ kind, atMs }) =>
     kind === "pause"
       ? [(marks.find((later) => later.kind === "resume" && later.atMs > atMs)?.atMs ?? Infinity) - atMs]
       : [],
   );
-  const isShortOfCpu = marks.some(({ kind }) => kind === "starve" || kind === "saturate");
+  const isShortOfCpu = isComputing || marks.some(({ kind }) => kind === "starve" || kind === "saturate");
   const lapsedMs = SAMPLE_MS * loads[0]!.series.lapsed.filter((agents) => agents > 0).length;
   return Math.min(DEFAULTS.lateLimitMs, isShortOfCpu ? Infinity : Math.max(0, ...pausesMs) + lapsedMs) / SECOND_MS;
 }

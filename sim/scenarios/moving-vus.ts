@@ -55,7 +55,8 @@ function computing(preAllocatedVUs: number): Scenario {
     threading: { threads: 15, iterationMs: [30], cpuMs: 25 },
     timeline: [],
     guarantees: [
-      { name: "sends", atLeast: 0.99 },
+      // A thread with 2.5 cores of work is a second behind shortly before the run spreads, and drops some arrivals.
+      { name: "sends", atLeast: preAllocatedVUs < 50 ? 0.98 : 0.99 },
       { name: "one at a time", idleMs: 10_000 },
     ],
   };

@@ -18,7 +18,7 @@ import { gapSince, type Lease, MAX_KEPT_GAP_MS, UNBOUNDED } from "../../plan/sch
 import { MAX_CHECK_MS } from "../../plan/schedule/moving-vus.ts";
 import { type Factor, scaled } from "../../plan/schedule/scaling.ts";
 import { type Arrival, mergeSegments, OwnArrivals, type Segment, stripeAt } from "../../plan/schedule/schedule.ts";
-import { ownedBelow, type Stripe } from "../../plan/schedule/stripe.ts";
+import { isSpread, ownedBelow, type Stripe } from "../../plan/schedule/stripe.ts";
 import { VuNumbers } from "../../plan/schedule/vu-numbers.ts";
 import type { ThreadVus } from "../../plan/schedule/vu-ownership.ts";
 import { LAST_PASS_MS, type Passed } from "../../plan/schedule/vu-passing.ts";
@@ -88,6 +88,8 @@ export class ArrivalRateLoad implements ScenarioLoad {
   #stripeUntilMs = Number.NEGATIVE_INFINITY;
   #stageUntilMs = Number.NEGATIVE_INFINITY;
   settledMs: number;
+  /** When the run spreads. The thread gives up its VUs then without waiting, because the others need them at once. */
+  #spreadMs = Number.POSITIVE_INFINITY;
 
   /** The time of the latest turn, and the time from which a thread that has not run counts as paused. */
   #nowMs = 0;
@@ -161,6 +163,7 @@ export class ArrivalRateLoad implements ScenarioLoad {
     this.#curve = curveOf(scaled(this.#options.executor, factors));
     this.#schedule.retarget(segments, this.#curve);
     this.#segments = mergeSegments(this.#segments, segments);
+    this.#spreadMs = this.#segments.find(({ stripe }) => isSpread(stripe))?.fromMs ?? Number.POSITIVE_INFINITY;
     // The end also moves if this agent leaves. Its stripe ends with it then, and it still starts what was due before.
     if (endAtMs !== this.#endMs) this.#isStopped = endAtMs < this.#endMs && stripeAt(segments, endAtMs).width > 0;
     this.#endMs = endAtMs;
@@ -244,7 +247,8 @@ export class ArrivalRateLoad implements ScenarioLoad {
     const vu = this.#vuStateFor(arrival, nowMs);
     const isExpired = this.#isExpired(arrival.atMs, nowMs);
     // A passed arrival has found VUs busy at its time, so it does not wait for one, and its delay is not this thread's.
-    if (isPassed && (isExpired || vu !== "free")) this.#passOrDrop(arrival, !isExpired);
+    if (isPassed && (isExpired || (vu !== "free" && vu !== "unknown"))) this.#passOrDrop(arrival, !isExpired);
+    else if (!isPassed && !isExpired && this.#isLeftBehind(arrival, vu, nowMs) && this.#pass(arrival)) return true;
     else if (isExpired || vu === "none") this.#expire(arrival, vu);
     else if (vu === "delayed" || vu === "unknown" || !gate.isOpen(startMs)) return false;
     else if (vu === "busy") this.#passOrDrop(arrival, true);
@@ -252,6 +256,11 @@ export class ArrivalRateLoad implements ScenarioLoad {
     else if (arrival.isOverdue) return false;
     else this.#drop("no_connection", arrival);
     return true;
+  }
+
+  /** A thread whose overload has spread the run cannot start all overdue arrivals, so it passes on those about to expire. */
+  #isLeftBehind({ atMs }: Arrival, vu: VuState, nowMs: number): boolean {
+    return atMs < this.#spreadMs && nowMs >= this.#spreadMs && (vu === "none" || nowMs - atMs > 0.8 * this.#limitMs);
   }
 
   /** An arrival also expires when the graceful stop is over, because its iteration would be interrupted at once. */
@@ -326,19 +335,23 @@ export class ArrivalRateLoad implements ScenarioLoad {
     if (this.#open > 0 || nowMs - arena.resumeAtMs(scenario) > OVERDUE_MS) gate.wake();
   };
 
+  #pass({ k, from, passed = { k, passes: 0, busyVus: 0 } }: Due): boolean {
+    const { arena, scenario, span } = this.#options;
+    if (this.#nowMs >= this.#endMs - LAST_PASS_MS) return false;
+    if (!this.#overflow.pass(passed, from === "thread", this.#nowMs - span.startMs)) return false;
+    this.#open--;
+    arena.passedOn(scenario);
+    return true;
+  }
+
   #passOrDrop(arrival: Due, mayPass: boolean): void {
-    const { arena, scenario, span, isOverloaded } = this.#options;
-    const { k, atMs, from, passed = { k, passes: 0, busyVus: 0 } } = arrival;
-    const overflow = this.#overflow;
-    const elapsedMs = this.#nowMs - span.startMs;
-    if (mayPass && from === undefined && !arrival.isOverdue) this.#demand!.hasRunOut = true;
-    if (mayPass && this.#nowMs < this.#endMs - LAST_PASS_MS && overflow.pass(passed, from === "thread", elapsedMs)) {
-      this.#open--;
-      return arena.passedOn(scenario);
-    }
-    if (from === undefined && this.#nowMs - atMs > ON_TIME_MS && isOverloaded()) return this.#drop("late", arrival);
-    const isElsewhere = overflow.hasMissedVus(passed) && this.#demand!.areVusToSpare(elapsedMs, this.#roundMsAt(atMs));
-    this.#drop(isElsewhere ? "vus_elsewhere" : "max_vus", arrival);
+    const { span, isOverloaded } = this.#options;
+    const { atMs, passed } = arrival;
+    if (passed === undefined && !arrival.isOverdue) this.#demand!.hasRunOut = true;
+    if (mayPass && this.#pass(arrival)) return;
+    if (passed === undefined && this.#nowMs - atMs > ON_TIME_MS && isOverloaded()) return this.#drop("late", arrival);
+    const areToSpare = this.#demand!.areVusToSpare(this.#nowMs - span.startMs, this.#roundMsAt(atMs));
+    this.#drop(areToSpare && this.#overflow.hasMissedVus(passed?.busyVus ?? 0) ? "vus_elsewhere" : "max_vus", arrival);
   }
 
   /** The plan's limit is to blame if the VUs had run out, or if the arrival was seen on time while they waited for the target. */
@@ -347,10 +360,9 @@ export class ArrivalRateLoad implements ScenarioLoad {
     const demand = this.#demand;
     if (demand === null || isOverloaded()) return this.#dropLate(arrival);
     if (demand.hasRunOut || this.#areVusTooFew(arrival)) return this.#drop("max_vus", arrival);
-    const waitedForVu = !arrival.isOverdue && (vu === "busy" || vu === "delayed");
-    const isLate = !waitedForVu || demand.claimOverdue(arrival.atMs - span.startMs, this.#connectionOf(arrival.k));
-    if (isLate) this.#dropLate(arrival);
-    else this.#drop("max_vus", arrival);
+    if (arrival.isOverdue || (vu !== "busy" && vu !== "delayed")) return this.#dropLate(arrival);
+    const isLate = demand.claimOverdue(arrival.atMs - span.startMs, this.#connectionOf(arrival.k));
+    this.#drop(isLate ? "late" : "max_vus", arrival);
   }
 
   /**
@@ -437,7 +449,8 @@ export class ArrivalRateLoad implements ScenarioLoad {
    * With `hasStageTurns`, the same holds within each stage, so a thread may have no VU.
    */
   #follow(oldestMs: number): void {
-    this.settledMs = Math.max(this.settledMs, oldestMs, this.#nowMs - MAX_MOVE_MS);
+    const spreadMs = this.#nowMs >= this.#spreadMs ? this.#spreadMs : oldestMs;
+    this.settledMs = Math.max(this.settledMs, oldestMs, spreadMs, this.#nowMs - MAX_MOVE_MS);
     if (this.settledMs < this.#stripeUntilMs && oldestMs < this.#stageUntilMs) return;
     // After the end, the VUs may be another scenario's.
     if (oldestMs >= this.#endMs && !this.#vus.bindsArrivals && this.#passed.length === 0) return;

@@ -18,7 +18,6 @@ export interface OverflowOptions {
   onPassedToAgent(place: number, arrivals: readonly Passed[]): void;
 }
 
-/** `elapsedMs` is counted from the scenario's start. */
 export class Overflow {
   readonly #options: OverflowOptions;
   /** True if the scenario is a script's, and this agent has only a part of its VUs. */
@@ -45,9 +44,8 @@ export class Overflow {
     const thread = isFromThread ? -1 : (this.#options.free?.claim() ?? -1);
     const onward = thread >= 0 ? null : this.#passing?.onward(arrival, elapsedMs);
     if (thread >= 0) this.#toThreads.getOrInsert(thread, []).push(arrival);
-    else if (onward) this.#toAgents.getOrInsert(this.#passing!.nextPlace, []).push(onward);
-    else return false;
-    return true;
+    if (onward) this.#toAgents.getOrInsert(this.#passing!.nextPlace, []).push(onward);
+    return thread >= 0 || Boolean(onward);
   }
 
   flush(): void {
@@ -58,8 +56,8 @@ export class Overflow {
     this.#toAgents.clear();
   }
 
-  /** Returns true if other agents have VUs of a script that the arrival has not tried, and that may be free. */
-  hasMissedVus(arrival: Passed): boolean {
-    return this.#lacksVus && this.#passing?.hasTriedEnough(arrival) !== true;
+  /** Returns true if other agents have VUs of a script that an arrival has not tried, which has found `busyVus` busy. */
+  hasMissedVus(busyVus: number): boolean {
+    return this.#lacksVus && this.#passing?.hasTriedEnough({ busyVus }) !== true;
   }
 }

@@ -93,12 +93,7 @@ export interface Span {
 }
 
 /** Computes a scenario's span. `graceMs` limits how long iterations may continue after the run's end. */
-export function spanOf(
-  scenario: Scenario,
-  runStartAtMs: number,
-  runEndAtMs: number,
-  graceMs = Number.POSITIVE_INFINITY,
-): Span {
+export function spanOf(scenario: Scenario, runStartAtMs: number, runEndAtMs: number, graceMs = Infinity): Span {
   const startMs = runStartAtMs + scenario.startTimeMs;
   const endMs = Math.min(startMs + executorDurationMs(scenario.executor), runEndAtMs);
   return { startMs, endMs, hardEndMs: Math.min(endMs + scenario.gracefulStopMs, runEndAtMs + graceMs) };

@@ -55,7 +55,7 @@ export class Passing {
   }
 
   /** Returns true if the arrival has found all VUs of the swarm busy, or so many that one k6 would have dropped it too. */
-  hasTriedEnough({ busyVus }: Passed): boolean {
+  hasTriedEnough({ busyVus }: Pick<Passed, "busyVus">): boolean {
     return busyVus + this.#agentVus >= Math.min(this.#turns.vus, this.#agentVus + MAX_PASSES);
   }
 

@@ -59,7 +59,7 @@ for (const [what, name, seed] of [
   ["a backup whose share does not grow waits for the lease of a partitioned holder", "fixed-mixture", 17],
   ["a VU whose iterations a pause has split between two agents runs in one place", "fixed-mixture", 2],
   ["an agent that learns of a view late starts no VU of that view before it has asked", "fixed-mixture", 10],
-  ["a leaving agent keeps a late arrival that its threads cannot start until it can hand it over", "spread-scaling", 5],
+  ["a run ends although an agent leaves with overdue arrivals as it spreads", "spread-scaling", 5],
   ["an agent survives two changes of its stripe at one instant after a run has spread", "spread-pause", 5],
   ["a paused run resumes through an agent that has only just regained its quorum", "missed-pause", 12],
   ["saturated agents with few arrivals shed their share in time", "saturated", 1],
