@@ -34,6 +34,7 @@ const USAGE = `npm run bench [-- BENCHMARK] [OPTIONS]
   baseline [DIR]  Compare requests per CPU-second with the checkout in DIR or with the last release, for a bare GET, a
               three-step flow and a script.
               --only bare,flow,script  --rounds 5  --seconds 10
+              --only also takes the rows of "site".
   scripts     Compare a script with real k6 in the memory of 10,000 VUs, in requests per CPU-second with
               --out json, and in the cost of a large bundle and of a streamed CSV file.
               --only memory,out,bundle,csv
