@@ -30,7 +30,7 @@ export function outageBrief(outage: Outage, summary: Summary): string {
   const { endpoints = [], total } = outage;
   const path = (name: string): string => clipped(printable(name.replace(/^\w+:\/\/[^/]+(?=\/)/, "")), MIN_WORD_COLUMNS);
   const name = endpoints.length > 1 ? counted(endpoints.length, "endpoint") : path(endpoints[0] ?? "");
-  return total ? sentence(outage, summary, "") + (name && ` (${name})`) : sentence(outage, summary, name);
+  return total ? sentence(outage, summary, "") + (name && ` (waiting for ${name})`) : sentence(outage, summary, name);
 }
 
 function sentence({ atSeconds, seconds, ongoing }: Outage, summary: Summary, names: string): string {

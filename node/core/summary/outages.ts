@@ -14,14 +14,12 @@ import { sum } from "./sums.ts";
 
 /** A shorter time without answers shows in the percentiles. As a headline it would push more serious findings aside. */
 const MIN_OUTAGE_MS = 3000;
-/** An outage lasts this many times as long as the endpoint's fastest answer. Less would blame a slow endpoint. */
-const TIMES_THE_FASTEST = 4;
 /** Threads disagree on a time by up to this much, because child processes report in batches. */
 const SLACK_MS = 500;
 /** A silence that was last seen longer ago than this has ended. Reports are up to two seconds old. */
 const MAX_AGE_MS = 3000;
-/** An endpoint is a long poll if its share of late answers, times the number of its similar silences, reaches this. */
-const MIN_HABIT = 0.25;
+/** An endpoint is a long poll if this share of its answers end a silence. A lower one would hide outages that recur. */
+const MIN_LATE_SHARE = 0.25;
 /** The summary keeps the longest outages, and the first names of each. */
 const MAX_OUTAGES = 20;
 const MAX_NAMES = 10;
@@ -61,7 +59,7 @@ const overlap = (a: Period, b: Period): boolean => a.fromMs < b.untilMs && b.fro
 export function outagesOf(input: OutageInput): Pick<Summary, "outages"> {
   const { readings } = input.merged;
   const names = [...readings.tableOf(SILENCE.span).by("endpoint").keys()];
-  if (names.length === 0 || hasWrongAddress(input.merged)) return {};
+  if (names.length === 0) return {};
   const subjects = new Map(names.map((name) => [name, new Subject(name, input)]));
   const endpoints = [...subjects.values()].filter(({ name }) => name !== TARGET);
   const known = new Set([...names, ...readings.tableOf(ANSWERS.first).by("endpoint").keys()]);
@@ -82,12 +80,6 @@ export function outagesOf(input: OutageInput): Pick<Summary, "outages"> {
     .sort((a, b) => a.fromMs - b.fromMs)
     .map(outageOf);
   return outages.length === 0 ? {} : { outages };
-}
-
-/** A target that was never reached, and where nothing timed out, is explained better by the error of its requests. */
-function hasWrongAddress({ readings, errors }: Merged): boolean {
-  const hasFailed = [...errors.values()].some((count) => count > 0);
-  return hasFailed && !errors.get("timeout") && readings.tableOf(ANSWERS.first).all.length === 0;
 }
 
 /** What the threads have reported on one endpoint, or on the whole target. */
@@ -126,19 +118,25 @@ class Subject {
     return found.sort((a, b) => a.fromMs - b.fromMs);
   }
 
-  /** Returns false if the endpoint is always slow, or often keeps a request as long, as a long poll does. */
+  /** Returns false if the endpoint has a wrong address, is always slow, or often keeps a request as long. */
   isUnusual(period: Period): boolean {
-    if (lengthOf(period) < TIMES_THE_FASTEST * this.fastestMs) return false;
+    const excessMs = lengthOf(period) - this.fastestMs;
+    if (excessMs < Math.max(this.fastestMs, MIN_OUTAGE_MS - SLACK_MS) || this.#hasWrongAddress()) return false;
     const between = this.#read<Trend>(ANSWERS.between)?.sketch;
     if (between === undefined) return true;
-    const similar: Period[] = [period];
-    for (const one of this.seen)
-      if (2 * lengthOf(one) >= lengthOf(period) && !similar.some((other) => overlap(other, one))) similar.push(one);
-    return ((similar.length - 1) * sketchCount(between)) / between.sum < MIN_HABIT;
+    const hasRecurred = this.seen.some((one) => 2 * lengthOf(one) >= lengthOf(period) && !overlap(one, period));
+    return !hasRecurred || sketchCount(between) / between.sum < MIN_LATE_SHARE;
   }
 
   get fastestMs(): number {
     return this.#read<Gauge>(ANSWERS.fastest)?.min ?? 0;
+  }
+
+  /** An endpoint that was never reached, in a run where nothing timed out, is explained better by its error. */
+  #hasWrongAddress(): boolean {
+    const { errors } = this.#input.merged;
+    const hasFailed = [...errors.values()].some((count) => count > 0);
+    return hasFailed && !errors.get("timeout") && this.#read(ANSWERS.first) === undefined;
   }
 
   /** Returns the period around the end of a silence in which the other threads had no answer either, if there is one. */

@@ -170,3 +170,24 @@ test("a target that was never reached, a short silence and one in the warm-up ar
   assertOutages({ target: hangs(10, 12.5) }, []);
   assertOutages({ target: hangs(2, 9), warmUpMs: 10_000 }, []);
 });
+
+test("outages that recur are all named, also if few requests lie between them", () => {
+  const target = ({ atMs }) => ({ tookMs: atMs % 15_000 >= 9000 ? 15_000 - (atMs % 15_000) : STEP_MS });
+  const expected = [9, 24, 39, 54, 69].map((atSeconds) => ({ atSeconds, seconds: 6, total: true }));
+  for (const load of [{ agents: 1, vus: 1, thinkMs: 1000 }, { everyMs: 500 }])
+    assertOutages({ target, seconds: 80, ...load }, expected, 1);
+});
+
+test("a slow endpoint has an outage when it takes far longer than it does otherwise", () => {
+  const frozen = hangs(10, 17);
+  const target = (request) => ({ tookMs: 2000 + frozen(request).tookMs });
+  assertOutages({ target, everyMs: 100 }, [{ atSeconds: 12, seconds: 7, total: true }]);
+});
+
+test("an endpoint with a wrong port is no outage, and does not hide one", () => {
+  const beside = (target) => (request) => (request.name === "/b" ? REFUSED : target(request));
+  const names = ["/a", "/b"];
+  for (const load of [{}, { agents: 1, vus: 1, thinkMs: 4000 }])
+    assertOutages({ target: beside(() => FAST), names, ...load }, []);
+  assertOutages({ target: beside(hangs(10, 25)), names }, [{ ...TOTAL, endpoints: ["/a"] }]);
+});
