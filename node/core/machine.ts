@@ -333,7 +333,7 @@ export class SwarmMachine {
     // Keep the weight if most members are short of CPU. None could take more load, and each change costs a new view.
     const { agreement } = this.#membership;
     if (agreement.slowdown.isActive && 2 * agreement.shortOfCpu(this.#nowMs).length > agreement.view.size) return;
-    this.#weightController.report(snapshot, run.spec.plan, this.#nowMs);
+    this.#weightController.report(ofEngine, run.spec.plan, this.#nowMs);
   }
 
   #linkDown(peer: MemberId): void {

@@ -1,4 +1,4 @@
-// Tests that a process that was suspended for seconds under a valid lease does not catch up with a burst.
+// Tests that a process that was suspended for seconds under a valid lease sends only the arrivals of the last second.
 // Kind: real-time, because it holds guarantees to their times.
 
 import assert from "node:assert/strict";
@@ -9,13 +9,12 @@ import { assignmentOf, planOf, rate, scenario, startTarget, step, swarmNow } fro
 
 const RATE = 400;
 const STALL_MS = 5_000;
-/** The backlog holds two seconds of arrivals, and those of the last moment start at once. */
-const KEPT_MS = 2_100;
+const LATE_LIMIT_MS = 1_000;
 const later = (ms: number) => new Promise((resolve) => setTimeout(resolve, ms));
 
 for (const precision of IS_NIGHTLY ? [{}, { precision: "high" }] : [{}]) {
   const name = "precision" in precision ? "high" : "normal";
-  test(`after a five-second suspension, overdue arrivals add at most 5 % to the rate (precision ${name})`, async () => {
+  test(`after a five-second suspension, no arrival starts that is over a second late (precision ${name})`, async () => {
     const { promise: busy, resolve: isBusy } = Promise.withResolvers<void>();
     const { promise: back, resolve: isBack } = Promise.withResolvers<void>();
     let backAt = Number.POSITIVE_INFINITY;
@@ -41,15 +40,16 @@ for (const precision of IS_NIGHTLY ? [{}, { precision: "high" }] : [{}]) {
       const seen = target.seen.length;
       backAt = seen + 2 * RATE;
       const backAtMs = swarmNow();
-      const lateReported = waitFor((one) => "late" in one && one.late >= (RATE * (STALL_MS - KEPT_MS)) / 1000);
+      const lateReported = waitFor(
+        (one) => "late" in one && one.late >= (RATE * (STALL_MS - LATE_LIMIT_MS - 100)) / 1000,
+      );
       child.kill("SIGCONT");
       await Promise.all([back, lateReported]);
       const numbers = target.seen.map((url) => Number(url.split("/").at(-1)));
       assert.equal(new Set(numbers).size, numbers.length, "an arrival was started twice");
-      // Overdue arrivals take the places of newer ones, so the count shows what they add and their numbers do not.
       const seconds = (swarmNow() - backAtMs) / 1000;
       const added = numbers.length - seen - RATE * seconds;
-      assert.ok(added <= 0.05 * RATE * Math.ceil(seconds), `${added} more arrivals came than were due`);
+      assert.ok(added <= (RATE * LATE_LIMIT_MS) / 1000 + 1, `${added} more arrivals came than were due`);
     } finally {
       child.kill("SIGKILL");
     }

@@ -45,7 +45,8 @@ export interface ArrivalRateLoadOptions extends ScenarioOptions, OverflowOptions
 
 /** An arrival that is due or waiting. It has `passed` and `from` if another thread or agent had no VU for it. */
 interface Due extends Arrival {
-  /** True if it was no longer on time when the thread first saw it. */
+  /** When the thread first saw it, and whether it was no longer on time by then. */
+  readonly seenMs: number;
   readonly isOverdue: boolean;
   readonly passed?: Passed;
   readonly from?: "thread" | "agent";
@@ -173,13 +174,13 @@ export class ArrivalRateLoad implements ScenarioLoad {
   }
 
   /** Takes due arrivals from another thread of this process, or another agent. They are handled first in the next turn. */
-  takePassed(arrivals: readonly Passed[], isFromThread: boolean): void {
+  takePassed(arrivals: readonly Passed[], from: "thread" | "agent"): void {
     const { clock, arena, scenario, span } = this.#options;
     const nowMs = clock.swarmOf(clock.monotonicMs());
     for (const passed of arrivals) {
       // An agent that has missed a higher rate takes the arrival to be due now.
       const atMs = Math.min(nowMs, span.startMs + this.#curve.timeOfMs(passed.k));
-      this.#passed.push({ k: passed.k, atMs, isOverdue: false, passed, from: isFromThread ? "thread" : "agent" });
+      this.#passed.push({ k: passed.k, atMs, seenMs: nowMs, isOverdue: false, passed, from });
       this.#open++;
       arena.deferred(scenario);
     }
@@ -209,7 +210,7 @@ export class ArrivalRateLoad implements ScenarioLoad {
     this.#schedule.advance();
     this.#options.arena.take(this.#options.scenario, this.#nextDueMs());
     this.#open++;
-    return { k, atMs, isOverdue: this.#nowMs - atMs > ON_TIME_MS };
+    return { k, atMs, seenMs: this.#nowMs, isOverdue: this.#nowMs - atMs > ON_TIME_MS };
   }
 
   /** A thread that replaces this one after a crash continues at this time. */
@@ -246,10 +247,13 @@ export class ArrivalRateLoad implements ScenarioLoad {
     if (!this.#vus.bindsArrivals) this.#follow(isPassed ? this.#oldestMs() : arrival.atMs);
     const vu = this.#vuStateFor(arrival, nowMs);
     const isExpired = this.#isExpired(arrival.atMs, nowMs);
+    // Right after a pause, VUs seem busy although their answers have come. A short wait lets the thread read those.
+    const hasWaited = this.#nowMs - arrival.seenMs > ON_TIME_MS;
     // A passed arrival has found VUs busy at its time, so it does not wait for one, and its delay is not this thread's.
     if (isPassed && (isExpired || (vu !== "free" && vu !== "unknown"))) this.#passOrDrop(arrival, !isExpired);
     else if (!isPassed && !isExpired && this.#isLeftBehind(arrival, vu, nowMs) && this.#pass(arrival)) return true;
-    else if (isExpired || vu === "none") this.#expire(arrival, vu);
+    else if (isExpired && arrival.isOverdue && this.#demand?.hasRunOut && !hasWaited) return false;
+    else if (isExpired || vu === "none") this.#expire(arrival, vu, hasWaited);
     else if (vu === "delayed" || vu === "unknown" || !gate.isOpen(startMs)) return false;
     else if (vu === "busy") this.#passOrDrop(arrival, true);
     else if (hasRoom(worker)) this.#start(arrival, startMs, nowMs);
@@ -355,12 +359,13 @@ export class ArrivalRateLoad implements ScenarioLoad {
   }
 
   /** The plan's limit is to blame if the VUs had run out, or if the arrival was seen on time while they waited for the target. */
-  #expire(arrival: Due, vu: VuState): void {
+  #expire(arrival: Due, vu: VuState, hasWaited: boolean): void {
     const { span, isOverloaded } = this.#options;
-    const demand = this.#demand;
+    const [demand, lacksVu] = [this.#demand, vu === "busy" || vu === "delayed"];
     if (demand === null || isOverloaded()) return this.#dropLate(arrival);
+    if (lacksVu && hasWaited && demand.endedMs < arrival.atMs - span.startMs) demand.hasRunOut = true;
     if (demand.hasRunOut || this.#areVusTooFew(arrival)) return this.#drop("max_vus", arrival);
-    if (arrival.isOverdue || (vu !== "busy" && vu !== "delayed")) return this.#dropLate(arrival);
+    if (arrival.isOverdue || !lacksVu) return this.#dropLate(arrival);
     const isLate = demand.claimOverdue(arrival.atMs - span.startMs, this.#connectionOf(arrival.k));
     this.#drop(isLate ? "late" : "max_vus", arrival);
   }

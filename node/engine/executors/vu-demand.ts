@@ -34,7 +34,8 @@ export class VuDemand {
   /** The latest start among the iterations that have ended. */
   #answeredMs = 0;
   #running = 0;
-  /** True if an arrival has found all VUs busy, and none has become free since. */
+  /** When a VU last became free, and whether an arrival has found all VUs busy since. */
+  endedMs = 0;
   hasRunOut = false;
 
   onPause(forMs: number): void {
@@ -65,6 +66,7 @@ export class VuDemand {
     this.#ended = kept * this.#ended + 1;
     this.#answeredMs = Math.max(this.#answeredMs, start.beganMs);
     this.#running--;
+    this.endedMs = nowMs;
     start.hasEnded = true;
     this.hasRunOut = false;
     while (this.#delayed[0]?.hasEnded === true) this.#delayed.shift();

@@ -14,9 +14,7 @@ export class WaitingArrivals<A extends Arrival> {
 
   /** Returns when the oldest arrival was due, or Infinity. */
   oldestMs(): number {
-    let oldestMs = Number.POSITIVE_INFINITY;
-    for (const queue of this.#queues.values()) oldestMs = Math.min(oldestMs, queue[0]!.atMs);
-    return oldestMs;
+    return this.#queues.values().reduce((oldestMs, queue) => Math.min(oldestMs, queue[0]!.atMs), Infinity);
   }
 
   /** Returns true if an earlier arrival waits for the VU that arrival `k` needs. */

@@ -230,7 +230,7 @@ export class RunLoad {
 
   takePassed({ scenario, arrivals, isFromThread }: PassMessage): void {
     const { load } = this.#parts[scenario]!;
-    if (load instanceof ArrivalRateLoad) load.takePassed(arrivals, isFromThread);
+    if (load instanceof ArrivalRateLoad) load.takePassed(arrivals, isFromThread ? "thread" : "agent");
   }
 
   /** Records the thread's pauses from the start of the run until `close`. */

@@ -168,7 +168,7 @@ function missedIterations(summary: Summary): Reason[] {
     loadIn: ({ target, started }) => [target, Math.max(0, target - started)],
   });
   const isMostlyLate = 2 * (iterations.dropped["late"] ?? 0) > missed;
-  const advice = isMostlyLate ? `; ${LATE_LIMIT_ADVICE} to send what is over a second late` : "";
+  const advice = isMostlyLate ? `; ${LATE_LIMIT_ADVICE}` : "";
   if (lost <= dropped && cause === null) return unsent(missed / scheduled, reason + advice);
   const why = explained(cause, `lost iterations belonged to ${LOST_CAUSES}`);
   return unsent(missed / scheduled, `${reason}${advice}; ${why}`, cause);

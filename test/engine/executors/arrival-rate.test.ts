@@ -694,7 +694,7 @@ function swarmOf(
   for (; nowMs < START + 14_200; nowMs++) {
     while (inTransit[0]?.atMs <= nowMs) {
       const { place, arrivals } = inTransit.shift();
-      all.find(({ stripe }) => owns(stripe, place)).load.takePassed(arrivals, false);
+      all.find(({ stripe }) => owns(stripe, place)).load.takePassed(arrivals, "agent");
     }
     for (const { load, ks, vus: used, ends, endsMs } of all) {
       for (let i = endsMs.indexOf(nowMs); i >= 0; i = endsMs.indexOf(nowMs, i + 1)) ends[i]({ vu: used[i] }, nowMs);
@@ -774,7 +774,7 @@ test("a stop drops the arrivals whose VUs still run elsewhere", () => {
 test("an arrival that is passed too long after the end counts as dropped", () => {
   const { load, ks, drops } = setUp(rate(2, 2, 1_000, 5), {}, { fromMs: END.endAtMs });
   load.turn(END.endAtMs, 64, UNBOUNDED);
-  load.takePassed([{ k: 1, passes: 0, busyVus: 0 }], true);
+  load.takePassed([{ k: 1, passes: 0, busyVus: 0 }], "thread");
   load.turn(END.endAtMs + 5_000, 64, UNBOUNDED);
   assert.deepEqual([ks, drops()], [[], { max_vus: 1 }]);
 });
@@ -822,3 +822,32 @@ test("a script's iteration numbers have no gaps after drops and a pause", () => 
     range(0, 46),
   );
 });
+
+for (const [what, endsAtOnce, reason] of [
+  ["whose answers came during it", true, "late"],
+  ["that still wait for the target", false, "max_vus"],
+] as const)
+  test(`a long pause after the VUs have run out costs ${reason} with VUs ${what}`, () => {
+    const { load, inFlight, ends, vus, drops } = setUp({ ...rate(10, 10, 20_000), maxVUs: 2 });
+    const turns = (fromMs: number, toMs: number): void => {
+      for (let atMs = fromMs; atMs < toMs; atMs++) {
+        load.turn(START + atMs, 64, UNBOUNDED);
+        inFlight.size = ends.length;
+      }
+    };
+    const end = (atMs: number): void => {
+      for (const ended of ends.splice(0)) ended({ vu: vus.shift() } as Iteration, START + atMs);
+      inFlight.size = 0;
+    };
+    for (let atMs = 0; atMs < 3000; atMs += 10) {
+      turns(atMs, atMs + 10);
+      end(atMs + 10);
+    }
+    turns(3000, 3250);
+    assert.deepEqual(drops(), { max_vus: 1 });
+    // The thread has a turn before it reads its sockets.
+    turns(13_250, 13_251);
+    if (endsAtOnce) end(13_251);
+    turns(13_251, 13_350);
+    assert.ok(drops()[reason] >= 90, JSON.stringify(drops()));
+  });

@@ -47,6 +47,18 @@ describe("VUs that are too few send no more after a pause, and end on time", () 
     });
 });
 
+describe("a target that hangs is not blamed on a generator that runs for only 8 ms of every 100", () => {
+  const load = { threads: 1, seconds: 20, rate: 10, vus: 20, preAllocatedVUs: 20, iterationMs: 20 };
+
+  for (const kind of ["script", "plan", "connections"] as const)
+    it(kind, () => {
+      const pauses = Array.from({ length: 170 }, (_, i) => pause(1013 + 101 * i, 93));
+      const events = [...pauses, { atMs: 3000, kind: "hang", forMs: 12_000 } as const].sort((a, b) => a.atMs - b.atMs);
+      const { late = 0, max_vus: ofPlan } = compare({ ...BUSY, ...load, kind, events }).summary.iterations.dropped;
+      assert.ok(late === 0 && ofPlan >= 80, `${late} late and ${ofPlan} max_vus`);
+    });
+});
+
 describe("VUs that are enough send all of a pause", () => {
   for (const kind of ["script", "plan", "connections"] as const)
     for (const iterationMs of [20, 150])
