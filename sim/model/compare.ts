@@ -1,5 +1,6 @@
 // Runs a trial on a simulated swarm, and compares what the target received with the model of one k6.
 
+import { MAX_MOVE_MS } from "../../node/budget/limits.ts";
 import type { Summary } from "../../node/core/summary-type.ts";
 import type { Executor, Plan } from "../../node/plan/types.ts";
 import { Random } from "../base/random.ts";
@@ -54,7 +55,7 @@ export function compare(trial: Trial): Comparison {
   const checks: [isRight: boolean, fault: string][] = [
     // An iteration that is interrupted frees its VU earlier than in the model.
     [
-      sent <= MAX_FRACTION * most + vus + started - completed,
+      sent <= MAX_FRACTION * most + vus + started - completed + awaitingMovedVus(trial, schedule),
       `too many: ${sent} were sent, and the model sends ${model}`,
     ],
     [
@@ -74,6 +75,16 @@ export function compare(trial: Trial): Comparison {
     ...lateFaults(trial, { schedule, hits, summary }),
   ];
   return { sent, model, overrunMs, worstSecond: world.target.worstSecond(), summary, faults };
+}
+
+/** Returns how many arrivals may still wait for VUs that have just moved to another agent, when the target comes back. */
+function awaitingMovedVus({ events }: Trial, schedule: readonly number[]): number {
+  const hang = events.find((event) => event.kind === "hang");
+  if (hang === undefined) return 0;
+  const backMs = hang.atMs + hang.forMs;
+  const isMoving = ({ kind, atMs }: Event): boolean =>
+    (kind === "join" || kind === "leave") && atMs < backMs && backMs < atMs + SETTLE_MS;
+  return events.some(isMoving) ? dueIn(schedule, [{ ...hang, atMs: backMs - MAX_MOVE_MS, forMs: MAX_MOVE_MS }]) : 0;
 }
 
 function modelOf(trial: Trial, schedule: readonly number[], errorMs: number): number {

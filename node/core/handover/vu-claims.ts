@@ -146,6 +146,11 @@ export class VuClaims {
     return this.#changes?.nextMs(this.#holds.sinceMs) ?? NEVER;
   }
 
+  /** Returns the latest time for which the engine's report holds. It lies in the past while arrivals are overdue. */
+  #reportedMs(nowMs: number): number {
+    return Math.min(nowMs, this.#unreportedMs() - 1);
+  }
+
   /** Returns the members that may have run the VUs which this agent owns from `changeMs` on. */
   #earlierOwners(run: RunRecord, changeMs: number): MemberId[] {
     const stripe = this.stripeAt(changeMs);
@@ -175,7 +180,10 @@ export class VuClaims {
   #send(run: RunRecord, awaited: ReadonlySet<MemberId>, nowMs: number): void {
     const held = this.#holds.vus.map((vus, scenario) => vus.map((vu) => ({ vu, places: placesOf(run, scenario, vu) })));
     // The last owner of a VU still gets the claim for a moment, because its clock or its threads may be behind.
-    const instants = hasAny(this.#holds.vus) ? [nowMs - CLAIMS.repeatMs, nowMs, nowMs + CLAIMS.pastMs] : [];
+    // So does its owner at the time that the claim names, because that one takes a missing VU to be free.
+    const instants = hasAny(this.#holds.vus)
+      ? [this.#reportedMs(nowMs), nowMs - CLAIMS.repeatMs, nowMs, nowMs + CLAIMS.pastMs]
+      : [];
     const owners = instants.map((ms) => new Owners(this.#membership, run, false, ms));
     const heldPlaces = held.flat().flatMap(({ places }) => places);
     const recipients = owners.flatMap((at) => heldPlaces.flatMap((place) => at.ownerOf(place) ?? []));
@@ -191,7 +199,7 @@ export class VuClaims {
   #sendTo(id: MemberId, { run, vus }: Pick<Claim, "run" | "vus">, isAwaited: boolean, nowMs: number): void {
     const peer = this.#peerOf(id);
     const { question, heard, sent } = peer;
-    const atMs = Math.min(nowMs, this.#unreportedMs() - 1);
+    const atMs = this.#reportedMs(nowMs);
     const hasClaims = hasAny(heard?.vus ?? []);
     // Ask a member with claims again if it falls silent, because the message that ended them may have been lost.
     const isStale = hasClaims && nowMs >= peer.heardAtMs + 2 * CLAIMS.repeatMs;
