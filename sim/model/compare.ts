@@ -55,7 +55,7 @@ export function compare(trial: Trial): Comparison {
   const checks: [isRight: boolean, fault: string][] = [
     // An iteration that is interrupted frees its VU earlier than in the model.
     [
-      sent <= MAX_FRACTION * most + vus + started - completed + awaitingMovedVus(trial, schedule),
+      sent <= MAX_FRACTION * most + vus + started - completed + waitingAtRecovery(trial, schedule),
       `too many: ${sent} were sent, and the model sends ${model}`,
     ],
     [
@@ -77,14 +77,19 @@ export function compare(trial: Trial): Comparison {
   return { sent, model, overrunMs, worstSecond: world.target.worstSecond(), summary, faults };
 }
 
-/** Returns how many arrivals may still wait for VUs that have just moved to another agent, when the target comes back. */
-function awaitingMovedVus({ events }: Trial, schedule: readonly number[]): number {
+/**
+ * Returns how many arrivals may still wait when a target comes back, which one k6 would have dropped. They wait if VUs have
+ * just moved to another agent, or if a pause has kept the generator from seeing that the target hung.
+ */
+function waitingAtRecovery({ events }: Trial, schedule: readonly number[]): number {
   const hang = events.find((event) => event.kind === "hang");
   if (hang === undefined) return 0;
   const backMs = hang.atMs + hang.forMs;
-  const isMoving = ({ kind, atMs }: Event): boolean =>
-    (kind === "join" || kind === "leave") && atMs < backMs && backMs < atMs + SETTLE_MS;
-  return events.some(isMoving) ? dueIn(schedule, [{ ...hang, atMs: backMs - MAX_MOVE_MS, forMs: MAX_MOVE_MS }]) : 0;
+  const isCause = (event: Event): boolean => {
+    const forMs = event.kind === "pause" ? event.forMs + MAX_MOVE_MS : SETTLE_MS;
+    return ["pause", "join", "leave"].includes(event.kind) && event.atMs < backMs && backMs < event.atMs + forMs;
+  };
+  return events.some(isCause) ? dueIn(schedule, [{ ...hang, atMs: backMs - MAX_MOVE_MS, forMs: MAX_MOVE_MS }]) : 0;
 }
 
 function modelOf(trial: Trial, schedule: readonly number[], errorMs: number): number {

@@ -102,7 +102,8 @@ export class VuClaims {
   turn(run: RunRecord, nowMs: number): boolean {
     const { agreement } = this.#membership;
     const isMember = agreement.isMember() && agreement.chain.inEffectAt(nowMs).has(this.#membership.self);
-    this.#isRemoved = !isMember && this.#membership.own().state !== "left" && hasAny(this.#holds.vus);
+    const mayHoldVus = hasAny(this.#holds.vus) || this.#unreportedMs() <= nowMs;
+    this.#isRemoved = !isMember && this.#membership.own().state !== "left" && mayHoldVus;
     for (const [id, { heard, heardAtMs }] of this.#peers) {
       const isSilent = heard !== null && nowMs >= heardAtMs + CLAIMS.maxSilenceMs && hasAny(heard.vus);
       if (isSilent || this.#isGone(id, nowMs)) this.#peers.delete(id);

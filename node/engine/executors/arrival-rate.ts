@@ -252,7 +252,7 @@ export class ArrivalRateLoad implements ScenarioLoad {
     // A passed arrival has found VUs busy at its time, so it does not wait for one, and its delay is not this thread's.
     if (isPassed && (isExpired || (vu !== "free" && vu !== "unknown"))) this.#passOrDrop(arrival, !isExpired);
     else if (!isPassed && !isExpired && this.#isLeftBehind(arrival, vu, nowMs) && this.#pass(arrival)) return true;
-    else if (isExpired && arrival.isOverdue && this.#demand?.hasRunOut && !hasWaited) return false;
+    else if (isExpired && arrival.isOverdue && vu !== "none" && this.#demand?.hasRunOut && !hasWaited) return false;
     else if (isExpired || vu === "none") this.#expire(arrival, vu, hasWaited);
     else if (vu === "delayed" || vu === "unknown" || !gate.isOpen(startMs)) return false;
     else if (vu === "busy") this.#passOrDrop(arrival, true);
@@ -328,13 +328,13 @@ export class ArrivalRateLoad implements ScenarioLoad {
   }
 
   readonly #ended = ({ vu }: Iteration, endMs: number): void => {
-    const { arena, scenario, clock, gate, span } = this.#options;
+    const { arena, scenario, clock, gate, span, moves } = this.#options;
     const nowMs = clock.swarmOf(endMs);
     this.#vus.release(vu);
     if (this.#demand !== null) {
       this.#showFree();
       this.#notePause(nowMs);
-      this.#demand.onEnd(vu, nowMs - span.startMs);
+      this.#demand.onEnd(vu, nowMs - span.startMs, moves?.isRemoved);
     }
     if (this.#open > 0 || nowMs - arena.resumeAtMs(scenario) > OVERDUE_MS) gate.wake();
   };
@@ -360,14 +360,13 @@ export class ArrivalRateLoad implements ScenarioLoad {
 
   /** The plan's limit is to blame if the VUs had run out, or if the arrival was seen on time while they waited for the target. */
   #expire(arrival: Due, vu: VuState, hasWaited: boolean): void {
-    const { span, isOverloaded } = this.#options;
-    const [demand, lacksVu] = [this.#demand, vu === "busy" || vu === "delayed"];
-    if (demand === null || isOverloaded()) return this.#dropLate(arrival);
-    if (lacksVu && hasWaited && demand.endedMs < arrival.atMs - span.startMs) demand.hasRunOut = true;
+    const [demand, dueMs] = [this.#demand, arrival.atMs - this.#options.span.startMs];
+    const lacksVu = vu === "busy" || vu === "delayed";
+    if (demand === null || this.#options.isOverloaded()) return this.#dropLate(arrival);
+    if (lacksVu && hasWaited && demand.endedMs < dueMs) demand.hasRunOut = true;
     if (demand.hasRunOut || this.#areVusTooFew(arrival)) return this.#drop("max_vus", arrival);
     if (arrival.isOverdue || !lacksVu) return this.#dropLate(arrival);
-    const isLate = demand.claimOverdue(arrival.atMs - span.startMs, this.#connectionOf(arrival.k));
-    this.#drop(isLate ? "late" : "max_vus", arrival);
+    this.#drop(demand.claimOverdue(dueMs, this.#connectionOf(arrival.k)) ? "late" : "max_vus", arrival);
   }
 
   /**
@@ -447,15 +446,16 @@ export class ArrivalRateLoad implements ScenarioLoad {
 
   /**
    * Updates the VU limit for the stage and for this thread's `stripe`, its part of the load. Both are those of the oldest
-   * arrival, so that one that is overdue has the VUs that it would have had on time.
+   * arrival, so that one that is overdue has the VUs that it would have had on time, unless the agent has been removed.
    *
    * The thread gets the VUs below `maxVUs` that lie in `stripe`, and at least one, because no other thread can run its
    * iterations. With `connections` or `turns` no limit is needed, because the thread gets only the arrivals of its own VUs.
    * With `hasStageTurns`, the same holds within each stage, so a thread may have no VU.
    */
   #follow(oldestMs: number): void {
+    const keptMs = this.#options.moves?.isRemoved === true ? 0 : MAX_MOVE_MS;
     const spreadMs = this.#nowMs >= this.#spreadMs ? this.#spreadMs : oldestMs;
-    this.settledMs = Math.max(this.settledMs, oldestMs, spreadMs, this.#nowMs - MAX_MOVE_MS);
+    this.settledMs = Math.max(this.settledMs, oldestMs, spreadMs, this.#nowMs - keptMs);
     if (this.settledMs < this.#stripeUntilMs && oldestMs < this.#stageUntilMs) return;
     // After the end, the VUs may be another scenario's.
     if (oldestMs >= this.#endMs && !this.#vus.bindsArrivals && this.#passed.length === 0) return;

@@ -48,7 +48,7 @@ export interface ScenarioOptions {
   readonly keepsIdleVus?: boolean | undefined;
   readonly placement?: VuPlacement | undefined;
   /** Tells which VUs may still be running elsewhere. Absent if the scenario's VUs need no such care. */
-  readonly moves?: Pick<ThreadMoves, "mayStart" | "isHeld" | "awaitsReports"> | undefined;
+  readonly moves?: Pick<ThreadMoves, "mayStart" | "isHeld" | "awaitsReports" | "isRemoved"> | undefined;
   /** This is set if the scenario reads a table with `order: unique`. */
   readonly uniqueRows?: UniqueRows | null;
   /** Returns the index of the time series interval that contains an instant in swarm time. */

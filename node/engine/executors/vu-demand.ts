@@ -56,7 +56,7 @@ export class VuDemand {
     this.#running++;
   }
 
-  onEnd(vu: number, nowMs: number): void {
+  onEnd(vu: number, nowMs: number, isInterrupted = false): void {
     const start = this.#starts.get(vu)!;
     const tookMs = nowMs - start.beganMs;
     // The target works on during a pause, so the true duration lies between two bounds. It is taken to be the usual one.
@@ -68,7 +68,7 @@ export class VuDemand {
     this.#running--;
     this.endedMs = nowMs;
     start.hasEnded = true;
-    this.hasRunOut = false;
+    this.hasRunOut &&= isInterrupted;
     while (this.#delayed[0]?.hasEnded === true) this.#delayed.shift();
   }
 

@@ -45,7 +45,7 @@ function setUp(executor, more = {}, ofScenario = {}) {
       swarmOf: nowMs,
       monotonicMs: nowMs,
       monotonicOf: (ms) => ms,
-      lease: () => lease,
+      lease: () => ({ ...lease }),
       isLeased: () => nowMs() <= lease.untilMs,
     },
     loop: { busyMs: () => 0, beforeWork() {}, afterWork: () => 0 },

@@ -31,8 +31,9 @@ function checked(change: Partial<Trial>) {
 for (const seed of seedsOf("1-60", "1-1000")) it(`seed ${seed}`, () => void checked(trialOf(seed)));
 
 describe("pauses beside a target that is fast, slow or hangs", () => {
-  // In 647 the target comes back while VUs move, and in 971 a VU moves back to an agent whose arrivals are overdue.
-  for (const seed of seedsOf("1-60,647,971", "1-1000")) it(`seed ${seed}`, () => void checked(pausesAndTargetOf(seed)));
+  // In the single seeds, VUs move or an agent is removed while arrivals wait.
+  for (const seed of seedsOf("1-60,297,647,971,1801,1922", "1-1000"))
+    it(`seed ${seed}`, () => void checked(pausesAndTargetOf(seed)));
 });
 
 describe("VUs that are too few send no more after a pause, and end on time", () => {
