@@ -36,7 +36,8 @@ export class FreeVus {
     let best = -1;
     for (let at = 0, most = 0; at < this.#words.length; at += WORDS) {
       const free = at === this.#own ? 0 : Atomics.load(this.#words, at + FREE);
-      if (free > most) [most, best] = [free, at];
+      if (free > most) best = at;
+      most = Math.max(most, free);
     }
     return best >= 0 && Atomics.sub(this.#words, best + FREE, 1) > 0 ? best / WORDS : -1;
   }

@@ -46,10 +46,9 @@ export class VuDemand {
     assert(this.#starts.get(vu)?.hasEnded !== false, "a VU runs one iteration at a time");
     const start = (this.#latest = { beganMs, pausedMs: this.#pausedMs, lateMs, hasEnded: false });
     this.#starts.set(vu, start);
-    const delayed = this.#delayed;
-    while (delayed.length > 0 && (delayed.at(-1)!.hasEnded || this.#delayMsOf(delayed.at(-1)!) <= lateMs))
-      delayed.pop();
-    delayed.push(start);
+    const mayStay = (other: Start): boolean => !other.hasEnded && this.#delayMsOf(other) > lateMs;
+    this.#delayed.length = this.#delayed.findLastIndex(mayStay) + 1;
+    this.#delayed.push(start);
     if (isOverdue) this.#overdue++;
     else if (this.#overdue > 0 && this.delayMs(null) <= ON_TIME_MS) this.#overdue = 0;
     this.hasRunOut = false;
