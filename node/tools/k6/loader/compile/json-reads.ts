@@ -54,7 +54,7 @@ export class JsonReadRewriter {
     const pathsOf = (isTest: boolean): string[][] => uses.flatMap((use) => (use.isTest === isTest ? [use.path] : []));
     const read: JsonRead = [this.#places++, source, pathsOf(false), pathsOf(true), variable !== null];
     const $ = this.#$;
-    const outlineOf = (name: string): string => `${$}.outline?.(${name}, ${quoted(JSON.stringify(read))})`;
+    const outlineOf = (name: string): string => `${$}?.outline?.(${name}, ${quoted(JSON.stringify(read))})`;
     if (isNamed) return this.#edits.wrap(node, `(${outlineOf(response.name)} ?? [`, "])[0]");
     this.#edits.wrap(node, "(", "])[0]");
     this.#edits.wrap(response, `(${$}t = `, `, ${outlineOf(`${$}t`)}) ?? [${$}t`);
