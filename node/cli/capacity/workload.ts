@@ -96,6 +96,6 @@ function assumptionsOf(plan: Plan, { benchmark, requestsPerCore }: Cost, given: 
     ...iterationAssumptionsOf(plan, given),
     given.requestsPerCore
       ? `memory is assumed from the benchmark of ${benchmark}`
-      : `${speed}; this and the memory come from the benchmark of ${benchmark}, and your test may cost 100 times as much; run it for 30 s with --json FILE, and give --measured FILE`,
+      : `${speed}; this and the memory come from the benchmark of ${benchmark}${given.exchangeBytes ? " and from --exchange-bytes" : ""}, and your test may cost 100 times as much; run it for 30 s with --json FILE, and give --measured FILE`,
   ];
 }
