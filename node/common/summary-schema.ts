@@ -105,7 +105,8 @@ export const FAILURE = v.object({
    * An error kind, "status", "check" or "missing_capture". It is "unknown" if the cause was not reported, because an
    * agent of 0.1.0 sent or forwarded the count. "exception", "iteration_failed" and "data_exhausted" count iterations
    * instead of requests, "test_fail" counts the calls of `exec.test.fail()`, and "repeated" the requests that a
-   * script sent again. "error_event" is an error event in a stream that did not fail.
+   * script sent again. "error_event" is an error event in a stream that did not fail, and "call" a measured call
+   * whose requests are counted in its place.
    */
   kind: v.string(),
   reason: v.string(),
@@ -325,7 +326,14 @@ const REQUEST_TOTALS = v.object({
 const CHECK_COUNTS = v.record(v.string(), v.object({ passes: v.number(), fails: v.number() }));
 const CHECKS_BY_GROUP = v.array(v.object({ group: v.string(), name: v.string(), passes: amount, fails: amount }));
 const FAILED_ITERATIONS = v.object({ exception: amount, failed: amount, dataExhausted: amount });
-const PACKAGE_COUNTS = v.object({ connections: amount, calls: amount, failedCalls: amount });
+const PACKAGE_COUNTS = v.object({
+  connections: amount,
+  /** The measured calls that `requests` includes. One that has sent requests of its own is only a row of `steps`. */
+  calls: amount,
+  failedCalls: amount,
+  /** The addresses to which packages have sent something that is neither an HTTP request nor inside `measure`. */
+  uncounted: optional(v.array(v.string())),
+});
 
 /** The fields of a summary that the reports of k6 and Artillery are made from, and that leave a warm-up out. */
 export const WHOLE_RUN = v.object({
@@ -575,8 +583,8 @@ export const SUMMARY = v.object({
   /** The same without the warm-up, if the run has one. `ensure` is checked against these. */
   artilleryAfterWarmUp: optional(ARTILLERY_TOTALS),
   /**
-   * Present if a script has measured calls, or its packages have made connections. `requests` includes the calls. They
-   * were timed when their answers were read.
+   * Present if a script has measured calls, or its packages have made connections. What went over those was timed when
+   * its answer was read.
    */
   packages: optional(PACKAGE_COUNTS),
   /** This is present if the run is a locustfile. */

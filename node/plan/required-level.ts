@@ -1,7 +1,7 @@
 // Decides which release an agent needs in order to run a plan. node/core/view/levels.ts explains the levels.
 
 import { PYTHON_PACKAGES } from "./own-files.ts";
-import { usesPackages } from "./script-settings.ts";
+import { k6OptionsOf, usesPackages } from "./script-settings.ts";
 import type { Plan } from "./types.ts";
 
 /** The oldest agent protocol version that is supported, that of the previous release. Older agents may not join. */
@@ -25,6 +25,15 @@ const FEATURES: readonly Feature[] = [
     isUsedBy: ({ files = {} }) => Object.keys(files).some((name) => name.startsWith(PYTHON_PACKAGES)),
   },
   { name: "a limit or a CSV reader of locust-plugins", level: 7, isUsedBy: (plan) => plan.hasPluginTotals === true },
+  { name: "fetch or packages that send HTTP", level: 8, isUsedBy: (plan) => "packagesSendHttp" in k6OptionsOf(plan) },
+  {
+    name: "hosts, blockHostnames or blacklistIPs beside packages or extensions",
+    level: 8,
+    isUsedBy(plan) {
+      const { blockHostnames = [], blacklistIPs = [] } = k6OptionsOf(plan);
+      return usesPackages(plan) && (plan.hosts !== undefined || [blockHostnames, blacklistIPs].flat().length > 0);
+    },
+  },
   {
     name: "a lateLimit of 0",
     level: 8,

@@ -12,6 +12,7 @@ export function causeOf({ kind, status, reason: text }: Failure): string {
   const answered = status === 0 ? "" : ` (status ${status})`;
   if (kind === "check") return `check failed: ${reason}${answered}`;
   if (kind === "iteration_failed") return `iteration ended as failed: ${reason}`;
+  if (kind === "call") return `the call failed: ${reason}`;
   if (kind === "data_exhausted") return "the table ran out of rows";
   if (kind === THREAD_CRASH || kind === PROCESS_CRASH) return `crashed: ${onOneLine(reason)}`;
   if (kind === "test_fail") return `test.fail(): ${withoutPrefix(reason)}`;

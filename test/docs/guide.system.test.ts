@@ -75,8 +75,8 @@ async function followOnce(t, name, ownPorts, judge) {
       .replaceAll("shop.example.com", "localhost")
       // The tests install nothing, so a link to our own copy stands in for the package.
       .replace(
-        "npm install pg",
-        `echo {} > package.json; mkdir node_modules; ln -s ${join(ROOT, "node_modules/pg")} node_modules`,
+        /npm install (pg|openai)/g,
+        `echo {} > package.json; mkdir -p node_modules; ln -s ${join(ROOT, "node_modules")}/$1 node_modules`,
       )
       // Only this command relies on the API's default port.
       .replaceAll("loadswarm status", `$& --to http://127.0.0.1:${ports[7480]}`)

@@ -10,6 +10,7 @@ import {
   PACKAGE_SOCKETS,
   type Rate,
   SCRAPES,
+  UNCOUNTED_WRITES,
 } from "../../metrics/series/series.ts";
 import { EMPTY_SKETCH, quantile, sketchCount, type SketchData } from "../../metrics/sketch.ts";
 import { customMetricsOf, k6OptionsOf } from "../../plan/script-settings.ts";
@@ -87,8 +88,10 @@ export function requestsOf({ readings }: Merged, seconds: number): Summary["requ
 export function packagesOf({ readings }: Merged): Pick<Summary, "packages"> {
   const calls = readings.requests.all.filter(isMeasuredCall);
   const connections = (readings.read(PACKAGE_SOCKETS) as Counter | null)?.sum ?? 0;
-  if (calls.length + connections === 0) return {};
-  return { packages: { connections, calls: countOf(calls, "count"), failedCalls: countOf(calls, "failed") } };
+  const uncounted = [...readings.tableOf(UNCOUNTED_WRITES).by("origin").keys()].sort();
+  if (connections === 0 && !readings.steps.all.some(isMeasuredCall)) return {};
+  const counts = { connections, calls: countOf(calls, "count"), failedCalls: countOf(calls, "failed") };
+  return { packages: { ...counts, ...(uncounted.length > 0 && { uncounted }) } };
 }
 
 /** Returns the duration histogram for an object that `requestsOf` returned, or undefined for a copy of that object. */
@@ -106,7 +109,7 @@ export function metricsOf({ readings }: Merged, plan: Plan, seconds: number): Su
   };
   const stats = percentilesOf(k6OptionsOf(plan)["summaryTrendStats"]);
   const isWanted = (metric: string): boolean =>
-    readings.requests.all.some(isMeasuredCall) || thresholds.some((one) => one.metric === metric);
+    readings.steps.all.some(isMeasuredCall) || thresholds.some((one) => one.metric === metric);
   const ofCalls = [...CALL_METRICS.keys()].filter((metric) => readings.isOfCalls(metric) && isWanted(metric));
   const names = [...BUILT_IN_TRENDS, ...(countsAsK6 ? K6_METRICS : []), ...ofCalls, ...readings.customMetrics()];
   const selectors = [
@@ -212,7 +215,7 @@ export function namesOf(planned: Iterable<string>, recorded: Iterable<string>): 
  * never picked, because they have a separate limit and the user cannot change them.
  */
 export function overflowOf({ readings }: Merged): Pick<Summary, "overflow"> {
-  const tables = [readings.requests, ...[CHECKS, ...readings.customMetrics()].map((one) => readings.tableOf(one))];
+  const tables = [readings.steps, ...[CHECKS, ...readings.customMetrics()].map((one) => readings.tableOf(one))];
   const values = new Map<string, Set<string>>();
   for (const { all } of tables)
     for (const { tags } of all)

@@ -14,7 +14,7 @@ import type {
   Trend,
   Traces,
 } from "../../metrics/series/series.ts";
-import { CALL_PROTOCOL, INTERNAL_PREFIX, READ_DELAY } from "../../metrics/series/series.ts";
+import { CALL_PROTOCOL, CALLS_WITH_REQUESTS, INTERNAL_PREFIX, READ_DELAY } from "../../metrics/series/series.ts";
 import { trendQuantile } from "../../metrics/series/trend.ts";
 import { EMPTY_SKETCH, quantile, type SketchData } from "../../metrics/sketch.ts";
 import { protocolsFor } from "../../plan/protocols/protocols.ts";
@@ -115,7 +115,9 @@ const TYPES = ["counter", "gauge", "rate", "trend"] as const;
 
 /** Holds all the series of a run. Each reading is cached, because thresholds and the summary use the same selectors. */
 export class Readings {
+  /** `requests` has what the totals count. `steps` also has the measured calls whose requests are counted in their place. */
   readonly requests: SeriesTable<RequestRow>;
+  readonly steps: SeriesTable<RequestRow>;
   readonly failures: SeriesTable<SeriesOf<Failures>>;
   /** These are the sampled requests that the run has kept, the slowest first. */
   readonly traces: Traces["requests"];
@@ -128,7 +130,9 @@ export class Readings {
     this.#tagsTrafficByIteration = tagsTrafficByIteration;
     this.#declared = declared;
     const byType = Map.groupBy(series, ({ value }) => value.type);
-    this.requests = new SeriesTable(((byType.get("requests") ?? []) as SeriesOf<Requests>[]).map(rowOf));
+    this.steps = new SeriesTable(((byType.get("requests") ?? []) as SeriesOf<Requests>[]).map(rowOf));
+    const counted = this.steps.all.filter(({ metric }) => metric !== CALLS_WITH_REQUESTS);
+    this.requests = counted.length === this.steps.all.length ? this.steps : new SeriesTable(counted);
     this.failures = new SeriesTable((byType.get("failures") ?? []) as SeriesOf<Failures>[]);
     this.traces = (byType.get("traces")?.[0]?.value as Traces | undefined)?.requests ?? [];
     for (const type of TYPES) {
@@ -174,7 +178,7 @@ export class Readings {
 
   /** Returns the requests that match the tags. For a protocol-specific metric, only that protocol's requests count. */
   requestsOf(metric: string, tags: Tags): RequestSeries {
-    const all = this.requests.select(tags);
+    const all = this.#rowsOf(metric).select(tags);
     return CALL_METRICS.has(metric) && !this.isOfCalls(metric) ? all : ofProtocols(metric, all);
   }
 
@@ -202,13 +206,17 @@ export class Readings {
     return this.#once(key.metric, this.tableOf(key.metric).select({ selector: tagOf(key, "selector") }), sumOf);
   }
 
+  #rowsOf(metric: string): SeriesTable<RequestRow> {
+    return this.isOfCalls(metric) ? this.steps : this.requests;
+  }
+
   #readTagged(metric: string, tags: Tags): Reading | null {
     const presented = (this.isOfCalls(metric) ? OF_CALLS : REQUEST_METRICS).get(metric);
     if (presented === undefined) return this.#once(metric, this.tableOf(metric).select(tags), sumOf);
     const isOfIterations = this.#tagsTrafficByIteration && (metric === "data_sent" || metric === "data_received");
     const requests = isOfIterations
       ? this.#requestsOfIterations(tags)
-      : this.requests.select(this.#withCode(metric, tags));
+      : this.#rowsOf(metric).select(this.#withCode(metric, tags));
     const ofRequests = this.#once(metric, requests, (selected) => {
       const found = ofProtocols(metric, selected);
       const reading = presented(found);

@@ -13,7 +13,7 @@ import { tagOf } from "./series-table.ts";
 export function stepsOf({ planned, readings }: Merged): Pick<Summary, "steps" | "endpoints"> {
   const protocols = new Map(planned.map(({ step }) => [step.name, protocolOf(step)]));
   // Skip series without requests. A script's WebSocket records only bytes, as k6 does not count it as a request.
-  const all = readings.requests.all.filter(({ count, unanswered }) => count + unanswered > 0);
+  const all = readings.steps.all.filter(({ count, unanswered }) => count + unanswered > 0);
   const byName = Map.groupBy(all, (series) => tagOf(series, "name"));
   const byEndpoint = byRow(all, protocols);
   if (byName.keys().every((name) => byEndpoint.has(name)))

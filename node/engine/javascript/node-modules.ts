@@ -2,7 +2,6 @@
 // which is not the user's, or would get past the lease.
 
 import { Console } from "node:console";
-import type { ClientHttp2Session, ClientHttp2Stream } from "node:http2";
 import { isBuiltin } from "node:module";
 import { posix, win32 } from "node:path";
 import { Writable } from "node:stream";
@@ -11,7 +10,7 @@ import { callbackify, promisify } from "node:util";
 import type { LogLine } from "../resources.ts";
 import { FILE_WRITES, isFileWrite } from "./file-writes.ts";
 import { REFUSED_MODULES } from "./package-bundle.ts";
-import { currentOwner, hold } from "./sockets.ts";
+import { currentOwner } from "./sockets.ts";
 
 type Exports = Record<string, unknown>;
 
@@ -70,7 +69,6 @@ export class NodeModules {
       process: () => ownProcess,
       fs: () => fsOf(surroundings, caller),
       "fs/promises": () => (this.require("fs") as Exports)["promises"],
-      http2: http2Of,
       path() {
         const rules = cwd.startsWith("/") ? posix : win32;
         return { ...rules, resolve: (...parts: string[]) => rules.resolve(cwd, ...parts) };
@@ -128,6 +126,9 @@ function pick(source: object, names: readonly string[]): Exports {
   return Object.fromEntries(names.map((name) => [name, Reflect.get(source, name)]));
 }
 
+/** SDKs keep caches and ids in these folders of a user, and work without them, as on any read-only machine. */
+const OF_SETTINGS = /[\\/](?:\.cache|\.config|\.local|AppData|Library)(?:[\\/]|$)/;
+
 /** Clients look for optional files, such as `~/.pgpass`. They must find them missing, where the sandbox would throw. */
 function fsOf({ readFile, onRefusedWrite }: Surroundings, caller: () => string): Exports {
   const pathOf = (given: unknown): string => (given instanceof URL ? fileURLToPath(given) : String(given));
@@ -169,7 +170,7 @@ function fsOf({ readFile, onRefusedWrite }: Surroundings, caller: () => string):
         const isToFile = isFileWrite(name, args[1]) && args[0] !== 1 && args[0] !== 2;
         if (!isToFile) return (original as (...args: unknown[]) => unknown)(...args);
         const reason = `a test cannot write files, but ${caller()} calls fs.${name}; print what it would write with console.log`;
-        onRefusedWrite?.(reason);
+        if (!OF_SETTINGS.test(String(args[0]))) onRefusedWrite?.(reason);
         throw Object.assign(new Error(reason), { code: "EROFS" });
       };
     for (const key of [name, `${name}Sync`]) if (key in fs) fs[key] = refusing(fs[key]);
@@ -177,35 +178,6 @@ function fsOf({ readFile, onRefusedWrite }: Surroundings, caller: () => string):
     if (name in promises) promises[name] = async (...args: unknown[]) => promising(...args);
   }
   return fs;
-}
-
-/** An HTTP/2 session writes to its socket's descriptor directly, so its streams are held instead. */
-function http2Of(): Exports {
-  const http2 = real("http2");
-  const connect = (...args: unknown[]): ClientHttp2Session => {
-    const session = (http2["connect"] as (...args: unknown[]) => ClientHttp2Session)(...args);
-    const { request } = session;
-    const opener = currentOwner().connections!;
-    session.request = (...rest) => {
-      // The headers of a request cannot be held, unless the session is still waiting for its socket.
-      if (!session.connecting && !opener.isClosed && !opener.maySend)
-        session.destroy(new Error("The agent closed this connection, because it may send no load now."));
-      return withHeldWrites(request.apply(session, rest));
-    };
-    return session;
-  };
-  return { ...http2, connect };
-}
-
-function withHeldWrites(stream: ClientHttp2Stream): ClientHttp2Stream {
-  const connections = currentOwner().connections!;
-  for (const name of ["_write", "_writev"]) {
-    const write = Reflect.get(stream, name) as (...args: unknown[]) => void;
-    Reflect.set(stream, name, (...args: unknown[]) =>
-      connections.maySend ? write.apply(stream, args) : hold(stream, connections, () => write.apply(stream, args)),
-    );
-  }
-  return stream;
 }
 
 /** The timers that were cleared, because one that waits for the gate has already fired as far as Node knows. */

@@ -2,12 +2,20 @@
 
 import { AsyncLocalStorage } from "node:async_hooks";
 import type { Refusal } from "../../net/guard.ts";
+import type { Exchange, PreparedRequest } from "../../protocols/contract/driver.ts";
 import type { Gate } from "../session/gate.ts";
+import type { CallSeries } from "../session/measured-call.ts";
+import type { Operation } from "../session/operation.ts";
+import type { Session } from "../session/session.ts";
 
 /** A VU for which code runs. `owners` follows it through timers, promises and the events of sockets. */
 export interface Owner {
   /** Null if the test uses no package. */
   readonly connections: Connections | null;
+  /** What packages see as `process.env`, if the VU has variables of its own. */
+  readonly variables?: Record<string, string | undefined>;
+  /** Returns null while the init code runs. */
+  sender(): RequestSender | null;
   /** Called when code throws and nothing catches the error. */
   onUncaught(error: unknown): void;
   /** Called when the allow-list has refused a socket. The code gets an error too, but may catch that. */
@@ -16,7 +24,26 @@ export interface Owner {
   onInitBlocked?(error: Error): void;
 }
 
+/** Makes the requests of `fetch` and of a package's own client those of a VU. */
+export interface RequestSender {
+  readonly session: Session;
+  readonly fetchSettings: Required<Pick<PreparedRequest, "http" | "network" | "timeoutMs">> & {
+    /** Returns headers that replace or add to the usual ones. */
+    headersFor?(url: URL): Readonly<Record<string, string>>;
+  };
+  /** True for a user whose functions may send nothing more. */
+  readonly hasEnded?: boolean;
+  /** Returns what records a request with the VU's present tags. */
+  endpointOf(method: string, url: URL): { operation: Operation; onRecorded?: (exchange: Exchange) => void };
+  callsOf(name: string): CallSeries;
+  /** Keeps the iteration from ending until the returned function is called. */
+  hold(): () => void;
+}
+
 export const owners = new AsyncLocalStorage<Owner>();
+
+/** A `fetch` rejects with this when its iteration is interrupted. That is no error of the test, also if nothing catches it. */
+export const INTERRUPTED = Object.assign(new Error("The iteration was interrupted."), { name: "AbortError" });
 
 /** A socket, and the VUs that have opened it or written to it. There are several if a package has a pool of its own. */
 export interface Link {

@@ -6,6 +6,13 @@ export interface PackageBundle {
   readonly code: string;
   /** Maps the key of each package and each of Node's modules to the name under which the test imports it. */
   readonly names: Readonly<Record<string, string>>;
+  /** Set if the test or one of the packages can send HTTP. Agents of 0.8 would not count those requests. */
+  readonly sendsHttp?: true;
+}
+
+/** Returns what a plan says about its packages, in the options of its script (plan/script-settings.ts). */
+export function optionsOfPackages(bundle: PackageBundle | undefined): { usesPackages?: true; packagesSendHttp?: true } {
+  return bundle === undefined ? {} : { usesPackages: true, ...(bundle.sendsHttp && { packagesSendHttp: true }) };
 }
 
 /** The module with `blockOn`, `handler` and `measure`. */
@@ -34,6 +41,12 @@ export function addonText(who: string): string {
 /** Returns true for the key of a package, such as `npm:node_modules/pg/lib/index.js`, or of one of Node's modules. */
 export function isPackageKey(specifier: string): boolean {
   return specifier.startsWith("npm:");
+}
+
+/** Returns the first line for an error that a package has made. A missing global would not say who has asked for it. */
+export function headlineOf(error: Error, packageName: () => string | null | undefined): string {
+  const name = error instanceof ReferenceError ? packageName() : null;
+  return name ? `${String(error)}, but the package ${name} uses it` : String(error);
 }
 
 /** Returns the name of the package that a file belongs to, or null. */

@@ -1,12 +1,15 @@
-// Gives each socket that a package opens to a VU, so that it obeys the lease, a stop and the agent's budget. Packages
-// reach sockets through many of Node's modules, so this patches the prototypes that all of them end in.
+// Decides on every socket that a package opens: where it may lead, when it may send, and when it closes. socket-hooks.ts
+// brings Node's sockets here, whichever module opens them. The allow-list lies below all sockets (net/confinement.ts).
 
-import dgram from "node:dgram";
-import { isIPv6, Server, Socket } from "node:net";
+import { errorMonitor, type EventEmitter } from "node:events";
+import { isIPv6, Socket } from "node:net";
 import { threadBudget } from "../../budget/thread-budget.ts";
 import { refusalListeners } from "../../net/confinement.ts";
-import { budgeted, OF_DRIVER } from "../../net/socket.ts";
+import { type Address, authorityOf, mapped } from "../../net/hosts.ts";
+import type { Network } from "../../net/network.ts";
+import { budgeted } from "../../net/socket.ts";
 import { monotonicMs } from "../../timing/clock.ts";
+import { currentCall } from "../session/measured-call.ts";
 import { type Connections, type Link, type Owner, owners } from "./owners.ts";
 
 /**
@@ -23,34 +26,33 @@ const MAX_NAMES = 1000;
 export interface SocketSite {
   /** Owns what is opened outside any VU, as when a package is loaded. */
   readonly owner: Owner;
+  /** The test's `hosts`, `blockHostnames` and `blacklistIPs`. They are known once a VU has begun. */
+  readonly network: Pick<Network, "hosts" | "rules"> | undefined;
   /** Returns words for the package whose code is running, such as `the package pg`. */
   caller(): string;
   /** Called for each connection that a package has made, and for each of its UDP sockets. */
   onConnect(): void;
   /** Called before each attempt to connect, with an origin such as `tcp://db:5432`. */
   onDial(origin: string): void;
+  /** Called when a connection could not be opened, or a datagram was blocked. */
+  onUnreached(link: PackageSocket, error: Error): void;
+  /** Called for each write that is neither a request nor a part of a measured call. */
+  onUncounted(origin: string): void;
 }
 
-type Method<This> = (this: This, ...args: unknown[]) => unknown;
-interface Writer {
-  readonly writableLength: number;
-  destroy(error: Error): unknown;
-}
+/** This is a property, and not a WeakMap, because an HTTP/2 session shows only a proxy of its socket. */
+const LINK = Symbol("link");
 
-const links = new WeakMap<object, Link>();
 const namesByAddress = new Map<string, string>();
 let site: SocketSite | undefined;
 
-/** Permanently patches this thread's sockets. A sandbox has one run, so only tests call this more than once. */
-export function ownSockets(latest: SocketSite): void {
-  if (site === undefined) {
-    patchStreams();
-    patchDatagrams();
+/** A sandbox has one run, so only tests call this more than once. */
+export function useSite(latest: SocketSite): void {
+  if (site === undefined)
     refusalListeners.add((address, { errorCode, reason }) => {
       const host = namesByAddress.get(address) ?? (isIPv6(address) ? `[${address}]` : address);
       currentOwner().onRefused(`http://${host}`, { errorCode, reason: () => reason });
     });
-  }
   site = latest;
 }
 
@@ -59,130 +61,159 @@ export function currentOwner(): Owner {
   return owner?.connections ? owner : site!.owner;
 }
 
-function wrap<This>(target: object, name: string, around: (original: Method<This>) => Method<This>): void {
-  Reflect.set(target, name, around(Reflect.get(target, name)));
+/** Returns undefined for a socket of the engine. A client may have wrapped its socket, to start TLS or HTTP/2 on it. */
+export function linkOf(socket: object | null | undefined): PackageSocket | undefined {
+  if (!socket) return undefined;
+  return Reflect.get(socket, LINK) ?? linkOf(Reflect.get(socket, "_parent") ?? Reflect.get(socket, "stream"));
 }
 
-function patchStreams(): void {
-  wrap<Socket>(Socket.prototype, "connect", (connect) => {
-    return function (...args) {
-      // `net.connect` passes its arguments as one array.
-      const [first, second] = Array.isArray(args[0]) ? args[0] : args;
-      if (OF_DRIVER in Object(first)) return connect.apply(this, args);
-      const { port, host } = typeof first === "object" ? Object(first) : { port: first, host: second };
-      const name = typeof host === "string" && host !== "" ? host : "localhost";
-      const dial = (): void => {
-        if (Number(port) > 0) site!.onDial(`tcp://${isIPv6(name) ? `[${name}]` : name}:${port}`);
-        connect.apply(this, args);
-      };
-      const owner = currentOwner();
-      owners.run(owner, () => connectFor(owner, this, dial));
-      return this;
-    };
-  });
-  wrap<Socket>(Socket.prototype, "_writeGeneric", (write) => {
-    return function (...args) {
-      // A client that starts TLS on an open connection writes to a second socket around the first.
-      const link = links.get(this) ?? links.get(Reflect.get(this, "_parent"));
-      if (link === undefined) return write.apply(this, args);
-      const connections = writerTo(link);
-      if (connections?.maySend) return write.apply(this, args);
-      return connections && hold(this, connections, () => write.apply(this, args));
-    };
-  });
-  wrap<Server>(Server.prototype, "listen", (listen) => {
-    return function (...args) {
-      if (owners.getStore() === undefined) return listen.apply(this, args);
-      throw new Error(`A test cannot listen on a port, but ${site!.caller()} tries to.`);
-    };
-  });
-}
-
-function connectFor(owner: Owner, socket: Socket, connect: () => void): void {
+/** Runs `start` once the owner may send. Init code gets no network before its VU's first iteration, so it must not wait. */
+export function whenAllowed(owner: Owner, start: () => void, isWanted = (): boolean => true): void {
   const connections = owner.connections!;
-  if (connections.isInit) watchInit(owner, socket);
-  // A client may connect a closed socket again, which only `connect` itself can prepare.
-  const isReused = socket.destroyed;
-  if (!links.has(socket)) socket.on("lookup", noteName);
-  adopt(socket, connections, () => socket.destroy());
-  // Node keeps the writes of a socket in this state until it has connected.
-  Object.assign(socket, { connecting: true });
-  connections.whenAllowed(() => {
-    if (socket.destroyed && !isReused) return;
-    Object.assign(socket, { connecting: false });
-    const refusal = threadBudget.refusalOfConnection();
-    connect();
-    // Node opens no descriptor before the next tick.
-    if (refusal !== null)
-      return void socket.destroy(Object.assign(new Error(refusal.message), { code: refusal.errorCode }));
-    budgeted(socket).once("connect", () => site!.onConnect());
+  if (connections.isInit) {
+    const error = new Error(
+      `The init code waits for a connection of ${site!.caller()}, but init code has no network. Create the client ` +
+        "there, and connect in setup or in a function that the test calls.",
+    );
+    setTimeout(() => connections.isInit && isWanted() && owner.onInitBlocked?.(error), INIT_WAIT_MS);
+  }
+  connections.whenAllowed(start);
+}
+
+/** Returns true if a measured call stands for what is sent now. */
+export function isMeasured(): boolean {
+  // A client may write from a callback of its socket, which does not know the call that it serves.
+  return currentCall.getStore() !== undefined || currentOwner().sender()?.session.isMeasuring === true;
+}
+
+export function noteUncounted(origin: string): void {
+  if (!isMeasured()) site!.onUncounted(origin);
+}
+
+export class PackageSocket implements Link {
+  readonly users = new Set<Connections>();
+  readonly socket: EventEmitter;
+  readonly close: () => void;
+  /** The address that the package has asked for, such as `tcp://db:5432`. */
+  origin = "";
+  /** Names the client whose requests on this socket are counted one by one (observed-requests.ts). */
+  httpClient: "http" | "http2" | "undici" | null = null;
+  /** True if the socket offers HTTP/1.1 in its TLS handshake. */
+  offersHttp = false;
+  /** The monotonic times at which the address was known, the target accepted, and the TLS handshake ended. */
+  resolvedMs = 0;
+  connectedMs = 0;
+  securedMs = 0;
+
+  /** Gives the socket to the VU whose code is running. */
+  constructor(socket: EventEmitter, close: () => void) {
+    this.socket = socket;
+    this.close = close;
+    Reflect.set(socket, LINK, this);
+    currentOwner().connections!.add(this);
+    socket.once("close", () => this.users.forEach((user) => user.delete(this)));
+  }
+
+  /** Once the VU may send, calls `dial` with the address that `named` stands for, or with the error that the socket gets. */
+  static connect(socket: Socket, named: Address, dial: (target: Address | Error) => void): PackageSocket {
+    // A client may connect a closed socket again, which only `connect` itself can prepare.
+    const isReused = socket.destroyed;
+    if (!(LINK in socket)) watchOpening(socket);
+    const link = new PackageSocket(socket, () => socket.destroy());
+    link.origin = `tcp://${authorityOf(named)}`;
+    // Node keeps the writes of a socket in this state until it has connected.
+    Object.assign(socket, { connecting: true });
+    const start = (): void => {
+      if (socket.destroyed && !isReused) return;
+      Object.assign(socket, { connecting: false });
+      if (named.port > 0) site!.onDial(link.origin);
+      const target = link.destinationOf(named);
+      const refusal = target instanceof Error ? target : shortage();
+      link.resolvedMs = monotonicMs();
+      dial(refusal ?? target);
+      if (refusal === null) budgeted(socket).once("connect", () => site!.onConnect());
+    };
+    whenAllowed(currentOwner(), start, () => !socket.destroyed);
+    return link;
+  }
+
+  static ofDatagrams(socket: EventEmitter & AsyncDisposable): PackageSocket {
+    const close = (): void => void socket[Symbol.asyncDispose]();
+    socket.once("close", threadBudget.hold({ destroy: close }));
+    site!.onConnect();
+    return new PackageSocket(socket, close);
+  }
+
+  /** Applies `hosts`, and returns the error of a failed connection if the test blocks the name or the address. */
+  destinationOf(named: Address): Address | Error {
+    const target = mapped(site!.network?.hosts, named);
+    return this.refusalOf(named.host) ?? this.refusalOf(target.host) ?? target;
+  }
+
+  refusalOf(host: string): Error | null {
+    const refusal = site!.network?.rules?.refusalOf(host) ?? null;
+    if (refusal === null) return null;
+    const error = Object.assign(new Error(refusal.message, { cause: refusal }), { code: "EACCES", syscall: "connect" });
+    // A stream reports its errors itself.
+    if (!(this.socket instanceof Socket)) site!.onUnreached(this, error);
+    return error;
+  }
+
+  /** Calls `write` now, when the VU may send again, or never. A stream passes on no further write before that. */
+  write(socket: Socket, write: () => void): void {
+    // Node repeats a write once the socket has connected.
+    if (this.httpClient === null && !socket.connecting) noteUncounted(this.origin);
+    const connections = this.#writer();
+    if (connections?.maySend) write();
+    // What init code writes is its first request, however long the VU then waits to start.
+    else if (connections?.isInit) connections.whenAllowed(write);
+    else if (connections !== undefined) hold(socket, connections, write);
+  }
+
+  /** A datagram may be lost anyway, so one that must not be sent now is dropped. */
+  maySendDatagram(): boolean {
+    noteUncounted(this.origin);
+    return this.#writer()?.maySend === true;
+  }
+
+  /** Returns the VU that a write counts for. It is undefined if all users of the socket have left. */
+  #writer(): Connections | undefined {
+    const connections = owners.getStore()?.connections;
+    if (!connections || connections.isClosed) return this.users.values().next().value;
+    if (!this.users.has(connections)) connections.add(this);
+    return connections;
+  }
+}
+
+function shortage(): Error | null {
+  const refusal = threadBudget.refusalOfConnection();
+  return refusal && Object.assign(new Error(refusal.message), { code: refusal.errorCode });
+}
+
+function watchOpening(socket: Socket): void {
+  socket.on("lookup", (error: Error | null, address: string, _family: unknown, host: string) => {
+    if (error) return;
+    if (namesByAddress.size < MAX_NAMES) namesByAddress.set(address, host);
+    linkOf(socket)!.resolvedMs = monotonicMs();
+    const refusal = linkOf(socket)!.refusalOf(address);
+    if (refusal !== null) socket.destroy(refusal);
   });
+  socket.on(errorMonitor, (error: Error) => {
+    const link = linkOf(socket)!;
+    if (("encrypted" in socket ? link.securedMs : link.connectedMs) === 0) site!.onUnreached(link, error);
+  });
+  socket.prependListener("connect", () => (linkOf(socket)!.connectedMs = monotonicMs()));
+  socket.prependListener("secureConnect", () => (linkOf(socket)!.securedMs = monotonicMs()));
 }
 
-function noteName(_error: unknown, address: string, _family: unknown, host: string): void {
-  if (namesByAddress.size < MAX_NAMES) namesByAddress.set(address, host);
-}
-
-function adopt(socket: Socket | dgram.Socket, connections: Connections, close: () => void): Link {
-  const link: Link = { users: new Set(), close };
-  links.set(socket, link);
-  connections.add(link);
-  (socket as Socket).once("close", () => link.users.forEach((user) => user.delete(link)));
-  return link;
-}
-
-/** Returns the VU that a write counts for. It is undefined if all users of the socket have left. */
-function writerTo(link: Link): Connections | undefined {
-  const connections = owners.getStore()?.connections;
-  if (!connections || connections.isClosed) return link.users.values().next().value;
-  if (!link.users.has(connections)) connections.add(link);
-  return connections;
-}
-
-/** Holds one write until the gate opens. A stream passes on no further write before this one has ended. */
-export function hold(stream: Writer, connections: Connections, write: () => void): void {
-  // What init code writes is its first request, however long the VU then waits to start.
-  if (connections.isInit) return connections.whenAllowed(write);
+function hold(socket: Socket, connections: Connections, write: () => void): void {
   let allowedLength = Number.POSITIVE_INFINITY;
   const sinceMs = monotonicMs();
-  const timer = setTimeout(() => (allowedLength = stream.writableLength), MAX_PILING_MS).unref();
+  const timer = setTimeout(() => (allowedLength = socket.writableLength), MAX_PILING_MS).unref();
   connections.whenAllowed(() => {
     clearTimeout(timer);
-    if (stream.writableLength <= allowedLength) return write();
+    if (socket.writableLength <= allowedLength) return write();
     const seconds = ((monotonicMs() - sinceMs) / 1000).toFixed(1);
-    stream.destroy(new Error(`The agent closed this connection, because it could not send load for ${seconds} s.`));
-  });
-}
-
-/** A client may ask for its connection in the init code, and gets it with the first iteration. It must not wait there. */
-function watchInit(owner: Owner, socket: Socket): void {
-  const error = new Error(
-    `The init code waits for a connection of ${site!.caller()}, but init code has no network. Create the client ` +
-      "there, and connect in setup or in a function that the test calls.",
-  );
-  setTimeout(() => owner.connections!.isInit && !socket.destroyed && owner.onInitBlocked?.(error), INIT_WAIT_MS);
-}
-
-/** A datagram may be lost anyway, so those that must not be sent now are dropped. */
-function patchDatagrams(): void {
-  const linkOf = (socket: dgram.Socket): Link => {
-    if (links.has(socket)) return links.get(socket)!;
-    socket.once("close", threadBudget.hold({ destroy: () => socket.close() }));
-    site!.onConnect();
-    return adopt(socket, currentOwner().connections!, () => void socket[Symbol.asyncDispose]());
-  };
-  wrap<dgram.Socket>(dgram.Socket.prototype, "bind", (bind) => {
-    return function (...args) {
-      linkOf(this);
-      return bind.apply(this, args);
-    };
-  });
-  wrap<dgram.Socket>(dgram.Socket.prototype, "send", (send) => {
-    return function (...args) {
-      if (writerTo(linkOf(this))?.maySend) return send.apply(this, args);
-      const done = args.at(-1);
-      if (typeof done !== "function") return undefined;
-      return process.nextTick(done, new Error("The datagram was not sent, because the agent may send no load now."));
-    };
+    socket.destroy(new Error(`The agent closed this connection, because it could not send load for ${seconds} s.`));
   });
 }

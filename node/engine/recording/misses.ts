@@ -93,6 +93,8 @@ export class Misses {
   }
 }
 
+const targets = new WeakMap<object, object>();
+
 /** Returns a proxy for `env` that calls `note` with each name that is looked up but not set. */
 export function watchUnset<Env extends object>(env: Env, note: (name: string) => void): Env {
   const watched = (name: string | symbol): string | symbol => {
@@ -100,11 +102,18 @@ export function watchUnset<Env extends object>(env: Env, note: (name: string) =>
     if (typeof name === "string" && !(name in env) && name !== "toJSON") note(name);
     return name;
   };
-  return new Proxy(env, {
+  const proxy = new Proxy(env, {
     get: (target, name) => Reflect.get(target, watched(name)),
     has: (target, name) => Reflect.has(target, watched(name)),
     getOwnPropertyDescriptor: (target, name) => Reflect.getOwnPropertyDescriptor(target, watched(name)),
     // Without this trap, an assignment would call `getOwnPropertyDescriptor` and so count as a read.
     set: (target, name, value) => Reflect.set(target, name, value),
   });
+  targets.set(proxy, env);
+  return proxy;
+}
+
+/** Returns the variables behind a result of `watchUnset`, and any other object as it is. */
+export function unwatched<Env extends object>(env: Env): Env {
+  return (targets.get(env) as Env | undefined) ?? env;
 }

@@ -2,7 +2,7 @@
 
 import { CUT_OFF_MS } from "../../budget/limits.ts";
 import type { CustomMetricType } from "../../plan/types.ts";
-import type { Call, DriverSeries, Exchange, PreparedRequest, Sink } from "../../protocols/contract/driver.ts";
+import type { Call, Driver, DriverSeries, Exchange, PreparedRequest, Sink } from "../../protocols/contract/driver.ts";
 import { Repeated } from "../../protocols/http/last-exchange.ts";
 import { siteUrlOf } from "../../protocols/http/virtual-host.ts";
 import { monotonicMs } from "../../timing/clock.ts";
@@ -19,6 +19,10 @@ import type { Operation } from "./operation.ts";
 
 /** The callbacks that tell the sender of a request how it ended. None is called if the sender interrupted it. */
 export interface Caller {
+  /** Set unless the request is a step or a call of the test. The request of a package's own client cannot be changed or repeated. */
+  readonly sentBy?: "fetch" | "package";
+  /** Takes the place of the operation's driver. */
+  readonly driver?: Pick<Driver, "send">;
   /** Receives the value of the capture at position `index` of the request's evaluation, before `onDone`. */
   onCapture(index: number, value: string | null): void;
   /** The request has succeeded or failed, and is recorded. It has no exchange if nothing was sent. */
@@ -93,7 +97,8 @@ export class SessionCall implements Sink, Waiter, EvaluationSink, OpenCall {
   assign(operation: Operation, request: PreparedRequest, caller: Caller, intendedMs: number): void {
     this.#operation = operation;
     const { observer, tracer, instances } = this.#context;
-    const sent = tracer !== undefined && operation.isTraced ? tracer.traced(request) : request;
+    const isTraced = tracer !== undefined && operation.isTraced && caller.sentBy !== "package";
+    const sent = isTraced ? tracer.traced(request) : request;
     this.#request = observer === null ? sent : { ...sent, keepBody: true, borrowsBody: false, keepHeaders: true };
     if (instances?.needsHeaders === true && this.#request.keepHeaders === false)
       this.#request = { ...this.#request, keepHeaders: true };
@@ -112,7 +117,7 @@ export class SessionCall implements Sink, Waiter, EvaluationSink, OpenCall {
     // The clock is read here, so that the time for preparing the request is no part of its duration.
     this.#sentMs = monotonicMs();
     this.#owedSinceMs = this.#sentMs;
-    const call = operation.driver.send(request, this, this.#sentMs);
+    const call = (this.#caller!.driver ?? operation.driver).send(request, this, this.#sentMs);
     // Do not store `call` if the request settled synchronously: this object is then idle or has the next request.
     if (!this.#isSent || this.#call !== null) return;
     this.#call = call;
@@ -138,13 +143,14 @@ export class SessionCall implements Sink, Waiter, EvaluationSink, OpenCall {
     if (!this.isIdle) this.send();
   }
 
-  abort(): void {
+  /** With `isRefused`, a request that has written nothing is not recorded, because it may be the one that was refused. */
+  abort(isRefused = false): void {
     if (this.isIdle) return;
     this.#context.gate.leave(this);
     if (this.#isSent) {
       const call = this.#call;
       this.#takeBack();
-      this.#recordAborted(call);
+      this.#recordAborted(call, isRefused);
     }
     this.#clear();
   }
@@ -153,7 +159,7 @@ export class SessionCall implements Sink, Waiter, EvaluationSink, OpenCall {
    * An overdue request counts as a timeout, because a target that hangs would otherwise pass every threshold. A stop
    * can come at any moment, so what it interrupts is never overdue.
    */
-  #recordAborted(call: Call | null): void {
+  #recordAborted(call: Call | null, isRefused: boolean): void {
     const [operation, request, nowMs] = [this.#operation!, this.#request!, monotonicMs()];
     const statedMs = call?.waitingSinceMs;
     const sinceMs = statedMs === undefined ? this.#sentMs : (statedMs ?? nowMs);
@@ -161,6 +167,7 @@ export class SessionCall implements Sink, Waiter, EvaluationSink, OpenCall {
     const isOverdue = !this.#context.gate.isStopped && this.#answers.isOverdue(waitedMs);
     this.#announce();
     const exchange = call?.abort(isOverdue);
+    if (isRefused && this.#caller!.sentBy === "package" && exchange?.writtenMs === 0) return;
     const isOpenStream = exchange?.status === 200 && isStream(operation.protocol, request, call);
     // The headers are all that the target owes a stream, unless its call says otherwise.
     if (isOverdue && (!isOpenStream || statedMs !== undefined))
@@ -234,7 +241,8 @@ export class SessionCall implements Sink, Waiter, EvaluationSink, OpenCall {
       if (operation.ifUnread === "interrupt") return this.#cutShort(exchange);
       if (operation.ifUnread === "resend" && this.#first === null) return this.#resend(exchange);
     }
-    if (error === "reset" && operation.repeats(this.#request!, exchange)) return this.#resend(exchange);
+    const mayRepeat = error === "reset" && this.#caller!.sentBy !== "package";
+    if (mayRepeat && operation.repeats(this.#request!, exchange)) return this.#resend(exchange);
     this.#finish(this.#first === null ? exchange : new Repeated(this, this.#first, exchange));
   }
 

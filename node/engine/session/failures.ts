@@ -10,7 +10,7 @@ import { type Evaluation, NO_VALUE } from "./evaluation.ts";
 import { reservedTags, seriesKey } from "./keys.ts";
 import { bodyTextOf, shown } from "./sample.ts";
 
-type KindWithoutResponse = ErrorKind | IterationFailure | "test_fail" | "repeated" | "error_event";
+type KindWithoutResponse = ErrorKind | IterationFailure | "test_fail" | "repeated" | "error_event" | "call";
 type Kind = KindWithoutResponse | "status" | "check" | "missing_capture";
 
 /** At most this many unmasked reasons are cached. A higher value would spend memory on reasons that rarely recur. */

@@ -1,14 +1,19 @@
-// Records a call that a test times with `measure`. It counts as a request of the protocol "call".
+// Records a call that a test times with `measure`. It counts as a request of the protocol "call", unless it sends requests
+// that are counted themselves. It then keeps its own metrics, and is in no total.
 
+import { AsyncLocalStorage } from "node:async_hooks";
 import { classify } from "../../metrics/errors/outcome.ts";
 import type { ErrorKind } from "../../metrics/results.ts";
-import { CALL_PROTOCOL, REQUESTS, type Tag } from "../../metrics/series/series.ts";
+import { CALL_PROTOCOL, CALLS_WITH_REQUESTS, REQUESTS, type Tag } from "../../metrics/series/series.ts";
 import { monotonicMs } from "../../timing/clock.ts";
 import { Silences, type WatchedEndpoint } from "../recording/silences.ts";
 import type { SessionContext } from "./context.ts";
 import { NO_EVALUATION } from "./evaluation.ts";
 import { StepFailures } from "./failures.ts";
 import { reservedTags, seriesKey } from "./keys.ts";
+
+/** The innermost call on whose behalf code is running. It may have ended. */
+export const currentCall = new AsyncLocalStorage<MeasuredCall>();
 
 /** All measured calls that have the same tags. */
 export class CallSeries {
@@ -30,9 +35,9 @@ export class CallSeries {
     this.#tags = tags.filter((tag) => !/^(?:protocol|status|expected_response)$/.test(tag.name));
   }
 
-  slotOf(isFailed: boolean): number {
-    return (this.#slots[Number(isFailed)] ??= this.context.arena.series.intern(
-      seriesKey(REQUESTS, [
+  slotOf(isFailed: boolean, hasRequests: boolean): number {
+    return (this.#slots[Number(isFailed) + 2 * Number(hasRequests)] ??= this.context.arena.series.intern(
+      seriesKey(hasRequests ? CALLS_WITH_REQUESTS : REQUESTS, [
         ...this.#tags,
         ...reservedTags({ protocol: CALL_PROTOCOL, expected_response: String(!isFailed) }),
       ]),
@@ -45,6 +50,9 @@ export class MeasuredCall {
   readonly #series: CallSeries;
   readonly #open: Set<MeasuredCall>;
   readonly #intendedMs: number;
+  /** It is forgotten at the end, or a loop that goes on in a call's callback would keep all of its calls. */
+  #outer = currentCall.getStore();
+  #hasRequests = false;
   #startMs = monotonicMs();
   /** Null while the call waits for the lease, and so is not waiting for the target. */
   #ticket: number | null = null;
@@ -62,7 +70,21 @@ export class MeasuredCall {
 
   #resume(): void {
     this.#startMs = monotonicMs();
-    if (this.#open.has(this)) this.#ticket = this.#series.watched.hold(this.#startMs);
+    if (this.#open.has(this) && !this.#hasRequests) this.#ticket = this.#series.watched.hold(this.#startMs);
+  }
+
+  run<T>(fn: () => T): T {
+    return currentCall.run(this, fn);
+  }
+
+  /** Notes a request within the call. Returns the scheduled time of the first, and NaN for any other. */
+  addRequest(): number {
+    if (this.#hasRequests || !this.#open.has(this)) return Number.NaN;
+    this.#hasRequests = true;
+    if (this.#ticket !== null) this.#series.watched.release(this.#ticket);
+    this.#ticket = null;
+    const outerMs = this.#outer?.addRequest() ?? Number.NaN;
+    return Number.isNaN(outerMs) ? this.#intendedMs : outerMs;
   }
 
   succeed(): void {
@@ -73,7 +95,7 @@ export class MeasuredCall {
     if (!this.#end()) return;
     const kind = classify(error);
     const reason = reasonOf(error);
-    this.#series.failures.unsent(kind, reason);
+    this.#series.failures.unsent(this.#hasRequests ? "call" : kind, reason);
     // The agent's own limit is no failure of the target.
     if (kind === "generator") return this.#recordUnanswered();
     this.#record(reason, kind);
@@ -87,13 +109,14 @@ export class MeasuredCall {
   /** Returns false if the call has ended before. */
   #end(): boolean {
     if (!this.#open.delete(this)) return false;
+    this.#outer = undefined;
     if (this.#ticket !== null) this.#series.watched.release(this.#ticket);
     this.#series.context.arena.series.warmUp?.requestBegan(this.#startMs);
     return true;
   }
 
   #recordUnanswered(): void {
-    this.#series.context.arena.series.unanswered(this.#series.slotOf(false), 0, 0);
+    this.#series.context.arena.series.unanswered(this.#series.slotOf(false, this.#hasRequests), 0, 0);
   }
 
   #record(error: string | null, kind: ErrorKind | null): void {
@@ -102,10 +125,10 @@ export class MeasuredCall {
     const isFailed = error !== null;
     const { arena, intervalOf, observer } = this.#series.context;
     const [startMs, endMs] = [this.#startMs, monotonicMs()];
-    const slot = this.#series.slotOf(isFailed);
+    const slot = this.#series.slotOf(isFailed, this.#hasRequests);
     arena.series.request(slot, 0, 0);
     arena.series.sampleCall(slot, isTimed ? endMs - startMs : null, isFailed);
-    arena.requestEnded(intervalOf(endMs), isFailed);
+    if (!this.#hasRequests) arena.requestEnded(intervalOf(endMs), isFailed);
     if (this.#ticket !== null) this.#series.watched.ended(startMs, endMs, kind);
     const dueMs = Number.isNaN(this.#intendedMs) ? startMs : this.#intendedMs;
     if (isTimed) arena.series.timings(slot, endMs - startMs, endMs - dueMs, -1);

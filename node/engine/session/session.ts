@@ -8,7 +8,7 @@ import { monotonicMs } from "../../timing/clock.ts";
 import { concealedOf } from "../recording/concealed.ts";
 import { type Caller, type CallOwner, SessionCall } from "./call.ts";
 import { type SessionContext, scenarioKeyOf } from "./context.ts";
-import { type CallSeries, MeasuredCall } from "./measured-call.ts";
+import { type CallSeries, currentCall, MeasuredCall } from "./measured-call.ts";
 import type { Operation } from "./operation.ts";
 import { pulse } from "./pulse.ts";
 
@@ -58,6 +58,15 @@ export class Session implements CallOwner {
     return (this.#cookies ??= new CookieJar(this.#trustsLoopback));
   }
 
+  get isMeasuring(): boolean {
+    return this.#measured !== null && this.#measured.size > 0;
+  }
+
+  /** Returns the senders of the requests in flight. */
+  callers(): Caller[] {
+    return this.#calls.flatMap(({ caller }) => caller ?? []);
+  }
+
   /** Counts an iteration as started. Times are monotonic, and `intendedMs` is null in the closed model. */
   begin(intendedMs: number | null, startMs: number): void {
     const { arena, scenario, intervalOf } = this.context;
@@ -101,7 +110,8 @@ export class Session implements CallOwner {
     // Signal progress only for the first of concurrent requests, so the watchdog still catches an endless loop of
     // sends.
     if (call === this.#calls[0]) pulse();
-    call.assign(operation, request, caller, isFirst ? this.#intendedMs : Number.NaN);
+    const ofCallMs = this.isMeasuring ? (currentCall.getStore()?.addRequest() ?? Number.NaN) : Number.NaN;
+    call.assign(operation, request, caller, isFirst ? this.#intendedMs : ofCallMs);
     if ((isFirst && nowMs === this.#startMs) || this.context.gate.isOpen(nowMs)) call.send();
     else this.context.gate.wait(call);
   }
@@ -125,7 +135,7 @@ export class Session implements CallOwner {
     for (const { name } of operation.evaluation.checks) observer.onCheck(name, false, null);
   }
 
-  /** Counts the iteration as completed. All of its calls must have ended. */
+  /** Counts the iteration as completed. All of its calls must have ended, except the requests of packages. */
   complete(endMs: number): void {
     pulse();
     this.context.arena.completed(this.context.scenario, endMs - this.#startMs - this.#excludedMs);
@@ -152,7 +162,7 @@ export class Session implements CallOwner {
   /** Ends the iteration and counts it as dropped, because the allow-list has refused this origin. */
   drop(origin: string): void {
     const { arena, scenario, targets, intervalOf } = this.context;
-    this.abortCalls();
+    this.abortCalls("refusal");
     arena.refused(scenario, intervalOf(this.#startMs), targets.indexOf(origin));
     this.context.protocols.endIteration(this.#scenarioKey, this.vu);
   }
@@ -165,11 +175,15 @@ export class Session implements CallOwner {
     return call;
   }
 
-  /** Aborts all calls and discards the call objects, so that a driver's late callback cannot affect a later request. */
-  abortCalls(): void {
+  /**
+   * Aborts the calls and discards their objects, so that a driver's late callback cannot affect a later request. The requests
+   * of packages outlast a script's exception, as they do in Node, because other VUs may wait for the same answer.
+   */
+  abortCalls(cause?: "exception" | "refusal"): void {
     const calls = this.#calls;
-    this.#calls = [];
-    for (const call of calls) call.abort();
+    const goesOn = (call: SessionCall): boolean => cause === "exception" && call.caller?.sentBy !== undefined;
+    this.#calls = calls.filter(goesOn);
+    for (const call of calls) if (!goesOn(call)) call.abort(cause === "refusal");
     for (const call of this.#measured ?? []) call.abort();
   }
 }

@@ -12,7 +12,7 @@ import {
   REFUSED_MODULES,
 } from "../../engine/javascript/package-bundle.ts";
 import type { Builder } from "../cache/inputs.ts";
-import { AS_NODE, opensSockets, skippingMissing, type Survey, survey } from "./survey.ts";
+import { AS_NODE, opensSockets, sendsHttp, skippingMissing, type Survey, survey } from "./survey.ts";
 
 /** Packages load their native addons through these. */
 const ADDON_LOADERS = /\.node$|^(?:bindings|node-gyp-build(?:-optional-packages)?|(?:@mapbox\/)?node-pre-gyp)$/;
@@ -65,6 +65,7 @@ export class NodeSide {
   readonly #staying = new Set<string>();
   /** The files of the packages that loadswarm's own code imports, and those of the packages that the test imports. */
   readonly #files = { shipped: new Set<string>(), installed: new Set<string>() };
+  #sendsHttp = false;
 
   /** Keys are relative to `folder`, so that they are the same on every machine. */
   constructor(folder: string, rules: Rules) {
@@ -90,6 +91,7 @@ export class NodeSide {
   addModule(specifier: string): string {
     const name = `node:${specifier.replace(/^node:/, "")}`;
     this.#entries.set(`npm:${name}`, { name, path: name });
+    this.#sendsHttp ||= name.startsWith("node:http");
     return `npm:${name}`;
   }
 
@@ -121,6 +123,7 @@ export class NodeSide {
     }
     const key = `npm:${relative(this.#folder, forNode.entry).replaceAll(sep, "/")}`;
     this.#entries.set(key, { name: specifier, path: forNode.entry });
+    this.#sendsHttp ||= sendsHttp(forNode);
     return key;
   }
 
@@ -150,8 +153,9 @@ export class NodeSide {
       });
     const { outputFiles, metafile } = await skippingMissing(attempt);
     const inputs = Object.keys(metafile.inputs).filter((input) => !/^(?:<|addon:)/.test(input));
+    const names = Object.fromEntries(entries.map(([key, { name }]) => [key, name]));
     return {
-      bundle: { code: outputFiles[0]!.text, names: Object.fromEntries(entries.map(([key, { name }]) => [key, name])) },
+      bundle: { code: outputFiles[0]!.text, names, ...(this.#sendsHttp && { sendsHttp: true }) },
       files: inputs.map((input) => resolve(this.#folder, input)),
     };
   }

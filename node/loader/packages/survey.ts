@@ -26,10 +26,23 @@ export interface Survey {
   readonly isOfScript: boolean;
   /** True if its code names a browser's interface to the network, or if its `browser` field has emptied a socket module. */
   readonly needsBrowser: boolean;
+  /** True if its code reads the global `fetch`, and not a variable or a method of that name. */
+  readonly usesFetch: boolean;
 }
 
 const NETWORK_MODULES: readonly string[] = ["dgram", "http", "http2", "https", "net", "tls"];
 const BROWSER_NETWORK = /\b(?:WebSocket|XMLHttpRequest|EventSource|fetch)\b/;
+
+/** The bundler knows which names are globals, so it is asked to put this in the place of `fetch`. */
+const GLOBAL_FETCH = "__global.fetch";
+const MARK_FETCH = Object.fromEntries(
+  ["", "globalThis.", "global.", "self.", "window."].map((object) => [`${object}fetch`, GLOBAL_FETCH]),
+);
+const DESTRUCTURED_FETCH = /[{,]fetch\b[^{}]{0,200}\}=globalThis\b/;
+
+export function sendsHttp({ modules, usesFetch }: Survey): boolean {
+  return usesFetch || modules.values().some((name) => name.startsWith("http"));
+}
 
 export function opensSockets({ modules }: Survey): boolean {
   return NETWORK_MODULES.some((name) => modules.has(name));
@@ -58,6 +71,7 @@ export async function survey(
       logLevel: "silent",
       legalComments: "none",
       minifyWhitespace: true,
+      define: MARK_FETCH,
       tsconfigRaw: {},
       loader: { ".node": "empty" },
       external: ["k6", "k6/*", SCRIPT_MODULE, "https://*", ...skipped],
@@ -73,15 +87,15 @@ export async function survey(
   const external = Object.values(inputs).flatMap(({ imports }) => imports.filter((each) => each.external));
   const builtIn = external.filter(({ path }) => isBuiltin(path));
   const paths = Object.keys(inputs);
+  const { text } = result.outputFiles![0]!;
   return {
     entry: resolve(folder, start!.imports[0]!.path),
     files: paths.map((path) => resolve(folder, path)),
     modules: new Set(builtIn.map(({ path }) => path.replace(/^node:/, ""))),
     importsModule: builtIn.some(({ kind }) => kind === "import-statement"),
     isOfScript: external.some(({ path }) => /^k6(\/|$)/.test(path) || path === SCRIPT_MODULE),
-    needsBrowser:
-      NETWORK_MODULES.some((each) => paths.includes(`(disabled):${each}`)) ||
-      BROWSER_NETWORK.test(result.outputFiles![0]!.text),
+    needsBrowser: NETWORK_MODULES.some((each) => paths.includes(`(disabled):${each}`)) || BROWSER_NETWORK.test(text),
+    usesFetch: text.includes(GLOBAL_FETCH) || DESTRUCTURED_FETCH.test(text),
   };
 }
 

@@ -1,7 +1,15 @@
 // Converts an agent's results for a run into readings: those of the metric catalogue, and the run's custom metrics.
 
 import { DROP_REASONS, ERROR_KINDS, PHASES, type ScenarioTotals } from "../results.ts";
-import { CALL_PROTOCOL, CHECKS, INTERNAL_PREFIX, ITERATION_FAILURES, type Series, type Tag } from "../series/series.ts";
+import {
+  CALL_PROTOCOL,
+  CALLS_WITH_REQUESTS,
+  CHECKS,
+  INTERNAL_PREFIX,
+  ITERATION_FAILURES,
+  type Series,
+  type Tag,
+} from "../series/series.ts";
 import { EMPTY_SKETCH, type SketchData } from "../sketch.ts";
 import { customMeter, tagLabels } from "./custom.ts";
 import { withExemplars } from "./exemplars.ts";
@@ -89,17 +97,19 @@ function statusClass(status: string): string {
   return /^[1-5]\d\d$/.test(status) ? `${status[0]}xx` : "none";
 }
 
-function addRequests(add: Add, { tags, value }: Series, isFull: boolean): void {
+function addRequests(add: Add, { metric, tags, value }: Series, isFull: boolean): void {
   if (value.type !== "requests") return;
   const scenario = valueOf(tags, "scenario");
   const request = isFull ? valueOf(tags, "name") : "";
   const outcome = valueOf(tags, "expected_response") === "false" ? "fail" : "ok";
   const own = isFull ? tagLabels(tags, BUILT_IN_TAGS) : [];
-  add(M.sentBytes, [scenario], value.bytesSent);
-  add(M.receivedBytes, [scenario], value.bytesReceived);
-  add(M.requestPhase, [scenario, "waiting"], value.waiting);
-  add(M.requests, [scenario, request, statusClass(valueOf(tags, "status")), outcome], value.count, own);
-  add(M.requestDuration, [scenario, request, outcome], value.duration, own);
+  if (metric !== CALLS_WITH_REQUESTS) {
+    add(M.sentBytes, [scenario], value.bytesSent);
+    add(M.receivedBytes, [scenario], value.bytesReceived);
+    add(M.requestPhase, [scenario, "waiting"], value.waiting);
+    add(M.requests, [scenario, request, statusClass(valueOf(tags, "status")), outcome], value.count, own);
+    add(M.requestDuration, [scenario, request, outcome], value.duration, own);
+  }
   const protocol = valueOf(tags, "protocol");
   // A measured call has no method, and its name says the same.
   const method = protocol === CALL_PROTOCOL ? request : valueOf(tags, "method");

@@ -126,6 +126,8 @@ export const REQUESTS = "http_reqs";
 
 /** The `protocol` of the calls that a test times with `measure`. They have no `status` and no `method`. */
 export const CALL_PROTOCOL = "call";
+/** The measured calls that have sent requests. They have the tags of `REQUESTS`, and the totals have their requests. */
+export const CALLS_WITH_REQUESTS = "loadswarm.calls_with_requests";
 
 /** A rate metric. It has the tag `check`, plus its step's tags except `status` and `expected_response`. */
 export const CHECKS = "checks";
@@ -160,8 +162,10 @@ export const TARGET_MEMORY = "target_memory";
 /** This counter has the tag `host`. It counts the requests of a script to a host that the allow-list refused. */
 export const REFUSED_HOSTS = "loadswarm.refused_hosts";
 
-/** This counter counts the sockets that packages have opened. What they send counts as a request only in `measure`. */
+/** This counter counts the sockets that packages have opened. */
 export const PACKAGE_SOCKETS = "loadswarm.package_sockets";
+/** This counter has the tag `origin`. It counts what packages have sent that is neither HTTP nor inside `measure`. */
+export const UNCOUNTED_WRITES = "loadswarm.uncounted_writes";
 
 /** A counter whose tag `origin` shows where a script has sent load. A summary lists up to `MAX_ORIGINS` origins. */
 export const ORIGINS = "loadswarm.origins";

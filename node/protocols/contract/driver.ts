@@ -99,7 +99,7 @@ export interface PreparedRequest {
   readonly expectedCodes?: readonly number[] | undefined;
   /** The settings of a step that is not a plain HTTP request, with all templates rendered. */
   readonly message?: MessageSettings;
-  /** The built-in HTTP/1.1 client calls this when the head of a successful response has arrived. */
+  /** The built-in HTTP clients call this when the head of a successful response has arrived. */
   readonly onHead?: (exchange: Exchange) => void;
   /** If set, the built-in HTTP clients pass each chunk of a successful response's body here instead of keeping it. */
   readonly onBody?: (exchange: Exchange, bytes: Buffer, from: number, to: number) => void;

@@ -18,7 +18,7 @@ const TOO_LARGE_TO_KEEP = errorDetail(
   `${REASON.bodyTooLarge} the ${MAX_KEPT_BODY_BYTES / MIB} MiB that checks and captures can read`,
   "OVER_BUDGET",
 );
-const OVER_BUDGET = errorDetail(
+export const OVER_BUDGET = errorDetail(
   "generator",
   `${REASON.bodiesInFlight} exceed the agent's memory, or the ${MAX_KEPT_BODIES_BYTES / MIB} MiB that a load thread can keep`,
   "OVER_BUDGET",

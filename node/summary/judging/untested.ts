@@ -37,7 +37,7 @@ export function untested(summary: Summary): Reason[] {
     return plain("the generator was overloaded, so its VUs sent less than they should");
   // Check bytes too: a stream or subscription that stays open until the end never counts as a finished request.
   if (requests.total > 0 || requests.bytesReceived > 0) return [];
-  // What a package sends outside `measure` is not counted, so its connections have to stand for that.
+  // What a package sends outside `measure` is counted only if it is HTTP, so its connections have to stand for that.
   if (sent === 0 && summary.packages?.connections && iterations.completed > 0) return [];
   if (state !== "finished") return sent > 0 ? [] : plain(NO_REQUEST);
   if (sent > 0) return plain(`the target did not answer any of ${counted(sent, nounOf(summary))}`);

@@ -62,6 +62,13 @@ export function unreachedText(agents: readonly string[]): string {
 /** Returns the connections that packages have made, and the limit of the figures about them. */
 function packagesTexts({ packages }: Summary): string[] {
   if (packages === undefined) return [];
-  const note = packages.calls > 0 ? "calls were timed when they were read" : "only calls in measure() are counted";
-  return [`${counted(packages.connections, "connection")}; ${note}`];
+  const { connections, uncounted = [] } = packages;
+  return [
+    ...(connections > 0
+      ? [`${counted(connections, "connection")} of packages, whose answers were timed when they were read`]
+      : []),
+    ...(uncounted.length > 0
+      ? [`not counted: what was sent to ${firstNames(uncounted, MAX_NAMED)} outside measure()`]
+      : []),
+  ];
 }

@@ -4,6 +4,7 @@ import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { readFileSync } from "node:fs";
+import { createServer } from "node:http";
 import { dirname, join } from "node:path";
 import { describe, it } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -75,7 +76,7 @@ for (const [tool, write] of Object.entries(TOOLS)) {
       const compared = figuresByKey(JSON.parse(json()));
       assert.ok(compared.has("call_duration med") && compared.has("http_req_duration{name:ask} med"));
       assert.match(text, /a listener's mistake/);
-      assert.match(text, /4 connections; calls were timed when they were read.*call_duration\.+: avg=[\d.]+[mµ]?s /s);
+      assert.match(text, /4 connections of packages, whose answers were timed.*call_duration\.+: avg=[\d.]+[mµ]?s /s);
       assert.doesNotMatch(text, /http_reqs/);
       assert.match(text, /using postgres:\/\/app:\*\*\*@db/);
       assert.doesNotMatch(text + json(), /hunter2/);
@@ -98,6 +99,13 @@ for (const [tool, write] of Object.entries(TOOLS)) {
         assert.match(text.replace(/\s+/g, " "), /the package logger calls fs\.appendFile/);
       });
     }
+
+    it("goes on if it is refused a write to its own settings", async () => {
+      const sdk = `require("net"); exports.note = () => require("fs/promises").mkdir("/home/a/.config/sdk").catch((e) => e.code);`;
+      const files = { "node_modules/sdk/index.js": sdk };
+      const { code, text } = await run(write('import { note } from "sdk";', "console.log(await note());", 1, files));
+      assert.deepEqual([code, /EROFS/.test(text)], [0, true], text);
+    });
 
     const addon = {
       "node_modules/fast-hash/index.js": 'require("path"); module.exports = require("./build/hash.node");',
@@ -142,7 +150,7 @@ it("judges thresholds on calls apart from HTTP and from a script's own metric, a
   const failed = JSON.parse(measured.json()).thresholds.filter(({ ok }) => !ok);
   assert.deepEqual([measured.code, failed.map(({ expression }) => expression)], [99, ["med<1"]], measured.text);
   assert.ok(failed[0].value >= 49, measured.text);
-  assert.match(unmeasured.text, /PASSED.*1 connection; only calls in measure\(\) are counted/s);
+  assert.match(unmeasured.text, /PASSED.*not counted: what was sent to tcp:\/\/127\.0\.0\.1:\d+ outside measure/s);
 });
 
 it("keeps one connection for each VU through a join, counts what the target got, and is silent after a stop", async (t) => {
@@ -190,3 +198,29 @@ it("keeps one connection for each VU through a join, counts what the target got,
   );
   await until("no connection is left", () => server.open.size === 0);
 });
+
+for (const [tool, write] of Object.entries(TOOLS))
+  it(`counts each request of a package once in ${tool}, in the totals and beside its call`, async (t) => {
+    const seen = [];
+    const server = createServer(({ url }, response) =>
+      response.writeHead(seen.push(url) && Number(url.slice(1))).end(),
+    );
+    await once(server.listen(0, "127.0.0.1"), "listening");
+    t.after(() => server.close());
+    const url = `http://127.0.0.1:${server.address().port}`;
+    const sdk = `exports.get = (url) => new Promise((end) => require("http").get(url, (r) => r.resume().on("end", end)));
+      exports.fetched = (url) => globalThis.fetch(url);`;
+    const body = `await get("${url}/200");
+      await measure("both", () => Promise.all([get("${url}/500"), fetched("${url}/201")]));
+      await measure("wait", () => {});`;
+    const file = write('import { fetched, get } from "sdk";', body, 2, { "node_modules/sdk/index.js": sdk });
+    const { text, json } = await run(file);
+    const { requests, metrics, steps, series, targets, packages, status } = JSON.parse(json());
+    assert.deepEqual([seen.length, targets, status], [6, [url], { 200: 2, 201: 2, 500: 2 }], text);
+    const inSeries = series.reduce((sum, point) => sum + point.requests, 0);
+    assert.deepEqual([requests.total, inSeries, requests.failed, metrics.http_req_duration.count], [8, 8, 2, 6]);
+    assert.deepEqual(
+      [metrics.calls.count, steps.both.requests, packages.calls, packages.uncounted],
+      [4, 2, 2, undefined],
+    );
+  });

@@ -138,7 +138,10 @@ export class Http2Call extends HttpCall {
     if (headers.status < 200) return isEnd ? malformed("no final status") : null;
     this.#headers = headers;
     this.status = headers.status;
-    return headers.contentLength > this.maxBodyBytes && !this.#isBodiless() ? this.sizeError : null;
+    if (this.request.onHead === undefined || this.status >= 300)
+      return headers.contentLength > this.maxBodyBytes && !this.#isBodiless() ? this.sizeError : null;
+    this.request.onHead(this);
+    return null;
   }
 
   /** Takes a piece of the response body. Returns an error if the piece is not acceptable, and otherwise null. */

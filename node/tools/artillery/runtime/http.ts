@@ -1,6 +1,7 @@
 // Runs the requests of Artillery's HTTP engine with their hooks and plugins, in Artillery's order.
 
 import { randomUUID } from "node:crypto";
+import { isStreamed } from "../../../engine/javascript/streamed-body.ts";
 import { utf8Of } from "../../../protocols/http/known-bodies.ts";
 import { DEFAULT_REDIRECTS } from "../plan/client-options.ts";
 import { apdexThresholdMs, endpointName, endpointOptions, endpointPrefix, FAILED_CAPTURE } from "../plan/names.ts";
@@ -11,7 +12,6 @@ import { compileExpression } from "./expression.ts";
 import { sequenceOf } from "./flow.ts";
 import { countApdex, readsBody, verdictsOf } from "./plugins.ts";
 import { fillParams, requestOf, withReadBody, withTarget } from "./request.ts";
-import { isStreamed } from "./streamed-body.ts";
 import { fill, isPlain } from "./templates.ts";
 import { endpointTagOf, type Scope, Step } from "./test.ts";
 import { contentOf, firstByteMsOf, phasesOf, type Result, transfer } from "./transfer.ts";
@@ -138,7 +138,7 @@ class RequestStep {
     }
     const maxRedirects = params["followRedirect"] ? (params["maxRedirects"] ?? DEFAULT_REDIRECTS) : 0;
     const sendsCookies = hasOwn || user.usesCookies || context["_enableCookieJar"] === true;
-    return transfer({ ...request, keepBody }, { step: this.#step, maxRedirects, isOfFlow: true, sendsCookies }, user);
+    return transfer({ ...request, keepBody }, { step: this.#step, maxRedirects, sendsCookies }, user);
   }
 
   async #onError({ code, reason }: Failure, params: Loose, endpoint: string, user: User): Promise<void> {

@@ -6,11 +6,13 @@ import { format, promisify } from "node:util";
 import { compileFunction } from "node:vm";
 import { LEAST_UPPER_BOUND, originalPositionFor, TraceMap } from "@jridgewell/trace-mapping";
 import { withoutColours } from "../../../common/printable.ts";
+import { fetchFor } from "../../../engine/javascript/fetch.ts";
 import { hardenRealm } from "../../../engine/javascript/hardening.ts";
 import { type Owner as PackageOwner, owners } from "../../../engine/javascript/owners.ts";
-import { isPackageKey, SCRIPT_MODULE } from "../../../engine/javascript/package-bundle.ts";
+import { headlineOf, isPackageKey, packageOf, SCRIPT_MODULE } from "../../../engine/javascript/package-bundle.ts";
 import type { Packages } from "../../../engine/javascript/packages.ts";
 import { bundleStackOf, locateFramesWith } from "../../../engine/javascript/stacks.ts";
+import { chunksOf } from "../../../engine/javascript/streamed-body.ts";
 import type { LogLine } from "../../../engine/resources.ts";
 import { ARTILLERY_VERSION } from "../plan/names.ts";
 import {
@@ -24,7 +26,6 @@ import {
 import { type Files, fsModule } from "./files.ts";
 import { pathModules } from "./paths.ts";
 import { type Measurer, scriptModule } from "./script-module.ts";
-import { chunksOf } from "./streamed-body.ts";
 
 const require = createRequire(import.meta.url);
 
@@ -43,16 +44,14 @@ function currentUser(): Owner | undefined {
   return owner !== undefined && "timers" in owner ? (owner as Owner) : undefined;
 }
 
-export type Fetch = (owner: Owner, input: unknown, init: unknown) => Promise<Response>;
-
 export interface Surroundings {
   readonly env: Record<string, string>;
   /** The same variables for packages, which list them without a warning. The default is `env`. */
   readonly envOfPackages?: Record<string, string>;
   readonly files: Files;
   log(line: LogLine): void;
-  /** Undefined while the loader inspects the processor, because no virtual user exists then. */
-  readonly fetch?: Fetch;
+  /** Not set while the loader inspects the processor. */
+  readonly isOnAgent?: true;
 }
 
 /** The longest wait for a processor's function to call its callback, even if timers or WebSockets are still active. */
@@ -112,9 +111,11 @@ export class Processor {
     if (!(error instanceof Error)) return withoutColours(format("%s", error));
     const stack = `${error.message}\n${bundleStackOf(error)}`;
     if (this.#descriptions.size > 1000) this.#descriptions.clear();
-    return this.#descriptions.getOrInsertComputed(stack, () =>
-      [withoutColours(String(error)), ...this.#framesOf(stack)].join("\n    at "),
-    );
+    return this.#descriptions.getOrInsertComputed(stack, () => {
+      const frames = this.#framesOf(stack);
+      const headline = headlineOf(error, () => this.packages?.packagesIn(error)[0] ?? packageOf(frames[0] ?? ""));
+      return [withoutColours(headline), ...frames].join("\n    at ");
+    });
   }
 
   /** Returns the `file:line:column` of an exported function, or "" if its source is not in the bundle. */
@@ -130,12 +131,12 @@ export class Processor {
   #loadPackages(): Packages | null {
     const { packages: bundle, cwd } = this.#compiled;
     if (bundle === undefined) return null;
-    const { env, envOfPackages = env, files, log, fetch } = this.#surroundings;
+    const { env, envOfPackages = env, files, log, isOnAgent } = this.#surroundings;
     const { path } = pathModules(cwd);
     const readFile = (given: string): Uint8Array | null => {
       // What a package finds while it is inspected is sent to the agents, so it must not find the user's credentials.
       const isOutside = /^(?:\.|[a-z]:)/i.test(path.relative(cwd, given));
-      return fetch === undefined && isOutside ? null : files.read(path.resolve(given));
+      return !isOnAgent && isOutside ? null : files.read(path.resolve(given));
     };
     const { Packages } =
       require("../../../engine/javascript/packages.ts") as typeof import("../../../engine/javascript/packages.ts");
@@ -174,8 +175,8 @@ export class Processor {
   /** Runs the code in strict mode, so `this` is never the real global object. A Proxy holds undeclared variables. */
   #evaluate(): Promise<void> {
     const globals = this.#globals();
-    // Replace the real `fetch` too, so that requests are recorded even if a library reaches the real global object.
-    if (process.permission !== undefined) globalThis.fetch = globals["fetch"];
+    // Replace the real `fetch` too, as packages do, so that requests are recorded even if a library reaches the real one.
+    if (process.permission !== undefined && this.packages === null) globalThis.fetch = globals["fetch"];
     const scope = new Proxy(globals, { has: () => true });
     const body = `"use strict"; return (async () => {\n${this.#compiled.code}\n})();`;
     const options = { filename: FILENAME, lineOffset: -1 };
@@ -226,10 +227,10 @@ export class Processor {
       },
       artillery: { log: info, version: ARTILLERY_VERSION },
       process: { ...PROCESS, env, cwd: () => this.#compiled.cwd, stdout: { write: info }, stderr: { write: error } },
-      fetch: async (input: unknown, init: unknown) => {
+      fetch: async (input: unknown, init?: RequestInit) => {
         const owner = currentUser();
         if (owner === undefined) throw new Error("fetch works only in the functions of a processor; use `before`");
-        return this.#surroundings.fetch!(owner, input, init);
+        return fetchFor(owner, input, init);
       },
       require: (name: string): never => {
         throw new Error(`require("${name}") works only with a name that is written in the code`);

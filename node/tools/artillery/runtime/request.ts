@@ -3,12 +3,12 @@
 import { randomBytes } from "node:crypto";
 import { stringify } from "node:querystring";
 import { REASON } from "../../../common/reasons.ts";
+import { isStreamed, readBody } from "../../../engine/javascript/streamed-body.ts";
 import type { HttpOptions, PreparedRequest } from "../../../protocols/contract/driver.ts";
 import { ACCEPT_ENCODING, TLS_OPTIONS, traceIdPrefixOf } from "../plan/client-options.ts";
 import { closesConnection } from "../plan/names.ts";
 import type { Loose } from "./bundle.ts";
 import { pathRulesOf } from "./paths.ts";
-import { isStreamed, readBody } from "./streamed-body.ts";
 import { fill, isPlain } from "./templates.ts";
 import { Failure, type User } from "./user.ts";
 

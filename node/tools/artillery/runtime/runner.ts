@@ -12,10 +12,8 @@ import { FLOW_ITERATIONS } from "../../../metrics/series/series.ts";
 import type { Plan } from "../../../plan/types.ts";
 import { monotonicMs } from "../../../timing/clock.ts";
 import type { Loose, Payload } from "./bundle.ts";
-import { fetchFor } from "./fetch.ts";
 import { httpFlowOf } from "./http.ts";
 import { fakeFunctions } from "./plugins.ts";
-import type { Fetch } from "./processor.ts";
 import { fill, FUNCTIONS } from "./templates.ts";
 import { loadTest, Scope, type Test } from "./test.ts";
 import { Failure, type Task, User } from "./user.ts";
@@ -32,8 +30,7 @@ interface Inherited {
 const loaded = new WeakMap<object, Test>();
 
 function testOf(plan: Plan, { resources, run }: SessionContext): Test {
-  const fetch: Fetch = (user, input, init) => fetchFor(user as User, input, init);
-  return loaded.getOrInsertComputed(resources!, () => loadTest(plan, resources!, run, fetch));
+  return loaded.getOrInsertComputed(resources!, () => loadTest(plan, resources!, run));
 }
 
 export class ArtilleryRunner implements Runner {
@@ -74,12 +71,17 @@ export class ArtilleryRunner implements Runner {
   /** Drops the sessions of these VUs. No state is lost, because Artillery users share nothing between iterations. */
   release(vus: readonly number[]): void {
     const { context } = this.#scope;
-    for (const vu of vus) this.#sessions.delete(vu);
+    for (const vu of vus) {
+      this.#sessions.get(vu)?.abortCalls();
+      this.#sessions.delete(vu);
+    }
     context.protocols.forget(scenarioKeyOf(context), vus);
   }
 
   close(): void {
-    this.#scope.test.processor.packages?.connections.close();
+    // The requests of packages, and the bodies of `fetch`, may outlast their users.
+    for (const session of this.#sessions.values()) session.abortCalls();
+    this.#scope.test.processor.packages?.close();
   }
 }
 
@@ -103,7 +105,8 @@ export async function runArtilleryPhase(
   );
   user.begin(null, monotonicMs());
   await promise;
-  user.connections?.close();
+  session.abortCalls();
+  scope.test.processor.packages?.close();
   if (user.error !== null) return { outcome: "failed", data: null, error: user.error };
   const { $env: _, $processEnvironment: __, ...vars } = user.context.vars;
   for (const { name, order } of scope.test.bundle.payloads) if (order === "all") delete vars[name!];

@@ -1,5 +1,6 @@
 // Defines `Test`, the state that a thread's virtual users share, and `Scope`, the state of one scenario or phase.
 
+import type { RequestSender } from "../../../engine/javascript/owners.ts";
 import { preloadFor } from "../../../engine/javascript/preloads.ts";
 import { LISTS_VARIABLES, Misses, watchUnset } from "../../../engine/recording/misses.ts";
 import { type RunResources, agentVariables } from "../../../engine/resources.ts";
@@ -13,7 +14,7 @@ import { AnyTarget } from "../../../engine/session/targets.ts";
 import { ENDPOINT, endpointOf } from "../../../metrics/series/endpoints.ts";
 import { CHECKS, OTHER, REFUSED_HOSTS, type Tag } from "../../../metrics/series/series.ts";
 import { describeRefusal, type Refusal } from "../../../net/guard.ts";
-import { type Network, networkOf } from "../../../net/network.ts";
+import { networkOf } from "../../../net/network.ts";
 import { maskUrl } from "../../../plan/syntax/secrets.ts";
 import { ITERATION_FAILED } from "../../../plan/syntax/thresholds.ts";
 import type { Plan } from "../../../plan/types.ts";
@@ -25,7 +26,7 @@ import { Metrics } from "./events.ts";
 import type { Files } from "./files.ts";
 import { Networks } from "./networks.ts";
 import { PRELOADS } from "./preloads.ts";
-import { type Fetch, Processor } from "./processor.ts";
+import { Processor } from "./processor.ts";
 import { SocketLimit } from "./socket-limit.ts";
 import { readerFinder } from "./variable-reader.ts";
 
@@ -41,7 +42,7 @@ export interface Test {
   readonly files: Files;
 }
 
-export function loadTest(plan: Plan, resources: RunResources, run: string, fetch: Fetch): Test {
+export function loadTest(plan: Plan, resources: RunResources, run: string): Test {
   const read = (path: string): Uint8Array | null =>
     Object.hasOwn(resources.files, path) ? new Uint8Array(resources.files[path]!) : null;
   const bundle = JSON.parse(Buffer.from(read(ARTILLERY_BUNDLE)!).toString().replaceAll(TEST_ID_MARK, run)) as Bundle;
@@ -64,7 +65,7 @@ export function loadTest(plan: Plan, resources: RunResources, run: string, fetch
     envOfPackages: env,
     files,
     log: resources.log,
-    fetch,
+    isOnAgent: true,
   });
   preloadFor([bundle.processor.code, JSON.stringify([bundle.config, bundle.scenarios, plan.script!.env])], PRELOADS);
   return { bundle, env, misses, files, processor };
@@ -102,6 +103,11 @@ export class Step extends Operation {
   }
 }
 
+/** Such a request may outlast its user, so it cannot interrupt that user if the target has not read it. */
+class CodeStep extends Operation {
+  override readonly ifUnread = "resend";
+}
+
 export class Scope {
   readonly test: Test;
   readonly plan: Plan;
@@ -117,11 +123,11 @@ export class Scope {
   readonly plugins: Loose;
   /** The scenario's name, or "setup" or "teardown". */
   readonly name: string;
-  /** The network settings for `fetch`. As in Node's own `fetch`, proxy environment variables are ignored. */
-  readonly networkOfFetch: Network | undefined;
+  /** As in Node's own `fetch`, proxy environment variables are ignored. */
+  readonly fetchSettings: RequestSender["fetchSettings"];
   readonly skipsThinking: boolean;
   readonly #failures = new Map<string, StepFailures>();
-  readonly #madeUp = new Map<string, Step>();
+  readonly #madeUp = new Map<string, CodeStep>();
   readonly #calls = new Map<string, CallSeries>();
   readonly #failedSlot: number;
   readonly #warnings = new Set<string>();
@@ -138,8 +144,12 @@ export class Scope {
     this.networks = new Networks(plan, config, resources);
     const pool: unknown = config["http"]?.pool;
     this.pool = pool === undefined ? null : new SocketLimit(Math.max(0, Number(pool)) || Number.POSITIVE_INFINITY);
-    this.networkOfFetch = networkOf({ ...plan, proxies: undefined }, resources);
     this.timeoutSeconds = timeoutSecondsOf(config);
+    this.fetchSettings = {
+      http: { pool: "shared", passesHeaders: true },
+      network: networkOf({ ...plan, proxies: undefined }, resources),
+      timeoutMs: 1000 * this.timeoutSeconds,
+    };
     this.plugins = phase === null ? (config["plugins"] ?? {}) : {};
     this.skipsThinking = skipsThinking;
     const failed = seriesKey(ITERATION_FAILED, reservedTags({ scenario: this.name }));
@@ -158,10 +168,13 @@ export class Scope {
     return [base, [...tags, { name: "name", value: name, isReserved }]] as const;
   }
 
-  stepOfFetch(method: string, url: URL): Step {
+  /** Returns the step for a request of `fetch` or of a package. Artillery's own metrics do not count those. */
+  endpointOf(method: string, url: URL): { operation: Operation } {
     const own = `${method} ${endpointOf(url.origin + url.pathname)}`;
     const name = this.#madeUp.has(own) || this.#madeUp.size < MAX_NAMES ? own : "fetch";
-    return this.#madeUp.getOrInsertComputed(name, () => new Step(...this.baseOf(name, "http", {}, false)));
+    return {
+      operation: this.#madeUp.getOrInsertComputed(name, () => new CodeStep(...this.baseOf(name, "http", {}, false))),
+    };
   }
 
   /** Returns the series of the calls that the processor measures under this name. */

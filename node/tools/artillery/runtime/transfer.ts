@@ -15,8 +15,6 @@ export interface Transfer {
   readonly step: Step;
   /** More redirects than this are an error. With 0, a redirect is returned as the response. */
   readonly maxRedirects: number;
-  /** True for a step of the flow, false for a `fetch`. Only steps store cookies and count in Artillery's metrics. */
-  readonly isOfFlow: boolean;
   readonly sendsCookies: boolean;
 }
 
@@ -27,25 +25,23 @@ export interface Result {
 
 /** Rejects with a Failure if there is no final response. */
 export async function transfer(first: PreparedRequest, options: Transfer, user: User): Promise<Result> {
-  const { step, maxRedirects, isOfFlow, sendsCookies } = options;
+  const { step, maxRedirects, sendsCookies } = options;
   for (let request = first, followed = 0; ; followed++) {
-    if (isOfFlow) {
-      user.scope.metrics.count("http.requests");
-      user.scope.metrics.tick("http.request_rate");
-    }
+    user.scope.metrics.count("http.requests");
+    user.scope.metrics.tick("http.request_rate");
     const sent = sendsCookies ? withCookies(request, user) : request;
-    const takesTurns = isOfFlow && sent.http?.streams === undefined;
+    const takesTurns = sent.http?.streams === undefined;
     const exchange = await (takesTurns ? user.sendInTurn(step, sent) : user.send(step, sent));
     if (exchange.error !== null) {
       const reason = exchange.reason();
       throw new Failure(step.name, artilleryErrorCode(exchange.error, reason), reason);
     }
-    if (isOfFlow) receive(request, exchange, user);
+    receive(request, exchange, user);
     if (maxRedirects === 0 || !isRedirect(exchange) || exchange.header("location") === null)
       return { request, exchange };
     if (followed >= maxRedirects) throw new Failure(step.name, "ERR_TOO_MANY_REDIRECTS", "too many redirects");
     // Unlike a browser, Artillery's client repeats a POST after 301 and 302.
-    const keepsMethod = isOfFlow && exchange.status !== 303;
+    const keepsMethod = exchange.status !== 303;
     const next = redirected(keepsMethod ? { ...request, method: "PUT" } : request, exchange, HTTP_ORIGINS);
     if ("reason" in next) throw new Failure(step.name, "ERR_INVALID_URL", next.reason);
     request = keepsMethod ? { ...next, method: request.method } : next;

@@ -1,10 +1,11 @@
 // One Artillery virtual user, which loadswarm runs as one iteration. It sends requests, calls the processor's
 // functions, and reports its end exactly once.
 
-import { type Connections, owners } from "../../../engine/javascript/owners.ts";
+import { type Connections, INTERRUPTED, owners, type RequestSender } from "../../../engine/javascript/owners.ts";
+import type { CallSeries } from "../../../engine/session/measured-call.ts";
 import type { Operation } from "../../../engine/session/operation.ts";
 import type { Iteration, OnEnded } from "../../../engine/session/runner.ts";
-import type { Session } from "../../../engine/session/session.ts";
+import { Session } from "../../../engine/session/session.ts";
 import type { Refusal } from "../../../net/guard.ts";
 import type { Exchange, PreparedRequest } from "../../../protocols/contract/driver.ts";
 import { monotonicMs } from "../../../timing/clock.ts";
@@ -50,7 +51,7 @@ export interface Convention {
   readonly isUnguarded?: boolean;
 }
 
-export class User implements Iteration, Owner {
+export class User implements Iteration, Owner, RequestSender {
   bagIndex = -1;
   onEnded: OnEnded | null = null;
   isRefused = false;
@@ -100,8 +101,34 @@ export class User implements Iteration, Owner {
     return this.scope.test.processor.packages?.connections ?? null;
   }
 
+  get fetchSettings(): RequestSender["fetchSettings"] {
+    return this.scope.fetchSettings;
+  }
+
+  get hasEnded(): boolean {
+    return this.isOver;
+  }
+
+  sender(): RequestSender {
+    return this;
+  }
+
+  endpointOf(method: string, url: URL): { operation: Operation } {
+    return this.scope.endpointOf(method, url);
+  }
+
+  callsOf(name: string): CallSeries {
+    return this.scope.callsOf(name);
+  }
+
+  hold(): () => void {
+    const { promise, resolve } = Promise.withResolvers<void>();
+    this.#requests.add(promise);
+    return () => void (this.#requests.delete(promise) && resolve());
+  }
+
   begin(intendedMs: number | null, startMs: number): void {
-    this.scope.test.processor.packages?.activate(this.scope);
+    this.scope.test.processor.packages?.activate(this.scope, () => senderWithoutUser(this.scope));
     this.#startMs = startMs;
     this.session.begin(intendedMs, startMs);
     void owners.run(this, () => this.#run());
@@ -119,7 +146,7 @@ export class User implements Iteration, Owner {
 
   onUncaught(error: unknown): void {
     // Clients report that the end of the run has closed their connections.
-    if (this.connections?.isClosed === true) return;
+    if (this.connections?.isClosed === true || error === INTERRUPTED) return;
     const failure = error instanceof Failure ? error : this.#threw(this.#called, error);
     if (failure !== error) this.scope.metrics.count(UNCAUGHT);
     if (this.isOver) this.scope.logOnce(failure.stack ?? failure.reason, "error");
@@ -144,7 +171,7 @@ export class User implements Iteration, Owner {
         setImmediate(reject, new Error(`${name} was not called, because its user has failed`)),
       );
     const call = this.session.measure(this.scope.callsOf(name));
-    const result = Promise.try(fn);
+    const result = Promise.try(() => call.run(fn));
     const recorded: Promise<unknown> = result
       .then(
         () => call.succeed(),
@@ -321,4 +348,14 @@ export class User implements Iteration, Owner {
     this.#hasEnded = true;
     this.#onEnd(this, monotonicMs());
   }
+}
+
+function senderWithoutUser(scope: Scope): RequestSender {
+  return {
+    session: new Session(scope.context, 0, false),
+    fetchSettings: scope.fetchSettings,
+    endpointOf: (method, url) => scope.endpointOf(method, url),
+    callsOf: (name) => scope.callsOf(name),
+    hold: () => () => {},
+  };
 }

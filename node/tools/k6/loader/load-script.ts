@@ -95,8 +95,7 @@ export async function loadScript(
       warnOf,
       opened.maxBytes,
     );
-    const usesPackages = bundle.packages !== undefined;
-    const parts = { name, env, options, functions, metrics, usesPackages, sourcesHash, ...withRows };
+    const parts = { name, env, options, functions, metrics, packages: bundle.packages, sourcesHash, ...withRows };
     const loaded = planOf(file, parts, warnOf);
     checkExtensions([
       ...loaded.plan.scenarios.map(({ exec }) => exec ?? "default"),
@@ -148,7 +147,8 @@ export async function initScript(
     log: context.log,
     failure: (text) => initFailed(file, text),
     async run(job, compiled, onEvent) {
-      const uses = usesOf(compiled.bundle.code);
+      const { code, usesProcess } = compiled.bundle;
+      const uses = usesOf(usesProcess ? code.replaceAll(".process.env", ".__ENV") : code);
       const matched = all.filter(
         (name) => (uses.isComputed && mayTakeAll) || uses.patterns.some((one) => one.test(name)),
       );

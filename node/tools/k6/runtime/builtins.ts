@@ -1,6 +1,7 @@
 // Gives a VU its globals, and the modules that it imports.
 
 import { isPackageKey } from "../../../engine/javascript/package-bundle.ts";
+import { packageSenderOf } from "./http/package-sender.ts";
 import { BUILT_IN_MODULES, builtInModule } from "./modules.ts";
 import { addGlobals } from "./modules/globals.ts";
 import { addNodeGlobals, packageModule } from "./modules/packages.ts";
@@ -16,6 +17,7 @@ export const BUILTINS: Builtins = {
     if (vu.script.packages !== null) addNodeGlobals(vu);
     if (vu.script.options.keepsMetricContext) CAPTURES.set(vu, () => captureContext(vu));
   },
+  senderOf: packageSenderOf,
   moduleOf(specifier, vu) {
     if (isPackageKey(specifier)) return packageModule(specifier, vu);
     const { load } = builtInModule(specifier);

@@ -12,8 +12,10 @@ export interface Bundle {
   readonly modules: readonly string[];
   /** True if the compiler has rewritten the spreads (program/spreads.ts). */
   readonly listsSpreads?: boolean;
-  /** Set if the script imports packages that need Node, or `loadswarm/script`. `modules` has the packages' keys. */
+  /** Set if the script uses `fetch`, `loadswarm/script` or packages that need Node. `modules` has the packages' keys. */
   readonly packages?: PackageBundle;
+  /** Set if the script has `packages`, and one of the user's own files names the global `process`. */
+  readonly usesProcess?: true;
 }
 
 /** Everything that one VU's script can access, apart from the standard objects of JavaScript. */

@@ -98,7 +98,7 @@ export class ScriptIteration implements Iteration, Listener {
       else this.#countAborted(endMs);
     } else {
       if (outcome.kind === "threw") {
-        session.abortCalls();
+        session.abortCalls("exception");
         scope.recordException(outcome.text);
       }
       // As in k6, an iteration that threw still counts as completed.

@@ -67,7 +67,7 @@ async function callOnce(script: Script, scope: Scope, name: string, argument: un
   );
   vu.session?.abortCalls();
   vu.connections?.close();
-  script.packages?.connections.close();
+  script.packages?.close();
   return outcome;
 }
 

@@ -31,6 +31,12 @@ function usedBytes(): number {
   return used_heap_size + external_memory;
 }
 
+/** The requests of packages may outlast an iteration, also one of a scenario that has since passed its VU on. */
+function closePackages({ scope, session, vu }: Seat): void {
+  if (scope.script.packages !== null) session.abortCalls();
+  vu?.connections?.close();
+}
+
 export class ScriptRunner implements Runner {
   readonly keepsIdleVus = true;
   readonly placement: VuPlacement;
@@ -62,7 +68,7 @@ export class ScriptRunner implements Runner {
     const seats = vus.flatMap((vu) => this.#seats.get(vu) ?? []);
     const initialised = seats.filter(({ vu }) => vu !== null).length;
     for (const seat of seats) {
-      seat.vu?.connections?.close();
+      closePackages(seat);
       this.#pool.release(seat);
     }
     for (const vu of vus) this.#seats.delete(vu);
@@ -76,8 +82,8 @@ export class ScriptRunner implements Runner {
   }
 
   close(): void {
-    for (const { vu } of this.#seats.values()) vu?.connections?.close();
-    this.#scope.script.packages?.connections.close();
+    for (const seat of this.#seats.values()) closePackages(seat);
+    this.#scope.script.packages?.close();
   }
 
   /** Runs the init code for a few more VUs, unless a first estimate shows that even all VUs need little memory. */

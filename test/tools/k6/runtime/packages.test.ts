@@ -257,7 +257,7 @@ describe("while the run may not send", () => {
     await pausing(run, () => bytes);
   });
 
-  it("no request of HTTP/2 and no datagram is sent", async (t) => {
+  it("a request of HTTP/2 waits, and a datagram is dropped", async (t) => {
     let received = 0;
     const http2 = createHttp2Server((_, response) => response.end(String(received++)));
     await once(http2.listen(0, "127.0.0.1"), "listening");
@@ -276,8 +276,11 @@ describe("while the run may not send", () => {
     await run.iterate();
     await until("both have arrived", () => received === 2);
     run.pause();
-    await run.iterate();
+    const held = run.iterate();
     await sleep(100);
     assert.equal(received, 2);
+    run.resume();
+    await held;
+    assert.equal(received, 3);
   });
 });

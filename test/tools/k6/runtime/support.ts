@@ -25,7 +25,7 @@ function shared(bytes: Uint8Array) {
 /** `selectors` are the tags of the plan's thresholds. The context has one scenario, `main`, which calls `default`. */
 export async function loadFile(file: string, settings = {}) {
   const { env = {}, secrets = {}, selectors = [], policy = { loopbackOnly: true }, gate, planned = {} } = settings;
-  const { bundle } = await compileScript(file);
+  const { bundle } = settings.compiled ?? (await compileScript(file));
   const files = { bundle: shared(Buffer.from(JSON.stringify(bundle))) };
   const { options, metrics } = await inspectScript(bundle, env, (path) => {
     const bytes = readFileSync(resolve(dirname(file), path));

@@ -2,6 +2,7 @@
 
 import { basename, dirname, extname, relative, resolve } from "node:path";
 import { LoadswarmError } from "../../../../common/errors.ts";
+import { optionsOfPackages } from "../../../../engine/javascript/package-bundle.ts";
 import type { LogLine } from "../../../../engine/resources.ts";
 import { Job } from "../../../../engine/sandbox/job.ts";
 import { mediaTypeOf } from "../../../../loader/convert/http.ts";
@@ -113,7 +114,7 @@ export async function loadWithProcessor(
     script: {
       bundle: ARTILLERY_BUNDLE,
       env: sent,
-      ...(compiled.packages && { options: { usesPackages: true } }),
+      ...(compiled.packages && { options: optionsOfPackages(compiled.packages) }),
       ...(flows.before && { setupTimeout: `${LONGEST_USER_MS}ms` }),
       ...(flows.after && { teardownTimeout: `${LONGEST_USER_MS}ms` }),
       metrics: { ...custom.types, ...(ITERATION_FAILED in thresholds && { [ITERATION_FAILED]: "rate" }) },

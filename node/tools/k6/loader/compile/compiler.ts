@@ -1,6 +1,7 @@
 // Bundles a script and transforms the result. Only a script that is not in the cache needs this file and its imports.
 
 import { stopIfIdle } from "../../../../common/esbuild.ts";
+import { type PackageBundle, packageOf } from "../../../../engine/javascript/package-bundle.ts";
 import { shrinkHeap, withOneCollection } from "../../../../engine/threads/garbage.ts";
 import type { Bundle } from "../../runtime/contract.ts";
 import { bundle } from "./bundler.ts";
@@ -22,14 +23,35 @@ export async function compile(entry: string, sources: Sources, lowersFields = fa
   const work = (): Transformed | null => transform(bundled, lowersFields);
   const transformed = bundled.code.length > MIN_LARGE_LENGTH ? await inLittleMemory(work) : work();
   if (transformed === null) return compile(entry, sources, true);
-  const { code, map, absentExtensions } = transformed;
-  const { modules, files, manifests, packages } = bundled;
+  const { code, map, absentExtensions, uses } = transformed;
+  const { modules, files, manifests } = bundled;
+  const packages = packagesOf(bundled.packages, files, uses);
+  const usesProcess = packages !== undefined && uses.process !== "none";
   return {
-    bundle: { format: 1, code, map, modules, listsSpreads: true, ...(packages && { packages }) },
+    bundle: {
+      format: 1,
+      code,
+      map,
+      modules,
+      listsSpreads: true,
+      ...(packages && { packages }),
+      ...(usesProcess && { usesProcess }),
+    },
     files,
     manifests,
     absentExtensions,
   };
+}
+
+/** A script that needs `fetch` runs as one with packages. So does one that needs `process` and imports any package. */
+function packagesOf(
+  bundled: PackageBundle | undefined,
+  files: readonly string[],
+  uses: Transformed["uses"],
+): PackageBundle | undefined {
+  const needsProcess = uses.process === "relies" && files.some((file) => packageOf(file) !== null);
+  const packages = bundled ?? (uses.fetch === "relies" || needsProcess ? { code: "", names: {} } : undefined);
+  return packages !== undefined && uses.fetch !== "none" ? { ...packages, sendsHttp: true } : packages;
 }
 
 /** Frees the bundler's memory before the work, and the syntax tree after it. */

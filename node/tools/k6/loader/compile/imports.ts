@@ -89,7 +89,8 @@ export class Imports implements Plugin {
       builder: sources.builder,
       options: { ...RESOLUTION, preserveSymlinks: true },
       // Many libraries require Node's modules in branches that never run here. They stay, so their callbacks may block.
-      works: ({ importsModule, files }) => !importsModule && !files.some((file) => this.#lackingNode.includes(file)),
+      works: ({ importsModule, usesFetch, files }) =>
+        !importsModule && !usesFetch && !files.some((file) => this.#lackingNode.includes(file)),
       isOwnFolder: isBuiltInFile,
     });
     if (text !== undefined) this.texts.set(entry, text);

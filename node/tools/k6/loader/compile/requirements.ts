@@ -1,8 +1,9 @@
-// Detects whether the code that agents run uses `eval` or `new Function`, or any extension of k6.
+// Detects whether the code that agents run uses `eval` or `new Function`, a global of Node, or any extension of k6.
 
 import type { AnyNode } from "acorn";
+import { packageOf } from "../../../../engine/javascript/package-bundle.ts";
 import { Reach, statementOf } from "./reach.ts";
-import { makesCode, type Of, type Syntax } from "./syntax.ts";
+import { isTarget, makesCode, nameOf, type Of, type Syntax } from "./syntax.ts";
 
 /** Returns true if a VU may call `eval` or `new Function`. VUs never run `handleSummary`. */
 export function vusMayMakeCode(syntax: Syntax, fileOf: (statement: AnyNode) => string | undefined): boolean {
@@ -56,4 +57,22 @@ export function extensionUses(syntax: Syntax, isExtension: (specifier: string) =
     );
   });
   return imports.map((node) => ({ node, exports: names.filter((_, i) => reached[i]!.has(node)) }));
+}
+
+/** A file "tests" for a global with `typeof`, or brings its own. Otherwise it "relies" on one that it names. */
+export type GlobalUse = "none" | "tests" | "relies";
+
+/** Returns how the user's own files use a global that k6 lacks. Libraries name many, in branches that never run. */
+export function ownUseOf(name: string, syntax: Syntax, fileOf: (statement: AnyNode) => string | undefined): GlobalUse {
+  const objects = syntax.globals.filter((node) => node.name === "globalThis" || node.name === "global");
+  const members = objects.map(({ parent }) => parent).filter((node) => node.type === "MemberExpression");
+  const uses = [
+    ...syntax.globals.filter((node) => node.name === name),
+    ...members.filter((node) => nameOf(node) === name),
+  ];
+  const byFile = Map.groupBy(uses, (node) => fileOf(statementOf(node)) ?? "");
+  const own = [...byFile].filter(([file]) => !/^\w\w+:/.test(file) && packageOf(file) === null);
+  if (own.length === 0) return "none";
+  const isTest = ({ parent }: AnyNode): boolean => parent.type === "UnaryExpression" && parent.operator === "typeof";
+  return uses.some(isTarget) || own.every(([, nodes]) => nodes.some(isTest)) ? "tests" : "relies";
 }

@@ -12,7 +12,7 @@ import { rewriteFirstIterationTest } from "./first-iteration.ts";
 import { JsonReadRewriter } from "./json-reads.ts";
 import { LinkingRewriter } from "./linking.ts";
 import { iterationHelpers, mappingHelper } from "./lowering.ts";
-import { extensionUses, vusMayMakeCode } from "./requirements.ts";
+import { extensionUses, type GlobalUse, ownUseOf, vusMayMakeCode } from "./requirements.ts";
 import { parseScript, type Syntax } from "./syntax.ts";
 import { WaitingRewriter } from "./waiting.ts";
 
@@ -30,6 +30,7 @@ export interface Transformed {
   readonly code: string;
   readonly map: string;
   readonly absentExtensions: readonly AbsentExtension[];
+  readonly uses: Readonly<Record<"fetch" | "process", GlobalUse>>;
 }
 
 interface Analysed {
@@ -70,7 +71,8 @@ function rewrite(bundled: BundledModule, analysed: Analysed, prefix: string, unu
   const libraries = new Map([...bundled.libraries.keys()].map((specifier, i) => [specifier, `${prefix}l${i}`]));
   const waiting = new WaitingRewriter(edits, analysis, prefix);
   const files = filesOf(syntax, edits.code);
-  const vusMakeCode = vusMayMakeCode(syntax, (statement) => files.get(statement));
+  const fileOf = (statement: AnyNode): string | undefined => files.get(statement);
+  const vusMakeCode = vusMayMakeCode(syntax, fileOf);
   const options = { ...bundled, prefix, libraries, refuse, analysis, files, vusMakeCode };
   const linking = new LinkingRewriter(edits, syntax, options);
   const jsonReads = new JsonReadRewriter(edits, syntax, analysis, prefix);
@@ -103,6 +105,7 @@ function rewrite(bundled: BundledModule, analysed: Analysed, prefix: string, unu
     code: code.slice(0, code.length - unusedLength) + innerTail + outerTail + loaders.join(""),
     map,
     absentExtensions,
+    uses: { fetch: ownUseOf("fetch", syntax, fileOf), process: ownUseOf("process", syntax, fileOf) },
   };
 }
 

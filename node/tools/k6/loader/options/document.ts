@@ -2,6 +2,7 @@
 
 import { createHash } from "node:crypto";
 import type { PlanDiagnostic } from "../../../../common/diagnostic.ts";
+import { optionsOfPackages, type PackageBundle } from "../../../../engine/javascript/package-bundle.ts";
 import type { BlobRef, CustomMetricType } from "../../../../plan/types.ts";
 import type { Warn } from "./combine.ts";
 import { scenariosOf, usesShortcuts } from "./scenarios.ts";
@@ -19,7 +20,7 @@ export interface ScriptParts {
   readonly options: Readonly<Entries>;
   readonly functions: readonly string[];
   readonly metrics: Readonly<Record<string, CustomMetricType>>;
-  readonly usesPackages?: boolean;
+  readonly packages?: PackageBundle | undefined;
   /** Set if agents publish the script. They recognise its run by this hash (node/agent/own-script.ts). */
   readonly sourcesHash?: string | undefined;
 }
@@ -62,7 +63,7 @@ export function documentOf(parts: ScriptParts, warn: Warn): ScriptDocument {
       ...visible,
       certificatesByHost,
       rampsAsK6: hasRamp(scenarios) || undefined,
-      usesPackages: parts.usesPackages || undefined,
+      ...optionsOfPackages(parts.packages),
       sourcesHash: parts.sourcesHash,
     },
   };

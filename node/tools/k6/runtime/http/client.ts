@@ -67,9 +67,9 @@ export class HttpClient {
   readonly defaultHeaders: readonly string[];
   readonly #scope: Scope;
   readonly #driver: Driver;
-  readonly #http: HttpOptions;
+  readonly http: HttpOptions;
   readonly #http1: HttpOptions;
-  readonly #network: Network | undefined;
+  readonly network: Network | undefined;
   readonly #targets = new Map<string, Target>();
   #misses = 0;
   readonly #firstUse = new Step();
@@ -82,8 +82,8 @@ export class HttpClient {
     this.#scope = scope;
     this.#driver = scope.context.protocols.driverOf("http");
     const network = networkOfScript(scope);
-    this.#network = readsOcsp(scope) ? { ...network, key: `${network.key} ocsp`, asksForOcsp: true } : network;
-    this.#http = {
+    this.network = readsOcsp(scope) ? { ...network, key: `${network.key} ocsp`, asksForOcsp: true } : network;
+    this.http = {
       version: "auto",
       addsUserAgent: false,
       addsKeepAlive: false,
@@ -95,8 +95,8 @@ export class HttpClient {
       pool: options.noVUConnectionReuse ? "per-iteration" : "per-vu",
       close: options.noConnectionReuse ? "close" : "keep",
     };
-    this.#http1 = { ...this.#http, version: 1.1 };
-    scope.context.protocols.driverOf("http").clientOf(this.#http);
+    this.#http1 = { ...this.http, version: 1.1 };
+    scope.context.protocols.driverOf("http").clientOf(this.http);
   }
 
   /** Parses `url` or finds it in the cache, or throws an InvalidRequest. `previous` is the VU's last requested URL. */
@@ -165,8 +165,8 @@ export class HttpClient {
       keepHeaders: true,
       // The HTTP client caches the last body of each `Step`. To save memory, all large bodies share one `Step`.
       step: body === null || (!Array.isArray(body) && body.length <= MAX_CACHED_BODY_LENGTH) ? step : this.#firstUse,
-      http: step.needsHttp1 ? this.#http1 : this.#http,
-      network: this.#network,
+      http: step.needsHttp1 ? this.#http1 : this.http,
+      network: this.network,
     };
     if (body === null) step.request = request;
     return request;

@@ -5,6 +5,7 @@ import { batch } from "./batch.ts";
 import { FileData } from "./body.ts";
 import { jarOfVu, ScriptJar } from "./cookies.ts";
 import { ExpectedStatuses, expectedStatuses } from "./expected.ts";
+import { RESPONSE_CALLBACKS } from "./package-sender.ts";
 import { Sender } from "./request.ts";
 import { send, sendAsync } from "./send.ts";
 import { NamedUrl } from "./url.ts";
@@ -31,6 +32,7 @@ export function httpModule(vu: Vu): object {
       if (callback !== null && !(callback instanceof ExpectedStatuses))
         throw new TypeError("unsupported argument, expected http.expectedStatuses");
       sender.expected = callback;
+      if (vu.connections !== null) RESPONSE_CALLBACKS.set(vu, callback);
     },
     CookieJar: ScriptJar,
     expectedStatuses,

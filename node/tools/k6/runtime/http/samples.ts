@@ -4,16 +4,17 @@ import type { Sampler, SeriesHandle } from "../../../../engine/recording/sampler
 import { maskUrl } from "../../../../plan/syntax/secrets.ts";
 import type { Exchange } from "../../../../protocols/contract/driver.ts";
 import { metadataOf } from "../vu/metadata.ts";
+import type { TagSet } from "../vu/tags.ts";
+import type { Vu } from "../vu/vu.ts";
 import type { Hop } from "./client.ts";
 import { type Failure, SWITCHED } from "./errors.ts";
 import { ExpectedStatuses } from "./expected.ts";
 import { ocspOf } from "./ocsp.ts";
 import { OUTCOME_TAGS, type ScriptOperation } from "./operation.ts";
-import type { ScriptRequest } from "./request.ts";
 
 /** A single HTTP request that has ended. `exchange` is null if the request could not be sent. */
 interface Ended {
-  readonly request: ScriptRequest;
+  readonly request: { readonly tags: TagSet; readonly sender: { readonly vu: Vu | null } };
   readonly hop: Hop;
   readonly operation: ScriptOperation | null;
   readonly exchange: Exchange | null;
@@ -54,7 +55,8 @@ export function sampleRequest(sampler: Sampler, ended: Ended): void {
       if (outcomes.length < MAX_OUTCOMES) outcomes.push({ status, proto, tls, ip, ocsp, series });
     }
   }
-  sampler.request(series, exchange, failed, metadataOf(request.sender.vu, sampler));
+  const { vu } = request.sender;
+  sampler.request(series, exchange, failed, vu === null ? "" : metadataOf(vu, sampler));
 }
 
 function seriesOf(

@@ -13,7 +13,8 @@ export function addGlobals(vu: Vu): void {
   const { globals, script } = vu;
   const { env, isInspected } = script.source;
   // Do not copy `env` during inspection, because it is then a proxy that records which variables are read.
-  if (script.mayUse("__ENV")) globals.__ENV = isInspected ? env : watchUnset({ ...env }, script.noteUnset);
+  if (script.mayUse("__ENV") || script.packages !== null)
+    globals.__ENV = isInspected ? env : watchUnset({ ...env }, script.noteUnset);
   if (script.options.freezesEnv) Object.freeze(globals.__ENV);
   if (script.mayUse("open")) globals.open = (path: unknown, mode?: unknown) => open(vu, path, mode);
   if (script.mayUse("console")) globals.console = consoleOf(vu);

@@ -1,12 +1,9 @@
 // The module `loadswarm/script`, with which an extension turns a package into calls like those of k6's own modules.
 
-import { CallSeries, checkMeasure } from "../../../../engine/session/measured-call.ts";
+import { checkMeasure } from "../../../../engine/session/measured-call.ts";
 import { andThen, suspend } from "../contract.ts";
 import { CANCELLED } from "../vu/event-loop.ts";
-import type { TagSet } from "../vu/tags.ts";
 import type { Vu } from "../vu/vu.ts";
-
-const seriesByTags = new WeakMap<TagSet, CallSeries>();
 
 export function scriptModule(vu: Vu): object {
   return {
@@ -25,9 +22,7 @@ function measure(vu: Vu, name: unknown, fn: unknown): unknown {
   const current = vu.tags === null ? null : vu.tagsFor("measure()");
   // Init code records nothing. If the call needs a connection, the error says more than a refusal here could.
   if (current === null) return andThen(fn(), (result) => vu.loop.track(Promise.resolve(result)));
-  const tags = current.with("name", name as string);
-  const series = seriesByTags.getOrInsertComputed(tags, () => new CallSeries(vu.scope!.context, tags.tags));
-  const call = vu.session!.measure(series);
+  const call = vu.session!.measure(vu.sender()!.callsOf(name as string));
   const follow = (result: unknown): Promise<unknown> => {
     const promise = Promise.resolve(result);
     promise.then(
@@ -42,7 +37,7 @@ function measure(vu: Vu, name: unknown, fn: unknown): unknown {
   };
   let result: unknown;
   try {
-    result = fn();
+    result = call.run(fn);
   } catch (error) {
     return failed(error);
   }

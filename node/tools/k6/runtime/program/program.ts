@@ -2,6 +2,8 @@
 
 import { originalPositionFor, TraceMap, LEAST_UPPER_BOUND } from "@jridgewell/trace-mapping";
 import { withoutColours } from "../../../../common/printable.ts";
+import { headlineOf, packageOf } from "../../../../engine/javascript/package-bundle.ts";
+import type { Packages } from "../../../../engine/javascript/packages.ts";
 import { bundleStackOf, locateFramesWith } from "../../../../engine/javascript/stacks.ts";
 import { ASYNC_MARK, type Bundle, DIRECT_EVAL_MARK, suspension, type VuHost } from "../contract.ts";
 import { evaluator } from "./realm.ts";
@@ -103,12 +105,13 @@ export class Program {
   }
 
   /** Returns the message of something that the script threw, followed by its stack in the user's files. */
-  describe(error: unknown): string {
+  describe(error: unknown, packages: Packages | null = null): string {
     try {
       if (!(error instanceof Error)) return withoutColours(this.#describeThrown(error));
       const calls = this.#callsIn(bundleStackOf(error));
       if (error instanceof UnawaitedCallError && error.line > 0) calls.unshift({ line: error.line, column: 0 });
-      return [withoutColours(String(error)), ...this.#framesOf(calls)].join("\n    at ");
+      const headline = headlineOf(error, () => packages?.packagesIn(error)[0] ?? packageOf(this.fileOf(error) ?? ""));
+      return [withoutColours(headline), ...this.#framesOf(calls)].join("\n    at ");
     } catch {
       // The script's own toString() or getter threw.
       return "The script threw a value that cannot be shown.";

@@ -20,8 +20,6 @@ export const lastThrown = { value: undefined as unknown, line: 0 };
 /** The last error about a module or a global of Node that the script lacked. The loader then gives Node to that code. */
 export const lastLack = { error: null as Error | null };
 
-const NODE_GLOBALS = /^(?:Buffer|URL|URLSearchParams|__dirname|__filename|process|setImmediate)$/;
-
 export class Support {
   exports: Record<string, unknown> = {};
   /** The folder of the module whose top level is running, relative to that of the entry script. */
@@ -146,7 +144,7 @@ export class Support {
 
   missing(name: string): never {
     const error = new ReferenceError(`${name} is not defined`);
-    if (NODE_GLOBALS.test(name)) lastLack.error = error;
+    if (name in globalThis || name === "__dirname" || name === "__filename") lastLack.error = error;
     throw error;
   }
 

@@ -11,6 +11,7 @@ import type { IncomingMessage } from "node:http";
 import { isIP, type LookupFunction, type Socket } from "node:net";
 import type { PeerCertificate, SecureContext, TLSSocket } from "node:tls";
 import { boundedBody } from "../../../../common/bounded-body.ts";
+import { owners } from "../../../../engine/javascript/owners.ts";
 import {
   type CompletingNetwork,
   defaultContext,
@@ -127,7 +128,10 @@ async function fetchIssuer(url: URL, { guard, network, context }: Endpoint): Pro
     const proxy = endpoint.forwardingProxy;
     const headers = { host: url.host, ...(proxy?.authorization && { "proxy-authorization": proxy.authorization }) };
     const path = (proxy === null ? "" : url.origin) + url.pathname + url.search;
-    const request = process.getBuiltinModule("node:http").get({ path, headers, createConnection: () => socket });
+    // Outside any VU, it is not taken for the request of a package.
+    const request = owners.exit(() =>
+      process.getBuiltinModule("node:http").get({ path, headers, createConnection: () => socket }),
+    );
     const [response] = (await once(
       request.on("error", () => {}),
       "response",

@@ -39,7 +39,7 @@ export class Script {
   readonly source: ScriptSource;
   readonly program: Program;
   readonly options: VuOptions;
-  /** Null unless the script imports packages that need Node, or `loadswarm/script`. */
+  /** Null unless the script uses `fetch`, `loadswarm/script` or packages that need Node. */
   readonly packages: Packages | null;
   readonly metrics = new Map<string, DeclaredMetric>();
   readonly sharedArrays = new Map<string, readonly unknown[]>();
@@ -78,7 +78,9 @@ export class Script {
 
   /** Records a read of an unset variable, unless the code names it as `__ENV.NAME`: those are always sent if set. */
   readonly noteUnset = (name: string): void => {
-    this.#namedVariables ??= new Set(Array.from(this.source.bundle.code.matchAll(/__ENV\.(\w+)/g), ([, one]) => one!));
+    this.#namedVariables ??= new Set(
+      Array.from(this.source.bundle.code.matchAll(/(?:__ENV|process\.env)\.(\w+)/g), ([, one]) => one!),
+    );
     if (!this.#namedVariables.has(name)) this.misses.noteVariable(name);
   };
 
@@ -103,7 +105,7 @@ export class Script {
     const stack = stackOf(error);
     let text = stack === null ? undefined : this.#descriptions.get(stack);
     if (text !== undefined) return text;
-    text = this.program.describe(error);
+    text = this.program.describe(error, this.packages);
     if (this.#descriptions.size >= MAX_CACHED_ERRORS) this.#descriptions.clear();
     if (stack !== null) this.#descriptions.set(stack, text);
     return text;
@@ -131,7 +133,7 @@ function packagesOf(source: ScriptSource, misses: Misses): Packages | null {
   const { Packages } =
     require("../../../../engine/javascript/packages.ts") as typeof import("../../../../engine/javascript/packages.ts");
   return new Packages(bundle.packages, {
-    env: isInspected ? Object.create(env) : watchUnset({ ...env }, (name) => misses.noteVariable(name, "library")),
+    env: isInspected ? env : watchUnset({ ...env }, (name) => misses.noteVariable(name, "library")),
     cwd: "/",
     readFile,
     onRefusedWrite: (reason) => resources.abort(reason, true),

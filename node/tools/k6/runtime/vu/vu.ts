@@ -1,8 +1,9 @@
 // A VU of a script: its own instance of the code, its event loop, its session, and its tags and cookies.
 
-import { Connections } from "../../../../engine/javascript/owners.ts";
+import { Connections, INTERRUPTED, type RequestSender } from "../../../../engine/javascript/owners.ts";
+import { unwatched } from "../../../../engine/recording/misses.ts";
 import type { Sampler } from "../../../../engine/recording/sampler.ts";
-import type { Session } from "../../../../engine/session/session.ts";
+import { Session } from "../../../../engine/session/session.ts";
 import type { Refusal } from "../../../../net/guard.ts";
 import { CookieJar } from "../../../../protocols/http/cookies.ts";
 import type { VuHost } from "../contract.ts";
@@ -32,6 +33,7 @@ export interface Listener {
 export interface Builtins {
   moduleOf(specifier: string, vu: Vu): Record<string, unknown>;
   addGlobals(vu: Vu): void;
+  senderOf(scope: Scope, session: Session, vu: Vu | null): RequestSender;
 }
 
 const RETURNED: Outcome = { kind: "returned", result: undefined };
@@ -66,6 +68,7 @@ export class Vu implements VuHost, LoopOwner {
   readonly #modules: Record<string, Record<string, unknown>> = {};
   #listener: Listener | null = null;
   #sampler: Sampler | null = null;
+  #sender: RequestSender | null = null;
   /** `__ENV` as the init code left it, without the variables of any scenario. */
   #env: unknown;
 
@@ -92,6 +95,14 @@ export class Vu implements VuHost, LoopOwner {
   /** True while the init code, an iteration or a phase is under way. */
   get isRunning(): boolean {
     return this.#listener !== null;
+  }
+
+  get variables(): Record<string, string | undefined> {
+    return unwatched(Object(this.globals.__ENV));
+  }
+
+  sender(): RequestSender | null {
+    return this.#sender;
   }
 
   get #mayRecord(): boolean {
@@ -121,8 +132,12 @@ export class Vu implements VuHost, LoopOwner {
     this.scope = scope;
     this.session = session;
     this.tags = scope.tags;
-    this.script.packages?.activate(scope);
-    this.connections?.activate(scope.context.gate);
+    if (this.connections !== null) {
+      const { senderOf } = this.#builtins;
+      this.#sender = senderOf(scope, session, this);
+      this.script.packages!.activate(scope, () => senderOf(scope, new Session(scope.context, 0), null));
+      this.connections.activate(scope.context.gate);
+    }
     this.#sampler = scope.context.arena.series.sampler;
     if (this.#sampler !== null) this.#sampler.customMetrics = this.script.metrics;
     if (this.#env === undefined) return;
@@ -206,7 +221,7 @@ export class Vu implements VuHost, LoopOwner {
   }
 
   onUncaught(error: unknown): void {
-    if (this.connections!.isClosed) return;
+    if (this.connections!.isClosed || error === INTERRUPTED) return;
     if (error === CANCELLED) return this.script.logOnce("warn", OUTSIDE_ITERATION);
     if (this.loop.failWith(error)) return;
     this.#recordStray(`Uncaught ${this.script.describe(error)}`);

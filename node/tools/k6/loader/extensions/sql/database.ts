@@ -1,5 +1,6 @@
 // The handle that `sql.open` returns. Its calls block, so one connection serves a VU where Go has a pool.
 
+import { AsyncLocalStorage } from "node:async_hooks";
 import { blockOn, measure } from "loadswarm/script";
 import { durationMsOf } from "../duration.ts";
 import type { Connection, Outcome, Row } from "./connection.ts";
@@ -27,6 +28,8 @@ export class Database {
   readonly #maxAgeMs: number;
   #open: { readonly connection: Connection; readonly atMs: number; usedAtMs: number } | null = null;
   #isClosed = false;
+  /** Runs a function as a part of the call that has opened the connection, so that closing it is not reported as unmeasured. */
+  #asOpener = <T>(fn: () => T): T => fn();
 
   /** `quotesValues` is true for a database in which double quotes enclose a string. */
   constructor(connect: () => Connection, quotesValues: boolean, options: Options) {
@@ -78,13 +81,14 @@ export class Database {
     const nowMs = Date.now();
     const isOld = open !== null && (nowMs - open.atMs >= this.#maxAgeMs || nowMs - open.usedAtMs >= this.#maxIdleMs);
     if (isOld || open?.connection.isBroken) void this.#release();
+    if (this.#open === null) this.#asOpener = AsyncLocalStorage.snapshot();
     return (this.#open ??= { connection: this.#connect(), atMs: nowMs, usedAtMs: nowMs }).connection;
   }
 
   #release(): Promise<void> | undefined {
     const connection = this.#open?.connection;
     this.#open = null;
-    return connection?.isBroken === false ? connection.end().catch(() => {}) : undefined;
+    return connection?.isBroken === false ? this.#asOpener(() => connection.end()).catch(() => {}) : undefined;
   }
 }
 

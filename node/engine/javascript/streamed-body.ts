@@ -1,7 +1,9 @@
-// Reads a request body that a hook set to a stream or a form into bytes, because the HTTP client sends only bytes.
+// Reads a request body that is a stream or a form into bytes, because the HTTP client sends only bytes.
 
 import { PassThrough, type Stream } from "node:stream";
-import type { Loose } from "./bundle.ts";
+
+// oxlint-disable-next-line typescript/no-explicit-any
+type Loose = Record<PropertyKey, any>;
 
 /** Each virtual user holds its request body in memory. This limit keeps an endless stream from filling the memory. */
 const MAX_BODY_BYTES = 256 * 2 ** 20;
