@@ -4,7 +4,7 @@ import { registerHooks } from "node:module";
 import { getHeapStatistics } from "node:v8";
 import { isMainThread, parentPort, Worker, workerData } from "node:worker_threads";
 
-export async function countInThread(file, { iterations = 1, batches = 1 } = {}) {
+export async function countInThread(file, { iterations = 1, batches = 1, enoughBytes = 0 } = {}) {
   const { loadSource } = await import("../../../node/cli/source/load-source.ts");
   const { FakeIo } = await import("../../cli/fake-io.ts");
   const { plan, blobs } = await loadSource(file, { command: {} }, new FakeIo());
@@ -13,7 +13,10 @@ export async function countInThread(file, { iterations = 1, batches = 1 } = {}) 
     const bytes = blobs.get(sha256);
     new Uint8Array((files[name] = new SharedArrayBuffer(bytes.length))).set(bytes);
   }
-  const worker = new Worker(import.meta.filename, { workerData: { plan, files, iterations, batches }, execArgv: [] });
+  const worker = new Worker(import.meta.filename, {
+    workerData: { plan, files, iterations, batches, enoughBytes },
+    execArgv: [],
+  });
   try {
     return await new Promise((resolve, reject) => worker.on("message", resolve).on("error", reject));
   } finally {
@@ -21,7 +24,7 @@ export async function countInThread(file, { iterations = 1, batches = 1 } = {}) 
   }
 }
 
-async function count({ plan, files, iterations, batches }) {
+async function count({ plan, files, iterations, batches, enoughBytes }) {
   const loaded = [];
   registerHooks({
     load(url, context, next) {
@@ -58,7 +61,7 @@ async function count({ plan, files, iterations, batches }) {
   const builtIns = process.moduleLoadList.length;
   // Optimised code allocates less, and a busy machine optimises later, so the best batch counts.
   let iterationBytes = Infinity;
-  for (let batch = 0; batch < batches; batch++) {
+  for (let batch = 0; batch < batches && iterationBytes > enoughBytes; batch++) {
     const beforeBytes = getHeapStatistics().total_allocated_bytes;
     await iterate(batch * iterations, (batch + 1) * iterations);
     iterationBytes = Math.min(iterationBytes, (getHeapStatistics().total_allocated_bytes - beforeBytes) / iterations);

@@ -136,7 +136,7 @@ describe("the bytes that a request allocates", () => {
     ["a script with TLS", () => scriptTo(secure), 6500],
   ])
     it(`are at most ${maxBytes} for ${name}`, async () => {
-      const { iterationBytes } = await countInThread(file(), { batches: 10, iterations: 1000 });
+      const { iterationBytes } = await countInThread(file(), { batches: 60, iterations: 1000, enoughBytes: maxBytes });
       assert.ok(iterationBytes <= maxBytes, `${iterationBytes} bytes`);
     });
 });
