@@ -26,6 +26,7 @@ function requestHeadOf(protocol: Protocol, request: PreparedRequest, bodyBytes: 
   switch (protocol) {
     case "http":
     case "sse": {
+      if (request.isObserved === true) return [`${method} ${origin}${path}`, headers];
       const has = (name: string): boolean => headers.some((each, i) => i % 2 === 0 && each.toLowerCase() === name);
       const host = has("host") ? [] : ["host", new URL(origin).host];
       const addsLength = !has("content-length") && (bodyBytes > 0 || METHODS_WITH_BODY.has(method));

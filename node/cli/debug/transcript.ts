@@ -248,6 +248,8 @@ export class Transcript implements Observer {
 /** Returns notes that explain a missing or unusual response. */
 function noteLines(request: PreparedRequest | null, { error, errorCode }: Exchange): string[] {
   const message = request?.message;
+  if (request?.isObserved === true)
+    return ["  a package sent this, so its bodies and the headers that it adds last are not shown"];
   if (error === "too_large" || errorCode === "OVER_BUDGET")
     return ["  debug keeps every body, whereas a run keeps only those that it checks or captures"];
   if (message === undefined || error !== null) return [];

@@ -4,22 +4,23 @@
 // body that is read as a whole.
 
 import { PassThrough, pipeline, Readable, Transform } from "node:stream";
-import { createBrotliDecompress, createGunzip, createInflate, createZstdDecompress } from "node:zlib";
-import { MAX_KEPT_BODIES_BYTES } from "../../budget/limits.ts";
+import zlib from "node:zlib";
 import { threadBudget } from "../../budget/thread-budget.ts";
 import { orElse } from "../../common/or-else.ts";
 import { keptBytes, OVER_BUDGET } from "../../protocols/http/body.ts";
 import { decoded } from "./decoding.ts";
 
-const DECODERS = new Map<string, () => Transform>([
-  ["gzip", createGunzip],
-  ["deflate", createInflate],
-  ["br", createBrotliDecompress],
-  ["zstd", createZstdDecompress],
+/** As Node's `fetch` does, these accept a stream that lacks its end, and `deflate` one without zlib's header. */
+const LENIENT = { finishFlush: zlib.constants.Z_SYNC_FLUSH };
+const DECODERS = new Map<string, (start: Buffer | undefined) => Transform>([
+  ["gzip", () => zlib.createGunzip(LENIENT)],
+  ["deflate", (start) => (start && (start[0]! & 0x0f) !== 8 ? zlib.createInflateRaw : zlib.createInflate)(LENIENT)],
+  ["br", () => zlib.createBrotliDecompress({ finishFlush: zlib.constants.BROTLI_OPERATION_FLUSH })],
+  ["zstd", () => zlib.createZstdDecompress({ finishFlush: zlib.constants.ZSTD_e_flush })],
 ]);
 const WHOLE_READERS = ["arrayBuffer", "blob", "bytes", "formData", "json", "text"] as const;
 
-/** What the unfinished bodies of this thread hold. */
+/** What the bodies of this thread hold while they arrive or are being read. */
 let allBytes = 0;
 
 export class FetchBody {
@@ -29,12 +30,10 @@ export class FetchBody {
   #source: PassThrough | null = null;
   #outcome: "complete" | Error | null = null;
   #isReadWhole = false;
-  #decodedBytes = 0;
+  /** What a reader of the whole body has collected so far. */
+  #collectedBytes = 0;
   #countedBytes = 0;
-
-  get #isTooLarge(): boolean {
-    return this.#isReadWhole && this.#decodedBytes > MAX_KEPT_BODIES_BYTES;
-  }
+  #isOverBudget = false;
 
   /** Returns false if the thread cannot keep these bytes too. */
   write(bytes: Buffer): boolean {
@@ -42,35 +41,25 @@ export class FetchBody {
     this.#earlyBytes += copy.length;
     if (this.#source === null) this.#early.push(copy);
     else this.#source.write(copy);
-    const unreadBytes = this.#source?.writableLength ?? this.#earlyBytes;
-    const moreBytes = unreadBytes + (this.#isReadWhole ? this.#decodedBytes : 0) - this.#countedBytes;
-    this.#countedBytes += moreBytes;
-    allBytes += moreBytes;
-    return threadBudget.admitsBodies(keptBytes(), allBytes);
+    return this.#count();
   }
 
   end(outcome: "complete" | Error): void {
     if (this.#outcome !== null) return;
     this.#outcome = outcome;
-    allBytes -= this.#countedBytes;
+    this.#count();
     if (outcome === "complete") this.#source?.end();
     else this.#source?.destroy(outcome);
   }
 
   /** `onCancel` is called if the test cancels the body before its end, or if it has become too large. */
-  responseOf(init: ResponseInit, codings: string, onCancel: (isTooLarge: boolean) => void): Response {
+  responseOf(init: ResponseInit, encoding: string, onCancel: (isOverBudget: boolean) => void): Response {
+    const codings = encoding.toLowerCase().replaceAll("x-gzip", "gzip");
     // Most bodies are complete by now, and streams would cost several times as much.
     const whole =
       this.#outcome === "complete" ? orElse(() => decoded(Buffer.concat(this.#early), codings), null) : null;
     if (whole !== null) return new Response(whole as Uint8Array<ArrayBuffer>, init);
-    const source = (this.#source = new PassThrough());
-    const decoders = codings.split(",").flatMap((coding) => DECODERS.get(coding.trim())?.() ?? []);
-    const last = this.#counter();
-    pipeline([source, ...decoders.reverse(), last], (error) => error && onCancel(this.#isTooLarge));
-    for (const chunk of this.#early.splice(0)) source.write(chunk);
-    if (this.#outcome === "complete") source.end();
-    else if (this.#outcome !== null) source.destroy(this.#outcome);
-    const response = new Response(Readable.toWeb(last) as ReadableStream, init);
+    const response = new Response(Readable.toWeb(this.#streamOf(codings, onCancel)) as ReadableStream, init);
     for (const name of WHOLE_READERS) {
       const value = (): Promise<unknown> => {
         this.#isReadWhole = true;
@@ -81,13 +70,35 @@ export class FetchBody {
     return response;
   }
 
-  /** A small compressed body can fill any memory, also after its request has ended. */
-  #counter(): Transform {
-    return new Transform({
+  #streamOf(codings: string, onCancel: (isOverBudget: boolean) => void): Readable {
+    const source = (this.#source = new PassThrough());
+    const decoders = codings.split(",").flatMap((coding) => DECODERS.get(coding.trim())?.(this.#early[0]) ?? []);
+    // A small compressed body can fill any memory, also after its request has ended.
+    const counter = new Transform({
       transform: (chunk: Buffer, _, done) => {
-        this.#decodedBytes += chunk.length;
-        done(this.#isTooLarge ? new TypeError(OVER_BUDGET.reason) : null, chunk);
+        if (this.#isReadWhole) this.#collectedBytes += chunk.length;
+        done(this.#count() ? null : new TypeError(OVER_BUDGET.reason), chunk);
       },
     });
+    pipeline([source, ...decoders.reverse(), counter], (error) => {
+      if (error) onCancel(this.#isOverBudget);
+      this.#collectedBytes = 0;
+      this.#count();
+    });
+    for (const chunk of this.#early.splice(0)) source.write(chunk);
+    if (this.#outcome === "complete") source.end();
+    else if (this.#outcome !== null) source.destroy(this.#outcome);
+    return counter;
+  }
+
+  /** Updates what this body holds, and returns false if it has grown beyond the thread's budget. */
+  #count(): boolean {
+    // Once the response has ended, a body that nobody reads is garbage like any other.
+    const unreadBytes = this.#outcome === null ? (this.#source?.writableLength ?? this.#earlyBytes) : 0;
+    const moreBytes = unreadBytes + this.#collectedBytes - this.#countedBytes;
+    this.#countedBytes += moreBytes;
+    allBytes += moreBytes;
+    this.#isOverBudget ||= moreBytes > 0 && !threadBudget.admitsBodies(keptBytes(), allBytes);
+    return !this.#isOverBudget;
   }
 }

@@ -10,7 +10,6 @@ import { cancellationOf, isEndless } from "./open-responses.ts";
 const NO_TIMEOUT_MS = 2 ** 31 - 1;
 
 export interface FetchListener {
-  /** These two are called only for a status below 300. Any other response is kept until it is complete. */
   onHead(response: Exchange): void;
   /** Returns false if the bytes cannot be kept. They are valid only during the call. */
   onBody(bytes: Buffer): boolean;
@@ -39,7 +38,7 @@ export class FetchCall extends LastExchange implements Call, Sink {
       listener.onHead(response);
     };
     const onBody = (_: Exchange, bytes: Buffer, from: number, to: number): void => this.#take(bytes.subarray(from, to));
-    this.#call = http.send({ ...request, timeoutMs: NO_TIMEOUT_MS, onHead, onBody }, this);
+    this.#call = http.send({ ...request, timeoutMs: NO_TIMEOUT_MS, streamsAnyStatus: true, onHead, onBody }, this);
   }
 
   get isStream(): boolean {

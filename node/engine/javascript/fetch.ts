@@ -29,8 +29,10 @@ const DEFAULT_HEADERS = {
 const ofNode = globalThis.fetch;
 
 export async function fetchFor(owner: Owner, input: unknown, init?: RequestInit): Promise<Response> {
-  // The client of undici that a package has set up must send this itself. Its requests are observed (http-clients.ts).
-  if (init?.dispatcher !== undefined && owner.connections !== null) return ofNode(input as string, init);
+  // Only undici has these options. Its requests are observed (http-clients.ts), which needs a test with packages.
+  const needsUndici = init?.dispatcher !== undefined || Boolean(init?.integrity);
+  if (needsUndici && owner.connections !== null) return ofNode(input as string, init);
+  if (needsUndici) throw failed("the options dispatcher and integrity need a processor that imports undici");
   const asked = new Request(input as string, { duplex: "half", ...init });
   const url = new URL(asked.url);
   if (url.protocol === "data:" || url.protocol === "blob:") return ofNode(asked);
@@ -71,19 +73,20 @@ async function preparedOf(asked: Request, url: URL, given: unknown, sender: Requ
   const headers = {
     ...DEFAULT_HEADERS,
     ...headersFor?.(url),
+    ...impliedBy(asked, url),
     ...(formType !== null && { "content-type": formType }),
     ...Object.fromEntries(asked.headers),
   };
-  // The client writes these two itself.
+  // The client writes these itself.
   const isOwn = ([name, value]: [string, string]): boolean =>
-    name === "content-length" || (name === "connection" && value.toLowerCase() !== "close");
+    name === "content-length" || name === "host" || (name === "connection" && value.toLowerCase() !== "close");
   let body: PreparedRequest["body"] = null;
   if (typeof given === "string") body = given;
   else if (asked.body !== null) body = (await readBody(asked.body, timeoutMs)).bytes;
   return {
     method: asked.method,
     origin: url.origin,
-    path: url.pathname + url.search,
+    path: url.href.slice(url.origin.length).split("#", 1)[0]!,
     headers: Object.entries(headers).flatMap((header) => (isOwn(header) ? [] : header)),
     body,
     timeoutMs,
@@ -94,9 +97,19 @@ async function preparedOf(asked: Request, url: URL, given: unknown, sender: Requ
   };
 }
 
+/** Returns the headers that the options of a request stand for (WHATWG Fetch, "HTTP-network-or-cache fetch"). */
+function impliedBy({ cache, referrer, headers }: Request, url: URL): Record<string, string> {
+  const from = referrer.startsWith("http") ? new URL(referrer) : null;
+  return {
+    ...(headers.has("range") && { "accept-encoding": "identity" }),
+    ...(cache === "no-cache" && { "cache-control": "max-age=0" }),
+    ...((cache === "no-store" || cache === "reload") && { pragma: "no-cache", "cache-control": "no-cache" }),
+    ...(from !== null && { referer: from.origin + (from.origin === url.origin ? from.pathname + from.search : "/") }),
+  };
+}
+
 /** One request and its response. */
 class Hop implements Caller, FetchListener {
-  readonly sentBy = "fetch";
   readonly driver = { send: (request: PreparedRequest, sink: Sink): Call => this.#begin(request, sink) };
   readonly #owner: Owner;
   readonly #sender: RequestSender;
@@ -132,7 +145,8 @@ class Hop implements Caller, FetchListener {
     const head = this.#head!;
     const received = head.headers!();
     const init = {
-      status: head.status,
+      // The constructor takes fewer statuses than a server may send.
+      status: Math.min(head.status, 599),
       statusText: head.statusLine!().split(" ").slice(2).join(" "),
       headers: received.flatMap((name, i) => (i % 2 === 0 ? [[name, received[i + 1]!] as [string, string]] : [])),
     };
@@ -142,7 +156,7 @@ class Hop implements Caller, FetchListener {
       method === "HEAD" || WITHOUT_BODY.includes(head.status)
         ? new Response(null, init)
         : this.#body.responseOf(init, head.header("content-encoding") ?? "", onCancel);
-    return withOrigin(response, origin + path, isRedirected);
+    return withFields(response, { url: origin + path, redirected: isRedirected, status: head.status, type: "basic" });
   }
 
   onHead(response: Exchange): void {
@@ -160,12 +174,7 @@ class Hop implements Caller, FetchListener {
     if (exchange === undefined) return;
     this.#onRecorded?.(exchange);
     const message = this.#head === null ? "fetch failed" : "terminated";
-    if (exchange.error !== null) return this.#end(failed(exchange.reason(), codeOf(exchange), message));
-    if (this.#head === null) {
-      this.onHead(exchange);
-      this.#body.write(exchange.body);
-    }
-    this.#end("complete");
+    this.#end(exchange.error === null ? "complete" : failed(exchange.reason(), codeOf(exchange), message));
   }
 
   onRefused(refusal: Exchange): void {
@@ -216,13 +225,10 @@ function codeOf({ error, errorCode }: Exchange): string | undefined {
   return errorCode?.endsWith("EOF") ? "UND_ERR_SOCKET" : errorCode;
 }
 
-/** The constructor of a response cannot set these. */
-function withOrigin(response: Response, url: string, isRedirected: boolean): Response {
-  const clone = (): Response => withOrigin(Response.prototype.clone.call(response), url, isRedirected);
-  return Object.defineProperties(response, {
-    url: { value: url, configurable: true },
-    redirected: { value: isRedirected, configurable: true },
-    type: { value: "basic", configurable: true },
-    clone: { value: clone, writable: true, configurable: true },
-  });
+/** Sets what the constructor of a response cannot. */
+function withFields(response: Response, fields: Partial<Response>): Response {
+  const clone = (): Response => withFields(Response.prototype.clone.call(response), fields);
+  for (const [name, value] of Object.entries({ ...fields, clone }))
+    Object.defineProperty(response, name, { value, writable: true, configurable: true });
+  return response;
 }

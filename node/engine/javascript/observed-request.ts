@@ -14,10 +14,11 @@ import { cancellationOf, isEndless } from "./open-responses.ts";
 import { currentOwner, linkOf } from "./sockets.ts";
 
 const NO_BODY = Buffer.alloc(0);
+/** A client takes at least this much of a body that nobody reads. Beyond that, it may have stopped reading by itself. */
+const MIN_BUFFERED_BYTES = 16 * 1024;
 const COUNTED = Symbol("counted bytes");
 
 export class ObservedRequest implements Caller, Call, Exchange {
-  readonly sentBy = "package";
   readonly driver = this;
   readonly body = NO_BODY;
   status = 0;
@@ -36,6 +37,8 @@ export class ObservedRequest implements Caller, Call, Exchange {
   #onRecorded: ((exchange: Exchange) => void) | undefined;
   #socket: Socket | null = null;
   #assignedMs = 0;
+  /** When the latest piece of the body was read. */
+  #readMs = 0;
   #statusLine = "";
   #headers: readonly string[] = [];
   #start: Buffer = NO_BODY;
@@ -45,7 +48,16 @@ export class ObservedRequest implements Caller, Call, Exchange {
   constructor(method: string, url: URL, headers: readonly string[]) {
     const owner = currentOwner();
     const path = url.pathname + url.search;
-    const request = { method, origin: url.origin, path, headers, body: null, timeoutMs: 0, keepBody: false };
+    const request = {
+      method,
+      origin: url.origin,
+      path,
+      headers,
+      body: null,
+      timeoutMs: 0,
+      keepBody: false,
+      isObserved: true,
+    };
     // Its socket waits for the lease too, and that wait is no part of the request.
     owner.connections!.whenAllowed(() => {
       if (this.endMs > 0) return;
@@ -57,11 +69,15 @@ export class ObservedRequest implements Caller, Call, Exchange {
   }
 
   get waitingSinceMs(): number | null {
-    return this.isStream ? null : this.startMs;
+    return this.isStream || this.#mayBeUnread ? null : this.startMs;
   }
 
   get isStream(): boolean {
     return this.status > 0 && isEndless(this);
+  }
+
+  get #mayBeUnread(): boolean {
+    return this.bodyBytes >= MIN_BUFFERED_BYTES && !this.isStream;
   }
 
   send(_request: PreparedRequest, sink: Sink, nowMs = monotonicMs()): Call {
@@ -74,8 +90,13 @@ export class ObservedRequest implements Caller, Call, Exchange {
   /** The client goes on, because a package may need the answer for its other VUs. */
   abort(): Exchange {
     this.#sink = null;
-    this.#end(null);
+    this.#end(null, this.#mayBeUnread ? this.#readMs : undefined);
     return this;
+  }
+
+  /** A test that only wants the status never lets a large body end. */
+  onIterationEnd(): void {
+    if (this.#mayBeUnread) this.#end(null, this.#readMs);
   }
 
   onDone(_endMs: number, exchange?: Exchange): void {
@@ -108,6 +129,7 @@ export class ObservedRequest implements Caller, Call, Exchange {
 
   onBody(chunk: Buffer): void {
     this.bodyBytes += chunk.length;
+    this.#readMs = monotonicMs();
     if (this.status >= FIRST_SAMPLED_STATUS) this.#start = extendedStart(this.#start, chunk, 0, chunk.length);
   }
 
@@ -154,9 +176,9 @@ export class ObservedRequest implements Caller, Call, Exchange {
     return values.length === 0 ? null : values.join(", ");
   }
 
-  #end(error: ErrorDetail | null): void {
+  #end(error: ErrorDetail | null, endMs = monotonicMs()): void {
     if (this.endMs > 0) return;
-    this.endMs = monotonicMs();
+    this.endMs = endMs;
     this.error = error?.kind ?? null;
     this.errorCode = error?.errorCode;
     this.#reason = error?.reason ?? null;

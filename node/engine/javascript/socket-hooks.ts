@@ -10,6 +10,9 @@ import { OF_DRIVER } from "../../net/socket.ts";
 import { owners } from "./owners.ts";
 import { currentOwner, linkOf, PackageSocket } from "./sockets.ts";
 
+/** The state of a UDP socket that has connected. `remoteAddress` tells that only by an exception, which is slow. */
+const CONNECTED = 2;
+
 type Method<This> = (this: This, ...args: unknown[]) => unknown;
 
 /** Permanently patches this thread's sockets. `caller` returns words for the package whose code is running. */
@@ -95,7 +98,8 @@ function hookDatagrams(): void {
     wrap<dgram.Socket>(dgram.Socket.prototype, name, (original) => {
       return function (...args) {
         const link = linkOf(this) ?? adopted(this);
-        const addressed = name === "bind" ? args : readdressed(link, args);
+        const addressed =
+          name === "bind" ? args : readdressed(link, args, name === "connect" ? 0 : portIndexOf(this, args));
         if (!(addressed instanceof Error) && (name !== "send" || link.maySendDatagram()))
           return original.apply(this, addressed);
         const paused = "The datagram was not sent, because the agent may send no load now.";
@@ -119,15 +123,20 @@ function adopted(socket: dgram.Socket): PackageSocket {
   return link;
 }
 
-/** In the arguments of `connect` and `send`, an offset and a length come as a pair, so a further number is the port. */
-function readdressed(link: PackageSocket, args: readonly unknown[]): unknown[] | Error {
-  const numbers = args.flatMap((each, i) => (typeof each === "number" ? [i] : []));
-  if (numbers.length % 2 === 0) return [...args];
-  const at = numbers.at(-1)!;
-  const hasHost = typeof args[at + 1] === "string";
-  const named = { host: (hasHost && (args[at + 1] as string)) || "localhost", port: args[at] as number };
+/** Finds the port among the arguments of `send` as Node does. Returns -1 for a connected socket, which takes none. */
+function portIndexOf(socket: dgram.Socket, [, , , port, host]: readonly unknown[]): number {
+  if (hidden<{ connectState: number }>(socket, "state symbol").connectState === CONNECTED) return -1;
+  return host || (port && typeof port !== "function") ? 3 : 1;
+}
+
+function readdressed(link: PackageSocket, args: readonly unknown[], at: number): unknown[] | Error {
+  if (at < 0) return [...args];
+  const host = args[at + 1];
+  const named = { host: (typeof host === "string" && host) || "localhost", port: Number(args[at]) };
   link.origin = `udp://${authorityOf(named)}`;
   const target = link.destinationOf(named);
   if (target instanceof Error) return target;
-  return target === named ? [...args] : args.toSpliced(at, hasHost ? 2 : 1, target.port, target.host);
+  return target === named
+    ? [...args]
+    : args.toSpliced(at, typeof host === "function" ? 1 : 2, target.port, target.host);
 }

@@ -19,10 +19,9 @@ import type { Operation } from "./operation.ts";
 
 /** The callbacks that tell the sender of a request how it ended. None is called if the sender interrupted it. */
 export interface Caller {
-  /** Set unless the request is a step or a call of the test. The request of a package's own client cannot be changed or repeated. */
-  readonly sentBy?: "fetch" | "package";
-  /** Takes the place of the operation's driver. */
+  /** Takes the place of the operation's driver for a request of `fetch` or of a package, which may outlast its iteration. */
   readonly driver?: Pick<Driver, "send">;
+  onIterationEnd?(): void;
   /** Receives the value of the capture at position `index` of the request's evaluation, before `onDone`. */
   onCapture(index: number, value: string | null): void;
   /** The request has succeeded or failed, and is recorded. It has no exchange if nothing was sent. */
@@ -97,7 +96,7 @@ export class SessionCall implements Sink, Waiter, EvaluationSink, OpenCall {
   assign(operation: Operation, request: PreparedRequest, caller: Caller, intendedMs: number): void {
     this.#operation = operation;
     const { observer, tracer, instances } = this.#context;
-    const isTraced = tracer !== undefined && operation.isTraced && caller.sentBy !== "package";
+    const isTraced = tracer !== undefined && operation.isTraced && request.isObserved !== true;
     const sent = isTraced ? tracer.traced(request) : request;
     this.#request = observer === null ? sent : { ...sent, keepBody: true, borrowsBody: false, keepHeaders: true };
     if (instances?.needsHeaders === true && this.#request.keepHeaders === false)
@@ -167,7 +166,7 @@ export class SessionCall implements Sink, Waiter, EvaluationSink, OpenCall {
     const isOverdue = !this.#context.gate.isStopped && this.#answers.isOverdue(waitedMs);
     this.#announce();
     const exchange = call?.abort(isOverdue);
-    if (isRefused && this.#caller!.sentBy === "package" && exchange?.writtenMs === 0) return;
+    if (isRefused && request.isObserved === true && exchange?.writtenMs === 0) return;
     const isOpenStream = exchange?.status === 200 && isStream(operation.protocol, request, call);
     // The headers are all that the target owes a stream, unless its call says otherwise.
     if (isOverdue && (!isOpenStream || statedMs !== undefined))
@@ -175,6 +174,10 @@ export class SessionCall implements Sink, Waiter, EvaluationSink, OpenCall {
     else if (isOpenStream) {
       this.#delays.onArrivals(exchange);
       operation.recordOpenStream(exchange);
+    } else if (this.#caller!.driver !== undefined && exchange?.status) {
+      // The test has had this status, and may never have wanted the rest.
+      this.#record(exchange);
+      this.#caller!.onDone(nowMs, exchange);
     } else operation.recordUnanswered(exchange?.bytesSent ?? 0, exchange?.bytesReceived ?? 0);
   }
 
@@ -241,7 +244,7 @@ export class SessionCall implements Sink, Waiter, EvaluationSink, OpenCall {
       if (operation.ifUnread === "interrupt") return this.#cutShort(exchange);
       if (operation.ifUnread === "resend" && this.#first === null) return this.#resend(exchange);
     }
-    const mayRepeat = error === "reset" && this.#caller!.sentBy !== "package";
+    const mayRepeat = error === "reset" && this.#request!.isObserved !== true;
     if (mayRepeat && operation.repeats(this.#request!, exchange)) return this.#resend(exchange);
     this.#finish(this.#first === null ? exchange : new Repeated(this, this.#first, exchange));
   }

@@ -138,6 +138,7 @@ export class Session implements CallOwner {
   /** Counts the iteration as completed. All of its calls must have ended, except the requests of packages. */
   complete(endMs: number): void {
     pulse();
+    for (let i = 0; i < this.#calls.length; i++) this.#calls[i]!.caller?.onIterationEnd?.();
     this.context.arena.completed(this.context.scenario, endMs - this.#startMs - this.#excludedMs);
     this.context.protocols.endIteration(this.#scenarioKey, this.vu);
   }
@@ -181,7 +182,7 @@ export class Session implements CallOwner {
    */
   abortCalls(cause?: "exception" | "refusal"): void {
     const calls = this.#calls;
-    const goesOn = (call: SessionCall): boolean => cause === "exception" && call.caller?.sentBy !== undefined;
+    const goesOn = (call: SessionCall): boolean => cause === "exception" && call.caller?.driver !== undefined;
     this.#calls = calls.filter(goesOn);
     for (const call of calls) if (!goesOn(call)) call.abort(cause === "refusal");
     for (const call of this.#measured ?? []) call.abort();

@@ -103,6 +103,10 @@ export interface PreparedRequest {
   readonly onHead?: (exchange: Exchange) => void;
   /** If set, the built-in HTTP clients pass each chunk of a successful response's body here instead of keeping it. */
   readonly onBody?: (exchange: Exchange, bytes: Buffer, from: number, to: number) => void;
+  /** If true, `onHead` and `onBody` get every response, and not only a successful one. */
+  readonly streamsAnyStatus?: boolean;
+  /** True if a package's own client sends the request. Its bodies are not known, and it can be neither changed nor repeated. */
+  readonly isObserved?: boolean;
   /** Called after an HTTP/1.1 response. True means that the target may now close the connection without announcing it. */
   readonly mayCloseSilently?: () => boolean;
 }

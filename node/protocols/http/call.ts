@@ -172,7 +172,8 @@ export abstract class HttpCall implements Call, Exchange, Expiring {
   protected acceptBody(bytes: Buffer, from: number, to: number): boolean {
     this.bodyBytes += to - from;
     const { onBody } = this.request;
-    if (onBody !== undefined && this.status < 300) {
+    if (onBody !== undefined && this.isStreamed) {
+      if (this.status >= FIRST_SAMPLED_STATUS) this.#start = extendedStart(this.#start, bytes, from, to);
       onBody(this, bytes, from, to);
       return true;
     }
@@ -181,6 +182,11 @@ export abstract class HttpCall implements Call, Exchange, Expiring {
       if (!this.#body.append(bytes, from, to)) return false;
     } else if (this.status >= FIRST_SAMPLED_STATUS) this.#start = extendedStart(this.#start, bytes, from, to);
     return true;
+  }
+
+  /** True if the request's `onHead` and `onBody` are meant for a response with this status. */
+  protected get isStreamed(): boolean {
+    return this.status < 300 || this.request.streamsAnyStatus === true;
   }
 
   /** The size limit for the response body. A body that is discarded has no size limit, only the request's timeout. */

@@ -99,3 +99,12 @@ export function failedRequests(summary: Summary): Reason[] {
   }
   return [{ text: `${share} failed${top ? `, most often with ${causeOf(top)}` : ""}`, brief: `${share} failed` }];
 }
+
+/** Names the measured calls that have failed although their requests may not have. The totals leave those calls out. */
+export function failedCalls(summary: Summary): Reason[] {
+  const first = summary.failures?.find(({ kind }) => kind === "call");
+  const rate = summary.metrics["call_failed"];
+  if (first === undefined || rate?.type !== "rate") return [];
+  const brief = `${rate.passes} of ${counted(rate.passes + rate.fails, "call")} failed`;
+  return [{ text: `${brief}, most often with ${first.reason}`, brief }];
+}

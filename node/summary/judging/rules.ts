@@ -10,7 +10,15 @@ import { counted, duration } from "../format.ts";
 import { followsK6 } from "../k6-conventions.ts";
 import { nounOf } from "../metrics.ts";
 import { hasOnlyWarmedUp } from "../warm-up.ts";
-import { baselineClause, baselineReasons, crossedReasons, failedRequests, inflation, ownDelay } from "./causes.ts";
+import {
+  baselineClause,
+  baselineReasons,
+  crossedReasons,
+  failedCalls,
+  failedRequests,
+  inflation,
+  ownDelay,
+} from "./causes.ts";
 import { differencesOf } from "./differences.ts";
 import { hasLostTeardown, hasRunOutOfResources, shortfallsOf } from "./missing-load.ts";
 import { agentRows, instanceRows, outlierTexts } from "./outliers.ts";
@@ -246,6 +254,12 @@ const OF_CAUSES: readonly Rule[] = [
     explains: UNTESTED,
   },
   {
+    topic: "calls failed",
+    when: "Measured calls failed, although none of their requests did. That alone changes no exit code.",
+    weight: "cause of failure",
+    find: onlyIf((one) => one.requests.failed === 0, failedCalls),
+  },
+  {
     topic: "untested",
     when:
       "No request got a response, or every iteration threw an exception. Or the generator was the `bottleneck` of a " +
@@ -261,7 +275,7 @@ const OF_CAUSES: readonly Rule[] = [
   },
   {
     topic: "untested",
-    when: "Every request failed, and neither a check that always passed nor thresholds on failures that select all of them expect that.",
+    when: "Every request or every measured call failed, and neither a check that always passed nor thresholds on failures that select all of them expect that.",
     weight: "untested",
     find: allFailed,
   },

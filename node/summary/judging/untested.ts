@@ -7,7 +7,7 @@ import { CALL_PROTOCOL } from "../../metrics/series/series.ts";
 import { counted } from "../format.ts";
 import { baseName, nounOf } from "../metrics.ts";
 import { measuredIterations, measuredPoints } from "../warm-up.ts";
-import { failedRequests } from "./causes.ts";
+import { failedCalls, failedRequests } from "./causes.ts";
 import { plain, type Reason } from "./reason.ts";
 import { attemptsOf } from "./silence.ts";
 
@@ -90,9 +90,13 @@ export function mostlyUnanswered(summary: Summary): Reason[] {
 export function allFailed(summary: Summary): Reason[] {
   const { requests, checks } = summary;
   const isExpected = Object.values(checks).some(({ passes, fails }) => passes > 0 && fails === 0);
-  return requests.failed < requests.total || isExpected || unjudgedOf(summary).failed === 0
-    ? []
-    : failedRequests(summary);
+  if (isExpected) return [];
+  if (requests.failed >= requests.total && unjudgedOf(summary).failed > 0) return failedRequests(summary);
+  const ofCalls = summary.metrics["call_failed"];
+  const isJudged = summary.thresholds.some(({ metric }) => baseName(metric) === "call_failed");
+  return requests.failed === 0 && ofCalls?.type === "rate" && ofCalls.fails === 0 && !isJudged
+    ? failedCalls(summary)
+    : [];
 }
 
 export function throwingScenarios(summary: Summary): Reason[] {

@@ -224,3 +224,14 @@ for (const [tool, write] of Object.entries(TOOLS))
       [4, 2, 2, undefined],
     );
   });
+
+it("says that measured calls have failed, although their requests have not", async (t) => {
+  const server = createServer((_, response) => response.end());
+  await once(server.listen(0, "127.0.0.1"), "listening");
+  t.after(() => server.close());
+  const call = (fails) =>
+    `await measure("ask", () => fetch("http://127.0.0.1:${server.address().port}").then(() => ${fails} && Promise.reject(new Error("no")))).catch(() => {});`;
+  const [all, half] = await Promise.all([call(true), call(true) + call(false)].map((body) => run(TOOLS.k6("", body))));
+  assert.match(all.text, /INCOMPLETE: 1 of 1 call failed/);
+  assert.match(half.text, /PASSED: .*1 of 2 calls failed/);
+});

@@ -68,7 +68,7 @@ export class Http1Call extends HttpCall implements ResponseSink {
     this.status = parser.status;
     this.#head = parser.head;
     this.#sharedHead = parser.sharedHead;
-    if (this.request.onHead === undefined || this.status >= 300) return parser.length <= this.maxBodyBytes;
+    if (this.request.onHead === undefined || !this.isStreamed) return parser.length <= this.maxBodyBytes;
     this.request.onHead(this);
     return true;
   }

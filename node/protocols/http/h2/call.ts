@@ -138,7 +138,7 @@ export class Http2Call extends HttpCall {
     if (headers.status < 200) return isEnd ? malformed("no final status") : null;
     this.#headers = headers;
     this.status = headers.status;
-    if (this.request.onHead === undefined || this.status >= 300)
+    if (this.request.onHead === undefined || !this.isStreamed)
       return headers.contentLength > this.maxBodyBytes && !this.#isBodiless() ? this.sizeError : null;
     this.request.onHead(this);
     return null;

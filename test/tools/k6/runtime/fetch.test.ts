@@ -33,6 +33,9 @@ const ROUTES = {
     more();
   },
   hang() {},
+  large: (_, response) => response.writeHead(500).end(Buffer.alloc(2 ** 20)),
+  odd: (_, response) => response.writeHead(999, { "content-encoding": "X-GZIP" }).end(gzipSync("odd").subarray(0, -8)),
+  busy: (_, response) => response.writeHead(503).write("more to come"),
 };
 
 async function start(source, files = {}, settings = {}) {
@@ -134,6 +137,13 @@ describe("fetch", () => {
     assert.deepEqual(kinds.sort(), ["/cut reset", "/endless generator", "/half timeout", "/hang timeout"]);
   });
 
+  it("reads what Node's own reads, and counts an open response by its status", async () => {
+    using run = await iterated(`const odd = await fetch(BASE + "/odd");
+      console.log(odd.status, await odd.text(), (await fetch(BASE + "/busy")).status);`);
+    run.runner.close();
+    assert.deepEqual([run.logs, run.counts()], [["999 odd 503"], ["/busy 503 false 1", "/odd 999 false 1"]]);
+  });
+
   it("keeps its iteration from ending, but an open stream does not", async () => {
     using run = await start('export default () => { fetch(BASE + "/slow"); fetch(BASE + "/events"); };');
     await run.iterate();
@@ -151,16 +161,26 @@ describe("fetch", () => {
 
   for (const [source, files, hasFetch] of [
     ["fetch('a')", {}, true],
+    ["require('sdk')", { "node_modules/sdk/index.js": "exports.unused = (url) => fetch(url);" }, false],
     ["globalThis.fetch('a')", {}, true],
     ["typeof fetch === 'function' ? fetch('a') : 0", {}, false],
     ["globalThis.fetch = () => {}; fetch('a')", {}, false],
     ["const fetch = () => {}; fetch('a')", {}, false],
-    ["require('sdk')", { "node_modules/sdk/index.js": "exports.get = (url) => fetch(url);" }, true],
-    ["require('sdk')", { "node_modules/sdk/index.js": "const { fetch: get } = globalThis; exports.get = get;" }, true],
-    ["require('sdk')", { "node_modules/sdk/index.js": "exports.get = (cache) => cache.fetch('fetch');" }, false],
+    ["await require('sdk')", { "node_modules/sdk/index.js": "exports.get = (url) => fetch(url);" }, true],
+    [
+      "await require('sdk')",
+      { "node_modules/sdk/index.js": "const { fetch: get } = globalThis; exports.get = get;" },
+      true,
+    ],
+    ["await require('sdk')", { "node_modules/sdk/index.js": "exports.get = (cache) => cache.fetch('fetch');" }, false],
   ])
     it(`is ${hasFetch ? "" : "not "}given to ${Object.values(files)[0] ?? source}`, async () => {
-      const { bundle } = await compileScript(project({ "main.js": `export default () => { ${source}; };`, ...files }));
+      const { bundle } = await compileScript(
+        project({
+          "main.js": `export default ${source.startsWith("await") ? "async" : ""} () => { ${source}; };`,
+          ...files,
+        }),
+      );
       assert.equal(bundle.packages?.sendsHttp === true, hasFetch);
     });
 });
@@ -183,6 +203,16 @@ describe("a measured call", () => {
 });
 
 describe("a request of node:http", () => {
+  it("is counted with its status although nobody reads its body", async () => {
+    using run = await start(`import { get } from "node:http"; import { sleep } from "k6";
+      export default async () => {
+        const response = await new Promise((end) => get(BASE + "/large", end));
+        while (response.readableLength < 16384) sleep(0.01);
+      };`);
+    await run.iterate();
+    assert.deepEqual(run.counts(), ["/large 500 false 1"]);
+  });
+
   it("has timed out if its client gives it up, but not if the client only needs no body", async () => {
     using run = await start(`import { get } from "node:http";
       const ask = (path, onResponse, options = {}) => new Promise((end) => get(BASE + path, options, onResponse).on("error", () => {}).on("close", end));

@@ -284,3 +284,34 @@ describe("while the run may not send", () => {
     assert.equal(received, 3);
   });
 });
+
+it("hosts and blacklistIPs apply to datagrams, however their address is written", async (t) => {
+  const received = [];
+  const udp = createSocket("udp4", (message) => received.push(String(message))).bind(0, "127.0.0.1");
+  await once(udp, "listening");
+  t.after(() => udp.close());
+  const { port } = udp.address();
+  const sending = (
+    options,
+    host,
+    to,
+  ) => `import { createSocket } from "node:dgram"; import { promisify } from "node:util";
+    export const options = ${JSON.stringify(options)};
+    export default async () => {
+      const [socket, other] = [createSocket("udp4"), createSocket("udp4").on("error", () => {})];
+      const send = (from, ...args) => promisify(from.send).call(from, ...args).catch(() => {});
+      await send(socket, "number", ${to}, "${host}");
+      await send(socket, "text", "${to}", "${host}");
+      await send(socket, "a slice", 2, 5, ${to}, "${host}");
+      await promisify(other.connect).call(other, "${to}", "${host}").then(() => send(other, "connected"), () => {});
+    };`;
+  const iterate = async (source, planned) => {
+    const run = await loadFile(project({ "main.js": source }), { planned });
+    await run.iterate();
+    run.runner.close();
+  };
+  for (const host of ["127.0.0.1", "localhost"]) await iterate(sending({ blacklistIPs: ["127.0.0.0/8"] }, host, port));
+  await iterate(sending({}, "stats.test", 1), { hosts: { "stats.test:1": `127.0.0.1:${port}` } });
+  await until("the datagrams have arrived", () => received.includes("connected"));
+  assert.deepEqual(received, ["number", "text", "slice", "connected"]);
+});

@@ -49,12 +49,15 @@ type Bundled = BundledModule & { files: string[]; manifests: string[]; packages:
 export async function bundle(entry: string, sources: Sources, lowersFields = false): Promise<Bundled> {
   const repairs: Repairs = new Map();
   let hidesPatterns = false;
+  let mayAwait = true;
   /** The error to report is that of the script as it was written. */
   let written: unknown;
   for (;;) {
-    const imports: Imports = new Imports(entry, sources, hidesPatterns, repairs);
+    const imports: Imports = new Imports(entry, sources, hidesPatterns, repairs, mayAwait);
     try {
-      return await bundleWith(sources.builder, imports, entry, lowersFields);
+      const bundled = await bundleWith(sources.builder, imports, entry, lowersFields);
+      if (!imports.hasMovedInVain) return bundled;
+      mayAwait = false;
     } catch (failure) {
       if (repairs.size === 0) written = failure;
       // For `require("./" + name)`, esbuild bundles every matching file, even non-modules. Retry with such calls hidden.

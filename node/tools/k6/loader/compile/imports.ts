@@ -10,7 +10,7 @@ import { checkNesting, CodeSize, isOverLimit } from "../../../../common/code-lim
 import { LoadswarmError } from "../../../../common/errors.ts";
 import { fileReason } from "../../../../common/file-errors.ts";
 import { decodeText } from "../../../../common/text-encoding.ts";
-import { SCRIPT_MODULE } from "../../../../engine/javascript/package-bundle.ts";
+import { packageOf, SCRIPT_MODULE } from "../../../../engine/javascript/package-bundle.ts";
 import type { Builder } from "../../../../loader/cache/inputs.ts";
 import { isBare, NodeSide, refusalOfModule } from "../../../../loader/packages/node-side.ts";
 import { REQUIRED_MODULES } from "../../runtime/contract.ts";
@@ -24,6 +24,8 @@ import { throwingModule, withThrowingAssignments } from "./mistakes.ts";
 const MAX_DOWNLOADS = 500;
 
 const REQUIRE_OF_PATTERN = /(?<![\w$.])require\((?=\s*(?:`\.\.?\/[^`]*\$\{|["']\.\.?\/[^"']*["']\s*\+))/g;
+
+const WAITS_FOR_PROMISE = /\b(?:async|await|blockOn|measure|Promise)\b|\.(?:then|catch|finally)\b/;
 
 export const RESOLUTION = { platform: "neutral", mainFields: ["browser", "module", "main"] } satisfies BuildOptions;
 
@@ -71,13 +73,14 @@ export class Imports implements Plugin {
   readonly #lackingNode: readonly string[];
   readonly #size = new CodeSize();
   #downloads = 0;
+  #hasMovedForFetch = false;
   readonly #entry: string;
   readonly #repairs: Repairs;
   /** The text of each module as it was written, and the modules that its import statements name. */
   readonly #loaded = new Map<string, string>();
   readonly #imported = new Map<string, Set<string>>();
 
-  constructor(entry: string, sources: Sources, hidesPatterns = false, repairs: Repairs = new Map()) {
+  constructor(entry: string, sources: Sources, hidesPatterns = false, repairs: Repairs = new Map(), mayAwait = true) {
     const { text, required = [] } = sources;
     this.#sources = sources;
     this.#entry = entry;
@@ -89,8 +92,11 @@ export class Imports implements Plugin {
       builder: sources.builder,
       options: { ...RESOLUTION, preserveSymlinks: true },
       // Many libraries require Node's modules in branches that never run here. They stay, so their callbacks may block.
-      works: ({ importsModule, usesFetch, files }) =>
-        !importsModule && !usesFetch && !files.some((file) => this.#lackingNode.includes(file)),
+      works: ({ importsModule, usesFetch, files }) => {
+        const isLoadable = !importsModule && !files.some((file) => this.#lackingNode.includes(file));
+        this.#hasMovedForFetch ||= isLoadable && usesFetch && mayAwait;
+        return isLoadable && !(usesFetch && mayAwait);
+      },
       isOwnFolder: isBuiltInFile,
     });
     if (text !== undefined) this.texts.set(entry, text);
@@ -120,6 +126,15 @@ export class Imports implements Plugin {
       contents: await readJslib(path, this.#sources.builder),
     }));
   };
+
+  /**
+   * True if a package was given Node only because it names `fetch`, although the user's own files wait for no promise. They
+   * then use other parts of it, whose callbacks may block and whose variables are each VU's own, as in k6.
+   */
+  get hasMovedInVain(): boolean {
+    const waits = ([path, text]: [string, string]): boolean => packageOf(path) === null && WAITS_FOR_PROMISE.test(text);
+    return this.#hasMovedForFetch && !this.#loaded.entries().some(waits);
+  }
 
   /** Adds repairs for the errors of a failed build. Returns false if one is in a module that is certain to be loaded. */
   repair(errors: readonly Message[]): boolean {
