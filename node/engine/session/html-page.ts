@@ -7,16 +7,11 @@
 // - A further `<html>` or `<body>` tag adds attributes to the first one, and `<frameset>` replaces the body.
 
 import type { AnyNode, Document, Element } from "domhandler";
-import * as dom from "domhandler";
 import { Parser, TokenizerMode } from "parse5";
 import { adapter, type Htmlparser2TreeAdapterMap } from "parse5-htmlparser2-tree-adapter";
 import { isKnown, keep, keptFor } from "../../protocols/http/known-bodies.ts";
+import { hasChildren, isTag, isText, newElement, newText } from "./html-nodes.ts";
 import { TextTokenizer } from "./html-tokenizer.ts";
-
-/** In a bundle, each use of a package's export calls a slow getter, so those that every node needs are read once. */
-export const { Element: DomElement, Text: DomText, hasChildren, isTag, isText } = dom;
-/** An object with this prototype inherits nothing, and V8 keeps it smaller than one without any prototype. */
-const NO_ATTRIBUTES: object = Object.create(null);
 
 /** The parser stops at the first ">" after this many characters. A lower value would make it stop more often. */
 const MIN_STEP_LENGTH = 512;
@@ -43,9 +38,8 @@ export function looksOnlyBack(selector: string): boolean {
 const createElement: typeof adapter.createElement = (name, namespace, attributes) => {
   if (attributes.some(({ prefix }) => prefix !== undefined) || name === "html" || name === "body")
     return adapter.createElement(name, namespace, attributes);
-  const element = new DomElement(name, Object.create(NO_ATTRIBUTES), []);
+  const element = newElement(name, namespace);
   for (const { name: key, value } of attributes) element.attribs[key] = value;
-  element.namespace = namespace;
   return element;
 };
 
@@ -62,7 +56,7 @@ const appendChild: typeof adapter.appendChild = (parent, node) => {
 const insertText: typeof adapter.insertText = (parent, text) => {
   const last = parent.children.at(-1);
   if (last !== undefined && isText(last)) last.data += text;
-  else appendChild(parent, new DomText(text));
+  else appendChild(parent, newText(text));
 };
 
 const ADAPTER = { ...adapter, createElement, appendChild, insertText };

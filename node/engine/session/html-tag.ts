@@ -21,22 +21,34 @@ const EQUALS = 0x3d;
 const GREATER = 0x3e;
 
 /** Each bit says that an ASCII character may be part of something. Other characters may be part of any value. */
-const [LETTER, NAME, SPACE, DOUBLE_QUOTED, SINGLE_QUOTED, UNQUOTED] = [1, 2, 4, 8, 16, 32] as const;
-const PATTERNS = [/[a-z]/, /[a-z\d:_-]/, /[ \t\n]/, /[^"&\0\r]/, /[^'&\0\r]/, /[^\s"'&>\0]/];
+const [SPACE, DOUBLE_QUOTED, SINGLE_QUOTED, UNQUOTED] = [1, 2, 4, 8] as const;
+const PATTERNS = [/[ \t\n]/, /[^"&\0\r]/, /[^'&\0\r]/, /[^\s"'&>\0]/];
 const CLASSES = Uint8Array.from({ length: 128 }, (_, code) =>
   PATTERNS.reduce((bits, pattern, i) => (pattern.test(String.fromCharCode(code)) ? bits | (1 << i) : bits), 0),
 );
 
-/** A hash table of recent names. V8 need not hash such a string again when it is used as a key. */
-const names = Array.from({ length: 512 }, () => "");
+/** The key of a name is the number that has its characters as digits. Other characters have the digit 0. */
+const NAME_CHARACTERS = "abcdefghijklmnopqrstuvwxyz0123456789:_-";
+const BASE = NAME_CHARACTERS.length + 1;
+const DIGITS = Uint8Array.from({ length: 128 }, (_, code) => NAME_CHARACTERS.indexOf(String.fromCharCode(code)) + 1);
+/** The key of a longer name does not fit in 32 bits, so another name may have the same. */
+const MAX_EXACT_LENGTH = 6;
+
+/** A hash table of recent names, and their keys. */
+const SLOT_BITS = 9;
+const names = Array.from({ length: 2 ** SLOT_BITS }, () => "");
+const keys = new Int32Array(names.length);
 
 /** Reads the tag whose "<" is at an offset. Returns null if it is unusual or incomplete. */
 export function tagAt(html: string, start: number): Tag | null {
   const isEnd = codeAt(html, start + 1) === SLASH;
   const name = nameAt(html, start + (isEnd ? 2 : 1));
   if (name === null) return null;
-  const attributes: Token.Attribute[] = [];
-  for (let end = start + (isEnd ? 2 : 1) + name.length; ;) {
+  let end = start + (isEnd ? 2 : 1) + name.length;
+  let attributes: Token.Attribute[] = [];
+  // Most tags end here.
+  if (codeAt(html, end) === GREATER) return { name, isEnd, isSelfClosing: false, attributes, end: end + 1 };
+  for (;;) {
     let at = skip(html, end, SPACE);
     const isSelfClosing = codeAt(html, at) === SLASH;
     if (isSelfClosing) at++;
@@ -55,7 +67,9 @@ export function tagAt(html: string, start: number): Tag | null {
       value = copyOf(html, from, end);
       if (kind !== UNQUOTED) end++;
     }
-    attributes.push({ name: key, value });
+    // The first `push` would make room for 17 attributes.
+    if (attributes.length === 0) attributes = [{ name: key, value }];
+    else attributes.push({ name: key, value });
   }
 }
 
@@ -75,14 +89,19 @@ function skip(html: string, from: number, kind: number): number {
 }
 
 function nameAt(html: string, from: number): string | null {
-  if (!isOf(codeAt(html, from), LETTER)) return null;
-  let hash = 0;
+  let code = codeAt(html, from);
+  if (code < 0x61 || code > 0x7a) return null;
+  let key = 0;
   let to = from;
-  for (let code = codeAt(html, to); isOf(code, NAME); code = codeAt(html, ++to)) hash = (hash * 31 + code) & 0xffff;
-  const known = names[hash % names.length]!;
-  let isSame = known.length === to - from;
-  for (let i = 0; isSame && i < known.length; i++) isSame = known.charCodeAt(i) === html.charCodeAt(from + i);
-  return isSame ? known : (names[hash % names.length] = copyOf(html, from, to));
+  for (; code < DIGITS.length && DIGITS[code] !== 0; code = codeAt(html, ++to))
+    key = (Math.imul(key, BASE) + DIGITS[code]!) | 0;
+  const slot = Math.imul(key, 0x9e3779b1) >>> (32 - SLOT_BITS);
+  const known = names[slot]!;
+  const isLike = keys[slot] === key && known.length === to - from;
+  if (isLike && (known.length <= MAX_EXACT_LENGTH || html.startsWith(known, from))) return known;
+  keys[slot] = key;
+  // The name of a property is V8's one copy of that text, which it compares with others by their addresses.
+  return (names[slot] = Object.keys({ [html.slice(from, to)]: true })[0]!);
 }
 
 function copyOf(html: string, from: number, to: number): string {

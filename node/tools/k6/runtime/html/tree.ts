@@ -3,7 +3,8 @@
 import { compile } from "css-select";
 import type { AnyNode, Element } from "domhandler";
 import { memoized } from "../../../../engine/javascript/memoized.ts";
-import { hasChildren, HtmlPage, isTag, isText } from "../../../../engine/session/html-page.ts";
+import { hasChildren, isTag, isText } from "../../../../engine/session/html-nodes.ts";
+import { HtmlPage } from "../../../../engine/session/html-page.ts";
 
 export type Node = AnyNode;
 export type NodeTest = (node: Node) => boolean;
