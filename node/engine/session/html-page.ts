@@ -29,6 +29,9 @@ const REORDERING = new Set("table template a b big code em font i nobr s small s
 const ROOT_TAG = /<(?:html|body|frameset)/gi;
 const ATTRIBUTE_TEST = /\[[\w\s~|^$*-]+(?:=(?:"[^"\\]*"|'[^'\\]*'|[\w\s-]*))?\]/g;
 
+/** Matches a selector that names a tag within the body, and no other element. `*` stands for a test of an attribute. */
+const OF_ONE_ELEMENT = /^(?!(?:html|body)\b)[a-z][\w-]*(?:[.#][\w-]+|\*)*$/i;
+
 /** Returns true if the selector tests only an element, its ancestors and its earlier siblings. It may err towards false. */
 export function looksOnlyBack(selector: string): boolean {
   return /^[\w\s.#*>+~,-]+$/.test(selector.replace(ATTRIBUTE_TEST, "*"));
@@ -103,19 +106,20 @@ export class HtmlPage {
   }
 
   /**
-   * Returns the first element that passes `test`, which must be that of a selector that `looksOnlyBack`. The element
-   * has its attributes and all of its content, but whatever follows it may be missing until `document` is read.
+   * Returns the first element that passes `test`, which is that of `selector`. That must be one that `looksOnlyBack`. The
+   * element has its attributes and all of its content, but whatever follows it may be missing until `document` is read.
    */
-  first(test: (element: Element) => boolean): Element | undefined {
+  first(test: (element: Element) => boolean, selector = "*"): Element | undefined {
     const { document, openElements, tokenizer } = this.#parser;
+    const mayTestRoot = !OF_ONE_ELEMENT.test(selector.replace(ATTRIBUTE_TEST, "*"));
     let node: AnyNode = document;
     let found: Element | undefined;
     for (; this.#parsed < this.#text.length; this.#parseStep()) {
-      this.#lastRootTag ??= this.#text.matchAll(ROOT_TAG).reduce((_, { index }) => index, -1);
-      if (this.#parsed <= this.#lastRootTag || tokenizer.state !== TokenizerMode.DATA) continue;
+      if (tokenizer.state !== TokenizerMode.DATA) continue;
       const open = openElements.items.slice(0, openElements.stackTop + 1) as (Element | undefined)[];
       // Until the body begins, the parser may return to the head.
       if (open[1]?.name !== "body" || open.some((element) => REORDERING.has(element?.name ?? ""))) continue;
+      if ((mayTestRoot || this.#parser.framesetOk) && this.#hasRootTagAhead()) continue;
       for (let next = following(node); found === undefined && next !== null; next = following(node)) {
         node = next;
         if (test(next)) found = next;
@@ -125,6 +129,12 @@ export class HtmlPage {
     found = following(this.document) ?? undefined;
     while (found !== undefined && !test(found)) found = following(found) ?? undefined;
     return found;
+  }
+
+  /** This reads the whole text, which takes as long as parsing the start of a page. */
+  #hasRootTagAhead(): boolean {
+    this.#lastRootTag ??= this.#text.matchAll(ROOT_TAG).reduce((_, { index }) => index, -1);
+    return this.#parsed <= this.#lastRootTag;
   }
 
   /** The steps grow, so that the work between them stays in proportion to the page. */

@@ -27,7 +27,9 @@ export function compileSelector(
     try {
       if (wantsAll) return selectAll(query, html.document).flatMap((element) => valueOf(element) ?? []);
       const element =
-        (mayStop ? html.first((each) => query(each) && !isInTemplate(each)) : selectOne(query, html.document)) ?? null;
+        (mayStop
+          ? html.first((each) => query(each) && !isInTemplate(each), selector)
+          : selectOne(query, html.document)) ?? null;
       return element === null ? undefined : valueOf(element);
     } finally {
       page.problem ??= html.problem;

@@ -189,7 +189,7 @@ export class Selection {
     const source = this.#unparsed?.source;
     if (source === undefined || typeof selector !== "string" || !looksOnlyBack(selector))
       return this.#related((node) => descendants(node, test));
-    return this.#with({ all: () => descendants(source.document, test), first: () => source.first(test) });
+    return this.#with({ all: () => descendants(source.document, test), first: () => source.first(test, selector) });
   }
 
   first(): Selection {
