@@ -110,6 +110,13 @@ export function networkOf(settings: Settings, inputs: Inputs, localAddresses?: r
   }
 }
 
+/** Returns the settings that say where any socket of a test may lead, also one that brings its own TLS and proxies. */
+export function destinationRulesOf(settings: Settings): Pick<Network, "hosts" | "rules"> {
+  const { blacklistIPs, blockHostnames } = k6OptionsOf(settings) as ConnectionOptions;
+  const blocked = { ...(blacklistIPs && { blacklistIPs }), ...(blockHostnames && { blockHostnames }) };
+  return { hosts: settings.hosts, rules: (blacklistIPs ?? blockHostnames) && rulesOf(blocked, {}) };
+}
+
 const knownAuthorities = new WeakMap<SharedArrayBuffer, readonly string[]>();
 
 /** Returns the authorities of the run's publisher that this agent does not trust anyway, if there are any. */

@@ -128,11 +128,11 @@ class Hop implements Caller, FetchListener {
     this.#signal = signal;
   }
 
-  /** Resolves when the response has begun. It never settles for a user that has ended, which stops the user's function. */
+  /** Resolves when the response has begun. It never settles for a VU that has left, which stops its code. */
   send(request: PreparedRequest, known?: ReturnType<RequestSender["endpointOf"]>): Promise<Exchange> {
     const { method, origin, path } = request;
     this.#signal.throwIfAborted();
-    if (this.#sender.hasEnded) return this.#answer.promise;
+    if (this.#sender.hasEnded || this.#owner.connections?.isClosed) return this.#answer.promise;
     const { operation, onRecorded } = known ?? this.#sender.endpointOf(method, new URL(origin + path));
     this.#origin = origin;
     this.#onRecorded = onRecorded;

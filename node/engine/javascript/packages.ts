@@ -4,11 +4,10 @@ import { compileFunction } from "node:vm";
 import { orElse } from "../../common/or-else.ts";
 import { MAX_ORIGINS, PACKAGE_SOCKETS, UNCOUNTED_WRITES } from "../../metrics/series/series.ts";
 import type { Refusal } from "../../net/guard.ts";
-import { type Network, networkOf } from "../../net/network.ts";
+import { destinationRulesOf } from "../../net/network.ts";
 import { preloadTls } from "../../net/socket.ts";
 import type { Plan } from "../../plan/types.ts";
 import type { Recorder } from "../recording/recorder.ts";
-import { NO_INPUTS } from "../resources.ts";
 import type { Gate } from "../session/gate.ts";
 import { reservedTags, seriesKey } from "../session/keys.ts";
 import type { TargetList } from "../session/targets.ts";
@@ -45,12 +44,12 @@ let latest: Packages | undefined;
 export class Packages implements Owner, SocketSite {
   readonly connections = new Connections();
   readonly timerFunctions = TIMERS;
-  readonly sharedVariables: SharedVariables;
-  network: Network | undefined;
+  network: SocketSite["network"];
   /** Set this to learn that code outside any VU waits for a connection while it is loaded. */
   onInitBlocked?: (error: Error) => void;
   readonly #bundle: PackageBundle;
   readonly #surroundings: Surroundings;
+  readonly #variables: SharedVariables;
   readonly #modules: NodeModules;
   readonly #loaders: Readonly<Record<string, () => unknown>>;
   /** Maps each origin to the handle of its counter of writes outside `measure`. */
@@ -63,8 +62,8 @@ export class Packages implements Owner, SocketSite {
   constructor(bundle: PackageBundle, surroundings: Surroundings) {
     this.#bundle = bundle;
     this.#surroundings = surroundings;
-    this.sharedVariables = new SharedVariables(surroundings.env);
-    this.#modules = new NodeModules({ ...surroundings, env: this.sharedVariables.env }, () => this.caller());
+    this.#variables = new SharedVariables(surroundings.env);
+    this.#modules = new NodeModules({ ...surroundings, env: this.#variables.env }, () => this.caller());
     useSite(this);
     if (latest === undefined) patchThread();
     // oxlint-disable-next-line typescript/no-this-alias
@@ -98,7 +97,7 @@ export class Packages implements Owner, SocketSite {
   load(key: string): unknown {
     this.#refusedAddon = null;
     try {
-      return this.sharedVariables.loading(key, () => owners.run(this, this.#loaders[key]!));
+      return this.#variables.loading(key, () => owners.run(this, this.#loaders[key]!));
     } catch (error) {
       // A package may catch our error, try other builds of its addon, and then throw an error that says less.
       throw this.#refusedAddon ?? error;
@@ -117,11 +116,10 @@ export class Packages implements Owner, SocketSite {
   /** Called when a VU of the scope begins. From then on, the sockets that belong to no VU may connect. */
   activate(scope: PackageScope, senderOf: () => RequestSender): void {
     if (scope === this.#scope) return;
-    const { hosts, script } = scope.plan;
     if (scope.context.arena.series !== this.#scope?.context.arena.series) this.#uncounted.clear();
     this.#scope = scope;
     this.#sender = this.#senders.getOrInsertComputed(scope, senderOf);
-    this.network ??= networkOf({ hosts, script } as Plan, NO_INPUTS);
+    this.network ??= destinationRulesOf(scope.plan);
     this.connections.activate(scope.context.gate);
   }
 

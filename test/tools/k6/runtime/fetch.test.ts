@@ -5,6 +5,7 @@ import assert from "node:assert/strict";
 import { once } from "node:events";
 import { createServer } from "node:http";
 import { describe, it } from "node:test";
+import { setTimeout as sleep } from "node:timers/promises";
 import { gzipSync } from "node:zlib";
 import { compileScript } from "../../../../node/tools/k6/loader/compile/compile.ts";
 import { project } from "../../../support/line-client.ts";
@@ -150,6 +151,18 @@ describe("fetch", () => {
     assert.deepEqual(run.counts(), ["/slow 200 true 1"]);
     run.runner.close();
     assert.deepEqual([run.counts(), run.rows("failures")], [["/events 200 true 1", "/slow 200 true 1"], []]);
+  });
+
+  it("sends nothing for a VU that has left, although a package tries again", async () => {
+    const sdk = "exports.poll = async (url) => { for (;;) await fetch(url).catch(() => {}); };";
+    const source = 'import { poll } from "sdk"; export default async () => poll(BASE + "/hang");';
+    using run = await start(source, { "node_modules/sdk/index.js": sdk });
+    const { iteration } = run.start();
+    await until("it has sent", () => run.seen.length === 1);
+    iteration.interrupt();
+    run.runner.release([0], true);
+    await sleep(200);
+    assert.equal(run.seen.length, 1);
   });
 
   it("is answered although its iteration has thrown", async () => {
