@@ -4,6 +4,7 @@
 import { type AnyNode, type ChildNode, Element, type ParentNode, Text } from "domhandler";
 
 /** An object with this prototype inherits nothing, and V8 keeps it smaller than one without any prototype. */
+// oxlint-disable-next-line typescript/no-extraneous-class
 class Attributes {}
 Object.setPrototypeOf(Attributes.prototype, null);
 Reflect.deleteProperty(Attributes.prototype, "constructor");
