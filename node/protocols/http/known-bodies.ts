@@ -32,8 +32,8 @@ type Form = Buffer | string;
 
 class KnownBody {
   readonly bytes: Buffer;
-  /** The bytes, and the buffers and texts that were derived from them. */
-  readonly forms: Form[] = [];
+  /** The keys of the bytes, and of the buffers and texts that were derived from them. */
+  readonly keys: (Buffer | number)[] = [];
   sizeBytes = 0;
   misses = 0;
   isUsed = true;
@@ -43,8 +43,14 @@ class KnownBody {
   }
 }
 
+interface Derived {
+  readonly form: Form;
+  readonly owner: KnownBody;
+  readonly values: Map<unknown, unknown>;
+}
+
 const bodies = new Map<number, KnownBody>();
-const derived = new Map<Form, { readonly owner: KnownBody; readonly values: Map<unknown, unknown> }>();
+const derived = new Map<Buffer | number, Derived>();
 /** A hash table of recent fingerprints. A body is copied only when it comes again, so unique bodies take no memory. */
 const recent = new Int32Array(8192);
 /** The number of bodies that are still to be ignored, for the fingerprint at the same index of `recent`. */
@@ -90,22 +96,22 @@ export function recognised(bytes: Buffer, length: number): Buffer | null {
 
 /** Returns true if what is derived from this form of a body can be kept. */
 export function isKnown(form: Form): boolean {
-  return derived.size > 0 && derived.has(form);
+  return derivedFrom(form) !== undefined;
 }
 
 /** Returns what `keep` has kept, or undefined. */
 export function keptFor(form: Form, key: unknown): unknown {
-  return derived.size > 0 ? derived.get(form)?.values.get(key) : undefined;
+  return derivedFrom(form)?.values.get(key);
 }
 
 /** Keeps a value that depends only on a known body and a key, if there is room. Nobody may change it afterwards. */
 export function keep(form: Form, key: unknown, value: unknown, sizeBytes: number): void {
-  const kept = derived.get(form);
+  const kept = derivedFrom(form);
   if (kept === undefined || kept.values.size >= MAX_DERIVED || kept.values.has(key)) return;
   if (!hasRoomFor(sizeBytes)) return refuse();
   count(kept.owner, sizeBytes);
   kept.values.set(key, value);
-  if ((typeof value === "string" || Buffer.isBuffer(value)) && !derived.has(value)) addForm(kept.owner, value);
+  if (typeof value === "string" || Buffer.isBuffer(value)) addForm(kept.owner, value);
 }
 
 /** Returns `compute(bytes, key)`, which is computed only once for a known body. `sizeOf` estimates its memory. */
@@ -115,7 +121,7 @@ export function derivedOf<Key, Value>(
   compute: (bytes: Buffer, key: Key) => Value,
   sizeOf: (value: Value, bytes: Buffer) => number,
 ): Value {
-  const values = derived.size > 0 ? derived.get(bytes)?.values : undefined;
+  const values = derivedFrom(bytes)?.values;
   const known = values?.get(key);
   if (known !== undefined) return known as Value;
   const value = compute(bytes, key);
@@ -140,6 +146,23 @@ export function utf8Of(bytes: Buffer): string {
 
 function decodeUtf8(bytes: Buffer): string {
   return bytes.toString();
+}
+
+function derivedFrom(form: Form): Derived | undefined {
+  const candidate = derived.size > 0 ? derived.get(keyOf(form)) : undefined;
+  return candidate?.form === form ? candidate : undefined;
+}
+
+/**
+ * A text must not be a key itself. V8 adds each string that a `Map` is asked for to its table of strings, where a long one
+ * is hashed by its length alone. Each page would be compared with all of that length since the last full garbage collection.
+ */
+function keyOf(form: Form): Buffer | number {
+  if (typeof form !== "string") return form;
+  const step = Math.ceil(form.length / (4 * SAMPLES));
+  let hash = form.length;
+  for (let at = form.length - 1; at >= 0; at -= step) hash = Math.imul(hash ^ form.charCodeAt(at), 0x9e3779b1);
+  return hash >>> 2;
 }
 
 function isWorthKnowing(sizeBytes: number): boolean {
@@ -177,8 +200,10 @@ function remember(fingerprint: number, bytes: Buffer, length: number): void {
 }
 
 function addForm(owner: KnownBody, form: Form): void {
-  owner.forms.push(form);
-  derived.set(form, { owner, values: new Map() });
+  const key = keyOf(form);
+  if (derived.has(key)) return;
+  owner.keys.push(key);
+  derived.set(key, { form, owner, values: new Map() });
 }
 
 function hasRoomFor(sizeBytes: number): boolean {
@@ -200,6 +225,6 @@ function refuse(): void {
 
 function forget(fingerprint: number, body: KnownBody): void {
   bodies.delete(fingerprint);
-  for (const form of body.forms) derived.delete(form);
+  for (const key of body.keys) derived.delete(key);
   totalBytes -= body.sizeBytes;
 }

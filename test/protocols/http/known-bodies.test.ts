@@ -126,6 +126,17 @@ describe("a plan that reads a known body", () => {
     assert.deepEqual(texts, ["é".repeat(300), "Ã©".repeat(300), "é".repeat(300)]);
   });
 
+  it("shares no page with one that differs in any one character, and uses no page as the key of a map", (t) => {
+    const { text } = responseOf(repeated(Buffer.from(`<p>${"x".repeat(600)}`)), {});
+    const { document } = HtmlPage.of(text);
+    const lookups = ["get", "has", "set"].map((name) => t.mock.method(Map.prototype, name).mock);
+    const pages = Array.from(text, (_, at) => HtmlPage.of(`${text.slice(0, at)}y${text.slice(at + 1)}`).document);
+    t.mock.restoreAll();
+    const keys = lookups.flatMap(({ calls }) => calls.map((call) => call.arguments[0]));
+    assert.deepEqual([pages.includes(document), HtmlPage.of(text).document === document], [false, true]);
+    assert.ok(keys.length > 0 && !keys.some((key) => typeof key === "string" && key.length === text.length));
+  });
+
   it("shares no page that is nested too deeply", () => {
     const { text } = responseOf(repeated(Buffer.from("<div>".repeat(6000))), {});
     assert.throws(() => HtmlPage.of(text).document, RangeError);
