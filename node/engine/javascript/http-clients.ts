@@ -3,12 +3,13 @@
 
 import { subscribe } from "node:diagnostics_channel";
 import type { ClientRequest, IncomingMessage } from "node:http";
-import type { ClientHttp2Stream, IncomingHttpHeaders } from "node:http2";
+import type { ClientHttp2Stream, Http2Session, IncomingHttpHeaders } from "node:http2";
 import type { Socket } from "node:net";
 import type { Readable } from "node:stream";
 import { RequestError } from "../../metrics/errors/outcome.ts";
 import { addressOf, authorityOf } from "../../net/hosts.ts";
 import type { Caller } from "../session/call.ts";
+import { hidden } from "./hidden-fields.ts";
 import { ObservedRequest } from "./observed-request.ts";
 import { owners } from "./owners.ts";
 import { currentOwner, isMeasured, linkOf, noteUncounted, type PackageSocket } from "./sockets.ts";
@@ -89,7 +90,8 @@ function observeHttp(): void {
   on<{ request: ClientRequest }>("http.client.request.created", ({ request: sent }) => {
     // As in k6, the handshake of a WebSocket is no request.
     if (sent.method === "CONNECT" || sent.hasHeader("upgrade")) return;
-    const origin = `${sent.protocol}//${String(sent.getHeader("host") ?? sent.host)}`;
+    // The Host header would not do, because a client may set it to any name.
+    const origin = `${sent.protocol}//${hidden<string>(sent, "kAuthority")}`;
     const request = begin(sent, sent.method, origin, sent.path, sent.getHeaders());
     if (request === null) return;
     sent.prependOnceListener("socket", (socket: Socket) => {
@@ -122,7 +124,7 @@ function observeHttp2(): void {
     const { ":method": method = "GET", ":scheme": scheme, ":path": path = "/", "content-type": type } = headers;
     // The outcome of a gRPC call is not its HTTP status, and its stream may carry any number of messages.
     if (method === "CONNECT" || /^application\/grpc(?!-web)/.test(type ?? "")) return noteUncounted(link.origin);
-    const request = begin(stream, method, `${scheme}://${headers[":authority"] ?? headers.host}`, path, headers);
+    const request = begin(stream, method, `${scheme}://${authorityOfSession(stream.session!)}`, path, headers);
     if (request === null) return;
     const { socket } = link;
     const onReady = (): void => request.onSocket(socket as Socket);
@@ -141,6 +143,13 @@ function observeHttp2(): void {
   on<Message>("http2.client.stream.finish", ({ stream, headers }) =>
     observed.get(stream)?.onHead("HTTP/2.0", Number(headers[":status"]), listOf(headers)),
   );
+}
+
+/** Node leaves out the brackets of an IPv6 address here. */
+function authorityOfSession(session: Http2Session): string {
+  const authority = hidden<string>(session, "authority");
+  const at = authority.lastIndexOf(":");
+  return authorityOf({ host: authority.slice(0, at), port: Number(authority.slice(at + 1)) });
 }
 
 interface UndiciMessage {

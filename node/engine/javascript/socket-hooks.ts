@@ -7,6 +7,7 @@ import { isIP, type LookupFunction, Server, Socket } from "node:net";
 import { type Duplex, PassThrough } from "node:stream";
 import { type Address, authorityOf } from "../../net/hosts.ts";
 import { OF_DRIVER } from "../../net/socket.ts";
+import { hidden } from "./hidden-fields.ts";
 import { owners } from "./owners.ts";
 import { currentOwner, linkOf, PackageSocket } from "./sockets.ts";
 
@@ -30,14 +31,6 @@ export function hookSockets(caller: () => string): void {
 
 function wrap<This>(target: object, name: string, around: (original: Method<This>) => Method<This>): void {
   Reflect.set(target, name, around(Reflect.get(target, name)));
-}
-
-/** Reads a field that Node keeps under a symbol which it does not export. */
-function hidden<T>(owner: object, name: string): T {
-  return Reflect.get(
-    owner,
-    Object.getOwnPropertySymbols(owner).find(({ description }) => description === name)!,
-  );
 }
 
 function hookStreams(): void {

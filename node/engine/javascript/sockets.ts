@@ -96,7 +96,7 @@ export class PackageSocket implements Link {
   readonly close: () => void;
   /** The address that the package has asked for, such as `tcp://db:5432`. */
   origin = "";
-  /** Names the client whose requests on this socket are counted one by one (observed-requests.ts). */
+  /** Names the client whose requests on this socket are counted one by one (http-clients.ts). */
   httpClient: "http" | "http2" | "undici" | null = null;
   /** True if the socket offers HTTP/1.1 in its TLS handshake. */
   offersHttp = false;

@@ -97,6 +97,37 @@ describe("every request is counted once", () => {
   });
 });
 
+describe("a request is named by the address that it goes to", () => {
+  const file = scriptWithClients(`import http2 from "node:http2";
+    export default async () => {
+      const [first, second] = JSON.parse(__ENV.ORIGINS);
+      const host = "shop.test";
+      const tlsOptions = { ca, checkServerIdentity: () => undefined };
+      await new Promise((resolve) => https.get(first + "/https-1/ok", { ...tlsOptions, headers: { host } }, (r) => resolve(r.resume())));
+      const session = http2.connect(second, tlsOptions);
+      for (const headers of [{ ":path": "/http2-2/own", ":authority": host }, { ":path": "/http2-2/own-host", host }])
+        await new Promise((resolve) => session.request(headers).on("end", resolve).resume());
+      session.close();
+    };`);
+
+  for (const host of ["127.0.0.1", "[::1]"])
+    it(`${host}, whatever its Host header says`, async () => {
+      using server = await webServer();
+      const origins = server.originsAt(host);
+      const hosts = { "::1": "127.0.0.1" };
+      using run = await loadFile(file, {
+        env: { ORIGINS: JSON.stringify(origins) },
+        planned: { hosts },
+        policy: POLICY,
+      });
+      await run.iterate(0);
+      run.runner.close();
+      const names = run.rows("http_reqs").map(({ name }) => name);
+      const expected = [`${origins[0]}/https-1/ok`, `${origins[1]}/http2-2/own`, `${origins[1]}/http2-2/own-host`];
+      assert.deepEqual([server.seen.length, names.sort()], [3, expected.sort()], run.logs.join("\n"));
+    });
+});
+
 describe("the allow-list", () => {
   it("drops the iteration, and counts no request", async () => {
     using server = await webServer();
