@@ -1,5 +1,5 @@
 // Applies the allow-list to every socket of a sandbox's thread, whatever code opens the socket. The drivers check the
-// list themselves, but a script can reach Node's own `fetch` and modules through the global object.
+// list themselves, but a script can reach Node's own modules through the global object.
 
 import dgram from "node:dgram";
 import dns, { type LookupAddress } from "node:dns";
@@ -8,6 +8,7 @@ import { isIP, Socket, type SocketConnectOpts } from "node:net";
 import { getSystemErrorMap } from "node:util";
 import type { RequestError } from "../metrics/errors/outcome.ts";
 import { type GuardPolicy, TargetGuard } from "./guard.ts";
+import { hidden } from "./hidden-fields.ts";
 
 /** The prototype of the native objects below Node's sockets. Its methods return 0 or an error number of libuv. */
 type Handles = Record<string, (...args: unknown[]) => number>;
@@ -91,8 +92,7 @@ function streamHandles(options: SocketConnectOpts): Handles {
 
 function datagramHandles(): Handles {
   const socket = dgram.createSocket("udp4");
-  const state = Object.getOwnPropertySymbols(socket).find(({ description }) => description === "state symbol")!;
-  const handles = Object.getPrototypeOf(Reflect.get(socket, state).handle) as Handles;
+  const handles = Object.getPrototypeOf(hidden<{ handle: object }>(socket, "state symbol").handle) as Handles;
   socket.close();
   return handles;
 }

@@ -7,9 +7,9 @@ import type { ClientHttp2Stream, Http2Session, IncomingHttpHeaders } from "node:
 import type { Socket } from "node:net";
 import type { Readable } from "node:stream";
 import { RequestError } from "../../metrics/errors/outcome.ts";
+import { hidden } from "../../net/hidden-fields.ts";
 import { addressOf, authorityOf } from "../../net/hosts.ts";
 import type { Caller } from "../session/call.ts";
-import { hidden } from "./hidden-fields.ts";
 import { ObservedRequest } from "./observed-request.ts";
 import { owners } from "./owners.ts";
 import { currentOwner, isMeasured, linkOf, noteUncounted, type PackageSocket } from "./sockets.ts";

@@ -5,9 +5,9 @@ import dgram from "node:dgram";
 import { connect as connectHttp2 } from "node:http2";
 import { isIP, type LookupFunction, Server, Socket } from "node:net";
 import { type Duplex, PassThrough } from "node:stream";
+import { hidden } from "../../net/hidden-fields.ts";
 import { type Address, authorityOf } from "../../net/hosts.ts";
 import { OF_DRIVER } from "../../net/socket.ts";
-import { hidden } from "./hidden-fields.ts";
 import { owners } from "./owners.ts";
 import { currentOwner, linkOf, PackageSocket } from "./sockets.ts";
 

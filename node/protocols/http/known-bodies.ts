@@ -155,7 +155,8 @@ function derivedFrom(form: Form): Derived | undefined {
 
 /**
  * A text must not be a key itself. V8 adds each string that a `Map` is asked for to its table of strings, where a long one
- * is hashed by its length alone. Each page would be compared with all of that length since the last full garbage collection.
+ * is hashed by its length alone. Each page would then be compared with every earlier page of the same length, until a full
+ * garbage collection empties that table.
  */
 function keyOf(form: Form): Buffer | number {
   if (typeof form !== "string") return form;
