@@ -86,7 +86,7 @@ describe("diagnostics", () => {
 
   it("give the warnings of a script in validate --json", async () => {
     const io = new FakeIo();
-    const script = file("warns.js", "export const options = { vus: 5 }; export default () => {};");
+    const script = file("warns.js", "export const options = { vus: 5, stages: [] }; export default () => {};");
     assert.equal(await cli(["validate", "--json", script], io), 0);
     assert.match(JSON.parse(io.stdout.text).warnings[0].message, /vus has no effect/);
   });

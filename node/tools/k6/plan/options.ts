@@ -31,10 +31,12 @@ export function withDefaults(options: Readonly<Entries>): Entries {
 }
 
 /** Returns the one scenario that `vus`, `duration`, `iterations` and `stages` stand for. */
-export function scenarioOfShortcuts({ vus, duration, iterations, stages = [] }: Readonly<Entries>): Entries {
+export function scenarioOfShortcuts({ vus, duration, iterations, stages }: Readonly<Entries>): Entries {
   if (iterations !== undefined) return { executor: "shared-iterations", vus, iterations, maxDuration: duration };
   if (duration !== undefined) return { executor: "constant-vus", vus, duration };
-  if ((stages as unknown[]).length > 0) return { executor: "ramping-vus", startVUs: vus, stages };
+  if (Array.isArray(stages) && stages.length > 0) return { executor: "ramping-vus", startVUs: vus, stages };
+  // Since k6 2.1, `vus` alone runs as many iterations as there are VUs.
+  if (stages === undefined && vus !== undefined) return { executor: "shared-iterations", vus, iterations: vus };
   return { executor: "per-vu-iterations" };
 }
 

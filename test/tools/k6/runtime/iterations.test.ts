@@ -220,6 +220,21 @@ test("a script has the encoders, the writer and the console of k6 2.2", async ()
   assert.deepEqual(script.logs, ["grüße", shown]);
 });
 
+test("the log shows the bytes of buffers, and warns once of arguments that a GET ignores", async () => {
+  await using target = await startTarget((_, response) => response.end());
+  using script = await load(`export default () => {
+    console.log(new Uint8Array([171, 5]).buffer, new Int16Array([-1, 2]), { in: new Uint8Array(0) });
+    http.get("${target.url}", {});
+    for (const name of ["get", "get", "head"]) http[name]("${target.url}", null, {});
+  };`);
+  await script.iterate(0);
+  assert.deepEqual(script.logs, [
+    'ArrayBuffer { [Uint8Contents]: <ab 05>, byteLength: 2 } Int16Array(2) [ -1, 2 ] {"in":"Uint8Array(0) []"}',
+    "http.get takes only a URL and params, and ignores the rest of its 3 arguments.",
+    "http.head takes only a URL and params, and ignores the rest of its 3 arguments.",
+  ]);
+});
+
 test("a Keep-Alive header reaches the target, as in k6", async () => {
   const received = [];
   await using target = await startTarget(

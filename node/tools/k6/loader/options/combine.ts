@@ -5,6 +5,7 @@ import { pathText } from "../../../../plan/syntax/diagnostics.ts";
 import { didYouMean } from "../../../../plan/syntax/suggest.ts";
 import type { K6Command } from "../../flags.ts";
 import { type Option, OPTIONS } from "../../plan/option-table.ts";
+import { withoutBrowserThresholds } from "./browser.ts";
 import { FROM_ITEMS, READERS } from "./readers.ts";
 import { Selection } from "./selection.ts";
 import { anything, type Entries, objectOf, OptionError } from "./values.ts";
@@ -46,7 +47,7 @@ export function combineOptions(sources: OptionSources, warn: Warn): Entries {
     return why === undefined;
   });
   if (options.paused === true) throw new OptionError(["paused"], `cannot be used, because ${OPTIONS.paused!.refused}`);
-  return options;
+  return withoutBrowserThresholds(options, warn);
 }
 
 /** Returns all options, even those that loadswarm ignores, for output that k6 may read. @throws OptionError */
@@ -70,7 +71,7 @@ function merged({ exported, variables, flags, k6 }: OptionSources, warn: Warn, k
   if (k6 === undefined) return options;
   // Agents send more log lines if the log goes to a file, so tell them that it does. They do not need the file's name.
   if ([flags["console-output"] ?? variables["K6_CONSOLE_OUTPUT"]].flat().at(-1)) options.consoleOutput = true;
-  // Since k6 2.1, --vus without a duration, iterations or stages runs one iteration per VU.
+  // Since k6 2.1, --vus without a duration, iterations or stages also replaces the scenarios.
   const isAlone = layers.slice(2).some((layer) => "vus" in layer) && !LOAD.slice(0, 3).some((name) => name in options);
   return isAlone ? overridden(options, { iterations: options.vus }, warn) : options;
 }

@@ -3,6 +3,7 @@
 import { mapValues } from "../../../../plan/syntax/is-map.ts";
 import { didYouMean } from "../../../../plan/syntax/suggest.ts";
 import { scenarioOfShortcuts } from "../../plan/options.ts";
+import { refuseBrowsers } from "./browser.ts";
 import type { Warn } from "./combine.ts";
 import { inSegment } from "./segment.ts";
 import { type Entries, OptionError } from "./values.ts";
@@ -22,6 +23,7 @@ export function usesShortcuts({ scenarios = {} }: Readonly<Entries>): boolean {
 export function scenariosOf(options: Readonly<Entries>, functions: readonly string[], warn: Warn): Entries {
   refuseConflicts(options);
   const given = usesShortcuts(options) ? { default: fromShortcuts(options, warn) } : (options.scenarios as Entries);
+  refuseBrowsers(given);
   if (!usesShortcuts(options) && "vus" in options) warn("vus has no effect, because each scenario sets its own VUs");
   const whole = mapValues(given, (scenario, name) => planned(name, scenario as Entries, functions, warn));
   return inSegment(withVus(whole as Record<string, Entries>, warn), options);
@@ -45,18 +47,17 @@ export function refuseConflicts(options: Readonly<Entries>): void {
   throw new OptionError([first], `and ${others[0]} cannot be used together; remove one of them`);
 }
 
-function fromShortcuts({ vus = 1, ...options }: Readonly<Entries>, warn: Warn): Entries {
-  const scenario = scenarioOfShortcuts({ ...options, vus });
-  if (vus !== 1 && scenario.executor === "per-vu-iterations")
-    warn("vus has no effect without duration, iterations or stages, so one VU runs one iteration");
+function fromShortcuts(options: Readonly<Entries>, warn: Warn): Entries {
+  const { vus = 1 } = options;
+  const scenario = scenarioOfShortcuts(options);
+  if (scenario.executor !== "per-vu-iterations") return scenarioOfShortcuts({ ...options, vus });
+  if (vus !== 1) warn("vus has no effect, because stages is empty, so one VU runs one iteration");
   return scenario;
 }
 
 function planned(name: string, given: Entries, functions: readonly string[], warn: Warn): Entries {
   const path = ["options", "scenarios", name];
-  const { options = {}, exec = "default", ...scenario } = given;
-  if (Object.hasOwn(options as object, "browser"))
-    throw new OptionError([...path, "options", "browser"], "cannot be used, because agents have no browser");
+  const { options: _options, exec = "default", ...scenario } = given;
   if (!functions.includes(exec as string)) {
     if (!("exec" in given))
       throw new OptionError(["default"], `is not an exported function, and scenario ${name} needs it`);

@@ -14,8 +14,14 @@ export function httpModule(vu: Vu): object {
   const sender = new Sender(vu);
   // Use one object literal, so that V8 gives the module objects of all VUs the same compact hidden class.
   return {
-    get: (url: unknown, params?: unknown) => send(sender, "GET", url, null, params),
-    head: (url: unknown, params?: unknown) => send(sender, "HEAD", url, null, params),
+    get(url: unknown, params?: unknown): unknown {
+      if (arguments.length > 2) warnOfSurplus(vu, "get", arguments.length);
+      return send(sender, "GET", url, null, params);
+    },
+    head(url: unknown, params?: unknown): unknown {
+      if (arguments.length > 2) warnOfSurplus(vu, "head", arguments.length);
+      return send(sender, "HEAD", url, null, params);
+    },
     post: (url: unknown, body?: unknown, params?: unknown) => send(sender, "POST", url, body, params),
     put: (url: unknown, body?: unknown, params?: unknown) => send(sender, "PUT", url, body, params),
     patch: (url: unknown, body?: unknown, params?: unknown) => send(sender, "PATCH", url, body, params),
@@ -58,6 +64,11 @@ export function httpModule(vu: Vu): object {
     OCSP_REASON_SUPERSEDED: "superseded",
     OCSP_REASON_UNSPECIFIED: "unspecified",
   };
+}
+
+/** Scripts pass a body before the params, as `http.post` takes them, and so lose their headers. */
+function warnOfSurplus({ script }: Vu, name: string, count: number): void {
+  script.logOnce("warn", `http.${name} takes only a URL and params, and ignores the rest of its ${count} arguments.`);
 }
 
 function file(data: unknown, filename?: unknown, contentType?: unknown): FileData {

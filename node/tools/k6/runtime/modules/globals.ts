@@ -1,6 +1,8 @@
 // Builds the globals that k6 adds to JavaScript. A VU gets only those that its script can reach, which saves memory.
 
 import { createRequire } from "node:module";
+import { types } from "node:util";
+import { MAX_LOG_LINE_LENGTH } from "../../../../budget/limits.ts";
 import { watchUnset } from "../../../../engine/recording/misses.ts";
 import { arrayBufferOf } from "../crypto/bytes.ts";
 import type { Vu } from "../vu/vu.ts";
@@ -57,19 +59,34 @@ function textOf(value: unknown): string {
   if (typeof value === "function") return "[object Function]";
   if (typeof value !== "object" || value instanceof Error) return String(value);
   try {
-    return JSON.stringify(value, markingReplacer()) ?? String(value);
+    return binaryTextOf(value) ?? JSON.stringify(value, markingReplacer()) ?? String(value);
   } catch {
     // The object has a BigInt, or a getter that throws.
     return Object.prototype.toString.call(value);
   }
 }
 
-/** Returns a JSON replacer that prints functions and circular references as placeholders, as k6 does. */
+/** Shows the contents of a buffer or a typed array as k6 does. Returns null for other values. */
+function binaryTextOf(value: unknown): string | null {
+  if (types.isArrayBuffer(value)) {
+    const bytes = Buffer.from(value)
+      .toString("hex", 0, MAX_LOG_LINE_LENGTH)
+      .replace(/..(?!$)/g, "$& ");
+    return `ArrayBuffer { [Uint8Contents]: <${bytes}>, byteLength: ${value.byteLength} }`;
+  }
+  if (!types.isTypedArray(value)) return null;
+  const items = value.length === 0 ? "[]" : `[ ${value.subarray(0, MAX_LOG_LINE_LENGTH).join(", ")} ]`;
+  return `${value[Symbol.toStringTag]}(${value.length}) ${items}`;
+}
+
+/** Returns a JSON replacer that prints functions, bytes and circular references as k6 does. */
 function markingReplacer(): (this: unknown, key: string, value: unknown) => unknown {
   const outer: unknown[] = [];
   return function (_, value) {
     if (typeof value === "function") return "[object Function]";
     if (typeof value !== "object" || value === null) return value;
+    const binary = binaryTextOf(value);
+    if (binary !== null) return binary;
     outer.length = outer.lastIndexOf(this) + 1;
     if (outer.includes(value)) return "[Circular]";
     outer.push(value);

@@ -30,10 +30,13 @@ function translate(exported, variables = {}, flags = {}) {
 
 const STAGES = [{ duration: "1s", target: 2 }];
 const ONE = { a: { executor: "shared-iterations" } };
+const BROWSER = { ...ONE.a, options: { browser: { type: "chromium" } } };
 
 describe("the load of a script", () => {
   for (const [exported, variables, flags, expected] of [
     [{}, {}, {}, { executor: "per-vu-iterations", vus: 1, iterations: 1 }],
+    [{ vus: 5 }, {}, {}, { executor: "shared-iterations", vus: 5, iterations: 5 }],
+    [{ vus: 5, stages: [] }, {}, {}, { executor: "per-vu-iterations", vus: 1, iterations: 1 }],
     [{ VUs: "3", duration: "1500" }, {}, {}, { executor: "constant-vus", vus: 3, duration: "1.5s" }],
     [
       { iterations: 5, duration: ".5m" },
@@ -80,7 +83,7 @@ describe("the other options", () => {
   });
 
   it("are named in a warning if they have no effect", () => {
-    const { warnings } = translate({ linger: true, treshholds: {}, vus: 2, cloud: {} });
+    const { warnings } = translate({ linger: true, treshholds: {}, vus: 2, stages: [], cloud: {} });
     const named = warnings.map((warning) => warning.split(" ", 1)[0]);
     assert.deepEqual(named, ["options.linger", "options.treshholds", "options.cloud", "vus"]);
   });
@@ -97,9 +100,10 @@ describe("an error names its option", () => {
     [/^iterations must be at least/, { vus: 5, iterations: 2 }],
     [/^options.scenarios.a.exec is buys.*did you mean buy/, { scenarios: { a: { ...ONE.a, exec: "buys" } } }],
     [
-      /^options.scenarios.a.options.browser/,
-      { scenarios: { a: { ...ONE.a, options: { browser: { type: "chromium" } } } } },
+      /^options.scenarios.ui.options.browser.*k6 run --scenario a,b`$/,
+      { scenarios: { ...ONE, ui: BROWSER, b: ONE.a, second: BROWSER } },
     ],
+    [/^options.scenarios.ui.options.browser.*no scenario is left/, { scenarios: { ui: BROWSER } }],
     [/^options.scenarios.a.executor must be one of/, { scenarios: { a: { executor: "fast" } } }],
     [/^options.thresholds.nothing/, { thresholds: { nothing: ["count<1"] } }],
     [/^options.hosts\["a.test"\] must be an IP address/, { hosts: { "a.test": "b.test" } }],

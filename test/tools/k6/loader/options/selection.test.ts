@@ -23,6 +23,18 @@ test("--scenario keeps the named scenarios, and the thresholds that are not for 
   assert.match(options.warnings.join("\n"), /overrides duration\n.*scenario: b/);
 });
 
+test("--scenario says which scenarios and thresholds of a browser it leaves out", () => {
+  const ui = { ...b, options: { browser: { type: "chromium" } } };
+  const selectors = ["browser_logins", "browser_web_vital_lcp{url:x}", "browser_http_req_failed"];
+  const thresholds = Object.fromEntries(selectors.map((selector) => [selector, ["rate>0"]]));
+  const options = combined({ scenarios: { a, ui }, thresholds }, { scenario: ["a"] });
+  assert.deepEqual([options.scenarios, Object.keys(options.thresholds)], [{ a }, ["browser_logins"]]);
+  assert.match(
+    options.warnings.join("\n"),
+    /need a browser: ui\n.*: browser_web_vital_lcp\{url:x\}; browser_http_req_failed$/,
+  );
+});
+
 test("--once keeps a scenario's function and variables, and nothing of its load", () => {
   const once = ["true"];
   const expected = { a: { ...ONCE, exec: "buy", env: { A: "1" } } };
