@@ -15,6 +15,8 @@ export interface SessionContext {
   readonly run: string;
   /** This is the index of the scenario in the plan. */
   readonly scenario: number;
+  /** The index of the load thread on its agent. It is set only while that thread loads a script. */
+  readonly thread?: number;
   readonly targets: TargetList;
   readonly arena: Arena;
   readonly protocols: Protocols;

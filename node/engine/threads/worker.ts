@@ -120,7 +120,8 @@ function whileLoading(load: () => void): void {
 function loadScript({ run, plan, inputs }: Omit<PreloadMessage, "kind">): Runner {
   const resources = threadResources(run, inputs, notify, plan);
   const memory = allocateArena(shapeOf(plan));
-  const runner = runners(plan)(standaloneContext(plan, { run, guard: protocols.guard, memory, resources }));
+  const context = standaloneContext(plan, { run, guard: protocols.guard, memory, resources });
+  const runner = runners(plan)({ ...context, thread: settings.index });
   preloaded = resources;
   return runner;
 }

@@ -10,11 +10,13 @@ import type { Loose } from "./bundle.ts";
 import { applyCaptures } from "./captures.ts";
 import { compileExpression } from "./expression.ts";
 import { sequenceOf } from "./flow.ts";
+import { hookErrorOf, HookResponse } from "./hook-response.ts";
+import { withLacking } from "./lacking.ts";
 import { countApdex, readsBody, verdictsOf } from "./plugins.ts";
 import { fillParams, requestOf, withReadBody, withTarget } from "./request.ts";
 import { fill, isPlain } from "./templates.ts";
 import { endpointTagOf, type Scope, Step } from "./test.ts";
-import { contentOf, firstByteMsOf, phasesOf, type Result, transfer } from "./transfer.ts";
+import { contentOf, firstByteMsOf, type Result, transfer } from "./transfer.ts";
 import { type Convention, Failure, type Task, type User } from "./user.ts";
 
 const BEFORE: Convention = { failsWithResult: true };
@@ -84,16 +86,18 @@ class RequestStep {
     const written = this.#written;
     const url = withTarget(written["url"] || written["uri"], config);
     const params: Loose = { ...written, url, method: this.#method, timeout: timeoutSeconds, uuid: randomUUID() };
+    if (user.context["_enableCookieJar"]) params["cookieJar"] = user.context["_jar"];
     params["https"] = { ...written["https"], ...config["tls"] };
     const { before, after } = this.#hooks;
     if (before.ofScenario.length > 0) await this.#callAll(before.ofScenario, [params], BEFORE, user);
     const isGrouped = this.#byEndpoint["groupDynamicURLs"] ?? true;
-    const grouped = isGrouped ? this.#endpointOf(params["url"], params["name"]) : null;
+    if (isGrouped) params["defaultName"] = this.#endpointOf(params["url"], params["name"]);
     if (before.own.length > 0) await this.#callAll(before.own, [params], BEFORE, user);
     fillParams(params, written, user);
-    const endpoint = grouped ?? this.#endpointOf(params["url"], params["name"]);
+    const endpoint = isGrouped ? String(params["defaultName"]) : this.#endpointOf(params["url"], params["name"]);
     const isCaptured = written["capture"] !== undefined || written["match"] !== undefined;
     const hasHooks = after.ofScenario.length + after.own.length > 0;
+    if (hasHooks || this.#hooks.onError.length > 0) withLacking(params, "requestParams.", ["agent"]);
     const isSeen = isCaptured || hasHooks || Boolean(this.#scope.context.observer);
     let result: Result;
     try {
@@ -108,7 +112,7 @@ class RequestStep {
     const content = isRead ? this.#contentOf(result, params) : null;
     // Captures read the bytes, so the text is decoded only for others.
     const text = content !== null && (hasHooks || readsBody(params["expect"])) ? utf8Of(content) : "";
-    const response = isRead ? this.#responseOf(result, params, text) : {};
+    const response: Loose = isRead ? new HookResponse(result, params, text) : {};
     const missed = isCaptured ? applyCaptures(written, content, response["headers"], user) : null;
     if (after.ofScenario.length > 0) await this.#callAll(after.ofScenario, [params, response], AFTER, user);
     for (const plugin of this.#plugins) {
@@ -126,26 +130,16 @@ class RequestStep {
   }
 
   #send(params: Loose, keepBody: boolean, user: User): Promise<Result> {
-    const { context } = user;
-    const { request, url } = requestOf(params, this.#step.name, user);
-    const hasOwn = isPlain(params["cookie"]);
-    if (hasOwn || context["_defaultCookie"] !== undefined) {
-      const cookies = Object.entries({ ...context["_defaultCookie"], ...(hasOwn && params["cookie"]) });
-      user.session.cookies.store(
-        url,
-        cookies.map(([name, value]) => `${name}=${fill(value, context)}`),
-      );
-    }
+    const request = requestOf(params, this.#step.name, user);
     const maxRedirects = params["followRedirect"] ? (params["maxRedirects"] ?? DEFAULT_REDIRECTS) : 0;
-    const sendsCookies = hasOwn || user.usesCookies || context["_enableCookieJar"] === true;
-    return transfer({ ...request, keepBody }, { step: this.#step, maxRedirects, sendsCookies }, user);
+    return transfer({ ...request, keepBody }, { step: this.#step, maxRedirects, jar: params["cookieJar"] }, user);
   }
 
   async #onError({ code, reason }: Failure, params: Loose, endpoint: string, user: User): Promise<void> {
     // Artillery does not call `onError` hooks for an invalid URL.
     if (code.startsWith("Invalid URL")) return;
     const { metrics } = this.#scope;
-    const error = Object.assign(new Error(reason), { code });
+    const error = hookErrorOf(code, reason, params);
     for (const hook of this.#hooks.onError)
       await user.call(hook, [error, params, user.context, metrics.emitter], { givesValue: true });
     if (endpoint !== "") metrics.count(`${this.#prefix}.${endpoint}.errors.${code}`);
@@ -153,33 +147,6 @@ class RequestStep {
 
   #contentOf({ request, exchange }: Result, params: Loose): Buffer {
     return request.keepBody && params["gzip"] !== false ? contentOf(exchange, this.#step.name) : exchange.body;
-  }
-
-  /** Returns the parts of Node's IncomingMessage that hooks read. */
-  #responseOf({ request, exchange }: Result, params: Loose, body: string): Loose {
-    // Responses with the same headers share the list, and a hook may change it.
-    const rawHeaders = [...exchange.headers!()];
-    const headers: Loose = {};
-    for (let i = 0; i < rawHeaders.length; i += 2) {
-      const [name, value] = [rawHeaders[i]!.toLowerCase(), rawHeaders[i + 1]!];
-      if (name === "set-cookie") (headers[name] ??= []).push(value);
-      else headers[name] = Object.hasOwn(headers, name) ? `${headers[name]}, ${value}` : value;
-    }
-    const phases = phasesOf(exchange);
-    const end = Date.now();
-    const url = request.origin + request.path;
-    return {
-      statusCode: exchange.status,
-      statusMessage: exchange.statusLine!().slice("HTTP/1.1 200 ".length),
-      headers,
-      rawHeaders,
-      body,
-      url,
-      requestUrl: params["url"],
-      timings: { start: end - phases.total, response: end - phases.download, end, phases },
-      req: { method: request.method, path: request.path },
-      request: { requestUrl: url, options: params },
-    };
   }
 
   #expect(params: Loose, response: Loose, { request, exchange }: Result, user: User): void {

@@ -24,8 +24,10 @@ import {
   refusedModuleText,
 } from "./bundle.ts";
 import { type Files, fsModule } from "./files.ts";
+import { membersOf, type OnLacking, withLacking } from "./lacking.ts";
 import { pathModules } from "./paths.ts";
 import { type Measurer, scriptModule } from "./script-module.ts";
+import { fill, type TemplateContext } from "./templates.ts";
 
 const require = createRequire(import.meta.url);
 
@@ -52,6 +54,8 @@ export interface Surroundings {
   log(line: LogLine): void;
   /** Not set while the loader inspects the processor. */
   readonly isOnAgent?: true;
+  readonly testRunId?: string;
+  readonly onLacking?: OnLacking;
 }
 
 /** The longest wait for a processor's function to call its callback, even if timers or WebSockets are still active. */
@@ -71,7 +75,12 @@ const STANDARD_NAMES = `AbortController AbortSignal AggregateError Array ArrayBu
   decodeURI decodeURIComponent encodeURI encodeURIComponent escape isFinite isNaN parseFloat parseInt performance
   queueMicrotask setImmediate structuredClone undefined unescape`.split(/\s+/);
 /** These globals are read lazily, because Node loads a library on the first access. */
-const LAZY_NAMES = ["File", "FormData", "Headers", "ReadableStream", "Request", "Response"];
+const LAZY_NAMES = `AsyncDisposableStack ByteLengthQueuingStrategy CloseEvent CompressionStream CountQueuingStrategy
+  Crypto CryptoKey CustomEvent DecompressionStream DisposableStack ErrorEvent File Float16Array FormData Headers
+  MessageEvent ReadableStream Request Response SubtleCrypto SuppressedError Temporal TextDecoderStream TextEncoderStream
+  TransformStream URLPattern WritableStream`.split(/\s+/);
+/** The members of the global `artillery` that serve plugins or end the process. */
+const OF_PLUGINS = "ext extensionEvents globalEvents plugins shutdown suggestedExitCode telemetry".split(" ");
 
 export class Processor {
   /** The exports are complete once `ready` has resolved. */
@@ -207,7 +216,7 @@ export class Processor {
   }
 
   #globals(): Loose {
-    const { env, log } = this.#surroundings;
+    const { env, log, testRunId = "", onLacking = () => {} } = this.#surroundings;
     const printer =
       (level: LogLine["level"]) =>
       (...args: unknown[]) =>
@@ -225,7 +234,16 @@ export class Processor {
         warn: printer("warn"),
         error,
       },
-      artillery: { log: info, version: ARTILLERY_VERSION },
+      artillery: {
+        version: ARTILLERY_VERSION,
+        testRunId,
+        log: info,
+        logger: () => ({ log: info }),
+        metrics: { event: async (text: unknown) => info(text) },
+        util: { template: (value: unknown, context: TemplateContext) => fill(value, context) },
+        runtimeOptions: {},
+        stash: null,
+      },
       process: { ...PROCESS, env, cwd: () => this.#compiled.cwd, stdout: { write: info }, stderr: { write: error } },
       fetch: async (input: unknown, init?: RequestInit) => {
         const owner = currentUser();
@@ -238,7 +256,15 @@ export class Processor {
     };
     for (const name of LAZY_NAMES)
       Object.defineProperty(globals, name, { get: () => Reflect.get(globalThis, name), set() {}, configurable: true });
-    return Object.assign(globals, { global: globals, globalThis: globals, self: globals });
+    Object.assign(globals, { global: globals, globalThis: globals, self: globals });
+    withLacking(globals["artillery"], "artillery.", OF_PLUGINS, onLacking);
+    withLacking(globals["process"], "process.", membersOf(process), onLacking);
+    withLacking(globals["console"], "console.", Object.keys(console), onLacking);
+    // Unlike the other objects, this one must take a polyfill without a warning, and must fail a test with `in`.
+    const get = (_: unknown, name: string | symbol): void => {
+      if (typeof name === "string" && Object.hasOwn(globalThis, name)) onLacking(name);
+    };
+    return Object.setPrototypeOf(globals, new Proxy(Object.create(null), { get }));
   }
 
   #timers(): Loose {
@@ -282,6 +308,7 @@ const PROCESS = {
   argv: [],
   pid: process.pid,
   platform: process.platform,
+  arch: process.arch,
   version: process.version,
   versions: { node: process.versions.node },
   hrtime: process.hrtime,

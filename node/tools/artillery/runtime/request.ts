@@ -46,6 +46,20 @@ export function fillParams(params: Loose, written: Loose, { context, scope: { co
     for (const name in each) headers[name.toLowerCase()] = each[name];
   for (const name in headers) headers[name] = fill(headers[name], context);
   params["headers"] = headers;
+  params["decompress"] = params["gzip"] !== false;
+  params["throwHttpErrors"] = false;
+  params["retry"] = { limit: 0 };
+  if (isPlain(params["auth"])) {
+    params["username"] = fill(params["auth"]["user"], context);
+    params["password"] = fill(params["auth"]["pass"], context);
+    delete params["auth"];
+  }
+  if (!isPlain(params["cookie"]) && context["_defaultCookie"] === undefined) return;
+  params["cookieJar"] = context["_jar"];
+  // `requestOf` reports an invalid URL.
+  if (!URL.canParse(params["url"])) return;
+  for (const [name, value] of Object.entries({ ...context["_defaultCookie"], ...params["cookie"] }))
+    context["_jar"].setCookieSync(`${name}=${fill(value, context)}`, params["url"], { ignoreError: true });
 }
 
 /** Returns `params` with the streamed body read into bytes. Rejects with a Failure if it cannot be read. */
@@ -67,8 +81,8 @@ function timeoutMsOf(params: Loose, { scope }: User): number {
 }
 
 /** @throws Failure if the request cannot be sent */
-export function requestOf(params: Loose, step: string, user: User): { request: PreparedRequest; url: URL } {
-  const { context, scope } = user;
+export function requestOf(params: Loose, step: string, user: User): PreparedRequest {
+  const { scope } = user;
   const refuse = (reason: string, code = REFUSED): never => {
     throw new Failure(step, code, `not sent: ${reason}`);
   };
@@ -81,18 +95,16 @@ export function requestOf(params: Loose, step: string, user: User): { request: P
   if (body !== null && (method === "HEAD" || (method === "GET" && !params["allowGetBody"])))
     refuse(`a ${method} request has a body${method === "GET" ? ", which needs allowGetBody: true" : ""}`);
   if (params["gzip"] !== false) headers["accept-encoding"] ??= ACCEPT_ENCODING;
-  const { auth, username = decodeURIComponent(url.username), password = decodeURIComponent(url.password) } = params;
-  const [name = "", secret = ""] = isPlain(auth)
-    ? [fill(auth["user"], context), fill(auth["pass"], context)]
-    : [username, password];
-  if (name || secret) headers["authorization"] = `Basic ${Buffer.from(`${name}:${secret}`).toString("base64")}`;
+  const { username = decodeURIComponent(url.username), password = decodeURIComponent(url.password) } = params;
+  if (username || password)
+    headers["authorization"] = `Basic ${Buffer.from(`${username}:${password}`).toString("base64")}`;
   const tracing: unknown = scope.config["http"]?.distributedTracing;
   if (tracing && (tracing as Loose)["enabled"] !== false) headers["traceparent"] = traceparentOf(tracing);
   for (const key in params["https"]) if (!TLS_OPTIONS.includes(key)) refuse(`https.${key} is not supported`);
   const http1 = scope.pool === null ? OWN_CONNECTION : SHARED_CONNECTIONS;
   const http = params["http2"] === true && url.protocol === "https:" ? HTTP2 : http1;
   const how = { timeoutMs: timeoutMsOf(params, user), http, network: scope.networks.of(params["https"]) };
-  return { request: prepared(method, url, headerList(headers, refuse), body, how), url };
+  return prepared(method, url, headerList(headers, refuse), body, how);
 }
 
 export function prepared(

@@ -2,6 +2,7 @@
 
 import { randomUUID } from "node:crypto";
 import { createRequire } from "node:module";
+import { CookieJar } from "tough-cookie";
 import { Dealer } from "../../../engine/data/dealer.ts";
 import { type Phase, type PhaseResult, agentVariables } from "../../../engine/resources.ts";
 import { type SessionContext, scenarioKeyOf } from "../../../engine/session/context.ts";
@@ -13,12 +14,17 @@ import type { Plan } from "../../../plan/types.ts";
 import { monotonicMs } from "../../../timing/clock.ts";
 import type { Loose, Payload } from "./bundle.ts";
 import { httpFlowOf } from "./http.ts";
+import { withLacking } from "./lacking.ts";
 import { fakeFunctions } from "./plugins.ts";
 import { fill, FUNCTIONS } from "./templates.ts";
 import { loadTest, Scope, type Test } from "./test.ts";
 import { Failure, type Task, User } from "./user.ts";
 
 const require = createRequire(import.meta.url);
+
+const CONTEXT = withLacking({}, "context.", ["_httpAgent", "_httpsAgent"]);
+/** Artillery has tough-cookie 5, which takes a secure cookie from any URL, and sends it only over TLS. */
+const JAR_OPTIONS = { allowSecureOnLocal: false, enforceSecureOriginOnStorage: false };
 
 /** The variables and the `process.env` that `before` passes on to the users. */
 interface Inherited {
@@ -29,8 +35,8 @@ interface Inherited {
 /** Caches the loaded test per run (keyed by `resources`), so that a thread's scenarios share one processor. */
 const loaded = new WeakMap<object, Test>();
 
-function testOf(plan: Plan, { resources, run }: SessionContext): Test {
-  return loaded.getOrInsertComputed(resources!, () => loadTest(plan, resources!, run));
+function testOf(plan: Plan, { resources, run, thread }: SessionContext): Test {
+  return loaded.getOrInsertComputed(resources!, () => loadTest(plan, resources!, run, thread));
 }
 
 export class ArtilleryRunner implements Runner {
@@ -64,7 +70,7 @@ export class ArtilleryRunner implements Runner {
     const scope = this.#scope;
     const session = this.#sessions.getOrInsertComputed(vu, () => new Session(scope.context, vu, false));
     const branch = this.#dealer.branchOf(k);
-    const context = this.#contexts.of(scope.test.bundle.scenarios[branch]!, k, session);
+    const context = this.#contexts.of(scope.test.bundle.scenarios[branch]!, k);
     return new User(scope, session, context, this.#flows[branch]!, onEnd);
   }
 
@@ -96,13 +102,7 @@ export async function runArtilleryPhase(
   const scenario = scope.test.bundle[phase === "setup" ? "before" : "after"]!;
   const session = new Session(scope.context, 0, false);
   const { promise, resolve } = Promise.withResolvers<unknown>();
-  const user = new User(
-    scope,
-    session,
-    new Contexts(scope).of(scenario, 0, session),
-    flowOf(scenario, scope, {}),
-    resolve,
-  );
+  const user = new User(scope, session, new Contexts(scope).of(scenario, 0), flowOf(scenario, scope, {}), resolve);
   user.begin(null, monotonicMs());
   await promise;
   session.abortCalls();
@@ -163,7 +163,7 @@ class Contexts {
   }
 
   /** `k` is the virtual user's sequence number, counted across all agents. */
-  of(scenario: Loose, k: number, session: Session): User["context"] {
+  of(scenario: Loose, k: number): User["context"] {
     const { config, test } = this.#scope;
     const vars: Loose = { ...(this.#common ??= this.#commonVariables()) };
     for (const payload of test.bundle.payloads) this.#read(payload, k, vars);
@@ -171,15 +171,19 @@ class Contexts {
     const uid = (vars["$uuid"] = randomUUID());
     const funcs: Loose = Object.create(this.#functions);
     funcs["$template"] = (text: unknown): unknown => fill(text, { vars, funcs });
+    const cookie: unknown = config["http"]?.defaults?.cookie || config["defaults"]?.cookie || undefined;
     return {
+      __proto__: CONTEXT,
       vars,
       funcs,
       scenario,
       _uid: uid,
-      _defaultCookie: config["http"]?.defaults?.cookie || config["defaults"]?.cookie || undefined,
+      _successCount: 0,
+      _defaultCookie: cookie,
       _defaultStrictCapture:
         config["http"]?.defaults?.strictCapture !== false && config["defaults"]?.strictCapture !== false,
-      _jar: new Jar(session),
+      _jar: new CookieJar(null, { ...JAR_OPTIONS, ...config["http"]?.cookieJarOptions }),
+      _enableCookieJar: cookie !== undefined,
     };
   }
 
@@ -206,26 +210,4 @@ class Contexts {
 
 function sampleOf<T>(list: readonly T[]): T {
   return list[Math.floor(Math.random() * list.length)]!;
-}
-
-/** Imitates the commonly used methods of Artillery's cookie jar. Processors get this object as `context._jar`. */
-class Jar {
-  readonly #session: Session;
-
-  constructor(session: Session) {
-    this.#session = session;
-  }
-
-  setCookieSync(cookie: unknown, url: string): void {
-    this.#session.cookies.store(new URL(url), [String(cookie)]);
-  }
-
-  getCookieStringSync(url: string): string {
-    return this.#session.cookies.headerFor(new URL(url)) ?? "";
-  }
-
-  getCookiesSync(url: string): { key: string; value: string }[] {
-    const pairs = this.getCookieStringSync(url).matchAll(/([^=; ]+)=([^;]*)/g);
-    return Array.from(pairs, ([, key, value]) => ({ key: key!, value: value! }));
-  }
 }

@@ -24,6 +24,7 @@ import { timeoutSecondsOf } from "../plan/client-options.ts";
 import { type Bundle, type Loose, TEST_ID_MARK } from "./bundle.ts";
 import { Metrics } from "./events.ts";
 import type { Files } from "./files.ts";
+import { lackingText } from "./lacking.ts";
 import { Networks } from "./networks.ts";
 import { PRELOADS } from "./preloads.ts";
 import { Processor } from "./processor.ts";
@@ -42,7 +43,7 @@ export interface Test {
   readonly files: Files;
 }
 
-export function loadTest(plan: Plan, resources: RunResources, run: string): Test {
+export function loadTest(plan: Plan, resources: RunResources, run: string, thread?: number): Test {
   const read = (path: string): Uint8Array | null =>
     Object.hasOwn(resources.files, path) ? new Uint8Array(resources.files[path]!) : null;
   const bundle = JSON.parse(Buffer.from(read(ARTILLERY_BUNDLE)!).toString().replaceAll(TEST_ID_MARK, run)) as Bundle;
@@ -56,16 +57,26 @@ export function loadTest(plan: Plan, resources: RunResources, run: string): Test
   });
   const files = { read, list, misses, onRefusedWrite: (reason: string) => resources.abort(reason, true) };
   const readerOf = readerFinder(bundle.processor);
-  const env = watchUnset({ ...plan.script!.env, ...agentVariables(resources) }, (name) => {
+  // Artillery runs `before` and `after` outside its workers, which it numbers from 1 on each machine.
+  const ofWorker: Test["env"] = thread === undefined ? {} : { LOCAL_WORKER_ID: String(thread + 1) };
+  const env = watchUnset({ ...plan.script!.env, ...agentVariables(resources), ...ofWorker }, (name) => {
     const reader = readerOf(name);
     if (reader !== null) misses.noteVariable(name, reader);
   });
+  const warned = new Set<string>();
   const processor = new Processor(bundle.processor, {
     env: warningIfListed(env, resources),
     envOfPackages: env,
     files,
     log: resources.log,
     isOnAgent: true,
+    testRunId: run,
+    onLacking(name) {
+      // Packages test for globals to find out where they run, and have a way without them.
+      if (warned.has(name) || readerOf(name) !== "test") return;
+      warned.add(name);
+      resources.log({ level: "warn", text: lackingText(name) });
+    },
   });
   preloadFor([bundle.processor.code, JSON.stringify([bundle.config, bundle.scenarios, plan.script!.env])], PRELOADS);
   return { bundle, env, misses, files, processor };

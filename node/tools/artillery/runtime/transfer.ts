@@ -5,6 +5,8 @@ import type { Exchange, PreparedRequest } from "../../../protocols/contract/driv
 import { isRedirect, redirected } from "../../../protocols/http/redirect.ts";
 import { receivingMsOf } from "../../../timing/receive-times.ts";
 import { artilleryErrorCode } from "../plan/names.ts";
+import type { Loose } from "./bundle.ts";
+import { headerList } from "./request.ts";
 import type { Step } from "./test.ts";
 import { Failure, type User } from "./user.ts";
 
@@ -15,31 +17,41 @@ export interface Transfer {
   readonly step: Step;
   /** More redirects than this are an error. With 0, a redirect is returned as the response. */
   readonly maxRedirects: number;
-  readonly sendsCookies: boolean;
+  /** A jar of tough-cookie. A hook may have put its own here, of which got needs only the two asynchronous methods. */
+  readonly jar: Loose | undefined;
 }
 
 export interface Result {
+  /** The last request, with its cookies. */
   readonly request: PreparedRequest;
   readonly exchange: Exchange;
+  /** The first request and those of its redirects. */
+  readonly hops: readonly PreparedRequest[];
 }
 
 /** Rejects with a Failure if there is no final response. */
 export async function transfer(first: PreparedRequest, options: Transfer, user: User): Promise<Result> {
-  const { step, maxRedirects, sendsCookies } = options;
-  for (let request = first, followed = 0; ; followed++) {
+  const { step, maxRedirects, jar } = options;
+  const hops: PreparedRequest[] = [];
+  for (let request = first; ;) {
+    const url = request.origin + request.path;
+    hops.push(request);
     user.scope.metrics.count("http.requests");
     user.scope.metrics.tick("http.request_rate");
-    const sent = sendsCookies ? withCookies(request, user) : request;
+    const sent = jar ? withCookies(request, await jar["getCookieString"](url), step) : request;
     const takesTurns = sent.http?.streams === undefined;
     const exchange = await (takesTurns ? user.sendInTurn(step, sent) : user.send(step, sent));
     if (exchange.error !== null) {
       const reason = exchange.reason();
       throw new Failure(step.name, artilleryErrorCode(exchange.error, reason), reason);
     }
-    receive(request, exchange, user);
+    const cookies = exchange.values!("set-cookie");
+    if (jar && cookies.length > 0) await Promise.allSettled(cookies.map((cookie) => jar["setCookie"](cookie, url)));
+    if (cookies.length > 0 && !user.context["_enableCookieJar"]) enableJar(cookies, first, user);
+    count(exchange, user);
     if (maxRedirects === 0 || !isRedirect(exchange) || exchange.header("location") === null)
-      return { request, exchange };
-    if (followed >= maxRedirects) throw new Failure(step.name, "ERR_TOO_MANY_REDIRECTS", "too many redirects");
+      return { request: sent, exchange, hops };
+    if (hops.length > maxRedirects) throw new Failure(step.name, "ERR_TOO_MANY_REDIRECTS", "too many redirects");
     // Unlike a browser, Artillery's client repeats a POST after 301 and 302.
     const keepsMethod = exchange.status !== 303;
     const next = redirected(keepsMethod ? { ...request, method: "PUT" } : request, exchange, HTTP_ORIGINS);
@@ -48,22 +60,36 @@ export async function transfer(first: PreparedRequest, options: Transfer, user: 
   }
 }
 
-/** Adds the user's stored cookies to the request. They replace any `cookie` header that the step has set. */
-function withCookies(request: PreparedRequest, { session }: User): PreparedRequest {
-  const cookie = session.cookies.headerFor(new URL(request.origin + request.path));
-  if (cookie === null) return request;
-  const others = request.headers.filter((_, i, all) => all[i - (i % 2)] !== "cookie");
-  return { ...request, headers: [...others, "cookie", cookie] };
+export function urlOf({ origin, path }: PreparedRequest): URL {
+  return new URL(origin + path);
 }
 
-function receive({ origin, path }: PreparedRequest, exchange: Exchange, user: User): void {
-  const { metrics, config } = user.scope;
-  const { status } = exchange;
-  const cookies = exchange.values!("set-cookie");
-  if (cookies.length > 0) {
-    user.usesCookies = true;
-    user.session.cookies.store(new URL(origin + path), cookies);
+/** The cookies of the jar replace any `cookie` header that the step has set. */
+function withCookies(request: PreparedRequest, cookie: string, step: Step): PreparedRequest {
+  if (!cookie) return request;
+  // A hook can put any text into the jar.
+  const refuse = (reason: string, code = ""): never => {
+    throw new Failure(step.name, code, `not sent: ${reason}`);
+  };
+  const others = request.headers.filter((_, i, all) => all[i - (i % 2)] !== "cookie");
+  return { ...request, headers: [...others, ...headerList({ cookie }, refuse)] };
+}
+
+/** As under Artillery, requests have no jar until a response has set a cookie, or `defaults.cookie` has. */
+function enableJar(cookies: readonly string[], { origin, path }: PreparedRequest, { context, scope }: User): void {
+  context["_enableCookieJar"] = true;
+  for (const cookie of cookies) {
+    try {
+      context["_jar"].setCookieSync(cookie, origin + path);
+    } catch {
+      scope.metrics.count("errors.cookie_parse_error_invalid_cookie");
+    }
   }
+}
+
+function count(exchange: Exchange, { context, scope: { metrics, config } }: User): void {
+  const { status } = exchange;
+  context["_successCount"]++;
   metrics.count(`http.codes.${status}`);
   metrics.count("http.responses");
   metrics.count("http.downloaded_bytes", Number(exchange.header("content-length")) || exchange.bodyBytes!);

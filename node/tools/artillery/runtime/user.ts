@@ -12,6 +12,7 @@ import { monotonicMs } from "../../../timing/clock.ts";
 import { wakeInTurn } from "../../../timing/wake-ups.ts";
 import { UNCAUGHT } from "../plan/names.ts";
 import type { Loose } from "./bundle.ts";
+import { lackingText } from "./lacking.ts";
 import { MAX_CALLBACK_WAIT_MS, type Owner } from "./processor.ts";
 import { SocketLimit } from "./socket-limit.ts";
 import type { TemplateContext } from "./templates.ts";
@@ -60,8 +61,6 @@ export class User implements Iteration, Owner, RequestSender {
   readonly session: Session;
   /** The `context` argument that the processor's functions receive. */
   readonly context: TemplateContext & Loose;
-  /** True if requests carry cookies. Artillery sends none until the target or `defaults.cookie` has set one. */
-  usesCookies: boolean;
   /** Counts the WebSocket messages received. While they keep arriving, a hook gets more time to call its callback. */
   messages = 0;
   isOver = false;
@@ -87,7 +86,6 @@ export class User implements Iteration, Owner, RequestSender {
     this.scope = scope;
     this.session = session;
     this.context = context;
-    this.usesCookies = context["_defaultCookie"] !== undefined;
     this.#flow = flow;
     this.#onEnd = onEnd;
   }
@@ -160,6 +158,10 @@ export class User implements Iteration, Owner, RequestSender {
     this.session.drop(origin);
     this.#stop(text);
     setImmediate(() => this.#end());
+  }
+
+  onLacking(name: string): void {
+    this.scope.logOnce(lackingText(name));
   }
 
   /** Times a call of a package. The user does not end before the call has. */

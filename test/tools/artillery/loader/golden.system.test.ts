@@ -16,7 +16,7 @@ const { results } = JSON.parse(readFileSync(RESULTS, "utf8"));
 const NOT_AS_PLAN = /^processors|\/(?:pool|redirects|client-options|absent|think)\./;
 const DIFFERS_AS_PLAN = { "verdicts/expect-ends-user.yml": /downloaded_bytes|errors|metrics-by-endpoint/ };
 /** Artillery does not count the bytes of a compressed body, which the other files receive. */
-const COUNTS_BYTES = /^processors\/(?!hooks\.|module\.)/;
+const COUNTS_BYTES = /^processors\/(?!hooks\.|module\.|cookie-jar\.)/;
 
 function without(result, pattern) {
   return {
