@@ -21,7 +21,7 @@ export interface Caller {
   readonly env?: Environment;
   readonly origin?: Origin;
   /** Forces the kind of source instead of detecting it. Commands that imitate another tool's command line set this. */
-  readonly kind?: string;
+  readonly kind?: string | undefined;
   /** If this is set, a test that has code is refused with this message before any of the code runs. */
   readonly scriptRefusal?: string | null;
   /** Receives what a script logs while it is loaded. */

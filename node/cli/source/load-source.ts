@@ -13,8 +13,14 @@ import { printWarning } from "../warnings.ts";
 type Terminal = Pick<Io, "env" | "stderr">;
 
 /** Loads a test and prints its warnings. @throws LoadswarmError if the test has errors */
-export async function loadSource(source: string, values: SourceValues, io: Terminal, origin?: Origin): Promise<Loaded> {
-  const result = await loadAndWarn(source, values, io, origin);
+export async function loadSource(
+  source: string,
+  values: SourceValues,
+  io: Terminal,
+  origin?: Origin,
+  kind?: string,
+): Promise<Loaded> {
+  const result = await loadAndWarn(source, values, io, origin, kind);
   if (result.ok) return result;
   throw errorOf(result);
 }
@@ -25,8 +31,9 @@ export async function loadAndWarn(
   values: SourceValues,
   io: Terminal,
   origin: Origin = "user",
+  kind?: string,
 ): Promise<LoadResult> {
-  const result = await load(source, values, { env: io.env, origin, onLog: (line) => printLogLine(line, io) });
+  const result = await load(source, values, { env: io.env, origin, kind, onLog: (line) => printLogLine(line, io) });
   for (const diagnostic of result.diagnostics) if (diagnostic.severity === "warning") printWarning(diagnostic, io);
   return result;
 }

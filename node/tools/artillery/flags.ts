@@ -11,6 +11,15 @@ export const ARTILLERY_OPTIONS = [
   flag("scenario-name", "string", "NAME", "give all users of an Artillery file to this scenario"),
 ] as const;
 
+/** A file of the test that is written in JavaScript or TypeScript, after its code has run. */
+export interface TestModule {
+  /** What it exports, as JSON. */
+  readonly text: string;
+  /** The environment variables and the files that its code has read. */
+  readonly variables: readonly string[];
+  readonly paths: readonly string[];
+}
+
 export type ArtilleryFlags = Partial<Values<{ options: typeof ARTILLERY_OPTIONS }>> & {
   readonly target?: string | null;
   readonly "target-url"?: string | null;
@@ -19,6 +28,8 @@ export type ArtilleryFlags = Partial<Values<{ options: typeof ARTILLERY_OPTIONS 
   readonly "max-files-size"?: number | null;
   /** Each entry is NAME=VALUE, or the name of an environment as with Artillery's -e. */
   readonly env?: readonly string[];
+  /** The modules among the files of the test, by their names, once they have been evaluated. */
+  readonly modules?: ReadonlyMap<string, TestModule>;
   /** Set only by `loadswarm artillery`. That command evaluates `ensure` itself, so the plan gets no thresholds. */
   readonly command?: {
     /** Further Artillery files from the command line, which are merged into the first file. */

@@ -4,6 +4,7 @@ import { statSync } from "node:fs";
 import { extname, join } from "node:path";
 import { parseEnv } from "node:util";
 import type { FollowOptions } from "../../../cli/follow/follow.ts";
+import { printLogLine } from "../../../cli/output/log-line.ts";
 import { checkFiles, writeFiles } from "../../../cli/output/output-files.ts";
 import type { Progress } from "../../../cli/output/progress.ts";
 import { allowedTargets } from "../../../cli/source/allowed-targets.ts";
@@ -15,8 +16,8 @@ import { warn } from "../../../cli/warnings.ts";
 import { EXIT, LoadswarmError, usageError } from "../../../common/errors.ts";
 import type { Io } from "../../../common/io.ts";
 import { printableLines } from "../../../common/printable.ts";
-import { isScriptFile } from "../../../common/script-file.ts";
 import type { Summary } from "../../../core/summary-type.ts";
+import type { LogLine } from "../../../engine/resources.ts";
 import { Input } from "../../../loader/files/input.ts";
 import { readText } from "../../../loader/files/plan-file.ts";
 import type { Loaded } from "../../../loader/load.ts";
@@ -25,7 +26,7 @@ import { LIMITS } from "../../../plan/defaults.ts";
 import { isMap } from "../../../plan/syntax/is-map.ts";
 import { asWholeRun, hasOnlyWarmedUp, measuredIterations } from "../../../summary/warm-up.ts";
 import type { ArtilleryFlags } from "../flags.ts";
-import { needsJavaScript, readScript } from "../loader/script.ts";
+import { modulesAmong, needsJavaScript, readScript } from "../loader/script.ts";
 import { UNCAUGHT } from "../plan/names.ts";
 import { type Check, checksOf, resultsOf } from "./ensure.ts";
 import { ARTILLERY_EXIT } from "./exit-codes.ts";
@@ -49,11 +50,12 @@ export async function run({ given, positionals }: PeerArguments, destination: De
     insecure: last("insecure") === "true",
   };
   const command = { moreFiles, payload: last("payload"), isSolo: last("solo") === "true" };
-  const flags = { ...destination.values, ...translated, command };
+  const flags = await withModules(file, { ...destination.values, ...translated, command }, io);
   const test = testOf(file, flags, io);
   const checks = checksOf(test, io);
   const output = outputOf(last("output"));
-  const loaded = await loadSource(file, flags, io);
+  const kind = flags.modules?.has(file) ? "artillery" : undefined;
+  const loaded = await loadSource(file, flags, io, "user", kind);
   if (loaded.kind !== "artillery") throw notArtillery(file);
   const inputs = [file, ...loaded.files, ...(dotenv === null ? [] : [dotenv])];
   if (output !== null) checkFiles([{ flag: "--output", file: output }], inputs, io);
@@ -71,7 +73,7 @@ export async function run({ given, positionals }: PeerArguments, destination: De
     // A PlanError means that the agent refused the script before it ran, so convert the file to a plan and retry.
     if (!(error instanceof PlanError)) throw error;
     const asPlan = { ...flags, command: { ...command, isConverted: true } };
-    const converted = await loadSource(file, asPlan, io);
+    const converted = await loadSource(file, asPlan, io, "user", kind);
     if (converted.hasCode) throw error;
     warn(`the file runs as a plan, which differs in small ways; as a script, ${error.faults[0]!.message}`, io);
     return start(converted);
@@ -91,14 +93,23 @@ function withDotenv(file: string | null, io: Io): Io {
   return Object.assign(Object.create(io) as Io, { ...io, env });
 }
 
+/** The test is read more than once, and its code must run only once, because it may compute other values each time. */
+async function withModules<Flags extends ArtilleryFlags>(
+  file: string,
+  flags: Flags,
+  io: Io,
+): Promise<Flags & ArtilleryFlags> {
+  const files = modulesAmong(file, flags);
+  if (files.length === 0) return flags;
+  const { evaluateModules } = await import("../loader/processor/test-module.ts");
+  const context = { origin: "user", log: (line: LogLine) => printLogLine(line, io) } as const;
+  return { ...flags, modules: await evaluateModules(files, io.env, context) };
+}
+
 function testOf(file: string, flags: ArtilleryFlags, io: Io): Omit<TestFile, "plan"> {
-  if (isScriptFile(file)) {
-    const hint = "Write the test in YAML or JSON, and keep its functions in config.processor.";
-    throw usageError(`${file} is JavaScript or TypeScript, which is supported only for a processor`, hint);
-  }
   const input = new Input(file);
   if (input.url !== null || file === "-") throw notArtillery(input.shownName);
-  const { values } = readScript(file, input.text(), flags);
+  const { values } = readScript(file, () => input.text(), flags);
   if (flags.command!.payload !== null && !isMap((values["config"] as TestFile["values"])["payload"]))
     warn("--payload has no effect, as under Artillery: config.payload must be one map, which names the fields", io);
   return { values, env: io.env, scenarioName: flags["scenario-name"] ?? null };

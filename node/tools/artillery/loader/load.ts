@@ -49,7 +49,7 @@ export function convertArtillery(
   env: Environment,
   warn: Context["warn"],
 ): Values {
-  const script = readScript(file, text, flags);
+  const script = readScript(file, () => text, flags);
   if (needsJavaScript(script)) {
     const message = `${file} has a processor or the plugin fake-data, and a plan has no JavaScript`;
     throw new LoadswarmError("PLAN_INVALID", message, `Run the file as it is: loadswarm run ${file}`);

@@ -6,15 +6,22 @@ import type { Reader } from "../../../loader/source.ts";
 import type { ArtilleryFlags } from "../flags.ts";
 import { mapOf } from "../plan/values.ts";
 import { loadArtillery } from "./load.ts";
-import { needsJavaScript, readScript } from "./script.ts";
+import { modulesAmong, needsJavaScript, readScript } from "./script.ts";
 
 export const read: Reader = async (input, context) => {
   const { options, warn } = context;
   checkTarget(options.target ?? null);
   const env = variablesOf(options, context.env);
-  const script = readScript(input.name, input.text(), options);
-  const { command } = options as ArtilleryFlags;
-  const isInterpreted = needsJavaScript(script) || (command !== undefined && command.isConverted !== true);
+  const { command, modules: evaluated } = options as ArtilleryFlags;
+  const unread = evaluated === undefined ? modulesAmong(input.name, options) : [];
+  let modules = evaluated;
+  if (unread.length > 0) {
+    context.needScripts();
+    modules = await (await import("./processor/test-module.ts")).evaluateModules(unread, env, context);
+  }
+  const script = readScript(input.name, () => input.text(), { ...options, ...(modules && { modules }) });
+  const isInterpreted =
+    needsJavaScript(script) || unread.length > 0 || (command !== undefined && command.isConverted !== true);
   const plan = isInterpreted ? null : loadArtillery(script, options, env, warn);
   if (plan !== null) {
     const { loaded, document } = withOverrides(input, plan, context);

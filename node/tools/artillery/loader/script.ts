@@ -2,19 +2,22 @@
 
 import { dirname, resolve } from "node:path";
 import { usageError } from "../../../common/errors.ts";
+import { isScriptFile } from "../../../common/script-file.ts";
 import { readText } from "../../../loader/files/plan-file.ts";
 import { PlanError } from "../../../loader/plan-error.ts";
 import { LIMITS } from "../../../plan/defaults.ts";
 import { type Path, type Position, toDiagnostics } from "../../../plan/syntax/diagnostics.ts";
 import { isMap } from "../../../plan/syntax/is-map.ts";
 import { type Source, isOnlyInYamlComments, readYaml } from "../../../plan/syntax/source.ts";
-import type { ArtilleryFlags } from "../flags.ts";
+import type { ArtilleryFlags, TestModule } from "../flags.ts";
 import { type Values, mapOf, mapTexts, merged } from "../plan/values.ts";
 
 export interface Script {
   readonly file: string;
   /** The paths of the files that were merged into `file`. */
   readonly otherFiles: readonly string[];
+  /** The environment variables that the modules among these files have read. */
+  readonly variables: readonly string[];
   /** The merged content. */
   readonly values: Values;
   readonly environment: string | null;
@@ -27,15 +30,19 @@ interface SourceFile {
 }
 
 /** @throws PlanError for text that is not YAML; LoadswarmError USAGE for a bad flag */
-export function readScript(file: string, text: string, flags: ArtilleryFlags): Script {
-  const files = [parsed(file, text)];
+export function readScript(file: string, textOf: () => string, flags: ArtilleryFlags): Script {
   const { moreFiles = [], payload = null, isSolo = false } = flags.command ?? {};
-  for (const other of moreFiles)
-    files.unshift(parsed(other, readText(other, LIMITS.textBytes, "", other, isOnlyInYamlComments)));
+  const modules = flags.modules ?? new Map<string, TestModule>();
+  const sourceOf = (name: string, read: () => string): SourceFile =>
+    modules.has(name) ? exported(name, modules.get(name)!) : parsed(name, read());
+  const otherOf = (name: string, hint: string): SourceFile =>
+    sourceOf(name, () => readText(name, LIMITS.textBytes, hint, name, isOnlyInYamlComments));
+  const files = [sourceOf(file, textOf)];
+  for (const other of moreFiles) files.unshift(otherOf(other, ""));
   const configFile = flags["artillery-config"] ?? null;
   if (configFile !== null) {
-    const hint = "--artillery-config takes an Artillery file with a `config` section, in YAML or JSON.";
-    files.unshift(parsed(configFile, readText(configFile, LIMITS.textBytes, hint, configFile, isOnlyInYamlComments)));
+    const hint = "--artillery-config takes an Artillery file with a `config` section.";
+    files.unshift(otherOf(configFile, hint));
     if (!isMap(mapOf(files[0]!.source.value)["config"])) throw usageError(`${configFile} has no config section`, hint);
   }
   const written = mapOf(files.reduceRight<unknown>((under, { source }) => merged(under, source.value), {}));
@@ -57,8 +64,20 @@ export function readScript(file: string, text: string, flags: ArtilleryFlags): S
     },
     constants,
   );
-  const otherFiles = files.slice(0, -1).map((each) => each.file);
-  return { file, otherFiles, values, environment, locate: (path) => locate(files, environment, path) };
+  const paths = [...modules.values()].flatMap((each) => each.paths);
+  return {
+    file,
+    otherFiles: [...files.slice(0, -1).map((each) => each.file), ...paths],
+    variables: [...modules.values()].flatMap((each) => each.variables),
+    values,
+    environment,
+    locate: (path) => locate(files, environment, path),
+  };
+}
+
+/** Returns those files of a test that are written in JavaScript or TypeScript. */
+export function modulesAmong(file: string, flags: ArtilleryFlags): string[] {
+  return [file, ...(flags.command?.moreFiles ?? []), flags["artillery-config"] ?? ""].filter(isScriptFile);
 }
 
 /** True if the file has a processor or the fake-data plugin. Such a file cannot be converted to a plan. */
@@ -75,6 +94,11 @@ function parsed(file: string, text: string): SourceFile {
     file,
     toDiagnostics(problems, (problem) => problems.find((each) => each === problem)!.position),
   );
+}
+
+/** Code has computed the values, so they have no line. A message names the path of its value. */
+function exported(file: string, { text }: TestModule): SourceFile {
+  return { file, source: { ...parsed(file, text).source, locate: () => ({ line: 1, column: 1 }) } };
 }
 
 /** Returns the chosen environment. As in Artillery, `-e NAME` without `=VALUE` also selects one. */

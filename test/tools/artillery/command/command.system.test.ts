@@ -45,7 +45,12 @@ it("refuses what it cannot do, with Artillery's exit codes", async () => {
     [["run-lambda", test], 2, /--to/],
     [["run", test, "--platform", "aws:lambda"], 1, /--to/],
     [["run", join(folder, "none.yml")], 1, /none\.yml/],
-    [["run", write("test.ts", "export const config = {};")], 1, /only for a processor/],
+    [["run", write("test.ts", "export const other = {};")], 1, /exports neither config nor scenarios/],
+    [
+      ["run", write("inline.ts", "export const scenarios = [{ beforeRequest() {} }];")],
+      1,
+      /beforeRequest is a function/,
+    ],
     [["run", test, "-o", test], 1, /would overwrite/],
     [["run", test, "--overrides", '{"config":{"engine":"socketio"}}'], 1, /socketio has no equivalent/],
     [["quick", "localhost"], 1, /is not an http/],

@@ -228,3 +228,19 @@ describe("a command that takes an Artillery file", () => {
     assert.match((await runCli(["convert", plan])).err, /is a test that needs no conversion/);
   });
 });
+
+it("a test in TypeScript gives the plan of what it exports, and names what its code has read", async () => {
+  const steps = write("steps.ts", "export const get = (url: string) => ({ get: { url } });");
+  const file = write(
+    "typed.ts",
+    `import { get } from "./steps"; import type { Config } from "artillery";
+    export const config: Config = { target: process.env.SHOP, phases: [{ duration: 2, arrivalCount: 3 }] };
+    export const scenarios = [{ name: "typed", flow: ["/a", "/b"].map(get) }];`,
+  );
+  const { kind, plan, blobs, files } = await loadSource(file, {}, new FakeIo({ SHOP: "http://127.0.0.1:1", X: "1" }));
+  const { config, scenarios } = JSON.parse(Buffer.from(blobs.get(plan.files[plan.script.bundle].sha256)).toString());
+  assert.deepEqual([kind, config.target, Object.keys(plan.script.env)], ["artillery", "http://127.0.0.1:1", ["SHOP"]]);
+  assert.deepEqual(scenarios[0].flow, [{ get: { url: "/a" } }, { get: { url: "/b" } }]);
+  assert.ok(files.includes(steps));
+  await assert.rejects(loadSource(file, {}, new FakeIo(), "agent"), /an agent cannot publish/);
+});

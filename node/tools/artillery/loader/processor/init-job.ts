@@ -5,7 +5,7 @@ import type { LogLine } from "../../../../engine/resources.ts";
 import type { JobHost } from "../../../../engine/sandbox/job.ts";
 import { limitedLog } from "../../../../engine/threads/log.ts";
 import { type Variables, watchedEnv } from "../../../../loader/options/environment.ts";
-import type { CompiledProcessor } from "../../runtime/bundle.ts";
+import type { CompiledProcessor, Loose } from "../../runtime/bundle.ts";
 import { fakeFunctions } from "../../runtime/plugins.ts";
 import { Processor } from "../../runtime/processor.ts";
 
@@ -13,6 +13,8 @@ export interface InitInput {
   readonly processor: CompiledProcessor;
   readonly system: Variables;
   readonly usesFakeData: boolean;
+  /** True if the module is the test itself, and not its processor. */
+  readonly isTest?: boolean;
 }
 
 export interface InitOutput {
@@ -21,13 +23,15 @@ export interface InitOutput {
   readonly fakes: readonly string[];
   /** The names of the environment variables that the processor read while loading. */
   readonly read: readonly string[];
+  /** With `isTest`, the test that the module exports, as JSON. */
+  readonly test?: string;
 }
 
 /** Append this to a folder's path to make `host.open` return the folder's files as a JSON list. */
 export const LISTING = "\0";
 
 export async function job(
-  { processor: compiled, system, usesFakeData }: InitInput,
+  { processor: compiled, system, usesFakeData, isTest }: InitInput,
   host: JobHost<LogLine>,
 ): Promise<InitOutput> {
   const read = new Set<string>();
@@ -41,5 +45,16 @@ export async function job(
   const processor = new Processor(compiled, { env: watchedEnv({}, system, read), files, log });
   await processor.ready.catch((error: unknown) => Promise.reject(new Error(processor.describe(error))));
   const functions = Object.keys(processor.exports).filter((name) => typeof processor.exports[name] === "function");
-  return { functions, fakes: usesFakeData ? Object.keys(fakeFunctions({})) : [], read: [...read] };
+  const test = isTest ? { test: testOf(processor.exports) } : {};
+  return { functions, fakes: usesFakeData ? Object.keys(fakeFunctions({})) : [], read: [...read], ...test };
+}
+
+function testOf({ config, before, scenarios, after }: Loose): string {
+  if (config === undefined && scenarios === undefined) throw new Error("it exports neither config nor scenarios");
+  return JSON.stringify({ config, before, scenarios, after }, function (this: Loose, key, value: unknown) {
+    // Playwright's scenarios have a function, and the error about their engine says more.
+    if (typeof value !== "function" || this["engine"] === "playwright") return value;
+    const where = Array.isArray(this) ? "an item of a list" : key;
+    throw new Error(`${where} is a function; as under Artillery, export it from config.processor and give its name`);
+  });
 }

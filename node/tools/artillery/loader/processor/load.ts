@@ -1,7 +1,6 @@
 // Loads an Artillery file as a script. Agents receive its flows unconverted, together with the compiled processor.
 
 import { basename, dirname, extname, relative, resolve } from "node:path";
-import { LoadswarmError } from "../../../../common/errors.ts";
 import { optionsOfPackages } from "../../../../engine/javascript/package-bundle.ts";
 import type { LogLine } from "../../../../engine/resources.ts";
 import { Job } from "../../../../engine/sandbox/job.ts";
@@ -31,13 +30,7 @@ import { ARTILLERY_BUNDLE } from "../../plan/bundle.ts";
 import { timeoutSecondsOf } from "../../plan/client-options.ts";
 import { durationMsOf } from "../../plan/names.ts";
 import { type Values, listOf, mapOf } from "../../plan/values.ts";
-import {
-  type Bundle,
-  type CompiledProcessor,
-  HARMLESS_MODULES,
-  type Loose,
-  TEST_ID_MARK,
-} from "../../runtime/bundle.ts";
+import { type Bundle, HARMLESS_MODULES, type Loose, TEST_ID_MARK } from "../../runtime/bundle.ts";
 import { fill, FUNCTIONS } from "../../runtime/templates.ts";
 import { errorOf, notesOf, placed, throwRefusals } from "../diagnostics.ts";
 import { CustomMetrics, endpointOf, thresholdsOf } from "../ensure.ts";
@@ -52,12 +45,11 @@ import { checkKeys, noteEarlyTemplate } from "../settings.ts";
 import type { Environment } from "../templates.ts";
 import { tlsOf } from "../tls.ts";
 import { type Compiled, compileProcessor, findProcessor } from "./compile.ts";
-import { type InitInput, type InitOutput, LISTING } from "./init-job.ts";
+import type { InitInput, InitOutput } from "./init-job.ts";
+import { INIT_JOB, initialise, processorOf } from "./initialise.ts";
 import { RunFiles } from "./run-files.ts";
 import { Survey } from "./survey.ts";
 
-/** The time limit for loading the processor. A load thread that takes longer to load it is replaced. */
-const INIT_TIMEOUT_MS = 60_000;
 /** How long to wait for `before`, `after` and the last virtual user. It is long because Artillery has no limit. */
 const LONGEST_USER_MS = 3_600_000;
 /** These keys of `config` are not sent to the agents, because they are needed only while the file is loaded. */
@@ -95,7 +87,8 @@ export async function loadWithProcessor(
   checkTemplateCalls(flows, init.fakes, code, at.below("scenarios"));
   if (entry === null) survey.checkVariables([script.values, variables]);
   noteUnavailable(compiled, code, configAt.below("processor"));
-  const named = [...init.read, ...includedVariables(flags, env), ...variablesIn(JSON.stringify(flows) + code)];
+  const read = [...script.variables, ...init.read];
+  const named = [...read, ...includedVariables(flags, env), ...variablesIn(JSON.stringify(flows) + code)];
   const sent = picked(system, [...(entry !== null && isOnlyHere(flags) ? allOf(system) : []), ...named]);
   if (context.origin === "agent") checkShared(JSON.stringify(written), sent, configAt);
   const custom = new CustomMetrics(code);
@@ -131,10 +124,6 @@ export async function loadWithProcessor(
   // With a processor the origins are unknown, because a hook may rewrite any URL.
   const origins = needsJavaScript(script) ? [] : survey.originsWith({ $env: system, $processEnvironment: system });
   return { ...loaded, origins, files: [...script.otherFiles, ...paths, ...compiled.paths, ...files.contents.keys()] };
-}
-
-function processorOf({ code, map, packages }: Compiled): CompiledProcessor {
-  return { code, map, cwd: process.cwd(), packages };
 }
 
 /** Returns how long the run waits for its last user. Without a processor, this is estimated from the steps. */
@@ -244,27 +233,10 @@ async function inspect(
   if (entry === null && !input.usesFakeData)
     return { compiled: await compileProcessor(null, folder, true), init: { functions: [], fakes: [], read: [] } };
   // Create the job first, so that the sandbox starts up while the processor is compiled.
-  const job = new Job<InitInput, InitOutput, LogLine>(new URL("./init-job.ts", import.meta.url));
-  const open = (path: string): Uint8Array => {
-    if (path.endsWith(LISTING)) return Buffer.from(JSON.stringify(files.addAll("*", path.slice(0, -LISTING.length))));
-    const bytes = files.add(path);
-    if (bytes === null) throw new Error("there is no such file");
-    return bytes;
-  };
+  const job = new Job<InitInput, InitOutput, LogLine>(INIT_JOB);
   try {
     const compiled = await compileProcessor(entry, folder, origin === "upload");
-    const processor = processorOf(compiled);
-    const init = await job
-      .run({ ...input, processor }, { timeoutMs: INIT_TIMEOUT_MS, onEvent: log, open })
-      .catch((error: Error) => {
-        const [message, ...stack] = error.message.split("\n").map((line) => line.trim());
-        const name = entry === null ? "the test" : basename(entry);
-        throw (
-          files.refusal ??
-          new LoadswarmError("SCRIPT_FAILED", `${name} failed while it was loaded: ${message}`, stack.join("\n"))
-        );
-      });
-    if (files.refusal !== null) throw files.refusal;
+    const init = await initialise(job, entry, compiled, input, files, log);
     if (compiled.usesFs) files.addNamed(compiled.sources);
     return { compiled, init };
   } finally {

@@ -38,7 +38,7 @@ exports.after = async (requestParams, response, context, events) => {
     "response.timings.phases": timings.phases,
   };
   const ofContext = { context, "context.vars": context.vars, "context.funcs": context.funcs, events };
-  const globals = { globalThis, artillery, process, console };
+  const globals = { globalThis, artillery: globalThis.artillery, process, console };
   note({ requestParams, "requestParams.cookieJar": requestParams.cookieJar, ...ofResponse, ...ofContext }, context);
   note(globals, context);
 };

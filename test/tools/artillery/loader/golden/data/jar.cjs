@@ -12,7 +12,7 @@ exports.foreignJar = async (request) => {
 exports.note = async (request, { req, redirectUrls, requestUrl, ip, httpVersion, ok }, { vars, _successCount }) => {
   const paths = [requestUrl, ...redirectUrls].map(({ pathname }) => pathname);
   const worker = process.env.LOCAL_WORKER_ID;
-  const isOfRun = artillery.testRunId === vars.$testId;
+  const isOfRun = globalThis.artillery.testRunId === vars.$testId;
   vars.noted = { paths, ip, httpVersion, ok, _successCount, worker, isOfRun, name: request.defaultName };
   Object.assign(vars.noted, { cookie: req.getHeader("Cookie"), line: req._header.split("\r\n")[0] });
 };
