@@ -5,6 +5,7 @@ import { LoadswarmError, usageError } from "../common/errors.ts";
 import type { RunRecord } from "../core/records.ts";
 import { notAfterOf } from "../core/runs/run-record.ts";
 import { keyedId } from "../core/runs/runs.ts";
+import { timedPlanOf } from "../core/runs/sequence-record.ts";
 import { factorFor, MAX_FACTOR, type Ramp, rampTo, whyNotScaled } from "../plan/schedule/scaling.ts";
 import { withoutCode } from "../plan/script-settings.ts";
 import type { Plan } from "../plan/types.ts";
@@ -79,7 +80,7 @@ export function checkFactor({ spec }: RunRecord, factor: number, operators: Oper
 
 /** Returns the factor that brings a run to a number of VUs, or of iterations per second. Throws RUN_FIXED. */
 export function factorOf(run: RunRecord, level: Parameters<typeof factorFor>[1], nowMs: number): number {
-  const factor = factorFor(run.spec.plan, level, elapsedMs(run, nowMs));
+  const factor = factorFor(timedPlanOf(run), level, elapsedMs(run, nowMs));
   if (typeof factor === "string") throw notScalable(run, factor);
   return factor;
 }
@@ -91,7 +92,7 @@ export function rampOf(
   spawnRate: number,
   nowMs: number,
 ): { factor: number; ramp: Omit<Ramp, "from"> } {
-  const found = rampTo(run.spec.plan, vus, elapsedMs(run, nowMs));
+  const found = rampTo(timedPlanOf(run), vus, elapsedMs(run, nowMs));
   if (typeof found === "string") throw notScalable(run, found);
   const { factor, ...ramp } = found;
   return { factor, ramp: { ...ramp, spawnRate } };

@@ -151,3 +151,10 @@ export const MAX_LOG_LINE_LENGTH = 8192;
  * value would give scripts large fallback numbers after a slow handover. A higher value would idle VUs for longer.
  */
 export const MAX_RANGE_WAIT_MS = 2000;
+
+/**
+ * If the start of a run or a scenario reaches an agent at most this late, its first iterations are still started or counted
+ * as dropped. A lower value would lose those iterations on a busy machine. The value cannot be several seconds, because an
+ * assignment does not list the agent's share of the load that far back.
+ */
+export const FRESH_START_MS = 250;

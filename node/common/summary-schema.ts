@@ -425,6 +425,8 @@ export const SUMMARY = v.object({
   /** `setup` and `teardown` are present from the time when that phase is due. */
   setup: optional(PHASE_SUMMARY),
   teardown: optional(PHASE_SUMMARY),
+  /** With `renewEvery`, the renewals that have ended. `error` is that of the last one that failed. */
+  renewals: optional(v.object({ everySeconds: amount, passed: amount, failed: amount, error: optional(v.string()) })),
   /**
    * Why the run was aborted, unless by a threshold: the script called `test.abort()`, the setup failed, or no agent was
    * ready. `exception` means that a VU's init code threw, or that the script's process kept crashing.
@@ -494,6 +496,9 @@ export const SUMMARY = v.object({
       load: optional(v.string()),
       /** Scenarios with the same planned load have the same id. Summaries before 0.6 lack this field. */
       loadId: optional(v.string()),
+      /** With `startAfter`, the scenarios that this one waits for. `startSeconds` replaces it once its start is agreed. */
+      waitsFor: optional(v.array(v.string())),
+      startSeconds: optional(amount),
       /** The limit of a script's arrival rate. */
       maxVUs: optional(amount),
       /**

@@ -219,7 +219,7 @@ export type Effect =
   | { readonly kind: "prepare"; readonly run: RunId; readonly plan: Plan }
   /** The shell starts the load threads, has them load the code of a plan if there is one, and answers with `preloaded`. */
   | { readonly kind: "preload"; readonly run: RunId; readonly plan: Plan | null }
-  /** The shell runs setup or teardown, ends it after `timeoutMs`, and answers with `phaseEnded`. */
+  /** The shell runs setup, a renewal or teardown, ends it after `timeoutMs`, and answers with `phaseEnded`. */
   | {
       readonly kind: "runPhase";
       readonly run: RunId;

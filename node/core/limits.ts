@@ -630,6 +630,12 @@ export const MAX_REASON_LENGTH = 2000;
 export const PHASE_SLACK_MS = 15_000;
 /** A setup or teardown fails after this many members have died while running it, because it may be what kills them. */
 export const MAX_PHASE_ATTEMPTS = 5;
+/** A renewal may always take this long. With less, a slow identity provider could fail every attempt at a short interval. */
+export const MIN_RENEWAL_TIMEOUT_MS = 5000;
+/** A renewal without a result is repeated this long after its timeout. That time covers the start of its thread. */
+export const RENEWAL_SLACK_MS = 10_000;
+/** The first pause after a renewal has failed. A shorter one would press an identity provider that is in trouble. */
+export const RENEWAL_RETRY_MS = 1000;
 /** A run is aborted if most members still lack its files after this long. */
 export const PREPARE_TIMEOUT_MS = 600_000;
 /**
@@ -653,6 +659,18 @@ export const MIN_PREPARED_LEAD_MS = 50;
  * would pause until the members' receipts are in. With a higher one, more of the thread's arrivals would expire.
  */
 export const SPREAD_LEAD_MS = 1500;
+/** The timing of phases/sequence.ts. A poll's pause and the lead must stay within 3 s together. */
+export const SEQUENCE = {
+  /** A proposed start is this far ahead, for the second poll and the spreading of its result. With less, it is often postponed. */
+  leadMs: SPREAD_LEAD_MS,
+  /** An agent that is alone only has to tell its threads. */
+  aloneLeadMs: 150,
+  /** A start that is postponed gets at most this many times the lead. */
+  maxLeads: 8,
+  /** The pause between queries grows within these bounds while a predecessor still runs on other agents. */
+  minPollMs: 100,
+  maxPollMs: 800,
+} as const;
 /** When a member is found not ready, the others take over its load this much later, so that all know of it by then. */
 export const ABSENCE_LEAD_MS = 1000;
 /**

@@ -130,6 +130,7 @@ export class SwarmMachine {
       results: this.#results,
       amend: (run, change) => this.#assignments.announce([this.#publisher.amend(run, change, this.#nowMs)]),
       reassign: () => this.#assignments.assignAll(this.#nowMs),
+      isMoving: (run, scenario) => this.#assignments.handovers.isMoving(run, scenario),
       clockErrorMs: () => this.#time.errorMs(this.#time.localMs(this.#nowMs)),
     });
     this.#olderPeers = new OlderPeers(this.#membership, this.runs);
@@ -260,6 +261,7 @@ export class SwarmMachine {
       case "abort":
       case "log":
       case "observed":
+      case "scenariosEnded":
         this.#phases.handle(input, this.#nowMs);
         return input.kind === "log" ? "routine" : "needsWork";
       case "preloaded":

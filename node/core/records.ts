@@ -2,7 +2,7 @@
 
 import type { Factor } from "../plan/schedule/scaling.ts";
 import type { Stripe } from "../plan/schedule/stripe.ts";
-import type { Plan } from "../plan/types.ts";
+import type { Phase, Plan } from "../plan/types.ts";
 
 export type MemberId = string;
 export type RunId = string;
@@ -87,6 +87,10 @@ export interface RunControl {
   /** The current attempt at the setup. Once the run has a start time, this is the attempt whose data the VUs receive. */
   readonly setup?: PhaseRecord;
   readonly teardown?: PhaseRecord;
+  /** Absent until the first attempt to renew the result of the setup. */
+  readonly renewal?: Renewal;
+  /** The starts of scenarios with `startAfter`, sorted by scenario. Omitted if none has been proposed. */
+  readonly starts?: readonly ScenarioStart[];
   /** Periods in which unready members are left out of the run, sorted by member. Omitted if there are none. */
   readonly absences?: readonly Absence[];
   /** Changes that the members must acknowledge, sorted by time. Omitted if there are none. */
@@ -149,6 +153,26 @@ export interface PhaseRecord {
   };
 }
 
+export interface Renewal {
+  /** The latest attempt. Its result has no data. */
+  readonly latest: PhaseRecord;
+  /** What the latest attempt that passed has returned. It replaces the result of the setup. */
+  readonly value?: { readonly attempt: number; readonly beganAtMs: number; readonly data: string | null };
+  /** These count the attempts that have ended, and `error` is that of the last one that failed. */
+  readonly passed: number;
+  readonly failed: number;
+  readonly error: string;
+}
+
+/** The start of a scenario with `startAfter`, which is a proposal until it is agreed (phases/sequence.ts). */
+export interface ScenarioStart {
+  readonly scenario: number;
+  /** Whole milliseconds since the start of the run. */
+  readonly afterMs: number;
+  readonly author: MemberId;
+  readonly isAgreed?: true;
+}
+
 /** In this period a member that is not ready has no share of the run, and the other members carry all of it. */
 export interface Absence {
   readonly member: MemberId;
@@ -165,7 +189,7 @@ export interface RunRecord {
   readonly control: RunControl;
 }
 
-export type Phase = "setup" | "teardown";
+export type { Phase };
 
 /** The outcome is "aborted" if the script called `test.abort()`. */
 export type PhaseOutcome = "passed" | "failed" | "aborted";

@@ -2,6 +2,7 @@
 
 import { SETUP_FILE_KEY, setupFileOf } from "../common/setup-file.ts";
 import type { Series } from "../metrics/series/series.ts";
+import type { Phase } from "../plan/types.ts";
 
 /** These inputs are plain data, so that they can be posted to a thread. */
 export interface RunInputs {
@@ -11,6 +12,8 @@ export interface RunInputs {
   readonly secrets: Readonly<Record<string, string>>;
   /** The JSON text that setup returned, or null. If setup is a list of steps, it is an object of their captured values. */
   readonly setupData: string | null;
+  /** The timeout of a renewal, which the core works out from the setup's duration. */
+  readonly renewalTimeoutMs?: number;
   /** If true, the load threads report every individual sample in addition to their aggregated results. */
   readonly hasSamples?: boolean;
   /** The zone of this agent. It is empty or absent if the agent has none. */
@@ -46,7 +49,7 @@ export interface RunResources extends RunInputs {
   abort(reason: string, isException?: boolean): void;
 }
 
-export type Phase = "setup" | "teardown";
+export type { Phase };
 
 export interface PhaseResult {
   /** The outcome is "aborted" if the script called `test.abort()`. */

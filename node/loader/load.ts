@@ -89,6 +89,8 @@ async function read(input: Input, context: Context, kind?: string): Promise<Omit
   const text = proxied?.document ?? JSON.stringify(document);
   const { plan, document: canonical } =
     text === loaded.document ? loaded : blamingFlags(() => parseOrThrow(text, input.shownName, null));
+  if (plan.renew !== undefined && plan.renewEveryMs === undefined)
+    context.warn("the steps of renew do not run; give their interval with renewEvery or --renew-every");
   const notice = source.proxiesIn === undefined ? proxyNotice(plan, context.env) : null;
   if (notice !== null) context.warn(notice);
   const blobs = proxied === null ? loaded.blobs : new Map([...loaded.blobs, ...proxied.blobs]);

@@ -133,9 +133,10 @@ const endMsOf = ({ startTimeMs, executor }: Scenario): number => startTimeMs + e
 /** Stretches all times by one factor, so that the run lasts `lengthMs` and the scenarios keep their order. */
 function stretchAll(document: Document, { scenarios }: Plan, lengthMs: number): void {
   const factor = lengthMs / Math.max(...scenarios.map(endMsOf));
-  for (const { name, executor, startTimeMs } of scenarios) {
+  for (const { name, executor, startTimeMs, after } of scenarios) {
     const written = document.scenarios[name]!;
-    if (startTimeMs > 0) written["startTime"] = startTimeMs * factor;
+    const delayMs = after?.delayMs ?? startTimeMs;
+    if (delayMs > 0) written["startTime"] = delayMs * factor;
     if ("curve" in executor) scaleArrivals(written, executor, null, factor);
     else if (executor.kind === "constant-vus") written["duration"] = executor.durationMs * factor;
     else if (executor.kind !== "ramping-vus") written["maxDuration"] = executor.maxDurationMs * factor;
@@ -202,8 +203,12 @@ export function replaceExecutors(
   // A rate cannot be compared with a number of users, so if the plan has both, all scenarios get equal weights.
   const isMixed = new Set(scenarios.map(({ executor }) => "curve" in executor)).size > 1;
   const weights = scenarios.map(({ executor }) => (isMixed ? 1 : peakOf(executor)));
-  for (const [i, { name }] of scenarios.entries()) {
+  for (const [i, { name, after }] of scenarios.entries()) {
     const executor = executorOf(weights, i);
+    if (after !== undefined && !("iterations" in executor)) {
+      const message = `all scenarios would get their new load at once, but ${name} starts after ${after.names.join(" and ")}`;
+      throw usageError(message, "Set the load in the file, or use a test without startAfter.");
+    }
     const dropped = [
       ...EXECUTOR_KEYS,
       "startTime",
@@ -254,6 +259,7 @@ export function overrideSettings(document: Document, values: SourceValues): void
     document["maxConnectionAge"] = formatDuration(values["max-connection-age"]);
   }
   if (typeof values["backend-header"] === "string") document["backendHeader"] = values["backend-header"];
+  if (typeof values["renew-every"] === "number") overrideRenewal(document, values["renew-every"]);
   overrideWarmUp(document, values);
   overrideTrace(document, values);
 }
@@ -262,6 +268,12 @@ export function overrideSettings(document: Document, values: SourceValues): void
 export function overrideWarmUp(document: Record<string, unknown>, { "warm-up": warmUpMs }: SourceValues): void {
   if (warmUpMs === 0) delete document["warmUp"];
   else if (typeof warmUpMs === "number") document["warmUp"] = formatDuration(warmUpMs);
+}
+
+function overrideRenewal(document: Document, everyMs: number): void {
+  if (!["flow", "k6"].includes(toolOfDocument(document).kind))
+    throw usageError("--renew-every is only for plans and k6 scripts", "Leave it out.");
+  document["renewEvery"] = formatDuration(everyMs);
 }
 
 function needOwnClient(document: Document, flag: string): void {

@@ -5,7 +5,7 @@ import { phaseScenario, placedSteps } from "./steps.ts";
 import type { Path } from "./syntax/diagnostics.ts";
 import { maskUrl } from "./syntax/secrets.ts";
 import { PHASES, SCENARIO_FLOWS } from "./syntax/step-tree.ts";
-import type { Plan, RequestStep, Scenario } from "./types.ts";
+import type { Phase, Plan, RequestStep, Scenario } from "./types.ts";
 
 export type Tags = Readonly<Record<string, string>>;
 
@@ -21,7 +21,7 @@ export interface PlannedRequest {
   readonly index: number;
 }
 
-type Flows = Pick<Plan, "scenarios" | "setup" | "teardown" | "phaseHttp">;
+type Flows = Pick<Plan, "scenarios" | Phase | "phaseHttp">;
 
 /**
  * Returns the request steps of the scenarios in the order of the plan, including nested ones and those of `vuSetup`.
@@ -31,7 +31,7 @@ export function requestsOf({ scenarios }: Pick<Plan, "scenarios">): PlannedReque
   return allRequestsOf({ scenarios });
 }
 
-/** Returns the request steps of all scenarios, followed by the request steps of setup and teardown. */
+/** Returns the request steps of all scenarios, followed by the request steps of setup, renew and teardown. */
 export function allRequestsOf(plan: Flows): PlannedRequest[] {
   const requests: PlannedRequest[] = [];
   const add = (scenario: Scenario, scenarioIndex: number, key: "vuSetup" | "flow", at: Path): void => {

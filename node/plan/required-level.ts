@@ -1,6 +1,7 @@
 // Decides which release an agent needs in order to run a plan. node/core/view/levels.ts explains the levels.
 
 import { PYTHON_PACKAGES } from "./own-files.ts";
+import { hasFollowers } from "./schedule/sequence.ts";
 import { k6OptionsOf, usesPackages } from "./script-settings.ts";
 import type { Plan } from "./types.ts";
 
@@ -34,6 +35,8 @@ const FEATURES: readonly Feature[] = [
       return usesPackages(plan) && (plan.hosts !== undefined || [blockHostnames, blacklistIPs].flat().length > 0);
     },
   },
+  { name: "renewEvery or renew", level: 8, isUsedBy: (plan) => (plan.renewEveryMs ?? plan.renew) !== undefined },
+  { name: "startAfter", level: 8, isUsedBy: hasFollowers },
   {
     name: "a lateLimit of 0",
     level: 8,

@@ -2,7 +2,7 @@
 
 import { DEFAULTS } from "./defaults.ts";
 import type { Path } from "./syntax/diagnostics.ts";
-import type { LoopStep, Plan, RequestStep, Scenario, Step } from "./types.ts";
+import type { LoopStep, Phase, Plan, RequestStep, Scenario, Step } from "./types.ts";
 
 /** Returns the lists of steps that a step contains, each with its place within the step. */
 export function flowsIn(step: Step): (readonly [Path, readonly Step[]])[] {
@@ -65,13 +65,10 @@ export function mapRequests(flow: readonly Step[], change: (step: RequestStep) =
   });
 }
 
-/** Returns the steps of setup or teardown as a scenario with one iteration, which is named after the phase. */
-export function phaseScenario(
-  plan: Pick<Plan, "setup" | "teardown" | "phaseHttp">,
-  phase: "setup" | "teardown",
-): Scenario {
+/** Returns the steps of a phase as a scenario with one iteration. The requests of a renewal count as the setup's. */
+export function phaseScenario(plan: Pick<Plan, Phase | "phaseHttp">, phase: Phase): Scenario {
   return {
-    name: phase,
+    name: phase === "renew" ? "setup" : phase,
     executor: { kind: "shared-iterations", vus: 1, iterations: 1, maxDurationMs: DEFAULTS.maxDurationMs },
     startTimeMs: 0,
     gracefulStopMs: 0,

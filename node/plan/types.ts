@@ -49,6 +49,8 @@ export interface Plan extends Traits {
   /** With `high`, each agent runs an extra thread that wakes its load threads on time. Otherwise they use a 1 ms timer. */
   readonly precision?: "high";
   readonly scenarios: readonly Scenario[];
+  /** Only a plan with `startAfter` has this. It is the plan's duration if every scenario starts as late as it can. */
+  readonly longestMs?: number;
   readonly data: Readonly<Record<string, DataTable>>;
   /** The protobuf types that the plan's gRPC calls need. */
   readonly protos?: Descriptor;
@@ -59,6 +61,9 @@ export interface Plan extends Traits {
   readonly script?: ScriptSettings;
   /** One agent runs these steps before the load starts. The variables that they capture are visible in all scenarios. */
   readonly setup?: readonly Step[];
+  /** At this interval one agent runs `renew`, a script's `renew()` or else the setup, to replace the result of setup. */
+  readonly renewEveryMs?: number;
+  readonly renew?: readonly Step[];
   /** One agent runs these steps after the load has ended, also after a stop or an abort. */
   readonly teardown?: readonly Step[];
   /** The timeouts of setup and teardown, for a test whose own child processes run these phases. */
@@ -87,6 +92,9 @@ export interface Plan extends Traits {
   /** One agent at a time scrapes this Prometheus endpoint of the target. The URL is absolute. */
   readonly observe?: { readonly url: string; readonly intervalMs: number };
 }
+
+/** What one agent does for the whole run, besides the load. */
+export type Phase = "setup" | "renew" | "teardown";
 
 export interface Zone {
   readonly name: string;
@@ -162,11 +170,27 @@ export interface Descriptor {
 
 export type OnMinority = "stop" | "hold";
 
+/** When a scenario with `startAfter` starts (schedule/sequence.ts). The times count from the start of the run. */
+export interface After {
+  readonly names: readonly string[];
+  /** All scenarios that end before this one starts: `names`, those that they start after, and so on. */
+  readonly earlier: readonly string[];
+  /** The scenario's `startTime`, which counts from the end of `names`. */
+  readonly delayMs: number;
+  readonly earliestMs: number;
+  readonly latestMs: number;
+  /** True once the swarm has agreed on the start. Until then, the scenario must not start at any time. */
+  readonly isAgreed?: true;
+}
+
 export interface Scenario {
   readonly name: string;
   readonly executor: Executor;
   /** The scenario starts this long after the start of the run. */
   readonly startTimeMs: number;
+  readonly after?: After;
+  /** A scenario that starts after this one begins at this time, so whatever is left of this one ends. */
+  readonly cutAtMs?: number;
   /** Iterations in flight may continue for this long after the scenario has ended. */
   readonly gracefulStopMs: number;
   /** The place of VU 0, which schedule/vu-placement.ts sets for a run. It is not part of the document. */

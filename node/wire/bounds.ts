@@ -21,6 +21,7 @@ import { DROP_REASONS, MAX_LOADS, MAX_REFUSALS, PHASES } from "../metrics/result
 import { MAX_TAGS } from "../metrics/series/series.ts";
 import { MAX_SLOWEST } from "../metrics/series/traces.ts";
 import { BUCKETS } from "../metrics/sketch.ts";
+import { LIMITS as PLAN_LIMITS } from "../plan/defaults.ts";
 import { MAX_FACTORS, MAX_RAMPED_SCENARIOS } from "../plan/schedule/scaling.ts";
 import { invalid } from "./check.ts";
 import { NUMBERS_PER_RANGE } from "./handover.ts";
@@ -70,6 +71,7 @@ export const LIMITS: Readonly<Record<string, number>> = {
   "Absences.untilMs": MAX_ABSENCES,
   "Control.actions": MAX_ACTIONS,
   "Control.decisions": MAX_DECISIONS,
+  "Control.starts": PLAN_LIMITS.scenarios,
   // Each `Miss` is encoded as five numbers.
   "Decision.misses": 5 * MAX_MISSES,
   "Frame.receipts": MAX_RECEIPTS,

@@ -1,5 +1,10 @@
 // Simulates the target. It counts the requests that arrive, so the checks need not trust the agents' own counts.
 
+/** The target keeps the hits of each scenario of a run under this key. */
+export function keyOf(run: string, scenario: number): string {
+  return scenario === 0 ? run : `${run} ${scenario}`;
+}
+
 export class Target {
   readonly #hits = new Map<string, Set<number>>();
   /** The times of all hits, in the order in which they were recorded. */
@@ -13,14 +18,17 @@ export class Target {
   readonly byZone = new Map<string, number[]>();
   /** The periods in which each VU could send requests, if iterations take time. */
   readonly periods = new Map<number, { readonly fromMs: number; toMs: number }[]>();
+  /** For each key, its first hit, and the last time at which one of its iterations could have sent a request. */
+  readonly spans = new Map<string, { firstMs: number; lastMs: number }>();
   /** The time that interrupted iterations would still have taken after their hits. */
   cutShortMs = 0;
 
-  seenFrom(zone: string): Pick<Target, "hit" | "run" | "cutShort"> {
+  seenFrom(zone: string): Pick<Target, "hit" | "run" | "cutShort" | "couldSend"> {
     if (zone === "") return this;
     return {
       run: (vu, fromMs, toMs) => this.run(vu, fromMs, toMs),
       cutShort: (leftMs) => this.cutShort(leftMs),
+      couldSend: (key, atMs) => this.couldSend(key, atMs),
       hit: (run, k, atMs) => {
         this.byZone.getOrInsert(zone, []).push(k);
         this.hit(run, k, atMs);
@@ -36,6 +44,13 @@ export class Target {
     this.highest = Math.max(this.highest, k);
     this.timesMs.push(atMs);
     this.numbers.push(k);
+    this.couldSend(run, atMs);
+  }
+
+  couldSend(key: string, atMs: number): void {
+    const span = this.spans.getOrInsertComputed(key, () => ({ firstMs: atMs, lastMs: atMs }));
+    span.firstMs = Math.min(span.firstMs, atMs);
+    span.lastMs = Math.max(span.lastMs, atMs);
   }
 
   run(vu: number, fromMs: number, toMs: number): void {

@@ -13,13 +13,14 @@ import { hasLastingVus } from "../../node/plan/schedule/moving-vus.ts";
 import { poolsOf } from "../../node/plan/schedule/pools.ts";
 import { RangeTable } from "../../node/plan/schedule/range-table.ts";
 import type { Assignment } from "../../node/plan/schedule/schedule.ts";
+import { hasFollowers } from "../../node/plan/schedule/sequence.ts";
 import { vuIdsOf } from "../../node/plan/schedule/vu-ids.ts";
 import type { Executor } from "../../node/plan/types.ts";
 import type { SharedClock } from "../../node/timing/clock.ts";
 import type { EventQueue } from "../base/queue.ts";
 import { EPOCH_MS, type LocalClock } from "./clock.ts";
 import { type Behaviour, SimulatedIteration } from "./iteration.ts";
-import type { Target } from "./target.ts";
+import { keyOf, type Target } from "./target.ts";
 import { Thread } from "./thread.ts";
 import { type Later, timersOf } from "./timers.ts";
 
@@ -46,7 +47,7 @@ export interface ThreadsOptions {
   readonly index: number;
   readonly queue: EventQueue;
   readonly clock: LocalClock;
-  readonly target: Pick<Target, "hit" | "run" | "cutShort">;
+  readonly target: Pick<Target, "hit" | "run" | "cutShort" | "couldSend">;
   readonly threading?: Threading | undefined;
   /** Runs a function in the agent's main thread. */
   readonly later: Later;
@@ -124,6 +125,11 @@ export class Threads {
     this.states.set(run, state);
     const durations = threading?.iterationMs ?? [usualMs(plan.scenarios[scenario]!.executor)];
     const idOf = vuIdsOf(plan, scenario);
+    const isLasting = hasLastingVus(plan.scenarios[scenario]!);
+    const onRun: Behaviour["onRun"] = (vu, fromMs, toMs) => {
+      if (isLasting) target.run(idOf(vu) - 1, fromMs, toMs);
+      target.couldSend(keyOf(run, scenario), toMs);
+    };
     const behaviour: Behaviour = {
       thread,
       context,
@@ -135,13 +141,11 @@ export class Threads {
         const shared = this.states.get(run)!;
         shared.lacksRows = number < 0;
         shared.highest = Math.max(shared.highest, number);
-        if (number >= 0) target.hit(scenario === 0 ? run : `${run} ${scenario}`, number, atMs);
+        if (number >= 0) target.hit(keyOf(run, scenario), number, atMs);
         return number >= 0;
       },
       onCutShort: (leftMs) => target.cutShort(leftMs),
-      onRun: hasLastingVus(plan.scenarios[scenario]!)
-        ? (vu, fromMs, toMs) => target.run(idOf(vu) - 1, fromMs, toMs)
-        : null,
+      onRun: isLasting || hasFollowers(plan) ? onRun : null,
     };
     return { iterationOf: (k, vu, _, onEnd) => new SimulatedIteration(behaviour, k, vu, onEnd), release: () => {} };
   }

@@ -20,8 +20,8 @@ const FREE_TEXT = new Set(["name", "reason", "sample", "error", "group", "groups
 const FREE_KEYS = new Set(["steps", "endpoints", "checks", "failedCaptures", "metrics", "groupDurations", "best"]);
 
 /**
- * Returns the masked plan of a run, and a function that masks the same credentials in the run's summary. The setup's
- * result is searched for credentials too, but is never stored. The run's files and script code are not stored either.
+ * Returns the masked plan of a run, and a function that masks the same credentials in the run's summary. The results
+ * of the setup and its latest renewal are searched for credentials too, but are never stored. The run's files and script code are not stored either.
  */
 export function masked({ spec, control }: RunRecord): {
   plan: unknown;
@@ -29,10 +29,11 @@ export function masked({ spec, control }: RunRecord): {
 } {
   const found = new Set<string>();
   const plan = maskPlan(JSON.parse(spec.document), "", false, found);
-  const data = control.setup?.result?.data ?? "null";
-  const file = setupFileOf(data);
-  if (file === null) maskPlan(JSON.parse(unpacked(data)), "", false, found);
-  else for (const value of file.credentials) found.add(value);
+  for (const data of [control.renewal?.value?.data ?? "null", control.setup?.result?.data ?? "null"]) {
+    const file = setupFileOf(data);
+    if (file === null) maskPlan(JSON.parse(unpacked(data)), "", false, found);
+    else for (const value of file.credentials) found.add(value);
+  }
   const values = [...found].filter(({ length }) => length >= MIN_SEARCHED_CHARS).slice(0, MAX_SEARCHED_VALUES);
   return { plan, mask: (summary) => maskSummary(summary, "", maskOf(values)) as typeof summary };
 }

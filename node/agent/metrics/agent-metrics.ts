@@ -26,6 +26,7 @@ import { curveOf } from "../../plan/schedule/curve.ts";
 import { usersOf } from "../../plan/schedule/round-robin.ts";
 import { withRates } from "../../plan/schedule/scaling.ts";
 import { stripeAt } from "../../plan/schedule/schedule.ts";
+import { withStarts } from "../../plan/schedule/sequence.ts";
 import { hasVuTime, vusNow } from "../../plan/schedule/vu-time.ts";
 import { hasEnded } from "../../summary/state.ts";
 import { SwarmMetrics, type SwarmResults } from "./swarm-metrics.ts";
@@ -331,8 +332,9 @@ export class AgentMetrics {
 }
 
 /** Returns the swarm-wide number of VUs that is planned now, for each closed-model scenario with a duration. */
-function plannedVus({ run, plan, startAtMs, endAtMs, factors }: Measured["assignment"], nowMs: number): Reading[] {
-  return plan.scenarios.flatMap((scenario) => {
+function plannedVus(assignment: Measured["assignment"], nowMs: number): Reading[] {
+  const { run, plan, startAtMs, endAtMs, factors, starts } = assignment;
+  return withStarts(plan, starts).scenarios.flatMap((scenario) => {
     const { name, executor } = scenario;
     if (!hasVuTime(executor)) return [];
     const value = nowMs < endAtMs ? vusNow(scenario, factors ?? [], nowMs - startAtMs) : 0;
@@ -342,19 +344,21 @@ function plannedVus({ run, plan, startAtMs, endAtMs, factors }: Measured["assign
 
 /** Returns this agent's current target rate for each arrival-rate scenario. Closed-model scenarios have no rate. */
 function targetRates(
-  { run, plan, startAtMs, endAtMs, factors, segments }: Measured["assignment"],
+  { run, plan, startAtMs, endAtMs, factors, segments, starts }: Measured["assignment"],
   share: number,
   nowMs: number,
 ): Reading[] {
-  return withRates(plan, factors).scenarios.flatMap(({ name, executor, startTimeMs, firstPlace }) => {
-    if (!("curve" in executor)) return [];
-    const isRunning = nowMs >= startAtMs && nowMs < endAtMs;
-    const { connections } = executor;
-    const part =
-      connections === undefined
-        ? share
-        : usersOf(stripeAt(segments, nowMs), connections, firstPlace).length / connections;
-    const value = isRunning ? part * curveOf(executor).rateAt(nowMs - startAtMs - startTimeMs) : 0;
-    return [{ meter: RUN_METERS.targetRate, labels: [run, labelValue(name)], value, startMs: startAtMs }];
-  });
+  return withRates(withStarts(plan, starts), factors).scenarios.flatMap(
+    ({ name, executor, startTimeMs, firstPlace }) => {
+      if (!("curve" in executor)) return [];
+      const isRunning = nowMs >= startAtMs && nowMs < endAtMs;
+      const { connections } = executor;
+      const part =
+        connections === undefined
+          ? share
+          : usersOf(stripeAt(segments, nowMs), connections, firstPlace).length / connections;
+      const value = isRunning ? part * curveOf(executor).rateAt(nowMs - startAtMs - startTimeMs) : 0;
+      return [{ meter: RUN_METERS.targetRate, labels: [run, labelValue(name)], value, startMs: startAtMs }];
+    },
+  );
 }

@@ -56,14 +56,18 @@ export class RunWork {
     shell.input({ kind: "preloaded", run });
   }
 
-  async #runPhase({ run, plan, phase, setupData }: Extract<RunEffect, { kind: "runPhase" }>): Promise<void> {
+  async #runPhase({ run, plan, phase, setupData, timeoutMs }: Extract<RunEffect, { kind: "runPhase" }>): Promise<void> {
     const { preparations, setupResults, shell, metrics, log, nowMs } = this.#options;
     const key = `${phase} ${run}`;
     const cancel = new AbortController();
     this.#phases.set(key, cancel);
     log.info({ run }, `${phase} begins on this agent`);
     const startMs = nowMs();
-    const inputs = { ...preparations.inputsOf(run), setupData };
+    const inputs = {
+      ...preparations.inputsOf(run),
+      setupData,
+      ...(phase === "renew" && { renewalTimeoutMs: timeoutMs }),
+    };
     // The engine applies the phase's timeout, and turns every error into a result.
     const result = await setupResults.runPhase(phase, run, plan, inputs, cancel.signal);
     metrics.phaseEnded(run, result.series, startMs);

@@ -2,6 +2,7 @@
 // target. Other runs never load this file.
 
 import type { MemberRecord } from "../../core/records.ts";
+import { setupDataOf } from "../../core/runs/renewal-record.ts";
 import type { Installed } from "../../engine/programs/program.ts";
 import { ENGINE_TOOLS } from "../../engine/threads/tools.ts";
 import type { Network } from "../../mesh/network.ts";
@@ -48,6 +49,7 @@ export class RunSupport {
       engine,
       log,
       dataOf: (run) => machine.runs.get(run)?.control.setup?.result?.data ?? null,
+      newestOf: (run) => setupDataOf(machine.runs.get(run)?.control ?? {}),
     });
     this.preparations = new Preparations({
       setupResults: this.setupResults,

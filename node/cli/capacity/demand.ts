@@ -1,7 +1,9 @@
 // Computes a plan's peak demand on the whole swarm: requests, iterations, open connections and closed connections.
 
 import { curveOf } from "../../plan/schedule/curve.ts";
-import { executorDurationMs } from "../../plan/schedule/duration.ts";
+import { executorDurationMs, lastStartMs } from "../../plan/schedule/duration.ts";
+import { hasFixedIterations } from "../../plan/schedule/iteration-shares.ts";
+import { hasFollowers } from "../../plan/schedule/sequence.ts";
 import type { Executor, Plan, Scenario } from "../../plan/types.ts";
 import type { Cost } from "./cost.ts";
 import { type Given, averageOf, durationMsOf } from "./iteration.ts";
@@ -33,9 +35,51 @@ const NONE: Demand = {
 };
 /** Demand is also sampled this long before the end of each stage, when the stage is still active. */
 const JUST_BEFORE_MS = 1e-3;
+/** More possible timings would make the estimate slow for a plan with many stages, and hardly change it. */
+const MAX_TIMINGS = 500;
 
 /** Returns the peak demand of a plan, assuming that every response takes `latencyMs`. */
 export function peakDemand(plan: Plan, latencyMs: number, usualPool: Cost["pool"], given: Given = {}): Demand {
+  return possibleTimings(plan)
+    .map((timing) => peakOfTiming(timing, latencyMs, usualPool, given))
+    .reduce(maxOf);
+}
+
+/**
+ * A scenario that starts after fixed iterations may start at any time. This returns the plan with those starts at which its
+ * stages meet the stages of the scenarios that run by the clock, because a peak needs such a meeting.
+ */
+function possibleTimings(plan: Plan): Plan[] {
+  if (!hasFollowers(plan)) return [plan];
+  const { byClock = [], following = [] } = Object.groupBy(withFixedEnds(plan, 0).scenarios, ({ after }) =>
+    after === undefined ? "byClock" : "following",
+  );
+  const offsetsMs = [0, ...following.flatMap(momentsOf)];
+  const endsMs = byClock
+    .flatMap(momentsOf)
+    .flatMap((atMs) => offsetsMs.map((offsetMs) => Math.max(0, atMs - offsetMs)));
+  return [plan, ...[...new Set(endsMs)].slice(0, MAX_TIMINGS).map((atMs) => withFixedEnds(plan, atMs))];
+}
+
+/** Returns the plan as it runs if the fixed iterations that others wait for end as near to `atMs` as they can. */
+function withFixedEnds(plan: Plan, atMs: number): Plan {
+  const awaited = new Set(plan.scenarios.flatMap(({ after }) => after?.names ?? []));
+  const timed = new Map<string, Scenario>();
+  const timeOf = (name: string): Scenario =>
+    timed.getOrInsertComputed(name, () => {
+      const scenario = plan.scenarios.find((one) => one.name === name)!;
+      const { after, executor } = scenario;
+      const startTimeMs = after
+        ? Math.max(...after.names.map(timeOf).map(lastStartMs)) + after.delayMs
+        : scenario.startTimeMs;
+      if (!awaited.has(name) || !hasFixedIterations(executor)) return { ...scenario, startTimeMs };
+      const maxDurationMs = Math.min(executor.maxDurationMs, Math.max(1, atMs - startTimeMs));
+      return { ...scenario, startTimeMs, executor: { ...executor, maxDurationMs } };
+    });
+  return { ...plan, scenarios: plan.scenarios.map(({ name }) => timeOf(name)) };
+}
+
+function peakOfTiming(plan: Plan, latencyMs: number, usualPool: Cost["pool"], given: Given): Demand {
   const moments = plan.scenarios.flatMap((scenario) => momentsOf(scenario)).sort((a, b) => a - b);
   const iterations = plan.scenarios.map((scenario) => iterationOf(scenario, latencyMs, given));
   const demands = moments.map((atMs) =>

@@ -1,6 +1,7 @@
 // Decides how many agents a running test needs soon, from what it costs now and from its plan.
 
 import type { Summary } from "../../core/summary-type.ts";
+import { earliestStartMs, withStarts } from "../../plan/schedule/sequence.ts";
 import type { Plan } from "../../plan/types.ts";
 import { mean } from "../../summary/comparing/statistics.ts";
 import { IDLE_CORES, isSaturated, loadCoresOf, MAX_ROOM, maxUsefulAgents } from "../../summary/judging/cost.ts";
@@ -44,8 +45,9 @@ export function agentsWanted(
   const isSettling = summary.series.some(({ t, joined }) => joined && durationSeconds - t < SETTLING_SECONDS);
   if (isSettling && !isSaturated(cores)) return { agents: 0, resource: "CPU" };
   const iterationMs = (name: string): number => scenarios[name]?.iteration_duration.avg || 1000;
-  const planned = mean(points.map(({ t }) => peakRate(plan, iterationMs, 1000 * t + 500, 0)));
-  const rise = planned === 0 ? 1 : peakRate(plan, iterationMs, 1000 * durationSeconds, leadMs) / planned;
+  const timed = timedBy(summary, plan);
+  const planned = mean(points.map(({ t }) => peakRate(timed, iterationMs, 1000 * t + 500, 0)));
+  const rise = planned === 0 ? 1 : peakRate(timed, iterationMs, 1000 * durationSeconds, leadMs) / planned;
   // A CPU limit makes agents late before they use all of it.
   const isBusy = isSaturated(cores) || points.some((point) => point.generator === "bottleneck");
   // If it is the target that holds the load back, more agents would send no more.
@@ -66,6 +68,15 @@ export function agentsWanted(
   const mostVus = maxVusPerAgent(summary);
   const forMemory = excess < 1 || mostVus < MIN_MEASURED_VUS ? 0 : Math.ceil((VU_MARGIN * vus * excess) / mostVus);
   return forMemory > forCpu ? { agents: forMemory, resource: "memory" } : { agents: forCpu, resource: "CPU" };
+}
+
+/** A scenario that still waits for others is taken to start as soon as it can, so that its agents are there in time. */
+function timedBy({ scenarios, durationSeconds }: Summary, plan: Plan): Plan {
+  const starts = plan.scenarios.map((scenario) => {
+    const agreedS = scenarios[scenario.name]?.startSeconds;
+    return agreedS === undefined ? Math.max(1000 * durationSeconds, earliestStartMs(scenario)) : 1000 * agreedS;
+  });
+  return withStarts(plan, starts);
 }
 
 /** Returns true if a plan reaches over half of its highest load within `withinMs`. */

@@ -14,7 +14,7 @@ import { EXIT, LoadswarmError } from "../../common/errors.ts";
 import type { Io } from "../../common/io.ts";
 import { printableLines } from "../../common/printable.ts";
 import type { Summary } from "../../core/summary-type.ts";
-import { durationMs } from "../../plan/schedule/duration.ts";
+import { maxDurationMs } from "../../plan/schedule/duration.ts";
 import { isForever } from "../../plan/syntax/forever.ts";
 import type { Plan } from "../../plan/types.ts";
 import { shortfallsOf } from "../../summary/judging/missing-load.ts";
@@ -87,7 +87,7 @@ export class TestSwarm {
     const waiting = { kubectl, client, site: settings, timeoutMs, say: this.#note, signal, job: this.name };
     for (const line of (await untilOneSwarm(waiting)).missing) this.#note(`warning: an agent is missing: ${line}`);
     this.#leadMs += 2 * (Date.now() - this.#createdAtMs);
-    if (plan !== null && !isForever(durationMs(plan))) this.#runEndsAtMs = Date.now() + durationMs(plan);
+    if (plan !== null && !isForever(maxDurationMs(plan))) this.#runEndsAtMs = Date.now() + maxDurationMs(plan);
     await this.#renew();
     if (plan !== null && maxAgents !== null) void this.#every(DECIDE_MS, () => this.#grow(plan, settings, maxAgents));
     this.#directory = directory;

@@ -217,18 +217,24 @@ function remainingOf({ state, phase, scenarios, plannedSeconds, durationSeconds 
   const left = (seconds: number): string => `${duration(Math.max(0, Math.round(seconds)) * 1000)} left`;
   const limitS = plannedSeconds - durationSeconds;
   if (all.every(({ executor }) => !executor.endsWith("-iterations"))) return [left(limitS)];
+  // The pace so far says nothing about a scenario that starts after others.
+  if (all.some(({ waitsFor, startSeconds }) => (waitsFor ?? startSeconds) !== undefined)) {
+    const isTimed = all.every(({ executor, progress }) => !executor.endsWith("-iterations") || progress === 1);
+    return isTimed && all.every(({ waitsFor }) => waitsFor === undefined) ? [left(limitS)] : [];
+  }
   const done = Math.min(...all.map(({ progress }) => progress));
   return done === 0 ? [] : [`about ${left(Math.min(limitS, durationSeconds * (1 / done - 1)))}`];
 }
 
-/** Returns notes on what is special at the moment: the warm-up, a lost quorum, or a `scale` command. */
-function conditionsOf({ noQuorum, changes = [], durationSeconds, warmUp, state }: Summary): string[] {
+/** Returns notes on what is special at the moment: the warm-up, a lost quorum, failed renewals or a `scale` command. */
+function conditionsOf({ noQuorum, changes = [], durationSeconds, warmUp, state, renewals }: Summary): string[] {
   const change = changes.findLast(({ atSeconds }) => atSeconds <= durationSeconds);
   const isAsPlanned = change === undefined || (change.factor === 1 && change.vus === undefined);
   const isWarmingUp = state === "running" && durationSeconds < (warmUp?.seconds ?? 0);
   return [
     ...(isWarmingUp ? ["warming up"] : []),
     ...(noQuorum ? ["no quorum"] : []),
+    ...(renewals?.failed ? [`${counted(renewals.failed, "renewal")} failed`] : []),
     ...(isAsPlanned ? [] : [changeText(change)]),
   ];
 }
@@ -238,7 +244,8 @@ function hasEnd({ plannedSeconds }: Summary): boolean {
 }
 
 function detailOf(summary: Summary, name: string): string {
-  const { target, iterations } = summary.scenarios[name]!;
+  const { target, iterations, waitsFor } = summary.scenarios[name]!;
+  if (waitsFor !== undefined && summary.state === "running") return `waiting for ${waitsFor.join(" and ")}`;
   const rate = target > 0 ? `${trim(target)}/s, ` : "";
   return `${rate}${counted(iterations.started, "iteration")}`;
 }

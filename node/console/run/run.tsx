@@ -130,7 +130,11 @@ function Outage({ summary }: { summary: Summary }): VNode | null {
 }
 
 function progressOf({ scenarios }: Summary): number {
-  return Math.min(1, ...Object.values(scenarios).map(({ progress }) => progress));
+  const all = Object.values(scenarios);
+  const fractions = all.map(({ progress }) => progress);
+  // A scenario that waits for others has no progress of its own, although the run has.
+  const hasSequence = all.some(({ waitsFor, startSeconds }) => (waitsFor ?? startSeconds) !== undefined);
+  return hasSequence ? fractions.reduce((sum, one) => sum + one) / all.length : Math.min(1, ...fractions);
 }
 
 function Title({ summary }: { summary: Summary }): VNode {

@@ -118,7 +118,12 @@ function Scenarios({ summary }: { summary: Summary }): VNode {
         {
           title: "Progress",
           value: ({ progress }) => progress,
-          cell: ({ progress }) => <Bar fraction={progress} text={`${Math.floor(100 * progress)}%`} />,
+          cell: ({ progress, waitsFor }) => (
+            <Bar
+              fraction={progress}
+              text={waitsFor ? `after ${waitsFor.join(", ")}` : `${Math.floor(100 * progress)}%`}
+            />
+          ),
         },
         { title: "Scheduled", value: ({ iterations }) => iterations.scheduled },
         { title: "Started", value: ({ iterations }) => iterations.started },

@@ -10,6 +10,7 @@ import type { Membership } from "../membership/membership.ts";
 import type { RunId, RunRecord } from "../records.ts";
 import { amended, endAtMs, hasEnded, isActive, isDraining, startMsOf } from "../runs/run-record.ts";
 import type { Runs } from "../runs/runs.ts";
+import { timedPlanOf } from "../runs/sequence-record.ts";
 import type { Summary } from "../summary-type.ts";
 import { firstInHashOrder } from "../view/rings.ts";
 
@@ -76,7 +77,7 @@ export class AbortMonitor {
     const isFinished =
       summary.state === "finished" ||
       summary.phase === "teardown" ||
-      (!isAfterEnd && isAllRefused(plan, summary, elapsedMs));
+      (!isAfterEnd && isAllRefused(timedPlanOf(run), summary, elapsedMs));
     const { self } = this.#membership;
     // A finished run has nothing left to abort, even if a threshold fails.
     if (isFinished) return amended(run, { stopAtMs: nowMs, stopReason: "finished" }, self);

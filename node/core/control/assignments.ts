@@ -13,8 +13,10 @@ import type { Membership } from "../membership/membership.ts";
 import type { Outbox } from "../outbox.ts";
 import type { MemberId, RunId, RunRecord } from "../records.ts";
 import { inBatches } from "../runs/batches.ts";
+import { setupDataOf } from "../runs/renewal-record.ts";
 import { amended, endAtMs, isActive, isEnding, stoppedByNow, withdrawn } from "../runs/run-record.ts";
 import type { Runs } from "../runs/runs.ts";
+import { agreedStartsOf } from "../runs/sequence-record.ts";
 import { Decisions } from "./decisions.ts";
 import type { GracefulLeave } from "./graceful-leave.ts";
 
@@ -185,7 +187,7 @@ export class Assignments {
   }
 
   #assign(run: RunRecord, untilMs = Number.POSITIVE_INFINITY): void {
-    const { startAtMs, stopAtMs, lineage, interruptedAtMs, scaling, abort, setup } = run.control;
+    const { startAtMs, stopAtMs, lineage, interruptedAtMs, scaling, abort } = run.control;
     const { agreement } = this.#membership;
     if (startAtMs === null || lineage !== agreement.lineage.id) return;
     // An agent that joined after the run's end has nothing to interrupt, and must not count as one of its agents.
@@ -205,7 +207,8 @@ export class Assignments {
     const abortedAtMs = abort === undefined ? NEVER : stopAtMs!;
     const graceUntilMs = Math.min(leftAtMs + DRAIN_GRACE_MS, abortedAtMs);
     const interruptAtMs = Math.min((interruptedAtMs ?? NEVER) + STOP_GRACE_MS, abortedAtMs);
-    const setupData = setup?.result?.data ?? null;
+    const setupData = setupDataOf(run.control);
+    const starts = agreedStartsOf(run);
     const ranges = this.handovers.ordersOf(run);
     const waits = this.handovers.waitsOf(run, startAtMs + lagMs, segments);
     this.#out.push({
@@ -218,6 +221,7 @@ export class Assignments {
         ...(graceUntilMs !== NEVER && { graceMs: graceUntilMs - endMs }),
         ...(interruptAtMs !== NEVER && { interruptAtMs }),
         segments,
+        ...(starts && { starts }),
         ...(ranges === null ? {} : { ranges }),
         ...(waits && { waits }),
         ...(setupData === null ? {} : { setupData }),

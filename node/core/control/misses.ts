@@ -18,6 +18,7 @@ import type { Absence, Decision, MemberId, Miss, RunRecord } from "../records.ts
 import { MAX_MISSES, spreadOf } from "../runs/decision-record.ts";
 import { absentAt } from "../runs/phase-record.ts";
 import { startMsOf } from "../runs/run-record.ts";
+import { timedPlanOf } from "../runs/sequence-record.ts";
 import { hash32 } from "../view/rings.ts";
 
 /** A member that missed a change to the run may deviate from `fromMs` on, at up to `maxFactor` times the planned rate. */
@@ -125,7 +126,7 @@ export function untilCaughtUp(run: RunRecord, decision: Decision, misses: readon
   const sinceMs = Math.ceil(fromMs - startAtMs);
   const former = [...factors.filter((one) => one.fromMs < sinceMs), { fromMs: sinceMs, factor: maxFactor }];
   const endsMs = new Map(misses.map(({ untilMs }) => [untilMs, untilMs]));
-  for (const scenario of run.spec.plan.scenarios) {
+  for (const scenario of timedPlanOf(run).scenarios) {
     const { executor, startTimeMs } = scenario;
     if (!("curve" in executor)) continue;
     const [actual, ahead] = [factors, former].map((list) => curveOf(scaled(executor, factorsOf(scenario, list))));

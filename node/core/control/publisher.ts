@@ -1,7 +1,7 @@
 // Creates runs, gives them a start time, changes their rate and stops them.
 
 import { requiredLevel } from "../../plan/required-level.ts";
-import { durationMs } from "../../plan/schedule/duration.ts";
+import { maxDurationMs } from "../../plan/schedule/duration.ts";
 import { MAX_FACTORS, type Ramp } from "../../plan/schedule/scaling.ts";
 import { PLACEMENT_LEVEL, planAtLevel } from "../../plan/schedule/vu-placement.ts";
 import type { Plan } from "../../plan/types.ts";
@@ -199,7 +199,7 @@ export class Publisher {
     // A run that needs preparation, such as files or a setup, gets its start time from phases/director.ts.
     if (needsPreparation(run.spec)) return run.control.lineage === null ? { lineage: this.#lineage() } : null;
     const nextStartMs = nowMs + this.#leadMs(plan);
-    const hasTime = nextStartMs + durationMs(plan) <= notAfterMs;
+    const hasTime = nextStartMs + maxDurationMs(plan) <= notAfterMs;
     return isWaiting && hasTime ? { startAtMs: nextStartMs, lineage: this.#lineage() } : null;
   }
 

@@ -13,6 +13,7 @@ import { weightOf } from "../membership/pending-changes.ts";
 import type { RunId, RunRecord } from "../records.ts";
 import type { Runs } from "../runs/runs.ts";
 import { factorNow } from "../runs/scale-factors.ts";
+import { timedPlanOf } from "../runs/sequence-record.ts";
 import { Capacity } from "./capacity.ts";
 
 export class WeightController {
@@ -80,7 +81,7 @@ export class WeightController {
  */
 function iterationsPerSecond(run: RunRecord, nowMs: number): number {
   const elapsedMs = nowMs - (run.control.startAtMs ?? Number.POSITIVE_INFINITY);
-  const rates = run.spec.plan.scenarios.map(({ executor, startTimeMs }) =>
+  const rates = timedPlanOf(run).scenarios.map(({ executor, startTimeMs }) =>
     "curve" in executor ? curveOf(executor).rateAt(elapsedMs - startTimeMs) : 0,
   );
   return factorNow(run, nowMs) * rates.reduce((sum, rate) => sum + rate, 0);

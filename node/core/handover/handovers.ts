@@ -149,6 +149,10 @@ export class Handovers {
     return this.#underWay(nowMs).every(({ run, handover }) => handover.isEmpty() || !this.#hasRecipient(run));
   }
 
+  isMoving(run: RunRecord, scenario: number): boolean {
+    return this.#runs.get(run.spec.id)?.isMoving(scenario) ?? false;
+  }
+
   #underWay(nowMs: number): { run: RunRecord; handover: RunHandover }[] {
     return [...this.#runs].flatMap(([id, handover]) => {
       const run = this.#deps.runs.get(id);

@@ -3,7 +3,7 @@
 // A range is in one place at a time: in the engine, in a transfer to one member, or in `#loose` between the two. A
 // transfer is never redirected, because its first recipient may already be running it.
 
-import { executorDurationMs } from "../../plan/schedule/duration.ts";
+import { lastStartMs } from "../../plan/schedule/duration.ts";
 import {
   keyOf,
   type Order,
@@ -14,12 +14,14 @@ import {
   type RangeReport,
 } from "../../plan/schedule/pools.ts";
 import { owns, type Stripe } from "../../plan/schedule/stripe.ts";
+import type { Scenario } from "../../plan/types.ts";
 import { assert } from "../assert.ts";
 import type { Handover } from "../frame.ts";
 import { HANDOVER } from "../limits.ts";
 import type { Membership } from "../membership/membership.ts";
 import type { Outbox } from "../outbox.ts";
 import type { MemberId, RunRecord } from "../records.ts";
+import { timedPlanOf } from "../runs/sequence-record.ts";
 import { Blocks } from "./blocks.ts";
 import type { Owners } from "./owners.ts";
 import { firstRemoved, type Pair } from "./removal.ts";
@@ -94,6 +96,17 @@ export class RunHandover {
     return !isSending && this.#applied >= this.#awaited && this.#held.length + this.#loose.length === 0;
   }
 
+  /** Returns true if this agent has fixed iterations of a scenario that are not known to be in its engine. */
+  isMoving(scenario: number): boolean {
+    const pool = this.#pools.findIndex((one) => one.scenario === scenario && one.kind === "iterations");
+    if (pool < 0) return false;
+    const { view } = this.#membership.agreement;
+    const sent = [...this.#transfers.values()].flatMap(({ to, ranges }) => (view.has(to) ? ranges : []));
+    const inherited = [...this.#backups].flatMap(([primary, { message }]) => (view.has(primary) ? [] : message.ranges));
+    const ordered = this.orders.flatMap(({ add, release }) => [...add, ...release]);
+    return [...this.#loose, ...sent, ...inherited, ...ordered].some((range) => range.pool === pool);
+  }
+
   /** Returns true if `orders` has grown since the last call. */
   takeNewOrders(): boolean {
     const hasNewOrders = this.#hasNewOrders;
@@ -105,7 +118,7 @@ export class RunHandover {
   report(run: RunRecord, report: RangeReport | undefined, isLast: boolean, atMs: number): void {
     this.#held = report?.held ?? [];
     this.#usedUp = report?.usedUp ?? [];
-    this.#reported = { atMs, startsMs: this.#startsMs(run) };
+    this.#reported = { atMs, startsMs: this.#timesMs(run, ({ startTimeMs }) => startTimeMs) };
     if (report !== undefined) {
       this.#applied = Math.max(this.#applied, report.applied);
       this.orders = this.orders.filter(({ sequence }) => sequence > report.applied);
@@ -177,9 +190,7 @@ export class RunHandover {
     assert(!this.isClosed || this.orders.length === 0, "an engine that has finished has no open orders");
     this.#followViews(nowMs);
     const reservation = this.#reservation;
-    const endsMs = this.#startsMs(run).map(
-      (startMs, pool) => startMs + executorDurationMs(run.spec.plan.scenarios[this.#pools[pool]!.scenario]!.executor),
-    );
+    const endsMs = this.#timesMs(run, lastStartMs);
     const now = ownersAt(nowMs);
     const isNeeded = (range: Range): boolean => {
       // When leaving, drop the unused rest of a requested block of iteration numbers. That only leaves a gap.
@@ -337,8 +348,10 @@ export class RunHandover {
     }
   }
 
-  #startsMs({ spec, control }: RunRecord): number[] {
-    return this.#pools.map(({ scenario }) => control.startAtMs! + spec.plan.scenarios[scenario]!.startTimeMs);
+  /** Returns a time of each pool's scenario, in swarm time. */
+  #timesMs(run: RunRecord, timeOf: (scenario: Scenario) => number): number[] {
+    const { scenarios } = timedPlanOf(run);
+    return this.#pools.map(({ scenario }) => run.control.startAtMs! + timeOf(scenarios[scenario]!));
   }
 
   #isValid({ pool, vu, from, to }: Range): boolean {

@@ -3,7 +3,7 @@
 // Every decision is stored in the run's record, so the next member can continue if the director is lost.
 
 import { phaseTimeoutMs } from "../../plan/phase-limits.ts";
-import { durationMs } from "../../plan/schedule/duration.ts";
+import { maxDurationMs } from "../../plan/schedule/duration.ts";
 import type { Agreement } from "../agreement/agreement.ts";
 import {
   ABSENCE_LEAD_MS,
@@ -39,6 +39,9 @@ export interface Poll {
 
 /** What `Director` waits for: enough ready members ("start"), late members ("absences"), or the end of the load ("drain"). */
 type Awaited = "start" | "absences" | "drain";
+
+/** The phases that a run has once. */
+type OncePhase = Exclude<Phase, "renew">;
 
 export type Change = Partial<RunControl> | null;
 
@@ -167,7 +170,7 @@ export class Director {
     if (phaseTimeoutMs(plan, "setup") !== null && control.setup?.result === undefined)
       return this.#attempt(run, "setup", poll, nowMs);
     const startAtMs = nowMs + Math.max(MIN_PREPARED_LEAD_MS, this.leadMs, plan.start.delayMs);
-    if (startAtMs + durationMs(plan) > spec.notAfterMs) return null;
+    if (startAtMs + maxDurationMs(plan) > spec.notAfterMs) return null;
     // Include members that were just removed, because they keep their part of the load while their lease may last.
     const sharing = new Set([...view.ids, ...(this.#agreement().followed(nowMs)?.ids ?? [])]);
     const absent = [...sharing].filter((id) => !ready.has(id)).map((member) => ({ member, fromMs: 0, untilMs: NEVER }));
@@ -175,15 +178,21 @@ export class Director {
     return { startAtMs, ...withAbsences(control, absent) };
   }
 
-  #attempt(run: RunRecord, phase: Phase, { ready, zoneOf, isLeaving }: Poll, nowMs: number): Change {
+  /** Returns the member that should run a phase, or undefined if none is ready. */
+  runnerOf(
+    run: RunRecord,
+    isReady: (id: MemberId) => boolean,
+    { zoneOf, isLeaving }: Pick<Poll, "zoneOf" | "isLeaving">,
+  ): MemberId | undefined {
     // Prefer an agent in one of the plan's zones, because other agents may have no route to the target.
     const hasWeight = (id: MemberId): boolean => run.spec.plan.zones?.some(({ name }) => name === zoneOf(id)) ?? true;
     // A member that has announced its leave would be removed in the middle of the phase.
-    const stays = (id: MemberId): boolean => ready.has(id) && !isLeaving(id);
-    const member =
-      this.first(run, (id) => stays(id) && hasWeight(id)) ??
-      this.first(run, stays) ??
-      this.first(run, (id) => ready.has(id));
+    const stays = (id: MemberId): boolean => isReady(id) && !isLeaving(id);
+    return this.first(run, (id) => stays(id) && hasWeight(id)) ?? this.first(run, stays) ?? this.first(run, isReady);
+  }
+
+  #attempt(run: RunRecord, phase: OncePhase, poll: Poll, nowMs: number): Change {
+    const member = this.runnerOf(run, (id) => poll.ready.has(id), poll);
     const attempt = (run.control[phase]?.attempt ?? 0) + 1;
     return member === undefined ? null : { [phase]: { attempt, member, beganAtMs: nowMs } };
   }
@@ -216,7 +225,7 @@ function withAbsences({ absences = [] }: RunControl, changed: readonly Absence[]
 }
 
 /** Returns when the result of a phase that is under way is overdue, or Infinity if it is not under way. */
-function deadlineMs({ spec, control }: RunRecord, phase: Phase): number {
+function deadlineMs({ spec, control }: RunRecord, phase: OncePhase): number {
   const record = control[phase];
   if (record === undefined || record.result !== undefined) return NEVER;
   return record.beganAtMs + (phaseTimeoutMs(spec.plan, phase) ?? 0) + PHASE_SLACK_MS;

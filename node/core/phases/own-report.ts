@@ -22,11 +22,11 @@ import {
 } from "../../metrics/series/series.ts";
 import { trendBucketOf, trendSketch } from "../../metrics/series/trend.ts";
 import { warmUpKeyOf } from "../../metrics/series/warm-up.ts";
-import { durationMs } from "../../plan/schedule/duration.ts";
+import { maxDurationMs } from "../../plan/schedule/duration.ts";
 import { LEDGER_SERIES } from "../../plan/syntax/ledger.ts";
 import type { Observation } from "../events.ts";
 import { MAX_REASON_LENGTH } from "../limits.ts";
-import type { MemberId, RunRecord } from "../records.ts";
+import type { MemberId, Phase, RunRecord } from "../records.ts";
 
 export class OwnReport {
   readonly #self: MemberId;
@@ -73,9 +73,12 @@ export class OwnReport {
     this.#series = mergeSeries(this.#series, series);
   }
 
-  /** The setup meets the target at its coldest, so it is a part of the warm-up. */
-  addPhase({ spec: { plan } }: RunRecord, phase: "setup" | "teardown", series: readonly Series[]): void {
-    const isOfWarmUp = phase === "setup" && plan.warmUpMs !== undefined;
+  /** The setup meets the target at its coldest, so it is a part of the warm-up, like the renewals within that. */
+  addPhase({ spec: { plan }, control }: RunRecord, phase: Phase, series: readonly Series[]): void {
+    const { warmUpMs } = plan;
+    const isEarly =
+      phase === "renew" && (control.renewal?.latest.beganAtMs ?? 0) < control.startAtMs! + (warmUpMs ?? 0);
+    const isOfWarmUp = warmUpMs !== undefined && (phase === "setup" || isEarly);
     this.addSeries(isOfWarmUp ? series.map((one) => ({ ...warmUpKeyOf(one), value: one.value })) : series);
   }
 
@@ -150,7 +153,7 @@ export class OwnReport {
 }
 
 function intervalAt({ spec, control }: RunRecord, atMs: number): number {
-  const lastsMs = durationMs(spec.plan);
+  const lastsMs = maxDurationMs(spec.plan);
   const elapsedMs = Math.min(atMs - (control.startAtMs ?? atMs), lastsMs - 1);
   return Math.min(LAST_INTERVAL, Math.floor(Math.max(0, elapsedMs) / intervalMs(lastsMs)));
 }

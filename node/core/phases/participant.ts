@@ -7,10 +7,12 @@ import type { PhaseResult } from "../events.ts";
 import { LONG_AGO, MAX_REASON_LENGTH, RETURN_LEAD_MS } from "../limits.ts";
 import type { Outbox } from "../outbox.ts";
 import type { MemberId, Phase, PhaseRecord, RunControl, RunRecord } from "../records.ts";
-import { isActive, startMsOf, teardownUntilMs } from "../runs/run-record.ts";
+import { renewalTimeoutMs, setupDataOf, withResult } from "../runs/renewal-record.ts";
+import { isActive, needsRenewals, startMsOf, teardownUntilMs } from "../runs/run-record.ts";
+import { aborted } from "./director.ts";
 import type { OwnReport } from "./own-report.ts";
 
-const PHASES = ["setup", "teardown"] as const;
+const PHASES = ["setup", "teardown", "renew"] as const;
 
 const STILL_PREPARING = "it was still fetching the run's files or starting its load threads";
 const READY_LATE = "it became ready after the start, and has not sent any load";
@@ -83,25 +85,25 @@ export class Participant {
     return Math.min(this.#heldUntilMs, absence?.fromMs ?? Number.POSITIVE_INFINITY);
   }
 
-  /** Starts the setup or teardown if the run's record assigns it to this agent, and cancels it if that changes. */
+  /** Starts the setup, a renewal or the teardown if the run's record assigns it to this agent, and cancels it if that changes. */
   follow(run: RunRecord, nowMs: number): void {
     const { id, plan } = run.spec;
     const wanted = PHASES.find((phase) => this.#isWanted(run, phase, nowMs));
-    if (wanted !== this.#running) this.cancel(id);
+    const isRepeated = wanted === "renew" && this.#begun.get(wanted)?.beganAtMs !== attemptAt(wanted, run)!.beganAtMs;
+    if (wanted !== this.#running || isRepeated) this.cancel(id);
     if (wanted === undefined || !this.isReady) return;
-    const record = run.control[wanted]!;
+    const record = attemptAt(wanted, run)!;
     const begun = this.#begun.get(wanted);
     this.#begun.set(wanted, record);
-    if (this.#running === wanted || begun?.attempt === record.attempt) return;
+    if (this.#running === wanted || (begun?.attempt === record.attempt && !isRepeated)) return;
     this.#running = wanted;
-    const setupData = run.control.setup?.result?.data ?? null;
     this.#out.push({
       kind: "runPhase",
       run: id,
       plan,
       phase: wanted,
-      setupData,
-      timeoutMs: phaseTimeoutMs(plan, wanted)!,
+      setupData: setupDataOf(run.control),
+      timeoutMs: wanted === "renew" ? renewalTimeoutMs(run) : phaseTimeoutMs(plan, wanted)!,
     });
   }
 
@@ -111,25 +113,36 @@ export class Participant {
   }
 
   #isWanted(run: RunRecord, phase: Phase, nowMs: number): boolean {
-    const record = run.control[phase];
+    const record = attemptAt(phase, run);
     if (record?.member !== this.#self || record.result !== undefined) return false;
+    if (phase === "renew") return needsRenewals(run, nowMs);
     return phase === "setup" ? isActive(run, nowMs) : nowMs < teardownUntilMs(run);
   }
 
   /** Returns the change that puts a phase's result into the run's record, or null if the phase was cancelled. */
-  ended(phase: Phase, result: PhaseResult, nowMs: number): Partial<RunControl> | null {
+  ended(run: RunRecord, phase: Phase, result: PhaseResult, nowMs: number): Partial<RunControl> | null {
     if (this.#running !== phase) return null;
     this.#running = null;
-    const data = phase === "setup" && result.outcome === "passed" ? result.data : null;
+    const data = phase !== "teardown" && result.outcome === "passed" ? result.data : null;
     const sizeBytes = new TextEncoder().encode(data ?? "").length;
-    const error = `setup returned ${sizeBytes} bytes of JSON, and the limit is ${MAX_SETUP_DATA_BYTES}; put large data into a file`;
+    const name = phase === "renew" ? "the renewal" : phase;
+    const error = `${name} returned ${sizeBytes} bytes of JSON, and the limit is ${MAX_SETUP_DATA_BYTES}; put large data into a file`;
     const kept =
       sizeBytes > MAX_SETUP_DATA_BYTES
         ? ({ outcome: "failed", data: null, error } as const)
         : { outcome: result.outcome, data: data || null, error: result.error.slice(0, MAX_REASON_LENGTH) };
-    const ended = { ...kept, endedAtMs: nowMs, ...(result.timedOut && { timedOut: true }) };
+    const ended = { ...kept, endedAtMs: nowMs, ...(result.timedOut && ({ timedOut: true } as const)) };
     const begun = this.#begun.get(phase);
     assert(begun !== undefined, "a phase that ends has begun");
-    return { [phase]: { ...begun, result: ended } };
+    const attempt = { ...begun, result: ended };
+    if (phase !== "renew") return { [phase]: attempt };
+    const { renewal } = run.control;
+    if (renewal === undefined) return null;
+    const abort = ended.outcome === "aborted" && aborted({ cause: "script", reason: ended.error }, nowMs);
+    return { renewal: withResult(renewal, attempt), ...abort };
   }
+}
+
+function attemptAt(phase: Phase, { control }: RunRecord): PhaseRecord | undefined {
+  return phase === "renew" ? control.renewal?.latest : control[phase];
 }

@@ -1,9 +1,10 @@
-// The entry point for what runs need besides their load: preparation, setup and teardown, aborts by scripts, console
-// lines and observations of the target. A run that has none of these passes through unchanged.
+// The entry point for what runs need besides their load: preparation, setup, renewals and teardown, the order of
+// scenarios, aborts by scripts, console lines and observations of the target. A run that has none of these passes through unchanged.
 
 import type { Snapshot } from "../../metrics/results.ts";
 import { requestsOf } from "../../plan/requests.ts";
 import type { Segment } from "../../plan/schedule/schedule.ts";
+import { hasFollowers } from "../../plan/schedule/sequence.ts";
 import type { In } from "../events.ts";
 import type { Bitset, Frame } from "../frame.ts";
 import { MAX_REASON_LENGTH, MIN_DIRECTOR_POLL_MS, PHASE_SLACK_MS, WINDOW_MS } from "../limits.ts";
@@ -13,15 +14,18 @@ import type { Outbox } from "../outbox.ts";
 import type { Abort, LogLine, MemberId, RunControl, RunId, RunRecord } from "../records.ts";
 import type { Gather } from "../results/coordinator.ts";
 import type { Results } from "../results/results.ts";
-import { needsPreparation } from "../runs/phase-record.ts";
-import { closedAtMs, isActive, isEnding, isUnfinished } from "../runs/run-record.ts";
+import { needsPreparation, neverReady } from "../runs/phase-record.ts";
+import { renewalDueMs, withAttempt } from "../runs/renewal-record.ts";
+import { closedAtMs, isActive, isEnding, isUnfinished, needsRenewals } from "../runs/run-record.ts";
 import type { Runs } from "../runs/runs.ts";
+import { mergeStarts } from "../runs/sequence-record.ts";
 import type { Summary } from "../summary-type.ts";
 import { EMPTY_BITSET } from "../view/bitset.ts";
 import { aborted, Director, type Poll } from "./director.ts";
 import { Logs } from "./logs.ts";
 import { OwnReport } from "./own-report.ts";
 import { Participant } from "./participant.ts";
+import { questionOf, Sequence } from "./sequence.ts";
 import { segmentsWithout, isComputable } from "./shares.ts";
 import { ZoneReport } from "./zone-report.ts";
 
@@ -40,15 +44,22 @@ export interface Deps {
   amend(run: RunRecord, change: Partial<RunControl>): void;
   /** Sends the load engine new assignments for all runs. */
   reassign(): void;
+  /** Returns true if fixed iterations of the scenario are on their way to or from this agent's engine. */
+  isMoving(run: RunRecord, scenario: number): boolean;
   /** Returns how far this agent's swarm time may be from that of any neighbour. */
   clockErrorMs(): number;
 }
+
+type InputKind = "prepared" | "phaseEnded" | "abort" | "log" | "observed" | "scenariosEnded";
 
 interface Tracked {
   readonly report: OwnReport;
   readonly zoneReport: ZoneReport;
   readonly logs: Logs;
   readonly director: Director;
+  readonly sequence: Sequence;
+  /** The scenarios that others start after, and that the engine has finished. */
+  endedScenarios: readonly number[];
   /** Null before this agent starts to prepare the run, and after the run's files have been released. */
   participant: Participant | null;
 }
@@ -69,7 +80,7 @@ export class Phases {
     director.leadMs = Math.max(director.leadMs, leadMs);
   }
 
-  handle(input: Extract<In, { kind: "prepared" | "phaseEnded" | "abort" | "log" | "observed" }>, nowMs: number): void {
+  handle(input: Extract<In, { kind: InputKind }>, nowMs: number): void {
     const { runs, membership, amend } = this.#deps;
     const run = runs.get(input.run);
     if (run === undefined) return;
@@ -84,7 +95,7 @@ export class Phases {
         // Send the logs and results first, so that an agent that sees the phase end already has them.
         logs.flush(nowMs);
         report.addPhase(run, input.phase, input.result.series);
-        const change = participant?.ended(input.phase, input.result, nowMs) ?? null;
+        const change = participant?.ended(run, input.phase, input.result, nowMs) ?? null;
         if (input.result.series.length > 0) this.#report(run);
         return change === null ? undefined : amend(run, change);
       }
@@ -97,6 +108,9 @@ export class Phases {
         const { size } = membership.agreement.view;
         return logs.write(input.lines, participant?.isInPhase === true ? 1 : size, size, nowMs);
       }
+      case "scenariosEnded":
+        this.#track(input.run).endedScenarios = input.scenarios;
+        return;
       case "observed":
         report.observe(run, input);
         // Report now, because an engine that has run out of iterations sends no more snapshots to carry the
@@ -131,10 +145,14 @@ export class Phases {
     return this.#tracked.get(run)?.logs.all() ?? [];
   }
 
-  /** Returns what this agent answers when a query asks whether it is ready. */
+  /** Returns what this agent answers when a query asks whether it is ready. `id` may also be a question of `Sequence`. */
   answer(id: RunId, nowMs: number): boolean {
-    const run = this.#deps.runs.get(id);
-    return run !== undefined && (this.#tracked.get(id)?.participant?.answer(run, nowMs) ?? false);
+    const { runs } = this.#deps;
+    const question = questionOf(id);
+    const run = runs.get(question?.run ?? id);
+    if (run === undefined) return false;
+    if (question !== null) return runs.isOurs(run) && this.#track(question.run).sequence.answer(run, question, nowMs);
+    return this.#tracked.get(id)?.participant?.answer(run, nowMs) ?? false;
   }
 
   /** Returns true once this agent is ready for a run or has refused it. */
@@ -185,6 +203,8 @@ export class Phases {
       if (known !== null && (known.planHash !== planHash || !isWanted)) this.#wind(run, known, nowMs);
       if (!isWanted) continue;
       this.#direct(run, nowMs);
+      if (hasFollowers(run.spec.plan)) this.#order(runs.get(id)!, nowMs);
+      if (needsRenewals(run, nowMs)) this.#renew(runs.get(id)!, nowMs);
       this.#takePart(runs.get(id)!, nowMs);
     }
   }
@@ -209,7 +229,7 @@ export class Phases {
       // Start the teardown after a while even if a report is missing, or the teardown's deadline would pass first.
       isDrained: summary.phase === "teardown" || nowMs >= closedAtMs(run) + PHASE_SLACK_MS / 3,
       zoneOf: (id) => membership.members.get(id)?.zone,
-      isLeaving: (id) => membership.members.get(id)?.state === "left",
+      isLeaving: (id) => this.#isLeaving(id),
     };
     const change = this.#track(run.spec.id).director.polled(run, poll, nowMs);
     if (change === null) return;
@@ -223,14 +243,52 @@ export class Phases {
   }
 
   #track(run: RunId): Tracked {
-    const { self, out, membership, startLeadMs } = this.#deps;
+    const { self, out, membership, results, startLeadMs } = this.#deps;
     return this.#tracked.getOrInsertComputed(run, () => ({
       report: new OwnReport(self),
       zoneReport: new ZoneReport(membership, this.#deps.node),
       logs: new Logs(self, run, out),
       director: new Director(() => membership.agreement, startLeadMs),
+      sequence: new Sequence({ membership, results, hasEnded: (...which) => this.#hasEnded(...which) }),
+      endedScenarios: [],
       participant: null,
     }));
+  }
+
+  #hasEnded(run: RunRecord, scenario: number): boolean {
+    const { participant, report, endedScenarios } = this.#track(run.spec.id);
+    const isInEngine = participant?.isReady === true && !report.isDone && !endedScenarios.includes(scenario);
+    return !isInEngine && !this.#deps.isMoving(run, scenario);
+  }
+
+  #order(run: RunRecord, nowMs: number): void {
+    if (run.control.startAtMs === null || !isActive(run, nowMs)) return;
+    const { sequence } = this.#track(run.spec.id);
+    const changed = sequence.turn(run, this.#directs(run, nowMs), nowMs);
+    if (changed.length > 0) this.#deps.amend(run, { starts: mergeStarts(run.control.starts, changed)! });
+    this.#nextMs = Math.min(this.#nextMs, changed.length > 0 ? nowMs : sequence.nextMs());
+  }
+
+  /**
+   * Begins a renewal if one is due, and this agent is the first in hash order that can run it. No poll is needed, because
+   * a second attempt does no harm in the rare case that two members take themselves to be the first.
+   */
+  #renew(run: RunRecord, nowMs: number): void {
+    const { self, membership, amend } = this.#deps;
+    const { agreement, members } = membership;
+    const { director, participant } = this.#track(run.spec.id);
+    const dueMs = renewalDueMs(run, (id) => !agreement.view.has(id) || agreement.isExcluded(id));
+    if (nowMs < dueMs) this.#nextMs = Math.min(this.#nextMs, dueMs);
+    if (nowMs < dueMs || participant?.isReady !== true || !agreement.hasLease(nowMs)) return;
+    const unready = new Set(neverReady(run));
+    const isReady = (id: MemberId): boolean => !unready.has(id);
+    const about = { zoneOf: (id: MemberId) => members.get(id)?.zone, isLeaving: (id: MemberId) => this.#isLeaving(id) };
+    if (director.runnerOf(run, isReady, about) === self)
+      amend(run, { renewal: withAttempt(run.control.renewal, self, nowMs) });
+  }
+
+  #isLeaving(id: MemberId): boolean {
+    return this.#deps.membership.members.get(id)?.state === "left";
   }
 
   #report(run: RunRecord): void {

@@ -3,7 +3,7 @@
 import { intervalsOf, mergeIntervals } from "../../metrics/merge.ts";
 import { packedPoint } from "../../metrics/packed-sketch.ts";
 import { type Interval, intervalMs, LAST_INTERVAL, RECENT_SECONDS } from "../../metrics/results.ts";
-import { durationMs } from "../../plan/schedule/duration.ts";
+import { maxDurationMs } from "../../plan/schedule/duration.ts";
 import type { Part } from "../frame.ts";
 import { SETTLED_MS } from "../limits.ts";
 import type { MemberId, RunId, RunRecord } from "../records.ts";
@@ -82,7 +82,7 @@ export class Series {
     const fresh = this.#freshOf(id, kept, response, absent);
     const intervals = kept.intervals.concat(fresh.intervals);
     const recent = kept.recent.concat(fresh.recent).slice(-RECENT_SECONDS);
-    const widthMs = intervalMs(durationMs(plan));
+    const widthMs = intervalMs(maxDurationMs(plan));
     // Every report carries the previous interval too, so a wide interval goes on changing for longer than `SETTLED_MS`.
     const settledMs = askedAtMs - Math.max(SETTLED_MS, widthMs + REPORTED_WITHIN_MS);
     const settled = Math.min(LAST_INTERVAL, Math.floor((settledMs - (run.control.startAtMs ?? askedAtMs)) / widthMs));

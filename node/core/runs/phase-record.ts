@@ -1,18 +1,21 @@
 // Provides pure functions on the parts of a run record that concern its preparation, its setup and its teardown.
 
 import { phaseTimeoutMs } from "../../plan/phase-limits.ts";
+import { hasFollowers } from "../../plan/schedule/sequence.ts";
 import type { Plan } from "../../plan/types.ts";
 import { MAX_ABSENCES } from "../limits.ts";
 import type { Absence, MemberId, PhaseRecord, RunControl, RunRecord, RunSpec } from "../records.ts";
+import { mergeRenewals, renewalText } from "./renewal-record.ts";
+import { mergeStarts, startsText } from "./sequence-record.ts";
 
 const mayUseSecrets = new WeakMap<Plan, boolean>();
 
 /**
- * Returns whether an agent needs more than the plan text for a run: code, files, a setup, a teardown or secrets. A
- * false match of `secret.` in the text is harmless, because every agent is then ready at once.
+ * Returns whether an agent needs more than the plan text for a run: code, files, a setup, a teardown, secrets or
+ * the starts of scenarios. A false match of `secret.` in the text is harmless, because every agent is then ready at once.
  */
 export function needsPreparation({ plan, document, level }: Pick<RunSpec, "plan" | "document" | "level">): boolean {
-  if (plan.hasCode || (plan.files ?? plan.setup ?? plan.teardown) !== undefined) return true;
+  if (plan.hasCode || (plan.files ?? plan.setup ?? plan.teardown) !== undefined || hasFollowers(plan)) return true;
   return level !== undefined && mayUseSecrets.getOrInsertComputed(plan, () => /\bsecret\./.test(document));
 }
 
@@ -29,20 +32,25 @@ export function needsTeardown({ spec, control }: RunRecord): boolean {
 export function recordLength({ spec, control }: RunRecord): number {
   const absences = (control.absences ?? []).reduce((sum, { member }) => sum + member.length + 16, 0);
   const decisions = (control.decisions ?? []).reduce((sum, { misses = [] }) => sum + 40 + 30 * misses.length, 0);
-  return spec.document.length + (control.setup?.result?.data?.length ?? 0) + absences + decisions;
+  const data = (control.setup?.result?.data?.length ?? 0) + (control.renewal?.value?.data?.length ?? 0);
+  return spec.document.length + data + absences + decisions;
 }
 
 /**
  * Returns `winner`, which is `a` or `b`, with the phases and absences of both. If the start times differ, the winner's
- * setup is kept, so that a late result cannot replace the one that the load already uses.
+ * setup is kept with what follows from it, so that a late result cannot replace the one that the load already uses.
  */
 export function withPhases(winner: RunControl, a: RunControl, b: RunControl): RunControl {
   const isSameStart = a.startAtMs === b.startAtMs && a.lineage === b.lineage;
   const setup = isSameStart ? betterAttempt(a.setup, b.setup) : winner.setup;
   const teardown = betterAttempt(a.teardown, b.teardown);
   const absences = mergeAbsences(a.absences, b.absences);
-  if (setup === winner.setup && teardown === winner.teardown && absences === winner.absences) return winner;
-  return { ...winner, ...(setup && { setup }), ...(teardown && { teardown }), ...(absences && { absences }) };
+  const renewal = isSameStart ? mergeRenewals(a.renewal, b.renewal) : winner.renewal;
+  const starts = isSameStart ? mergeStarts(a.starts, b.starts) : winner.starts;
+  const changed = Object.entries({ setup, teardown, absences, renewal, starts }).filter(
+    ([key, value]) => value !== winner[key as keyof RunControl],
+  );
+  return changed.length === 0 ? winner : { ...winner, ...Object.fromEntries(changed) };
 }
 
 /** Prefers an attempt that passed, then one that has any result, then the later attempt. */
@@ -75,6 +83,13 @@ export function absentAt(absences: readonly Absence[], atMs: number): Set<Member
   );
 }
 
+/** Returns the members that were left out of a run as not ready, and have not been given any load since. */
+export function neverReady({ control }: RunRecord): MemberId[] {
+  return (control.absences ?? [])
+    .filter(({ untilMs }) => untilMs === Number.POSITIVE_INFINITY)
+    .map(({ member }) => member);
+}
+
 function attemptText(record: PhaseRecord | undefined): string {
   if (record === undefined) return "";
   const { attempt, member, beganAtMs, result } = record;
@@ -85,8 +100,9 @@ function attemptText(record: PhaseRecord | undefined): string {
  * Returns a string that is equal for equal phases and absences, or "" if there are none. Agents compare its digest, so
  * the text is part of the protocol.
  */
-export function phasesText({ setup, teardown, absences, abort }: RunControl): string {
-  if ((setup ?? teardown ?? absences ?? abort) === undefined) return "";
+export function phasesText({ setup, teardown, absences, abort, renewal, starts }: RunControl): string {
+  if ((setup ?? teardown ?? absences ?? abort ?? starts) === undefined) return "";
   const absent = (absences ?? []).map(({ member, fromMs, untilMs }) => `${member} ${fromMs} ${untilMs}`);
-  return `|${attemptText(setup)}|${attemptText(teardown)}|${absent.join()}|${abort?.cause} ${abort?.reason}`;
+  const text = `|${attemptText(setup)}|${attemptText(teardown)}|${absent.join()}|${abort?.cause} ${abort?.reason}`;
+  return text + renewalText(renewal) + startsText(starts);
 }

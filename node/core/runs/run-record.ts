@@ -1,7 +1,7 @@
 // Provides pure functions on a run record: when its load ends, and how two versions of it merge.
 
 import { phaseTimeoutMs } from "../../plan/phase-limits.ts";
-import { durationMs, executorDurationMs } from "../../plan/schedule/duration.ts";
+import { durationMs, lastStartMs, maxDurationMs } from "../../plan/schedule/duration.ts";
 import { planAtLevel } from "../../plan/schedule/vu-placement.ts";
 import type { Plan } from "../../plan/types.ts";
 import { assert } from "../assert.ts";
@@ -19,6 +19,7 @@ import { withActions } from "./actions.ts";
 import { decisionsText, withDecisions } from "./decision-record.ts";
 import { needsTeardown, phasesText, withPhases } from "./phase-record.ts";
 import { laterScaling, scalingText, withScaling } from "./scale-factors.ts";
+import { timedPlanOf } from "./sequence-record.ts";
 
 /** Final reports are due this long after the graceful stop. The swarm waits longer only for agents that are alive. */
 const CLOSING_GRACE_MS = 2000;
@@ -112,8 +113,8 @@ export function endAtMs(run: RunRecord): number {
   const { plan } = spec;
   const planned =
     control.startAtMs === null
-      ? spec.notAfterMs - durationMs(plan) - plan.start.delayMs
-      : control.startAtMs + durationMs(plan);
+      ? spec.notAfterMs - maxDurationMs(plan) - plan.start.delayMs
+      : control.startAtMs + durationMs(timedPlanOf(run));
   return Math.min(planned, control.stopAtMs ?? Number.POSITIVE_INFINITY, spec.notAfterMs);
 }
 
@@ -139,8 +140,8 @@ export function isDraining(run: RunRecord, nowMs: number): boolean {
 export function closedAtMs(run: RunRecord): number {
   const end = endAtMs(run);
   const elapsedMs = end - (run.control.startAtMs ?? end);
-  const graces = run.spec.plan.scenarios.map(
-    (one) => Math.min(0, one.startTimeMs + executorDurationMs(one.executor) - elapsedMs) + one.gracefulStopMs,
+  const graces = timedPlanOf(run).scenarios.map(
+    (one) => Math.min(0, lastStartMs(one) - elapsedMs) + one.gracefulStopMs,
   );
   return end + Math.max(0, ...graces) + CLOSING_GRACE_MS;
 }
@@ -151,6 +152,13 @@ export function teardownUntilMs(run: RunRecord): number {
   if (!needsTeardown(run) || teardown?.result !== undefined) return Number.NEGATIVE_INFINITY;
   if (teardown === undefined) return closedAtMs(run) + PHASE_SLACK_MS;
   return teardown.beganAtMs + phaseTimeoutMs(run.spec.plan, "teardown")! + PHASE_SLACK_MS;
+}
+
+/** Returns whether the result of a run's setup must be kept fresh: for iterations that will start, or for the teardown. */
+export function needsRenewals(run: RunRecord, nowMs: number): boolean {
+  const { startAtMs, setup, teardown } = run.control;
+  if (run.spec.plan.renewEveryMs === undefined || startAtMs === null || setup?.result === undefined) return false;
+  return isActive(run, nowMs) || (isDraining(run, nowMs) && needsTeardown(run) && teardown === undefined);
 }
 
 /** Returns whether a run is active or still has its teardown to do. */
@@ -164,7 +172,7 @@ export function isUnfinished(run: RunRecord, nowMs: number): boolean {
  */
 export function notAfterOf(plan: Plan, startAtMs: number): number {
   const setupMs = MAX_PHASE_ATTEMPTS * (phaseTimeoutMs(plan, "setup") ?? 0);
-  return startAtMs + setupMs + durationMs(plan) + NOT_AFTER_GRACE_MS;
+  return startAtMs + setupMs + maxDurationMs(plan) + NOT_AFTER_GRACE_MS;
 }
 
 /**
@@ -173,7 +181,8 @@ export function notAfterOf(plan: Plan, startAtMs: number): number {
 export function isFarAhead({ spec, control }: RunRecord, nowMs: number): boolean {
   const latestMs = nowMs + MAX_WALL_CLOCK_ERROR_MS;
   if ((control.scaling?.orderedAtMs ?? 0) > latestMs) return true;
-  if (Math.max(control.setup?.beganAtMs ?? 0, control.teardown?.beganAtMs ?? 0) > latestMs) return true;
+  const attempts = [control.setup, control.teardown, control.renewal?.latest];
+  if (attempts.some((one) => (one?.beganAtMs ?? 0) > latestMs)) return true;
   const startsBy = latestMs + spec.plan.start.delayMs;
   return (
     spec.publishedAtMs > latestMs ||

@@ -1,7 +1,7 @@
 // Corrects the record of a run whose stop reached most agents late, or came after its planned end.
 
 import { type Interval, intervalMs } from "../../metrics/results.ts";
-import { durationMs } from "../../plan/schedule/duration.ts";
+import { maxDurationMs } from "../../plan/schedule/duration.ts";
 import type { RunRecord } from "../records.ts";
 import type { Merged } from "./merge-reports.ts";
 
@@ -17,7 +17,7 @@ export function withEffectiveStop(run: RunRecord, intervals: readonly Interval[]
   const { startAtMs, stopAtMs } = run.control;
   const last = intervals.findLast(({ started }) => started > 0);
   if (startAtMs === null || stopAtMs === null || last === undefined) return run;
-  const widthMs = intervalMs(durationMs(run.spec.plan));
+  const widthMs = intervalMs(maxDurationMs(run.spec.plan));
   const lastAtMs = startAtMs + last.index * widthMs;
   if (lastAtMs < stopAtMs + STOP_SPREADS_MS) return run;
   return { ...run, control: { ...run.control, stopAtMs: Math.min(lastAtMs + widthMs, reportedAtMs) } };

@@ -6,13 +6,13 @@ import { durationMs } from "../../plan/schedule/duration.ts";
 import { isForever } from "../../plan/syntax/forever.ts";
 import type { Members } from "../membership/members.ts";
 import type { MemberId, PhaseRecord, RunRecord } from "../records.ts";
-import { needsPreparation, needsTeardown } from "../runs/phase-record.ts";
+import { needsPreparation, needsTeardown, neverReady } from "../runs/phase-record.ts";
 import { closedAtMs, endAtMs, hasEnded, isActive, teardownUntilMs } from "../runs/run-record.ts";
 import type { PhaseSummary, Summary } from "../summary-type.ts";
 import type { Merged } from "./merge-reports.ts";
 import { round } from "./metrics.ts";
 
-type Phases = Pick<Summary, "state" | "phase" | "setup" | "teardown" | "abort" | "unready">;
+type Phases = Pick<Summary, "state" | "phase" | "setup" | "renewals" | "teardown" | "abort" | "unready">;
 
 /** `loadState` is the state of the load alone. The returned `state` stays `running` until the teardown has ended. */
 export function phasesOf(
@@ -36,6 +36,7 @@ export function phasesOf(
     state: isTearingDown ? "running" : loadState,
     ...(phase && { phase }),
     ...(setup && { setup: attemptOf(setup, { outcome: isPreparing ? "running" : "cancelled" }, setupEndMs, nameOf) }),
+    ...renewalsOf(run),
     ...(isLoadOver &&
       needsTeardown(run) && {
         teardown: attemptOf(teardown, isTearingDown ? { outcome: "running" } : UNFINISHED, teardownEndMs, nameOf),
@@ -43,6 +44,12 @@ export function phasesOf(
     ...(abort && { abort }),
     ...(unready.length > 0 && { unready }),
   };
+}
+
+function renewalsOf({ spec: { plan }, control: { renewal } }: RunRecord): Pick<Summary, "renewals"> {
+  if (plan.renewEveryMs === undefined) return {};
+  const { passed = 0, failed = 0, error = "" } = renewal ?? {};
+  return { renewals: { everySeconds: plan.renewEveryMs / 1000, passed, failed, ...(error !== "" && { error }) } };
 }
 
 /** Tells a client that watches a run when to stop waiting for its end. */
@@ -88,11 +95,4 @@ function unreadyOf(run: RunRecord, members: Members, { unready }: Merged): Unrea
       .filter(isSilent)
       .map((member) => ({ member, reason })),
   ].slice(0, MAX_REFUSALS);
-}
-
-/** Returns the members that were left out of a run as not ready, and have not been given any load since. */
-export function neverReady({ control }: RunRecord): MemberId[] {
-  return (control.absences ?? [])
-    .filter(({ untilMs }) => untilMs === Number.POSITIVE_INFINITY)
-    .map(({ member }) => member);
 }

@@ -15,10 +15,11 @@ import { GENERATOR_VERDICTS, type GeneratorVerdict } from "../../metrics/self-di
 import { MAX_ORIGINS, NUMBERS_READ, ORIGINS } from "../../metrics/series/series.ts";
 import { quantile, type SketchData } from "../../metrics/sketch.ts";
 import { curveOf } from "../../plan/schedule/curve.ts";
-import { durationMs, executorDurationMs, minDurationMs } from "../../plan/schedule/duration.ts";
+import { durationMs, executorDurationMs, maxDurationMs, minDurationMs } from "../../plan/schedule/duration.ts";
 import { hasFixedIterations, iterationsDue } from "../../plan/schedule/iteration-shares.ts";
 import { loadIdOf, loadText } from "../../plan/schedule/load-text.ts";
 import { withRates } from "../../plan/schedule/scaling.ts";
+import { expectedDurationMs, isWaiting } from "../../plan/schedule/sequence.ts";
 import { hasVuTime } from "../../plan/schedule/vu-time.ts";
 import { isForever } from "../../plan/syntax/forever.ts";
 import { maskUrl } from "../../plan/syntax/secrets.ts";
@@ -28,7 +29,9 @@ import { DRAIN_MS, LATE_DRAIN_MS, LATE_REPORT_MS } from "../limits.ts";
 import type { Members } from "../membership/members.ts";
 import type { MemberId, MemberRecord, RunRecord } from "../records.ts";
 import { ownerOf } from "../runs/actions.ts";
+import { neverReady } from "../runs/phase-record.ts";
 import { closedAtMs, endAtMs, hasEnded } from "../runs/run-record.ts";
+import { timedPlanOf } from "../runs/sequence-record.ts";
 import type { IterationCounts, SeriesPoint, Summary } from "../summary-type.ts";
 import {
   exceptionsIn,
@@ -58,7 +61,7 @@ import { missesOf } from "./misses.ts";
 import { mayBeMoving } from "./moving-work.ts";
 import { outagesOf } from "./outages.ts";
 import { addressesOf, slowAgentsOf } from "./outliers.ts";
-import { endsWithinOf, neverReady, phasesOf } from "./phases.ts";
+import { endsWithinOf, phasesOf } from "./phases.ts";
 import { countOf } from "./readings.ts";
 import { advanceInSeries } from "./series-cursor.ts";
 import { slowestOf } from "./slowest.ts";
@@ -102,7 +105,7 @@ export function summarise(
   askedAtMs = nowMs,
   toolFieldsOf?: ToolFields,
 ): Summary {
-  const plan = withRates(record.spec.plan, record.control.scaling?.factors);
+  const plan = withRates(timedPlanOf(record), record.control.scaling?.factors);
   const reported = new Set([...rest.reported, ...snapshots.map(({ member }) => member)]);
   const done = doneOf(record, snapshots, rest, reported);
   const reportedAtMs = Math.max(rest.atMs, ...snapshots.map(({ atMs }) => atMs));
@@ -134,7 +137,7 @@ export function summarise(
     ...(plan.countsAsK6 && { script: true }),
     verdict: marked.markedFailed === undefined ? verdictOfThresholds(thresholds) : "fail",
     ...timesOf(clock, state),
-    ...plannedOf(plan, merged),
+    ...plannedOf(plan, merged, clock),
     ...missesOf(merged, plan),
     ...((!clock.isFinal || state !== clock.state) && endsWithinOf(run, nowMs)),
     agents: { ...agents, ...shortOfCpuOf(members, merged) },
@@ -252,10 +255,11 @@ function breakdownOf(
   };
 }
 
-function plannedOf(plan: Plan, { readings }: Merged): Pick<Summary, "plannedSeconds" | "targets"> {
+function plannedOf(plan: Plan, { readings }: Merged, clock: Clock): Pick<Summary, "plannedSeconds" | "targets"> {
   const used = [...readings.tableOf(ORIGINS).by("origin").keys()].sort().slice(0, MAX_ORIGINS);
   const targets = (used.length > 0 ? used : plan.targets).map(maskUrl);
-  const planned = isForever(durationMs(plan)) ? {} : { plannedSeconds: round(durationMs(plan) / 1000) };
+  const plannedMs = expectedDurationMs(plan, clock.elapsedMs);
+  const planned = isForever(plannedMs) ? {} : { plannedSeconds: round(plannedMs / 1000) };
   return { ...planned, ...(targets.length > 0 && { targets }) };
 }
 
@@ -368,6 +372,7 @@ function scenariosOf(written: Plan, merged: Merged, clock: Clock): Summary["scen
         executor: scenario.executor.kind,
         load: loadText(written.scenarios[i]!),
         loadId: loadIdOf(written.scenarios[i]!),
+        ...startOf(scenario),
         ...maxVusOf(scenario),
         ...(clock.isFinal && unusedNumbersOf(merged, scenario.name, totals.started)),
         progress: progressOf(scenario, totals, clock),
@@ -378,6 +383,12 @@ function scenariosOf(written: Plan, merged: Merged, clock: Clock): Summary["scen
       },
     ]),
   );
+}
+
+function startOf(scenario: Scenario): { waitsFor?: string[]; startSeconds?: number } {
+  const { after, startTimeMs } = scenario;
+  if (after === undefined) return {};
+  return isWaiting(scenario) ? { waitsFor: [...after.names] } : { startSeconds: round(startTimeMs / 1000) };
 }
 
 function maxVusOf({ executor }: Scenario): { maxVUs?: number } {
@@ -421,7 +432,7 @@ function clockOf(
     : Number.POSITIVE_INFINITY;
   const end = Math.min(doneAtMs, endAtMs(run));
   const elapsedMs = Math.max(0, Math.min(nowMs, end) - startAtMs);
-  const widthMs = intervalMs(durationMs(run.spec.plan));
+  const widthMs = intervalMs(maxDurationMs(run.spec.plan));
   return { startAtMs, endAtMs: end, elapsedMs, state, isFinal: hasEnded(state), widthMs };
 }
 

@@ -3,7 +3,7 @@
 
 import type { Interval } from "../../metrics/results.ts";
 import type { Gauge, Series } from "../../metrics/series/series.ts";
-import { executorDurationMs } from "../../plan/schedule/duration.ts";
+import { lastStartMs } from "../../plan/schedule/duration.ts";
 import { k6OptionsOf } from "../../plan/script-settings.ts";
 import type { Executor, Plan } from "../../plan/types.ts";
 import { sum } from "./sums.ts";
@@ -18,7 +18,7 @@ export function vuSeries(plan: Plan, intervals: readonly Interval[]): Series[] {
   const plannedAt = (atMs: number): number =>
     sum(
       scenarios
-        .filter((one) => one.startTimeMs <= atMs && atMs < one.startTimeMs + executorDurationMs(one.executor))
+        .filter((one) => one.startTimeMs <= atMs && atMs < lastStartMs(one))
         .map(({ name, executor }) => plannedVus(executor, written[name]?.preAllocatedVUs)),
     );
   const most = Math.max(busy?.max ?? 0, ...scenarios.map(({ startTimeMs }) => plannedAt(startTimeMs)));

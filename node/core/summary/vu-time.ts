@@ -1,11 +1,12 @@
 // Compares the VU time that a run planned with the VU time that its agents reported.
 
 import { intervalMs, LAST_INTERVAL } from "../../metrics/results.ts";
-import { durationMs } from "../../plan/schedule/duration.ts";
+import { maxDurationMs } from "../../plan/schedule/duration.ts";
 import { hasVuTime, vuPeriods } from "../../plan/schedule/vu-time.ts";
 import { FOREVER_MS, isForever } from "../../plan/syntax/forever.ts";
 import type { Plan, Scenario } from "../../plan/types.ts";
 import type { RunControl, RunRecord } from "../records.ts";
+import { timedPlanOf } from "../runs/sequence-record.ts";
 import type { Summary } from "../summary-type.ts";
 import type { Merged } from "./merge-reports.ts";
 
@@ -33,7 +34,7 @@ export function vuLedgerOf(
 ): VuLedger | null {
   const { plan } = run.spec;
   if (!plan.scenarios.some(({ executor }) => hasVuTime(executor))) return null;
-  const widthMs = intervalMs(durationMs(plan));
+  const widthMs = intervalMs(maxDurationMs(plan));
   const plannedMs = plannedOf(run, widthMs, elapsedMs);
   if (plan.hasLiveVus) {
     merged.intervals.forEach(({ index, vuMs = 0, missedVuMs = 0 }) => {
@@ -51,7 +52,9 @@ export function vuLedgerOf(
 /** The planned time of the intervals that have passed. It takes many steps for a ramp, and changes only with `scaling`. */
 const passed = new WeakMap<Plan, { readonly scaling: RunControl["scaling"]; readonly plannedMs: readonly number[] }>();
 
-function plannedOf({ spec: { plan }, control: { scaling } }: RunRecord, widthMs: number, elapsedMs: number): number[] {
+function plannedOf(run: RunRecord, widthMs: number, elapsedMs: number): number[] {
+  const plan = timedPlanOf(run);
+  const { scaling } = run.control;
   const factors = scaling?.factors ?? [];
   const whole = Math.min(LAST_INTERVAL, Math.floor(elapsedMs / widthMs));
   const known = passed.get(plan);

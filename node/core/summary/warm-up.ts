@@ -5,7 +5,7 @@ import type { Series } from "../../metrics/series/series.ts";
 import { TREND_BUCKET_OF_ONE, trendSketch } from "../../metrics/series/trend.ts";
 import { afterWarmUp, DROPPED_IN_WARM_UP } from "../../metrics/series/warm-up.ts";
 import { BUCKETS, EMPTY_SKETCH, PROMETHEUS_OFFSET, sketchCount, type SketchData } from "../../metrics/sketch.ts";
-import { durationMs } from "../../plan/schedule/duration.ts";
+import { maxDurationMs } from "../../plan/schedule/duration.ts";
 import type { Plan } from "../../plan/types.ts";
 import { Readings } from "./readings.ts";
 
@@ -34,7 +34,7 @@ export function totalsAfterWarmUp(
 /** Returns the intervals that end after the warm-up. */
 export function intervalsAfterWarmUp(plan: Plan, intervals: readonly Interval[]): readonly Interval[] {
   if (plan.warmUpMs === undefined) return intervals;
-  const first = Math.floor(plan.warmUpMs / intervalMs(durationMs(plan)));
+  const first = Math.floor(plan.warmUpMs / intervalMs(maxDurationMs(plan)));
   const at = intervals.findIndex(({ index }) => index >= first);
   return intervals.slice(at < 0 ? intervals.length : at);
 }

@@ -95,8 +95,9 @@ export interface Span {
 /** Computes a scenario's span. `graceMs` limits how long iterations may continue after the run's end. */
 export function spanOf(scenario: Scenario, runStartAtMs: number, runEndAtMs: number, graceMs = Infinity): Span {
   const startMs = runStartAtMs + scenario.startTimeMs;
-  const endMs = Math.min(startMs + executorDurationMs(scenario.executor), runEndAtMs);
-  return { startMs, endMs, hardEndMs: Math.min(endMs + scenario.gracefulStopMs, runEndAtMs + graceMs) };
+  const cutMs = runStartAtMs + (scenario.cutAtMs ?? Number.POSITIVE_INFINITY);
+  const endMs = Math.min(startMs + executorDurationMs(scenario.executor), runEndAtMs, cutMs);
+  return { startMs, endMs, hardEndMs: Math.min(endMs + scenario.gracefulStopMs, runEndAtMs + graceMs, cutMs) };
 }
 
 /** Returns when this thread's part of the load next changes, which is the start of the next segment, or Infinity. */

@@ -13,18 +13,24 @@ const BARE_TOKEN = /^(?:Bearer )?[\w.~+/=-]{16,65536}$/;
 
 type Inputs = Pick<RunInputs, "secrets" | "setupData">;
 
-const known = new WeakMap<Inputs, { setupData: string | null; values: Readonly<Record<string, string>> }>();
+interface Known {
+  readonly setupData: string;
+  /** The newest come first. Those of earlier results stay, because a token may be valid for long after its renewal. */
+  readonly credentials: readonly string[];
+  readonly values: Readonly<Record<string, string>>;
+}
+
+const known = new WeakMap<Inputs, Known>();
 
 /** Returns the values to mask. The same inputs give the same object, so that callers can cache their mask. */
 export function concealedOf(inputs: Inputs): Readonly<Record<string, string>> {
   const { secrets, setupData } = inputs;
-  if (setupData === null) return secrets;
-  if (known.get(inputs)?.setupData !== setupData)
-    known.set(inputs, {
-      setupData,
-      values: { ...secrets, ...Object.fromEntries(credentialsIn(setupData).map((value, i) => [`setup ${i}`, value])) },
-    });
-  return known.get(inputs)!.values;
+  const before = known.get(inputs);
+  if (setupData === null || before?.setupData === setupData) return before?.values ?? secrets;
+  const credentials = [...new Set([...credentialsIn(setupData), ...(before?.credentials ?? [])])].slice(0, MAX_VALUES);
+  const values = { ...secrets, ...Object.fromEntries(credentials.map((value, i) => [`setup ${i}`, value])) };
+  known.set(inputs, { setupData, credentials, values });
+  return values;
 }
 
 /** Returns the values in a setup's JSON result whose keys suggest credentials, such as `token` or `tokens`. */

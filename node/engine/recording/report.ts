@@ -6,7 +6,7 @@ import { intervalMs, nonEmpty, nonZero, type Point, type Snapshot, type Totals }
 import { GENERATOR_VERDICTS, worstVerdict } from "../../metrics/self-diagnosis.ts";
 import type { Series } from "../../metrics/series/series.ts";
 import { differenceOf, EMPTY_SKETCH, mergeSketch, type SketchData } from "../../metrics/sketch.ts";
-import { durationMs } from "../../plan/schedule/duration.ts";
+import { maxDurationMs } from "../../plan/schedule/duration.ts";
 import type { Assignment } from "../../plan/schedule/schedule.ts";
 import type { Plan } from "../../plan/types.ts";
 import type { ArenaShape } from "./arena-layout.ts";
@@ -66,7 +66,7 @@ export class RunReport {
     this.#series = new SeriesReader(member);
     this.#plan = plan;
     this.#startAtMs = startAtMs;
-    this.#widthMs = intervalMs(durationMs(plan));
+    this.#widthMs = intervalMs(maxDurationMs(plan));
     this.#recent = this.#widthMs > 1000 ? new RecentSeconds(startAtMs) : null;
   }
 

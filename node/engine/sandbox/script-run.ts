@@ -35,7 +35,7 @@ interface Load {
    * start.
    */
   assignment: Assignment;
-  readonly inputs: RunInputs;
+  inputs: RunInputs;
   readonly results: RunResults;
   isResumed: boolean;
   isAborted: boolean;
@@ -82,6 +82,7 @@ export class ScriptRun {
     const before = load.assignment;
     const segments = mergeSegments(before.segments, assignment.segments);
     load.assignment = { ...assignment, startAtMs, segments };
+    load.inputs = inputs;
     if (load.restarts.isWaiting) return;
     this.#send(load, { ...assignment, startAtMs });
     // A stalled sandbox may use its old share for as long as the leases that were sent before this assignment last, so

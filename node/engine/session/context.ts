@@ -1,6 +1,7 @@
 // What all VUs of one scenario share within a load thread.
 
 import type { Stripe } from "../../plan/schedule/stripe.ts";
+import type { Plan } from "../../plan/types.ts";
 import type { Protocols } from "../../protocols/protocols.ts";
 import type { UniqueRows } from "../data/unique-rows.ts";
 import type { Arena } from "../recording/arena.ts";
@@ -34,6 +35,8 @@ export interface SessionContext {
   readonly timing?: {
     readonly startAtMs: number;
     readonly clock: { nowMs(): number };
+    /** Returns the plan with the starts of its scenarios, as far as the swarm has agreed on them. */
+    plan?(): Plan;
     /** Returns the part of the load that this thread has now. */
     stripe?(): Stripe;
     /** Returns every part of the load that this thread has had in a past period of swarm time. Set only for scripts. */

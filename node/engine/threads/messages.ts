@@ -5,6 +5,7 @@ import type { GuardPolicy } from "../../net/guard.ts";
 import type { Holds } from "../../plan/schedule/moving-vus.ts";
 import type { Factor } from "../../plan/schedule/scaling.ts";
 import type { Segment, Waits } from "../../plan/schedule/schedule.ts";
+import type { Starts } from "../../plan/schedule/sequence.ts";
 import type { Stripe } from "../../plan/schedule/stripe.ts";
 import type { Passed, VuEvent } from "../../plan/schedule/vu-passing.ts";
 import type { Plan } from "../../plan/types.ts";
@@ -46,6 +47,9 @@ export interface RunUpdate {
   /** For each scenario, the part of the load that this thread owns when the scenario starts. */
   readonly assigned: readonly Stripe[];
   readonly waits?: Waits;
+  /** The agreed starts of scenarios with `startAfter`, and the epoch of scenario-ends.ts. */
+  readonly starts?: Starts | undefined;
+  readonly epoch?: number;
 }
 
 /** Starts a run in a worker, possibly partway through the run. All times are in swarm time. */
@@ -101,6 +105,21 @@ export interface HoldsMessage {
   readonly holds: Holds;
 }
 
+/** Replaces the result of setup, for the iterations that start from now on. */
+export interface RenewedMessage {
+  readonly kind: "renewed";
+  readonly run: string;
+  readonly setupData: string | null;
+}
+
+/** Lists all scenarios that others start after, and that have no iteration left in a worker. */
+export interface ScenariosEndedMessage {
+  readonly kind: "scenarios-ended";
+  readonly run: string;
+  readonly scenarios: readonly number[];
+  readonly epoch: number;
+}
+
 /** Wakes a worker after swarm time has shifted, because its next iteration may now be due earlier. */
 export interface WakeMessage {
   readonly kind: "wake";
@@ -120,6 +139,7 @@ export type ToWorker =
   | RetargetMessage
   | PassMessage
   | WaitsMessage
+  | RenewedMessage
   | WakeMessage
   /** Memory is short, and has fallen further. */
   | { readonly kind: "free-memory" };
@@ -152,6 +172,7 @@ export type FromWorker =
   | LimitedMessage
   | PassMessage
   | HoldsMessage
+  | ScenariosEndedMessage
   | { readonly kind: "vus"; readonly event: VuEvent }
   | { readonly kind: "preloaded"; readonly vuBytes: number }
   | FinishedMessage

@@ -29,7 +29,8 @@ const sampling = {
   activeVus: () => 0,
   post: (batch: SampleBatch) => post({ kind: "samples", run, batch }),
 };
-const arena = inputs.hasSamples ? new SamplingArena(shapeOf(plan), memory, sampling, `::${phase}`) : undefined;
+const group = phase === "teardown" ? "::teardown" : "::setup";
+const arena = inputs.hasSamples ? new SamplingArena(shapeOf(plan), memory, sampling, group) : undefined;
 const context = standaloneContext(plan, { run, guard: new TargetGuard(guard), memory, resources, arena });
 const runPhase = runtimeOf(plan).runPhase!;
 

@@ -1,4 +1,4 @@
-// Runs setup or teardown in a thread of its own, so that it can neither stall the agent nor outlast its timeout.
+// Runs setup, a renewal or teardown in a thread of its own, so that it can neither stall the agent nor outlast its timeout.
 
 import { Worker } from "node:worker_threads";
 import type { SampleBatch } from "../../metrics/samples/batch.ts";
@@ -6,6 +6,7 @@ import type { GuardPolicy } from "../../net/guard.ts";
 import { FLOW_PHASE_TIMEOUT_MS, phaseTimeoutMs } from "../../plan/phase-limits.ts";
 import type { Plan } from "../../plan/types.ts";
 import { allocateArena } from "../recording/arena.ts";
+import { concealedOf } from "../recording/concealed.ts";
 import { SeriesReader } from "../recording/series-reader.ts";
 import { shapeOf } from "../recording/shape.ts";
 import type { LogLine, Phase, PhaseResult } from "../resources.ts";
@@ -38,14 +39,23 @@ export async function runPhaseInThread(job: PhaseJob, options: PhaseOptions): Pr
   log.flush();
   const reader = new SeriesReader();
   reader.add(memory.series);
-  return { ...end, error: cleanerOf(job.inputs.secrets)(end.error), series: reader.bounded(true) };
+  return {
+    ...end,
+    error: cleanerOf(job.phase === "renew" ? concealedOf(job.inputs) : job.inputs.secrets)(end.error),
+    series: reader.bounded(true),
+  };
 }
 
-function endOf(thread: Worker, { phase, plan }: PhaseJob, log: RunLog, options: PhaseOptions): Promise<PhaseEnd> {
+function endOf(
+  thread: Worker,
+  { phase, plan, inputs }: PhaseJob,
+  log: RunLog,
+  options: PhaseOptions,
+): Promise<PhaseEnd> {
   const { signal, onSamples } = options;
-  const timeoutMs = phaseTimeoutMs(plan, phase) ?? FLOW_PHASE_TIMEOUT_MS;
+  const timeoutMs = inputs.renewalTimeoutMs ?? phaseTimeoutMs(plan, phase) ?? FLOW_PHASE_TIMEOUT_MS;
   const { promise, resolve } = Promise.withResolvers<PhaseEnd>();
-  const fail = (why: string): void => resolve(failedPhase(`${phase} ${why}`));
+  const fail = (why: string): void => resolve(failedPhase(`${nameOf(phase)} ${why}`));
   const cancel = (): void => fail(typeof signal.reason === "string" ? `was stopped: ${signal.reason}` : "was stopped");
   let timer: NodeJS.Timeout | undefined;
   thread.on("message", (message: FromPhase) => {
@@ -67,11 +77,15 @@ function endOf(thread: Worker, { phase, plan }: PhaseJob, log: RunLog, options: 
   });
 }
 
+function nameOf(phase: Phase): string {
+  return phase === "renew" ? "the renewal" : phase;
+}
+
 function timedOut(plan: Plan, phase: Phase, timeoutMs: number): PhaseEnd {
   // Suggest the option only for scripts. A setup or teardown that is a list of steps has a fixed timeout.
-  const remedy = plan[phase] === undefined ? `; the option ${phase}Timeout allows more` : "";
+  const remedy = plan[phase] === undefined && phase !== "renew" ? `; the option ${phase}Timeout allows more` : "";
   return {
-    ...failedPhase(`${phase} timed out after ${timeoutMs / 1000} s${remedy}`),
+    ...failedPhase(`${nameOf(phase)} timed out after ${timeoutMs / 1000} s${remedy}`),
     timedOut: true,
   };
 }

@@ -1,8 +1,8 @@
-// Executes one run in one load thread, with all of its scenarios running concurrently.
+// Executes one run in one load thread, with all of its scenarios.
 
-import { LAPSED_TICK_MS, MAX_STARTS_PER_TURN, VU_START_GRACE_MS } from "../../budget/limits.ts";
+import { FRESH_START_MS, LAPSED_TICK_MS, MAX_STARTS_PER_TURN, VU_START_GRACE_MS } from "../../budget/limits.ts";
 import { intervalMs } from "../../metrics/results.ts";
-import { durationMs } from "../../plan/schedule/duration.ts";
+import { maxDurationMs } from "../../plan/schedule/duration.ts";
 import { type Lease, UNBOUNDED } from "../../plan/schedule/lease.ts";
 import { hasLastingVus, ThreadMoves } from "../../plan/schedule/moving-vus.ts";
 import { OverloadWatch } from "../../plan/schedule/overload.ts";
@@ -10,11 +10,12 @@ import { poolsOf } from "../../plan/schedule/pools.ts";
 import { RangeTable } from "../../plan/schedule/range-table.ts";
 import { factorsOf } from "../../plan/schedule/scaling.ts";
 import { type Segment, stripeAt, type Waits } from "../../plan/schedule/schedule.ts";
+import { isWaiting, withStarts } from "../../plan/schedule/sequence.ts";
 import { EMPTY_STRIPE, isSpread, type Stripe } from "../../plan/schedule/stripe.ts";
 import type { Passed } from "../../plan/schedule/vu-passing.ts";
 import { VuPlacement } from "../../plan/schedule/vu-placement.ts";
 import { maySpread, turnsOf } from "../../plan/schedule/vu-turns.ts";
-import type { Executor } from "../../plan/types.ts";
+import type { Executor, Plan } from "../../plan/types.ts";
 import type { Protocols } from "../../protocols/protocols.ts";
 import { type SharedClock } from "../../timing/clock.ts";
 import { PROMPT_MS, watchPauses } from "../../timing/stalls.ts";
@@ -25,19 +26,23 @@ import { FreeVus } from "../executors/free-vus.ts";
 import { InFlight, type ScenarioLoad, type Span, spanOf, type WorkerLoad } from "../executors/scenario.ts";
 import { VuMeter } from "../executors/vu-meter.ts";
 import { VusLoad } from "../executors/vus.ts";
+import { NO_RUNNER, WaitingLoad } from "../executors/waiting.ts";
 import { Arena } from "../recording/arena.ts";
+import { concealedOf } from "../recording/concealed.ts";
 import { OwnDelays } from "../recording/own-delays.ts";
 import { SamplingArena } from "../recording/sampling-arena.ts";
 import { Silences } from "../recording/silences.ts";
 import { WarmUp } from "../recording/warm-up.ts";
 import { NO_INPUTS } from "../resources.ts";
+import type { SessionContext } from "../session/context.ts";
 import { Gate } from "../session/gate.ts";
 import { Instances } from "../session/instances.ts";
 import { Targets } from "../session/targets.ts";
 import { Tracer } from "../session/tracer.ts";
 import type { EventLoop } from "./event-loop.ts";
-import type { FromWorker, PassMessage, RetargetMessage, StartMessage } from "./messages.ts";
+import type { FromWorker, PassMessage, RetargetMessage, RunUpdate, StartMessage } from "./messages.ts";
 import type { RunnerFactory, Runners } from "./runners.ts";
+import { predecessorsIn } from "./scenario-ends.ts";
 import { StopOrder } from "./stop-order.ts";
 import { type ThreadResources, threadResources } from "./thread-resources.ts";
 
@@ -68,7 +73,9 @@ interface Part {
 }
 
 export class RunLoad {
+  /** The message that started the run, and the plan with the starts of its scenarios as they are known now. */
   readonly #start: StartMessage;
+  #timed: Plan;
   #segments: readonly Segment[];
   readonly #deps: RunDeps;
   readonly #arena: Arena;
@@ -77,7 +84,11 @@ export class RunLoad {
   readonly #stop: StopOrder;
   readonly #resources: ThreadResources;
   readonly #moves: ThreadMoves;
-  readonly #parts: readonly Part[];
+  readonly #runnerOf: RunnerFactory;
+  readonly #parts: Part[];
+  /** The scenarios that others start after, and what the thread has last reported about their ends. */
+  readonly #predecessors: readonly number[];
+  #ends: { readonly epoch: number; readonly scenarios: readonly number[] };
   /** Null if the run cannot spread, or has spread. */
   #overload: OverloadWatch | null;
   /** True if the lease, the agent's permission to send load, had expired at the latest call of `turn`. */
@@ -91,6 +102,9 @@ export class RunLoad {
   /** `preloaded` holds the resources with which the thread has already loaded the run's script. */
   constructor(start: StartMessage, deps: RunDeps, preloaded?: ThreadResources) {
     this.#start = start;
+    this.#timed = withStarts(start.plan, start.starts);
+    this.#predecessors = predecessorsIn(start.plan);
+    this.#ends = { epoch: start.epoch ?? 0, scenarios: [] };
     this.#segments = start.segments;
     this.#deps = deps;
     this.#arena = start.inputs?.hasSamples
@@ -101,7 +115,7 @@ export class RunLoad {
           post: (batch) => deps.notify({ kind: "samples", run: start.run, batch }),
         })
       : new Arena(start.shape, start.memory);
-    this.#widthMs = intervalMs(durationMs(start.plan));
+    this.#widthMs = intervalMs(maxDurationMs(start.plan));
     const { clock, wake } = deps;
     const { warmUpMs } = start.plan;
     if (warmUpMs !== undefined)
@@ -119,8 +133,8 @@ export class RunLoad {
     this.#moves = new ThreadMoves(start.startAtMs);
     this.#moves.follow(start.segments, start.waits);
     this.#overload = maySpread(start.plan) ? new OverloadWatch() : null;
-    const runnerOf = deps.runners(start.plan);
-    this.#parts = start.plan.scenarios.map((_, scenario) => this.#part(scenario, runnerOf));
+    this.#runnerOf = deps.runners(start.plan);
+    this.#parts = start.plan.scenarios.map((_, scenario) => this.#part(scenario, start));
   }
 
   get run(): string {
@@ -160,6 +174,7 @@ export class RunLoad {
       if (load.turn(nowMs, limit, lease)) more = true;
     }
     if (nowMs >= this.#moves.nextAtMs) this.#reportHolds(nowMs);
+    if (this.#predecessors.length > 0) this.#reportEnds(nowMs);
     if (this.#resources.isAborted || !this.#stop.allowsRequests(nowMs)) return false;
     if (!this.#lapsed && this.#gate.waiting > 0 && this.#gate.release(this.#maxStarts)) more = true;
     const tookMs = loop.afterWork(beganMs);
@@ -182,16 +197,19 @@ export class RunLoad {
 
   /** Returns true if no iteration is in flight and none will start. */
   isFinished(nowMs: number): boolean {
-    return this.#parts.every(({ load, inFlight }) => inFlight.size === 0 && load.isOver(nowMs));
+    return this.#parts.every((part) => hasEnded(part, nowMs));
   }
 
   retarget(message: RetargetMessage, nowMs: number): void {
     const { plan, startAtMs } = this.#start;
     const lease = this.#lease();
-    const { segments, assigned } = message;
+    const { segments, assigned, epoch = 0 } = message;
     this.#segments = segments;
-    plan.scenarios.forEach((scenario, index) => {
+    this.#timed = withStarts(plan, message.starts);
+    if (epoch !== this.#ends.epoch) this.#ends = { epoch, scenarios: [] };
+    this.#timed.scenarios.forEach((scenario, index) => {
       const part = this.#parts[index]!;
+      if (part.load instanceof WaitingLoad && !isWaiting(scenario)) return this.#begin(index, message, nowMs);
       part.ownership?.retarget(segments);
       part.meter?.retarget(message, nowMs, lease);
       part.span = spanOf(scenario, startAtMs, message.endAtMs, message.graceMs);
@@ -200,6 +218,27 @@ export class RunLoad {
       part.load.retarget({ factors, segments, assigned: assigned[index]!, endAtMs, hardEndMs }, nowMs, lease);
     });
     this.wait(segments, message.waits);
+  }
+
+  /** Gives a scenario its executor, now that the swarm has agreed on its start. */
+  #begin(index: number, update: RunUpdate, nowMs: number): void {
+    const startMs = this.startAtMs + this.#timed.scenarios[index]!.startTimeMs;
+    const knownMs = nowMs < startMs + FRESH_START_MS ? Math.min(nowMs, startMs) : nowMs;
+    const fromMs = this.#start.fromMs.map((before) => Math.max(before, knownMs));
+    this.#parts[index] = this.#part(index, { ...this.#start, ...update, kind: "start", fromMs });
+  }
+
+  renew(setupData: string | null): void {
+    this.#resources.setupData = setupData;
+    this.#arena.series.conceal(concealedOf(this.#resources));
+  }
+
+  #reportEnds(nowMs: number): void {
+    const scenarios = this.#predecessors.filter((index) => hasEnded(this.#parts[index]!, nowMs));
+    const { epoch, scenarios: before } = this.#ends;
+    if (scenarios.length === before.length && scenarios.every((one, i) => one === before[i])) return;
+    this.#ends = { epoch, scenarios };
+    this.#deps.notify({ kind: "scenarios-ended", run: this.run, scenarios, epoch });
   }
 
   /** Takes the news of which VUs may still be running elsewhere. `segments` is empty if they have not changed. */
@@ -264,21 +303,22 @@ export class RunLoad {
     return this.#start.ignoresLease ? UNBOUNDED : this.#deps.clock.lease();
   }
 
-  #part(index: number, runnerOf: RunnerFactory): Part {
-    const { plan, run, startAtMs, endAtMs, graceMs, segments } = this.#start;
-    const { protocols, worker, clock } = this.#deps;
+  readonly #intervalAt = (swarmMs: number): number => Math.floor((swarmMs - this.startAtMs) / this.#widthMs);
+
+  #contextOf(index: number, { ownership, uniqueRows }: DataOptions): SessionContext {
+    const { plan, run, startAtMs } = this.#start;
+    const { protocols, clock } = this.#deps;
     const arena = this.#arena;
     const gate = this.#gate;
-    const intervalAt = (swarmMs: number) => Math.floor((swarmMs - startAtMs) / this.#widthMs);
+    const intervalAt = this.#intervalAt;
     const intervalOf = (monotonicMs: number) => intervalAt(clock.swarmOf(monotonicMs));
     const targets = new Targets(plan.targets);
     const resources = this.#resources;
-    const data = this.#dataOptionsOf(index);
-    const { ownership, deal, uniqueRows } = data;
-    const context = {
+    return {
       timing: {
         startAtMs,
         clock,
+        plan: () => this.#timed,
         stripe: () => stripeAt(this.#segments, clock.nowMs()),
         stripesBetween: ownership === null ? undefined : this.#historyOf(ownership),
       },
@@ -295,11 +335,26 @@ export class RunLoad {
       uniqueRows,
       intervalOf,
     };
-    const runner = runnerOf(context);
-    const inFlight = new InFlight(runner, worker);
-    const scenario = plan.scenarios[index]!;
+  }
+
+  /** `start` is the run's start message, with what has changed if the scenario has waited for others. */
+  #part(index: number, start: StartMessage): Part {
+    const { run, startAtMs, endAtMs, graceMs, segments } = start;
+    const { worker, clock } = this.#deps;
+    const scenario = this.#timed.scenarios[index]!;
     const span = spanOf(scenario, startAtMs, endAtMs, graceMs);
-    const factors = factorsOf(scenario, this.#start.factors);
+    if (isWaiting(scenario)) {
+      const load = new WaitingLoad(span.endMs);
+      return { load, inFlight: new InFlight(NO_RUNNER, worker), meter: null, ownership: null, deal: null, span };
+    }
+    const arena = this.#arena;
+    const gate = this.#gate;
+    const intervalAt = this.#intervalAt;
+    const data = this.#dataOptionsOf(index, start);
+    const { ownership, deal } = data;
+    const runner = this.#runnerOf(this.#contextOf(index, data));
+    const inFlight = new InFlight(runner, worker);
+    const factors = factorsOf(scenario, start.factors);
     const common = { scenario: index, span, factors, segments, arena, inFlight, worker, gate, clock, intervalAt };
     const { pacingMs } = scenario;
     const onPassedToThread = (thread: number, arrivals: readonly Passed[]): void =>
@@ -319,8 +374,8 @@ export class RunLoad {
       placement,
       moves,
     };
-    const load = loadOf(scenario.executor, options, this.#start);
-    const meter = load instanceof VusLoad ? this.#meterOf(index, load) : null;
+    const load = loadOf(scenario.executor, options, start);
+    const meter = load instanceof VusLoad ? this.#meterOf(index, load, start) : null;
     return { load, inFlight, meter, ownership, deal, span };
   }
 
@@ -330,10 +385,10 @@ export class RunLoad {
     return (fromMs, toMs) => (fromMs < knownFromMs ? [EMPTY_STRIPE] : ownership.stripesBetween(fromMs, toMs));
   }
 
-  #dataOptionsOf(index: number): DataOptions {
-    const { run, plan, startAtMs, segments, isFirst, thread, ranges } = this.#start;
-    const startMs = startAtMs + plan.scenarios[index]!.startTimeMs;
-    const fromMs = isFirst === true ? Number.NEGATIVE_INFINITY : this.#start.fromMs[index]!;
+  #dataOptionsOf(index: number, start: StartMessage): DataOptions {
+    const { run, plan, startAtMs, segments, isFirst, thread, ranges } = start;
+    const startMs = startAtMs + this.#timed.scenarios[index]!.startTimeMs;
+    const fromMs = isFirst === true ? Number.NEGATIVE_INFINITY : start.fromMs[index]!;
     const owned = { startMs, fromMs, segments, lease: () => this.#lease() };
     const onLimited = (): void => this.#deps.notify({ kind: "limited", run });
     const tables = poolsOf(plan).flatMap((pool, i) =>
@@ -342,17 +397,21 @@ export class RunLoad {
     return dataOptionsOf(plan, index, { ...owned, thread, tables }, () => this.#turnMs);
   }
 
-  #meterOf(index: number, load: VusLoad): VuMeter {
-    const { plan, startAtMs } = this.#start;
+  #meterOf(index: number, load: VusLoad, start: StartMessage): VuMeter {
+    const { startAtMs } = start;
     const fromMs = Math.max(this.#arena.meteredUntilMs(index), this.#deps.clock.nowMs() - VU_START_GRACE_MS);
-    const scenario = plan.scenarios[index]!;
+    const scenario = this.#timed.scenarios[index]!;
     const { firstPlace } = scenario;
     const blocked = () => load.blocked;
     return new VuMeter(
       { scenario, firstPlace, index, arena: this.#arena, startAtMs, widthMs: this.#widthMs, fromMs, blocked },
-      this.#start,
+      start,
     );
   }
+}
+
+function hasEnded({ load, inFlight }: Part, nowMs: number): boolean {
+  return inFlight.size === 0 && load.isOver(nowMs);
 }
 
 /** The options that all executors receive. */

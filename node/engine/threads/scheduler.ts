@@ -73,6 +73,7 @@ export class Scheduler {
     const run = "run" in message ? this.runs.get(message.run) : undefined;
     if (message.kind === "retarget") run?.retarget(message, this.#host.clock.nowMs());
     else if (message.kind === "waits") run?.wait([], message.waits);
+    else if (message.kind === "renewed") run?.renew(message.setupData);
     else if (message.kind === "pass") run?.takePassed(message);
   }
 

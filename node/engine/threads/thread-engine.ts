@@ -1,6 +1,7 @@
 // Executes runs in the load threads of this process, and reports their results once a second.
 
 import { type Budget, SHEDDING_TEXTS } from "../../budget/budget.ts";
+import { FRESH_START_MS } from "../../budget/limits.ts";
 import type { OpenCounts } from "../../budget/open-count.ts";
 import type { Snapshot } from "../../metrics/results.ts";
 import type { GuardPolicy } from "../../net/guard.ts";
@@ -9,6 +10,7 @@ import { AgentMoves, type Holds, NOTHING_HELD } from "../../plan/schedule/moving
 import type { WithRanges } from "../../plan/schedule/pools.ts";
 import { RunRanges } from "../../plan/schedule/run-ranges.ts";
 import { type Assignment, mergeSegments, type Segment, stripeAt } from "../../plan/schedule/schedule.ts";
+import { withStarts } from "../../plan/schedule/sequence.ts";
 import { CIRCLE, cut, EMPTY_STRIPE, owns, position, type Stripe } from "../../plan/schedule/stripe.ts";
 import type { Pass } from "../../plan/schedule/vu-passing.ts";
 import type { Plan } from "../../plan/types.ts";
@@ -22,8 +24,9 @@ import { NODE_LOOP, type Timers } from "./event-loop.ts";
 import { returnFreedMemory } from "./garbage.ts";
 import type { EngineListener } from "./listener.ts";
 import { RunLog } from "./log.ts";
-import type { Notice, RunUpdate, ToWorker } from "./messages.ts";
+import type { Notice, RunUpdate, ScenariosEndedMessage, ToWorker } from "./messages.ts";
 import { Precision } from "./precision.ts";
+import { ScenarioEnds } from "./scenario-ends.ts";
 import { isStuck, StopOrder } from "./stop-order.ts";
 import { type LoadThreads, ThreadPool, type ThreadPoolOptions } from "./thread-pool.ts";
 import { type ThreadShares, threadShares } from "./thread-shares.ts";
@@ -62,13 +65,6 @@ const REPORT_SPREAD_MS = 900;
  */
 const MIN_DIAGNOSED_MS = 500;
 
-/**
- * If a run reaches this agent at most this late, its first iterations are still started or counted as dropped. A lower
- * value would lose those iterations on a busy machine. The value cannot be several seconds, because an assignment does
- * not list the agent's share of the load that far back.
- */
-const FRESH_START_MS = 250;
-
 /** The state of one run in one load thread. */
 interface Part {
   readonly arena: Arena;
@@ -86,9 +82,10 @@ interface Run {
   readonly report: RunReport;
   readonly ranges: RunRanges;
   readonly moves: AgentMoves;
+  readonly ends: ScenarioEnds;
   readonly freeVus: readonly SharedArrayBuffer[];
   readonly stop: SharedArrayBuffer;
-  readonly beginning: Beginning;
+  beginning: Beginning;
   /** When a restarted process resumed the run, in swarm time. Fixed iterations of earlier scenarios are not run again. */
   readonly resumedAtMs: number;
   readonly log: RunLog;
@@ -139,6 +136,7 @@ export class ThreadEngine {
         if (message.kind === "finished") this.#partFinished(index, message.run);
         else if (message.kind === "limited") this.#reportNow(this.#runs.get(message.run));
         else if (message.kind === "holds") this.#held(this.#runs.get(message.run), index, message.holds);
+        else if (message.kind === "scenarios-ended") this.#scenariosEnded(index, message);
         else if (message.kind === "pass") this.#threads.post(message.thread, message);
         else if (message.kind === "vus") options.onVuEvent?.(message.event);
         else if (message.kind === "preloaded") this.#preloading[index]!.shift()?.resolve(message.vuBytes);
@@ -190,9 +188,11 @@ export class ThreadEngine {
     const { segments, factors = [] } = a;
     const { endAtMs, graceMs } =
       run.abortedAtMs === null ? a : { endAtMs: Math.min(a.endAtMs, run.abortedAtMs), graceMs: 0 };
-    run.assignment = { ...run.assignment, endAtMs, graceMs, segments, factors, ranges: a.ranges };
+    run.assignment = { ...run.assignment, endAtMs, graceMs, segments, factors, ranges: a.ranges, starts: a.starts };
+    this.#renew(run, beginning.inputs);
     this.#orderStop(run, Math.min(a.interruptAtMs ?? Infinity, run.abortedAtMs ?? Infinity));
     const isAwaited = a.ranges !== undefined && run.ranges.apply(a.ranges);
+    if (isAwaited) run.ends.beginEpoch();
     run.shares = mergeSegments(run.shares, a.segments);
     // With arrival rates, moving load between threads at once could start an iteration twice, so the move is delayed.
     // VUs can move at once.
@@ -204,7 +204,10 @@ export class ThreadEngine {
       if (finished) return void this.#resume(index, run);
       this.#threads.post(index, { kind: "retarget", ...this.#updateOf(index, run) });
     });
-    this.#timers.queueMicrotask(() => this.#reportHolds(run));
+    this.#timers.queueMicrotask(() => {
+      this.#reportHolds(run);
+      this.#reportEnds(run);
+    });
     // Report asynchronously, because the caller may be the core, which is not re-entrant.
     if (isAwaited || isIdle(run)) this.#timers.setImmediate(() => this.#reportNow(run, isAwaited));
   }
@@ -301,6 +304,7 @@ export class ThreadEngine {
         beginning.isResumed ? assignment.ranges?.orders.at(-1)?.sequence : 0,
       ),
       moves: new AgentMoves(startAtMs, this.#threads.count),
+      ends: new ScenarioEnds(plan, this.#threads.count),
       freeVus: allocateFreeVus(plan.scenarios.length, this.#threads.count),
       stop: StopOrder.allocate(this.#threads.count),
       parts: [],
@@ -382,6 +386,7 @@ export class ThreadEngine {
     const { plan, startAtMs, ignoresLease = false } = run.assignment;
     const { memory, fromMs } = run.parts[index]!;
     run.moves.begin(index, this.#now());
+    run.ends.take(index, []);
     this.#threads.post(index, {
       kind: "start",
       ...this.#updateOf(index, run),
@@ -401,15 +406,34 @@ export class ThreadEngine {
   }
 
   #updateOf(index: number, run: Run): RunUpdate {
-    const { run: id, plan, startAtMs, endAtMs, factors } = run.assignment;
+    const { run: id, plan, startAtMs, endAtMs, factors, starts } = run.assignment;
     const graceMs = Math.min(run.assignment.graceMs ?? Infinity, new StopOrder(run.stop).interruptAtMs - endAtMs);
     const weights = new Array<number>(this.#threads.count).fill(1);
     const part = (stripe: Stripe): Stripe => ({ ...cut(weights, stripe)[index]!, within: stripe });
-    const assigned = plan.scenarios.map(({ startTimeMs }) =>
+    const assigned = withStarts(plan, starts).scenarios.map(({ startTimeMs }) =>
       startAtMs + startTimeMs < run.resumedAtMs ? EMPTY_STRIPE : part(stripeAt(run.shares, startAtMs + startTimeMs)),
     );
     const [segments, waits] = [run.threadShares[index]!, run.moves.waitsOf(index)];
-    return { run: id, endAtMs, graceMs, factors, segments, assigned, waits };
+    return { run: id, endAtMs, graceMs, factors, segments, assigned, waits, starts, epoch: run.ends.epoch };
+  }
+
+  #renew(run: Run, inputs: RunInputs): void {
+    const { setupData } = inputs;
+    if (setupData === run.beginning.inputs.setupData) return;
+    run.beginning = { ...run.beginning, inputs };
+    for (const index of run.parts.keys())
+      this.#threads.post(index, { kind: "renewed", run: run.assignment.run, setupData });
+  }
+
+  #scenariosEnded(index: number, { run: id, scenarios, epoch }: ScenariosEndedMessage): void {
+    const run = this.#runs.get(id);
+    run?.ends.take(index, scenarios, epoch);
+    if (run !== undefined) this.#reportEnds(run);
+  }
+
+  #reportEnds({ ends, parts, assignment }: Run): void {
+    const scenarios = ends.report((index) => parts[index]!.finished);
+    if (scenarios !== null) this.#options.onVuEvent?.({ kind: "scenariosEnded", run: assignment.run, scenarios });
   }
 
   /** Passes on which VUs a thread still runs outside its stripe, to the other threads and to the core. */
@@ -447,6 +471,7 @@ export class ThreadEngine {
     if (run === undefined) return;
     run.parts[index]!.finished = true;
     this.#held(run, index, NOTHING_HELD);
+    this.#reportEnds(run);
     if (this.#resume(index, run) || !isIdle(run)) return;
     const atMs = Math.min(this.#now(), run.assignment.endAtMs) - 1;
     const { startAtMs } = run.assignment;

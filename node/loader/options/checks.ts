@@ -16,6 +16,7 @@ const FLAG_OF_KEY = new Map([
   ["bodyFile", "--body-file"],
   ["timeout", "--timeout"],
   ["warmUp", "--warm-up"],
+  ["renewEvery", "--renew-every"],
   ["tags", "--tag"],
   ["proxy", "--proxy"],
   ["vus", "--vus or --connections"],

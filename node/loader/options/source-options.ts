@@ -116,6 +116,13 @@ export const WARM_UP = flag(
   "leave what starts within this time out of thresholds, tables and comparisons",
 );
 
+export const RENEW_EVERY = flag(
+  "renew-every",
+  "duration",
+  "TIME",
+  "let one agent run the setup again at this interval, and give all VUs its new result",
+);
+
 export const LATE_LIMIT = flag(
   "late-limit",
   "duration",
@@ -132,6 +139,7 @@ export const INPUTS = [
   ...OWN_CLIENT,
   BACKEND_HEADER,
   WARM_UP,
+  RENEW_EVERY,
   flag("tag", "repeated", "NAME=VALUE", `${K6_OPTIONS.tags!.help}; may be repeated`),
   toggle("insecure", "do not verify the certificates of the targets", { short: "k" }),
   flag("proxy", "string", "URL", "send all requests through this HTTP proxy"),

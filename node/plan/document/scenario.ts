@@ -19,6 +19,8 @@ import {
   list,
   oneOf,
   optional,
+  orList,
+  readText,
   struct,
 } from "../syntax/schema-kit.ts";
 import { didYouMean } from "../syntax/suggest.ts";
@@ -48,8 +50,19 @@ function readWeight(input: unknown): Read<unknown> {
   );
 }
 
+const PREDECESSOR = leaf(readText(LIMITS.nameLength), { type: "string" }, "The name of a scenario.");
+
 const TIMES = {
-  startTime: optional(duration("When the scenario starts, counted from the start of the run. Default: `0s`.")),
+  startTime: optional(
+    duration("When the scenario starts, counted from the start of the run or the end of `startAfter`. Default: `0s`."),
+  ),
+  startAfter: optional(
+    orList(
+      "The scenario starts when the last iteration of this scenario, or of all in a list, has ended on every agent.",
+      PREDECESSOR,
+      list("The names of scenarios.", PREDECESSOR, 1, LIMITS.scenarios),
+    ),
+  ),
   gracefulStop: optional(
     duration(
       "How long iterations in flight may continue after the scenario ends, before they are interrupted. Default: " +

@@ -143,13 +143,22 @@ export const KEYS = {
     ),
   ),
   scenarios: dictionary(
-    "Maps a name to a scenario. All scenarios run concurrently, each from its `startTime`. Only a plan with `locust` " +
+    "Maps a name to a scenario. Scenarios run concurrently, unless `startTime` or `startAfter` orders them. Only a plan with `locust` " +
       "has none.",
     readName,
     SCENARIO,
     { min: 1, max: LIMITS.scenarios },
   ),
   setup: optional(steps("Steps that one agent runs before the load starts. Their variables are visible everywhere.")),
+  renewEvery: optional(
+    duration(
+      "At this interval, of at least `1s`, one agent runs `renew`, or else `setup` again. Iterations that start later " +
+        "get the new values.",
+    ),
+  ),
+  renew: optional(
+    steps("Steps that give variables of `setup` new values, such as a token. They see the present ones."),
+  ),
   teardown: optional(steps("Steps that one agent runs after the load has ended, also after a stop or an abort.")),
   defaults: optional(PLAN_DEFAULTS),
   env: optional(
@@ -220,6 +229,7 @@ export const SCRIPT_PLAN: Schema = struct("The plan of a k6 script.", {
   maxConnectionAge,
   backendHeader: KEYS.backendHeader,
   warmUp: KEYS.warmUp,
+  renewEvery: KEYS.renewEvery,
   trace,
   thresholds,
   script: SCRIPT,

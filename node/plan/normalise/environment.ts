@@ -43,6 +43,7 @@ const OF_PLAN = [
   "maxConnectionAge",
   "backendHeader",
   "warmUp",
+  "renewEvery",
   "observe",
   "trace",
   "thresholds",

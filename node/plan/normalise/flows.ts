@@ -1,4 +1,4 @@
-// Converts all flows of a document in the order in which they run: setup, the scenarios, and teardown.
+// Converts all flows of a document in the order in which they run: setup, renew, the scenarios, and teardown.
 
 import { type PlacedTemplate, type StepContext, type Written, templatesOfSettings } from "../protocols/protocol.ts";
 import { SCENARIO_SETTINGS } from "../protocols/protocols.ts";
@@ -6,8 +6,8 @@ import { requestsIn } from "../steps.ts";
 import type { Path } from "../syntax/diagnostics.ts";
 import { identityTemplates } from "../syntax/identity.ts";
 import { isMap, mapOrEmpty } from "../syntax/is-map.ts";
-import { definedIn } from "../syntax/step-tree.ts";
-import type { HttpSettings, Plan, Scenario, Step } from "../types.ts";
+import { definedIn, PHASES } from "../syntax/step-tree.ts";
+import type { HttpSettings, Phase, Plan, Scenario, Step } from "../types.ts";
 import { normaliseFlow } from "./flow.ts";
 import { type FlowContext, readTags } from "./request.ts";
 import { StepDefaults } from "./step-defaults.ts";
@@ -24,7 +24,7 @@ export interface PlanContext extends Omit<StepContext, "scenario">, VariableCont
 export type ScenarioSteps = Pick<Scenario, "flow" | "vuSetup" | "http" | "tables" | "vuTables">;
 
 export interface Flows {
-  readonly phases: Pick<Plan, "setup" | "teardown" | "phaseHttp">;
+  readonly phases: Pick<Plan, Phase | "phaseHttp">;
   readonly scenarios: ReadonlyMap<string, ScenarioSteps>;
 }
 
@@ -50,14 +50,15 @@ export function normaliseFlows(document: Written, plan: PlanContext): Flows {
   const ofPlan = { plan, defaults, http, identity: identity.filter(([, text]) => atStart.canRender(text)) };
   const setup = phaseOf("setup", document, { ...ofPlan, inherited: [] });
   const shared = { ...ofPlan, inherited: setup.defined };
+  const renew = phaseOf("renew", document, shared);
   const scenarios = new Map(
     Object.entries(mapOrEmpty(document["scenarios"])).map(([name, scenario]) => [
       name,
       isMap(scenario) ? scenarioOf(scenario, ["scenarios", name], shared) : { flow: [] },
     ]),
   );
-  const phases = { ...setup.steps, ...phaseOf("teardown", document, shared).steps };
-  if (["setup", "scenarios", "teardown"].every((key) => plan.isValid([key]))) defaults.check(plan.problems);
+  const phases = { ...setup.steps, ...renew.steps, ...phaseOf("teardown", document, shared).steps };
+  if ([...PHASES, "scenarios"].every((key) => plan.isValid([key]))) defaults.check(plan.problems);
   // Setup and teardown keep cookies by default, as vuSetup does, so that a login applies to the steps after it.
   return {
     scenarios,
@@ -80,7 +81,7 @@ function contextOf({ plan, defaults, inherited }: Shared, flows: readonly unknow
 }
 
 function phaseOf(
-  phase: "setup" | "teardown",
+  phase: Phase,
   document: Written,
   shared: Shared,
 ): { steps: Flows["phases"]; defined: readonly string[] } {

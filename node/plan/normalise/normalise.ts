@@ -2,9 +2,11 @@
 // failed schema validation are skipped, so that a single parse reports both kinds of error.
 
 import { DEFAULTS, LIMITS } from "../defaults.ts";
+import { MIN_RENEW_EVERY_MS, phaseTimeoutMs } from "../phase-limits.ts";
 import { SCENARIO_SETTINGS, readTarget, usesKey } from "../protocols/protocols.ts";
 import { allRequestsOf } from "../requests.ts";
 import { durationMs, executorDurationMs } from "../schedule/duration.ts";
+import { longestOf } from "../schedule/sequence.ts";
 import { type TableDocument, UNREAD, checkTables, readTable } from "../schema/data.ts";
 import { embeddedIn, Protos } from "../schema/protos.ts";
 import { readZones } from "../schema/zones.ts";
@@ -14,7 +16,7 @@ import type { Path, Problem } from "../syntax/diagnostics.ts";
 import { isForever } from "../syntax/forever.ts";
 import { type Values, isMap, mapOrEmpty } from "../syntax/is-map.ts";
 import { valid } from "../syntax/read-result.ts";
-import { writtenSteps } from "../syntax/step-tree.ts";
+import { PHASES, writtenSteps } from "../syntax/step-tree.ts";
 import type { Selector } from "../syntax/thresholds.ts";
 import { formatDuration, ms } from "../syntax/units.ts";
 import { isHttpTarget } from "../syntax/url.ts";
@@ -25,6 +27,7 @@ import type { Environment } from "./environment.ts";
 import { type ScenarioOptions, normaliseExecutor } from "./executor.ts";
 import { type PlanContext, type ScenarioSteps, normaliseFlows } from "./flows.ts";
 import { readTags } from "./request.ts";
+import { readSequence } from "./sequence.ts";
 import { declaredMetrics, readSettings } from "./settings.ts";
 import { StepNames } from "./step-names.ts";
 import { readThresholds } from "./thresholds.ts";
@@ -81,11 +84,10 @@ export function normalise(
     isValid,
   };
   const { scenarios: flows, phases } = normaliseFlows(hasSteps ? document : withoutSteps(scenarioMap), context);
-  const scenarios = [...flows].flatMap(([name, flow]) => scenarioOf(name, scenarioMap[name], flow, context));
+  const unordered = [...flows].flatMap(([name, flow]) => scenarioOf(name, scenarioMap[name], flow, context));
+  const scenarios = readSequence(unordered, scenarioMap, problems);
   const isComplete =
-    ["setup", "scenarios", "teardown"].every((key) => isValid([key])) &&
-    flows.size > 0 &&
-    scenarios.length === flows.size;
+    [...PHASES, "scenarios"].every((key) => isValid([key])) && flows.size > 0 && scenarios.length === flows.size;
   const known = {
     scenarioNames: [...flows.keys()],
     scenarios: isComplete ? scenarios : null,
@@ -106,7 +108,7 @@ export function normalise(
     ...(zones && { zones }),
     ...(isValid(["trace"]) && isMap(document["trace"]) && { trace: document["trace"] as NonNullable<Plan["trace"]> }),
     ...(isValid(["maxConnectionAge"]) && httpKeysOf(document)),
-    ...(isValid(["warmUp"]) && warmUpOf(document)),
+    ...timesOf(document, scenarios, isValid),
     onMinority: (document["onMinority"] as OnMinority | undefined) ?? DEFAULTS.onMinority,
     ...(document["precision"] === "high" ? { precision: "high" } : {}),
     scenarios: k6OptionsOf(settings)["rampsAsK6"] === true ? scenarios.map(truncating) : scenarios,
@@ -126,11 +128,32 @@ function checkWhole(plan: Plan, hasAllSteps: boolean, isValid: boolean, problems
   checkUniqueRows(plan, problems);
   if (hasAllSteps) checkHttpKeys(plan, problems);
   if (isValid && problems.length === 0) checkWarmUp(plan, problems);
+  if (isValid) checkRenewal(plan, problems);
 }
 
-/** A warm-up of 0 is none. */
-function warmUpOf({ warmUp }: Values): Pick<Plan, "warmUpMs"> {
-  return ms(warmUp, 0) > 0 ? { warmUpMs: ms(warmUp, 0) } : {};
+function checkRenewal(plan: Plan, problems: Problem[]): void {
+  const { renewEveryMs, renew } = plan;
+  if ((renewEveryMs ?? renew) !== undefined && phaseTimeoutMs(plan, "setup") === null) {
+    const message = "renews what the setup returns, but the test runs no setup";
+    problems.push({ path: [renewEveryMs === undefined ? "renew" : "renewEvery"], message });
+  }
+  if (renewEveryMs !== undefined && renewEveryMs < MIN_RENEW_EVERY_MS) {
+    const message = `must be at least ${formatDuration(MIN_RENEW_EVERY_MS)}, but is ${formatDuration(renewEveryMs)}`;
+    problems.push({ path: ["renewEvery"], message });
+  }
+}
+
+function timesOf(
+  { warmUp, renewEvery }: Values,
+  scenarios: readonly Scenario[],
+  isValid: (path: Path) => boolean,
+): Pick<Plan, "warmUpMs" | "renewEveryMs" | "longestMs"> {
+  return {
+    // A warm-up of 0 is none.
+    ...(isValid(["warmUp"]) && ms(warmUp, 0) > 0 && { warmUpMs: ms(warmUp, 0) }),
+    ...(isValid(["renewEvery"]) && renewEvery !== undefined && { renewEveryMs: ms(renewEvery, 0) }),
+    ...longestOf(scenarios),
+  };
 }
 
 function checkWarmUp(plan: Plan, problems: Problem[]): void {

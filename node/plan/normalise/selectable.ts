@@ -32,7 +32,7 @@ export interface KnownSteps {
   readonly scenarioNames: readonly string[];
   /** Null if any scenario is invalid, because a selector could then refer to a step that is missing from the list. */
   readonly scenarios: readonly Scenario[] | null;
-  readonly phases: Pick<Plan, "setup" | "teardown">;
+  readonly phases: Pick<Plan, "setup" | "renew" | "teardown">;
   readonly data: Readonly<Record<string, DataTable>>;
   readonly names: StepNames;
   readonly zones?: Plan["zones"] | undefined;

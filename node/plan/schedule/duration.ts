@@ -10,8 +10,9 @@ export function executorDurationMs(executor: Executor): number {
   return ("curve" in executor ? executor.curve : executor).stages.reduce((sum, stage) => sum + stage.durationMs, 0);
 }
 
-function lastStartMs({ startTimeMs, executor }: Scenario): number {
-  return startTimeMs + executorDurationMs(executor);
+/** Returns the time since the start of the run from which a scenario starts no more iterations. */
+export function lastStartMs({ startTimeMs, executor, cutAtMs = Number.POSITIVE_INFINITY }: Scenario): number {
+  return Math.min(startTimeMs + executorDurationMs(executor), cutAtMs);
 }
 
 /** Returns the time from the start of the run until no more iterations start. Cached, since it is needed very often. */
@@ -21,6 +22,11 @@ export function durationMs(plan: Plan): number {
 
 const durations = new WeakMap<Plan, number>();
 
+/** Returns a bound on `durationMs` that is the same before and during a run, whenever its scenarios start. */
+export function maxDurationMs(plan: Plan): number {
+  return plan.longestMs ?? durationMs(plan);
+}
+
 /** Returns the shortest time that a run can last. Fixed iterations do not count, since they may end at any time. */
 export function minDurationMs(plan: Plan): number {
   if (plan.mayEndEarly) return 0;
@@ -28,7 +34,12 @@ export function minDurationMs(plan: Plan): number {
   return Math.max(0, ...timed.map(lastStartMs));
 }
 
-/** Returns the time from the start of the run until the last iteration has finished or been interrupted. */
+/** Returns the time from the start of the run by which the last iteration has finished or been interrupted. */
 export function endMs(plan: Plan): number {
-  return Math.max(...plan.scenarios.map((scenario) => lastStartMs(scenario) + scenario.gracefulStopMs));
+  return Math.max(...plan.scenarios.map(latestEndMs));
+}
+
+/** Returns the time since the start of the run by which a scenario's last iterations are interrupted. */
+export function latestEndMs({ after, startTimeMs, executor, gracefulStopMs }: Scenario): number {
+  return (after?.latestMs ?? startTimeMs) + executorDurationMs(executor) + gracefulStopMs;
 }

@@ -13,13 +13,17 @@ export function iterationsOf(executor: Executor): number | null {
   return hasFixedIterations(executor) ? iterationsDue(executor) : null;
 }
 
-export function loadText({ executor, startTimeMs }: Scenario): string {
-  return loadOf(executor) + (startTimeMs === 0 ? "" : `, starting at ${formatDuration(startTimeMs)}`);
+export function loadText({ executor, startTimeMs, after }: Scenario): string {
+  if (after === undefined)
+    return loadOf(executor) + (startTimeMs === 0 ? "" : `, starting at ${formatDuration(startTimeMs)}`);
+  const delay = after.delayMs === 0 ? "" : `${formatDuration(after.delayMs)} `;
+  return `${loadOf(executor)}, starting ${delay}after ${after.names.join(" and ")}`;
 }
 
 /** Stored summaries are compared by this id, so the same load must keep it in every release. */
-export function loadIdOf({ executor, startTimeMs }: Scenario): string {
-  return hash("sha256", [executor.kind, startTimeMs, ...numbersOf(executor)].join()).slice(0, 16);
+export function loadIdOf({ executor, startTimeMs, after }: Scenario): string {
+  const start = after === undefined ? [startTimeMs] : [...after.names, after.delayMs];
+  return hash("sha256", [executor.kind, ...start, ...numbersOf(executor)].join()).slice(0, 16);
 }
 
 function numbersOf(executor: Executor): number[] {

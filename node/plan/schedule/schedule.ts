@@ -5,6 +5,7 @@ import type { Plan } from "../types.ts";
 import type { RateCurve } from "./curve.ts";
 import type { RangeOrders } from "./pools.ts";
 import type { Factor } from "./scaling.ts";
+import type { Starts } from "./sequence.ts";
 import { EMPTY_STRIPE, isSpread, type Stripe, StripeWalk, type Walk } from "./stripe.ts";
 
 /** From `fromMs` until the next segment begins, a load thread or agent owns `stripe`, its part of the arrivals. */
@@ -35,9 +36,11 @@ export interface Assignment {
   readonly segments: readonly Segment[];
   /** The scaling steps of the run. The field is absent if the run was never scaled. */
   readonly factors?: readonly Factor[];
+  /** The agreed starts of scenarios with `startAfter`. The field is absent if there are none yet. */
+  readonly starts?: Starts | undefined;
   /** If true, the agent keeps sending its part of the load even when it has lost contact with the swarm's majority. */
   readonly ignoresLease?: boolean;
-  /** The JSON text that the run's setup returned. The field is absent if there is none. */
+  /** The JSON text that the run's setup or its latest renewal returned. The field is absent if there is none. */
   readonly setupData?: string;
   /** Orders that move unused iterations and data rows between agents. Absent if the run has none that can move. */
   readonly ranges?: RangeOrders | undefined;

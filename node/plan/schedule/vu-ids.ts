@@ -1,7 +1,8 @@
 // Gives each VU an id that is unique among all VUs that run at the same time in the swarm, like k6's `__VU`.
 
 import type { Executor, Plan, Scenario } from "../types.ts";
-import { executorDurationMs } from "./duration.ts";
+import { latestEndMs } from "./duration.ts";
+import { earliestStartMs } from "./sequence.ts";
 
 /** Returns the most VUs that an executor has if the run is not scaled, or 0 if it sets no limit. */
 export function plannedVus(executor: Executor): number {
@@ -66,10 +67,6 @@ export function blocksOf(
 
 /** Returns true if two scenarios may have iterations in flight at the same time. */
 export function overlap(a: Scenario, b: Scenario): boolean {
-  return a.startTimeMs < endOf(b) && b.startTimeMs < endOf(a);
-}
-
-/** Returns the time since the start of the run at which a scenario's last iterations are interrupted. */
-export function endOf({ startTimeMs, executor, gracefulStopMs }: Scenario): number {
-  return startTimeMs + executorDurationMs(executor) + gracefulStopMs;
+  if (a.after?.earlier.includes(b.name) || b.after?.earlier.includes(a.name)) return false;
+  return earliestStartMs(a) < latestEndMs(b) && earliestStartMs(b) < latestEndMs(a);
 }

@@ -27,10 +27,12 @@ export interface Pass {
   readonly arrivals: readonly Passed[];
 }
 
-/** What a load thread tells the core when its VUs or its CPU are not enough. */
+/** What a load thread tells the core when its VUs or its CPU are not enough, or when scenarios have ended. */
 export type VuEvent =
   | { readonly kind: "pass"; readonly pass: Pass }
-  | { readonly kind: "overloaded"; readonly run: string };
+  | { readonly kind: "overloaded"; readonly run: string }
+  /** Lists all scenarios that others start after, and that have no iteration left on this agent. */
+  | { readonly kind: "scenariosEnded"; readonly run: string; readonly scenarios: readonly number[] };
 
 /** Passes the arrivals of one thread for as long as its stripe stays the same. */
 export class Passing {

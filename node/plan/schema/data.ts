@@ -83,7 +83,14 @@ export interface VariableNames {
 
 /** Returns the variables that the templates and conditions of a valid document read. */
 export function usedVariables(plan: Readonly<Record<string, unknown>>): Set<string> {
-  const templates = stringsIn([plan["scenarios"], plan["setup"], plan["teardown"], plan["defaults"], plan["tls"]]);
+  const templates = stringsIn([
+    plan["scenarios"],
+    plan["setup"],
+    plan["renew"],
+    plan["teardown"],
+    plan["defaults"],
+    plan["tls"],
+  ]);
   const expressions = [...writtenSteps(plan)].flatMap(([, step]) => expressionsOf(step));
   const references = expressions.flatMap((text) => referencesOf(valid(parseExpression(text))));
   return new Set([...templates.flatMap(variablesIn), ...variablesOf(references)]);

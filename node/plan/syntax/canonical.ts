@@ -2,7 +2,7 @@
 // canonical document identifies the plan.
 
 import { isMap, mapValues } from "./is-map.ts";
-import { NESTED_FLOWS } from "./step-tree.ts";
+import { NESTED_FLOWS, PHASES } from "./step-tree.ts";
 
 /**
  * Maps under these keys keep the user's order, because it determines the order of results, the bytes that are sent, or
@@ -15,7 +15,7 @@ const ORDERED_IN_STEP = ["json", "form", "headers", "capture", "query", "multipa
 export function canonical(plan: Record<string, unknown>): Record<string, unknown> {
   return sorted(plan, (key, value) => {
     if (key === "scenarios" && isMap(value)) return mapValues(value, scenario);
-    if (key === "setup" || key === "teardown") return steps(value);
+    if ((PHASES as readonly string[]).includes(key)) return steps(value);
     if (key === "defaults") return step(value);
     return ORDERED.includes(key) ? value : deep(value);
   });

@@ -6,7 +6,7 @@ import { type Values, isMap, mapOrEmpty } from "./is-map.ts";
 /** A list of steps with its place in the document. */
 export type PlacedFlow = readonly [path: Path, steps: readonly unknown[]];
 
-export const PHASES = ["setup", "teardown"] as const;
+export const PHASES = ["setup", "renew", "teardown"] as const;
 /** These keys of a scenario hold steps, in the order in which they run. */
 export const SCENARIO_FLOWS = ["vuSetup", "flow"] as const;
 /** These keys of a step or of a branch of `choose` hold steps. */
@@ -24,11 +24,11 @@ function listsAt(map: unknown, keys: readonly string[], path: Path): PlacedFlow[
   return keys.flatMap((key): PlacedFlow[] => (Array.isArray(map[key]) ? [[[...path, key], map[key]]] : []));
 }
 
-/** Returns the outermost lists of steps: those of setup, of each scenario, and of teardown. */
+/** Returns the outermost lists of steps: those of setup and renew, of each scenario, and of teardown. */
 export function flowsOfDocument(document: Values): PlacedFlow[] {
   const scenarios = Object.entries(mapOrEmpty(document["scenarios"]));
   return [
-    ...listsAt(document, ["setup"], []),
+    ...listsAt(document, ["setup", "renew"], []),
     ...scenarios.flatMap(([name, scenario]) => listsAt(scenario, SCENARIO_FLOWS, ["scenarios", name])),
     ...listsAt(document, ["teardown"], []),
   ];

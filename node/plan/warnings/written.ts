@@ -10,6 +10,7 @@ import { NESTED_FLOWS, PHASES, SCENARIO_FLOWS, writtenSteps } from "../syntax/st
 /** The places of a plan that hold a duration and accept a bare number. `*` stands for any key or index. */
 export const DURATION_PATHS: readonly string[] = [
   "warmUp",
+  "renewEvery",
   "start.delay",
   "scenarios.*.startTime",
   "scenarios.*.gracefulStop",

@@ -345,6 +345,18 @@ const DOUBTS: readonly Rule[] = [
     ),
   ),
   warns(
+    "renewal",
+    "A [renewal](plans/setup.md#renewal) failed or timed out.",
+    warnings.failedRenewals,
+    "a renewal failed",
+  ),
+  warns(
+    "not started",
+    "The run ended while a scenario still waited for those of its `startAfter`.",
+    warnings.scenariosNotStarted,
+    "a scenario never started",
+  ),
+  warns(
     "too few VUs",
     "`maxVUs` keeps more agents from helping.",
     warnings.tooFewVus,

@@ -26,6 +26,22 @@ export function repeatedPhase(summary: Summary, phase: "setup" | "teardown"): st
   return [`it began ${timesText(attempts)}, because its agent was lost, paused or told to leave${rest}`];
 }
 
+export function failedRenewals({ renewals }: Summary): string[] {
+  if (!renewals?.failed) return [];
+  const { passed, failed, error = "no reason is known" } = renewals;
+  const part = `${failed} of ${counted(passed + failed, "attempt")} failed, and the VUs kept the value that they had`;
+  return [`${part}; the last error: ${error}`];
+}
+
+export function scenariosNotStarted(summary: Summary): string[] {
+  if (summary.state !== "finished") return [];
+  return Object.entries(summary.scenarios).flatMap(([name, { waitsFor }]) =>
+    waitsFor
+      ? [`${name} never started, because the agents did not agree that ${waitsFor.join(" and ")} had ended`]
+      : [],
+  );
+}
+
 /** Describes a scaling step, as in "set to 10 VUs" or "paused". */
 export function changeText({ factor, vus }: NonNullable<Summary["changes"]>[number]): string {
   if (vus !== undefined) return `set to ${counted(vus, "VU")}`;

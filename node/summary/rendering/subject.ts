@@ -16,7 +16,10 @@ export function subjectOf(summary: Summary): [label: string, entries: string[]][
   const scenarios = Object.entries(summary.scenarios);
   // Summaries of earlier releases do not describe the load.
   const loads = scenarios.map(
-    ([name, { load, executor }]) => (scenarios.length > 1 ? `${name}: ` : "") + (load ?? executor),
+    ([name, { load, executor, startSeconds }]) =>
+      (scenarios.length > 1 ? `${name}: ` : "") +
+      (load ?? executor) +
+      (startSeconds === undefined ? "" : ` (at ${duration(Math.round(10 * startSeconds) * 100)})`),
   );
   const start = startedAt?.replace(/T([\d:]*).*/, " $1 UTC");
   const time =
@@ -30,6 +33,7 @@ export function subjectOf(summary: Summary): [label: string, entries: string[]][
     ["load", firstOf(loads, "scenario")],
     ["time", [time]],
     ["warm-up", warmUpTexts(summary)],
+    ["renewed", renewalTexts(summary)],
     ["clients", packagesTexts(summary)],
     ["owner", summary.owner === undefined ? [] : [summary.owner]],
     ["changes", firstOf((summary.actions ?? []).map(actionText).reverse(), "change")],
@@ -37,6 +41,10 @@ export function subjectOf(summary: Summary): [label: string, entries: string[]][
     ["against", summary.baseline?.runs.length ? [summary.baseline.runs.join(", ")] : []],
   ];
   return all.filter(([, entries]) => entries.length > 0);
+}
+
+function renewalTexts({ renewals }: Summary): string[] {
+  return renewals ? [`${counted(renewals.passed, "time")}, every ${duration(1000 * renewals.everySeconds)}`] : [];
 }
 
 /** Returns the facts below the title of a page. */

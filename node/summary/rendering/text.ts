@@ -99,7 +99,9 @@ export function reasonsText(summary: Summary): string {
 /** Returns what another tool's summary lacks: who changed the run, its cost, instances, agents, zones and slowest requests. */
 export function supplementText(untrusted: Summary, { colour = false, listsAll = false }: TextOptions): string {
   const style = styleOf(colour, listsAll, false);
-  const facts = subjectOf(untrusted).filter(([label]) => ["warm-up", "clients", "changes", "cost"].includes(label));
+  const facts = subjectOf(untrusted).filter(([label]) =>
+    ["warm-up", "renewed", "clients", "changes", "cost"].includes(label),
+  );
   const ofDivision = warningsOf(untrusted).filter(
     ({ topic }) => topic === "numbers skipped" || topic === "too few VUs",
   );

@@ -28,7 +28,6 @@ export interface Failure {
 export class BoundFlow {
   readonly instructions: readonly Instruction<BoundRequest>[];
   readonly start: number;
-  readonly initialSlots: readonly unknown[];
   readonly lastingCount: number;
   readonly options: FlowOptions;
   readonly trustsLoopback: boolean;
@@ -47,7 +46,6 @@ export class BoundFlow {
       each.kind === "request" ? new BoundRequest(each, flow, context, budget) : each,
     );
     this.start = flow.start;
-    this.initialSlots = flow.initialSlots;
     this.lastingCount = flow.lastingCount;
     this.options = options;
     this.trustsLoopback = flow.scenario.http?.secureLoopback ?? true;

@@ -26,6 +26,9 @@ export interface Flow extends Program<CompiledRequest> {
   /** The initial values of a VU's variables. The first `lastingCount` variables are kept between iterations. */
   readonly initialSlots: readonly unknown[];
   readonly lastingCount: number;
+  /** The result of setup that `initialSlots` holds, and a function that gives those values for a renewed one. */
+  readonly setupData: string | null;
+  slotsFor(inputs: RunInputs): unknown[];
   /** Maps each variable that a step captures or sets to its index in `Variables.slots`. */
   readonly named: ReadonlyMap<string, number>;
   /** True if a threshold needs the fraction of iterations that fail. */
@@ -51,10 +54,7 @@ export function compileFlows(plan: Plan, inputs: RunInputs = NO_INPUTS, scenario
     identityTemplates(plan.tls).length === 0 ? null : (require("./identity.ts") as typeof import("./identity.ts"));
   const common = networkOf(plan, inputs);
   const ratesIterations = plan.thresholds.some(({ metric }) => metric === ITERATION_FAILED);
-  const ofSetup =
-    plan.setup === undefined
-      ? []
-      : (require("./setup-data.ts") as typeof import("./setup-data.ts")).readSetupData(plan, inputs);
+  const ofSetup = setupValuesOf(plan, inputs);
   return scenarios.map((scenario) => {
     const scope = new Scope(plan, scenario, inputs);
     const localAddresses = scenario.http?.localAddresses;
@@ -68,10 +68,23 @@ export function compileFlows(plan: Plan, inputs: RunInputs = NO_INPUTS, scenario
       http: httpOptionsOf(settingsOf(scenario), origins),
     });
     const { named, lastingCount, slotCount } = scope;
-    const initialSlots = new Array<unknown>(slotCount).fill(null);
-    for (const [name, value] of ofSetup) if (named.has(name)) initialSlots[named.get(name)!] = value;
-    return { ...program, scenario, initialSlots, lastingCount, named, ratesIterations, reserved, endpoints };
+    const slotsOf = (values: ReadonlyMap<string, unknown>): unknown[] => {
+      const slots = new Array<unknown>(slotCount).fill(null);
+      for (const [name, value] of values) if (named.has(name)) slots[named.get(name)!] = value;
+      return slots;
+    };
+    const variables = {
+      initialSlots: slotsOf(ofSetup),
+      setupData: inputs.setupData,
+      slotsFor: (renewed: RunInputs) => slotsOf(setupValuesOf(plan, renewed)),
+    };
+    return { ...program, ...variables, scenario, lastingCount, named, ratesIterations, reserved, endpoints };
   });
+}
+
+function setupValuesOf(plan: Plan, inputs: RunInputs): ReadonlyMap<string, unknown> {
+  if (plan.setup === undefined) return new Map();
+  return (require("./setup-data.ts") as typeof import("./setup-data.ts")).readSetupData(plan, inputs);
 }
 
 /** Loads the drivers and libraries that a plan's requests need, without connecting to anything. */

@@ -15,6 +15,8 @@ export interface VuState {
   readonly slots: unknown[];
   /** True once the VU has completed `vuSetup`, or if the scenario has no `vuSetup`. */
   isReady: boolean;
+  /** What `slots` began with, or got from the latest renewal of the setup. */
+  initialSlots: readonly unknown[];
   /** The VU's cookie jar, used only if the scenario has `vuSetup`. Otherwise each iteration has its own jar. */
   cookies: Cookies | null;
 }
@@ -93,8 +95,8 @@ export class FlowIteration implements Iteration, Shared {
   /** Stores a captured value. A failed capture (null) does not erase a value that setup or `vuSetup` has stored. */
   store(slot: number, value: unknown): void {
     const { lastingCount, options } = this.#flow;
-    if (value !== null || slot >= lastingCount || !this.#state.isReady || options.phase === "setup")
-      this.slots[slot] = value;
+    const isOfSetup = options.phase === "setup" || options.phase === "renew";
+    if (value !== null || slot >= lastingCount || !this.#state.isReady || isOfSetup) this.slots[slot] = value;
   }
 
   markReady(): void {
@@ -140,8 +142,8 @@ export class FlowIteration implements Iteration, Shared {
 
   #end(endMs: number): void {
     const { slots } = this;
-    const { initialSlots, lastingCount } = this.#flow;
-    const { isReady } = this.#state;
+    const { lastingCount } = this.#flow;
+    const { isReady, initialSlots } = this.#state;
     // A VU that did not complete `vuSetup` starts from scratch in its next iteration.
     if (!isReady) this.#state.cookies = null;
     for (let slot = isReady ? lastingCount : 0; slot < slots.length; slot++) slots[slot] = initialSlots[slot];

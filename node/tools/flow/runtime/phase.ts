@@ -1,4 +1,4 @@
-// Runs the steps of setup or teardown once, as VU 0 with the first row of each table.
+// Runs the steps of setup, renew or teardown once, as VU 0 with the first row of each table.
 
 import { NO_INPUTS, type Phase, type PhaseResult } from "../../../engine/resources.ts";
 import type { SessionContext } from "../../../engine/session/context.ts";
@@ -10,7 +10,7 @@ import { monotonicMs } from "../../../timing/clock.ts";
 import { BoundFlow } from "./bound-flow.ts";
 import { compileFlows } from "./flow.ts";
 import { FlowIteration } from "./iteration.ts";
-import { writeSetupData } from "./setup-data.ts";
+import { readSetupData, writeSetupData } from "./setup-data.ts";
 
 /** The requests are recorded in the metrics of `context`, with "setup" or "teardown" as their scenario. */
 export async function runFlowPhase(
@@ -20,10 +20,14 @@ export async function runFlowPhase(
   skipsThinking = false,
 ): Promise<Omit<PhaseResult, "series">> {
   const inputs = context.resources ?? NO_INPUTS;
-  const flow = compileFlows(plan, inputs, [phaseScenario(plan, phase)])[0]!;
+  // A setup that runs again begins without variables, as it did the first time.
+  const steps = phase === "renew" && plan.renew === undefined ? "setup" : phase;
+  const given = steps === "setup" ? { ...inputs, setupData: null } : inputs;
+  const flow = compileFlows(plan, given, [phaseScenario(plan, steps)])[0]!;
   const state = {
     session: new Session(context, 0, flow.scenario.http?.secureLoopback),
     slots: [...flow.initialSlots],
+    initialSlots: flow.initialSlots,
     isReady: true,
     cookies: null,
   };
@@ -36,7 +40,9 @@ export async function runFlowPhase(
   const values = new Map(
     [...flow.named].flatMap(([name, slot]) => (state.slots[slot] === null ? [] : [[name, state.slots[slot]]])),
   );
-  return { outcome: "passed", data: phase === "setup" ? writeSetupData(values, plan, inputs) : null, error: "" };
+  const lost = phase === "renew" ? [...readSetupData(plan, inputs).keys()].filter((name) => !values.has(name)) : [];
+  if (lost.length > 0) return { outcome: "failed", data: null, error: `no value was captured for ${lost.join(", ")}` };
+  return { outcome: "passed", data: phase === "teardown" ? null : writeSetupData(values, plan, inputs), error: "" };
 }
 
 function failureOf({ failure, isRefused, isStopping }: FlowIteration): string | null {

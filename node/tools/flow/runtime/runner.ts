@@ -13,21 +13,42 @@ const INDEXED_VUS = 16_384;
 
 const NO_SLOTS: unknown[] = [];
 
+/** A variable that the VU has set itself, for example to a token of its own, keeps that value. */
+function renew(state: VuState, initialSlots: readonly unknown[]): void {
+  for (const [slot, value] of initialSlots.entries())
+    if (state.slots[slot] === state.initialSlots[slot]) state.slots[slot] = value;
+  state.initialSlots = initialSlots;
+}
+
 export class FlowRunner implements Runner {
   readonly #flow: BoundFlow;
   readonly #context: SessionContext;
   readonly #movedKey: SeriesKey;
   readonly #states = new Map<number, VuState>();
   readonly #indexed: (VuState | null)[] = [];
+  /** A renewal replaces the result of setup, and with it the initial values of the variables. */
+  readonly #slotsFor: Flow["slotsFor"];
+  #setupData: string | null;
+  #initialSlots: readonly unknown[];
 
   constructor(flow: Flow, context: SessionContext, skipsThinking = false) {
     this.#flow = new BoundFlow(flow, context, { skipsThinking });
     this.#context = context;
+    this.#slotsFor = flow.slotsFor;
+    this.#setupData = flow.setupData;
+    this.#initialSlots = flow.initialSlots;
     this.#movedKey = { metric: VUS_MOVED, tags: [{ name: "scenario", value: flow.scenario.name, isReserved: true }] };
   }
 
   iterationOf(k: number, vu: number, row: number, onEnd: OnEnded): Iteration {
-    return new FlowIteration(this.#flow, this.#stateOf(vu) ?? this.#open(vu), k, row, onEnd);
+    const { resources } = this.#context;
+    if (resources !== undefined && resources.setupData !== this.#setupData) {
+      this.#setupData = resources.setupData;
+      this.#initialSlots = this.#slotsFor(resources);
+    }
+    const state = this.#stateOf(vu) ?? this.#open(vu);
+    if (state.initialSlots !== this.#initialSlots) renew(state, this.#initialSlots);
+    return new FlowIteration(this.#flow, state, k, row, onEnd);
   }
 
   release(vus: readonly number[], haveMoved: boolean): void {
@@ -48,11 +69,13 @@ export class FlowRunner implements Runner {
   }
 
   #open(vu: number): VuState {
-    const { initialSlots, start } = this.#flow;
+    const { start } = this.#flow;
+    const initialSlots = this.#initialSlots;
     const session = new Session(this.#context, vu, this.#flow.trustsLoopback);
     const state = {
       session,
       slots: initialSlots.length === 0 ? NO_SLOTS : [...initialSlots],
+      initialSlots,
       isReady: start === 0,
       cookies: null,
     };

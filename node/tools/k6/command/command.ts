@@ -5,6 +5,7 @@ import { SWARM_FLAGS, takeSwarmFlags } from "../../../cli/tool-command/swarm-fla
 import { EXIT } from "../../../common/errors.ts";
 import type { Io } from "../../../common/io.ts";
 import { ownVersion } from "../../../common/version.ts";
+import { RENEW_EVERY } from "../../../loader/options/source-options.ts";
 import { nearest } from "../../../plan/syntax/suggest.ts";
 import { FEATURES } from "../loader/options/combine.ts";
 import { CommandLineError, withK6ExitCode } from "./errors.ts";
@@ -26,6 +27,8 @@ interface Subcommand {
   readonly argument?: string;
   readonly flags: readonly PeerFlag[];
 }
+
+const OUR_FLAGS = [...SWARM_FLAGS, RENEW_EVERY];
 
 const SCRIPT = "SCRIPT|ARCHIVE|-";
 
@@ -54,7 +57,7 @@ export async function command(argv: readonly string[], io: Io): Promise<number> 
 /** Returns the index of the subcommand. As in k6, flags may come before it. */
 function subcommandAt(words: readonly string[]): number {
   const takesValue = (word = ""): boolean =>
-    [...GLOBAL_FLAGS, ...RUN_FLAGS, ...SWARM_FLAGS].some(
+    [...GLOBAL_FLAGS, ...RUN_FLAGS, ...OUR_FLAGS].some(
       ({ name, short, value, bare }) => value && !bare && [`--${name}`, `-${short}`].includes(word),
     );
   return words.findIndex((word, i) => !word.startsWith("-") && !takesValue(words[i - 1]));
@@ -63,7 +66,8 @@ function subcommandAt(words: readonly string[]): number {
 async function dispatch(name: string, argv: readonly string[], io: Io): Promise<number> {
   const subcommand = subcommandOf(name);
   const flags = [...subcommand.flags, ...GLOBAL_FLAGS];
-  const ours = name === "run" ? await takeSwarmFlags(argv, new Set(flags.map((flag) => flag.name)), io) : null;
+  const ours =
+    name === "run" ? await takeSwarmFlags(argv, new Set(flags.map((flag) => flag.name)), io, OUR_FLAGS) : null;
   const parsed = parseFlags(`k6 ${name}`, flags, ours?.rest ?? argv, io);
   const print = (text: string): number => {
     io.stdout.write(text);
@@ -120,6 +124,6 @@ function help(name: string, { summary, argument, flags }: Subcommand): string {
     `Usage: loadswarm k6 ${name}${argument === undefined ? "" : ` ${argument}`} [FLAGS]\n`,
     flagSection("Flags", flags),
     flagSection("Flags of every command", GLOBAL_FLAGS),
-    ...(name === "run" ? [flagSection("Flags that loadswarm adds", SWARM_FLAGS)] : []),
+    ...(name === "run" ? [flagSection("Flags that loadswarm adds", OUR_FLAGS)] : []),
   ].join("\n");
 }

@@ -26,6 +26,7 @@ import { initialise } from "./initialise.ts";
 import { OpenedFiles } from "./opened-files.ts";
 import { combineOptions, type OptionSources, type Warn } from "./options/combine.ts";
 import { documentOf, inTermsOfOptions, type ScriptParts } from "./options/document.ts";
+import { takeOwnOptions } from "./options/own-options.ts";
 import { OptionError } from "./options/values.ts";
 import { withSharedArrays } from "./shared-arrays.ts";
 
@@ -82,11 +83,9 @@ export async function loadScript(
     // If `options.cloud` or `options.ext` has a distribution, remove that option, so no "has no effect" warning
     // appears.
     const distribution = distributionIn(sources.exported);
-    const others = Object.entries(sources.exported).filter(([option]) => option !== distribution?.option);
-    const options = combineOptions(
-      distribution ? { ...sources, exported: Object.fromEntries(others) } : sources,
-      warnOf,
-    );
+    const { rest, own } = takeOwnOptions(sources.exported);
+    const others = Object.entries(rest).filter(([option]) => option !== distribution?.option);
+    const options = combineOptions({ ...sources, exported: Object.fromEntries(others) }, warnOf);
     if (mustRepeat) checkShared(file, fromSystem, warnOf);
     const name = nameOf(archive?.entry ?? file);
     const withRows = withSharedArrays(
@@ -95,11 +94,12 @@ export async function loadScript(
       warnOf,
       opened.maxBytes,
     );
-    const parts = { name, env, options, functions, metrics, packages: bundle.packages, sourcesHash, ...withRows };
+    const parts = { name, env, options, own, functions, metrics, packages: bundle.packages, sourcesHash, ...withRows };
     const loaded = planOf(file, parts, warnOf);
     checkExtensions([
       ...loaded.plan.scenarios.map(({ exec }) => exec ?? "default"),
       "setup",
+      "renew",
       "teardown",
       "handleSummary",
     ]);

@@ -21,8 +21,9 @@ export interface Seat {
   readonly minDurationMs: number;
   /** Null until the VU's init code has succeeded. */
   vu: Vu | null;
-  /** The VU's own copy of what setup returned. */
+  /** The VU's own copy of what setup returned, and the text from which it was made. */
   data: unknown;
+  dataText: string | null;
   /** `inTest` counts `__ITER`, which continues in later scenarios. `inScenario` counts `iterationInScenario`. */
   readonly inTest: IterationCounter;
   readonly inScenario: IterationCounter;
@@ -35,6 +36,12 @@ export interface Seat {
   /** True if a later scenario has taken over this VU. */
   isVacated: boolean;
   createVu(): Vu;
+}
+
+function takeSetupData(seat: Seat): void {
+  const { script } = seat.scope;
+  seat.data = script.setupData();
+  seat.dataText = script.source.resources.setupData;
 }
 
 export class ScriptIteration implements Iteration, Listener {
@@ -117,7 +124,7 @@ export class ScriptIteration implements Iteration, Listener {
     const { script } = seat.scope;
     vu.activate(seat.scope, seat.session);
     seat.vu = vu;
-    seat.data = script.setupData();
+    takeSetupData(seat);
     script.counts.vusInitialized++;
     this.#startMs = seat.session.excludeUntilNow();
     this.#run(vu);
@@ -126,6 +133,7 @@ export class ScriptIteration implements Iteration, Listener {
   #run(vu: Vu): void {
     const seat = this.#seat;
     this.#running = vu;
+    if (seat.dataText !== seat.scope.script.source.resources.setupData) takeSetupData(seat);
     vu.iterationInTest = this.#k;
     const { inTest, inScenario, roundSize } = seat;
     const isFirst = inScenario.first < 0;

@@ -1,4 +1,4 @@
-// Runs the functions of a script that are called once for a whole run: `setup`, `teardown` and `handleSummary`.
+// Runs the functions of a script that are not called by scenarios: `setup`, `renew`, `teardown` and `handleSummary`.
 
 import { MAX_UNPACKED_BYTES, packed } from "../../../common/packed-json.ts";
 import type { Phase, PhaseResult } from "../../../engine/resources.ts";
@@ -13,8 +13,11 @@ import { Scope } from "./vu/scope.ts";
 import type { Script } from "./vu/script.ts";
 import { type Outcome, outcomeOf, Vu } from "./vu/vu.ts";
 
+/** k6 tells the results of these functions by their group. A renewal's count as the setup's. */
+const GROUPS: Readonly<Record<string, string>> = { setup: "::setup", renew: "::setup", teardown: "::teardown" };
+
 /**
- * Runs `setup` or `teardown` in a new VU. The promise never rejects, and the caller must enforce the timeout. Metrics
+ * Runs `setup`, `renew` or `teardown` in a new VU. The promise never rejects, and the caller must enforce the timeout. Metrics
  * are recorded in `context.arena`.
  */
 export async function runScriptPhase(
@@ -24,11 +27,15 @@ export async function runScriptPhase(
 ): Promise<Omit<PhaseResult, "series">> {
   try {
     const script = scriptOf(plan, context.resources);
-    const data = phase === "teardown" ? script.setupData() : undefined;
-    const outcome = await callOnce(script, new Scope(script, plan, context, null, phase), phase, data);
+    const name = phase === "renew" && plan.script!.options["hasRenew"] !== true ? "setup" : phase;
+    const data = name === "setup" ? undefined : script.setupData();
+    const outcome = await callOnce(script, new Scope(script, plan, context, null, name), name, data);
     if (outcome.kind !== "returned")
       return { outcome: outcome.kind === "aborted" ? "aborted" : "failed", data: null, error: outcome.text };
-    return { outcome: "passed", data: phase === "setup" ? fitted(jsonOf(outcome.result, script)) : null, error: "" };
+    const json = phase === "teardown" ? null : fitted(jsonOf(outcome.result, name, script));
+    if (phase === "renew" && json === null && context.resources!.setupData !== null)
+      throw new Error(`${name}() returned nothing. It must return the data that the VUs get from now on.`);
+    return { outcome: "passed", data: json, error: "" };
   } catch (error) {
     return { outcome: "failed", data: null, error: error instanceof Error ? error.message : String(error) };
   }
@@ -62,20 +69,18 @@ async function callOnce(script: Script, scope: Scope, name: string, argument: un
   vu.activate(scope, new Session(scope.context, 0));
   // Begin a dummy iteration, because the session can report a refused request only during one. It is never counted.
   vu.session?.begin(null, monotonicMs());
-  const outcome = await outcomeOf((listener) =>
-    vu.run(name, argument, name === "handleSummary" ? "" : `::${name}`, listener),
-  );
+  const outcome = await outcomeOf((listener) => vu.run(name, argument, GROUPS[name] ?? "", listener));
   vu.session?.abortCalls();
   vu.connections?.close();
   script.packages?.close();
   return outcome;
 }
 
-function jsonOf(result: unknown, script: Script): string | null {
+function jsonOf(result: unknown, name: string, script: Script): string | null {
   try {
     return JSON.stringify(result) ?? null;
   } catch (error) {
-    throw new Error(`The result of setup() must be plain data. ${script.describe(error)}`, { cause: error });
+    throw new Error(`The result of ${name}() must be plain data. ${script.describe(error)}`, { cause: error });
   }
 }
 

@@ -2,7 +2,7 @@
 
 import type { SessionContext } from "../../../engine/session/context.ts";
 import { Session } from "../../../engine/session/session.ts";
-import { endOf } from "../../../plan/schedule/vu-ids.ts";
+import { latestEndMs } from "../../../plan/schedule/duration.ts";
 import { VuPlacement } from "../../../plan/schedule/vu-placement.ts";
 import { ownsVu, turnsOf } from "../../../plan/schedule/vu-turns.ts";
 import type { Plan } from "../../../plan/types.ts";
@@ -48,6 +48,7 @@ export class VuPool {
       minDurationMs: scope.skipsThinking ? 0 : scope.script.options.minIterationDurationMs,
       vu: before?.vu ?? null,
       data: before?.data,
+      dataText: before?.dataText ?? null,
       inTest: before?.inTest ?? new IterationCounter(),
       inScenario: new IterationCounter(),
       roundSize: executor.kind === "per-vu-iterations" ? executor.vus : 0,
@@ -75,12 +76,13 @@ export class VuPool {
   /** Skips iteration numbers that the VU may have used in other threads. `before` is its last state in this thread. */
   #skipUsedNumbers(seat: Seat, earlier: readonly Use[], before: Seat | undefined): void {
     const { scope, session, inTest, inScenario, roundSize, isFirstScenario } = seat;
-    const { context, startAtMs, scenario } = scope;
+    const { context, startAtMs } = scope;
     const use = { scenario: context.scenario, vu: session.vu };
     const leftIn = this.#leftIn.get(this.#ids.idOf(use));
     const elapsedMs = scope.swarmNowMs() - startAtMs;
     const hasMoved = leftIn === use.scenario || !this.#wasAlwaysHere(use, context);
-    if (hasMoved && roundSize === 0) inScenario.skip(elapsedMs - scenario!.startTimeMs);
+    if (hasMoved && roundSize === 0)
+      inScenario.skip(elapsedMs - scope.timedPlan().scenarios[use.scenario]!.startTimeMs);
     if (roundSize > 0 && isFirstScenario) return;
     // Check only the VU's last scenario in this thread and later ones. The earlier ones have been checked already.
     const last = earlier.findIndex((one) => one.scenario === before?.scope.context.scenario);
@@ -91,8 +93,8 @@ export class VuPool {
   /** Returns true if no other thread can have run the VU in that scenario so far. */
   #wasAlwaysHere({ scenario, vu }: Use, { timing }: SessionContext): boolean {
     if (timing?.stripesBetween === undefined) return true;
-    const planned = this.#plan.scenarios[scenario]!;
-    const toMs = Math.min(timing.clock.nowMs(), timing.startAtMs + endOf(planned));
+    const planned = (timing.plan?.() ?? this.#plan).scenarios[scenario]!;
+    const toMs = Math.min(timing.clock.nowMs(), timing.startAtMs + latestEndMs(planned));
     const stripes = timing.stripesBetween(timing.startAtMs + planned.startTimeMs, toMs);
     const turns = turnsOf(this.#plan, scenario);
     return stripes.every((stripe) => (turns ? ownsVu(stripe, vu, turns) : this.placements[scenario]!.owns(stripe, vu)));

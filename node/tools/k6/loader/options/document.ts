@@ -5,6 +5,7 @@ import type { PlanDiagnostic } from "../../../../common/diagnostic.ts";
 import { optionsOfPackages, type PackageBundle } from "../../../../engine/javascript/package-bundle.ts";
 import type { BlobRef, CustomMetricType } from "../../../../plan/types.ts";
 import type { Warn } from "./combine.ts";
+import { type OwnOptions, withStartAfter } from "./own-options.ts";
 import { scenariosOf, usesShortcuts } from "./scenarios.ts";
 import { tlsOf } from "./tls.ts";
 import type { Entries } from "./values.ts";
@@ -18,6 +19,7 @@ export interface ScriptParts {
   readonly env: Readonly<Record<string, string>>;
   /** The options after `combineOptions`. */
   readonly options: Readonly<Entries>;
+  readonly own: OwnOptions;
   readonly functions: readonly string[];
   readonly metrics: Readonly<Record<string, CustomMetricType>>;
   readonly packages?: PackageBundle | undefined;
@@ -36,7 +38,7 @@ const PHASE_TIMEOUT = "1m";
 
 /** The document has undefined entries, which JSON.stringify is meant to drop. @throws OptionError */
 export function documentOf(parts: ScriptParts, warn: Warn): ScriptDocument {
-  const { name, env, options, functions, metrics } = parts;
+  const { name, env, options, own, functions, metrics } = parts;
   const files = new Map<string, BlobRef>();
   const blobs = new Map<string, Uint8Array>();
   const addFile = (key: string, content: string | Uint8Array): string => {
@@ -47,7 +49,7 @@ export function documentOf(parts: ScriptParts, warn: Warn): ScriptDocument {
     return key;
   };
   for (const [path, bytes] of parts.opened) addFile(path, bytes);
-  const scenarios = scenariosOf(options, functions, warn);
+  const scenarios = withStartAfter(scenariosOf(options, functions, warn), own, warn);
   const { tls, certificatesByHost } = tlsOf(options, addFile, warn);
   const { tlsAuth: _tlsAuth, ...visible } = options;
   const timeoutOf = (phase: string, isSkipped: unknown): unknown =>
@@ -63,12 +65,15 @@ export function documentOf(parts: ScriptParts, warn: Warn): ScriptDocument {
       ...visible,
       certificatesByHost,
       rampsAsK6: hasRamp(scenarios) || undefined,
+      hasRenew: (own.mayRenew && functions.includes("renew")) || undefined,
       ...optionsOfPackages(parts.packages),
       sourcesHash: parts.sourcesHash,
     },
   };
   const hosts = unlessEmpty((options.hosts ?? {}) as Entries);
-  return { document: { name, script, files: Object.fromEntries(files), scenarios, tls, hosts, thresholds }, blobs };
+  const { renewEvery } = own;
+  const document = { name, script, files: Object.fromEntries(files), scenarios, tls, hosts, thresholds, renewEvery };
+  return { document, blobs };
 }
 
 /**
@@ -99,6 +104,8 @@ export function inTermsOfOptions({ path, message }: PlanDiagnostic, options: Rea
     return `${SHORTCUTS[key] ?? (key || "the scenario")} ${message}`;
   }
   const named = path
+    .replace(/^scenarios(.+)\.startAfter$/, "options.ext.loadswarm.startAfter$1")
+    .replace(/^renewEvery$/, "options.ext.loadswarm.renewEvery")
     .replace(/^script\.env\b/, "__ENV")
     .replace(/^script\.metrics\b/, "the custom metrics")
     .replace(/^files\b/, "the opened files")

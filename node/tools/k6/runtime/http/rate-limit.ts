@@ -1,7 +1,7 @@
 // Limits a script's HTTP requests to the option `rps`, which is a total for the whole swarm. Each thread's share of the
 // rate equals its share of the VUs, so the shares add up without coordination between agents.
 
-import { executorDurationMs } from "../../../../plan/schedule/duration.ts";
+import { lastStartMs } from "../../../../plan/schedule/duration.ts";
 import { CIRCLE, ownedBelow, type Stripe } from "../../../../plan/schedule/stripe.ts";
 import { plannedVus } from "../../../../plan/schedule/vu-ids.ts";
 import { hasVuTime, vusAt } from "../../../../plan/schedule/vu-time.ts";
@@ -55,21 +55,22 @@ class RateLimit {
 
   /** Returns this thread's fraction of `rps`. A fraction of 0 is ignored, so that running iterations can finish. */
   #shareAt(nowMs: number): number {
-    const { plan, context, startAtMs } = this.#scope;
+    const { context, startAtMs } = this.#scope;
     const stripe = nowMs < this.#refreshAtMs ? undefined : context.timing?.stripe?.();
     if (stripe === undefined) return this.#share;
     this.#refreshAtMs = nowMs + SHARE_REFRESH_MS;
     const elapsedMs = this.#scope.swarmNowMs() - startAtMs;
-    return (this.#share = shareOf(plan, stripe, elapsedMs) || this.#share);
+    return (this.#share = shareOf(this.#scope.timedPlan(), stripe, elapsedMs) || this.#share);
   }
 }
 
 /** Returns the fraction of the run's planned VUs that belong to `stripe`, one thread's part of the load. */
 export function shareOf(plan: Plan, stripe: Stripe, elapsedMs: number): number {
   let [own, all] = [0, 0];
-  for (const [scenario, { executor, startTimeMs, firstPlace }] of plan.scenarios.entries()) {
+  for (const [scenario, planned] of plan.scenarios.entries()) {
+    const { executor, startTimeMs, firstPlace } = planned;
     const sinceMs = Math.max(0, elapsedMs) - startTimeMs;
-    if (sinceMs < 0 || sinceMs >= executorDurationMs(executor)) continue;
+    if (sinceMs < 0 || elapsedMs >= lastStartMs(planned)) continue;
     const vus = hasVuTime(executor) ? vusAt(executor, sinceMs) : plannedVus(executor);
     all += vus;
     const turns = turnsOf(plan, scenario);

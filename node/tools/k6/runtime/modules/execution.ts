@@ -44,7 +44,12 @@ function scenarioOf(vu: Vu): Scenario {
   return scenario;
 }
 
-const startTimeOf = (vu: Vu): number => Math.floor(scenarioOf(vu).startTimeMs + vu.scope!.startAtMs);
+function startTimeOf(vu: Vu): number {
+  const { name } = scenarioOf(vu);
+  const { startTimeMs } = vu.scope!.timedPlan().scenarios.find((one) => one.name === name)!;
+  return Math.floor(startTimeMs + vu.scope!.startAtMs);
+}
+
 const iterationInTestOf = (vu: Vu): number => {
   scenarioOf(vu);
   vu.scope!.noteNumberRead(vu.iterationInTest);

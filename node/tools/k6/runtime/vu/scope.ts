@@ -62,6 +62,11 @@ export class Scope {
     series.set(this.#numbersSlot, number, 0);
   }
 
+  /** Returns the plan with the times at which scenarios with `startAfter` really start. */
+  timedPlan(): Plan {
+    return this.context.timing?.plan?.() ?? this.plan;
+  }
+
   swarmNowMs(): number {
     return this.context.timing?.clock.nowMs() ?? Date.now();
   }

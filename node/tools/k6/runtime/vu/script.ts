@@ -51,7 +51,7 @@ export class Script {
   /** True once the script has read a value that only agents have, such as a secret, while it was being inspected. */
   hasReadAgentValue = false;
   #namedVariables: ReadonlySet<string> | undefined;
-  #setupJson: string | null = null;
+  #setup: { readonly data: string | null; readonly json: string | null } | null = null;
   readonly #texts = new Map<string, string>();
   readonly #mentions = new Map<string, boolean>();
   readonly #descriptions = new Map<string, string>();
@@ -84,10 +84,11 @@ export class Script {
     if (!this.#namedVariables.has(name)) this.misses.noteVariable(name);
   };
 
-  /** Returns a new copy of what setup returned. */
+  /** Returns a new copy of what setup or its latest renewal returned. */
   setupData(): unknown {
-    this.#setupJson ??= unpacked(this.source.resources.setupData);
-    return this.#setupJson === null ? undefined : JSON.parse(this.#setupJson);
+    const { setupData } = this.source.resources;
+    if (this.#setup?.data !== setupData) this.#setup = { data: setupData, json: unpacked(setupData) };
+    return this.#setup.json === null ? undefined : JSON.parse(this.#setup.json);
   }
 
   /** Returns a file as text. Strings are immutable, so all VUs share one copy. */

@@ -1,0 +1,171 @@
+// Agrees on the start of each scenario with `startAfter` (a follower) in one run.
+//
+// Two things must hold. The follower may start only when no agent can send for its predecessors any more. And it must get
+// a single start, because agents that count its arrivals from different instants would send some of them twice. One
+// announcement cannot ensure the second: its author might be cut off at once, start alone, and the others would decide again.
+//
+// So there are two polls, each of which every member must answer with yes:
+//
+//   1. The run's director asks whether the predecessors have ended. It then *proposes* a start in the run's record.
+//   2. The proposal's author asks whether every member has that proposal, and whether the predecessors are still over, since
+//      iterations may have been on their way between two members. It then marks the start as *agreed*. Engines see only that.
+//
+// A silent member holds up both polls until a view has removed it and its lease has ended. If the second poll takes so long
+// that the start is too near, the author proposes a later one. If the author is lost, the director completes its proposal
+// unchanged, because the author may have marked it just before.
+
+import { earliestEndMs, isWaiting } from "../../plan/schedule/sequence.ts";
+import type { Scenario } from "../../plan/types.ts";
+import { DRAIN_MS, NEVER, SEQUENCE } from "../limits.ts";
+import type { Membership } from "../membership/membership.ts";
+import type { MemberId, RunId, RunRecord, ScenarioStart } from "../records.ts";
+import type { Gather } from "../results/coordinator.ts";
+import type { Results } from "../results/results.ts";
+import { startMsOf } from "../runs/run-record.ts";
+import { timedPlanOf } from "../runs/sequence-record.ts";
+import { EMPTY_BITSET } from "../view/bitset.ts";
+import { canRun } from "../view/levels.ts";
+import type { AgreedView } from "../view/view.ts";
+
+export interface Deps {
+  readonly membership: Membership;
+  readonly results: Results;
+  /** Returns true if this agent neither runs iterations of the scenario, nor holds any that it will run or pass on. */
+  hasEnded(run: RunRecord, scenario: number): boolean;
+}
+
+/** `proposedMs` is null in the first poll. */
+export interface Question {
+  readonly run: RunId;
+  readonly scenario: number;
+  readonly proposedMs: number | null;
+}
+
+/** A poll is a query for results that has its question in place of a run's id. A member says yes by being ready. */
+function textOf({ run, scenario, proposedMs }: Question): string {
+  return `${run} ${scenario} ${proposedMs ?? "-"}`;
+}
+
+export function questionOf(text: string): Question | null {
+  const [, run, scenario, proposed] = /^(\S+) (\d+) (\d+|-)$/.exec(text) ?? [];
+  if (run === undefined) return null;
+  return { run, scenario: Number(scenario), proposedMs: proposed === "-" ? null : Number(proposed) };
+}
+
+interface Poll {
+  readonly text: string;
+  readonly view: AgreedView;
+  readonly sinceMs: number;
+  /** The members that have said yes, in any of the queries of this poll. */
+  readonly yes: Set<MemberId>;
+  gather: Gather | null;
+  queryAtMs: number;
+}
+
+/** What this agent has proposed for a follower. `memberFromMs` tells whether it has been out of the swarm since. */
+interface Authorship {
+  readonly proposals: number;
+  readonly memberFromMs: number;
+}
+
+export class Sequence {
+  readonly #deps: Deps;
+  /** Both are keyed by the follower's index. */
+  readonly #polls = new Map<number, Poll>();
+  readonly #authored = new Map<number, Authorship>();
+
+  constructor(deps: Deps) {
+    this.#deps = deps;
+  }
+
+  answer(run: RunRecord, { scenario, proposedMs }: Question, nowMs: number): boolean {
+    const { scenarios } = timedPlanOf(run);
+    const after = scenarios[scenario]?.after;
+    const { startAtMs } = run.control;
+    if (startAtMs === null || after === undefined) return false;
+    if ((proposalOf(run, scenario)?.afterMs ?? null) !== proposedMs) return false;
+    const isOver = (one: Scenario, index: number): boolean =>
+      !isWaiting(one) && nowMs >= startAtMs + earliestEndMs(one) && this.#deps.hasEnded(run, index);
+    return scenarios.every((one, index) => !after.names.includes(one.name) || isOver(one, index));
+  }
+
+  /** Carries on this agent's polls for an active run that has a start time. Returns what they add to `control.starts`. */
+  turn(run: RunRecord, isDirector: boolean, nowMs: number): ScenarioStart[] {
+    const { self, agreement } = this.#deps.membership;
+    return timedPlanOf(run).scenarios.flatMap((follower, scenario) => {
+      const proposal = proposalOf(run, scenario);
+      const question = { run: run.spec.id, scenario, proposedMs: proposal?.afterMs ?? null };
+      const hasAuthor = proposal !== undefined && agreement.view.has(proposal.author);
+      const asks = isWaiting(follower) && (hasAuthor ? proposal.author === self : isDirector);
+      if (!asks || !this.answer(run, question, nowMs) || !this.#isSettled(nowMs)) {
+        this.#polls.delete(scenario);
+        return [];
+      }
+      if (!this.#poll(run, question, nowMs)) return [];
+      this.#polls.delete(scenario);
+      return [this.#decide(run, scenario, nowMs)];
+    });
+  }
+
+  nextMs(): number {
+    return Math.min(NEVER, ...this.#polls.values().map(({ queryAtMs }) => queryAtMs));
+  }
+
+  /** Returns true if this agent has a lease, and no agent outside the view can send load. */
+  #isSettled(nowMs: number): boolean {
+    const { agreement, members } = this.#deps.membership;
+    const step = agreement.steps().findLast(({ fromMs }) => fromMs <= nowMs);
+    if (!agreement.hasLease(nowMs) || step?.view !== agreement.view || step.holders.length > 0) return false;
+    return members.all().every(({ id, state, untilMs }) => {
+      const mayDrain = state === "left" && !agreement.view.has(id) && untilMs !== NEVER;
+      return !mayDrain || nowMs >= untilMs + DRAIN_MS;
+    });
+  }
+
+  /** Returns true once every other member that can run the plan has said yes. */
+  #poll(run: RunRecord, question: Question, nowMs: number): boolean {
+    const { self, agreement } = this.#deps.membership;
+    const { view } = agreement;
+    const text = textOf(question);
+    let poll = this.#polls.get(question.scenario);
+    if (poll?.text !== text || poll.view !== view) {
+      poll = { text, view, sinceMs: nowMs, yes: new Set([self]), gather: null, queryAtMs: nowMs };
+      this.#polls.set(question.scenario, poll);
+    }
+    const { yes, gather } = poll;
+    // A query that is still under way is shared, and may be from before this poll.
+    if (gather?.pendingQuery.view === view && gather.askedAtMs >= poll.sinceMs)
+      for (const id of view.idsOf(gather.pendingQuery.collected.ready ?? EMPTY_BITSET)) yes.add(id);
+    if (view.members.every((member) => yes.has(member.id) || !canRun(member, run.spec))) return true;
+    if (nowMs < poll.queryAtMs) return false;
+    const queried = { spec: { ...run.spec, id: text }, control: { ...run.control, startAtMs: null } };
+    poll.gather = this.#deps.results.gather(queried, false, nowMs);
+    const { minPollMs, maxPollMs } = SEQUENCE;
+    poll.queryAtMs = nowMs + Math.min(maxPollMs, Math.max(minPollMs, (nowMs - poll.sinceMs) / 8));
+    return false;
+  }
+
+  #decide(run: RunRecord, scenario: number, nowMs: number): ScenarioStart {
+    const { membership } = this.#deps;
+    const { delayMs, latestMs } = timedPlanOf(run).scenarios[scenario]!.after!;
+    const elapsedMs = nowMs - startMsOf(run);
+    const usualMs = membership.agreement.view.size === 1 ? SEQUENCE.aloneLeadMs : SEQUENCE.leadMs;
+    const authored = this.#authored.get(scenario);
+    // The lead grows with each proposal, so that a swarm whose polls are slow reaches an agreement too.
+    const proposals = Math.min(SEQUENCE.maxLeads, (authored?.proposals ?? 0) + 1);
+    const afterMs = Math.floor(Math.min(latestMs, elapsedMs + Math.max(delayMs, proposals * usualMs)));
+    const proposal = proposalOf(run, scenario);
+    const memberFromMs = membership.own().fromMs;
+    if (proposal !== undefined) {
+      const mayPostpone = proposal.author === membership.self && authored?.memberFromMs === memberFromMs;
+      const isTooNear = proposal.afterMs < elapsedMs + usualMs / 3;
+      if (!mayPostpone || !isTooNear || afterMs <= proposal.afterMs) return { ...proposal, isAgreed: true };
+    }
+    this.#authored.set(scenario, { proposals, memberFromMs });
+    return { scenario, afterMs, author: membership.self };
+  }
+}
+
+function proposalOf({ control }: RunRecord, scenario: number): ScenarioStart | undefined {
+  return control.starts?.find((one) => one.scenario === scenario);
+}

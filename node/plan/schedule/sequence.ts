@@ -1,0 +1,122 @@
+// Works out the times of scenarios with `startAfter`, whose start is not known before the run.
+//
+// Such a scenario is a *follower*, and those that it names are its *predecessors*. In a parsed plan, a follower's
+// `startTimeMs` is the planned end of its predecessors, which is good enough to describe and size the test. During a run,
+// `withStarts` gives the plan with the starts that the swarm has agreed on (core/phases/sequence.ts).
+
+import type { Plan, Scenario } from "../types.ts";
+import { durationMs, executorDurationMs, latestEndMs } from "./duration.ts";
+import { hasFixedIterations } from "./iteration-shares.ts";
+
+/**
+ * After its predecessors must have ended, a follower starts within this time, or loses its beginning like any scenario that
+ * has no quorum. A lower value might end a short run while the swarm still replaces a lost agent.
+ */
+export const AGREEMENT_SLACK_MS = 60_000;
+
+/** For each scenario, its agreed start in milliseconds since the start of the run, or null. */
+export type Starts = readonly (number | null)[];
+
+/** Links followers to their predecessors, which `namesOf` lists. The names must exist and form no circle. */
+export function inSequence(written: readonly Scenario[], namesOf: (name: string) => readonly string[]): Scenario[] {
+  const linked = new Map<string, Scenario>();
+  const link = (name: string): Scenario =>
+    linked.getOrInsertComputed(name, () => {
+      const scenario = written.find((one) => one.name === name)!;
+      return namesOf(name).length === 0 ? scenario : following(scenario, namesOf(name).map(link));
+    });
+  return written.map(({ name }) => link(name));
+}
+
+function following(scenario: Scenario, predecessors: readonly Scenario[]): Scenario {
+  const delayMs = scenario.startTimeMs;
+  const last = (timeOf: (one: Scenario) => number): number => Math.max(...predecessors.map(timeOf)) + delayMs;
+  const after = {
+    names: predecessors.map(({ name }) => name),
+    earlier: [...new Set(predecessors.flatMap((one) => [one.name, ...(one.after?.earlier ?? [])]))],
+    delayMs,
+    earliestMs: last(earliestEndMs),
+    latestMs: last(latestEndMs) + AGREEMENT_SLACK_MS,
+  };
+  return { ...scenario, after, startTimeMs: last((one) => one.startTimeMs + executorDurationMs(one.executor)) };
+}
+
+export function earliestStartMs({ after, startTimeMs }: Scenario): number {
+  return after?.earliestMs ?? startTimeMs;
+}
+
+/** Fixed iterations may end at any time. */
+export function earliestEndMs(scenario: Scenario): number {
+  const { executor } = scenario;
+  return earliestStartMs(scenario) + (hasFixedIterations(executor) ? 0 : executorDurationMs(executor));
+}
+
+/** Returns `Plan.longestMs` for these scenarios. */
+export function longestOf(scenarios: readonly Scenario[]): Pick<Plan, "longestMs"> {
+  if (scenarios.every(({ after }) => after === undefined)) return {};
+  return { longestMs: Math.max(...scenarios.map((one) => latestEndMs(one) - one.gracefulStopMs)) };
+}
+
+export function hasFollowers(plan: Plan): boolean {
+  return plan.longestMs !== undefined;
+}
+
+export function isWaiting({ after }: Scenario): boolean {
+  return after !== undefined && after.isAgreed !== true;
+}
+
+const timedPlans = new WeakMap<Plan, { readonly key: string; readonly plan: Plan }>();
+
+/**
+ * Returns the plan with the agreed starts. A follower that still waits has the latest start that it can get, so that
+ * nothing takes it to be under way. Equal arguments give the same object, because much is cached by plan.
+ */
+export function withStarts(plan: Plan, starts: Starts = []): Plan {
+  if (!hasFollowers(plan)) return plan;
+  const key = plan.scenarios.map((_, i) => starts[i] ?? "").join();
+  if (timedPlans.get(plan)?.key !== key) timedPlans.set(plan, { key, plan: timed(plan, starts) });
+  return timedPlans.get(plan)!.plan;
+}
+
+function timed(plan: Plan, starts: Starts): Plan {
+  const known = new Map<string, Scenario>();
+  const timeOf = (name: string): Scenario =>
+    known.getOrInsertComputed(name, () => {
+      const index = plan.scenarios.findIndex((one) => one.name === name);
+      const scenario = plan.scenarios[index]!;
+      const { after } = scenario;
+      if (after === undefined) return scenario;
+      const agreedMs = starts[index] ?? null;
+      if (agreedMs !== null) {
+        const agreed = { ...after, earliestMs: agreedMs, latestMs: agreedMs, isAgreed: true } as const;
+        return { ...scenario, startTimeMs: agreedMs, after: agreed };
+      }
+      const latestMs = Math.max(...after.names.map(timeOf).map(latestEndMs)) + after.delayMs + AGREEMENT_SLACK_MS;
+      return { ...scenario, startTimeMs: latestMs, after: { ...after, latestMs } };
+    });
+  const scenarios = plan.scenarios.map(({ name }) => timeOf(name));
+  return { ...plan, scenarios: scenarios.map((one) => cutByFollowers(one, scenarios)) };
+}
+
+/** An agent that was cut off may come back with iterations of a predecessor. They must not go on beside the follower. */
+function cutByFollowers(scenario: Scenario, all: readonly Scenario[]): Scenario {
+  const followers = all.filter(({ after }) => after?.isAgreed === true && after.names.includes(scenario.name));
+  if (followers.length === 0) return scenario;
+  return { ...scenario, cutAtMs: Math.min(...followers.map(({ startTimeMs }) => startTimeMs)) };
+}
+
+/** Returns how long a run is now expected to last, if the followers that wait start when their predecessors should end. */
+export function expectedDurationMs(plan: Plan, elapsedMs: number): number {
+  if (!plan.scenarios.some(isWaiting)) return durationMs(plan);
+  const endsMs = new Map<string, number>();
+  const endOf = (name: string): number =>
+    endsMs.getOrInsertComputed(name, () => {
+      const scenario = plan.scenarios.find((one) => one.name === name)!;
+      const { after, startTimeMs, executor, cutAtMs = Number.POSITIVE_INFINITY } = scenario;
+      const startMs = isWaiting(scenario)
+        ? Math.max(elapsedMs, ...after!.names.map(endOf)) + after!.delayMs
+        : startTimeMs;
+      return Math.min(startMs + executorDurationMs(executor), cutAtMs);
+    });
+  return Math.max(...plan.scenarios.map(({ name }) => endOf(name)));
+}

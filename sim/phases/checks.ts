@@ -1,0 +1,102 @@
+// Judges the order of scenarios and the renewals of a trial, by what the target received and the shells were given.
+
+import { iterationsOf } from "../../node/plan/schedule/load-text.ts";
+import { earliestEndMs } from "../../node/plan/schedule/sequence.ts";
+import type { Scenario } from "../../node/plan/types.ts";
+import { EPOCH_MS } from "../agent/clock.ts";
+import { keyOf } from "../agent/target.ts";
+import type { Outcome } from "./run.ts";
+import type { Trial } from "./trial.ts";
+
+/** Without a fault, a follower starts within this time after its predecessors have ended, or within its `startTime` more. */
+const START_WITHIN_MS = 3000;
+/** A renewed value reaches every engine within this time after its attempt began. */
+const SPREADS_MS = 1000;
+/** After a fault has begun, the swarm may need this long until it renews as usual. */
+const DISTURBED_MS = 30_000;
+
+/** Returns a description of everything that went wrong. */
+export function violationsOf(trial: Trial, outcome: Outcome): string[] {
+  const { world, summary } = outcome;
+  if (summary === null || summary.endedAt === null) return ["the run has not ended"];
+  return [
+    ...(world.target.duplicates > 0 ? [`${world.target.duplicates} iterations ran twice`] : []),
+    ...trial.plan.scenarios.flatMap((scenario, index) => ofFollower(scenario, index, trial, outcome)),
+    ...ofRenewals(trial, outcome),
+  ];
+}
+
+function ofFollower(follower: Scenario, index: number, { plan }: Trial, outcome: Outcome): string[] {
+  const { world, run, struck } = outcome;
+  const { name, after, executor } = follower;
+  if (after === undefined) return [];
+  const summary = outcome.summary!;
+  const { startSeconds, iterations } = summary.scenarios[name]!;
+  if (startSeconds === undefined) return summary.state === "stopped" ? [] : [`${name} never started`];
+  const runStartMs = Date.parse(summary.startedAt!);
+  const startMs = runStartMs + 1000 * startSeconds;
+  const spanOf = (other: string): { firstMs: number; lastMs: number } | undefined =>
+    world.target.spans.get(
+      keyOf(
+        run,
+        plan.scenarios.findIndex((one) => one.name === other),
+      ),
+    );
+  const endMs = Math.max(...after.earlier.map((other) => spanOf(other)?.lastMs ?? 0));
+  const firstMs = spanOf(name)?.firstMs ?? Number.POSITIVE_INFINITY;
+  const received = world.target.distinct(keyOf(run, index));
+  const faults = [];
+  if (firstMs < endMs) faults.push(`${name} began ${endMs - firstMs} ms before its predecessors had ended`);
+  if (firstMs < startMs - 2) faults.push(`${name} began ${startMs - firstMs} ms before the start in the summary`);
+  const isLossless = struck.every(({ kind }) => kind !== "crash" && kind !== "unplug");
+  if (isLossless && received !== iterations.started) faults.push(`${name} sent ${received} of ${iterations.started}`);
+  if (struck.length > 0) return faults;
+  // A predecessor with a duration is not over before its time, even if its last iteration is.
+  const plannedEndsMs = plan.scenarios
+    .filter((one) => after.names.includes(one.name))
+    .map((one) => ({ ...one, startTimeMs: 1000 * summary.scenarios[one.name]!.startSeconds! || one.startTimeMs }))
+    .map(({ after: _agreed, ...one }) => runStartMs + earliestEndMs(one));
+  const gapMs = startMs - Math.max(endMs, ...plannedEndsMs);
+  if (gapMs < after.delayMs - 2 || gapMs > after.delayMs + START_WITHIN_MS) faults.push(`${name} waited ${gapMs} ms`);
+  const due = iterationsOf(executor) ?? received;
+  if (received !== due || iterations.lost > 0)
+    faults.push(`${name} ran ${received} of ${due}, ${iterations.lost} lost`);
+  if ((summary.vuTime?.lostSeconds ?? 0) > 0.05) faults.push(`${summary.vuTime!.lostSeconds} s of VUs were lost`);
+  return faults;
+}
+
+function ofRenewals({ plan, renewals }: Trial, { attempts, assigned, struck, summary }: Outcome): string[] {
+  const everyMs = plan.renewEveryMs!;
+  const tries = attempts.filter(({ phase }) => phase === "renew");
+  const passed = attempts.filter(({ phase, hasPassed }) => phase !== "teardown" && hasPassed);
+  const isCalm = (fromMs: number, toMs: number): boolean =>
+    struck.every(
+      ({ kind, atMs }) => kind === "join" || kind === "scale" || atMs > toMs || atMs + DISTURBED_MS < fromMs,
+    );
+  const newestBy = (atMs: number): number =>
+    passed.findLast(({ beganMs }) => beganMs + SPREADS_MS < atMs)?.beganMs ?? 0;
+  const faults = [];
+  for (const [agent, all] of Map.groupBy(assigned, (one) => one.agent)) {
+    if (all.some(({ dataMs }) => !passed.some(({ beganMs }) => beganMs === dataMs)))
+      faults.push(`${agent} got a value that no attempt returned`);
+    if (all.some(({ atMs, dataMs }) => isCalm(atMs - SPREADS_MS, atMs) && dataMs < newestBy(atMs)))
+      faults.push(`${agent} got an old value`);
+  }
+  for (const { phase, beganMs, givenMs } of attempts)
+    if (phase !== "setup" && isCalm(beganMs - SPREADS_MS, beganMs) && givenMs < newestBy(beganMs))
+      faults.push(`${phase} got an old value`);
+  // A renewal that hangs takes its timeout, and the next one follows a second later.
+  const maxGapMs = everyMs + SPREADS_MS + (renewals.includes("hangs") ? 6000 : 0);
+  const endMs = Date.parse(summary!.endedAt!) - EPOCH_MS;
+  const begunMs = [...attempts.filter(({ phase }) => phase !== "teardown").map(({ beganMs }) => beganMs), endMs];
+  // The first renewal waits for the start time of the run, which the director sets after a poll.
+  for (const [i, atMs] of begunMs.entries())
+    if (i > 1 && atMs - begunMs[i - 1]! > maxGapMs + (isCalm(begunMs[i - 1]!, atMs) ? 0 : DISTURBED_MS))
+      faults.push(`no renewal began for ${atMs - begunMs[i - 1]!} ms`);
+  const failed = tries.filter(({ hasPassed }) => !hasPassed).length;
+  const expected = (Math.max(...begunMs) - begunMs[0]!) / everyMs;
+  if (tries.length > expected + failed + 2 * struck.length + 1) faults.push(`${tries.length} renewals for ${expected}`);
+  if (struck.length === 0 && summary!.renewals?.passed !== passed.length - 1)
+    faults.push(`the summary has ${summary!.renewals?.passed} of ${passed.length - 1} renewals`);
+  return faults;
+}

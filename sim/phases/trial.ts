@@ -1,0 +1,98 @@
+// Draws a trial from a seed: a swarm, a plan with scenarios in sequence and a renewal, and what goes wrong meanwhile.
+
+import { durationMs } from "../../node/plan/schedule/duration.ts";
+import { inSequence, longestOf } from "../../node/plan/schedule/sequence.ts";
+import type { Executor, Plan, Scenario } from "../../node/plan/types.ts";
+import { Random } from "../base/random.ts";
+import { constantRate } from "../world/plan.ts";
+
+const FAULTS = ["crash", "unplug", "leave", "join", "partition", "pause", "scale", "stop"] as const;
+
+export interface Fault {
+  readonly kind: (typeof FAULTS)[number];
+  /**
+   * A fault strikes this long after its trigger: the start of the run, or the moment at which an agent first proposes a start,
+   * marks one as agreed or begins a renewal. The moments between those steps are too short to be hit by chance.
+   */
+  readonly afterMs: number;
+  readonly trigger: "start" | "proposed" | "agreed" | "renewal";
+  /** If true, it strikes the agent that triggered it. Otherwise `pick`, from 0 to 1, selects one. */
+  readonly isAimed: boolean;
+  readonly pick: number;
+  readonly forMs: number;
+}
+
+export interface Trial {
+  readonly seed: number;
+  readonly agents: number;
+  readonly plan: Plan;
+  /** The iterations of VU v last `iterationMs[v mod length]`. */
+  readonly iterationMs: readonly number[];
+  /** How attempts to renew end, in turn. */
+  readonly renewals: readonly ("passed" | "failed" | "hangs")[];
+  readonly faults: readonly Fault[];
+}
+
+export function trialOf(seed: number): Trial {
+  const random = new Random(seed ^ 0x5e9);
+  const plan = planOf(random);
+  const isCalm = random.next() < 0.25;
+  const faults = Array.from({ length: isCalm ? 0 : 1 + random.below(3) }, () => faultOf(random, durationMs(plan)));
+  return {
+    seed,
+    agents: isCalm ? 1 + random.below(7) : 3 + random.below(5),
+    plan,
+    iterationMs: [random.between(50, 300), random.between(50, 1500)],
+    renewals: isCalm ? ["passed"] : ["passed", random.pick(["passed", "failed", "hangs"] as const), "passed"],
+    faults,
+  };
+}
+
+/** The second scenario follows the first. A third follows either or both, or runs beside them. */
+function planOf(random: Random): Plan {
+  const base = constantRate("sequence", 1, 1);
+  const [template] = base.scenarios as [Scenario];
+  const names = ["first", "second", "third"].slice(0, 2 + random.below(2));
+  const after = new Map([
+    ["second", ["first"]],
+    ["third", random.pick([[], ["first"], ["second"], ["first", "second"]])],
+  ]);
+  const written = names.map((name) => ({
+    ...template,
+    name,
+    executor: executorOf(random),
+    startTimeMs: random.next() < 0.2 ? random.below(3000) : 0,
+    gracefulStopMs: random.pick([0, 1000, 30_000]),
+  }));
+  const scenarios = inSequence(written, (name) => after.get(name) ?? []);
+  const phases = { setup: template.flow, teardown: template.flow, renewEveryMs: 1000 * (1 + random.below(5)) };
+  return { ...base, ...phases, ...longestOf(scenarios), scenarios };
+}
+
+function executorOf(random: Random): Executor {
+  const lastsMs = 1000 * (2 + random.below(7));
+  const vus = 1 + random.below(12);
+  const rate = 10 + random.below(40);
+  const stages = [{ durationMs: lastsMs, targetPerSecond: rate }];
+  const rounds = 1 + random.below(8);
+  return random.pick<Executor>([
+    { kind: "constant-arrival-rate", curve: { startPerSecond: rate, stages }, maxVUs: null },
+    { kind: "ramping-arrival-rate", curve: { startPerSecond: 0, stages }, maxVUs: null },
+    { kind: "constant-vus", vus, durationMs: lastsMs },
+    { kind: "ramping-vus", startVUs: 1, stages: [{ durationMs: lastsMs, target: vus }], gracefulRampDownMs: 0 },
+    { kind: "shared-iterations", vus, iterations: vus * rounds, maxDurationMs: 40_000 },
+    { kind: "per-vu-iterations", vus, iterations: rounds, maxDurationMs: 40_000 },
+  ]);
+}
+
+function faultOf(random: Random, lastsMs: number): Fault {
+  const trigger = random.pick(["start", "start", "proposed", "agreed", "renewal"] as const);
+  return {
+    kind: random.pick(FAULTS),
+    trigger,
+    afterMs: trigger === "start" ? random.between(0, Math.min(lastsMs, 15_000)) : random.pick([0, 0, 1, 20, 300]),
+    isAimed: random.next() < 0.6,
+    pick: random.next(),
+    forMs: random.between(500, 14_000),
+  };
+}
