@@ -189,7 +189,7 @@ export interface Scenario {
   /** The scenario starts this long after the start of the run. */
   readonly startTimeMs: number;
   readonly after?: After;
-  /** A scenario that starts after this one begins at this time, so whatever is left of this one ends. */
+  /** Whatever is left of the scenario ends at this time, because one that starts after it is about to begin. */
   readonly cutAtMs?: number;
   /** Iterations in flight may continue for this long after the scenario has ended. */
   readonly gracefulStopMs: number;

@@ -158,7 +158,7 @@ const LAYERS: Record<string, string[]> = {
   "node/tools/k6/loader/extensions": ["sql.ts redis.ts sql-driver-mysql.ts sql-driver-postgres.ts", "sql redis", "."],
   "node/tools/k6/loader/jslib": [".", "shared"],
   "node/console": [".", "views", "run start", "base"],
-  sim: [".", "histories model", "checks", "scenarios", "world", "network", "agent", "base"],
+  sim: [".", "histories model phases", "checks", "scenarios", "world", "network", "agent", "base"],
 };
 
 /** What the code outside `node/` may import from other parts of the repository. Tests may import anything. */

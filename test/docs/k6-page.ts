@@ -14,6 +14,6 @@ export function render(): string {
   const ignored = names.filter((name) => OPTIONS[name]!.noEffect);
   return fillSections(FILE, {
     flags: flagTable([...RUN_FLAGS, ...GLOBAL_FLAGS]),
-    options: `These options apply: ${listOf(applied.map(code))}.\n\nThese have no effect, and a warning says why: ${listOf(ignored.map(code))}.\nOnly \`cloud.distribution\` [divides the load by zone](zones.md).`,
+    options: `These options apply: ${listOf(applied.map(code))}.\n\nThese have no effect, and a warning says why: ${listOf(ignored.map(code))}.\nOnly \`cloud.distribution\` [divides the load by zone](zones.md), and \`ext.loadswarm\` holds [\`renewEvery\`](plans/setup.md#renewal) and [\`startAfter\`](plans/load.md#scenarios-in-sequence).`,
   });
 }

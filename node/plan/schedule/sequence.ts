@@ -14,6 +14,9 @@ import { hasFixedIterations } from "./iteration-shares.ts";
  */
 export const AGREEMENT_SLACK_MS = 60_000;
 
+/** What is left of a predecessor ends this long before its follower, for clocks that differ. A start is agreed earlier than that. */
+const CUT_LEAD_MS = 100;
+
 /** For each scenario, its agreed start in milliseconds since the start of the run, or null. */
 export type Starts = readonly (number | null)[];
 
@@ -102,7 +105,7 @@ function timed(plan: Plan, starts: Starts): Plan {
 function cutByFollowers(scenario: Scenario, all: readonly Scenario[]): Scenario {
   const followers = all.filter(({ after }) => after?.isAgreed === true && after.names.includes(scenario.name));
   if (followers.length === 0) return scenario;
-  return { ...scenario, cutAtMs: Math.min(...followers.map(({ startTimeMs }) => startTimeMs)) };
+  return { ...scenario, cutAtMs: Math.min(...followers.map(({ startTimeMs }) => startTimeMs)) - CUT_LEAD_MS };
 }
 
 /** Returns how long a run is now expected to last, if the followers that wait start when their predecessors should end. */

@@ -21,10 +21,29 @@ function randomPhase(random, data) {
   return outcome === null ? attempt : { ...attempt, result };
 }
 
+function randomRenewal(random) {
+  const { result, ...begun } = randomPhase(random, null);
+  // Only its member ends an attempt, so an attempt has one result.
+  const latest = result ? { ...begun, result: { outcome: "passed", endedAtMs: NOW, data: null, error: "" } } : begun;
+  const value = { attempt: 1 + random.below(2), beganAtMs: NOW, data: random.pick(["1", "2", null]) };
+  const counts = { passed: random.below(2), failed: random.below(2), error: random.pick(["", "p"]) };
+  return { latest, ...counts, ...(random.below(2) && { value }) };
+}
+
 function randomControl(random) {
   const lineage = random.pick([null, "x", "y"]);
   const control = { ...firstControl(random.pick(["a", "b"]), lineage && random.pick([null, NOW, NOW + 1]), lineage) };
   if (lineage !== null && random.below(2)) control.setup = randomPhase(random, true);
+  if (control.startAtMs !== null && random.below(2)) control.renewal = randomRenewal(random);
+  if (control.startAtMs !== null && random.below(2))
+    control.starts = [
+      {
+        scenario: 1,
+        afterMs: random.below(2),
+        author: random.pick(["a", "b"]),
+        ...random.pick([{}, { isAgreed: true }]),
+      },
+    ];
   if (random.below(2)) control.teardown = randomPhase(random, null);
   if (random.below(2))
     control.absences = [
@@ -67,7 +86,8 @@ describe("the phases of a run", () => {
 
   it("survive the wire, like console lines and what they add to reports", () => {
     const { document, plan: parsed } = parsePlan(
-      "name: p\ntarget: http://127.0.0.1:1\nscenarios: { s: { executor: constant-vus, vus: 1, duration: 1s, flow: [{ get: / }] } }",
+      "name: p\ntarget: http://127.0.0.1:1\nscenarios: { s: { executor: constant-vus, vus: 1, duration: 1s, flow: [{ get: / }] }, " +
+        "t: { executor: constant-vus, vus: 1, duration: 1s, startAfter: s, flow: [{ get: / }] } }",
     );
     const spec = { ...runOf(parsed, null).spec, document, planHash: planHash(document) };
     const random = new Random(2);
