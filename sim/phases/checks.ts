@@ -27,13 +27,12 @@ export function violationsOf(trial: Trial, outcome: Outcome): string[] {
 }
 
 function ofFollower(follower: Scenario, index: number, { plan }: Trial, outcome: Outcome): string[] {
-  const { world, run, struck } = outcome;
+  const { world, run, struck, startAtMs: runStartMs } = outcome;
   const { name, after, executor } = follower;
   if (after === undefined) return [];
   const summary = outcome.summary!;
   const { startSeconds, iterations } = summary.scenarios[name]!;
   if (startSeconds === undefined) return summary.state === "stopped" ? [] : [`${name} never started`];
-  const runStartMs = Date.parse(summary.startedAt!);
   const startMs = runStartMs + 1000 * startSeconds;
   const spanOf = (other: string): { firstMs: number; lastMs: number } | undefined =>
     world.target.spans.get(
@@ -65,7 +64,7 @@ function ofFollower(follower: Scenario, index: number, { plan }: Trial, outcome:
   return faults;
 }
 
-function ofRenewals({ plan, renewals }: Trial, { attempts, assigned, struck, summary }: Outcome): string[] {
+function ofRenewals({ plan, renewals }: Trial, { attempts, assigned, struck, summary, startAtMs }: Outcome): string[] {
   const everyMs = plan.renewEveryMs!;
   const tries = attempts.filter(({ phase }) => phase === "renew");
   const passed = attempts.filter(({ phase, hasPassed }) => phase !== "teardown" && hasPassed);
@@ -87,7 +86,7 @@ function ofRenewals({ plan, renewals }: Trial, { attempts, assigned, struck, sum
       faults.push(`${phase} got an old value`);
   // A renewal that hangs takes its timeout, and the next one follows a second later.
   const maxGapMs = everyMs + SPREADS_MS + (renewals.includes("hangs") ? 6000 : 0);
-  const endMs = Date.parse(summary!.endedAt!) - EPOCH_MS;
+  const endMs = startAtMs + 1000 * summary!.durationSeconds - EPOCH_MS;
   const begunMs = [...attempts.filter(({ phase }) => phase !== "teardown").map(({ beganMs }) => beganMs), endMs];
   // The first renewal waits for the start time of the run, which the director sets after a poll.
   for (const [i, atMs] of begunMs.entries())

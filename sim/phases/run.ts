@@ -27,6 +27,7 @@ export interface Attempt {
 export interface Outcome {
   readonly world: World;
   readonly run: string;
+  readonly startAtMs: number;
   readonly summary: Summary | null;
   readonly attempts: readonly Attempt[];
   /** Each assignment that an engine has got, with the result of setup in it. */
@@ -70,7 +71,9 @@ class TrialRunner {
     world.runFor(3000);
     const reply = world.summary(world.living()[0]!, this.#run);
     const summary = reply.kind === "summary" ? reply.summary : null;
-    return { world, run: this.#run, summary, attempts: this.#attempts, assigned: this.#assigned, struck: this.#struck };
+    const startAtMs = world.agent(world.living()[0]!).runs.get(this.#run)?.control.startAtMs ?? 0;
+    const seen = { attempts: this.#attempts, assigned: this.#assigned, struck: this.#struck };
+    return { world, run: this.#run, startAtMs, summary, ...seen };
   }
 
   #isOver(): boolean {
@@ -82,7 +85,7 @@ class TrialRunner {
   readonly #make: MakeMachine = (self, localMs, tables) => {
     const machine = productionCore(self, localMs, tables);
     const handle = machine.handle.bind(machine);
-    machine.handle = (input: In, nowMs: number): Effect[] => {
+    machine.handle = (input: In, nowMs: number): readonly Effect[] => {
       const effects = handle(input, nowMs);
       for (const effect of effects)
         if (effect.kind === "broadcast")

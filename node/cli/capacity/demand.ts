@@ -3,7 +3,7 @@
 import { curveOf } from "../../plan/schedule/curve.ts";
 import { executorDurationMs, lastStartMs } from "../../plan/schedule/duration.ts";
 import { hasFixedIterations } from "../../plan/schedule/iteration-shares.ts";
-import { hasFollowers } from "../../plan/schedule/sequence.ts";
+import { hasFollowers, predecessorsIn } from "../../plan/schedule/sequence.ts";
 import type { Executor, Plan, Scenario } from "../../plan/types.ts";
 import type { Cost } from "./cost.ts";
 import { type Given, averageOf, durationMsOf } from "./iteration.ts";
@@ -63,7 +63,7 @@ function possibleTimings(plan: Plan): Plan[] {
 
 /** Returns the plan as it runs if the fixed iterations that others wait for end as near to `atMs` as they can. */
 function withFixedEnds(plan: Plan, atMs: number): Plan {
-  const awaited = new Set(plan.scenarios.flatMap(({ after }) => after?.names ?? []));
+  const awaited = new Set(predecessorsIn(plan).map((index) => plan.scenarios[index]!.name));
   const timed = new Map<string, Scenario>();
   const timeOf = (name: string): Scenario =>
     timed.getOrInsertComputed(name, () => {

@@ -10,7 +10,7 @@ import { poolsOf } from "../../plan/schedule/pools.ts";
 import { RangeTable } from "../../plan/schedule/range-table.ts";
 import { factorsOf } from "../../plan/schedule/scaling.ts";
 import { type Segment, stripeAt, type Waits } from "../../plan/schedule/schedule.ts";
-import { isWaiting, withStarts } from "../../plan/schedule/sequence.ts";
+import { isWaiting, predecessorsIn, withStarts } from "../../plan/schedule/sequence.ts";
 import { EMPTY_STRIPE, isSpread, type Stripe } from "../../plan/schedule/stripe.ts";
 import type { Passed } from "../../plan/schedule/vu-passing.ts";
 import { VuPlacement } from "../../plan/schedule/vu-placement.ts";
@@ -42,7 +42,6 @@ import { Tracer } from "../session/tracer.ts";
 import type { EventLoop } from "./event-loop.ts";
 import type { FromWorker, PassMessage, RetargetMessage, RunUpdate, StartMessage } from "./messages.ts";
 import type { RunnerFactory, Runners } from "./runners.ts";
-import { predecessorsIn } from "./scenario-ends.ts";
 import { StopOrder } from "./stop-order.ts";
 import { type ThreadResources, threadResources } from "./thread-resources.ts";
 

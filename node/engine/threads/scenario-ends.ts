@@ -4,13 +4,8 @@
 // although the message may still be on its way. So each change of the agent's iterations begins a new *epoch*, which a
 // thread repeats in its reports.
 
+import { predecessorsIn } from "../../plan/schedule/sequence.ts";
 import type { Plan } from "../../plan/types.ts";
-
-/** Returns the indexes of the scenarios that another starts after. */
-export function predecessorsIn({ scenarios }: Plan): number[] {
-  const names = new Set(scenarios.flatMap(({ after }) => after?.names ?? []));
-  return scenarios.flatMap(({ name }, index) => (names.has(name) ? [index] : []));
-}
 
 export class ScenarioEnds {
   epoch = 0;

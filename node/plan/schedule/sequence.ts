@@ -64,6 +64,12 @@ export function hasFollowers(plan: Plan): boolean {
   return plan.longestMs !== undefined;
 }
 
+/** Returns the indexes of the scenarios that another starts after. */
+export function predecessorsIn({ scenarios }: Plan): number[] {
+  const names = new Set(scenarios.flatMap(({ after }) => after?.names ?? []));
+  return scenarios.flatMap(({ name }, index) => (names.has(name) ? [index] : []));
+}
+
 export function isWaiting({ after }: Scenario): boolean {
   return after !== undefined && after.isAgreed !== true;
 }
