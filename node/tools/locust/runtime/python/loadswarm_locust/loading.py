@@ -214,10 +214,11 @@ def _user_classes(locust: Any, paths: list[str], modules: list[ModuleType]) -> d
             raise LoadError(f"two files define the user class {name}", "Rename one of them.")
         classes[name] = value
     has_tests = any(name.startswith(("test_", "Test")) for module in modules for name in vars(module))
-    from_tests = getattr(sys.modules.get("locust.util.load_locustfile"), "load_locustfile_pytest", None)
-    if not classes and has_tests and from_tests is not None:
+    if not classes and has_tests and hasattr(locust.user.users, "PytestUser"):
+        from locust.util.load_locustfile import load_locustfile_pytest
+
         for path in paths:
-            classes.update(from_tests(path))
+            classes.update(load_locustfile_pytest(path))
     if not classes:
         hint = "Define a class that extends HttpUser, FastHttpUser or User, and is not abstract."
         raise LoadError("the locustfile has no user class", hint, shown_path(paths[0]))

@@ -24,6 +24,7 @@ _OF_MACHINE = re.compile(r"/(proc|sys|dev|usr|lib\w*|s?bin|etc)/|.*/\.")
 _BETWEEN = {"os", "genericpath", "posixpath", "pathlib", "glob", "shutil", "codecs", "configparser", __package__}
 #: These modules try many paths for reasons of their own.
 _SEARCHING = {"importlib", "zipimport", "linecache", "tokenize", "inspect", "tempfile", "pkgutil", "pkg_resources"}
+_SEARCHING |= {"_pytest", "iniconfig"}
 _GLOBS = {"glob.glob": 0, "pathlib.Path.glob": 1, "pathlib.Path.rglob": 1}
 
 
