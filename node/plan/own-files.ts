@@ -10,6 +10,8 @@ export const TIME_ZONE = "(time zone)";
 export const INSTALLED = ".loadswarm/installed/";
 /** Each file in this folder holds a Python package, in the format of `packed`. */
 export const PYTHON_PACKAGES = `${INSTALLED}python/`;
+/** These packages have a .pth file, or Locust's own libraries import them. Only an agent after release 0.8 sees to that. */
+export const PYTHON_PACKAGES_AT_START = `${PYTHON_PACKAGES}at-start/`;
 
 type Files = readonly (readonly [name: string, bytes: Uint8Array])[];
 

@@ -43,7 +43,7 @@ export async function sendPlan(
 ): Promise<Published> {
   const { plan, key } = publication;
   const operator = publication.operator ?? (await client.operatorKey());
-  await uploadFiles(caller, plan.blobs, isOld);
+  await uploadFiles(caller, plan, isOld);
   const permit = operator === null ? null : await permitFor(caller, operator, plan, key);
   // List the runs first, to tell later whether we created the run. The response's `created` is not enough, because it
   // is also false for our own run if the response to an earlier attempt was lost.

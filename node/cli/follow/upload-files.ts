@@ -2,14 +2,18 @@
 
 import { type Caller, unlessRefused } from "../../client/client.ts";
 import type { LoadedPlan } from "../../loader/files/plan-file.ts";
+import { INSTALLED } from "../../plan/own-files.ts";
 
-/** Smaller files are uploaded about as fast as the agent can say that it has them. */
+/** Smaller files are uploaded about as fast as the agent can say that it has them, unless they are many packages. */
 const MIN_ASKED_BYTES = 256 * 1024;
 
 /** `isOld` is true for an agent that cannot say which files it lacks. */
-export async function uploadFiles(caller: Caller, blobs: LoadedPlan["blobs"], isOld: boolean): Promise<void> {
+export async function uploadFiles(caller: Caller, { plan, blobs }: LoadedPlan, isOld: boolean): Promise<void> {
   const headers = { "content-type": "application/octet-stream" };
-  const missing = isOld ? null : await missingOf(caller, blobs);
+  const totalBytes = blobs.values().reduce((sum, { length }) => sum + length, 0);
+  const asks =
+    totalBytes >= MIN_ASKED_BYTES || Object.keys(plan.files ?? {}).some((name) => name.startsWith(INSTALLED));
+  const missing = asks && !isOld ? await missingOf(caller, blobs) : null;
   for (const [sha256, body] of blobs) {
     if (missing?.includes(sha256) === false) continue;
     const path = `/api/v1/blobs/${sha256}`;
@@ -20,7 +24,6 @@ export async function uploadFiles(caller: Caller, blobs: LoadedPlan["blobs"], is
 /** Returns null if all files are to be uploaded. */
 async function missingOf(caller: Caller, blobs: LoadedPlan["blobs"]): Promise<readonly string[] | null> {
   const files = Array.from(blobs, ([sha256, { length }]) => ({ sha256, sizeBytes: length }));
-  if (files.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0) < MIN_ASKED_BYTES) return null;
   const headers = { "content-type": "application/json" };
   const request = { method: "POST", path: "/api/v1/blobs/missing", headers, body: JSON.stringify({ files }) };
   const response = await caller.call({ ...request, timeoutMs: transferMs(0) }).catch(unlessRefused);

@@ -45,9 +45,14 @@ export interface LoadedPlan {
   readonly imports?: readonly string[];
   /**
    * Adds to `loaded` what is installed beside the test on this machine, and what the agents lack. `ofAgents` is null if
-   * they are too old to say.
+   * they are too old to say, and empty if they have only the tool itself. `maxBytes` replaces the limit of a run.
    */
-  withInstalled?(loaded: LoadedPlan, ofAgents: Installed | null, warn: (text: string) => void): Promise<LoadedPlan>;
+  withInstalled?(
+    loaded: LoadedPlan,
+    ofAgents: Installed | null,
+    warn: (text: string) => void,
+    maxBytes?: number,
+  ): Promise<LoadedPlan>;
 }
 
 /** Adds one of the files of plan/own-files.ts. */

@@ -33,7 +33,7 @@ export interface Inspection {
   readonly locustfiles: readonly string[];
   readonly files: readonly string[];
   readonly pythonPath: readonly string[];
-  /** The installed modules that the test's code and its libraries import. The other fields are for packages.py. */
+  /** The installed top-level modules that the test's source names, and all that are loaded. The rest is for packages.py. */
   readonly imports: { readonly python: string; readonly ofTest: readonly string[]; readonly loaded: readonly string[] };
   /** True if the source may set an exit code. */
   readonly hasGate: boolean;

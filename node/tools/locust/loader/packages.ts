@@ -1,8 +1,7 @@
-// Adds those packages of the user's Python to a run that the test needs and the agents lack.
+// Adds those packages of the user's Python to a run that the agents lack.
 //
 // Each package is a file of its own in the plan, so that agents can keep it by its hash for the next run.
 
-import { join } from "node:path";
 import { LoadswarmError } from "../../../common/errors.ts";
 import { BUILD_PYTHON_IMAGE } from "../../../common/python-image.ts";
 import type { Installed, Variables } from "../../../engine/programs/program.ts";
@@ -10,7 +9,8 @@ import { MAX_FILES_BYTES, readBlob, withBlobs } from "../../../loader/files/blob
 import { statsOf } from "../../../loader/files/bounded-file.ts";
 import { type LoadedPlan, parseOrThrow } from "../../../loader/files/plan-file.ts";
 import { LIMITS } from "../../../plan/defaults.ts";
-import { packed, PYTHON_PACKAGES } from "../../../plan/own-files.ts";
+import { packed, PYTHON_PACKAGES, PYTHON_PACKAGES_AT_START } from "../../../plan/own-files.ts";
+import { firstNames } from "../../../summary/format.ts";
 import { runPythonJob } from "../runtime/python.ts";
 import type { Inspection } from "./inspection.ts";
 
@@ -18,26 +18,45 @@ import type { Inspection } from "./inspection.ts";
 const TIMEOUT_MS = 300_000;
 /** A refusal for size names this many packages. */
 const MAX_NAMED = 3;
+/** The line on what stays behind names this many packages, and up to three times as many plug-ins. */
+const MAX_LEFT_NAMED = 8;
 /** So many entries of a plan's `files` are left for the authorities and the time zone. */
 const SPARE_FILES = 2;
 /** packages.py lists the version of an agent's Python under this name. */
 const PYTHON = "(python)";
+/** It lists what Locust needs under this name, unless the agent is of release 0.8. */
+const OF_LOCUST = "(locust)";
 const IMAGE_HINT = `Give the agents an image with them: ${BUILD_PYTHON_IMAGE}`;
 
-/** A package that the test needs, and that the agents do not have in the user's version. */
+/** A package of the user's Python that the agents lack, or have in another version. */
 export interface Package {
   readonly name: string;
   readonly version: string;
-  /** The agents use their own version of a `kept` package. An `unsuitable` one does not support their Python. */
-  readonly state: "sent" | "kept" | "compiled" | "unsuitable";
+  /**
+   * The agents use their own version of what `locust` needs, and of a `kept` package. An `overlapping` one has modules of
+   * the former under another name. An `unsuitable` one does not support their Python. An `unwanted` one was not imported,
+   * and belongs to the system or is compiled.
+   */
+  readonly state: "sent" | "locust" | "kept" | "overlapping" | "compiled" | "unsuitable" | "unwanted";
   /** The versions of Python that it supports. */
   readonly python: string;
+  /** True if the test names it, if it is loaded, or if one of those requires it. */
+  readonly isImported: boolean;
   /** False if only a library has imported it, and can do without it. */
   readonly isOfTest: boolean;
   /** False if it was not imported while the locustfile was. */
   readonly isLoaded: boolean;
-  readonly root: string;
-  readonly files: readonly string[];
+  /** True if it has entry points or a .pth file. An agent cannot report that it is missing, because no import fails. */
+  readonly isPlugIn: boolean;
+  /** True if it has a .pth file, or is imported with Locust. */
+  readonly actsAtStart: boolean;
+  readonly files: readonly (readonly [name: string, path: string])[];
+}
+
+interface Comparison {
+  readonly packages: readonly Package[];
+  /** Python runs these files when it starts, and they belong to no package. */
+  readonly looseFiles: readonly string[];
 }
 
 export interface UserPython extends Pick<Inspection, "imports"> {
@@ -60,7 +79,7 @@ export async function withPackages(
     const message = `agents of release 0.7 cannot divide ${totals.join(" and ")} of locust-plugins among themselves`;
     throw new LoadswarmError("PLAN_INVALID", message, "Upgrade the agents, or run the test without --to.");
   }
-  const { packages } = await runPythonJob<{ packages: Package[] }>({
+  const { packages, looseFiles } = await runPythonJob<Comparison>({
     python: imports.python,
     module: "packages",
     cwd: ".",
@@ -69,19 +88,30 @@ export async function withPackages(
     timeoutMs: TIMEOUT_MS,
   });
   if (ofAgents === null) {
-    const names = packages.filter(({ isOfTest }) => isOfTest).map(({ name }) => name);
+    const names = packages.filter(({ isOfTest, state }) => isOfTest && state !== "locust").map(({ name }) => name);
     if (names.length > 0) warn(`agents of release 0.7 get no Python packages, so they must have ${names.join(", ")}`);
     return loaded;
   }
   checkLacking(packages, ofAgents[PYTHON]!, warn);
-  const kept = packages.filter(({ state }) => state === "kept");
-  const versions = kept.map(({ name, version }) => `${name} ${ofAgents[name]} (yours is ${version})`);
-  if (kept.length > 0) warn(`the agents use their own ${versions.join(", ")}`);
-  const sent = packages.filter(({ state }) => state === "sent");
+  const pure = packages.filter(({ state }) => state === "sent");
+  const isWhole = excessOf(loaded, pure, maxBytes) === null;
+  const sent = isWhole ? pure : pure.filter(({ isImported }) => isImported);
+  const excess = excessOf(loaded, sent, maxBytes);
+  if (excess !== null) throw new LoadswarmError("PLAN_TOO_LARGE", excess, IMAGE_HINT);
+  const unsent = packages.filter((each) => !sent.includes(each));
+  for (const text of [ownVersionsText(unsent, ofAgents), leftBehindText(unsent, looseFiles, ofAgents)])
+    if (text !== null) warn(text);
+  const early = sent.filter(({ actsAtStart }) => actsAtStart).map(({ name }) => name);
+  if (early.length > 0 && PYTHON in ofAgents && !(OF_LOCUST in ofAgents))
+    warn(
+      `agents of release 0.8 run no .pth file and add packages only after Locust, so ${early.join(", ")} may have no effect`,
+    );
   if (sent.length === 0 && totals.length === 0) return loaded;
-  checkSize(loaded, sent, maxBytes);
   const hasRoom = Object.keys(loaded.plan.files ?? {}).length + sent.length + SPARE_FILES <= LIMITS.files;
-  const groups = Map.groupBy(sent, ({ name }) => PYTHON_PACKAGES + (hasRoom ? name : "all"));
+  const groups = Map.groupBy(
+    sent,
+    ({ name, actsAtStart }) => (actsAtStart ? PYTHON_PACKAGES_AT_START : PYTHON_PACKAGES) + (hasRoom ? name : "all"),
+  );
   const files = Array.from(groups, ([name, group]) => [name, packed(group.flatMap(contentOf))]);
   const document = JSON.parse(loaded.document);
   const locust = { ...document.locust, ...(totals.length > 0 && { hasTotals: true }) };
@@ -107,12 +137,45 @@ function checkLacking(packages: readonly Package[], python: string, warn: (text:
   warn(`${problems}; the run ends if a task imports one. ${IMAGE_HINT}`);
 }
 
-function checkSize({ blobs }: LoadedPlan, sent: readonly Package[], maxBytes: number): void {
+function ownVersionsText(unsent: readonly Package[], ofAgents: Installed): string | null {
+  const versions = unsent
+    .filter(
+      ({ name, state, isImported, isPlugIn }) => name in ofAgents && (state === "locust" || isImported || isPlugIn),
+    )
+    .map(({ name, version }) => `${name} ${ofAgents[name]} (yours is ${version})`);
+  return versions.length === 0 ? null : `the agents use their own ${versions.join(", ")}`;
+}
+
+/** A compiled package that nothing has asked for is left out, since an agent reports each import that fails. */
+function leftBehindText(unsent: readonly Package[], looseFiles: readonly string[], ofAgents: Installed): string | null {
+  const lacking = unsent.filter(({ name, state }) => !(name in ofAgents) && state !== "locust");
+  const [urgent, others] = [[...looseFiles], [] as string[]];
+  for (const { name, state, isOfTest, isLoaded, isPlugIn } of lacking) {
+    const cannotRun = state === "compiled" || state === "unsuitable";
+    if (cannotRun && isOfTest) continue;
+    if (isLoaded || isPlugIn || state === "overlapping") urgent.push(name);
+    else if (!cannotRun) others.push(name);
+  }
+  if (urgent.length + others.length === 0) return null;
+  const names = firstNames(
+    [...urgent, ...others],
+    Math.max(MAX_LEFT_NAMED, Math.min(urgent.length, 3 * MAX_LEFT_NAMED)),
+  );
+  const why = lacking.some(({ state }) => state === "unwanted")
+    ? "; only what is imported travels from a system's Python, so use a virtual environment"
+    : lacking.some(({ state }) => state === "sent")
+      ? "; only what is imported travels, because all packages together are too large"
+      : "";
+  return `the agents lack these parts of your Python, which stay behind: ${names}${why}`;
+}
+
+/** Says how `sent` exceeds a limit, or returns null if it does not. */
+function excessOf({ blobs }: LoadedPlan, sent: readonly Package[], maxBytes: number): string | null {
   const sum = (sizes: Iterable<number>): number => [...sizes].reduce((a, b) => a + b, 0);
   const sizes = sent.map((each) => ({
     title: titleOf(each),
     // The index of a packed file has each name too.
-    bytes: sum(each.files.map((name) => (statsOf(join(each.root, name))?.size ?? 0) + 2 * name.length + 20)),
+    bytes: sum(each.files.map(([name, path]) => (statsOf(path)?.size ?? 0) + 2 * name.length + 20)),
     files: each.files.length,
   }));
   const inMiB = (bytes: number): string => `${Number((bytes / 2 ** 20).toFixed(1))} MiB`;
@@ -122,22 +185,21 @@ function checkSize({ blobs }: LoadedPlan, sent: readonly Package[], maxBytes: nu
   ] as const;
   for (const [key, limit, used, shown] of limits) {
     const total = sum(sizes.map((each) => each[key]));
-    if (used + total <= limit) continue;
+    if (total === 0 || used + total <= limit) continue;
     const largest = sizes.sort((a, b) => b[key] - a[key]).slice(0, MAX_NAMED);
-    throw new LoadswarmError(
-      "PLAN_TOO_LARGE",
-      `the agents lack ${shown(total)} of Python packages, and a run is limited to ${shown(limit)}; ` +
-        `the largest are ${largest.map((each) => `${each.title} (${shown(each[key])})`).join(", ")}`,
-      IMAGE_HINT,
+    return (
+      `the agents lack ${shown(total)} of Python packages, and the limit is ${shown(limit)}; ` +
+      `the largest are ${largest.map((each) => `${each.title} (${shown(each[key])})`).join(", ")}`
     );
   }
+  return null;
 }
 
 /** Writes the list RECORD anew, because the installed one depends on where the package was installed. */
-function contentOf({ root, files }: Package): (readonly [string, Uint8Array])[] {
-  const contents = files.map((name) => [name, readBlob(join(root, name), "The agents lack it.")] as const);
-  const metadata = files.find((name) => /^[^/]+\.dist-info\/METADATA$/.test(name));
+function contentOf({ files }: Package): (readonly [string, Uint8Array])[] {
+  const contents = files.map(([name, path]) => [name, readBlob(path, "The agents lack it.")] as const);
+  const metadata = files.find(([name]) => /^[^/]+\.dist-info\/METADATA$/.test(name))?.[0];
   if (metadata === undefined) return contents;
-  const record = files.map((name) => `"${name.replaceAll('"', '""')}",,\n`).join("");
+  const record = files.map(([name]) => `"${name.replaceAll('"', '""')}",,\n`).join("");
   return [...contents, [metadata.replace(/METADATA$/, "RECORD"), Buffer.from(record)]];
 }

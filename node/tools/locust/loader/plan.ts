@@ -88,17 +88,17 @@ function packagesOf(
   env: Variables,
   maxBytes: number | undefined,
 ): Pick<LoadedPlan, "imports" | "withInstalled"> {
-  if (imports.ofTest.length === 0) return {};
   const given = Object.entries(written["options"] ?? {}).flatMap(([name, value]) =>
     value ? [name.replace(/^-+/, "")] : [],
   );
   const limits = imports.loaded.includes("locust_plugins")
     ? given.filter((name) => /^(iterations|ips)$/.test(name))
     : [];
-  const python = { imports, totals: [...limits.map((name) => `--${name}`), ...totals], env, maxBytes };
+  const python = { imports, totals: [...limits.map((name) => `--${name}`), ...totals], env };
   return {
-    imports: [...new Set(imports.ofTest.map((name) => name.split(".")[0]!))],
-    withInstalled: (loaded, ofAgents, warn) => withPackages(loaded, python, ofAgents, warn),
+    imports: imports.ofTest,
+    withInstalled: (loaded, ofAgents, warn, limit = maxBytes) =>
+      withPackages(loaded, { ...python, maxBytes: limit }, ofAgents, warn),
   };
 }
 

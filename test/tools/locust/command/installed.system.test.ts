@@ -26,7 +26,7 @@ const cwd = folderWith({
   ...PACKAGES,
   "rows.csv": ["name", ...Array(100).keys(), ""].join("\n"),
   "all.py": fileWith(
-    `import greeter, time, yaml
+    `import greeter, importlib.metadata, requests, sys, time, yaml
 from locust_plugins.csvreader import CSVDictReader
 rows = CSVDictReader("rows.csv")
 ${GATE}`,
@@ -34,14 +34,20 @@ ${GATE}`,
         name = next(rows)["name"]
         time.sleep(0.5 * (name == "0"))
         seen.extend([name] * (name == "0"))
-        self.client.get(f"/{greeter.word()}/{late.NAME}/{yaml.safe_load('0x10')}/{time.timezone}/row{name}")`,
+        [hook] = importlib.metadata.entry_points(group="shop.hooks")
+        found = hook.load()(f"{sys.modules['tenant'].NAME}/{requests.compat.json.__name__}/")
+        self.client.get(f"/{found}/{greeter.word()}/{late.NAME}/{yaml.safe_load('0x10')}/{time.timezone}/row{name}")`,
   ),
   "misses.py": fileWith(
     "import importlib",
-    `for name in ("LATE", "NOBODY_HAS_THIS"):
+    `for name in ("SPEEDY", "NOBODY_HAS_THIS"):
             try: importlib.import_module(name.lower())
             except ImportError: self.client.get("/without")`,
   ),
+  "pytests/test_shop.py": 'import time\ndef test_front(session):\n    session.get("/front")\n    time.sleep(600)\n',
+  "pytests/conftest.py": "",
+  "pytests/pyproject.toml": "[tool.pytest.ini_options]\n",
+  "pytests/unrelated.txt": "",
   "gate.py": fileWith(GATE, 'seen.append(self.client.get("/"))', "constant(600)"),
   "limited.py": fileWith("", 'self.client.get("/")'),
   "paced.py": fileWith(
@@ -75,18 +81,19 @@ describe("on three agents without the user's packages", WITH_USER_PACKAGES, () =
   it("runs the iterations once in all, each with a row of its own, and ends with one process's exit code", async () => {
     const { code, received, output } = await run(`${LOCUST} all.py -u 6 -i 20 --expect-workers 3 ${to}`);
     const starts = new Set(received.map((line) => line.replace(/row\d+$/, "")));
-    assert.deepEqual([code, [...starts]], [3, ["GET /hello-1.0-4/late/16/-32400/"]], output);
+    assert.deepEqual([code, [...starts]], [3, ["GET /blue/simplejson/signed/hello-1.0-4/late/16/-32400/"]], output);
     const rows = received.map((line) => Number(/\d+$/.exec(line)[0])).sort((a, b) => a - b);
     assert.deepEqual(rows, [...Array(20).keys()], output);
     assert.match(output, /Each process has its own seen, which/);
     assert.match(output, /warning: the agents lack speedy, which a library tried to import/);
     assert.match(output, /GREETER_STYLE/);
+    assert.match(output, /faulty\.pth of your Python fails on this agent: ZeroDivisionError/);
   });
 
-  it("names an import that a task has caught, also if an earlier run has sent the package", async () => {
+  it("names an import that a task has caught", async () => {
     const { code, output } = await run(`${LOCUST} misses.py -u 1 -t 60 ${to}`);
     assert.equal(code, 111, output);
-    assert.match(output, /the agents cannot import late, which your Python has/);
+    assert.match(output, /the agents cannot import speedy, which your Python has/);
   });
 
   it("ends a search for the breaking point for such an import", async () => {
@@ -94,13 +101,18 @@ describe("on three agents without the user's packages", WITH_USER_PACKAGES, () =
       `breakpoint misses.py --rate 1 --max-rate 2 --step-duration 20s --target HOST ${to}`,
     );
     assert.equal(code, 111, output);
-    assert.match(output, /the agents cannot import late, which your Python has/);
+    assert.match(output, /the agents cannot import speedy, which your Python has/);
   });
 
   it("gives each user the wait that makes constant_total_ips a total", async () => {
     const { code, received, output } = await run(`${LOCUST} paced.py -u 6 -i 6 --expect-workers 3 ${to}`);
     // Six users make ten iterations a second if each waits 0.6 s.
     assert.deepEqual([code, received], [0, Array(6).fill("GET /6")], output);
+  });
+
+  it("runs a file of pytest functions, and takes nothing that pytest searches for as a missing file", async () => {
+    const { code, received, output } = await run(`${LOCUST} pytests/test_shop.py -u 3 -t 3 --expect-workers 3 ${to}`);
+    assert.deepEqual([code, received], [0, Array(3).fill("GET /front")], output);
   });
 
   itNightly("publish has the exit code too", async () => {

@@ -45,5 +45,13 @@ def word():
   ...installed("client", { "client.py": "try:\n    import speedy\nexcept ImportError:\n    raise SystemExit(1)" }),
   ...installed("modern", { "modern.py": "" }, { fields: "Requires-Python: >=3.8, !=3.9.*\n" }),
   ...installed("large", { "large.py": "#".repeat(2 ** 21) }),
+  ...installed("signer", {
+    "signer.py": 'def sign(path): return path + "signed"',
+    "signer-1.0.dist-info/entry_points.txt": "[shop.hooks]\nsign = signer:sign\n",
+  }),
+  ...installed("tenant", { "tenant.py": 'NAME = "none"', "tenant.pth": 'import tenant; tenant.NAME = "blue"\n' }),
+  ...installed("faulty", { "faulty.pth": "import sys; 1 / 0\n" }),
+  // requests prefers this module to Python's own, and looks for it when Locust is imported.
+  ...installed("simplejson", { "simplejson.py": "from json import *\nfrom json import JSONDecodeError" }),
   "site-packages/copied/__init__.py": "",
 };

@@ -1,32 +1,44 @@
-// Compares the packages that a locustfile imports in a real Python with what agents say they have.
+// Compares the packages of a real Python with what agents say they have.
 
 import assert from "node:assert/strict";
-import { writeFileSync } from "node:fs";
+import { execFileSync } from "node:child_process";
+import { globSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, it } from "node:test";
 import "../../../../node/tools/table.ts";
 import { load } from "../../../../node/loader/load.ts";
-import { PYTHON_PACKAGES, unpacked } from "../../../../node/plan/own-files.ts";
+import { PYTHON_PACKAGES, PYTHON_PACKAGES_AT_START, unpacked } from "../../../../node/plan/own-files.ts";
 import { requiredLevel } from "../../../../node/plan/required-level.ts";
 import { installedPackages } from "../../../../node/tools/locust/runtime/workspace.ts";
 import { LOCUST_1, LOCUST_2, USER_PACKAGES, WITH_USER_PACKAGES } from "../../../support/python.ts";
-import { PACKAGES } from "../command/packages.ts";
+import { installed, PACKAGES } from "../command/packages.ts";
 import { folderWith } from "../command/support.ts";
 
 const project = folderWith({});
 const folder = folderWith(PACKAGES);
+const REAL = { packages: join(USER_PACKAGES, "..") };
+const listings = {};
+const atStart = (name) => PYTHON_PACKAGES_AT_START.slice(PYTHON_PACKAGES.length) + name;
 
-async function loadedWith(head, { python = LOCUST_2.python, inTask = "pass", packages = folder, ...options } = {}) {
+async function loadedWith(
+  head,
+  { python = LOCUST_2.python, inTask = "pass", packages = folder, ofAgents = python, ...options } = {},
+) {
   const file = join(project, "locustfile.py");
   const user = `class Visitor(User):\n    @task\n    def visit(self):\n        ${inTask}\n`;
   writeFileSync(file, `from locust import User, task\n${head}\n${user}`);
-  const env = { PATH: process.env.PATH, PYTHONPATH: `${packages}/site-packages:${USER_PACKAGES}` };
+  const env = { PATH: process.env.PATH, PYTHONPATH: `${packages}/site-packages` };
   const loaded = await load(file, { python, ...options }, { env });
   assert.ok(loaded.ok, JSON.stringify(loaded.diagnostics));
-  const stock = await installedPackages(python);
-  const sentTo = async (more = {}) => {
+  const stock = await (listings[ofAgents] ??= installedPackages(ofAgents));
+  const sentTo = async (more = {}, maxBytes) => {
     const warnings = [];
-    const result = await loaded.withInstalled(loaded, more && { ...stock, ...more }, (text) => warnings.push(text));
+    const result = await loaded.withInstalled(
+      loaded,
+      more && { ...stock, ...more },
+      (text) => warnings.push(text),
+      maxBytes,
+    );
     const names = Object.keys(result.plan.files).filter((name) => name.startsWith(PYTHON_PACKAGES));
     const filesOf = (name) =>
       unpacked(Buffer.from(result.blobs.get(result.plan.files[PYTHON_PACKAGES + name].sha256)), 1000).map(
@@ -38,28 +50,46 @@ async function loadedWith(head, { python = LOCUST_2.python, inTask = "pass", pac
 }
 
 for (const [title, { python, skip }] of Object.entries({ "Locust 2": LOCUST_2, "Locust 1.1": LOCUST_1 }))
-  it(`sends what ${title} imports and requires, also in a task, and nothing else`, { skip }, async () => {
-    const { sentTo } = await loadedWith("import greeter, copied, requests", { python, inTask: "import late" });
-    const { names, filesOf, plan, warnings } = await sentTo();
-    assert.deepEqual([names, warnings], [["company-words", "copied", "greeter", "late"], []]);
-    const metadata = ["METADATA", "WHEEL"].map((name) => `greeter-1.0.dist-info/${name}`);
-    const code = ["greeter/__init__.py", "greeter/data/word.txt"];
-    assert.deepEqual(filesOf("greeter"), [...metadata, ...code, "greeter-1.0.dist-info/RECORD"]);
-    assert.deepEqual(requiredLevel(plan), { level: 7, features: ["Python packages of the user"] });
-  });
+  it(
+    `sends every pure package beside ${title}, or beyond the limit what is imported and required`,
+    { skip },
+    async () => {
+      const { sentTo } = await loadedWith("import greeter, copied, requests", { python, inTask: "import late" });
+      const { names, filesOf, plan, warnings } = await sentTo();
+      const others = ["client", "company-other", "large", "models", "modern", "signer", "unused"];
+      const imported = [atStart("simplejson"), "company-words", "copied", "greeter", "late"];
+      assert.deepEqual(names, [...imported, ...others, atStart("faulty"), atStart("tenant")].sort());
+      assert.deepEqual(warnings, ["the agents lack these parts of your Python, which stay behind: speedy"]);
+      const limited = await sentTo({}, 2 ** 20);
+      assert.deepEqual(limited.names, imported);
+      assert.match(limited.warnings.join("\n"), /^.*: faulty, signer, speedy, tenant, client, .* too large$/);
+      const metadata = ["METADATA", "WHEEL"].map((name) => `greeter-1.0.dist-info/${name}`);
+      const code = ["greeter/__init__.py", "greeter/data/word.txt"];
+      assert.deepEqual(filesOf("greeter"), [...metadata, ...code, "greeter-1.0.dist-info/RECORD"]);
+      assert.ok(requiredLevel(plan).level >= 7);
+    },
+  );
 
 describe("a locustfile with packages", LOCUST_2, () => {
   it("has the same plan wherever they are installed, and an unchanged one if the agents have them", async () => {
     const { loaded, sentTo } = await loadedWith("import late, requests");
     const elsewhere = await loadedWith("import late, requests", { packages: folderWith(PACKAGES) });
     assert.equal((await sentTo()).document, (await elsewhere.sentTo()).document);
-    assert.equal((await sentTo({ late: "1.0", requests: "0.1", locust: "1.1" })).document, loaded.document);
+    const names = (await sentTo()).names.map((name) => name.replace(atStart(""), ""));
+    const same = await sentTo({
+      ...Object.fromEntries(names.map((name) => [name, "1.0"])),
+      requests: "0.1",
+      locust: "1.1",
+    });
+    assert.equal(same.document, loaded.document);
+    assert.match(same.warnings.join(), /^the agents use their own locust 1\.1 \(yours is 2[\d.]+\), requests 0\.1 \(/);
     const { document, warnings } = await sentTo(null);
     assert.deepEqual(
       [document, warnings],
       [loaded.document, ["agents of release 0.7 get no Python packages, so they must have late"]],
     );
-    assert.deepEqual((await sentTo({ late: "0.9" })).names, ["late"]);
+    assert.ok((await sentTo({ late: "0.9" })).names.includes("late"));
+    assert.ok(!(await sentTo({ late: "0.9", "(locust)": "locust late" })).names.includes("late"));
   });
 
   it("is refused with all compiled ones in one message, unless the agents have them", async () => {
@@ -68,7 +98,7 @@ describe("a locustfile with packages", LOCUST_2, () => {
     });
     await assert.rejects(sentTo(), { message: /cannot travel: core 1\.0, speedy 1\.0$/, hint: /requirements\.txt/ });
     const { names, warnings } = await sentTo({ models: "0.5", core: "0.5" });
-    assert.deepEqual(names, []);
+    assert.ok(!names.includes("models"));
     assert.match(
       warnings.join("\n"),
       /speedy 1\.0; the run ends if a task.*\n.*own core 0\.5 .*models 0\.5 \(yours is 1\.0\)/,
@@ -83,17 +113,68 @@ describe("a locustfile with packages", LOCUST_2, () => {
     const { sentTo } = await loadedWith("import modern, large", { "max-files-size": 2 ** 20 });
     const message = "modern 1.0 needs Python >=3.8, !=3.9.*, and the agents have Python 3.9.2";
     await assert.rejects(sentTo({ "(python)": "3.9.2" }), { message });
-    await assert.rejects(sentTo(), { code: "PLAN_TOO_LARGE", message: /the largest are large 1\.0 \(2 MiB\), modern/ });
+    await assert.rejects(sentTo(), { code: "PLAN_TOO_LARGE", message: /the largest are large 1\.0 \(2 MiB\), / });
+  });
+
+  it("names what overlaps with Locust's libraries, and a compiled package that a library has found", async () => {
+    const packages = folderWith({
+      ...installed("fork", { "h11/__init__.py": "", "wsproto/__init__.py": "" }),
+      ...installed("tokens", { "tokens.py": "try:\n    import cipher.core\nexcept ImportError:\n    pass" }),
+      ...installed("cipher", {
+        "cipher/__init__.py": "",
+        "cipher/core.py": "from . import _rust",
+        "cipher/_rust.abi3.so": "",
+      }),
+    });
+    const { names, warnings } = await (await loadedWith("import tokens", { packages })).sentTo();
+    assert.deepEqual([names, warnings.join().split(": ")[1]], [["tokens"], "cipher, fork"]);
+  });
+
+  it("sends editable installs whole, with their metadata and without the paths of this machine", async () => {
+    const checkout = folderWith({
+      "a/src/shop/__init__.py": "",
+      "a/src/shop/late.json": "",
+      "b/hooks/__init__.py": "",
+      "b/hooks/.env": "",
+      "b/notes.txt": "",
+    });
+    const packages = folderWith({
+      ...installed("shop", { "_shop.pth": `${checkout}/a/src` }),
+      ...installed("shop_hooks", { "_hooks.pth": `${checkout}/b` }),
+    });
+    const run = (python, ...args) => execFileSync(python, args, { encoding: "utf8" }).trim();
+    run(LOCUST_2.python, "-m", "venv", "--without-pip", `${packages}/venv`);
+    const [own, ofLocust] = [`${packages}/venv`, join(LOCUST_2.python, "../..")].map(
+      (prefix) => globSync(`${prefix}/lib/*/site-packages`)[0],
+    );
+    writeFileSync(`${own}/loose.pth`, `${ofLocust}\nimport site; site.addsitedir("${packages}/site-packages")\n`);
+    const options = { packages, python: `${packages}/venv/bin/python`, ofAgents: LOCUST_2.python };
+    const { loaded, sentTo } = await loadedWith("import shop", options);
+    const { filesOf, warnings } = await sentTo();
+    assert.ok(loaded.files.includes(`${checkout}/a/src/shop/late.json`));
+    const info = ["METADATA", "WHEEL", "RECORD"].map((name) => `shop_hooks-1.0.dist-info/${name}`);
+    assert.deepEqual(filesOf("shop-hooks"), ["hooks/__init__.py", ...info]);
+    assert.match(warnings.join(), /stay behind: loose\.pth$/);
+  });
+
+  it("sends only what is imported from a system's Python, and names the rest", async () => {
+    const ask = (code) => execFileSync(LOCUST_2.python, ["-c", code], { encoding: "utf8" }).trim();
+    const python = ask("import sys; print(sys._base_executable)");
+    const ofLocust = ask("import sysconfig; print(sysconfig.get_path('purelib'))");
+    const options = { python, ofAgents: LOCUST_2.python, packages: `${ofLocust}:${folder}` };
+    const { names, warnings } = await (await loadedWith("import late", options)).sentTo();
+    assert.deepEqual([names.includes("late"), names.includes("unused")], [true, false]);
+    assert.match(warnings.join("\n"), /stay behind: .*signer.*use a virtual environment$/);
   });
 
   it("sends PyYAML without its optional compiled module", WITH_USER_PACKAGES, async () => {
-    const files = (await (await loadedWith("import yaml")).sentTo()).filesOf("pyyaml");
+    const files = (await (await loadedWith("import yaml", REAL)).sentTo()).filesOf("pyyaml");
     assert.deepEqual([files.includes("yaml/loader.py"), files.filter((name) => name.endsWith(".so"))], [true, []]);
-    await assert.rejects((await loadedWith("import yaml.cyaml")).sentTo(), /cannot travel: pyyaml/);
+    await assert.rejects((await loadedWith("import yaml.cyaml", REAL)).sentTo(), /cannot travel: pyyaml/);
   });
 
   it("keeps agents of release 0.7 from a reader of locust-plugins", WITH_USER_PACKAGES, async () => {
-    const { sentTo } = await loadedWith("from locust_plugins.csvreader import CSVReader as Rows");
+    const { sentTo } = await loadedWith("from locust_plugins.csvreader import CSVReader as Rows", REAL);
     assert.equal(requiredLevel((await sentTo({ "locust-plugins": "5.0.3" })).plan).level, 7);
     await assert.rejects(sentTo(null), /release 0\.7 cannot divide CSVReader/);
   });

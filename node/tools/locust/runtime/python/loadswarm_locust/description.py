@@ -8,6 +8,7 @@ import sys
 from typing import Any
 
 from .distributed import use_of_master
+from .imports import imported
 from .owners import name_of
 from .project_files import ProjectFiles, modules_named_in, trees_of
 
@@ -73,15 +74,14 @@ def describe(
         for user in environment.user_classes
     ]
     has_shape = getattr(environment, "shape_class", None) is not None
-    imports = project.imports.collect(named)
     return {
         **files,
         "locustfiles": locustfiles,
         "classes": classes,
-        "imports": imports,
+        "imports": imported(named),
         "totals": totals_in(files["files"]),
         "hasGate": has_gate(files["files"]),
-        "master": use_of_master(files["files"], [*named, *imports["ofTest"], *imports["ofLibraries"]]),
+        "master": use_of_master(files["files"], named),
         "variables": project.variables.collect(trees_of(files["files"])),
         "shape": shape.record(environment, duration_ms) if has_shape else None,
     }

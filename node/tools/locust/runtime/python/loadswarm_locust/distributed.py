@@ -4,9 +4,10 @@ from __future__ import annotations
 
 import ast
 import sys
-from types import ModuleType
+from types import FunctionType, ModuleType
 from typing import Any, Iterable, Iterator
 
+from .imports import top_of
 from .owners import SOURCES, Owners, name_of
 from .project_files import trees_of
 
@@ -30,33 +31,35 @@ USES = {
 _NAMES = {name for owners in USES.values() for names in owners.values() for name in names}
 
 
-def use_of_master(files: Iterable[str], imported: Iterable[str]) -> dict[str, Any] | None:
-    """`imported` are the installed modules that the test uses, itself or through a library."""
+def use_of_master(files: Iterable[str], named: Iterable[str]) -> dict[str, Any] | None:
+    """`named` are the modules that the test's source names."""
     # Locust imports these by itself if they are installed.
-    unused = {"locust_cloud"} | ({"locust_plugins"} - {name.split(".")[0] for name in imported})
+    unused = {"locust_cloud", "locust_plugins", "pytest_locust"}
+    if "locust_plugins" in map(top_of, named) or any(_files_using("locust_plugins", unused)):
+        unused.remove("locust_plugins")
     # Parse only files that contain one of the names in `USES` or `SOURCES`, because parsing is slow.
-    used = set(_uses_in(Owners(trees_of({*files, *_plugin_files(unused)}, [*_NAMES, *SOURCES]))))
+    used = set(_uses_in(Owners(trees_of({*files, *_files_using("locust", unused)}, [*_NAMES, *SOURCES]))))
     for kind, owners in USES.items():
         if names := {name for owner, name in used if name in owners.get(owner, ())}:
             return {"kind": kind, "names": sorted(names)}
     return None
 
 
-def _is_from_locust(value: Any) -> bool:
+def _package_of(value: Any) -> str:
     if issubclass(type(value), ModuleType):
         name = vars(value).get("__name__")
     else:
-        name = value.__module__ if issubclass(type(value), type) else type(value).__module__
-    return isinstance(name, str) and name.split(".")[0] == "locust"
+        name = value.__module__ if issubclass(type(value), (type, FunctionType)) else type(value).__module__
+    return top_of(name) if isinstance(name, str) else ""
 
 
-def _plugin_files(unused: set[str]) -> Iterator[str]:
-    """Yields the files of the modules outside Locust that import something from Locust."""
+def _files_using(package: str, unused: set[str]) -> Iterator[str]:
+    """Yields the files of the modules outside Locust that import something from `package`."""
     for name, module in list(sys.modules.items()):
         members = getattr(module, "__dict__", {})
         file = members.get("__file__")
-        is_foreign = isinstance(file, str) and name.split(".")[0] not in ("locust", __package__, *unused)
-        if is_foreign and any(map(_is_from_locust, list(members.values()))):
+        is_foreign = isinstance(file, str) and top_of(name) not in ("locust", __package__, *unused)
+        if is_foreign and package in map(_package_of, list(members.values())):
             yield str(file)
 
 

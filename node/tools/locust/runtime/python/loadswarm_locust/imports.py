@@ -1,4 +1,4 @@
-"""Sees which installed modules a locustfile imports on the user's machine, and which imports fail on an agent."""
+"""Says which installed modules a locustfile has imported on the user's machine, and which fail on an agent."""
 
 from __future__ import annotations
 
@@ -42,39 +42,27 @@ def importer() -> Any:
     return frame
 
 
-class Imports:
-    """Records each import that the test causes and that enters a package from outside, until `collect`."""
+def site_folders() -> list[str]:
+    return [os.path.abspath(entry) for entry in sys.path if is_installed(entry)]
 
-    def __init__(self) -> None:
-        #: Each module's name maps to whether the test's own code has asked for it.
-        self._entered: dict[str, bool] = {}
-        sys.meta_path.insert(0, self)
 
-    def find_spec(self, name: str, _path: Any = None, _target: Any = None) -> None:
-        frame = importer()
-        package = str(frame.f_globals.get("__name__"))
-        # The users in locust.contrib need clients that Locust does not require.
-        is_own = is_own_file(frame.f_code.co_filename) or package.startswith("locust.contrib.")
-        while frame and not is_own_file(frame.f_code.co_filename):
-            frame = frame.f_back
-        if frame and top_of(name) != top_of(package):
-            self._entered[name] = self._entered.get(name) or is_own
-
-    def collect(self, written: Iterable[str]) -> dict[str, Any]:
-        """Returns the job for packages.py. `written` are the modules that the test's source names anywhere."""
-        sys.meta_path.remove(self)
-        entered = {name: is_own for name, is_own in self._entered.items() if name in sys.modules}
-        names = {**entered, **dict.fromkeys(written, True)}
-        tops = {top for top in map(top_of, names) if top != "locust" and any(map(is_installed, locations_of(top)))}
-        of_test = sorted(name for name, is_own in names.items() if is_own and top_of(name) in tops)
-        return {
-            "python": sys.executable,
-            "path": [os.path.abspath(entry) for entry in sys.path if is_installed(entry)],
-            "ofTest": of_test,
-            "ofLibraries": sorted(name for name, is_own in names.items() if not is_own and top_of(name) in tops),
-            "loadedByTest": sorted(name for name in of_test if name in sys.modules),
-            "loaded": sorted({top_of(name) for name in list(sys.modules)}),
-        }
+def imported(written: Iterable[str]) -> dict[str, Any]:
+    """Returns the job for packages.py. `written` are the modules that the test's source names anywhere."""
+    # Read `__dict__` directly, because a lazily loading module may run any code in `__getattr__`.
+    files = {name: getattr(module, "__dict__", {}).get("__file__") for name, module in list(sys.modules.items())}
+    # Python moves a module to the end of the list when its import has finished.
+    before_locust = set(list(files)[: list(files).index("locust")])
+    loaded = {name for name, file in files.items() if isinstance(file, str) and is_installed(file)}
+    return {
+        "python": sys.executable,
+        "path": site_folders(),
+        "named": sorted(written),
+        "ofTest": sorted(
+            top for top in {*map(top_of, written)} - {"locust"} if any(map(is_installed, locations_of(top)))
+        ),
+        "loaded": sorted(loaded),
+        "loadedAtStart": sorted(loaded & before_locust),
+    }
 
 
 class MissedImports:

@@ -1,32 +1,30 @@
-"""Lists the packages of an agent's Python, or finds those of the user that a test needs and the agents lack."""
+"""Lists the packages of an agent's Python, or compares those of the user's Python with such a list."""
 
 from __future__ import annotations
 
-import csv
 import json
 import os
 import re
+import site
 import subprocess
 import sys
 import tempfile
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
-from functools import cached_property
-from importlib import metadata
 from pathlib import Path
-from typing import Any, Container, Iterable, Iterator
+from typing import Any, Iterable
 
 from . import pipe
-from .imports import locations_of, top_of
+from .installation import BINARY, Installation, Package
 
 #: The list of an agent's packages has its Python's version under this name, which no package can have.
 PYTHON = "(python)"
+#: Under this name it has the names of Locust and of all that Locust needs, separated by spaces.
+OF_LOCUST = "(locust)"
 _VERSION = "{}.{}.{}".format(*sys.version_info)
 #: A trial import that takes longer than this counts as failed.
 PROBE_SECONDS = 30
-_BINARY = re.compile(r"\.(so(\.[\d.]+)?|pyd|dylib|dll)$")
 _EXTENSION = re.compile(r"\.(cpython-[^.]+|abi3|cp\d+-\w+)\.(so|pyd)$")
-#: These files differ between two installations of one package, and direct_url.json may hold a password.
-_OF_INSTALLATION = re.compile(r"-info/(RECORD|INSTALLER|REQUESTED|direct_url\.json|uv_cache\.json)$|(^|/)__pycache__/")
 _PROBE = """
 import importlib, json, sys
 job = json.load(sys.stdin)
@@ -34,23 +32,31 @@ def refuse(event, args):
     if event == "import" and (args[0] in job["hidden"] or args[1] in job["hidden"]):
         raise ModuleNotFoundError(f"No module named {args[0]!r}", name=args[0])
 sys.addaudithook(refuse)
+asked = set()
+class Watcher:
+    def find_spec(name, *_):
+        asked.add(name)
+sys.meta_path.insert(0, Watcher)
 sys.path[:] = job["path"]
 for name in job["names"]:
     importlib.import_module(name)
+sys.exit(bool(job["tried"]) and asked.isdisjoint(job["tried"]))
 """
 
 
-def can_import(names: list[str], hidden: Iterable[str] = (), first: Iterable[str] = ()) -> bool:
-    """Tries imports in a new process, which cannot load the modules or files `hidden` and looks in `first` first."""
-    job = json.dumps({"names": names, "hidden": dict.fromkeys(hidden), "path": [*first, *sys.path]}).encode()
+def can_import(
+    names: Iterable[str], hidden: Iterable[str] = (), first: Iterable[str] = (), tried: Iterable[str] = ()
+) -> bool:
+    """Tries imports in a new process, which cannot load the modules or files `hidden` and looks in `first` first.
+
+    If there are modules in `tried`, the imports must also have asked for one of them.
+    """
+    fields = {"names": [*names], "hidden": dict.fromkeys(hidden), "path": [*first, *sys.path], "tried": [*tried]}
+    job = json.dumps(fields).encode()
     with suppress(subprocess.TimeoutExpired):
         command = [sys.executable, "-B", "-c", _PROBE]
         return subprocess.run(command, input=job, capture_output=True, timeout=PROBE_SECONDS).returncode == 0
     return False
-
-
-def normalised(name: str) -> str:
-    return re.sub(r"[-_.]+", "-", name).lower()
 
 
 def accepts(specifiers: str, version: str) -> bool:
@@ -67,177 +73,113 @@ def accepts(specifiers: str, version: str) -> bool:
     return True
 
 
-def _files_below(root: str, name: str) -> Iterator[str]:
-    path = Path(root, name)
-    return (each.relative_to(root).as_posix() for each in [path, *path.rglob("*")] if each.is_file())
-
-
-class Package:
-    """A distribution, or a module that somebody has copied among the installed ones."""
-
-    def __init__(self, root: str, entry: str, distribution: Any = None) -> None:
-        self.root, self._entry, self._distribution = root, entry, distribution
-        self.name = normalised(re.split(r"[-.]" if distribution is None else r"-|\.egg-info", entry)[0])
-
-    def _text(self, name: str) -> str:
-        return str(self._distribution and self._distribution.read_text(name) or "")
-
-    @cached_property
-    def fields(self) -> Any:
-        # A damaged installation may have left a folder without its metadata.
-        with suppress(Exception):
-            return self._distribution.metadata or {}
-        return {}
-
-    @property
-    def version(self) -> str:
-        return str(self.fields.get("Version") or "")
-
-    @cached_property
-    def listed(self) -> list[str]:
-        if record := self._text("RECORD"):
-            return [row[0] for row in csv.reader(record.splitlines()) if row]
-        # Debian's packages and those of setup.py install have no RECORD.
-        tops = self._text("top_level.txt").split() or [self.name.replace("-", "_")]
-        entries = [self._entry, *tops, *(f"{top}.py" for top in tops)]
-        return [name for entry in entries for name in _files_below(self.root, entry)]
-
-    @cached_property
-    def files(self) -> list[str]:
-        """Leaves out what lies outside the folder of packages, such as commands, and anything of Locust itself."""
-        names = {name for name in self.listed if not name.startswith(("../", "/", "locust/"))}
-        return sorted(name for name in names if not _OF_INSTALLATION.search(name) and Path(self.root, name).is_file())
-
-    @cached_property
-    def modules(self) -> set[str]:
-        code = (name for name in self.listed if name.endswith((".py", ".pyc", ".so", ".pyd")))
-        return {
-            re.sub(r"(/__init__)?\.[^/]*$", "", name).replace("/", ".") for name in code if "__pycache__" not in name
-        }
-
-    @cached_property
-    def is_compiled(self) -> bool:
-        tags = re.findall(r"^Tag: (\S+)", self._text("WHEEL"), re.MULTILINE)
-        return any(map(_BINARY.search, self.files)) or not all(tag.endswith("-any") for tag in tags)
-
-    @property
-    def python(self) -> str:
-        if any(name.endswith(".pyc") and name[:-1] not in self.files for name in self.files):
-            return "=={}.{}.*".format(*sys.version_info)
-        return str(self.fields.get("Requires-Python") or "")
-
-    def requirements(self, extra: str, is_certain: bool) -> Iterator[tuple[str, str]]:
-        """Yields each name and extra that it needs. With `is_certain`, those of only some platforms are left out."""
-        for line in self.fields and self._distribution.requires or []:
-            text, _, marker = line.partition(";")
-            extras = [normalised(each) for each in re.findall(r"""extra\s*==\s*["']([^"']+)""", marker)]
-            match = re.match(r"\s*([\w.-]+)\s*(?:\[([^\]]*)\])?", text)
-            if match and extra in (extras or [""]) and not (is_certain and marker):
-                yield from ((normalised(match[1]), normalised(e.strip())) for e in ["", *(match[2] or "").split(",")])
-
-    def works_as_source(self, names: Iterable[str]) -> bool:
-        """Tries to import `names` without the compiled modules, which PyYAML, for example, has only for speed."""
-        binaries = [name for name in self.files if _BINARY.search(name)]
-        wanted = [name for name in names if name in self.modules]
-        if not wanted or not binaries or not all(map(_EXTENSION.search, binaries)):
+def works_as_source(package: Package, named: set[str], loaded: set[str]) -> bool:
+    """Tries a package without its compiled modules, which PyYAML, for example, has only for speed."""
+    binaries = {name: path for name, path in package.files.items() if BINARY.search(name)}
+    if not binaries or not all(map(_EXTENSION.search, binaries)):
+        return False
+    compiled = {_EXTENSION.sub("", name).replace("/", ".") for name in binaries}
+    of_test = package.modules & {*named, *(name.rpartition(".")[0] for name in named)}
+    used = of_test | ((package.modules & loaded) - compiled)
+    outermost = {name for name in used or package.modules if name.rpartition(".")[0] not in package.modules}
+    with tempfile.TemporaryDirectory() as folder:
+        try:
+            for name in package.files.keys() - binaries.keys():
+                Path(folder, name).parent.mkdir(parents=True, exist_ok=True)
+                Path(folder, name).symlink_to(package.files[name])
+        except OSError:
             return False
-        with tempfile.TemporaryDirectory() as folder:
-            try:
-                for name in set(self.files) - set(binaries):
-                    Path(folder, name).parent.mkdir(parents=True, exist_ok=True)
-                    Path(folder, name).symlink_to(Path(self.root, name))
-            except OSError:
-                return False
-            return can_import(wanted, [os.path.join(self.root, name) for name in binaries], [folder])
+        # The top module of cryptography, for example, does not get as far as the compiled one, which proves nothing.
+        attempts = [((outermost - compiled) | of_test, compiled), (used, set() if of_test else compiled)]
+        return any(can_import(sorted(names), binaries.values(), [folder], tried) for names, tried in attempts if names)
 
 
-class Installation:
-    def __init__(self, path: Iterable[str]) -> None:
-        self.by_name: dict[str, Package] = {}
-        for root in filter(os.path.isdir, path):
-            for entry in sorted(os.listdir(root)):
-                if entry.endswith((".dist-info", ".egg-info")):
-                    package = Package(root, entry, metadata.Distribution.at(os.path.join(root, entry)))
-                    self.by_name.setdefault(package.name, package)
-
-    def owners_of(self, names: Iterable[str]) -> set[Package]:
-        owners: set[Package] = set()
-        for name in names:
-            parts = name.split(".")
-            # Several distributions may share a namespace such as `google`, so the longest known name decides.
-            prefixes = (".".join(parts[:length]) for length in range(len(parts), 0, -1))
-            found = ([each for each in self.by_name.values() if prefix in each.modules] for prefix in prefixes)
-            owners.update(next((each for each in found if each), []) or self._unlisted(parts[0]))
-        return owners
-
-    def _unlisted(self, top: str) -> list[Package]:
-        if any(top_of(module) == top for each in self.by_name.values() for module in each.modules):
-            return []
-        packages = [Package(*os.path.split(path)) for path in locations_of(top)[:1]]
-        self.by_name.update((f"({each.name})", each) for each in packages)
-        return packages
-
-    def closure(
-        self, packages: Iterable[Package], is_certain: bool = False, ends: Container[Package] = ()
-    ) -> set[Package]:
-        """Returns the packages and all that they need, except Locust and what only `ends` need."""
-        seen = {(each, "") for each in packages}
-        waiting = list(seen)
-        for package, extra in waiting:
-            for name, its_extra in () if package in ends and not extra else package.requirements(extra, is_certain):
-                if name != "locust" and name in self.by_name and (self.by_name[name], its_extra) not in seen:
-                    seen.add((self.by_name[name], its_extra))
-                    waiting.append((self.by_name[name], its_extra))
-        return {package for package, _ in seen}
+def system_folders() -> set[str] | None:
+    """Returns the folders of packages that a virtual environment shares with its system, or None outside of one."""
+    if sys.prefix != sys.base_prefix:
+        folders = {*site.getsitepackages([sys.base_prefix]), site.getusersitepackages()}
+        return folders - set(site.getsitepackages([sys.prefix]))
+    is_conda = os.path.isdir(os.path.join(sys.prefix, "conda-meta"))
+    is_base = os.path.isdir(os.path.join(sys.prefix, "condabin"))
+    return {site.getusersitepackages()} if is_conda and not is_base else None
 
 
-def compare(job: dict[str, Any]) -> list[dict[str, Any]]:
-    """Describes each package that the test needs, unless the agents have that version (see loader/packages.ts)."""
+def listing(here: Installation) -> dict[str, str]:
+    versions = {name: package.version for name, package in here.by_name.items()}
+    return {**versions, PYTHON: _VERSION, OF_LOCUST: " ".join(sorted(each.name for each in here.of_locust()))}
+
+
+def compare(job: dict[str, Any]) -> dict[str, Any]:
+    """Describes each package that the agents lack, or have in another version (see loader/packages.ts)."""
     here = Installation(job["path"])
-    names = [*job["ofTest"], *job["ofLibraries"]]
-    locust = here.owners_of(["locust"])
-    of_locust = here.closure(locust, is_certain=True)
+    named, loaded, shared = set(job["named"]), set(job["loaded"]), system_folders()
+    owners = here.owners_of(loaded)
+    of_test = here.owners_of(named)
+    locust = here.of_locust()
     # Of agents that cannot list their packages, it is only known that they have Locust.
-    theirs = job["ofAgents"] or {PYTHON: _VERSION, **{each.name: each.version for each in of_locust}}
+    theirs = job["ofAgents"] or {PYTHON: _VERSION, **{each.name: each.version for each in locust}}
+    reserved = {"locust", *theirs.get(OF_LOCUST, "").split(), *(each.name for each in locust if each.name in theirs)}
+    reserved_modules = {module for each in locust if each.name in reserved for module in each.modules}
     present = {each for each in here.by_name.values() if each.name in theirs}
-    fixed = {each for each in present if each in of_locust or each.version == theirs[each.name]}
-    of_test = here.closure(here.owners_of(job["ofTest"]) - locust, ends=present)
-    needed = here.closure(here.owners_of(names) - locust, ends=fixed) | of_test
-    states = {}
-    for package in sorted(needed - locust - fixed, key=lambda each: each.name):
+    same = {each for each in present if each.version == theirs[each.name]}
+    fixed = same | {each for each in present if each.name in reserved}
+    of_test = here.closure(of_test, ends=present)
+    imported = here.closure(owners, ends=fixed) | of_test
+    # pip is in nearly every environment, each time in another version, and an agent installs nothing.
+    others = {each for each in here.by_name.values() if each.name != "pip" or each in of_test} - same
+    in_environment = {each for each in others if shared is not None and each.root not in shared}
+    # Each compiled package costs a trial import, so it must be in use or be one that a library may find.
+    offered = {each for each in in_environment if not each.is_compiled or each.has_entry_points or each.has_pth}
+    wanted = here.closure(imported | offered, ends=fixed)
+
+    def state_of(package: Package) -> str:
+        if package.name in reserved:
+            return "locust"
+        if package not in wanted:
+            return "compiled" if package in in_environment and package not in present else "unwanted"
         is_suitable = accepts(package.python, theirs[PYTHON])
         # pydantic, for example, works with only one version of its compiled core.
-        is_tied = any(each.is_compiled for each in here.closure([package]) - of_locust)
+        is_tied = any(each.is_compiled for each in here.closure([package]) - locust)
         if package in present and (is_tied or not is_suitable):
-            states[package] = "kept"
-        elif package.is_compiled and not package.works_as_source(names):
-            states[package] = "compiled"
-        else:
-            states[package] = "sent" if is_suitable else "unsuitable"
+            return "kept"
+        if package.modules & reserved_modules:
+            return "overlapping"
+        if package.is_compiled and not works_as_source(package, named, loaded):
+            return "compiled"
+        return "sent" if is_suitable else "unsuitable"
+
+    packages = sorted(others, key=lambda each: (each.name != "locust", each.name))
+    with ThreadPoolExecutor(os.cpu_count()) as pool:
+        states = dict(zip(packages, pool.map(state_of, packages)))
     # A library may be unable to do without a package that it does not require, such as one of an extra.
-    lacking = {each for each, state in states.items() if state in ("compiled", "unsuitable")}
-    if lacking - of_test:
-        hidden = [module for each in lacking - of_test for module in each.modules]
-        if not can_import(job["loadedByTest"], hidden) and can_import(job["loadedByTest"]):
+    if lacking := {each for each in owners - of_test if states.get(each) in ("compiled", "unsuitable")}:
+        names = sorted({each for name in named for each in (name, name.rpartition(".")[0])} & loaded)
+        if not can_import(names, [module for each in lacking for module in each.modules]) and can_import(names):
             of_test |= lacking
-    return [
+    # The .pth file of setuptools only concerns the building of packages.
+    at_start = here.owners_of(job["loadedAtStart"]) | {each for each in packages if each.has_pth}
+    at_start -= {here.by_name.get("setuptools")}
+    described = [
         {
             "name": package.name,
             "version": package.version,
             "state": state,
             "python": package.python,
+            "isImported": package in imported,
             "isOfTest": package in of_test,
-            "isLoaded": any(top_of(module) in job["loaded"] for module in package.modules),
-            "root": package.root,
-            "files": [name for name in package.files if state == "sent" and not _BINARY.search(name)],
+            "isLoaded": package in owners,
+            "isPlugIn": package.has_entry_points or (package.has_pth and package in at_start),
+            "actsAtStart": package in at_start,
+            "files": [each for each in package.files.items() if not BINARY.search(each[0])] if state == "sent" else [],
         }
         for package, state in states.items()
     ]
+    own_folders = [root for root in job["path"] if shared is not None and root not in shared]
+    return {"packages": described, "looseFiles": here.loose_start_files(own_folders)}
 
 
 def main(job: dict[str, Any]) -> None:
-    if "ofAgents" in job:
-        sys.path += [entry for entry in job["path"] if entry not in sys.path]
-        return pipe.send({"packages": compare(job)})
-    versions = {name: package.version for name, package in Installation(sys.path).by_name.items()}
-    pipe.send({"installed": {**versions, PYTHON: _VERSION}})
+    if "ofAgents" not in job:
+        return pipe.send({"installed": listing(Installation(sys.path))})
+    sys.path += [entry for entry in job["path"] if entry not in sys.path]
+    pipe.send(compare(job))

@@ -10,7 +10,8 @@ import sysconfig
 from contextlib import suppress
 from typing import Any, Iterable, Iterator
 
-from .imports import Imports, is_installed
+from .imports import is_installed, site_folders
+from .installation import Installation, source_files
 from .loading import LoadError, is_own_file, shown_path
 from .owners import name_of
 from .uses import watch_probes
@@ -18,6 +19,8 @@ from .variables import Reads
 
 # Compiling a larger file takes gigabytes of memory. `code-limits.ts` has the same limit.
 MAX_CODE_BYTES = 64 * 2**20
+# A larger package of an editable install sends only what is imported, because it probably holds more than code.
+MAX_EDITABLE = {"bytes": 32 * 2**20, "files": 5000}
 # Locust's own config files are not sent to the agents, because their settings are already in the plan.
 CONFIG_FILES = ("locust.conf", ".locust.conf", "pyproject.toml")
 
@@ -34,7 +37,6 @@ class ProjectFiles:
         self._opened: set[str] = set()
         self._is_recording = True
         self.variables = Reads()
-        self.imports = Imports()
         paths = sysconfig.get_paths()
         installed = [paths[name] for name in ("stdlib", "platstdlib", "purelib", "platlib")]
         self._installed = [*installed, site.getusersitepackages(), os.path.dirname(os.path.abspath(__file__))]
@@ -72,7 +74,8 @@ class ProjectFiles:
         linked = {os.path.realpath(path): path for folder in near for path in _links_in(folder)}
         opened = [linked.get(path, path) for path in self._opened]
         opened = [path for path in opened if self._is_data(path, [*near, *used])]
-        return {"files": sorted({*locustfiles, *modules, *opened}), "pythonPath": [r for r in used if r not in near]}
+        files = {*locustfiles, *modules, *opened, *_rest_of_editable(modules)}
+        return {"files": sorted(files), "pythonPath": [root for root in used if root not in near]}
 
     def _is_own(self, path: str) -> bool:
         return not is_installed(path) and not any(is_within(path, folder) for folder in self._installed)
@@ -107,7 +110,8 @@ class ProjectFiles:
         if not os.path.isfile(path) or not self._is_own(path) or path.endswith(".pyc"):
             return False
         if os.path.basename(path) in CONFIG_FILES:
-            return False
+            # pytest has its settings there too.
+            return path.endswith(".toml") and "pytest_locust" in sys.modules
         home = os.path.expanduser("~")
         for folder in near:
             shared = os.path.commonpath([path, folder])
@@ -119,6 +123,15 @@ class ProjectFiles:
             elif shared == folder or not is_hidden:
                 return True
         return False
+
+
+def _rest_of_editable(modules: Iterable[str]) -> Iterator[str]:
+    """Completes the packages of editable installs, because the imported modules would hide a whole copy."""
+    for source in (path for each in Installation(site_folders()).by_name.values() for path in each.sources):
+        if any(is_within(module, source) for module in modules):
+            files = list(source_files(source))
+            if len(files) <= MAX_EDITABLE["files"] and sum(map(os.path.getsize, files)) <= MAX_EDITABLE["bytes"]:
+                yield from files
 
 
 def _links_in(folder: str) -> list[str]:

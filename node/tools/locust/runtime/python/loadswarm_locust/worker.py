@@ -3,12 +3,14 @@
 from __future__ import annotations
 
 import logging
+import os
 import sys
 from contextlib import suppress
+from pathlib import Path
 from typing import Any
 
 from .imports import is_installed
-from .loading import LoadError, fire_init, hosts_of, import_locust, load, start_opentelemetry
+from .loading import LoadError, describe, fire_init, hosts_of, import_locust, load, start_opentelemetry
 from .uses import Uses
 
 #: Each user needs a connection, and the usual limit is 1,024 open files.
@@ -23,10 +25,43 @@ def _raise_open_files_limit() -> None:
         resource.setrlimit(resource.RLIMIT_NOFILE, (hard if hard > 0 else max(soft, WANTED_OPEN_FILES), hard))
 
 
-def _add_packages(folder: str) -> None:
-    """Puts the user's packages before the agent's. Locust and what it needs are imported by now, and so stay."""
+def _add_packages(folder: str) -> list[str]:
+    """Puts the user's packages before the agent's, and runs their .pth files. Returns a warning for each that fails."""
     first = next((i for i, entry in enumerate(sys.path) if i > 0 and is_installed(entry)), len(sys.path))
     sys.path.insert(first, folder)
+    warnings = []
+    for file in sorted(Path(folder).glob("[!.]*.pth")):
+        try:
+            _run_pth(folder, file)
+        except (Exception, SystemExit) as error:
+            warnings.append(f"{file.name} of your Python fails on this agent: {describe(error)}")
+    return warnings
+
+
+def _run_pth(sitedir: str, file: Path) -> None:
+    """Does what `site` does, but lets an error through. The files of namespace packages read the local `sitedir`."""
+    for line in file.read_text("utf-8-sig").splitlines():
+        if line.startswith(("import ", "import\t")):
+            exec(line)
+        elif line.strip() and not line.startswith("#"):
+            path = os.path.abspath(os.path.join(sitedir, line.rstrip()))
+            if os.path.exists(path) and path not in sys.path:
+                sys.path.append(path)
+
+
+def _start_offline(folder: str) -> list[str]:
+    """Adds the packages before Locust, whose libraries may prefer one of them. The allow-list only works afterwards."""
+    is_starting = True
+
+    def refuse(event: str, _args: tuple[Any, ...]) -> None:
+        if is_starting and event in ("socket.connect", "socket.sendto", "socket.sendmsg"):
+            raise PermissionError("a package may not use the network before Locust is imported")
+
+    sys.addaudithook(refuse)
+    warnings = _add_packages(folder)
+    import_locust()
+    is_starting = False
+    return warnings
 
 
 def main(setup: dict[str, Any]) -> None:
@@ -34,19 +69,19 @@ def main(setup: dict[str, Any]) -> None:
     # If memory runs out, Linux should kill this process and not the agent.
     with suppress(OSError), open("/proc/self/oom_score_adj", "w") as file:
         file.write("1000")
+    warnings = _start_offline(setup["packages"]) if os.path.isdir(setup.get("packages") or "") else []
     import_locust()
-    if setup.get("packages"):
-        _add_packages(setup["packages"])
     uses = None if setup.get("root") is None else Uses(setup["root"])
     try:
-        _run(setup, uses)
+        _run(setup, uses, warnings)
     except LoadError as error:
         if uses and (names := uses.missed()):
             error.message += f"; the agents lack {names[-1]}, so send it with --include if you have it"
+        error.message = "; ".join([error.message, *warnings])
         raise
 
 
-def _run(setup: dict[str, Any], uses: Uses | None) -> None:
+def _run(setup: dict[str, Any], uses: Uses | None, warnings: list[str]) -> None:
     from .guard import Guard
     from .master_link import MasterLink
     from .results import Results
@@ -62,6 +97,8 @@ def _run(setup: dict[str, Any], uses: Uses | None) -> None:
     link = MasterLink(settings["master"], setup["zone"], setup["kept"]) if settings.get("master") else None
     loaded = load(settings, create_runner=link.create_runner) if link else load(settings)
     capture_log(loaded.environment.parsed_options, results)
+    for text in warnings if setup["index"] == 0 else []:
+        logging.warning(text)
     for name in setup["withheld"]:
         logging.warning("This agent's own %s may be a secret, so the file gets it only with --share-env.", name)
     if setup["backendHeader"]:

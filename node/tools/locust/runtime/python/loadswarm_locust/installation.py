@@ -1,0 +1,236 @@
+"""Reads what is installed in a Python: the distributions, their files and what they require."""
+
+from __future__ import annotations
+
+import csv
+import os
+import re
+import sys
+from contextlib import suppress
+from functools import cached_property
+from importlib import metadata
+from pathlib import Path
+from typing import Any, Container, Iterable, Iterator
+
+from .imports import is_installed, locations_of, top_of
+from .loading import is_own_file
+
+BINARY = re.compile(r"\.(so(\.[\d.]+)?|pyd|dylib|dll)$")
+#: These files differ between two installations of one package, and direct_url.json may hold a password.
+_OF_INSTALLATION = re.compile(r"-info/(RECORD|INSTALLER|REQUESTED|direct_url\.json|uv_cache\.json)$|(^|/)__pycache__/")
+#: A folder of source code may hold these, which no build would put into a package.
+_OF_CHECKOUT = re.compile(r"\..*|__pycache__|node_modules|venv|.*\.pyc")
+
+
+def normalised(name: str) -> str:
+    return re.sub(r"[-_.]+", "-", name).lower()
+
+
+def source_files(path: str) -> Iterator[str]:
+    """Yields a module's file, or the files in a package's folder."""
+    if os.path.isfile(path):
+        yield path
+    for folder, folders, names in os.walk(path):
+        folders[:] = sorted(name for name in folders if not _OF_CHECKOUT.fullmatch(name))
+        paths = (os.path.join(folder, name) for name in sorted(names) if not _OF_CHECKOUT.fullmatch(name))
+        yield from filter(os.path.isfile, paths)
+
+
+def _lines_of(path: str) -> list[str]:
+    with suppress(OSError):
+        return Path(path).read_text("utf-8-sig", "replace").splitlines()
+    return []
+
+
+def _modules_in(folder: str) -> list[str]:
+    """Lists what can be imported from a project's folder. Any folder of `src` counts, as it may be a namespace."""
+    entries = [each for each in Path(folder).iterdir() if each.stem.isidentifier() and each.name != "setup.py"]
+    is_src = os.path.basename(folder) == "src"
+    packages = [each.name for each in entries if each.is_dir() and (is_src or (each / "__init__.py").exists())]
+    return [*packages, *(each.stem for each in entries if each.suffix == ".py")]
+
+
+def _files_below(root: str, name: str) -> Iterator[str]:
+    path = Path(root, name)
+    return (each.relative_to(root).as_posix() for each in [path, *path.rglob("*")] if each.is_file())
+
+
+class Package:
+    """A distribution, or a module that somebody has copied among the installed ones."""
+
+    def __init__(self, root: str, entry: str, distribution: Any = None) -> None:
+        self.root, self._entry, self._distribution = root, entry, distribution
+        self.name = normalised(re.split(r"[-.]" if distribution is None else r"-|\.egg-info", entry)[0])
+
+    def _text(self, name: str) -> str:
+        return str(self._distribution and self._distribution.read_text(name) or "")
+
+    @cached_property
+    def fields(self) -> Any:
+        # A damaged installation may have left a folder without its metadata.
+        with suppress(Exception):
+            return self._distribution.metadata or {}
+        return {}
+
+    @property
+    def version(self) -> str:
+        return str(self.fields.get("Version") or "")
+
+    @cached_property
+    def listed(self) -> list[str]:
+        if record := self._text("RECORD"):
+            return [row[0] for row in csv.reader(record.splitlines()) if row]
+        # Debian's packages and those of setup.py install have no RECORD.
+        tops = self._text("top_level.txt").split() or [self.name.replace("-", "_")]
+        entries = [self._entry, *tops, *(f"{top}.py" for top in tops)]
+        return [name for entry in entries for name in _files_below(self.root, entry)]
+
+    @cached_property
+    def _project_folders(self) -> list[str]:
+        """Returns the folders outside any environment that its .pth files add to the path."""
+        files = [os.path.join(self.root, name) for name in self.listed if name.endswith(".pth") and "/" not in name]
+        paths = [os.path.abspath(os.path.join(self.root, line.rstrip())) for file in files for line in _lines_of(file)]
+        return [path for path in paths if path != self.root and not is_installed(path) and os.path.isdir(path)]
+
+    @cached_property
+    def sources(self) -> dict[str, str]:
+        """For an editable install, maps the file or folder of each top-level module to its name as it is imported."""
+        if self._distribution is None:
+            return {}
+        is_linked = self._entry.endswith(".egg-info") and not is_installed(self.root)
+        if not (is_linked or self._project_folders or re.search(r'"editable":\s*true', self._text("direct_url.json"))):
+            return {}
+        found = (name for folder in self._project_folders for name in _modules_in(folder))
+        tops = self._text("top_level.txt").split() or sorted({self.name.replace("-", "_"), *found})
+        # Each build backend has its own way to redirect an import, so Python is asked where the import leads.
+        paths = {path: top for top in tops for path in locations_of(top) if is_own_file(path) and os.path.exists(path)}
+        return {path: top if os.path.isdir(path) else top + "".join(Path(path).suffixes) for path, top in paths.items()}
+
+    @cached_property
+    def files(self) -> dict[str, str]:
+        """Maps each name below the folder of packages to a path. Commands and Locust's modules are left out."""
+        names = [
+            name for name in self.listed if not name.startswith(("../", "/")) and not _OF_INSTALLATION.search(name)
+        ]
+        if self.sources:
+            # The code takes the place of the files that lead to it.
+            names = [name for name in names if name.startswith(f"{self._entry}/")]
+        paths = {name: os.path.join(self.root, name) for name in names}
+        for source, top in self.sources.items():
+            paths.update((top + path[len(source) :].replace(os.sep, "/"), path) for path in source_files(source))
+        return {
+            name: paths[name]
+            for name in sorted(paths)
+            if top_of(name.replace("/", ".")) != "locust" and os.path.isfile(paths[name])
+        }
+
+    @cached_property
+    def modules(self) -> set[str]:
+        names = [*self.listed, *(self.files if self.sources else [])]
+        code = (name for name in names if name.endswith((".py", ".pyc", ".so", ".pyd")) and not name.startswith("../"))
+        return {
+            re.sub(r"(/__init__)?\.[^/]*$", "", name).replace("/", ".") for name in code if "__pycache__" not in name
+        }
+
+    @property
+    def has_pth(self) -> bool:
+        return not self.sources and any(name.endswith(".pth") and "/" not in name for name in self.listed)
+
+    @property
+    def has_entry_points(self) -> bool:
+        """Returns whether a library may find it without an import. Commands do not count."""
+        groups = re.findall(r"^\[(.+)\]", self._text("entry_points.txt"), re.MULTILINE)
+        return any(not group.endswith("_scripts") for group in groups)
+
+    @cached_property
+    def is_compiled(self) -> bool:
+        tags = re.findall(r"^Tag: (\S+)", self._text("WHEEL"), re.MULTILINE)
+        return any(map(BINARY.search, self.files)) or not all(tag.endswith("-any") for tag in tags)
+
+    @property
+    def python(self) -> str:
+        if any(name.endswith(".pyc") and name[:-1] not in self.files for name in self.files):
+            return "=={}.{}.*".format(*sys.version_info)
+        return str(self.fields.get("Requires-Python") or "")
+
+    def requirements(self, extra: str) -> Iterator[tuple[str, str]]:
+        """Yields each name and extra that it needs."""
+        for line in self.fields and self._distribution.requires or []:
+            text, _, marker = line.partition(";")
+            extras = [normalised(each) for each in re.findall(r"""extra\s*==\s*["']([^"']+)""", marker)]
+            match = re.match(r"\s*([\w.-]+)\s*(?:\[([^\]]*)\])?", text)
+            if match and extra in (extras or [""]):
+                yield from ((normalised(match[1]), normalised(e.strip())) for e in ["", *(match[2] or "").split(",")])
+
+
+class Installation:
+    def __init__(self, path: Iterable[str]) -> None:
+        self.by_name: dict[str, Package] = {}
+        self._linked: list[str] = []
+        for root in filter(os.path.isdir, path):
+            self._add(root)
+        # `setup.py develop` leaves the metadata in the project.
+        for root in filter(os.path.isdir, self._linked[:]):
+            self._add(root)
+
+    def _add(self, root: str) -> None:
+        for entry in sorted(os.listdir(root)):
+            if entry.endswith((".dist-info", ".egg-info")):
+                package = Package(root, entry, metadata.Distribution.at(os.path.join(root, entry)))
+                self.by_name.setdefault(package.name, package)
+            elif entry.endswith(".egg-link"):
+                self._linked += _lines_of(os.path.join(root, entry))[:1]
+
+    @cached_property
+    def _by_module(self) -> dict[str, list[Package]]:
+        owners: dict[str, list[Package]] = {}
+        for package in self.by_name.values():
+            for module in package.modules:
+                owners.setdefault(module, []).append(package)
+        return owners
+
+    def owners_of(self, names: Iterable[str]) -> set[Package]:
+        owners: set[Package] = set()
+        tops = set(map(top_of, self._by_module))
+        for name in names:
+            parts = name.split(".")
+            if parts[0] not in tops:
+                tops.add(parts[0])
+                self._add_unlisted(parts[0])
+            # Several distributions may share a namespace such as `google`, so the longest known name decides.
+            prefixes = (".".join(parts[:length]) for length in range(len(parts), 0, -1))
+            owners.update(next(filter(None, map(self._by_module.get, prefixes)), []))
+        return owners
+
+    def _add_unlisted(self, top: str) -> None:
+        # These two set up the user's own Python.
+        if top in ("_virtualenv", "sitecustomize"):
+            return
+        for path in filter(is_installed, locations_of(top)[:1]):
+            self._by_module[top] = [self.by_name.setdefault(f"({top})", Package(*os.path.split(path)))]
+
+    def of_locust(self) -> set[Package]:
+        """Returns Locust and all that it needs."""
+        return self.closure([self.by_name["locust"]] if "locust" in self.by_name else self.owners_of(["locust"]))
+
+    def loose_start_files(self, roots: Iterable[str]) -> list[str]:
+        """Lists the files in `roots` whose code Python runs when it starts, and which belong to no package."""
+        listed = {os.path.join(each.root, name) for each in self.by_name.values() for name in each.listed}
+        paths = [path for root in roots for name in ("*.pth", "sitecustomize.py") for path in Path(root).glob(name)]
+        return sorted(
+            path.name
+            for path in paths
+            if str(path) not in listed and path.name not in ("_virtualenv.pth", "distutils-precedence.pth")
+            if path.suffix == ".py" or any(line.startswith("import") for line in _lines_of(str(path)))
+        )
+
+    def closure(self, packages: Iterable[Package], ends: Container[Package] = ()) -> set[Package]:
+        """Returns the packages and all that they need, except Locust and what only `ends` need."""
+        seen = {(each, "") for each in packages}
+        waiting = list(seen)
+        for package, extra in waiting:
+            for name, its_extra in () if package in ends and not extra else package.requirements(extra):
+                if name != "locust" and name in self.by_name and (self.by_name[name], its_extra) not in seen:
+                    seen.add((self.by_name[name], its_extra))
+                    waiting.append((self.by_name[name], its_extra))
+        return {package for package, _ in seen}
