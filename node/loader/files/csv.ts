@@ -7,6 +7,10 @@ import { type CsvError, type Survey, surveyRecords } from "./csv-records.ts";
 import { CsvScanner } from "./csv-scanner.ts";
 import { type ReadTable, unpacked } from "./read-table.ts";
 
+const NUMBER = /^[+-]?[.,]?\d[\d.,]*(e[+-]?\d+)?$/i;
+/** A column with fewer numbers than this is not taken for one of numbers. */
+const MIN_NUMBERS = 2;
+
 export type CsvResult = { readonly ok: true; readonly table: DataTable } | CsvError;
 
 /** Parses a CSV text with a header into a table. `wanted`, the column names that the plan uses, helps find the header. */
@@ -29,7 +33,9 @@ export function readCsv(text: string, wanted: ReadonlySet<string>): ReadTable | 
   scanner.next();
   const fields = fieldNames(scanner.spans.slice(0, shape.width).map((span) => scanner.valueOf(span)));
   const writer = new TableWriter();
+  const units = new UnitsRow(shape.width);
   while (scanner.next()) {
+    units.add(scanner);
     for (let i = 0; i < shape.width; i++) {
       const span = scanner.spans[i]!;
       if (span.hasEscapes) writer.addText(scanner.valueOf(span));
@@ -38,7 +44,38 @@ export function readCsv(text: string, wanted: ReadonlySet<string>): ReadTable | 
     }
     writer.endRow();
   }
-  return { ok: true, fields, rowCount: writer.rowCount, bytes: writer.finish(), isText: true };
+  return { ok: true, fields, rowCount: writer.rowCount, bytes: writer.finish(), isText: true, unitsLine: units.line };
+}
+
+/** Finds out whether the first row alone has text in columns of numbers, as a row of units has. */
+class UnitsRow {
+  readonly #width: number;
+  #line = 0;
+  /** The columns that have text in the first row and none since, each with its count of numbers. */
+  readonly #numbers = new Map<number, number>();
+  #hasNumber = false;
+
+  constructor(width: number) {
+    this.#width = width;
+  }
+
+  get line(): number | undefined {
+    return !this.#hasNumber && this.#numbers.values().some((count) => count >= MIN_NUMBERS) ? this.#line : undefined;
+  }
+
+  add(scanner: CsvScanner): void {
+    const isFirst = this.#line === 0;
+    if (isFirst) this.#line = scanner.line;
+    else if (this.#hasNumber) return;
+    for (const column of isFirst ? Array(this.#width).keys() : this.#numbers.keys()) {
+      const cell = scanner.valueOf(scanner.spans[column]!).trim();
+      if (cell === "") continue;
+      if (isFirst && NUMBER.test(cell)) this.#hasNumber = true;
+      else if (isFirst) this.#numbers.set(column, 0);
+      else if (NUMBER.test(cell)) this.#numbers.set(column, this.#numbers.get(column)! + 1);
+      else this.#numbers.delete(column);
+    }
+  }
 }
 
 /** Finds the number of columns, and the rows whose number of cells differs from it. */

@@ -80,7 +80,7 @@ export function loadPlanText(text: string, source: TextSource): LoadedPlan {
   const isPlaced = loaded.warnings.every(({ line, column }) => line > 1 || column > 1);
   const placed = isPlaced ? loaded.warnings : placedIn(text, loaded.warnings);
   const files: string[] = [];
-  const { document, blobs } = withFiles(loaded.document, source, files);
+  const { document, blobs, warnings: ofFiles } = withFiles(loaded.document, source, files);
   if (document === loaded.document) return { ...loaded, files, blobs, warnings: placed };
   const sizeBytes = Buffer.byteLength(document);
   if (sizeBytes > LIMITS.textBytes) {
@@ -88,7 +88,7 @@ export function loadPlanText(text: string, source: TextSource): LoadedPlan {
   }
   const parsed = parsePlan(document);
   if (!parsed.ok) throw new PlanError(file, placedIn(text, parsed.faults));
-  const found = foundWithFiles(parsed.warnings, placed);
+  const found = [...foundWithFiles(parsed.warnings, placed), ...ofFiles];
   const warnings = found.length === 0 ? placed : [...placed, ...placedIn(text, found)];
   return { ...loaded, plan: parsed.plan, document: parsed.document, files, blobs, warnings };
 }
@@ -100,11 +100,16 @@ function foundWithFiles(warnings: readonly PlanDiagnostic[], before: readonly Pl
 }
 
 /** Returns the document with the files that it refers to, and adds their paths to `files`. */
-function withFiles(document: string, source: FileSource, files: string[]): Pick<LoadedPlan, "document" | "blobs"> {
+function withFiles(
+  document: string,
+  source: FileSource,
+  files: string[],
+): Pick<LoadedPlan, "document" | "blobs" | "warnings"> {
   // Add the .proto types before the tables, because a table is inlined only if the document still has room.
   const withTypes = withProtoFiles(document, source, files);
   const references = fileReferences(document);
-  if (references.length === 0 && !hasIdentityRows(document)) return { document: withTypes, blobs: new Map() };
+  if (references.length === 0 && !hasIdentityRows(document))
+    return { document: withTypes, blobs: new Map(), warnings: [] };
   const { withReferencedFiles } = require("./referenced-files.ts") as typeof import("./referenced-files.ts");
   const read = withReferencedFiles(withTypes, references, source);
   files.push(...read.paths);

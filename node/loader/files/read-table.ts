@@ -11,6 +11,8 @@ export interface ReadTable {
   readonly bytes: Uint8Array;
   /** True if every cell is text. A JSON file may have other values, and rows that lack a field. */
   readonly isText: boolean;
+  /** The line of a first row that looks like the units of its columns. */
+  readonly unitsLine?: number | undefined;
 }
 
 /** Converts a packed table to the inline form of a plan, in which every cell is a string. */

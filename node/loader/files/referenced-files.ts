@@ -1,6 +1,7 @@
 // Reads the tables, bodies and TLS files that a plan refers to, and adds them to its document.
 
 import { resolve } from "node:path";
+import type { PlanDiagnostic } from "../../common/diagnostic.ts";
 import { LoadswarmError } from "../../common/errors.ts";
 import { decodeText } from "../../common/text-encoding.ts";
 import { contextOf } from "../../net/pem.ts";
@@ -24,7 +25,7 @@ export function withReferencedFiles(
   document: string,
   references: readonly FileReference[],
   source: FileSource,
-): { document: string; blobs: Map<string, Uint8Array>; paths: string[] } {
+): { document: string; blobs: Map<string, Uint8Array>; paths: string[]; warnings: PlanDiagnostic[] } {
   const { name: planName, folder, maxFilesBytes } = source;
   const paths = references.map(({ name }) => resolve(folder, name));
   checkSizes(paths, maxFilesBytes);
@@ -41,10 +42,11 @@ export function withReferencedFiles(
     } else if (!files.has(reference.name)) files.set(reference.name, readBlob(path, hint, maxFilesBytes));
   }
   checkTls((JSON.parse(document) as { tls?: TlsSettings }).tls, files, planName);
-  const read = tables.length === 0 ? { document, packed: {} } : withTableFiles(document, tables, planName);
+  const read =
+    tables.length === 0 ? { document, packed: {}, warnings: [] } : withTableFiles(document, tables, planName);
   paths.push(...readIdentityFiles(read, files, source));
   const all = { ...Object.fromEntries(files), ...read.packed };
-  return { ...withBlobs(read.document, all, maxFilesBytes), paths: [...new Set(paths)] };
+  return { ...withBlobs(read.document, all, maxFilesBytes), paths: [...new Set(paths)], warnings: read.warnings };
 }
 
 function textOf(bytes: Uint8Array, named: string): string {

@@ -1,8 +1,10 @@
 // Reads the CSV and JSON files of a plan's data tables, and decides which tables are inlined in the plan.
 
+import type { PlanDiagnostic } from "../../common/diagnostic.ts";
 import { LoadswarmError } from "../../common/errors.ts";
 import { LIMITS } from "../../plan/defaults.ts";
 import { variableNames, withTables } from "../../plan/schema/data.ts";
+import { pathText } from "../../plan/syntax/diagnostics.ts";
 import type { DataTable } from "../../plan/types.ts";
 import { withBlobs } from "./blobs.ts";
 import type { CsvError } from "./csv-scanner.ts";
@@ -32,8 +34,12 @@ export function withTableFiles(
   document: string,
   files: readonly TableFile[],
   planFile: string,
-): { document: string; packed: Record<string, Uint8Array> } {
-  const tables = readAll(files, document, planFile).sort(([, a], [, b]) => a.bytes.length - b.bytes.length);
+): { document: string; packed: Record<string, Uint8Array>; warnings: PlanDiagnostic[] } {
+  const read = readAll(files, document, planFile);
+  const warnings = read.flatMap(([, { unitsLine }], i) =>
+    unitsLine === undefined ? [] : [unitsWarning(files[i]!, unitsLine)],
+  );
+  const tables = read.toSorted(([, a], [, b]) => a.bytes.length - b.bytes.length);
   const { data } = JSON.parse(document) as { data: Record<string, { rows?: unknown[] }> };
   let rowsLeft = Object.values(data).reduce((left, { rows }) => left - (rows?.length ?? 0), LIMITS.rows as number);
   const inlined = new Map<string, DataTable>();
@@ -54,9 +60,14 @@ export function withTableFiles(
     const result = withTables(document, Object.fromEntries(entries));
     const largest = [...inlined.keys()].at(-1);
     if (largest === undefined || sizeWithFiles(result, Object.keys(packed)) <= LIMITS.textBytes)
-      return { document: result, packed };
+      return { document: result, packed, warnings };
     inlined.delete(largest);
   }
+}
+
+function unitsWarning({ table, path }: TableFile, line: number): PlanDiagnostic {
+  const message = `${path}:${line} alone has text in columns of numbers, and is sent as a row; delete it if it names units`;
+  return { path: pathText(["data", table]), line: 1, column: 1, message };
 }
 
 /** Estimates the document's size once `names` are listed under `files`, allowing nine digits for each file's size. */
