@@ -77,7 +77,7 @@ async function read(input: Input, context: Context, kind?: string): Promise<Omit
   const sources = LOADER_TOOLS.all().flatMap((tool) => tool.sources());
   if (kind === undefined) refuseForeign(input, sources);
   const source =
-    sources.find((each) => (kind === undefined ? each.recognises?.(input) : each.kind === kind)) ??
+    sources.find((each) => (kind === undefined ? recognises(each, input) : each.kind === kind)) ??
     sources.find((each) => each.recognises === undefined)!;
   for (const spec of sources.flatMap(({ options }) => options).filter((each) => !source.options.includes(each))) {
     const owners = sources.filter(({ options }) => options.includes(spec)).map((each) => each.noun(input));
@@ -95,6 +95,19 @@ async function read(input: Input, context: Context, kind?: string): Promise<Omit
   if (notice !== null) context.warn(notice);
   const blobs = proxied === null ? loaded.blobs : new Map([...loaded.blobs, ...proxied.blobs]);
   return { ...loaded, kind: source.kind, plan, blobs, document: canonical };
+}
+
+/**
+ * A source may read the input as a plan to recognise it, which fails for a large or binary file of another tool. If no
+ * source takes the input, the reader of plans reports that error.
+ */
+function recognises(source: Source, input: Input): boolean {
+  try {
+    return source.recognises?.(input) ?? false;
+  } catch (error) {
+    if (error instanceof LoadswarmError) return false;
+    throw error;
+  }
 }
 
 /** Adds the proxies that the test's own tool, such as k6, would read from the environment. Returns null if none apply. */

@@ -91,3 +91,11 @@ describe("diagnostics", () => {
     assert.match(JSON.parse(io.stdout.text).warnings[0].message, /vus has no effect/);
   });
 });
+
+it("a JMeter plan reaches its own reader although it is larger than a plan may be, and a plan does not", async () => {
+  const messageOf = async (name, text) =>
+    (await load(file(name, text), {}, { scriptRefusal: "it has code" })).diagnostics[0].message;
+  const xml = `<?xml version="1.0"?>\n<jmeterTestPlan>${" ".repeat(2e6)}</jmeterTestPlan>`;
+  for (const name of ["large.jmx", "large.xml"]) assert.equal(await messageOf(name, xml), "it has code");
+  assert.match(await messageOf("large.yaml", `name: ${"a".repeat(2e6)}`), /is larger than 1048576 bytes/);
+});
