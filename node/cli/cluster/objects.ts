@@ -3,7 +3,8 @@
 import { createHash } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
-import { parse, stringify } from "yaml";
+import { Document, parse, Scalar, visit } from "yaml";
+import { printableLines } from "../../common/printable.ts";
 import { firstNames } from "../../summary/format.ts";
 
 /** Fields of a Kubernetes object. They are untyped because the API server and our schema tests validate them. */
@@ -37,8 +38,19 @@ export function manifest(file: string): KubeObject {
   return JSON.parse(JSON.stringify(parse(readFileSync(`${PACKAGE}k8s/${file}`, "utf8"), YAML)));
 }
 
+/** A string with control characters is double-quoted, because only in that style an escape keeps its meaning. */
 export function yamlOf(objects: readonly KubeObject[]): string {
-  return objects.map((object) => stringify(object, YAML)).join("---\n");
+  const texts = objects.map((object) => {
+    const document = new Document(object, YAML);
+    visit(document, {
+      Scalar(_key, node) {
+        if (typeof node.value === "string" && printableLines(node.value) !== node.value)
+          node.type = Scalar.QUOTE_DOUBLE;
+      },
+    });
+    return printableLines(document.toString({ ...YAML, doubleQuotedAsJSON: true }));
+  });
+  return texts.join("---\n");
 }
 
 export function checksumOf(value: unknown): string {

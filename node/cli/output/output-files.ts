@@ -8,6 +8,7 @@ import { isSameFile, standardStream, statsOf } from "../../common/standard-strea
 import { decodeText } from "../../common/text-encoding.ts";
 import { headOf } from "../../loader/files/bounded-file.ts";
 import { checkWritable, type Destination, destinationOf, writeAtomically } from "./atomic-file.ts";
+import { forPrograms } from "./guarded-stream.ts";
 
 /** A swarm key or operator key file can be recognised from this many bytes at its start. */
 const KEY_HEAD_BYTES = 512;
@@ -99,7 +100,7 @@ export async function writeFiles(
     for (const output of outputs.filter(({ file }) => !failures.some((failure) => failure.file === file))) {
       await attempt(output.file, async () => {
         const stream = standardStream(output.file, io);
-        if (stream !== null) return streams.set(output, (content) => stream.write(content));
+        if (stream !== null) return streams.set(output, (content) => forPrograms(stream).write(content));
         const destination = destinationOf(output.file);
         const write = (content: string): void => writeAtomically(destination, content);
         return destination.isStream ? streams.set(output, write) : write(await output.render());

@@ -81,6 +81,6 @@ function linesOf(rows: readonly (readonly Cell[])[]): string {
  */
 function fieldOf(cell: Cell): string {
   if (typeof cell !== "string") return String(cell ?? "");
-  const text = printable(cell).replace(/(^|;)(?=[\s"]*[=+\-@＝＋－＠])/g, "$1'");
-  return /[",;]/.test(text) ? `"${text.replaceAll('"', '""')}"` : text;
+  const text = cell.replace(/[^\t]+/g, printable).replace(/(^|;)(?=[\s"]*[=+\-@＝＋－＠])/g, "$1'");
+  return /[",;\t]/.test(text) ? `"${text.replaceAll('"', '""')}"` : text;
 }

@@ -28,7 +28,7 @@ const FILES = {
     'import "../lib/a b.js";\nimport "pkg";\nopen("data/body.bin", "b");\nexport default function () {}\n',
   "lib/a b.js": "\texport const on = 1;\r\n",
   "work/data/body.bin": BINARY,
-  "work/node_modules/pkg/package.json": '{ "main": "lib/main.js" }',
+  "work/node_modules/pkg/package.json": '{\n\t"main": "lib/main.js"\n}\n',
   "work/node_modules/pkg/lib/main.js": "export const yes = 1;",
   "work/absolute.js": `open("${cluster.folder}/work/data/body.bin", "b");\nexport default function () {}`,
   "work/plan.yaml": planOf({ get: "/" }),
@@ -261,4 +261,9 @@ it("tells the Jobs of one script apart by the URL in its variables, and by nothi
   const again = (...args) => runCli(["job", ...args, "--to", "k8s://load"], new FakeIo(env));
   assert.equal((await again(...flags("a.test", 2))).code, 0);
   assert.match((await again(...flags("b.test", 1))).err, /the Job shop .* has another test or target/);
+});
+
+it("keeps the control characters of an argument", async () => {
+  const { container } = await printed("http://shop.test/", "--body", "a\tb\n\u202e\x85c");
+  assert.ok(container.args.includes("--body=a\tb\n\u202e\x85c"), container.args.join());
 });

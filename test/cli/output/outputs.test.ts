@@ -5,6 +5,7 @@ import { execFileSync } from "node:child_process";
 import { existsSync, readFileSync, readlinkSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, it } from "node:test";
+import { guarded } from "../../../node/cli/output/guarded-stream.ts";
 import { checkOutputs, writeOutputs } from "../../../node/cli/output/outputs.ts";
 import { fullSummary } from "../../summary/summaries.ts";
 import { temporaryFolder } from "../../support/cli.ts";
@@ -99,4 +100,26 @@ it("the whole reason of a failure goes to stderr if no text summary shows it", a
     await writeOutputs(fullSummary({ thresholds: [], ...change }), { ...files, hasText: false }, io);
     assert.match(io.stderr.text, text);
   }
+});
+
+it("every format has the same bytes in a pipe as in a file", async () => {
+  const summary = { ...fullSummary(), plan: "a\tb\u202e" };
+  for (const format of ["json", "junit", "html", "csv", "markdown"]) {
+    const [io, file] = [new FakeIo(), join(FOLDER, `same.${format}`)];
+    const write = (name) =>
+      writeOutputs(
+        summary,
+        { json: null, junit: null, html: null, [format]: name, hasText: false },
+        { ...io, stdout: guarded(io.stdout), onInterrupt: () => () => {} },
+      );
+    await write("-");
+    await write(file);
+    assert.equal(io.stdout.text, readFileSync(file, "utf8"), format);
+  }
+});
+
+it("other text keeps its tabs and the ends of its lines, and no other control character", () => {
+  const { stdout } = new FakeIo();
+  guarded(stdout).write("a\tb\r\nc\rd\x1b\n");
+  assert.equal(stdout.text, "a\tb\r\nc\\u000dd\\u001b\n");
 });

@@ -76,7 +76,8 @@ export class LocustRun implements ChildTest {
     this.processes = wanted === -1 ? workers : python.isLocal ? wanted : Math.min(wanted, workers);
     // In a local run with one process, pass output through unchanged, as users may pipe what a locustfile prints.
     if (python.isLocal && settings.quitting && !(LOGS_OUTPUT in settings.env))
-      this.onOutput = (text, stream, end) => void process[stream].write(printableLines(text) + end);
+      this.onOutput = (text, stream, end) =>
+        void process[stream].write((stream === "stdout" && !process.stdout.isTTY ? text : printableLines(text)) + end);
   }
 
   setup(index: number): object {
