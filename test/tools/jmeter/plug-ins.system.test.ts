@@ -1,4 +1,4 @@
-// Tests that agents with a stock JMeter run a plan with the plug-ins, the libraries and the time zone of the user.
+// Tests that agents with a stock JMeter run a plan with the plug-ins, the libraries, the class path and the time zone of the user.
 
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
@@ -16,7 +16,9 @@ const SOURCES = {
   "lib/signer-1.0.jar": [
     "shop/Signer",
     `package shop; public class Signer {
-      public static String sign() { System.getenv("CI_OF_TEST"); return "signed"; } }`,
+      public static String sign() {
+        System.getenv("CI_OF_TEST");
+        return Signer.class.getResource("/keys/shop") == null ? "unsigned" : "signed"; } }`,
   ],
   "lib/ext/badge.jar": [
     "shop/functions/Badge",
@@ -84,8 +86,10 @@ describe("a JMeter with a plug-in and a library", { skip: JMETER.skip }, () => {
 
   it("sends the same from stock agents, in the user's time zone, and a library's variable is only a warning", async () => {
     const plan = planOf("/${__badge()}/${__dateTimeConvert(0,,HH-mm,)}", get("/old"), MOVER);
+    const resources = { "classes/keys/shop": "", "classes/old/broken.jar": "" };
+    const args = ["-Jsearch_paths=nowhere", "-Juser.classpath=nowhere:@/classes"];
     const env = { home, TZ: "Asia/Kolkata", CI_OF_TEST: "true" };
-    const { code, output, requests } = await runs.run("swarm", plan, ["-Jsearch_paths=nowhere"], env);
+    const { code, output, requests } = await runs.run("swarm", { ...plan, ...resources }, args, env);
     assert.deepEqual(
       [code, requests.toSorted()],
       [0, ["/gold-signed/05-30", "/new"].flatMap((path) => Array(6).fill(path))],

@@ -1,10 +1,11 @@
 // Finds the data files, scripts and jars that a JMeter plan reads, so that they can be sent to the agents.
 
-import { existsSync, globSync } from "node:fs";
-import { dirname, extname, isAbsolute, resolve } from "node:path";
+import { existsSync, globSync, readdirSync, realpathSync } from "node:fs";
+import { delimiter, dirname, extname, isAbsolute, join, resolve } from "node:path";
 import { LoadswarmError } from "../../../common/errors.ts";
 import { isInside } from "../../../common/folders.ts";
-import { filesIn, isFile } from "../../../loader/files/project-files.ts";
+import { statsOf } from "../../../loader/files/bounded-file.ts";
+import { isFile } from "../../../loader/files/project-files.ts";
 import type { Inspection } from "../runtime/inspect.ts";
 import { type Element, propertyOf } from "./elements.ts";
 import type { Properties } from "./properties.ts";
@@ -14,8 +15,8 @@ const REFERENCE = /\$\{(?:[^{}]|\{[^{}]*\})*\}/g;
 /** Matches the file argument of JMeter's file-reading functions, or a quoted file name in a script. */
 const NAMED_IN_TEXT =
   /\$\{__(?:FileToString|CSVRead|StringFromFile|XPath)\(((?:\$\{[^{}]*\}|[^,)]){1,300})|["']\/?([\w${}./ -]{1,300}\.[A-Za-z]\w{0,9})["']/g;
-/** These properties of JMeter list jars, or folders of them. */
-const CLASS_PATHS = ["search_paths", "user.classpath", "plugin_dependency_paths"];
+/** These properties of JMeter list jars and folders, each with its own separator. JMeter reads them in this order. */
+const CLASS_PATHS = { search_paths: ";", "user.classpath": delimiter, plugin_dependency_paths: ";" };
 
 /** JMeter resolves data files against the folder of the plan, and scripts against the working directory. */
 export interface Folders {
@@ -97,12 +98,45 @@ export function filesInTexts(texts: readonly string[], variables: Inspection["va
   ].flatMap((name) => candidatesOf(name.trim(), roots).filter((path) => !isAbsolute(name) || isBelow(path)));
 }
 
-/** Returns the jars that the plan's class path and JMeter's properties name. @throws LoadswarmError PLAN_UNREADABLE */
-export function jarsOf(elements: readonly Element[], properties: ReadonlyMap<string, string>, cwd: string): string[] {
-  const ofPlan = elements.map((element) => propertyOf(element, "TestPlan.user_define_classpath").split(","));
-  const entries = [...ofPlan, ...CLASS_PATHS.map((name) => (properties.get(name) ?? "").split(/[;:]/))].flat();
-  return entries
+export interface ClassPath {
+  /** The jars and folders that the plan and JMeter's properties name. It is empty if no folder has more than jars. */
+  readonly entries: readonly string[];
+  /** As in JMeter, those of a folder's subfolders do not count. */
+  readonly jars: readonly string[];
+}
+
+export function classPathIn(
+  elements: readonly Element[],
+  properties: ReadonlyMap<string, string>,
+  cwd: string,
+): ClassPath {
+  const entries = [
+    ...Object.entries(CLASS_PATHS).flatMap(([name, separator]) => (properties.get(name) ?? "").split(separator)),
+    ...elements.flatMap((element) => propertyOf(element, "TestPlan.user_define_classpath").split(",")),
+  ]
     .map((entry) => entry.trim())
     .filter((entry) => entry !== "" && !entry.includes("${"))
-    .flatMap((entry) => filesIn(resolve(cwd, entry)).filter((path) => path.endsWith(".jar")));
+    .map((entry) => resolve(cwd, entry))
+    .filter((path) => isFolder(path) || (isFile(path) && isJar(path)));
+  const inside = (path: string): string[] =>
+    readdirSync(path)
+      .sort()
+      .map((name) => join(path, name));
+  const jars = entries.flatMap((path) => (isFolder(path) ? inside(path).filter(isJar).filter(isFile) : [path]));
+  const hasResources = entries.some((path) => isFolder(path) && !resourcesIn(path).next().done);
+  return { entries: hasResources ? [...new Set(entries)] : [], jars };
+}
+
+const isJar = (path: string): boolean => path.endsWith(".jar");
+const isFolder = (path: string): boolean => statsOf(path)?.isDirectory() ?? false;
+
+/** Yields the classes and resources below an entry of the class path. Hidden files, such as .git and .env, stay behind. */
+export function* resourcesIn(entry: string, above: readonly string[] = []): Generator<string, void> {
+  // A link may lead in a circle.
+  if (!isFolder(entry) || above.includes(realpathSync(entry))) return;
+  for (const name of readdirSync(entry).filter((each) => !each.startsWith(".") && !isJar(each))) {
+    const path = join(entry, name);
+    if (isFile(path)) yield path;
+    else yield* resourcesIn(path, [...above, realpathSync(entry)]);
+  }
 }

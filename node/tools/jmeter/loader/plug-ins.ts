@@ -59,7 +59,10 @@ export async function withJars(
       warn(`the plan uses ${listOf(plugIns)}, and agents of release 0.7 get no plug-ins; ${hint}`);
     return loaded;
   }
-  const { sent, kept, differing } = compareJars(await hashedJarsIn(home), ofAgents);
+  const ofUser = await hashedJarsIn(home);
+  // Without a list, nothing tells JMeter's own libraries from those that the user has added.
+  const ofJmeter = Object.fromEntries(Object.entries(ofUser).filter(([path]) => !isPlugIn(path)));
+  const { sent, kept, differing } = compareJars(ofUser, Object.keys(ofAgents).length > 0 ? ofAgents : ofJmeter);
   // JMeter's own jars have other bytes in each build, also of the same version.
   const libraries = differing.filter((path) => !basename(path).startsWith("ApacheJMeter"));
   if (libraries.length > 0) warn(`the agents have other versions of ${listOf(libraries)}, and use their own`);
@@ -93,7 +96,7 @@ function checkSize({ blobs }: LoadedPlan, home: string, sent: readonly string[],
     .map(({ path, sizeBytes }) => `${path} (${inMiB(sizeBytes)})`);
   throw new LoadswarmError(
     "PLAN_TOO_LARGE",
-    `the agents lack ${inMiB(jarBytes)} of jars in ${home}, and all files of a run are limited to ${inMiB(maxBytes)}; ` +
+    `the agents lack ${inMiB(jarBytes)} of jars in ${home}, and the limit for all files is ${inMiB(maxBytes)}; ` +
       `the largest are ${largest.join(", ")}`,
     "Remove the jars that the plan does not need, put them into the agents' JMeter, or raise --max-files-size on both sides.",
   );

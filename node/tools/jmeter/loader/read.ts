@@ -10,13 +10,13 @@ import { includedVariables, LEFT_BEHIND } from "../../../loader/options/environm
 import type { SourceValues } from "../../../loader/options/source-options.ts";
 import type { Context, Reader } from "../../../loader/source.ts";
 import { LIMITS } from "../../../plan/defaults.ts";
-import { type Feature, ROOT, UNKNOWN_FUNCTIONS, WRITES_FILES } from "../plan/types.ts";
+import { CLASS_PATH, type Feature, ROOT, UNKNOWN_FUNCTIONS, WRITES_FILES } from "../plan/types.ts";
 import { findJmeter, startVariables } from "../runtime/find-jmeter.ts";
 import { inspect, type Inspection, type LocalPlan } from "../runtime/inspect.ts";
-import { flagsIn } from "../runtime/java.ts";
+import { flagsIn, withFolders } from "../runtime/java.ts";
 import { codeOf, writesFiles } from "./code.ts";
 import { filesInTexts, filesOfElements, type Folders, foldersIn } from "./data-files.ts";
-import { isScript, jarsOf, pathProperties } from "./data-files.ts";
+import { classPathIn, isScript, pathProperties, resourcesIn } from "./data-files.ts";
 import { type Element, propertyOf, readElements } from "./elements.ts";
 import { withJars } from "./plug-ins.ts";
 import { FILE_FLAGS, type Flag, propertiesOf } from "./properties.ts";
@@ -112,8 +112,9 @@ export const read: Reader = async (input, context) => {
       ...argsOf([...flags, ...moved], cwd),
       ...(sharesFiles ? [WRITES_FILES] : []),
       ...unknownFunctionsOf(inspection, context),
+      ...classPathArgs(project),
     ],
-    jars: local.jars.map(nameOf),
+    jars: project.jars.map(nameOf),
     env: context.origin === "user" ? variablesReadBy(texts, project.env, options) : {},
     results: options.resultsFile !== undefined,
     acceptsLocal,
@@ -130,15 +131,17 @@ export const read: Reader = async (input, context) => {
   const hosts = [...inspection.hosts, ...given.filter(([flag]) => flag === "-H").map(([, host]) => host)];
   const origins = hosts.flatMap((host) => URL.parse(`http://${host}`)?.origin ?? []);
   const files = [...sources].filter(([path, source]) => path === source).map(([path]) => path);
-  const installed = {
-    home: local.home,
-    plugIns: inspection.plugIns.filter((jar) => isInside(local.home, jar)),
-    maxBytes,
-  };
-  const withInstalled: LoadedPlan["withInstalled"] = (loaded, ...rest) => withJars(loaded, installed, ...rest);
+  const installed = { home: local.home, plugIns: inspection.plugIns.filter((jar) => isInside(local.home, jar)) };
+  const withInstalled: LoadedPlan["withInstalled"] = (loaded, ofAgents, warn, limit = maxBytes) =>
+    withJars(loaded, { ...installed, maxBytes: limit }, ofAgents, warn);
   const loaded: LoadedJmx = { ...parsed, files, blobs, origins, withInstalled, project: { ...project, root } };
   return { loaded, document: JSON.parse(loaded.document) };
 };
+
+function classPathArgs({ classPath, folders }: Project): string[] {
+  const entries = classPath.map((entry) => relative(folders.cwd, entry).replaceAll(sep, "/") || ".");
+  return entries.length === 0 ? [] : [CLASS_PATH + entries.join(";")];
+}
 
 /**
  * JMeter takes a call of an unknown function for text. On the user's machine that is what the user gets from JMeter too.
@@ -169,7 +172,8 @@ async function projectOf(file: string, context: Context) {
   const { values } = properties;
   const { elements, files: fragments } = readElements(file, cwd, values.get("includecontroller.prefix") ?? "");
   const included = matching(options.include ?? [], cwd);
-  const jars = [...new Set([...jarsOf(elements, values, cwd), ...included.filter((path) => path.endsWith(".jar"))])];
+  const classPath = classPathIn(elements, values, cwd);
+  const jars = [...new Set([...classPath.jars, ...included.filter((path) => path.endsWith(".jar"))])];
   const isRemote = context.origin !== "user" || (options.to ?? null) !== null;
   const isDivided = isRemote || (options.agents ?? 1) > 1;
   const plainCode = (each: Element): string =>
@@ -183,7 +187,15 @@ async function projectOf(file: string, context: Context) {
     );
   const features: Feature[] = isDivided ? ["seeds", "rowsInTurns"] : [late.length > 0 ? "lateGroups" : "rowsOnDemand"];
   if (isDivided && context.origin === "user" && !options.detach) features.push("files", "backends");
-  const local: LocalPlan = { home, env: context.env, cwd, file, args: argsOf(given, cwd), jars, features };
+  const local: LocalPlan = {
+    home,
+    env: context.env,
+    cwd,
+    file,
+    args: argsOf(given, cwd),
+    jars: withFolders(jars, classPath.entries),
+    features,
+  };
   context.log({ level: "info", text: "waiting for JMeter to start and read the plan" });
   const inspection = await inspect(local);
   const scriptOf = ({ name }: Element): string =>
@@ -196,7 +208,19 @@ async function projectOf(file: string, context: Context) {
     .flatMap((element) => [...element.properties.map(([, value]) => value), scriptOf(element)]);
   const codes = new Map(elements.map((element) => [element, codeOf(element, scriptOf(element))]));
   const found = { elements, fragments, included, inspection, codeIn: (each: Element) => codes.get(each)!, texts };
-  return { ...found, options, folders, env, given, properties, isRemote, isDivided, local };
+  return {
+    ...found,
+    options,
+    folders,
+    env,
+    given,
+    properties,
+    isRemote,
+    isDivided,
+    local,
+    jars,
+    classPath: classPath.entries,
+  };
 }
 
 /** Finds what the agents must do for the plan. @throws LoadswarmError PLAN_INVALID if it cannot be divided */
@@ -241,13 +265,14 @@ function filesOf(project: Project, { warn }: Context) {
   const guessed = [
     ...filesInTexts(texts.map(known), inspection.variables, folders),
     ...(isRemote ? named.flatMap(({ files }) => files) : []),
+    ...(isRemote ? project.classPath.flatMap((entry) => [...resourcesIn(entry).take(LIMITS.packedFiles + 1)]) : []),
   ];
   const all = [
     ...project.fragments,
     ...paths,
     ...guessed.filter((path) => !outputs.includes(path)),
     ...included,
-    ...local.jars,
+    ...project.jars,
   ];
   const sources = new Map([...all.map((path) => [path, path] as const), ...properties.files]);
   if (!isRemote) return { sources, flags: given, absolute: [] };

@@ -34,6 +34,9 @@ export const WRITES_FILES = "-Jloadswarm.writesFiles=true";
 /** In `args`, this precedes the jars that did not travel because one agent had them. A slash separates their names. */
 export const NEEDED_JARS = "-Jloadswarm.neededJars=";
 
+/** In `args`, this precedes a class path that has folders, relative to `cwd`. A semicolon separates its entries. */
+export const CLASS_PATH = "-Jloadswarm.classPath=";
+
 /** In `args`, this precedes the functions that the user's own JMeter takes for text too. PlugIns.java refuses others. */
 export const UNKNOWN_FUNCTIONS = "-Jloadswarm.unknownFunctions=";
 

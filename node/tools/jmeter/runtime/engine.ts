@@ -12,11 +12,20 @@ import type { EngineFactory, ToolEngineOptions } from "../../../engine/threads/p
 import { networksOf } from "../../../net/guard.ts";
 import { INSTALLED } from "../../../plan/own-files.ts";
 import type { Plan } from "../../../plan/types.ts";
-import { CHANNELS, NEEDED_JARS, ROOT, sendsToCommand, settingsOf, STOP_NOW } from "../plan/types.ts";
+import {
+  CHANNELS,
+  CLASS_PATH,
+  type JmeterSettings,
+  NEEDED_JARS,
+  ROOT,
+  sendsToCommand,
+  settingsOf,
+  STOP_NOW,
+} from "../plan/types.ts";
 import { BatchRecorder } from "./batches.ts";
 import { GroupStarts } from "./group-starts.ts";
 import { artifactOf, jarsIn } from "./installed-jars.ts";
-import { javaCommand, JVM_VARIABLES } from "./java.ts";
+import { javaCommand, JVM_VARIABLES, withFolders } from "./java.ts";
 import { lineOf } from "./log.ts";
 
 /** The JVM inherits only these environment variables from an agent, because others may hold the agent's keys. */
@@ -40,6 +49,13 @@ function freshVariables({ home, variables }: RunFolder): Variables {
   return { HOME: home, LANG: "C.UTF-8", ...passedOn, ...variables };
 }
 
+function jarsAndFolders(root: string, { args, jars, cwd }: JmeterSettings): string[] {
+  const listed = args.find((arg) => arg.startsWith(CLASS_PATH))?.slice(CLASS_PATH.length);
+  const entries = listed?.split(";").map((entry) => join(root, cwd, entry)) ?? [];
+  const paths = jars.map((jar) => join(root, jar));
+  return withFolders(paths, entries);
+}
+
 function testOf(run: string, plan: Plan, inputs: RunInputs, options: ToolEngineOptions): ChildTest {
   const jmeter = options.programs?.["jmeter"];
   if (jmeter === undefined) throw new Error("it has no JMeter");
@@ -59,7 +75,7 @@ function testOf(run: string, plan: Plan, inputs: RunInputs, options: ToolEngineO
   if (!layout.setup) files.skipSetup();
   const root = own ?? folder.root;
   const cwd = join(root, settings.cwd);
-  const jars = settings.jars.map((jar) => join(root, jar));
+  const jars = jarsAndFolders(root, settingsOf(plan));
   const env = {
     ...(jmeter.isLocal ? process.env : freshVariables(folder)),
     ...settings.env,

@@ -3,7 +3,7 @@
 import { createHash } from "node:crypto";
 import { readdirSync, readFileSync } from "node:fs";
 import { homedir } from "node:os";
-import { delimiter, join, resolve } from "node:path";
+import { delimiter, dirname, join, resolve } from "node:path";
 import type { Command } from "../../../engine/child/process.ts";
 import type { Variables } from "../../../engine/programs/program.ts";
 import { INSTALLED } from "../../../plan/own-files.ts";
@@ -45,6 +45,7 @@ export interface JavaOptions {
   readonly home: string;
   readonly cwd: string;
   readonly env: Variables;
+  /** These jars and folders follow JMeter on the class path. */
   readonly jars: readonly string[];
   /** These flags override the defaults, and those in `env` override them. */
   readonly jvm?: readonly string[];
@@ -84,6 +85,13 @@ export function classPathOf(home: string, installed: readonly string[] = []): st
   if (installed.length === 0) return all;
   const own = inHome(["bin/ApacheJMeter.jar", ...jarsIn(home).filter((jar) => !isPlugIn(jar))]);
   return [...new Set([...own, ...installed, ...all])];
+}
+
+/** Puts the folders among `entries` between the `jars`. As in JMeter, a folder comes just before the jars that lie in it. */
+export function withFolders(jars: readonly string[], entries: readonly string[]): string[] {
+  return [
+    ...new Set([...entries.flatMap((entry) => [entry, ...jars.filter((jar) => dirname(jar) === entry)]), ...jars]),
+  ];
 }
 
 /** @throws LoadswarmError CONFIG_INVALID */

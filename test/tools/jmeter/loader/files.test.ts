@@ -6,7 +6,12 @@ import { dirname, join, relative } from "node:path";
 import { after, describe, it } from "node:test";
 import { LoadswarmError } from "../../../../node/common/errors.ts";
 import { codeOf } from "../../../../node/tools/jmeter/loader/code.ts";
-import { filesInTexts, filesOfElements } from "../../../../node/tools/jmeter/loader/data-files.ts";
+import {
+  classPathIn,
+  filesInTexts,
+  filesOfElements,
+  resourcesIn,
+} from "../../../../node/tools/jmeter/loader/data-files.ts";
 import { readElements } from "../../../../node/tools/jmeter/loader/elements.ts";
 import { readsOfListeners, remoteWritesOf, sharedStateOf } from "../../../../node/tools/jmeter/loader/shared-state.ts";
 import { temporaryFolder } from "../../../support/cli.ts";
@@ -178,4 +183,14 @@ describe("the files of a plan", () => {
     const texts = ["${__FileToString(${folder}/body.json,,)}", 'new File("key.pem"); new File("${name}.txt")'];
     assert.deepEqual(names(filesInTexts(texts, { folder: "data" }, folders)), ["data/body.json", "key.pem"]);
   });
+});
+
+it("a folder of the class path has its own jars, and the classes and resources below it", () => {
+  const names = ["cp/a.jar", "cp/old/b.jar", "cp/shop/A.class", "cp/shop.properties", "cp/.git/x", "only/c.jar"];
+  const [a, , ofClass, resource, , c] = names.map((name) => write(name));
+  const found = (name, value) => classPathIn([], new Map([[name, value]]), cwd);
+  const entries = ["cp", "only"].map((name) => join(cwd, name));
+  assert.deepEqual(found("user.classpath", "cp:none:only"), { entries, jars: [a, c] });
+  assert.deepEqual(found("search_paths", "only;cp/a.jar"), { entries: [], jars: [c, a] });
+  assert.deepEqual([...resourcesIn(entries[0])].sort(), [resource, ofClass]);
 });

@@ -86,14 +86,20 @@ public final class Main {
     List<String> args = new ArrayList<>(List.of("--version"));
     // JMeter finds no function at all if it meets a jar without a manifest while it looks for plug-ins.
     List<String> plugIns = new ArrayList<>();
-    for (JsonNode path : jars)
+    for (JsonNode path : jars) {
+      // A folder that has only jars in its subfolders does not exist on an agent.
+      if (!path.asText().endsWith(".jar")) {
+        if (new java.io.File(path.asText()).isDirectory()) plugIns.add(path.asText());
+        continue;
+      }
       try (var jar = new java.util.jar.JarFile(path.asText())) {
         if (jar.getManifest() != null) plugIns.add(path.asText());
       } catch (IOException broken) {
         throw new Refusal(path.asText() + " is not a jar: " + broken.getMessage());
       }
+    }
     flags.forEach(flag -> args.add(flag.asText()));
-    // This overrides the user's own search_paths, whose jars are among these.
+    // This overrides the user's own search_paths, whose jars and folders are among these.
     if (!plugIns.isEmpty()) args.add("-Jsearch_paths=" + String.join(";", plugIns));
     System.setProperty(JMeter.JMETER_NON_GUI, "true");
     JMeter jmeter = new JMeter();

@@ -23,6 +23,8 @@ final class Uses {
   private static final Pattern OF_PLATFORM = Pattern.compile("(java|jdk|sun)\\.|loadswarm\\.Uses");
   /** A script reads a variable through its engine or a class without a package, and the plan's text through a function. */
   private static final Pattern OF_TEST = Pattern.compile(SCRIPTING.pattern() + "|^[^.]*$|\\.functions\\.");
+  /** These search the class path. The last two are JMeter's, and also list the files that it will not load. */
+  private static final Pattern OF_CLASS_PATH = Pattern.compile("ClassLoader|URLClassPath|\\.(ClassFinder|NewDriver)$");
   private static Uses installed;
 
   private record Use(String way, String name) {}
@@ -146,7 +148,7 @@ final class Uses {
   private static String wayOf(List<StackWalker.StackFrame> frames) {
     String way = "probed";
     for (var frame : frames) {
-      if (frame.getClassName().contains("ClassLoader") || frame.getClassName().contains("URLClassPath")) return null;
+      if (OF_CLASS_PATH.matcher(frame.getClassName()).find()) return null;
       if (OPENERS.contains(frame.getClassName())) way = "read";
       if (LISTERS.contains(frame.getMethodName())) way = "listed";
     }
