@@ -61,6 +61,12 @@ export function filesOf(source: string, loaded: Loaded, env: Environment): JobFi
   return { contents: new Map(paths.map((path) => [inRoot(path), readFileSync(path)])), cwd: inRoot("."), extras };
 }
 
+/** Returns how many more bytes the ConfigMap holds. */
+export function roomBeside({ contents, extras }: JobFiles): number {
+  const all = [...contents.values(), ...extras.map(({ text }) => text)];
+  return all.reduce((room, { length }) => room - length, MAX_CONFIG_MAP_BYTES);
+}
+
 /** The Job's `publish` finds the authorities by the user's own variables, and so sends what `--to` would. */
 function authoritiesOf(loaded: Loaded, env: Environment): Extra[] {
   if (withAuthorities(loaded, env) === loaded) return [];

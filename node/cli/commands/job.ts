@@ -7,7 +7,9 @@ import { Kubectl } from "../../client/kubernetes/kubectl.ts";
 import { AGENT_SELECTOR } from "../../client/kubernetes/pods.ts";
 import { EXIT, LoadswarmError, usageError } from "../../common/errors.ts";
 import type { Io } from "../../common/io.ts";
+import type { Installed } from "../../engine/programs/program.ts";
 import { timeZoneOf, UTC } from "../../engine/programs/time-zone.ts";
+import type { Loaded } from "../../loader/load.ts";
 import { givenVariables } from "../../loader/options/checks.ts";
 import { includedVariables, picked, systemVariables } from "../../loader/options/environment.ts";
 import type { OptionSpec } from "../../loader/options/spec.ts";
@@ -15,6 +17,7 @@ import { FOREVER, isForever } from "../../plan/syntax/forever.ts";
 import { PROGRAMS, programsIn } from "../../tools/flags.ts";
 import { PUBLISHED_BY_JOB } from "../args/cluster-options.ts";
 import { checkCopy, filesOf, portable } from "../cluster/job-files.ts";
+import { withInstalledFiles } from "../cluster/job-installed.ts";
 import { type Job, jobObjects, TEST_HASHES } from "../cluster/job-objects.ts";
 import { checkImage, checkObjectName, namespaceOf } from "../cluster/names.ts";
 import { list } from "../cluster/namespace.ts";
@@ -24,6 +27,8 @@ import { readPolicies } from "../cluster/resource-policies.ts";
 import { checkSchedule, checkTimeZone } from "../cluster/schedule.ts";
 import { originsInText } from "../cluster/written-origins.ts";
 import { baselineFiles } from "../follow/baselines.ts";
+import { listInstalled } from "../follow/plan-additions.ts";
+import { clientOf } from "../follow/swarm-source.ts";
 import type { Invocation } from "../invocation.ts";
 import { checkOutputs, REPORT_FLAGS } from "../output/outputs.ts";
 import { loadSource } from "../source/load-source.ts";
@@ -69,20 +74,24 @@ export async function command({ values: given, positionals, io }: Invocation<"jo
   const hashes = [resolve(source), [...files.contents.values()].join() || source].map((mark) =>
     checksumOf([targets, mark]).slice(0, 16),
   );
+  const agents =
+    values.image === null ? await likeAgents(kubectl) : { image: values.image, userIds: null, policies: [] };
+  const ofAgents = values.image === null ? await installedOnAgents(loaded, values, io) : null;
+  const installed = await withInstalledFiles(files, loaded, ofAgents, (text) => warn(text, io));
   const zone = timeZoneOf(io.env);
   const objects = jobObjects({
     name,
     hashes,
     namespace,
-    ...(values.image === null ? await likeAgents(kubectl) : { image: values.image, userIds: null, policies: [] }),
+    ...agents,
     warn: (text) => warn(text, io),
     patch,
     schedule: values.schedule,
     timeZone: values["time-zone"],
     secrets: values["env-from"],
-    variables: { ...(loaded.hasCode && zone !== UTC && { TZ: zone }), ...included.ofShell },
-    args: [source.replace(/^-/, "./-"), ...argumentsOf(values)],
-    files,
+    variables: { ...(loaded.hasCode && zone !== UTC && { TZ: zone }), ...included.ofShell, ...installed.variables },
+    args: [source.replace(/^-/, "./-"), ...argumentsOf(values), ...installed.args],
+    files: installed.files,
   });
   if (values.name === null && values.image === null) await checkNameIsFree(await kubectl(), name, hashes);
   if (JSON.stringify(objects[0]).length > MAX_ANNOTATION_BYTES)
@@ -94,6 +103,22 @@ export async function command({ values: given, positionals, io }: Invocation<"jo
     warn("without --time-zone, the schedule is in the time zone of the control plane, which is usually UTC", io);
   io.stdout.write(yamlOf(objects));
   return EXIT.pass;
+}
+
+/** Returns null if the test runs in no other program, or if the agents cannot be asked. */
+async function installedOnAgents({ plan, withInstalled }: Loaded, values: Values, io: Io): Promise<Installed | null> {
+  if (withInstalled === undefined) return null;
+  try {
+    const client = clientOf({ to: [values.to], "token-file": null, "kube-context": values["kube-context"] }, io);
+    return await listInstalled(client, plan);
+  } catch (error) {
+    if (!(error instanceof LoadswarmError)) throw error;
+    warn(
+      `the agents did not say what they have installed, so their image is taken for a stock one: ${error.message}`,
+      io,
+    );
+    return null;
+  }
 }
 
 /** Refuses a default name that another test has, because `kubectl replace` would stop that test and take its place. */

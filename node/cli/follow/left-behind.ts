@@ -61,7 +61,10 @@ export function warnOfMisses(summary: Summary, io: Io): void {
     warn(`the test did not find ${firstNames(names, 5)}; if it needs that, print the Job again with --include`, io);
   const modules = missedImports.filter(({ isOfTest }) => isOfTest).map(({ name }) => name);
   if (modules.length > 0)
-    warn(`the test could not import ${firstNames(modules, 5)}; a Job has only the packages of its image`, io);
+    warn(
+      `the test could not import ${firstNames(modules, 5)}; a Job has only the packages of its image and its ConfigMap`,
+      io,
+    );
   const variables = unsetVariables.filter((name) => !describesMachine(name) && !name.startsWith("LOADSWARM_"));
   const hint = "if it needs that, print the Job again with --include-env or --env-from";
   if (variables.length > 0) warn(`the test found no variable ${firstNames(variables, 5)}; ${hint}`, io);

@@ -49,6 +49,16 @@ export async function withAdditions(
   };
 }
 
+/** Asks an agent what is installed beside the program that runs the plan. */
+export async function listInstalled(caller: Caller, { program }: LoadedPlan["plan"]): Promise<Installed> {
+  const { installed } = await caller.call({
+    method: "GET",
+    path: `/api/v1/programs/${program}`,
+    timeoutMs: LISTING_MS,
+  });
+  return installed as Installed;
+}
+
 async function withInstalled(
   caller: Caller,
   loaded: LoadedPlan,
@@ -57,10 +67,8 @@ async function withInstalled(
 ): Promise<LoadedPlan> {
   if (loaded.withInstalled === undefined) return loaded;
   if (isOld) return loaded.withInstalled(loaded, null, onWarning);
-  const request = { method: "GET", path: `/api/v1/programs/${loaded.plan.program}`, timeoutMs: LISTING_MS };
   try {
-    const { installed } = await caller.call(request);
-    return await loaded.withInstalled(loaded, installed as Installed, onWarning);
+    return await loaded.withInstalled(loaded, await listInstalled(caller, loaded.plan), onWarning);
   } catch (error) {
     if (!(error instanceof RefusedError)) throw error;
     // An agent that has the route but not the program refuses the plan next, and says more.

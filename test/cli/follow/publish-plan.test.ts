@@ -10,9 +10,10 @@ import { after, it } from "node:test";
 import { KEY_REUSED, needsUpgrade } from "../../../node/agent/refusals.ts";
 import { startAgent } from "../../../node/api/start.ts";
 import { publishPlan } from "../../../node/cli/follow/publish-plan.ts";
+import { uploadFiles } from "../../../node/cli/follow/upload-files.ts";
 import { FailoverClient } from "../../../node/client/failover.ts";
 import { load } from "../../../node/loader/load.ts";
-import { AUTHORITIES, TIME_ZONE } from "../../../node/plan/own-files.ts";
+import { AUTHORITIES, PYTHON_PACKAGES, TIME_ZONE } from "../../../node/plan/own-files.ts";
 import { configOf } from "../../agent/support.ts";
 import { CERTIFICATE } from "../../engine/certificate.ts";
 import { temporaryFolder } from "../../support/cli.ts";
@@ -149,3 +150,13 @@ for (const [why, refusal, advises] of [
     assert.match(err, RegExp(`${why}.*Nothing was started`, "s"));
     assert.equal(err.includes("allowScripts"), advises, err);
   });
+
+it("a package that the agent has is not uploaded again, however small it is", async (t) => {
+  const client = new FailoverClient([served.apiUrl]);
+  const calls = t.mock.method(client, "call");
+  const bytes = Buffer.from("a small package");
+  const sha256 = hash("sha256", bytes);
+  const loaded = { plan: { files: { [`${PYTHON_PACKAGES}small`]: { sha256 } } }, blobs: new Map([[sha256, bytes]]) };
+  for (let i = 0; i < 2; i++) await uploadFiles(client, loaded, false);
+  assert.equal(calls.mock.calls.filter(({ arguments: [{ method }] }) => method === "PUT").length, 1);
+});

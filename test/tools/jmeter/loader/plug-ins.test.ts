@@ -5,6 +5,7 @@ import { mkdirSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { after, it } from "node:test";
 import "../../../../node/tools/table.ts";
+import { withInstalledFiles } from "../../../../node/cli/cluster/job-installed.ts";
 import { withBlobs } from "../../../../node/loader/files/blobs.ts";
 import { parseOrThrow } from "../../../../node/loader/files/plan-file.ts";
 import { compareJars, withJars } from "../../../../node/tools/jmeter/loader/plug-ins.ts";
@@ -83,11 +84,32 @@ it("only the jars that the agents lack become files of the run, and the plan nam
 
 it("jars beyond the limit of a run are refused, with the largest first", async () => {
   const refusal = { code: "PLAN_TOO_LARGE", message: /the largest are lib\/driver-2\.jar .*, lib\/ext\/a\.jar/ };
-  await assert.rejects(withJars(loaded, { home, plugIns: [], maxBytes: 2000 }, {}, assert.fail), refusal);
+  await assert.rejects(
+    withJars(loaded, { home, plugIns: [], maxBytes: 2000 }, { "lib/other.jar": "1" }, assert.fail),
+    refusal,
+  );
 });
 
 it("agents that cannot list their jars get none, and a plan with a plug-in is warned of that", async () => {
   const warnings = [];
   assert.equal(await withJars(loaded, { home, plugIns: ["/a.jar"] }, null, (text) => warnings.push(text)), loaded);
   assert.match(warnings.join(), /uses a\.jar/);
+});
+
+it("a Job includes the jars that the agents lack, or the plug-ins if they cannot be asked", async () => {
+  const withInstalled = (plan, ofAgents, warn, maxBytes) =>
+    withJars(plan, { home, plugIns: [], maxBytes }, ofAgents, warn);
+  const jobWith = (ofAgents, sizeBytes, warn = assert.fail) => {
+    const files = { contents: new Map([["w/a.jmx", Buffer.alloc(sizeBytes)]]), cwd: "w", extras: [] };
+    return withInstalledFiles(files, { ...loaded, withInstalled }, ofAgents, warn);
+  };
+  const { "lib/driver-2.jar": _lacking, ...ofAgents } = await hashedJarsIn(home);
+  const { args, files } = await jobWith(ofAgents, 1);
+  assert.deepEqual(args, ["--include=.loadswarm/installed/lib/driver-2.jar"]);
+  assert.equal(files.contents.get("w/.loadswarm/installed/lib/driver-2.jar").length, 3000);
+  await assert.rejects(jobWith(ofAgents, 2 ** 20 - 2999), { code: "PLAN_TOO_LARGE", hint: /ConfigMap/ });
+  assert.deepEqual((await jobWith(null, 1)).args, ["--include=.loadswarm/installed/lib/ext/a.jar"]);
+  const warnings = [];
+  assert.deepEqual((await jobWith(null, 2 ** 20, (text) => warnings.push(text))).args, []);
+  assert.match(warnings.join(), /its image must have.*a\.jar/);
 });

@@ -1,12 +1,15 @@
 // Runs locustfiles with packages that only the user has, on three agents.
 
 import assert from "node:assert/strict";
+import { join } from "node:path";
 import { after, before, describe, it } from "node:test";
 import { untilMembers } from "../../../../node/cli/local/spawn-agents.ts";
+import { FakeCluster, pod, TO } from "../../../client/kubernetes/fake-cluster.ts";
+import { objectsOf } from "../../../kubernetes/manifest.ts";
 import { AgentProcesses } from "../../../support/agents.ts";
 import { itNightly } from "../../../support/nightly.ts";
 import { LOCUST_2, USER_PACKAGES, WITH_USER_PACKAGES } from "../../../support/python.ts";
-import { PACKAGES } from "./packages.ts";
+import { PACKAGES, virtualPythonIn } from "./packages.ts";
 import { folderWith, ours, startAgentIn, startTarget } from "./support.ts";
 
 const fileWith = (head, body, wait = "constant(0.05)") => `from locust import HttpUser, constant, events, task
@@ -113,6 +116,41 @@ describe("on three agents without the user's packages", WITH_USER_PACKAGES, () =
   it("runs a file of pytest functions, and takes nothing that pytest searches for as a missing file", async () => {
     const { code, received, output } = await run(`${LOCUST} pytests/test_shop.py -u 3 -t 3 --expect-workers 3 ${to}`);
     assert.deepEqual([code, received], [0, Array(3).fill("GET /front")], output);
+  });
+
+  it("a Job brings the packages that fit into its ConfigMap, and is refused for one that does not", async () => {
+    using target = await startTarget();
+    const agent = pod("a", to.slice("--to ".length));
+    agent.object.spec.containers[0].ports.push({ name: "api" });
+    const cluster = new FakeCluster({ pods: [agent] });
+    const python = virtualPythonIn(folderWith(PACKAGES));
+    const job = (name) => {
+      cluster.write("shop.py", fileWith(`import ${name}`, `self.client.get("/" + ${name}.word())`, "constant(600)"));
+      const args = ["job", "shop.py", "--target", target.url, "--duration", "1s", "--python", python, ...TO];
+      return cluster.run(args);
+    };
+    const refused = await job("large");
+    assert.deepEqual([refused.code, refused.stdout], [104, ""], refused.stderr);
+    assert.match(refused.stderr, /the largest are large 1\.0.*ConfigMap/s);
+
+    const { code, stdout, stderr } = await job("greeter");
+    assert.equal(code, 0, stderr);
+    const [{ data }, { spec }] = objectsOf(stdout);
+    const [{ args, env: variables, volumeMounts, workingDir }] = spec.template.spec.containers;
+    const mounted = volumeMounts.filter(({ subPath }) => subPath);
+    const root = folderWith(Object.fromEntries(mounted.map(({ mountPath, subPath }) => [mountPath, data[subPath]])));
+    const line = args
+      .slice(
+        0,
+        args.findIndex((arg) => arg.startsWith("--to=")),
+      )
+      .join(" ");
+    const inPod = await ours(`${line} ${to}`, {
+      python: LOCUST_2.python,
+      cwd: join(root, workingDir),
+      env: { PYTHONPATH: variables.find(({ name }) => name === "PYTHONPATH").value },
+    });
+    assert.deepEqual([inPod.code, target.received], [0, ["GET /hello-1.0-4"]], inPod.stderr);
   });
 
   itNightly("publish has the exit code too", async () => {

@@ -1,5 +1,20 @@
 // Writes Python packages as pip installs them, for a folder on PYTHONPATH that only the user has.
 
+import { execFileSync } from "node:child_process";
+import { globSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { LOCUST_2 } from "../../../support/python.ts";
+
+/** Returns the Python of a new virtual environment in `folder`, which has Locust and the packages of that folder. */
+export function virtualPythonIn(folder) {
+  execFileSync(LOCUST_2.python, ["-m", "venv", "--without-pip", `${folder}/venv`]);
+  const [own, ofLocust] = [`${folder}/venv`, join(LOCUST_2.python, "../..")].map(
+    (prefix) => globSync(`${prefix}/lib/*/site-packages`)[0],
+  );
+  writeFileSync(`${own}/loose.pth`, `${ofLocust}\nimport site; site.addsitedir("${folder}/site-packages")\n`);
+  return `${folder}/venv/bin/python`;
+}
+
 export function installed(name, files, { fields = "", tag = "py3-none-any", version = "1.0" } = {}) {
   const info = `${name}-${version}.dist-info`;
   const all = {

@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
-import { globSync, writeFileSync } from "node:fs";
+import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, it } from "node:test";
 import "../../../../node/tools/table.ts";
@@ -11,7 +11,7 @@ import { PYTHON_PACKAGES, PYTHON_PACKAGES_AT_START, unpacked } from "../../../..
 import { requiredLevel } from "../../../../node/plan/required-level.ts";
 import { installedPackages } from "../../../../node/tools/locust/runtime/workspace.ts";
 import { LOCUST_1, LOCUST_2, USER_PACKAGES, WITH_USER_PACKAGES } from "../../../support/python.ts";
-import { installed, PACKAGES } from "../command/packages.ts";
+import { installed, PACKAGES, virtualPythonIn } from "../command/packages.ts";
 import { folderWith } from "../command/support.ts";
 
 const project = folderWith({});
@@ -142,13 +142,7 @@ describe("a locustfile with packages", LOCUST_2, () => {
       ...installed("shop", { "_shop.pth": `${checkout}/a/src` }),
       ...installed("shop_hooks", { "_hooks.pth": `${checkout}/b` }),
     });
-    const run = (python, ...args) => execFileSync(python, args, { encoding: "utf8" }).trim();
-    run(LOCUST_2.python, "-m", "venv", "--without-pip", `${packages}/venv`);
-    const [own, ofLocust] = [`${packages}/venv`, join(LOCUST_2.python, "../..")].map(
-      (prefix) => globSync(`${prefix}/lib/*/site-packages`)[0],
-    );
-    writeFileSync(`${own}/loose.pth`, `${ofLocust}\nimport site; site.addsitedir("${packages}/site-packages")\n`);
-    const options = { packages, python: `${packages}/venv/bin/python`, ofAgents: LOCUST_2.python };
+    const options = { packages, python: virtualPythonIn(packages), ofAgents: LOCUST_2.python };
     const { loaded, sentTo } = await loadedWith("import shop", options);
     const { filesOf, warnings } = await sentTo();
     assert.ok(loaded.files.includes(`${checkout}/a/src/shop/late.json`));
