@@ -116,8 +116,9 @@ class TrialRunner {
     const living = world.living();
     const agent = isAimed && living.includes(trigger) ? trigger : living[Math.floor(pick * living.length)]!;
     const removes = kind === "crash" || kind === "unplug" || kind === "leave";
-    // Without a majority, a swarm rightly does nothing.
-    if (removes && 2 * ++this.#removed >= this.#trial.agents) return;
+    // Without a majority, a swarm rightly does nothing. One that is paused or cut off is out of the view for a while too.
+    const away = this.#struck.filter((one) => one.kind === "partition" || one.kind === "pause").length;
+    if (removes && 2 * (++this.#removed + away) >= this.#trial.agents) return;
     this.#struck.push({ kind, agent, atMs: world.elapsedMs });
     if (removes) world[kind](agent);
     else if (kind === "join") world.join();

@@ -7,9 +7,17 @@ import { runTrial } from "../../../sim/phases/run.ts";
 import { trialOf } from "../../../sim/phases/trial.ts";
 import { seedsOf } from "../../support/nightly.ts";
 
-for (const seed of seedsOf("1-40", "1-1000"))
-  it(`seed ${seed}`, () => {
-    const trial = trialOf(seed);
-    const outcome = runTrial(trial);
-    assert.deepEqual(violationsOf(trial, outcome), [], JSON.stringify(outcome.struck));
-  });
+function check(trial) {
+  const outcome = runTrial(trial);
+  assert.deepEqual(violationsOf(trial, outcome), [], JSON.stringify(outcome.struck));
+}
+
+// In seed 104, an agent comes back with iterations of a predecessor just as the follower starts.
+for (const seed of seedsOf("1-30,104", "1-1000")) it(`seed ${seed}`, () => check(trialOf(seed)));
+
+for (const trigger of ["proposed", "agreed"])
+  for (const seed of seedsOf("1-4", "1-100"))
+    it(`seed ${seed}, if an agent is cut off before anyone hears what it has ${trigger}`, () => {
+      const fault = { kind: "partition", trigger, afterMs: 0, isAimed: true, pick: 0, forMs: 13_001.5 };
+      check({ ...trialOf(seed), agents: 3, faults: [fault] });
+    });
