@@ -3,6 +3,7 @@
 import { usageError } from "../common/errors.ts";
 import { isTraceLink, TRACE_LINK_RULE } from "../common/trace-link.ts";
 import { executorDurationMs } from "../plan/schedule/duration.ts";
+import { predecessorsIn } from "../plan/schedule/sequence.ts";
 import { parseAddressRanges } from "../plan/syntax/address-ranges.ts";
 import { FOREVER, FOREVER_MS, isForever } from "../plan/syntax/forever.ts";
 import { formatDuration } from "../plan/syntax/units.ts";
@@ -95,9 +96,13 @@ function stretched(durationMs: number, factor: number): number | string {
   return isForever(durationMs) ? FOREVER : durationMs * factor;
 }
 
-/** Applies --duration forever. A ramp runs to its peak and stays there. Fixed numbers of iterations are unchanged. */
-function holdForever(document: Document, { scenarios }: Plan): void {
-  const timed = scenarios.filter(({ executor }) => !("iterations" in executor));
+/**
+ * Applies --duration forever. A ramp runs to its peak and stays there. Fixed numbers of iterations are unchanged, and so
+ * are scenarios that others start after.
+ */
+function holdForever(document: Document, plan: Plan): void {
+  const awaited = predecessorsIn(plan);
+  const timed = plan.scenarios.filter(({ executor }, i) => !("iterations" in executor) && !awaited.includes(i));
   if (timed.length === 0)
     throw usageError("--duration forever needs --vus here", "The plan counts iterations and has no length.");
   for (const { name, executor } of timed) {
