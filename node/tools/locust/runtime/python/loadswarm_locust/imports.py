@@ -53,6 +53,8 @@ def imported(written: Iterable[str]) -> dict[str, Any]:
     # Python moves a module to the end of the list when its import has finished.
     before_locust = set(list(files)[: list(files).index("locust")])
     loaded = {name for name, file in files.items() if isinstance(file, str) and is_installed(file)}
+    # setuptools loads such a finder for each editable install, whether or not the test uses that.
+    loaded = {name for name in loaded if not name.startswith("__editable__")}
     return {
         "python": sys.executable,
         "path": site_folders(),
