@@ -1,6 +1,6 @@
 // Decides which release an agent needs in order to run a plan. node/core/view/levels.ts explains the levels.
 
-import { PYTHON_PACKAGES } from "./own-files.ts";
+import { PYTHON_PACKAGES, PYTHON_PACKAGES_AT_START } from "./own-files.ts";
 import { hasFollowers } from "./schedule/sequence.ts";
 import { k6OptionsOf, usesPackages } from "./script-settings.ts";
 import type { Plan } from "./types.ts";
@@ -35,6 +35,12 @@ const FEATURES: readonly Feature[] = [
       return usesPackages(plan) && (plan.hosts !== undefined || [blockHostnames, blacklistIPs].flat().length > 0);
     },
   },
+  {
+    name: "Python packages with a .pth file, or that Locust's own libraries import",
+    level: 8,
+    isUsedBy: ({ files = {} }) => Object.keys(files).some((name) => name.startsWith(PYTHON_PACKAGES_AT_START)),
+  },
+  { name: "a folder on JMeter's class path", level: 8, isUsedBy: (plan) => plan.hasClassFolders === true },
   { name: "renewEvery or renew", level: 8, isUsedBy: (plan) => (plan.renewEveryMs ?? plan.renew) !== undefined },
   { name: "startAfter", level: 8, isUsedBy: hasFollowers },
   {

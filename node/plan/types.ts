@@ -24,6 +24,8 @@ export interface Traits {
   readonly waitsForCommand?: boolean;
   /** The agents must divide the limits or the rows of a plug-in among themselves. */
   readonly hasPluginTotals?: boolean;
+  /** Folders of the test go on Java's class path. */
+  readonly hasClassFolders?: true;
   /** Once most agents are ready, the run waits this long for the others, instead of `STRAGGLER_MS`. */
   readonly stragglerMs?: number;
   /** The VUs may all stop before their time is over, which ends the run. */

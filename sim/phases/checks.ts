@@ -10,6 +10,8 @@ import type { Trial } from "./trial.ts";
 
 /** Without a fault, a follower starts within this time after its predecessors have ended, or within its `startTime` more. */
 const START_WITHIN_MS = 3000;
+/** The agents' clocks differ from the target's by up to this much. */
+const CLOCK_ERROR_MS = 5;
 /** A renewed value reaches every engine within this time after its attempt began. */
 const SPREADS_MS = 1000;
 /** After a fault has begun, the swarm may need this long until it renews as usual. */
@@ -46,7 +48,8 @@ function ofFollower(follower: Scenario, index: number, { plan }: Trial, outcome:
   const received = world.target.distinct(keyOf(run, index));
   const faults = [];
   if (firstMs < endMs) faults.push(`${name} began ${endMs - firstMs} ms before its predecessors had ended`);
-  if (firstMs < startMs - 2) faults.push(`${name} began ${startMs - firstMs} ms before the start in the summary`);
+  if (firstMs < startMs - CLOCK_ERROR_MS)
+    faults.push(`${name} began ${startMs - firstMs} ms before the start in the summary`);
   const isLossless = struck.every(({ kind }) => kind !== "crash" && kind !== "unplug");
   if (isLossless && received !== iterations.started) faults.push(`${name} sent ${received} of ${iterations.started}`);
   if (struck.length > 0) return faults;
@@ -56,7 +59,8 @@ function ofFollower(follower: Scenario, index: number, { plan }: Trial, outcome:
     .map((one) => ({ ...one, startTimeMs: 1000 * summary.scenarios[one.name]!.startSeconds! || one.startTimeMs }))
     .map(({ after: _agreed, ...one }) => runStartMs + earliestEndMs(one));
   const gapMs = startMs - Math.max(endMs, ...plannedEndsMs);
-  if (gapMs < after.delayMs - 2 || gapMs > after.delayMs + START_WITHIN_MS) faults.push(`${name} waited ${gapMs} ms`);
+  if (gapMs < after.delayMs - CLOCK_ERROR_MS || gapMs > after.delayMs + START_WITHIN_MS)
+    faults.push(`${name} waited ${gapMs} ms`);
   const due = iterationsOf(executor) ?? received;
   if (received !== due || iterations.lost > 0)
     faults.push(`${name} ran ${received} of ${due}, ${iterations.lost} lost`);

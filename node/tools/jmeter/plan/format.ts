@@ -7,7 +7,7 @@ import type { Problem } from "../../../plan/syntax/diagnostics.ts";
 import { dictionary, flag, integer, leaf, list, optional, readMatch } from "../../../plan/syntax/schema-kit.ts";
 import { readText, type Schema, struct } from "../../../plan/syntax/schema-kit.ts";
 import { scenariosOf, startsOf } from "./scenarios.ts";
-import { FEATURES, type JmeterPlan, type JmeterSettings, settingsOf, WRITES_FILES } from "./types.ts";
+import { CLASS_PATH, FEATURES, type JmeterPlan, type JmeterSettings, settingsOf, WRITES_FILES } from "./types.ts";
 
 /** The timeout for setUp and tearDown groups. JMeter has none, but the swarm needs one in case an agent hangs. */
 const PHASE_TIMEOUT_MS = 3_600_000;
@@ -94,6 +94,7 @@ function read(document: Readonly<Record<string, unknown>>, problems: Problem[]):
     scenarios: scenariosOf(layout),
     sharesPlaces: layout.serial || sharesState || mayCompete,
     hasMessages: true,
+    ...(jmeter.args.some((arg) => arg.startsWith(CLASS_PATH)) && { hasClassFolders: true }),
     hasLiveVus: isOpenEnded,
     mayEndEarly: isOpenEnded,
     phaseTimeoutsMs: {
