@@ -14,7 +14,9 @@ const BARE_TOKEN = /^(?:Bearer )?[\w.~+/=-]{16,65536}$/;
 type Inputs = Pick<RunInputs, "secrets" | "setupData">;
 
 interface Known {
-  readonly setupData: string;
+  readonly setupData: string | null;
+  /** Those of the agent, and those that this thread has fetched. */
+  readonly secrets: Readonly<Record<string, string>>;
   /** The newest come first. Those of earlier results stay, because a token may be valid for long after its renewal. */
   readonly credentials: readonly string[];
   readonly values: Readonly<Record<string, string>>;
@@ -28,9 +30,24 @@ export function concealedOf(inputs: Inputs): Readonly<Record<string, string>> {
   const before = known.get(inputs);
   if (setupData === null || before?.setupData === setupData) return before?.values ?? secrets;
   const credentials = [...new Set([...credentialsIn(setupData), ...(before?.credentials ?? [])])].slice(0, MAX_VALUES);
-  const values = { ...secrets, ...Object.fromEntries(credentials.map((value, i) => [`setup ${i}`, value])) };
-  known.set(inputs, { setupData, credentials, values });
+  const values = {
+    ...(before?.secrets ?? secrets),
+    ...Object.fromEntries(credentials.map((value, i) => [`setup ${i}`, value])),
+  };
+  known.set(inputs, { setupData, secrets: before?.secrets ?? secrets, credentials, values });
   return values;
+}
+
+/** Adds a secret that this thread has fetched during the run. */
+export function conceal(inputs: Inputs, secret: string): void {
+  const before = known.get(inputs) ?? {
+    setupData: null,
+    credentials: [],
+    secrets: inputs.secrets,
+    values: inputs.secrets,
+  };
+  const added = { [`fetched ${Object.keys(before.secrets).length}`]: secret };
+  known.set(inputs, { ...before, secrets: { ...before.secrets, ...added }, values: { ...before.values, ...added } });
 }
 
 /** Returns the values in a setup's JSON result whose keys suggest credentials, such as `token` or `tokens`. */

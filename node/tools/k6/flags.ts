@@ -2,6 +2,7 @@
 
 import type { OptionSpec, Values } from "../../loader/options/spec.ts";
 import { type FlagOfRun, type Option, OPTIONS, placeholderOf } from "./plan/option-table.ts";
+import type { UrlSource } from "./plan/url-sources.ts";
 
 function specOf(option: Option): OptionSpec & { readonly name: FlagOfRun } {
   const { type, short } = option;
@@ -44,6 +45,7 @@ export interface K6Command {
   readonly config: { readonly file: string; readonly options: Readonly<Record<string, unknown>> };
   /** The features from --features or K6_FEATURES. If not null, they replace the `features` option. */
   readonly features: readonly string[] | null;
+  readonly secretSources?: readonly UrlSource[];
   readonly includesSystemVariables: boolean;
   /** True for a local run. A script that indexes `__ENV` with a computed name then gets all system variables. */
   readonly isLocal: boolean;

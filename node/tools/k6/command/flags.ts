@@ -21,7 +21,11 @@ export const GLOBAL_FLAGS: readonly PeerFlag[] = [
   { name: "log-output", value: "WHERE", help: "send the script's log to stderr, stdout, none or file=PATH" },
   { name: "log-format", value: "FORMAT", help: "write the log as text, json or raw" },
   { name: "log-ns-timestamps", help: "give the times in the log nine decimals" },
-  { name: "secret-source", value: "SOURCE", help: "take k6/secrets from file=PATH or mock=KEY=VALUE,…" },
+  {
+    name: "secret-source",
+    value: "SOURCE",
+    help: "take k6/secrets from file=PATH, url=urlTemplate=URL or mock=KEY=VALUE,…",
+  },
   { name: "address", short: "a", value: "ADDRESS", noEffect: NO_API },
   { name: "profiling-enabled", noEffect: "it serves profiles of k6's own Go code" },
   { name: "help", short: "h", help: "print this help" },

@@ -13,6 +13,8 @@ import { printable } from "../../../common/printable.ts";
 import type { Summary } from "../../../core/summary-type.ts";
 import { type Loaded, load } from "../../../loader/load.ts";
 import type { LoadedScript } from "../loader/load-script.ts";
+import type { UrlSource } from "../plan/url-sources.ts";
+import { fileNameOfSecret } from "../runtime/modules/secret-names.ts";
 import { variablesOfCollectors } from "./collectors.ts";
 import { dashboardOf, isDashboard } from "./dashboard.ts";
 import { CommandLineError } from "./errors.ts";
@@ -28,9 +30,10 @@ export async function run(source: string, settings: Settings, destination: Desti
   const hasSummary = mode !== "disabled" && !settings.isOn("no-summary");
   const named = settings.list("out").filter((output) => output !== "");
   const outputs = named.length > 0 ? named : settings.config.out;
+  const { secretSources, ...secretsDir } = await secretsOf(settings, destination, bare.env);
   const translated = {
     ...dashboardOf(settings, outputs, isLocal, bare),
-    ...(await secretsOf(settings, destination)),
+    ...secretsDir,
     out: outputs.filter((output) => !isDashboard(output)),
     reshapeSummary: settings.isOn("new-machine-readable-summary")
       ? (data: K6Summary) => machineReadable(data, source, K6_VERSION)
@@ -46,7 +49,7 @@ export async function run(source: string, settings: Settings, destination: Desti
   const adaptation: Adaptation = {
     usesK6Names: true,
     async load(swarm): Promise<Loaded> {
-      const options = { ...destination.values, ...swarm, ...forLoader };
+      const options = { ...destination.values, ...swarm, ...forLoader, k6: { ...forLoader.k6, secretSources } };
       const result = await load(source, options, {
         kind: "k6",
         env: bare.env,
@@ -92,17 +95,31 @@ function environmentOf(settings: Settings, features: readonly string[] | null, e
   };
 }
 
-async function secretsOf(settings: Settings, destination: Destination): Promise<{ "secrets-dir"?: string }> {
+async function secretsOf(
+  settings: Settings,
+  destination: Destination,
+  env: Io["env"],
+): Promise<{ secretSources: UrlSource[]; "secrets-dir"?: string }> {
   const flag = settings.sourceOf("secret-source");
-  const sources = flag.startsWith("--")
+  const written = flag.startsWith("--")
     ? settings.flag("secret-source")
     : [settings.text("secret-source") ?? []].flat();
-  if (sources.length === 0) return {};
+  if (written.length === 0) return { secretSources: [] };
+  const { secretsFolder, sourcesOf } = await import("./secret-sources.ts");
+  const sources = sourcesOf(written, env);
+  const secretSources = sources.flatMap(({ name, isDefault, url }) => (url ? [{ name, isDefault, ...url }] : []));
+  const held = sources.find(({ url, secrets }) => url === undefined || secrets.length > 0);
+  if (held === undefined) return { secretSources };
   if (destination.command === "publish") {
-    const hint = "Secrets never travel to a swarm. Give each agent a --secrets-dir.";
-    throw new CommandLineError(`${flag} cannot be used with --to`, hint);
+    const hint = "Secrets never travel to a swarm. Give each agent a --secrets-dir";
+    if (held.url === undefined) throw new CommandLineError(`${flag} cannot be used with --to`, `${hint}.`);
+    const files = held.secrets.map(([key]) => fileNameOfSecret(key, held.name)).join(", ");
+    throw new CommandLineError(
+      `the headers of the secret source ${held.name} cannot be used with --to`,
+      `${hint} with their values in the files ${files}, and leave them out here.`,
+    );
   }
   if (destination.values["secrets-dir"] !== null)
     throw new CommandLineError(`${flag} and --secrets-dir cannot be used together`);
-  return { "secrets-dir": (await import("./secret-sources.ts")).secretsFolder(sources) };
+  return { secretSources, "secrets-dir": secretsFolder(sources) };
 }

@@ -1,38 +1,47 @@
-// Turns k6's secret sources into a folder with one file per secret, the form in which agents read secrets.
+// Turns k6's secret sources into the forms that agents read: a folder with one file per secret, and for a source of
+// the type `url` an option of the plan.
 
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileReason } from "../../../common/file-errors.ts";
 import { readBounded } from "../../../loader/files/bounded-file.ts";
+import { HEADER_PREFIX, type UrlSettings } from "../plan/url-sources.ts";
 import { fileNameOfSecret } from "../runtime/modules/secret-names.ts";
 import { CommandLineError } from "./errors.ts";
+import { urlSourceOf } from "./url-source.ts";
 
 /** The size is limited because every load thread gets a copy of all secrets. */
 const MAX_SOURCE_BYTES = 1024 * 1024;
 
-interface SecretSource {
+export interface SecretSource {
   readonly name: string;
   readonly isDefault: boolean;
   readonly secrets: readonly (readonly [key: string, value: string])[];
+  /** Set for the type `url`, whose `secrets` are its headers. */
+  readonly url?: UrlSettings;
 }
 
-/** Only the owner can read the folder, and it is deleted when the process exits. @throws CommandLineError */
-export function secretsFolder(written: readonly string[]): string {
-  const sources = written.map(sourceOf);
+type Environment = Readonly<Record<string, string | undefined>>;
+
+/** @throws CommandLineError */
+export function sourcesOf(written: readonly string[], env: Environment): SecretSource[] {
+  const sources = written.map((each) => sourceOf(each, env));
   const twice = sources.find(({ name }, i) => sources.findIndex((other) => other.name === name) !== i);
   if (twice !== undefined)
     throw new CommandLineError(`two secret sources have the name ${twice.name}`, "Add name=NAME to one of them.");
   if (sources.filter(({ isDefault }) => isDefault).length > 1)
     throw new CommandLineError("only one secret source can be the default");
+  return sources.map((source) => ({ ...source, isDefault: source.isDefault || sources.length === 1 }));
+}
+
+/** Only the owner can read the folder, and it is deleted when the process exits. @throws CommandLineError */
+export function secretsFolder(sources: readonly SecretSource[]): string {
   const folder = mkdtempSync(join(tmpdir(), "loadswarm-secrets-"));
   process.once("exit", () => rmSync(folder, { recursive: true, force: true }));
   for (const { name, isDefault, secrets } of sources) {
     for (const [key, value] of secrets) {
-      const names = [
-        fileNameOfSecret(key, name),
-        ...(isDefault || sources.length === 1 ? [fileNameOfSecret(key)] : []),
-      ];
+      const names = [fileNameOfSecret(key, name), ...(isDefault ? [fileNameOfSecret(key)] : [])];
       try {
         for (const file of names) writeFileSync(join(folder, file), value, { mode: 0o600 });
       } catch (error) {
@@ -44,11 +53,16 @@ export function secretsFolder(written: readonly string[]): string {
 }
 
 /** Parses one --secret-source. Errors never quote the input, because it may contain a secret. */
-function sourceOf(written: string): SecretSource {
+function sourceOf(written: string, env: Environment): SecretSource {
   const [type = "", rest = ""] = written.split(/=(.*)/s);
   const items = rest.split(",");
   const name = items.findLast((item) => item.startsWith("name="))?.slice("name=".length) || type;
   const own = items.filter((item) => item !== "default" && item !== "" && !item.startsWith("name="));
+  const isDefault = items.includes("default");
+  if (type === "url") {
+    const { settings, headers } = urlSourceOf(own, env);
+    return { name, isDefault, url: settings, secrets: headers.map(([key, value]) => [HEADER_PREFIX + key, value]) };
+  }
   if (type !== "file" && type !== "mock") {
     const hint = "Write --secret-source file=PATH, where each line of the file is KEY=VALUE.";
     throw new CommandLineError(`the secret source ${/^\w{1,12}$/.test(type) ? type : "given"} is not available`, hint);
@@ -62,7 +76,7 @@ function sourceOf(written: string): SecretSource {
       `${type === "mock" ? "item" : "line"} ${i + 1} of the secret source ${name} is not KEY=VALUE`,
     );
   });
-  return { name, isDefault: items.includes("default"), secrets };
+  return { name, isDefault, secrets };
 }
 
 function linesOf(file: string): string[] {

@@ -24,7 +24,6 @@ const IGNORED_VARIABLES: readonly (readonly [names: RegExp, why: string])[] = [
     /^K6_(HOSTS|THRESHOLDS|TLSAUTH|TLS_VERSION)$/,
     "k6 cannot read it either; set that option in the script or in the configuration file",
   ],
-  [/^K6_SECRET_SOURCE_URL_/, "secrets are not fetched from a URL"],
   [/^K6_USAGE_REPORT_URL$/, "loadswarm never reports usage"],
   [/^SSLKEYLOGFILE$/, "the keys of TLS sessions are not logged"],
 ];

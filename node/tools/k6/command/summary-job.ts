@@ -5,6 +5,7 @@ import { maskOf } from "../../../engine/recording/secret-mask.ts";
 import { shapeOf } from "../../../engine/recording/shape.ts";
 import type { LogLine, RunInputs } from "../../../engine/resources.ts";
 import type { JobHost } from "../../../engine/sandbox/job.ts";
+import type { SessionContext } from "../../../engine/session/context.ts";
 import { limitedLog } from "../../../engine/threads/log.ts";
 import { standaloneContext } from "../../../engine/threads/standalone-context.ts";
 import { type GuardPolicy, TargetGuard } from "../../../net/guard.ts";
@@ -32,10 +33,12 @@ function hideUnlisted({ metrics = {} }: Partial<K6Summary>): void {
 export async function job(input: SummaryInput, { files, emit }: JobHost<LogLine>): Promise<SummaryOutput> {
   const { plan, data, secrets } = input;
   hideUnlisted(data);
-  using log = limitedLog(secrets, emit);
+  using limited = limitedLog(secrets, emit);
+  // The recorder also masks the secrets that the script fetches.
+  const log = ({ level, text }: LogLine): void => limited({ level, text: context.arena.series.mask(text) });
   const resources = { files, secrets, setupData: null, log, abort: () => {} };
   const [guard, memory] = [new TargetGuard(input.guard), allocateArena(shapeOf(plan))];
-  const context = standaloneContext(plan, { run: "summary", guard, memory, resources });
+  const context: SessionContext = standaloneContext(plan, { run: "summary", guard, memory, resources });
   try {
     return await callHandleSummary(plan, context, data);
   } catch (error) {

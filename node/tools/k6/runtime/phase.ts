@@ -73,7 +73,8 @@ async function callOnce(script: Script, scope: Scope, name: string, argument: un
   vu.session?.abortCalls();
   vu.connections?.close();
   script.packages?.close();
-  return outcome;
+  // Only this thread knows the secrets that it has fetched.
+  return outcome.kind === "returned" ? outcome : { ...outcome, text: scope.context.arena.series.mask(outcome.text) };
 }
 
 function jsonOf(result: unknown, name: string, script: Script): string | null {

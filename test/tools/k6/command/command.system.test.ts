@@ -42,6 +42,13 @@ describe("loadswarm k6 refuses", () => {
     ["run --log-output loki @test.js", 255, /cannot send to Loki/],
     ["run --console-output @test.js @test.js", 255, /would overwrite/],
     ["run --secret-source file=@secrets.txt @test.js", 255, /line 2 of the secret source file is not KEY=VALUE/],
+    ["run --secret-source url=urlTemplate=http://127.0.0.1:1/ @test.js", 255, /HTTP URL with \{key\}/],
+    ["run --secret-source url=urlTemplate=http://127.0.0.1:1/{key},tries=2 @test.js", 255, /unknown key tries/],
+    [
+      "run --secret-source url=urlTemplate=http://127.0.0.1:1/{key},headers.X=hunter2 --to 127.0.0.1:1 @test.js",
+      255,
+      /cannot be used with --to[^]*url@headers\.X/,
+    ],
     ["run --secret-source mock=a=hunter2 --to 127.0.0.1:1 @test.js", 255, /cannot be used with --to/],
     ["run @test.js", 255, /K6_SUMMARY_MODE must be compact/, { K6_SUMMARY_MODE: "short" }],
     ["run -o web-dashboard=port=x @test.js", 255, /port of --out web-dashboard must be a port/],

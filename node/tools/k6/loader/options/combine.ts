@@ -17,7 +17,7 @@ export interface OptionSources {
   /** A flag that was not given is absent, null, false or an empty list. */
   readonly flags: Readonly<Entries>;
   /** Only `loadswarm k6` sets this. */
-  readonly k6?: Pick<K6Command, "config" | "features"> | undefined;
+  readonly k6?: Pick<K6Command, "config" | "features" | "secretSources"> | undefined;
 }
 
 export type Warn = (warning: string) => void;
@@ -71,6 +71,7 @@ function merged({ exported, variables, flags, k6 }: OptionSources, warn: Warn, k
   if (k6 === undefined) return options;
   // Agents send more log lines if the log goes to a file, so tell them that it does. They do not need the file's name.
   if ([flags["console-output"] ?? variables["K6_CONSOLE_OUTPUT"]].flat().at(-1)) options.consoleOutput = true;
+  if (k6.secretSources?.length) options.secretSources = k6.secretSources;
   // Since k6 2.1, --vus without a duration, iterations or stages also replaces the scenarios.
   const isAlone = layers.slice(2).some((layer) => "vus" in layer) && !LOAD.slice(0, 3).some((name) => name in options);
   return isAlone ? overridden(options, { iterations: options.vus }, warn) : options;

@@ -1,11 +1,25 @@
-// The module `k6/secrets`. All sources read from `--secrets-dir`. A file named `SOURCE@KEY` belongs to one source.
+// The module `k6/secrets`. A source of the type `url` asks its service. All others read from `--secrets-dir`, where a
+// file named `SOURCE@KEY` belongs to one source.
 
+import type { UrlSource } from "../../plan/url-sources.ts";
+import type { Script } from "../vu/script.ts";
 import type { Vu } from "../vu/vu.ts";
 import { fileNameOfSecret } from "./secret-names.ts";
+import { SecretService } from "./secret-service.ts";
+
+const services = new WeakMap<UrlSource, SecretService>();
+
+function serviceOf(script: Script, name = "default"): SecretService | undefined {
+  const sources = (script.source.options["secretSources"] ?? []) as readonly UrlSource[];
+  const source = sources.find((each) => each.name === name || (name === "default" && each.isDefault));
+  return source && services.getOrInsertComputed(source, () => new SecretService(script, source));
+}
 
 export function secretsModule(vu: Vu): object {
   const { resources, isInspected } = vu.script.source;
   const lookUp = async (name: string, source?: string): Promise<string> => {
+    const service = serviceOf(vu.script, source);
+    if (service !== undefined) return service.get(name);
     const files = [fileNameOfSecret(name, source), name, fileNameOfSecret(name)];
     const file = files.find((each) => Object.hasOwn(resources.secrets, each));
     if (file !== undefined) return resources.secrets[file]!;

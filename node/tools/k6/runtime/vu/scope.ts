@@ -52,6 +52,7 @@ export class Scope {
     this.tagsIterations = isSelected && script.source.bundle.modules.includes("k6/execution");
     this.#untagged = table.setOf([]);
     script.misses.recordIn(series);
+    script.host = this;
   }
 
   /** Records a value of `iterationInTest` that the script reads. The highest tells the summary how many were skipped. */

@@ -7,7 +7,8 @@ import { unpacked } from "../../../../common/packed-json.ts";
 import type { Packages } from "../../../../engine/javascript/packages.ts";
 import { Misses, watchUnset } from "../../../../engine/recording/misses.ts";
 import type { LogLine, RunResources } from "../../../../engine/resources.ts";
-import type { CustomMetricType } from "../../../../plan/types.ts";
+import type { SessionContext } from "../../../../engine/session/context.ts";
+import type { CustomMetricType, Plan } from "../../../../plan/types.ts";
 import type { Bundle } from "../contract.ts";
 import { Program } from "../program/program.ts";
 import { MAX_CACHED_ERRORS } from "./limits.ts";
@@ -50,6 +51,8 @@ export class Script {
   isPrepared = false;
   /** True once the script has read a value that only agents have, such as a secret, while it was being inspected. */
   hasReadAgentValue = false;
+  /** The latest scope, through which a secret is fetched. The init code has no scope of its own. */
+  host: { readonly plan: Plan; readonly context: SessionContext } | null = null;
   #namedVariables: ReadonlySet<string> | undefined;
   #setup: { readonly data: string | null; readonly json: string | null } | null = null;
   readonly #texts = new Map<string, string>();

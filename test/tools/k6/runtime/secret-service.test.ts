@@ -1,0 +1,48 @@
+// Tests the secret source `url` by what its service receives.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { concealedOf } from "../../../../node/engine/recording/concealed.ts";
+import { sourcesOf } from "../../../../node/tools/k6/command/secret-sources.ts";
+import { startTarget } from "../../../engine/support.ts";
+import { load } from "./support.ts";
+
+async function scriptWith(written, env, body, policy = { loopbackOnly: true }) {
+  const [{ name, isDefault, url, secrets }] = sourcesOf([written], env);
+  const script = { bundle: "bundle", env: {}, metrics: {}, options: { secretSources: [{ name, isDefault, ...url }] } };
+  const files = Object.fromEntries(secrets.map(([key, value]) => [`${name}@${key}`, value]));
+  return load(`import secrets from "k6/secrets"; ${body}`, { planned: { script }, secrets: files, policy });
+}
+
+test("a key is asked for once, also in init code and after a failure that may pass, and is then masked", async () => {
+  const asked = [];
+  await using vault = await startTarget(({ method, url, headers }, response) => {
+    asked.push(`${method} ${url} ${headers["x-token"]}`);
+    const status = url === "/absent" ? 404 : asked.length === 1 ? 503 : 200;
+    response.writeHead(status).end(JSON.stringify({ data: { value: `secret of ${url}` } }));
+  });
+  using script = await scriptWith(
+    `url=urlTemplate=${vault.url}/{key},responsePath=data.value,retryBackoff=1ms`,
+    { K6_SECRET_SOURCE_URL_METHOD: "POST", "K6_SECRET_SOURCE_URL_HEADER_X-Token": "t" },
+    `const early = await secrets.get("early");
+    export default async () => {
+      const absent = __VU === 1 ? await secrets.get("absent").catch((error) => error.message.slice(-10)) : "";
+      console.log(early, await secrets.source("url").get("late"), absent);
+    };`,
+  );
+  for (const vu of [0, 1]) await script.iterate(vu);
+  assert.deepEqual(asked, ["POST /early t", "POST /early t", "POST /absent t", "POST /late t"]);
+  assert.deepEqual(script.logs, ["secret of /early secret of /late status 404", "secret of /early secret of /late "]);
+  assert.deepEqual(Object.values(concealedOf(script.resources)), ["t", "secret of /early", "secret of /late"]);
+  assert.deepEqual(script.rows("http_reqs"), []);
+});
+
+test("a service that the allow-list lacks is not asked", async () => {
+  let asked = 0;
+  await using vault = await startTarget((_, response) => response.end(String(++asked)));
+  const body = 'export default () => secrets.get("a").catch((error) => console.log(error.message));';
+  using script = await scriptWith(`url=urlTemplate=${vault.url}/{key}`, {}, body, { allow: ["127.0.0.2"] });
+  await script.iterate();
+  assert.match(script.logs.join(), /not allowed.*--allow-target 127\.0\.0\.1/);
+  assert.equal(asked, 0);
+});
