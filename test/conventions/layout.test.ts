@@ -155,7 +155,12 @@ const LAYERS: Record<string, string[]> = {
   "node/tools/artillery/loader": ["sources.ts", "read.ts", "processor", "."],
   "node/tools/flow/loader": [".", "url"],
   "node/tools/k6/loader": [".", "compile", "extensions jslib options"],
-  "node/tools/k6/loader/extensions": ["sql.ts redis.ts sql-driver-mysql.ts sql-driver-postgres.ts", "sql redis", "."],
+  "node/tools/k6/loader/extensions": [
+    "sql.ts redis.ts sql-driver-mysql.ts sql-driver-postgres.ts tcp.ts mqtt.ts",
+    "sql redis mqtt",
+    "sockets",
+    ".",
+  ],
   "node/tools/k6/loader/jslib": [".", "shared"],
   "node/console": [".", "views", "run start", "base"],
   sim: [".", "histories model phases", "checks", "scenarios", "world", "network", "agent", "base"],

@@ -108,7 +108,9 @@ export class NodeSide {
     if (skipped.includes(specifier.split("/")[0]!)) return null;
     const forNode = await surveyWith(AS_NODE);
     if (forNode === null || forNode.isOfScript) return null;
-    const files = this.#files[this.#rules.isOwnFolder?.(resolveDir) ? "shipped" : "installed"];
+    // The built-in extensions give their packages Node's own buffers and streams.
+    const isShipped = this.#rules.isOwnFolder?.(resolveDir) === true;
+    const files = this.#files[isShipped ? "shipped" : "installed"];
     const bundled = (forNode.modules.size > 0 && (await surveyWith(options))) || forNode;
     for (const file of [...forNode.files, ...bundled.files]) files.add(file);
     // A client's build for browsers would look for a WebSocket or an XMLHttpRequest, and may then wait for ever.
@@ -117,7 +119,7 @@ export class NodeSide {
       bundled.needsBrowser &&
       (fetchClients === undefined || opensSockets((await surveyWith(AS_NODE, fetchClients)) ?? forNode));
     const hasAddon = bundled.files.some((file) => extname(file) === ".node");
-    if (!opensSockets(bundled) && !lacksBrowser && !hasAddon && works(bundled, forNode)) {
+    if (!isShipped && !opensSockets(bundled) && !lacksBrowser && !hasAddon && works(bundled, forNode)) {
       for (const file of [...forNode.files, ...bundled.files]) this.#staying.add(file);
       return null;
     }

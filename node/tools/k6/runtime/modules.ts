@@ -87,6 +87,7 @@ const MODULES: Readonly<Record<string, BuiltInModule>> = {
   },
   "k6/ws": { load: () => (require("./ws/ws.ts") as typeof import("./ws/ws.ts")).wsModule, blocks: ["connect"] },
   "k6/x/faker": { load: () => (require("./modules/faker.ts") as typeof import("./modules/faker.ts")).fakerModule },
+  "k6/x/mqtt": { file: "mqtt.ts" },
   "k6/x/redis": { file: "redis.ts" },
   "k6/x/sql": { file: "sql.ts" },
   "k6/x/sql/driver/mysql": { file: "sql-driver-mysql.ts" },
@@ -95,6 +96,7 @@ const MODULES: Readonly<Record<string, BuiltInModule>> = {
     load: () => (require("./modules/sse.ts") as typeof import("./modules/sse.ts")).sseModule,
     blocks: ["open"],
   },
+  "k6/x/tcp": { file: "tcp.ts" },
   "loadswarm/script": {
     load: () => (require("./modules/script.ts") as typeof import("./modules/script.ts")).scriptModule,
     blocks: ["blockOn"],
