@@ -5,6 +5,7 @@ import { once } from "node:events";
 import { createServer } from "node:net";
 import { test } from "node:test";
 import { createServer as createTlsServer } from "node:tls";
+import { REQUESTS } from "../../../../node/metrics/series/series.ts";
 import { CERTIFICATE, KEY } from "../../../engine/certificate.ts";
 import { freePort } from "../../../support/free-port.ts";
 import { until } from "../../../support/until.ts";
@@ -69,4 +70,6 @@ test("k6/x/tcp keeps its iteration going until the socket closes, and closes tha
     ["tcp_sockets", "tcp_writes", "tcp_errors"].map((name) => countOf(script, name)),
     [2, 4, 2],
   );
+  const bytesOf = (key) => script.rows(REQUESTS).reduce((sum, row) => sum + row[key], 0);
+  assert.deepEqual([bytesOf("bytesSent"), bytesOf("bytesReceived")], [13, 3]);
 });

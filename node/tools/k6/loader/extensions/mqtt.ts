@@ -3,7 +3,7 @@
 import { Counter } from "k6/metrics";
 import { measure } from "loadswarm/script";
 import { Link, type Settings } from "./mqtt/link.ts";
-import { bytesOf, errorOf, type Tags } from "./sockets/common.ts";
+import { bytesOf, dataReceived, dataSent, errorOf, type Tags } from "./sockets/common.ts";
 import { Events } from "./sockets/events.ts";
 
 const sent = new Counter("mqtt_messages_sent");
@@ -108,8 +108,10 @@ export class Client {
 
   publishAsync(topic: string, payload: unknown, options?: CallOptions): Promise<void> {
     return this.#call("publish", { ...options?.tags, topic }, async () => {
-      await this.#openLink().publish(String(topic), bytesOf(payload), qosOf(options), options?.retain === true);
+      const bytes = bytesOf(payload);
+      await this.#openLink().publish(String(topic), bytes, qosOf(options), options?.retain === true);
       sent.add(1, { ...this.#tags, topic });
+      dataSent.add(bytes.length);
     });
   }
 
@@ -225,6 +227,7 @@ export class Client {
   #receive(topic: string, payload: Buffer): void {
     calls.add(1, { ...this.#tags, method: "message", topic });
     received.add(1, { ...this.#tags, topic });
+    dataReceived.add(payload.length);
     this.#events.emit("message", topic, new Uint8Array(payload).buffer);
   }
 

@@ -4,7 +4,7 @@ import type { Socket as Connection } from "node:net";
 import timers from "node:timers";
 import { Counter, Trend } from "k6/metrics";
 import { measure } from "loadswarm/script";
-import { bytesOf, dial, errorOf, type Tags } from "./sockets/common.ts";
+import { bytesOf, dataReceived, dataSent, dial, errorOf, type Tags } from "./sockets/common.ts";
 import { Events } from "./sockets/events.ts";
 
 const resolving = new Trend("tcp_socket_resolving", true);
@@ -165,12 +165,14 @@ export class Socket {
     this.#bytesRead += bytes.length;
     this.#timer?.refresh();
     reads.add(1);
+    dataReceived.add(bytes.length);
     this.#events.emit("data", new Uint8Array(bytes));
   }
 
   #send(bytes: Buffer, tags: Tags | undefined): Promise<void> {
     if (!this.connected) throw new Error("no active connection");
     writes.add(1, tags);
+    dataSent.add(bytes.length);
     return new Promise((resolve, reject) => {
       this.#connection!.write(bytes, (error) => {
         if (error) return reject(error);

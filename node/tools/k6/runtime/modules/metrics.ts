@@ -1,10 +1,14 @@
 // The module `k6/metrics`: Counter, Gauge, Rate and Trend.
 
+import { NamedSeries } from "../../../../engine/session/named-series.ts";
 import { METRIC_NAME, METRICS, SCRIPT_METRICS } from "../../../../plan/syntax/thresholds.ts";
 import type { CustomMetricType } from "../../../../plan/types.ts";
 import { MAX_CUSTOM_METRICS } from "../vu/limits.ts";
 import type { Script } from "../vu/script.ts";
+import type { TagSet } from "../vu/tags.ts";
 import type { Vu } from "../vu/vu.ts";
+
+const trafficByTags = new WeakMap<TagSet, NamedSeries>();
 
 export function metricsModule(vu: Vu): object {
   const constructorOf = (type: CustomMetricType) =>
@@ -27,7 +31,7 @@ function declare({ metrics }: Script, name: string, type: CustomMetricType, isTi
   const known = metrics.get(name)?.type ?? builtIn;
   if (known !== undefined && known !== type)
     throw new Error(`metric '${name}' already exists but with type ${known}, instead of ${type}`);
-  if (metrics.has(name)) return;
+  if (metrics.has(name) || isTraffic(name)) return;
   if (!METRIC_NAME.test(name)) {
     throw new Error(
       `Invalid metric name: '${name}'. Metric names must only include up to 128 ASCII letters, numbers, or ` +
@@ -49,12 +53,29 @@ function add(vu: Vu, name: string, type: CustomMetricType, value: unknown, own: 
     return false;
   }
   const tags = current.withAll(own);
+  if (isTraffic(name)) return addTraffic(tags, name, number);
   const { recorder } = tags.table;
   const slot = tags.slotOf(name, type);
   if (type === "trend") recorder.observe(slot, number);
   else if (type === "counter") recorder.add(slot, number);
   else if (type === "rate") recorder.hit(slot, number !== 0);
   else recorder.set(slot, number, vu.scope!.swarmNowMs());
+  return true;
+}
+
+function isTraffic(name: string): boolean {
+  return name === "data_sent" || name === "data_received";
+}
+
+/** These two metrics are the sums of the bytes in the series of requests, so a series of their own would not count. */
+function addTraffic(tags: TagSet, name: string, sizeBytes: number): boolean {
+  const series = trafficByTags.getOrInsertComputed(tags, () => {
+    const others = tags.tags.filter((tag) => !/^(?:status|expected_response)$/.test(tag.name));
+    return new NamedSeries(tags.table.recorder, others);
+  });
+  const whole = Math.max(0, Math.round(sizeBytes));
+  if (name === "data_sent") series.traffic(whole, 0);
+  else series.traffic(0, whole);
   return true;
 }
 

@@ -3,6 +3,10 @@
 import { connect, isIP, type Socket } from "node:net";
 import { connect as connectTls } from "node:tls";
 import exec from "k6/execution";
+import { Counter } from "k6/metrics";
+
+export const dataSent = new Counter("data_sent");
+export const dataReceived = new Counter("data_received");
 
 export type Tags = Readonly<Record<string, string>>;
 
