@@ -41,6 +41,12 @@ const FEATURES: readonly Feature[] = [
     isUsedBy: ({ files = {} }) => Object.keys(files).some((name) => name.startsWith(PYTHON_PACKAGES_AT_START)),
   },
   { name: "a folder on JMeter's class path", level: 8, isUsedBy: (plan) => plan.hasClassFolders === true },
+  { name: "a secret from a URL", level: 8, isUsedBy: (plan) => "secretSources" in k6OptionsOf(plan) },
+  {
+    name: "cookieJar or LOCAL_WORKER_ID in a hook",
+    level: 8,
+    isUsedBy: (plan) => "hooksNeedMore" in k6OptionsOf(plan),
+  },
   { name: "renewEvery or renew", level: 8, isUsedBy: (plan) => (plan.renewEveryMs ?? plan.renew) !== undefined },
   { name: "startAfter", level: 8, isUsedBy: hasFollowers },
   {

@@ -50,6 +50,9 @@ import { INIT_JOB, initialise, processorOf } from "./initialise.ts";
 import { RunFiles } from "./run-files.ts";
 import { Survey } from "./survey.ts";
 
+/** Agents of 0.8 give hooks neither of these. */
+const NEWER_NAMES = /\b(cookieJar|LOCAL_WORKER_ID)\b/;
+
 /** How long to wait for `before`, `after` and the last virtual user. It is long because Artillery has no limit. */
 const LONGEST_USER_MS = 3_600_000;
 /** These keys of `config` are not sent to the agents, because they are needed only while the file is loaded. */
@@ -101,13 +104,14 @@ export async function loadWithProcessor(
     variables: { target: config["target"], ...variables },
     mediaTypes,
   };
+  const options = { ...optionsOfPackages(compiled.packages), ...(NEWER_NAMES.test(code) && { hooksNeedMore: true }) };
   const plan = {
     name: nameOf(script.file),
     tls,
     script: {
       bundle: ARTILLERY_BUNDLE,
       env: sent,
-      ...(compiled.packages && { options: optionsOfPackages(compiled.packages) }),
+      ...(Object.keys(options).length > 0 && { options }),
       ...(flows.before && { setupTimeout: `${LONGEST_USER_MS}ms` }),
       ...(flows.after && { teardownTimeout: `${LONGEST_USER_MS}ms` }),
       metrics: { ...custom.types, ...(ITERATION_FAILED in thresholds && { [ITERATION_FAILED]: "rate" }) },
