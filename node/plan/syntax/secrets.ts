@@ -60,14 +60,24 @@ const JSON_MEMBER = /("([\w.-]{1,100})"\s*:\s*")[^"]+/g;
 const PASSWORD_IN_URL = /((?<!\b(?:http|ws)s?):\/\/[^\s:/"']{0,200}:)(?!\d{1,5}[/?,])[^\s"]{1,500}@/gi;
 /** Go's driver for MySQL takes `user:password@tcp(host)/name`, in which the protocol and the host are optional. */
 const PASSWORD_IN_DSN = /(?<=\w:)(?!\/\/)[^\s"]{1,200}(?=@(?:tcp[46]?|unix)?[(/])/g;
+/** A password with a space or a double quote ends at its first `@`, or else the text up to any later address would go too. */
+const SPACED_IN_URL = /((?<!\b(?:http|ws)s?):\/\/[^\s:/"']{0,200}:)(?!\d{1,5}(?![\w@]))(?:(?!:\/\/)[^\n@]){1,500}@/gi;
+const SPACED_IN_DSN =
+  /(?<=\b[a-z_][\w.-]{0,99}:)(?!\/\/|\s)(?:(?!:\/\/)[^\n]){1,200}?(?=@(?:(?:tcp[46]?|unix)?\(|\/))/gi;
 /** Matches the password in a list of settings, as in `host=db password=x`, `Server=db;Pwd=x` or a query string. */
-const PASSWORD_SETTING = /\b((?:ssl)?password|pwd)(\s?=\s?)(?:'[^']{0,500}'|\{[^}]{0,500}\}|[^\s;&"']+)/gi;
+const PASSWORD_SETTING =
+  /\b((?:ssl)?password|pwd)(\s?=\s?)(?:'(?:[^'\\]|\\.){0,500}'|"(?!\s*[,}\]])[^"\n]{1,500}"|\{[^}]{0,500}\}|(?:\\[^"]|[^\s;&"']|["'](?=[^\s;&,}\])]))+)/gi;
 const OTHER_SETTING =
   /\b(?:host|server|dbname|database|data source|sslmode)\s?=|:\d+,\w+=|\w(?<!\b(?:http|ws)s?):\/\//i;
 
+function maskUserInfo(text: string): string {
+  const inUrls = text.replace(SPACED_IN_URL, `$1${MASK}@`).replace(PASSWORD_IN_URL, `$1${MASK}@`);
+  return inUrls.replace(SPACED_IN_DSN, MASK).replace(PASSWORD_IN_DSN, MASK);
+}
+
 /** Masks the passwords in the connection strings of databases and brokers, and leaves all other text as it is. */
 export function maskConnectionStrings(text: string): string {
-  const masked = text.includes("@") ? text.replace(PASSWORD_IN_URL, `$1${MASK}@`).replace(PASSWORD_IN_DSN, MASK) : text;
+  const masked = text.includes("@") ? maskUserInfo(text) : text;
   return text.includes("=") && OTHER_SETTING.test(text) ? masked.replace(PASSWORD_SETTING, `$1$2${MASK}`) : masked;
 }
 

@@ -112,7 +112,7 @@ test("the password of a connection string is masked in each of its forms", () =>
     "postgres://app@tenant:PASS@db/shop",
     '{"url":"amqp://app:PASS@broker"}',
   ]) {
-    for (const password of ["hunter2", "hun@ter/2#?", "12hunter:2", "hun'ter"]) {
+    for (const password of ["hunter2", "hun@ter/2#?", "12hunter:2", "hun'ter", "hun ter 2", 'hun"ter', 'hun "ter@2']) {
       const text = `cannot use ${form.replace("PASS", password)} now`;
       assert.equal(maskConnectionStrings(text), `cannot use ${form.replace("PASS", "***")} now`);
       assert.doesNotMatch(maskText(text), /hun|ter/);
@@ -120,12 +120,22 @@ test("the password of a connection string is masked in each of its forms", () =>
   }
   for (const [form, password] of [
     ["host=db user=app password=PASS dbname=shop", "'hunter 2'"],
+    ["host=db password=PASS dbname=shop", "'hun\\' ter'"],
+    ["host=db password=PASS dbname=shop", "hun\\ ter"],
+    ["host=db password=PASS dbname=shop", '"hun ter"'],
+    ['{"dsn":"host=db password=PASS","n":"1"}', "hun'ter"],
     ["user=app password=PASS sslmode=disable", "hunter2"],
     ["cache:6379,ssl=true,password=PASS", "hunter2"],
     ["Server=db;Pwd=PASS;Uid=app", "{hunter;2}"],
     ["jdbc:postgresql://db/shop?password=PASS&ssl=true", "hunter2"],
   ])
     assert.equal(maskConnectionStrings(form.replace("PASS", password)), form.replace("PASS", "***"));
-  for (const text of ["mail a:b@c.test", "redis://cache:6379/0?user=a@b", "user=a password=b", "https://a:b@c.test/"])
+  for (const text of [
+    "mail a:b@c.test",
+    "redis://cache:6379/0?user=a@b",
+    "user=a password=b",
+    "https://a:b@c.test/",
+    "redis://cache:6379 is down, tell a@b.test",
+  ])
     assert.equal(maskConnectionStrings(text), text);
 });
