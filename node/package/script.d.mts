@@ -17,3 +17,10 @@ export function handler<Args extends unknown[]>(fn: (...args: Args) => unknown):
  * `name`. The call has failed if `fn` throws or its promise rejects. The iteration waits for it.
  */
 export function measure<T>(name: string, fn: () => PromiseLike<T> | T): Promise<T>;
+
+/**
+ * Within `measure`, calls `cancel` if the call is interrupted, and gives it the network for up to 2 s. The returned
+ * function calls it at once. Agents of version 0.8 lack this function.
+ * @internal
+ */
+export const cancelWith: ((cancel: () => void) => () => void) | undefined;

@@ -9,7 +9,7 @@ import { type Address, authorityOf, mapped } from "../../net/hosts.ts";
 import type { Network } from "../../net/network.ts";
 import { budgeted } from "../../net/socket.ts";
 import { monotonicMs } from "../../timing/clock.ts";
-import { currentCall } from "../session/measured-call.ts";
+import { type ByteCounter, currentCall } from "../session/measured-call.ts";
 import { type Connections, type Link, type Owner, owners } from "./owners.ts";
 
 /**
@@ -90,7 +90,7 @@ export function noteUncounted(origin: string): void {
   if (!isMeasured()) site!.onUncounted(origin);
 }
 
-export class PackageSocket implements Link {
+export class PackageSocket implements Link, ByteCounter {
   readonly users = new Set<Connections>();
   readonly socket: EventEmitter;
   readonly close: () => void;
@@ -104,6 +104,8 @@ export class PackageSocket implements Link {
   resolvedMs = 0;
   connectedMs = 0;
   securedMs = 0;
+  #takenSentBytes = 0;
+  #takenReceivedBytes = 0;
 
   /** Gives the socket to the VU whose code is running. */
   constructor(socket: EventEmitter, close: () => void) {
@@ -163,11 +165,23 @@ export class PackageSocket implements Link {
   write(socket: Socket, write: () => void): void {
     // Node repeats a write once the socket has connected.
     if (this.httpClient === null && !socket.connecting) noteUncounted(this.origin);
+    if (this.httpClient === null) currentCall.getStore()?.addSocket(this);
     const connections = this.#writer();
     if (connections?.maySend) write();
     // What init code writes is its first request, however long the VU then waits to start.
     else if (connections?.isInit) connections.whenAllowed(write);
     else if (connections !== undefined) hold(socket, connections, write);
+  }
+
+  /** As in k6, the bytes include those of TLS. The requests of an HTTP client count their own. */
+  takeBytes(): [sent: number, received: number] {
+    if (this.httpClient !== null) return [0, 0];
+    const { bytesWritten = 0, bytesRead = 0 } = Reflect.get(this.socket, "_handle")?._parent ?? this.socket;
+    const sent = Math.max(0, bytesWritten - this.#takenSentBytes);
+    const received = Math.max(0, bytesRead - this.#takenReceivedBytes);
+    this.#takenSentBytes += sent;
+    this.#takenReceivedBytes += received;
+    return [sent, received];
   }
 
   /** A datagram may be lost anyway, so one that must not be sent now is dropped. */

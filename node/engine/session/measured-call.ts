@@ -46,13 +46,22 @@ export class CallSeries {
   }
 }
 
+/** A socket that a call has written to. */
+export interface ByteCounter {
+  /** Returns the bytes that no earlier call has taken. */
+  takeBytes(): readonly [sent: number, received: number];
+}
+
 export class MeasuredCall {
+  /** Called if the call is interrupted. */
+  onAbort: (() => void) | null = null;
   readonly #series: CallSeries;
   readonly #open: Set<MeasuredCall>;
   readonly #intendedMs: number;
   /** It is forgotten at the end, or a loop that goes on in a call's callback would keep all of its calls. */
   #outer = currentCall.getStore();
   #hasRequests = false;
+  readonly #sockets: ByteCounter[] = [];
   #startMs = monotonicMs();
   /** Null while the call waits for the lease, and so is not waiting for the target. */
   #ticket: number | null = null;
@@ -87,6 +96,10 @@ export class MeasuredCall {
     return Number.isNaN(outerMs) ? this.#intendedMs : outerMs;
   }
 
+  addSocket(socket: ByteCounter): void {
+    if (this.#open.has(this) && !this.#sockets.includes(socket)) this.#sockets.push(socket);
+  }
+
   succeed(): void {
     if (this.#end()) this.#record(null, null);
   }
@@ -103,7 +116,9 @@ export class MeasuredCall {
 
   /** Counts the call as unanswered, unless it has ended. */
   abort(): void {
-    if (this.#end()) this.#recordUnanswered();
+    if (!this.#end()) return;
+    this.#recordUnanswered();
+    this.onAbort?.();
   }
 
   /** Returns false if the call has ended before. */
@@ -115,8 +130,18 @@ export class MeasuredCall {
     return true;
   }
 
+  #takeBytes(): [sent: number, received: number] {
+    const sums: [number, number] = [0, 0];
+    for (const socket of this.#sockets.splice(0)) {
+      const [sent, received] = socket.takeBytes();
+      sums[0] += sent;
+      sums[1] += received;
+    }
+    return sums;
+  }
+
   #recordUnanswered(): void {
-    this.#series.context.arena.series.unanswered(this.#series.slotOf(false, this.#hasRequests), 0, 0);
+    this.#series.context.arena.series.unanswered(this.#series.slotOf(false, this.#hasRequests), ...this.#takeBytes());
   }
 
   #record(error: string | null, kind: ErrorKind | null): void {
@@ -126,7 +151,7 @@ export class MeasuredCall {
     const { arena, intervalOf, observer } = this.#series.context;
     const [startMs, endMs] = [this.#startMs, monotonicMs()];
     const slot = this.#series.slotOf(isFailed, this.#hasRequests);
-    arena.series.request(slot, 0, 0);
+    arena.series.request(slot, ...this.#takeBytes());
     arena.series.sampleCall(slot, isTimed ? endMs - startMs : null, isFailed);
     if (!this.#hasRequests) arena.requestEnded(intervalOf(endMs), isFailed);
     if (this.#ticket !== null) this.#series.watched.ended(startMs, endMs, kind);

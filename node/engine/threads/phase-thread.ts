@@ -6,6 +6,7 @@ import type { SampleBatch } from "../../metrics/samples/batch.ts";
 import { TargetGuard } from "../../net/guard.ts";
 import { MAX_SETUP_DATA_BYTES } from "../../plan/phase-limits.ts";
 import { monotonicMs } from "../../timing/clock.ts";
+import { afterCancellations } from "../javascript/cancellations.ts";
 import { credentialsIn } from "../recording/concealed.ts";
 import { SamplingArena } from "../recording/sampling-arena.ts";
 import { shapeOf } from "../recording/shape.ts";
@@ -34,8 +35,16 @@ const arena = inputs.hasSamples ? new SamplingArena(shapeOf(plan), memory, sampl
 const context = standaloneContext(plan, { run, guard: new TargetGuard(guard), memory, resources, arena });
 const runPhase = runtimeOf(plan).runPhase!;
 
+const stop = new AbortController();
+port.once("message", () => {
+  stop.abort();
+  setImmediate(afterCancellations, () => process.exit());
+});
+// The only message asks for a stop, and waiting for it must not keep the thread alive.
+port.unref();
+
 post({ kind: "ready" });
-void runPhase(phase, plan, context).then(({ outcome, data, error }) => {
+void runPhase(phase, plan, context, false, stop.signal).then(({ outcome, data, error }) => {
   resources.flush();
   arena?.close();
   flushCompileCache();

@@ -1,10 +1,13 @@
 // Runs setup, a renewal or teardown in a thread of its own, so that it can neither stall the agent nor outlast its timeout.
 
+import { setTimeout as sleep } from "node:timers/promises";
 import { Worker } from "node:worker_threads";
 import type { SampleBatch } from "../../metrics/samples/batch.ts";
 import type { GuardPolicy } from "../../net/guard.ts";
 import { FLOW_PHASE_TIMEOUT_MS, phaseTimeoutMs } from "../../plan/phase-limits.ts";
+import { usesPackages } from "../../plan/script-settings.ts";
 import type { Plan } from "../../plan/types.ts";
+import { MAX_CANCEL_MS } from "../javascript/cancellations.ts";
 import { allocateArena } from "../recording/arena.ts";
 import { concealedOf } from "../recording/concealed.ts";
 import { SeriesReader } from "../recording/series-reader.ts";
@@ -34,7 +37,13 @@ export async function runPhaseInThread(job: PhaseJob, options: PhaseOptions): Pr
   const workerData: PhaseSettings = { ...job, isPhase: true, guard: options.guard, memory };
   const thread = new Worker(new URL("./thread.mjs", import.meta.url), { workerData, name: job.phase });
   const log = new RunLog(options.onLog, job.plan);
+  const exited = new Promise((resolve) => thread.once("exit", resolve));
   const end = await endOf(thread, job, log, options);
+  if (usesPackages(job.plan)) {
+    // The script may have a statement to cancel on its server, as after a timeout or a stop.
+    thread.postMessage("stop", []);
+    await Promise.race([exited, sleep(MAX_CANCEL_MS, undefined, { ref: false })]);
+  }
   await thread.terminate();
   log.flush();
   const reader = new SeriesReader();

@@ -15,6 +15,8 @@ export type PhaseRunner = (
   plan: Plan,
   context: SessionContext,
   skipsThinking?: boolean,
+  /** Aborted shortly before the thread ends. */
+  stop?: AbortSignal,
 ) => Promise<PhaseEnd>;
 
 export interface Warmup {

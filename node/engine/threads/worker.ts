@@ -12,6 +12,7 @@ import { HAS_KEYCHAIN, trustSystem } from "../../net/system-trust.ts";
 import { forgetKnownBodies } from "../../protocols/http/known-bodies.ts";
 import { Protocols } from "../../protocols/protocols.ts";
 import { SharedClock } from "../../timing/clock.ts";
+import { afterCancellations } from "../javascript/cancellations.ts";
 import { allocateArena } from "../recording/arena.ts";
 import { concealedOf } from "../recording/concealed.ts";
 import { shapeOf } from "../recording/shape.ts";
@@ -105,7 +106,7 @@ function finish(run: RunLoad): void {
     forgetKnownBodies();
   }
   if (holdsFiles) setTimeout(freeFiles, COLLECT_AFTER_MS).unref();
-  notify({ kind: "finished", run: run.run });
+  afterCancellations(() => notify({ kind: "finished", run: run.run }));
   // Write the compile cache while the thread is idle. `preload` also writes it, but does not run for every plan.
   if (runs.size === 0) flushCompileCache();
 }

@@ -24,12 +24,13 @@ export async function runScriptPhase(
   phase: Phase,
   plan: Plan,
   context: SessionContext,
+  stop?: AbortSignal,
 ): Promise<Omit<PhaseResult, "series">> {
   try {
     const script = scriptOf(plan, context.resources);
     const name = phase === "renew" && plan.script!.options["hasRenew"] !== true ? "setup" : phase;
     const data = name === "setup" ? undefined : script.setupData();
-    const outcome = await callOnce(script, new Scope(script, plan, context, null, name), name, data);
+    const outcome = await callOnce(script, new Scope(script, plan, context, null, name), name, data, stop);
     if (outcome.kind !== "returned")
       return { outcome: outcome.kind === "aborted" ? "aborted" : "failed", data: null, error: outcome.text };
     const json = phase === "teardown" ? null : fitted(jsonOf(outcome.result, name, script));
@@ -62,8 +63,15 @@ export async function callHandleSummary(
 }
 
 /** Runs the init code as VU 0, and then the function if the script exports it. */
-async function callOnce(script: Script, scope: Scope, name: string, argument: unknown): Promise<Outcome> {
+async function callOnce(
+  script: Script,
+  scope: Scope,
+  name: string,
+  argument: unknown,
+  stop?: AbortSignal,
+): Promise<Outcome> {
   const vu = new Vu(script, 0, BUILTINS);
+  stop?.addEventListener("abort", () => vu.halt({ kind: "threw", text: `${name} was stopped` }));
   const init = await outcomeOf((listener) => vu.init(listener));
   if (init.kind !== "returned" || typeof vu.exports[name] !== "function") return init;
   vu.activate(scope, new Session(scope.context, 0));

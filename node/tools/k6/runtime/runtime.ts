@@ -11,5 +11,6 @@ export const runtime: Runtime = {
     return (context) => new ScriptRunner(plan, context, skipsThinking, pool);
   },
   warmupOf,
-  runPhase: async (phase, plan, context) => (await import("./phase.ts")).runScriptPhase(phase, plan, context),
+  runPhase: async (phase, plan, context, _skipsThinking, stop) =>
+    (await import("./phase.ts")).runScriptPhase(phase, plan, context, stop),
 };

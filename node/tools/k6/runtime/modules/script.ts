@@ -1,5 +1,6 @@
 // The module `loadswarm/script`, with which an extension turns a package into calls like those of k6's own modules.
 
+import { cancelWith } from "../../../../engine/javascript/cancellations.ts";
 import { checkMeasure } from "../../../../engine/session/measured-call.ts";
 import { andThen, suspend } from "../contract.ts";
 import { CANCELLED } from "../vu/event-loop.ts";
@@ -8,6 +9,7 @@ import type { Vu } from "../vu/vu.ts";
 export function scriptModule(vu: Vu): object {
   return {
     blockOn: (promise: unknown): unknown => suspend(vu.loop.blockOn(promise)),
+    cancelWith,
     handler(fn: unknown): (...args: unknown[]) => void {
       if (typeof fn !== "function") throw new TypeError("handler() needs a function.");
       return (...args) => vu.loop.handle(() => fn(...args));
