@@ -10,8 +10,8 @@ export class Redis extends BrokerProcess {
   url!: string;
   tlsUrl!: string;
 
-  /** The default user has the same password as the user of `LOGIN`. */
-  static async start(): Promise<Redis> {
+  /** The default user has the same password as the user of `LOGIN`. `more` are further lines of the configuration. */
+  static async start(...more: string[]): Promise<Redis> {
     if (redisMissing !== null) throw new Error(redisMissing);
     const redis = new Redis();
     const [port, tlsPort] = [await freePort(), await freePort()];
@@ -26,9 +26,30 @@ export class Redis extends BrokerProcess {
       `tls-cert-file ${redis.certificate}`,
       `tls-key-file ${redis.key}`,
       "tls-auth-clients no",
+      ...more,
     ];
     await redis.start("redis-server", [redis.write("redis.conf", settings.join("\n"))], /Ready to accept/);
     return redis;
+  }
+
+  /** Starts a sentinel that watches `master` under the name "shop", and decides alone. */
+  static async startSentinel(master: Redis): Promise<Redis> {
+    const sentinel = new Redis();
+    sentinel.port = await freePort();
+    const settings = [
+      "bind 127.0.0.1",
+      `port ${sentinel.port}`,
+      `requirepass ${LOGIN.password}`,
+      `sentinel monitor shop 127.0.0.1 ${master.port} 1`,
+      `sentinel auth-pass shop ${LOGIN.password}`,
+      "sentinel down-after-milliseconds shop 2000",
+    ];
+    await sentinel.start(
+      "redis-server",
+      [sentinel.write("sentinel.conf", settings.join("\n")), "--sentinel"],
+      /\+monitor/,
+    );
+    return sentinel;
   }
 
   /** Runs a command with Redis's own client and returns the reply. */

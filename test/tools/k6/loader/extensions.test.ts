@@ -1,13 +1,17 @@
-// Tests the parsers of the built-in extensions: data source names, durations and the names of statements.
+// Tests the parsers of the built-in extensions: data source names, durations, the names of statements and Redis's replies.
 
 import assert from "node:assert/strict";
 import { it } from "node:test";
+import { decimalOf } from "../../../../node/tools/k6/loader/extensions/decimal.ts";
 import { durationMsOf } from "../../../../node/tools/k6/loader/extensions/duration.ts";
 import { METHODS, textsOf as argumentsOf } from "../../../../node/tools/k6/loader/extensions/redis/arguments.ts";
+import { optionsOf } from "../../../../node/tools/k6/loader/extensions/redis/options.ts";
+import { ReplyError, ReplyReader } from "../../../../node/tools/k6/loader/extensions/redis/resp.ts";
+import { slotOf } from "../../../../node/tools/k6/loader/extensions/redis/slot.ts";
 import { sourceOf } from "../../../../node/tools/k6/loader/extensions/sql/mysql-source.ts";
 import { settingsOf } from "../../../../node/tools/k6/loader/extensions/sql/postgres-source.ts";
 import { nameOf } from "../../../../node/tools/k6/loader/extensions/sql/statement-name.ts";
-import { Random } from "../../../support/random.ts";
+import { forSeeds, Random } from "../../../support/random.ts";
 
 function textsOf(seed, count) {
   const random = new Random(seed);
@@ -73,4 +77,57 @@ it("the arguments of a Redis method are converted as for a Go function", () => {
   ])
     assert.deepEqual(argumentsOf(METHODS[method], args), expected);
   assert.throws(() => argumentsOf(METHODS.sadd, ["set", {}]), /unsupported type .* index 1/);
+});
+
+it("a number is written without an exponent, and keeps its value", () => {
+  forSeeds(500, (random) => {
+    const value = (random.next() - 0.5) * 10 ** random.integer(-320, 308);
+    assert.match(decimalOf(value), /^-?\d+(\.\d+)?$/);
+    assert.equal(Number(decimalOf(value)), value);
+  });
+});
+
+it("Redis's replies are the same however their bytes are divided", () => {
+  forSeeds(300, (random) => {
+    const draw = (depth) => {
+      const [text, number] = [random.pick(["", "OK", "ü 😀"]), random.integer(-1e9, 1e9)];
+      const bulk = `${text}\r\n$1`.repeat(random.integer(0, 3));
+      const items = Array.from({ length: depth < 3 ? random.integer(0, 3) : 0 }, () => draw(depth + 1));
+      return random.pick([
+        [text, `+${text}\r\n`],
+        [new ReplyError(text), `-${text}\r\n`],
+        [number, `:${number}\r\n`],
+        [null, random.pick(["$-1\r\n", "*-1\r\n"])],
+        [bulk, `$${Buffer.byteLength(bulk)}\r\n${bulk}\r\n`],
+        [items.map(([value]) => value), `*${items.length}\r\n${items.map(([, written]) => written).join("")}`],
+      ]);
+    };
+    const drawn = [draw(0), draw(1), draw(2)];
+    const bytes = Buffer.from(drawn.map(([, written]) => written).join(""));
+    const [reader, replies] = [new ReplyReader(), []];
+    for (let at = 0; at < bytes.length;) replies.push(...reader.read(bytes.subarray(at, (at += random.integer(1, 9)))));
+    assert.deepEqual(
+      replies,
+      drawn.map(([value]) => value),
+    );
+  });
+  for (const text of ["HTTP/1.1 400 Bad Request", "$x\r\n", "*1.5\r\n"])
+    assert.throws(() => new ReplyReader().read(Buffer.from(text)), /not in the Redis protocol/);
+});
+
+it("a key has the slot that the specification of Redis Cluster gives it", () => {
+  assert.equal(slotOf("123456789"), 0x31c3);
+  assert.deepEqual(["{a}.b", "x{a}{b}", "x{{a}}"].map(slotOf), ["a", "a", "{a"].map(slotOf));
+  assert.notEqual(slotOf("x{}{a}"), slotOf("a"));
+});
+
+it("wrong options for Redis are refused", () => {
+  for (const options of [
+    "redis://a?pool=1",
+    "redis://a?pool_size=x",
+    { socket: { prt: 1 } },
+    { cluster: { nodes: [] } },
+    5,
+  ])
+    assert.throws(() => optionsOf(options), /invalid options/);
 });

@@ -1,5 +1,7 @@
 // Converts the arguments of a method of k6/x/redis as k6 does for a Go function, which scripts rely on.
 
+import { decimalOf } from "../decimal.ts";
+
 /**
  * Each of these methods passes its arguments to the command of its name. A letter is the type of a parameter: `s` for a
  * string, `i` for an integer and `v` for any value. A star repeats the last one.
@@ -22,17 +24,29 @@ export const METHODS: Readonly<Record<string, string>> = Object.fromEntries(
   }).flatMap(([types, methods]) => methods.split(" ").map((method) => [method, types])),
 );
 
-/** A missing string is empty, a missing integer is 0, and a surplus argument is ignored. */
-export function textsOf(types: string, args: readonly unknown[]): string[] {
+/** Go's integers have 64 bits, and a larger number becomes the largest of them. */
+export function integerOf(value: unknown): string {
+  if (typeof value === "bigint") return String(value);
+  const number = Number.isFinite(Number(value)) ? Math.trunc(Number(value)) : 0;
+  if (Number.isSafeInteger(number)) return String(number);
+  return String(number >= 2 ** 63 ? 2n ** 63n - 1n : BigInt(Math.max(number, -(2 ** 63))));
+}
+
+/**
+ * A string that is missing or null is empty, a missing integer is 0, and a surplus argument is ignored. `offset` is the number of the
+ * method's parameters before `args`.
+ */
+export function textsOf(types: string, args: readonly unknown[], offset = 0): string[] {
   const all = types.endsWith("*") ? types.slice(0, -2).padEnd(args.length, types.at(-2)) : types;
   return Array.from(all, (type, index) => {
     const value = args[index];
-    if (type === "s") return index < args.length ? String(value) : "";
-    if (type === "i") return String(Math.trunc(Number(value)) || 0);
+    if (type === "s") return String(value ?? "");
+    if (type === "i") return integerOf(value);
     if (typeof value === "boolean") return value ? "1" : "0";
-    if (typeof value === "string" || typeof value === "number") return String(value);
+    if (typeof value === "string") return value;
+    if (typeof value === "number") return decimalOf(value);
     throw new TypeError(
-      `unsupported type provided for argument at index ${index}, supported types are string, number, and boolean`,
+      `unsupported type provided for argument at index ${offset + index}, supported types are string, number, and boolean`,
     );
   });
 }

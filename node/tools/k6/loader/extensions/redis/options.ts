@@ -1,15 +1,20 @@
-// Turns the options of k6/x/redis into a client for one server, a cluster or the master that sentinels name.
+// Reads the options of k6/x/redis, which name one server, a cluster or sentinels.
 
-import { Cluster, Redis, type RedisOptions } from "iovalkey";
+import type { ConnectionOptions } from "node:tls";
 import { durationMsOf } from "../duration.ts";
 
 /** These are the defaults of Go's client. */
 const DIAL_TIMEOUT_MS = 5000;
 const READ_TIMEOUT_MS = 3000;
+const POOL_TIMEOUT_MS = 30_000;
+const MAX_IDLE_MS = 30 * 60_000;
+const MAX_REDIRECTS = 3;
+/** Go allows ten connections for each core. This is a fixed number, so that the load does not depend on the agent. */
+const POOL_SIZE = 40;
 
 const AS_URL = /^(rediss?):\/\/(?:([^:/?]*)(?::([^/?]*))?@)?(\[[^\]]*\]|[^:/?@]*)(?::(\d+))?(?:\/(\d*))?(?:\?(.*))?$/s;
 
-/** A VU has one connection and repeats no command, so the options for pools and retries are accepted without effect. */
+/** No command is repeated, so the options for retries are accepted without effect. */
 const KEYS = {
   server: "socket username password clientName database maxRetries minRetryBackoff maxRetryBackoff",
   sentinel: "masterName sentinelUsername sentinelPassword",
@@ -19,12 +24,51 @@ const KEYS = {
   earlier: `addrs db username password masterName dialTimeout readTimeout writeTimeout maxRetries minRetryBackoff
     maxRetryBackoff poolSize minIdleConns maxConnAge poolTimeout idleTimeout idleCheckFrequency`,
   cluster: "nodes maxRedirects readOnly routeByLatency routeRandomly",
+  url: `db protocol client_name max_retries min_retry_backoff max_retry_backoff dial_timeout read_timeout write_timeout
+    pool_fifo pool_size pool_timeout min_idle_conns max_idle_conns conn_max_idle_time idle_timeout conn_max_lifetime
+    max_conn_age skip_verify`,
 };
 
 // oxlint-disable-next-line typescript/no-explicit-any
 type Given = Readonly<Record<string, any>>;
 
-export type Client = Redis | Cluster;
+export interface Address {
+  readonly host: string;
+  readonly port: number;
+}
+
+/** What all connections of a client have in common. A time without a limit is `Infinity`. */
+export interface Settings {
+  readonly username: string;
+  readonly password: string;
+  readonly clientName: string;
+  readonly database: number;
+  /** Lets a replica in a cluster answer. */
+  readonly isReadOnly: boolean;
+  readonly tls: ConnectionOptions | null;
+  readonly dialTimeoutMs: number;
+  readonly readTimeoutMs: number;
+  readonly poolSize: number;
+  readonly poolTimeoutMs: number;
+  readonly minIdleConnections: number;
+  readonly maxAgeMs: number;
+  readonly maxIdleMs: number;
+}
+
+export interface Sentinels {
+  readonly masterName: string;
+  readonly username: string;
+  readonly password: string;
+}
+
+export interface Options {
+  readonly addresses: readonly Address[];
+  readonly settings: Settings;
+  /** Null unless the addresses are those of sentinels. */
+  readonly sentinels: Sentinels | null;
+  readonly maxRedirects: number;
+  readonly readsFrom: "master" | "replica" | "any" | "nearest";
+}
 
 function checked(given: unknown, what: string, keys: string): Given {
   if (typeof given !== "object" || given === null) throw new Error(`invalid options: ${what} must be an object`);
@@ -33,104 +77,104 @@ function checked(given: unknown, what: string, keys: string): Given {
   return given as Given;
 }
 
-/** A command that was sent again after a lost connection would reach the server twice and count once. */
-function commonOptions(dialTimeoutMs: number, readTimeoutMs: number): RedisOptions {
-  return {
-    lazyConnect: true,
-    enableReadyCheck: false,
-    autoResendUnfulfilledCommands: false,
-    retryStrategy: () => null,
-    connectTimeout: dialTimeoutMs || DIAL_TIMEOUT_MS,
-    ...(readTimeoutMs >= 0 && { commandTimeout: readTimeoutMs || READ_TIMEOUT_MS }),
-  };
-}
-
-function ofUrl(url: string): RedisOptions {
+/** Returns the options in the form of an object. */
+function ofUrl(url: string): Given {
   const match = AS_URL.exec(url);
   // The error does not quote the URL, which may hold a password.
   if (match === null) throw new Error("invalid options: the URL must be like redis://user:password@host:6379/0");
-  const [, scheme, username = "", password = "", host = "", port = "6379", db = "", query = ""] = match;
-  const parameters = Object.fromEntries(query.split("&").map((pair) => pair.split("=", 2)));
-  const timeMsOf = (text = "0"): number => (/^-?\d+$/.test(text) ? 1000 * Number(text) : durationMsOf(text));
-  return {
-    ...commonOptions(timeMsOf(parameters.dial_timeout), timeMsOf(parameters.read_timeout)),
-    host: host.replace(/^\[|\]$/g, "") || "localhost",
-    port: Number(port),
-    db: Number(parameters.db ?? db),
-    username: decodeURIComponent(username),
-    password: decodeURIComponent(password),
-    connectionName: parameters.client_name,
-    ...(scheme === "rediss" && { tls: { rejectUnauthorized: parameters.skip_verify !== "true" } }),
+  const [, scheme, username = "", password = "", host = "", port, db, query = ""] = match;
+  const pairs = query.split("&").flatMap((pair) => (pair === "" ? [] : [pair.split("=", 2).map(decodeURIComponent)]));
+  const given = checked(Object.fromEntries(pairs), "the URL", KEYS.url);
+  // A plain number means seconds, and in a URL zero means no limit.
+  const timeMsOf = (text?: string): number =>
+    !text ? 0 : /^-?\d+$/.test(text) ? 1000 * Number(text) || -1 : durationMsOf(text);
+  const socket = {
+    host: host.replace(/^\[|\]$/g, ""),
+    port,
+    dialTimeout: timeMsOf(given["dial_timeout"]),
+    readTimeout: timeMsOf(given["read_timeout"]),
+    poolSize: given["pool_size"],
+    poolTimeout: timeMsOf(given["pool_timeout"]),
+    minIdleConns: given["min_idle_conns"],
+    maxConnAge: timeMsOf(given["conn_max_lifetime"] ?? given["max_conn_age"]),
+    idleTimeout: timeMsOf(given["conn_max_idle_time"] ?? given["idle_timeout"]),
+    tls: scheme === "rediss" && { rejectUnauthorized: given["skip_verify"] !== "true" },
   };
+  const login = { username: decodeURIComponent(username), password: decodeURIComponent(password) };
+  return { socket, ...login, database: given["db"] ?? db, clientName: given["client_name"] };
 }
 
-function ofServer(given: unknown, moreKeys = ""): RedisOptions {
+function ofServer(given: unknown, moreKeys = ""): Given {
   if (typeof given === "string") return ofUrl(given);
-  const {
-    socket,
-    username,
-    password,
-    clientName,
-    database = 0,
-  } = checked(given, "the argument", `${KEYS.server} ${moreKeys}`);
-  const { host, port, tls, dialTimeout = 0, readTimeout = 0 } = checked(socket, "socket", KEYS.socket);
-  return {
-    ...commonOptions(dialTimeout, readTimeout),
-    host: host || "localhost",
-    port: port ?? 6379,
-    db: database,
-    username,
-    password,
-    connectionName: clientName,
-    ...(tls && { tls: { ...checked(tls, "tls", KEYS.tls) } }),
-  };
+  const { tls } = checked(
+    checked(given, "the argument", `${KEYS.server} ${moreKeys}`)["socket"],
+    "socket",
+    KEYS.socket,
+  );
+  if (tls) checked(tls, "tls", KEYS.tls);
+  return given as Given;
 }
 
 /** Until k6 0.47 the options were flat, and several addresses meant a cluster. */
-function ofEarlierForm({ addrs, db: database, username, password, masterName, ...rest }: Given): Given {
-  const nodes = [addrs].flat().map((address) => {
-    const { host, port } = ofUrl(`redis://${address}`);
-    const socket = { host, port, dialTimeout: rest["dialTimeout"], readTimeout: rest["readTimeout"] };
-    return { socket, database, username, password };
+function ofEarlierForm({ addrs, db: database, username, password, ...rest }: Given): Given[] {
+  return [addrs].flat().map((address) => {
+    const { host, port } = ofUrl(`redis://${address}`)["socket"];
+    return { socket: { ...rest, host, port }, database, username, password };
   });
-  return nodes.length === 1 || masterName !== undefined ? { ...nodes[0], masterName } : { cluster: { nodes } };
 }
 
-function unverifiedIf(skipsVerifying: boolean, options: RedisOptions): RedisOptions {
-  return skipsVerifying && options.tls ? { ...options, tls: { ...options.tls, rejectUnauthorized: false } } : options;
+function numberOf(name: string, given: unknown): number {
+  const number = Number(given ?? 0);
+  if (!Number.isFinite(number)) throw new Error(`invalid options: ${name} must be a number`);
+  return number;
 }
 
-/** Checks the options, and returns a function that makes a client. That connects with its first command. */
-export function clientMakerOf(written: unknown): (skipsVerifying: boolean) => Client {
-  const given =
-    Object(written).addrs === undefined ? written : ofEarlierForm(checked(written, "the argument", KEYS.earlier));
-  const { cluster, masterName: name, sentinelUsername, sentinelPassword } = Object(given) as Given;
-  if (cluster === undefined) {
-    const options = ofServer(given, KEYS.sentinel);
-    if (name === undefined) return (skips) => new Redis(unverifiedIf(skips, options));
-    const sentinels = [{ host: options.host!, port: options.port! }];
-    const ofSentinels = { name, sentinels, sentinelUsername, sentinelPassword, sentinelRetryStrategy: () => null };
-    return (skips) => {
-      const own = unverifiedIf(skips, options);
-      return new Redis({
-        ...own,
-        ...ofSentinels,
-        ...(own.tls && { sentinelTLS: own.tls, enableTLSForSentinelMode: true }),
-      });
-    };
-  }
-  const {
-    nodes,
-    maxRedirects = 3,
-    readOnly,
-    routeByLatency,
-    routeRandomly,
-  } = checked(cluster, "cluster", KEYS.cluster);
-  if (!Array.isArray(nodes) || nodes.length === 0) throw new Error("invalid options: cluster.nodes must list a node");
-  const all = nodes.map((node) => ofServer(node));
-  const { host: _host, port: _port, retryStrategy: _retry, ...redisOptions } = all[0]!;
-  const scaleReads = routeByLatency || routeRandomly ? "all" : readOnly ? "slave" : "master";
-  const options = { lazyConnect: true, clusterRetryStrategy: () => null, maxRedirections: maxRedirects };
-  const addresses = all.map(({ host, port }) => ({ host: host!, port: port! }));
-  return (skips) => new Cluster(addresses, { ...options, scaleReads, redisOptions: unverifiedIf(skips, redisOptions) });
+function settingsOf({ socket, username, password, clientName, database }: Given): Settings {
+  const limitOf = (name: string, otherwise: number): number => {
+    const given = numberOf(name, socket[name]);
+    return given < 0 ? Infinity : given || otherwise;
+  };
+  const readTimeoutMs = limitOf("readTimeout", READ_TIMEOUT_MS);
+  const poolTimeoutMs = readTimeoutMs === Infinity ? POOL_TIMEOUT_MS : readTimeoutMs + 1000;
+  return {
+    username: String(username ?? ""),
+    password: String(password ?? ""),
+    clientName: String(clientName ?? ""),
+    database: numberOf("database", database),
+    isReadOnly: false,
+    tls: socket.tls || null,
+    dialTimeoutMs: limitOf("dialTimeout", DIAL_TIMEOUT_MS),
+    readTimeoutMs,
+    poolSize: limitOf("poolSize", POOL_SIZE),
+    poolTimeoutMs: numberOf("poolTimeout", socket.poolTimeout) || poolTimeoutMs,
+    minIdleConnections: numberOf("minIdleConns", socket.minIdleConns),
+    maxAgeMs: limitOf("maxConnAge", Infinity),
+    maxIdleMs: limitOf("idleTimeout", MAX_IDLE_MS),
+  };
+}
+
+function serversOf(written: unknown): Given[] {
+  const { addrs, cluster } = Object(written) as Given;
+  if (addrs !== undefined) return ofEarlierForm(checked(written, "the argument", KEYS.earlier));
+  if (cluster === undefined) return [ofServer(written, KEYS.sentinel)];
+  const { nodes } = checked(cluster, "cluster", KEYS.cluster);
+  return Array.isArray(nodes) ? nodes.map((node) => ofServer(node)) : [];
+}
+
+/** The nodes of a cluster have the settings of the first. */
+export function optionsOf(written: unknown): Options {
+  const servers = serversOf(written);
+  if (servers.length === 0) throw new Error("invalid options: cluster.nodes must list a node");
+  const { cluster = {}, masterName, sentinelUsername = "", sentinelPassword = "" } = Object(written) as Given;
+  const { maxRedirects, readOnly, routeByLatency, routeRandomly } = cluster as Given;
+  return {
+    addresses: servers.map(({ socket }) => ({
+      host: socket.host || "localhost",
+      port: numberOf("port", socket.port) || 6379,
+    })),
+    settings: settingsOf(servers[0]!),
+    sentinels: masterName ? { masterName, username: sentinelUsername, password: sentinelPassword } : null,
+    maxRedirects: numberOf("maxRedirects", maxRedirects) || MAX_REDIRECTS,
+    readsFrom: routeByLatency ? "nearest" : routeRandomly ? "any" : readOnly ? "replica" : "master",
+  };
 }

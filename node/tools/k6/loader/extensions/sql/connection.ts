@@ -1,4 +1,4 @@
-// Defines what k6/x/sql needs from the client of a database, and the types of the values that a script gets.
+// Defines what k6/x/sql needs from the client of a database.
 
 export type Row = Record<string, unknown>;
 
@@ -12,28 +12,17 @@ export interface Outcome {
 export interface Connection {
   /** True once the server or the network has ended the connection. */
   readonly isBroken: boolean;
+  /** Limits each statement, if the data source name does. */
+  readonly readTimeoutMs?: number;
   /** Waits for the connection if it is new. */
   run(statement: string, args: readonly unknown[]): Promise<Outcome>;
-  /** Ends the connection, and the statement that is running, without waiting for the server. */
+  /**
+   * Drops the connection, and asks the server to cancel the statement, because a server does not notice a closed connection
+   * while it works. This is also called after an interruption, when the code after an `await` would not run.
+   */
   abort(): void;
   end(): Promise<void>;
 }
 
 /** Reads a data source name, and returns a function that opens a connection. It throws if the name is wrong. */
 export type Driver = (dataSourceName: string) => () => Connection;
-
-/** k6 gives a script the bytes of each value that Go's driver does not convert, and scripts decode them by themselves. */
-export function bytesOf(value: string | Uint8Array): number[] {
-  return Array.from(typeof value === "string" ? new TextEncoder().encode(value) : value);
-}
-
-/** k6 gives a script Go's time, whose methods for the epoch this adds to a date. */
-export class Time extends Date {
-  unix(): number {
-    return Math.floor(this.getTime() / 1000);
-  }
-
-  unixMilli(): number {
-    return this.getTime();
-  }
-}

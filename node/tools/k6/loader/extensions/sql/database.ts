@@ -2,7 +2,9 @@
 
 import { AsyncLocalStorage } from "node:async_hooks";
 import { blockOn, measure } from "loadswarm/script";
+import { cancelWith } from "../cancel.ts";
 import { durationMsOf } from "../duration.ts";
+import { exceptionOf, timeoutError } from "../go-error.ts";
 import type { Connection, Outcome, Row } from "./connection.ts";
 import { nameOf } from "./statement-name.ts";
 
@@ -17,6 +19,8 @@ interface Result {
   rowsAffected(): number;
   lastInsertId(): number;
 }
+
+const DEADLINE = "context deadline exceeded";
 
 /** Go takes zero and less for no limit. */
 const limitMsOf = (given = "0"): number => (durationMsOf(given) > 0 ? durationMsOf(given) : Infinity);
@@ -40,7 +44,7 @@ export class Database {
   }
 
   query(statement: string, ...args: unknown[]): Row[] {
-    return this.#call(null, statement, args).rows;
+    return this.#call(Infinity, statement, args).rows;
   }
 
   queryWithTimeout(timeout: string, statement: string, ...args: unknown[]): Row[] {
@@ -48,7 +52,7 @@ export class Database {
   }
 
   exec(statement: string, ...args: unknown[]): Result {
-    return resultOf(this.#call(null, statement, args));
+    return resultOf(this.#call(Infinity, statement, args));
   }
 
   execWithTimeout(timeout: string, statement: string, ...args: unknown[]): Result {
@@ -60,16 +64,23 @@ export class Database {
     blockOn(this.#release());
   }
 
-  #call(timeoutMs: number | null, given: unknown, args: readonly unknown[]): Outcome {
-    if (this.#isClosed) throw new Error("sql: database is closed");
+  #call(timeoutMs: number, given: unknown, args: readonly unknown[]): Outcome {
+    if (this.#isClosed) throw exceptionOf(new Error("sql: database is closed"));
     const statement = String(given);
     const send = (): Promise<Outcome> => {
+      // As in Go, a statement whose time is already over is not sent.
+      if (timeoutMs <= 0) throw timeoutError(DEADLINE, DEADLINE);
       const connection = this.#connection();
+      const { readTimeoutMs = Infinity } = connection;
+      const cancel = cancelWith(() => connection.abort());
       const outcome = connection.run(statement, args);
-      return timeoutMs === null ? outcome : within(timeoutMs, outcome, connection);
+      if (readTimeoutMs < timeoutMs) return within(readTimeoutMs, "invalid connection", outcome, cancel);
+      return timeoutMs === Infinity ? outcome : within(timeoutMs, DEADLINE, outcome, cancel);
     };
     try {
       return blockOn(measure(nameOf(statement, this.#quotesValues), send));
+    } catch (error) {
+      throw exceptionOf(error as Error);
     } finally {
       if (this.#maxIdleMs === 0) void this.#release();
       else if (this.#open !== null) this.#open.usedAtMs = Date.now();
@@ -92,11 +103,11 @@ export class Database {
   }
 }
 
-function within(timeoutMs: number, outcome: Promise<Outcome>, connection: Connection): Promise<Outcome> {
+function within(timeoutMs: number, text: string, outcome: Promise<Outcome>, cancel: () => void): Promise<Outcome> {
   return new Promise((resolve, reject) => {
     const timer = setTimeout(() => {
-      reject(new Error("context deadline exceeded"));
-      connection.abort();
+      cancel();
+      reject(timeoutError(DEADLINE, text));
     }, timeoutMs);
     void outcome.then(resolve, reject).finally(() => clearTimeout(timer));
   });
@@ -107,7 +118,7 @@ function resultOf({ rowsAffected, lastInsertId }: Outcome): Result {
     rowsAffected: () => rowsAffected,
     lastInsertId() {
       if (lastInsertId !== null) return lastInsertId;
-      throw new Error("LastInsertId is not supported by this driver; use RETURNING");
+      throw exceptionOf(new Error("LastInsertId is not supported by this driver; use RETURNING"));
     },
   };
 }

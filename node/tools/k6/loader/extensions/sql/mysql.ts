@@ -1,83 +1,84 @@
-// Connects k6/x/sql to MySQL and MariaDB, with the settings and the types of values of Go's driver.
+// Connects k6/x/sql to MySQL and MariaDB, and reports their results and errors as Go's driver does.
 
-import { Buffer } from "node:buffer";
+import type { Socket } from "node:net";
 import mysql2 from "mysql2";
-import { durationMsOf } from "../duration.ts";
-import { bytesOf, type Connection, type Driver, type Outcome, type Row, Time } from "./connection.ts";
-import { sourceOf } from "./mysql-source.ts";
-import { tlsOf } from "./mysql-tls.ts";
+import { inGo, ofNetwork } from "../go-error.ts";
+import type { Connection, Driver, Outcome, Row } from "./connection.ts";
+import { type Settings, settingsOf } from "./mysql-settings.ts";
+import { parameterOf, typed, valueOf } from "./mysql-values.ts";
+import { bytesOf } from "./values.ts";
 
-/** These parameters tune Go's driver, and change nothing that the server returns. */
-const OF_GO = `allowNativePasswords checkConnLiveness connectionAttributes maxAllowedPacket rejectReadOnly timeTruncate
-  writeTimeout`.split(/\s+/);
+/** With these numbers a server says that it is read-only, as a former master is. */
+const READ_ONLY_ERRORS = new Set([1290, 1792, 1836]);
+/** MariaDB sends this error before it closes a connection that was killed. */
+const CONNECTION_KILLED = 1927;
+/** Behind a load balancer, the number of a connection may be that of a stranger's on another server. */
+const IS_OURS = `SELECT 1 FROM information_schema.PROCESSLIST AS other JOIN information_schema.PROCESSLIST AS own
+  ON other.USER = own.USER AND SUBSTRING_INDEX(other.HOST, ':', 1) = SUBSTRING_INDEX(own.HOST, ':', 1)
+  WHERE own.ID = CONNECTION_ID() AND other.ID = ?`;
 
-interface Settings {
-  readonly attempts: readonly mysql2.ConnectionOptions[];
-  /** Sets the variables of the session, or is null. */
-  readonly first: string | null;
-  readonly interpolates: boolean;
-  readonly timeoutMs: number;
-}
-
-const isOn = (value = ""): boolean => /^(true|1)$/i.test(value);
+type Client = mysql2.Connection & { readonly stream: Socket };
+type Failure = mysql2.QueryError & { readonly sqlMessage?: string };
+type Fields = readonly mysql2.FieldPacket[];
 
 export const mysql: Driver = (dataSourceName) => {
-  const { parameters, ...address } = sourceOf(dataSourceName);
-  const { tls, parseTime, loc, multiStatements, interpolateParams, clientFoundRows, compress, ...rest } = parameters;
-  const { charset, collation, timeout = "0", readTimeout = "0", allowCleartextPasswords, ...others } = rest;
-  if (loc !== undefined && !["UTC", "Local"].includes(loc)) throw new Error("loc must be UTC or Local.");
-  const options: mysql2.ConnectionOptions = {
-    ...address,
-    charset: collation ?? charset?.split(",")[0] ?? "utf8mb4_general_ci",
-    connectTimeout: durationMsOf(timeout),
-    compress: isOn(compress),
-    dateStrings: !isOn(parseTime),
-    enableCleartextPlugin: isOn(allowCleartextPasswords),
-    flags: isOn(clientFoundRows) ? [] : ["-FOUND_ROWS"],
-    jsonStrings: true,
-    multipleStatements: isOn(multiStatements),
-    timezone: loc === "Local" ? "local" : "Z",
-  };
-  // As in Go, any other parameter is a variable of the session, and the server refuses one that it does not know.
-  const variables = Object.entries(others).flatMap(([key, value]) => (OF_GO.includes(key) ? [] : `${key} = ${value}`));
-  const settings = {
-    attempts: tlsOf(tls).map((ssl) => (ssl === null ? options : { ...options, ssl })),
-    first: variables.length === 0 ? null : `SET ${variables.join(", ")}`,
-    interpolates: isOn(interpolateParams),
-    timeoutMs: durationMsOf(readTimeout),
-  };
+  const settings = settingsOf(dataSourceName);
   return () => new MysqlConnection(settings);
 };
 
-/** The client would send every number as a double, which MySQL refuses for LIMIT. */
-function parameterOf(value: unknown): unknown {
-  return Number.isSafeInteger(value) ? mysql2.TypedParameter.BIGINT(value as number) : value;
+function rowsOf(lists: readonly unknown[][], fields: Fields, settings: Settings): Row[] {
+  const names = fields.map(({ table, name }) => (settings.namesTables && table !== "" ? `${table}.${name}` : name));
+  return lists.map((list) =>
+    Object.fromEntries(list.map((value, i) => [names[i], valueOf(value, fields[i]!.columnType, settings)])),
+  );
 }
 
-function valueOf(value: unknown): unknown {
-  if (typeof value === "string" || value instanceof Uint8Array) return bytesOf(value);
-  return value instanceof Date ? new Time(value) : value;
-}
-
-function outcomeOf(result: unknown, fields: unknown[] | undefined): Outcome {
+function outcomeOf(result: unknown, fields: unknown[] | undefined, settings: Settings): Outcome {
   // Of several statements, Go returns the first rows and the last count.
   const isSeveral = Array.isArray(result) && (fields?.[0] === undefined || Array.isArray(fields[0]));
   const results: unknown[] = isSeveral ? result : [result];
-  const rows = (results.find(Array.isArray) ?? []) as Row[];
-  for (const row of rows) for (const name of Object.keys(row)) row[name] = valueOf(row[name]);
+  const at = results.findIndex(Array.isArray);
+  const rows = at < 0 ? [] : rowsOf(results[at] as unknown[][], (isSeveral ? fields![at] : fields) as Fields, settings);
   const { affectedRows = 0, insertId = 0 } = results.at(-1) as Partial<mysql2.ResultSetHeader>;
   return { rows, rowsAffected: affectedRows, lastInsertId: insertId };
 }
 
+function described(error: Failure): Error {
+  const { errno: number, sqlState = "", sqlMessage: message } = error;
+  if (message === undefined) return error.fatal ? inGo(error, "invalid connection") : error;
+  const text = `Error ${number}${sqlState && ` (${sqlState})`}: ${message}`;
+  return inGo(error, text, { number, message, sql_state: bytesOf(sqlState) });
+}
+
+/** The client's own `destroy` waits for the server to close its side. */
+function drop(client: Client): void {
+  client.destroy();
+  client.stream.destroy();
+}
+
+/** A query from another connection is the only way to cancel a statement. */
+function kill(options: mysql2.ConnectionOptions, id: number): void {
+  const client = mysql2.createConnection(options).on("error", () => {}) as Client;
+  const end = (): void => client.end(() => {});
+  client.query(IS_OURS, [id], (error, found) => {
+    if (error?.fatal) drop(client);
+    else if (error === null && (found as unknown[]).length > 0) client.query("KILL ?", [id], end);
+    else end();
+  });
+}
+
 class MysqlConnection implements Connection {
   isBroken = false;
+  readonly readTimeoutMs: number;
   readonly #settings: Settings;
-  #client!: mysql2.Connection;
+  #client!: Client;
+  #options!: mysql2.ConnectionOptions;
   /** Null once the connection is open. */
   #connecting: Promise<void> | null;
 
   constructor(settings: Settings) {
     this.#settings = settings;
+    this.readTimeoutMs = settings.readTimeoutMs;
     this.#connecting = this.#connect(settings.attempts);
   }
 
@@ -86,44 +87,57 @@ class MysqlConnection implements Connection {
   }
 
   abort(): void {
-    this.isBroken = true;
-    this.#client.destroy();
+    this.#drop();
+    if (this.#connecting === null) kill(this.#options, this.#client.threadId);
   }
 
   end(): Promise<void> {
     return new Promise((ended) => this.#client.end(() => ended()));
   }
 
+  #drop(): void {
+    this.isBroken = true;
+    drop(this.#client);
+  }
+
   #send(sql: string, args: readonly unknown[]): Promise<Outcome> {
-    const { interpolates, timeoutMs } = this.#settings;
-    const isPrepared = args.length > 0 && !interpolates;
-    const values = args.map((arg) => (arg instanceof ArrayBuffer ? Buffer.from(arg) : (arg ?? null)));
+    const settings = this.#settings;
+    const query = { sql, rowsAsArray: true };
+    const isPrepared = args.length > 0 && !settings.interpolates;
     return new Promise((resolve, reject) => {
-      const done = (error: mysql2.QueryError | null, result: unknown, fields?: unknown[]): void => {
-        // The response that is still to come would be taken for that of the next statement.
-        if (error?.fatal || error?.code === "PROTOCOL_SEQUENCE_TIMEOUT") this.abort();
+      const values = args.map((argument, i) => parameterOf(argument, i, settings));
+      const done = (error: Failure | null, result: unknown, fields?: unknown[]): void => {
+        if (error !== null && this.#isFinal(error)) this.#drop();
         // Go prepares a statement for each call. Keeping them would also exhaust the server's limit.
-        else if (isPrepared) this.#client.unprepare(sql);
-        if (error === null) resolve(outcomeOf(result, fields));
-        else reject(error);
+        else if (isPrepared) this.#client.unprepare(query as never);
+        if (error === null) resolve(outcomeOf(result, fields, settings));
+        else reject(described(error));
       };
-      const query = { sql, ...(timeoutMs > 0 && { timeout: timeoutMs }) };
-      if (isPrepared) this.#client.execute({ ...query, values: values.map(parameterOf) as never }, done);
+      if (isPrepared) this.#client.execute({ ...query, values: values.map(typed) as never }, done);
       else this.#client.query(args.length > 0 ? { ...query, values: values as never } : query, done);
     });
   }
 
+  /** The server closes the connection after an error of the class 08, but the next statement may come before that is seen. */
+  #isFinal({ fatal, errno = 0, sqlState = "" }: Failure): boolean {
+    if (fatal || sqlState.startsWith("08") || errno === CONNECTION_KILLED) return true;
+    return this.#settings.rejectsReadOnly && READ_ONLY_ERRORS.has(errno);
+  }
+
   async #connect([options, ...others]: Settings["attempts"]): Promise<void> {
-    const client = mysql2.createConnection(options!);
+    const client = mysql2.createConnection(options!) as Client;
     this.#client = client;
+    this.#options = options!;
     client.on("error", () => (this.isBroken ||= client === this.#client));
     try {
-      await new Promise<void>((resolve, reject) => client.connect((error) => (error ? reject(error) : resolve())));
+      await new Promise<void>((resolve, reject) =>
+        client.connect((error) => (error ? reject(ofNetwork(described(error))) : resolve())),
+      );
       if (this.#settings.first !== null) await this.#send(this.#settings.first, []);
       this.#connecting = null;
     } catch (error) {
-      this.abort();
-      if (others.length === 0 || (error as mysql2.QueryError).code !== "HANDSHAKE_NO_SSL_SUPPORT") throw error;
+      this.#drop();
+      if (others.length === 0 || (error as Failure).code !== "HANDSHAKE_NO_SSL_SUPPORT") throw error;
       this.isBroken = false;
       return this.#connect(others);
     }

@@ -1,0 +1,89 @@
+// Writes commands and reads replies in version 2 of Redis's protocol (RESP), which is the one that k6 speaks.
+
+import { Buffer } from "node:buffer";
+import { inGo } from "../go-error.ts";
+
+export type Command = readonly string[];
+export type Reply = string | number | null | ReplyError | Reply[];
+
+export class ReplyError extends Error {
+  constructor(message: string) {
+    super(message);
+    inGo(this, message, { redisError() {} });
+  }
+
+  /** By the protocol's convention, the first word says what kind of error this is, such as `MOVED`. */
+  get prefix(): string {
+    return this.message.split(" ", 1)[0]!;
+  }
+}
+
+export function encode(command: Command): string {
+  let text = `*${command.length}\r\n`;
+  for (const word of command) text += `$${Buffer.byteLength(word)}\r\n${word}\r\n`;
+  return text;
+}
+
+const CR = 13;
+const notRedis = (): Error => new Error("redis: the reply is not in the Redis protocol");
+
+export class ReplyReader {
+  /** The start of a value that is not complete. The chunks are joined only once there are `#wantedBytes`. */
+  #chunks: Buffer[] = [];
+  #heldBytes = 0;
+  #wantedBytes = 0;
+  /** The arrays that lack items, with the innermost last. */
+  readonly #arrays: { readonly items: Reply[]; readonly length: number }[] = [];
+
+  /** Returns the replies that this chunk completes. It throws if the bytes are not in the protocol. */
+  read(chunk: Buffer): Reply[] {
+    const replies: Reply[] = [];
+    this.#chunks.push(chunk);
+    this.#heldBytes += chunk.length;
+    if (this.#heldBytes < this.#wantedBytes) return replies;
+    const bytes = this.#chunks.length === 1 ? chunk : Buffer.concat(this.#chunks);
+    let at = 0;
+    this.#wantedBytes = 0;
+    while (at < bytes.length) {
+      const next = this.#readValue(bytes, at, replies);
+      if (next === at) break;
+      at = next;
+    }
+    this.#heldBytes = bytes.length - at;
+    this.#chunks = this.#heldBytes === 0 ? [] : [bytes.subarray(at)];
+    return replies;
+  }
+
+  /** Returns the position after the value, or `at` if the value is not complete. */
+  #readValue(bytes: Buffer, at: number, replies: Reply[]): number {
+    const type = String.fromCharCode(bytes[at]!);
+    if (!"+-:$*".includes(type)) throw notRedis();
+    const lineEnd = bytes.indexOf(CR, at);
+    let end = lineEnd + 2;
+    if (lineEnd < 0 || end > bytes.length) return at;
+    const line = bytes.toString("utf8", at + 1, lineEnd);
+    const number = Number(line);
+    if (type === "+") this.#add(line, replies);
+    else if (type === "-") this.#add(new ReplyError(line), replies);
+    else if (!Number.isInteger(number)) throw notRedis();
+    else if (type === ":") this.#add(number, replies);
+    else if (number < 0) this.#add(null, replies);
+    else if (type === "*" && number === 0) this.#add([], replies);
+    else if (type === "*") this.#arrays.push({ items: [], length: number });
+    else {
+      end += number + 2;
+      if (end > bytes.length) {
+        this.#wantedBytes = end - at;
+        return at;
+      }
+      this.#add(bytes.toString("utf8", lineEnd + 2, end - 2), replies);
+    }
+    return end;
+  }
+
+  #add(value: Reply, replies: Reply[]): void {
+    const array = this.#arrays.at(-1);
+    if (array === undefined) replies.push(value);
+    else if (array.items.push(value) === array.length) this.#add(this.#arrays.pop()!.items, replies);
+  }
+}

@@ -1,0 +1,104 @@
+// Runs generated scripts with real k6 and with loadswarm, and compares what Redis has received and what the scripts got.
+
+import assert from "node:assert/strict";
+import { execFile, spawnSync } from "node:child_process";
+import { once } from "node:events";
+import { readFileSync } from "node:fs";
+import { connect } from "node:net";
+import { after, before, describe, it } from "node:test";
+import { promisify } from "node:util";
+import { scriptFile } from "../../../engine/sandbox/support.ts";
+import { loadswarm } from "../../../support/cli.ts";
+import { freePort } from "../../../support/free-port.ts";
+import { seedsOf } from "../../../support/nightly.ts";
+import { redisMissing } from "../../../support/redis.ts";
+import { LOGIN } from "../../../support/servers/broker-process.ts";
+import { Redis } from "../../../support/servers/redis.ts";
+import { until } from "../../../support/until.ts";
+import { callsOf, scriptOf } from "./redis-script.ts";
+
+const missing =
+  redisMissing ??
+  (spawnSync("k6", ["version"]).status !== 0 && "k6 is not on PATH (.ci/install gets it from conda-forge)");
+
+describe("k6's Redis client", { skip: !process.env.CI && missing }, () => {
+  let store, notes;
+  before(async () => ([store, notes] = await Promise.all([Redis.start(), Redis.start()])));
+  after(() => Promise.all([store?.stop(), notes?.stop()]));
+  const urlOf = ({ url }, rest = "") => url.replace("//", `//:${LOGIN.password}@`) + rest;
+
+  /** Returns the commands that the server has run, with their database and a number for their connection. */
+  async function monitored(run) {
+    store.call("FLUSHALL");
+    notes.call("FLUSHALL");
+    let text = "";
+    const monitor = connect(store.port, "127.0.0.1").on("data", (chunk) => (text += chunk));
+    monitor.write(`AUTH ${LOGIN.password}\r\nMONITOR\r\n`);
+    await until("the monitor has begun", () => text.startsWith("+OK\r\n+OK"));
+    await run();
+    await once(monitor.end("QUIT\r\n"), "close");
+    const ports = new Map();
+    const commands = Array.from(text.matchAll(/^\+[\d.]+ \[(\d+) (\S+)\] (.*)/gm), ([, database, from, words]) =>
+      [ports.getOrInsert(from, ports.size), database, words.replace(/xxxx+/g, "LONG")].join(" "),
+    );
+    return { commands, results: notes.call("LRANGE", "results", "0", "-1").split("\n") };
+  }
+
+  /** Runs the script with both programs, and returns what they agree on. */
+  async function compared(source) {
+    const file = scriptFile(source);
+    const flags = ["run", "--no-usage-report", "--quiet", `--summary-export=${file}.json`, file];
+    const bytes = () =>
+      ["data_sent", "data_received"].map(
+        (name) => JSON.parse(readFileSync(`${file}.json`, "utf8")).metrics[name].count,
+      );
+    const ofK6 = await monitored(() => promisify(execFile)("k6", [...flags, "--address="]));
+    const bytesOfK6 = bytes();
+    const ours = await monitored(async () => {
+      const { code, stderr } = await loadswarm("k6", ...flags);
+      assert.equal(code, 0, stderr);
+    });
+    for (const part of ["commands", "results"]) {
+      for (const [i, line] of ofK6[part].entries()) assert.equal(ours[part][i], line);
+      assert.equal(ours[part].length, ofK6[part].length);
+    }
+    return { ...ours, bytes: bytes(), bytesOfK6 };
+  }
+
+  for (const seed of seedsOf("1", "2-20"))
+    it(`sends and returns what it does in k6, with seed ${seed}`, async () => {
+      const socket = { host: "127.0.0.1", port: store.port };
+      const forms = [
+        urlOf(store),
+        urlOf(store, "/3?client_name=shop&pool_size=2&read_timeout=60"),
+        { socket, ...LOGIN, database: 2 },
+        { cluster: { nodes: [urlOf(store, "/4")] } },
+      ];
+      const clients = forms.map((options, i) => ({ options, calls: callsOf(10 * seed + i, 250) }));
+      const { commands, results, bytes, bytesOfK6 } = await compared(scriptOf(clients, urlOf(notes)));
+      assert.ok(commands.length > 500 && results.length > 1000, `${commands.length} and ${results.length}`);
+      assert.equal(bytes[0], bytesOfK6[0]);
+      // The reply to HELLO has the number of the connection, which may have grown by a digit or two.
+      assert.ok(Math.abs(bytes[1] - bytesOfK6[1]) <= 10, `${bytes[1]} and ${bytesOfK6[1]}`);
+    });
+
+  it("fails as in k6, and goes on with a new connection", async () => {
+    const socket = { host: "127.0.0.1", port: store.port };
+    const once = { ...LOGIN, maxRetries: -1 };
+    const wait = 'sendCommand("blpop", "jobs", 0)';
+    const clients = [
+      [{ ...once, socket: { ...socket, readTimeout: 1000 } }, wait, 'rpush("jobs", 1)', 'llen("jobs")'],
+      [{ ...once, socket: { ...socket, port: await freePort() } }, 'get("a")', 'get("a")'],
+      [{ ...once, socket, password: "wrong" }, 'get("a")'],
+      [{ ...once, socket, database: 99 }, 'incr("a")', 'incr("a")'],
+      [{ socket }, 'get("a")'],
+      [
+        { ...once, socket: { ...socket, readTimeout: -1 } },
+        `del("jobs").then(() => Promise.all([c.${wait}, new Promise((done) => setTimeout(done, 300)).then(() => c.rpush("jobs", 2))]))`,
+      ],
+    ].map(([options, ...calls]) => ({ options, calls }));
+    const { results } = await compared(scriptOf(clients, urlOf(notes)));
+    for (const expected of ["i/o timeout", "connection refused", "WRONGPASS", "DB index", "NOAUTH", '[["jobs","2"],1]'])
+      assert.ok(results.join().includes(expected), expected);
+  });
+});

@@ -1,0 +1,24 @@
+// Runs a script that uses the extensions for databases, and returns what it has reported.
+
+import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
+import { CERTIFICATE } from "../../../engine/certificate.ts";
+import { scriptFile } from "../../../engine/sandbox/support.ts";
+import { loadswarmWith } from "../../../support/cli.ts";
+import { LOGIN } from "../../../support/servers/broker-process.ts";
+
+const IMPORTS = `import sql from "k6/x/sql"; import redis from "k6/x/redis"; import exec from "k6/execution";
+  import postgres from "k6/x/sql/driver/postgres"; import mysql from "k6/x/sql/driver/mysql"; import { sleep } from "k6";
+  const errorOf = (call) => { try { call(); } catch (error) { return error.message; } };`;
+
+/** A log line of the script may be `result JSON`. The time zone is one whose offset is not in whole hours. */
+export async function run(source, flags = [], expectedCode = 0) {
+  const file = scriptFile(IMPORTS + source, { "ca.pem": CERTIFICATE });
+  const env = { PATH: process.env["PATH"], TZ: "America/St_Johns" };
+  const { code, stdout, stderr } = await loadswarmWith(env, "run", file, "--json", `${file}.json`, ...flags);
+  const output = stdout + stderr;
+  assert.equal(code, expectedCode, output);
+  const text = readFileSync(`${file}.json`, "utf8");
+  assert.ok(!(output + text).includes(LOGIN.password), output);
+  return { output, summary: JSON.parse(text), result: JSON.parse(/result (.*)/.exec(stderr)?.[1] ?? "null") };
+}
