@@ -140,7 +140,7 @@ describe("k6's extensions for databases", DATABASES, () => {
     const reasons = [
       /"nothing" does not exist/,
       /driver: bad connection/,
-      /deadline/,
+      /^pq: canceling statement .*57014/,
       /deadline/,
       /certificate/,
       /is closed/,

@@ -14,6 +14,8 @@ export interface Connection {
   readonly isBroken: boolean;
   /** Limits each statement, if the data source name does. */
   readonly readTimeoutMs?: number;
+  /** Notes what Go's driver says about a statement that has timed out, if that is more than that its time is over. */
+  describeTimeout?(error: Error): Error;
   /** Waits for the connection if it is new. */
   run(statement: string, args: readonly unknown[]): Promise<Outcome>;
   /**

@@ -4,7 +4,7 @@ import { AsyncLocalStorage } from "node:async_hooks";
 import { blockOn, measure } from "loadswarm/script";
 import { cancelWith } from "../cancel.ts";
 import { durationMsOf } from "../duration.ts";
-import { exceptionOf, timeoutError } from "../go-error.ts";
+import { exceptionOf, inGo, timeoutError } from "../go-error.ts";
 import type { Connection, Outcome, Row } from "./connection.ts";
 import { nameOf } from "./statement-name.ts";
 
@@ -74,8 +74,10 @@ export class Database {
       const { readTimeoutMs = Infinity } = connection;
       const cancel = cancelWith(() => connection.abort());
       const outcome = connection.run(statement, args);
-      if (readTimeoutMs < timeoutMs) return within(readTimeoutMs, "invalid connection", outcome, cancel);
-      return timeoutMs === Infinity ? outcome : within(timeoutMs, DEADLINE, outcome, cancel);
+      if (readTimeoutMs < timeoutMs)
+        return within(readTimeoutMs, outcome, cancel, (error) => inGo(error, "invalid connection"));
+      if (timeoutMs === Infinity) return outcome;
+      return within(timeoutMs, outcome, cancel, (error) => connection.describeTimeout?.(error) ?? error);
     };
     try {
       return blockOn(measure(nameOf(statement, this.#quotesValues), send));
@@ -103,11 +105,16 @@ export class Database {
   }
 }
 
-function within(timeoutMs: number, text: string, outcome: Promise<Outcome>, cancel: () => void): Promise<Outcome> {
+function within(
+  timeoutMs: number,
+  outcome: Promise<Outcome>,
+  cancel: () => void,
+  describe: (error: Error) => Error,
+): Promise<Outcome> {
   return new Promise((resolve, reject) => {
     const timer = setTimeout(() => {
       cancel();
-      reject(timeoutError(DEADLINE, text));
+      reject(describe(timeoutError(DEADLINE, DEADLINE)));
     }, timeoutMs);
     void outcome.then(resolve, reject).finally(() => clearTimeout(timer));
   });

@@ -96,6 +96,13 @@ class PostgresConnection implements Connection {
     );
   }
 
+  /** Go waits for the server to confirm that it has cancelled, which a server that hangs never does. */
+  describeTimeout(error: Error): Error {
+    if (this.#connecting !== null) return error;
+    const answer = { message: "canceling statement due to user request", code: "57014", severity: "ERROR" };
+    return inGo(error, `pq: ${answer.message} (${answer.code})`, answer);
+  }
+
   abort(): void {
     this.isBroken = true;
     this.#isAborted = true;
