@@ -38,10 +38,11 @@ export function withoutCalls({ requests, packages }: Summary): Record<"total" | 
   return { total: requests.total - (packages?.calls ?? 0), failed: requests.failed - (packages?.failedCalls ?? 0) };
 }
 
-/** Returns true if the run has sent only through packages, so that the lines about HTTP and bytes would all say 0. */
+/** Returns true if the run has sent only through packages, so that the lines about HTTP would all say 0. */
 export function usesOnlyPackages(summary: Summary): boolean {
   const { packages, requests } = summary;
-  return packages !== undefined && withoutCalls(summary).total + requests.bytesSent + requests.bytesReceived === 0;
+  if (packages === undefined || withoutCalls(summary).total > 0) return false;
+  return packages.calls > 0 || requests.bytesSent + requests.bytesReceived === 0;
 }
 
 /** Returns true for a metric of measured calls. A script's own metric of such a name is listed with them. */

@@ -28,7 +28,9 @@ export function untested(summary: Summary): Reason[] {
   const sent = requests.total + requests.unanswered;
   const unreached = unreachedCount(summary);
   const ended = errors.reduce((sum, { count }) => sum + count, 0);
-  const isNothingSent = ended >= requests.total && requests.bytesSent + requests.bytesReceived === 0;
+  // The bytes of measured calls that all fail may be no more than a refused login.
+  const hasBytes = requests.bytesSent + requests.bytesReceived > 0 && summary.packages?.calls !== requests.total;
+  const isNothingSent = ended >= requests.total && !hasBytes;
   const isAllFailed = requests.failed === requests.total && (unreached >= requests.total || isNothingSent);
   if (isAllFailed && requests.failed > 0) return failedRequests(summary);
   const thrown = failedIterations?.exception ?? 0;

@@ -62,6 +62,7 @@ export function compactResults(summary: Summary, style: Style): string[] {
   const selection = select(others, style.limit);
   const http = withoutCalls(summary);
   const failed = shareOf(http.failed, http.total);
+  const data = line("data", [`${bytes(requests.bytesReceived)} received`, `${bytes(requests.bytesSent)} sent`]);
   const ofHttp = (lines: string[]): string[] => (usesOnlyPackages(summary) ? [] : lines);
   const interrupted = iterations.started - iterations.completed;
   return [
@@ -88,7 +89,7 @@ export function compactResults(summary: Summary, style: Style): string[] {
     ...(iterations.madeUp
       ? line("made up", [`${iterations.madeUp} started late, after a stall of the generator`])
       : []),
-    ...ofHttp(line("data", [`${bytes(requests.bytesReceived)} received`, `${bytes(requests.bytesSent)} sent`])),
+    ...(requests.bytesSent > 0 ? data : ofHttp(data)),
     ...selection.shown.flatMap(metric),
     ...leftOutLines(selection, "metric", style),
     ...phasesOf(summary)
