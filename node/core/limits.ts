@@ -665,6 +665,8 @@ export const SEQUENCE = {
   leadMs: SPREAD_LEAD_MS,
   /** An agent that is alone only has to tell its threads. */
   aloneLeadMs: 150,
+  /** With less of the lead left after the second poll, the result might reach agents late, so the start is postponed. */
+  minLeadFraction: 1 / 3,
   /** A start that is postponed gets at most this many times the lead. */
   maxLeads: 8,
   /** The pause between queries grows within these bounds while a predecessor still runs on other agents. */

@@ -168,7 +168,7 @@ export interface Renewal {
 export interface ScenarioStart {
   readonly scenario: number;
   /** Whole milliseconds since the start of the run. */
-  readonly afterMs: number;
+  readonly startTimeMs: number;
   readonly author: MemberId;
   readonly isAgreed?: true;
 }

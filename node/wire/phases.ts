@@ -92,7 +92,7 @@ function renewalFromWire(wire: Loose): Renewal {
 function startsFromWire(list: readonly Loose[]): ScenarioStart[] {
   const starts = list.map((wire) => ({
     scenario: count(wire, "scenario"),
-    afterMs: count(wire, "afterMs"),
+    startTimeMs: count(wire, "startTimeMs"),
     author: identifier(wire, "author"),
     ...(wire["isAgreed"] === true && ({ isAgreed: true } as const)),
   }));

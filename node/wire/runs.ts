@@ -73,7 +73,9 @@ export function runFromWire(wire: Loose): RunRecord {
   const received = documentFromWire(wire);
   const plan = planAtLevel(planOf(received.document, received.planHash), received.level);
   const permit = text(wire, "permit");
-  if (control.starts?.some(({ scenario, afterMs }) => afterMs > (plan.scenarios[scenario]?.after?.latestMs ?? -1)))
+  if (
+    control.starts?.some(({ scenario, startTimeMs }) => startTimeMs > (plan.scenarios[scenario]?.after?.latestMs ?? -1))
+  )
     throw invalid("a scenario has a start that its plan does not allow");
   if (control.scaling !== undefined) {
     const maxFactor = Math.max(0, ...control.scaling.factors.map(({ factor }) => factor));

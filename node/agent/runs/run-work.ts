@@ -74,7 +74,9 @@ export class RunWork {
     // If the phase was cancelled and started again, drop this late result, which belongs to the old attempt.
     if (this.#phases.get(key) !== cancel) return;
     this.#phases.delete(key);
-    log[result.outcome === "passed" ? "info" : "warn"]({ run, error: result.error }, `${phase} ${result.outcome}`);
+    // The end of every run cancels the renewal that is under way.
+    const isUsual = result.outcome === "passed" || (phase === "renew" && cancel.signal.aborted);
+    log[isUsual ? "info" : "warn"]({ run, error: result.error }, `${phase} ${result.outcome}`);
     shell.input({ kind: "phaseEnded", run, phase, result });
   }
 }

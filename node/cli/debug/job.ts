@@ -58,6 +58,7 @@ class DebugRun {
 
   async run(): Promise<number> {
     await this.#phase("setup", "Setup");
+    if (this.#exitCode === null) await this.#phase("renew", "Renewal");
     if (this.#exitCode === null) {
       for (const index of this.#input.scenarios) if (this.#exitCode === null) await this.#iteration(index);
       await this.#phase("teardown", "Teardown");
@@ -69,11 +70,11 @@ class DebugRun {
   async #phase(phase: Phase, title: string): Promise<void> {
     const { plan } = this.#input;
     if (phaseTimeoutMs(plan, phase) === null) return;
-    this.#transcript.beginSection(title, plan[phase] ?? []);
+    this.#transcript.beginSection(title, plan[phase] ?? (phase === "renew" ? plan.setup : undefined) ?? []);
     await this.#inContext(0, async (context) => {
       const { outcome, data, error } = await runtimeOf(plan).runPhase!(phase, plan, context, true);
-      if (phase === "setup") this.#setupData = data;
-      if (phase === "setup" && data !== null) this.#masking.learnSetup(data);
+      if (phase !== "teardown") this.#setupData = data;
+      if (data !== null) this.#masking.learnSetup(data);
       if (outcome === "aborted") this.#abort(error);
       if (outcome !== "failed") return;
       this.#transcript.fail(`${title} failed: ${error}`);

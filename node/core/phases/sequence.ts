@@ -83,7 +83,7 @@ export class Sequence {
     const after = scenarios[scenario]?.after;
     const { startAtMs } = run.control;
     if (startAtMs === null || after === undefined) return false;
-    if ((proposalOf(run, scenario)?.afterMs ?? null) !== proposedMs) return false;
+    if ((proposalOf(run, scenario)?.startTimeMs ?? null) !== proposedMs) return false;
     const isOver = (one: Scenario, index: number): boolean =>
       !isWaiting(one) && nowMs >= startAtMs + earliestEndMs(one) && this.#deps.hasEnded(run, index);
     return scenarios.every((one, index) => !after.names.includes(one.name) || isOver(one, index));
@@ -94,7 +94,7 @@ export class Sequence {
     const { self, agreement } = this.#deps.membership;
     return timedPlanOf(run).scenarios.flatMap((follower, scenario) => {
       const proposal = proposalOf(run, scenario);
-      const question = { run: run.spec.id, scenario, proposedMs: proposal?.afterMs ?? null };
+      const question = { run: run.spec.id, scenario, proposedMs: proposal?.startTimeMs ?? null };
       const hasAuthor = proposal !== undefined && agreement.view.has(proposal.author);
       const asks = isWaiting(follower) && (hasAuthor ? proposal.author === self : isDirector);
       if (!asks || !this.answer(run, question, nowMs) || !this.#isSettled(nowMs)) {
@@ -153,16 +153,16 @@ export class Sequence {
     const authored = this.#authored.get(scenario);
     // The lead grows with each proposal, so that a swarm whose polls are slow reaches an agreement too.
     const proposals = Math.min(SEQUENCE.maxLeads, (authored?.proposals ?? 0) + 1);
-    const afterMs = Math.floor(Math.min(latestMs, elapsedMs + Math.max(delayMs, proposals * usualMs)));
+    const startTimeMs = Math.floor(Math.min(latestMs, elapsedMs + Math.max(delayMs, proposals * usualMs)));
     const proposal = proposalOf(run, scenario);
     const memberFromMs = membership.own().fromMs;
     if (proposal !== undefined) {
       const mayPostpone = proposal.author === membership.self && authored?.memberFromMs === memberFromMs;
-      const isTooNear = proposal.afterMs < elapsedMs + usualMs / 3;
-      if (!mayPostpone || !isTooNear || afterMs <= proposal.afterMs) return { ...proposal, isAgreed: true };
+      const isTooNear = proposal.startTimeMs < elapsedMs + SEQUENCE.minLeadFraction * usualMs;
+      if (!mayPostpone || !isTooNear || startTimeMs <= proposal.startTimeMs) return { ...proposal, isAgreed: true };
     }
     this.#authored.set(scenario, { proposals, memberFromMs });
-    return { scenario, afterMs, author: membership.self };
+    return { scenario, startTimeMs, author: membership.self };
   }
 }
 

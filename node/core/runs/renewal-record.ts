@@ -42,7 +42,8 @@ export function withAttempt(renewal: Renewal | undefined, member: string, beganA
 export function withResult(renewal: Renewal, ended: Required<PhaseRecord>): Renewal {
   const { attempt, beganAtMs, result } = ended;
   const latest = { ...ended, result: { ...result, data: null } };
-  if (result.outcome !== "passed") return { ...renewal, latest, failed: renewal.failed + 1, error: result.error };
+  if (result.outcome === "aborted") return { ...renewal, latest };
+  if (result.outcome === "failed") return { ...renewal, latest, failed: renewal.failed + 1, error: result.error };
   return { ...renewal, latest, passed: renewal.passed + 1, value: { attempt, beganAtMs, data: result.data } };
 }
 

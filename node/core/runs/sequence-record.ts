@@ -9,7 +9,9 @@ type Known = RunControl["starts"];
 /** Returns the starts that the load may follow. A proposal is not among them. */
 export function agreedStartsOf({ spec, control: { starts } }: RunRecord): Starts | undefined {
   if (starts === undefined) return undefined;
-  return spec.plan.scenarios.map((_, i) => starts.find((one) => one.scenario === i && one.isAgreed)?.afterMs ?? null);
+  return spec.plan.scenarios.map(
+    (_, i) => starts.find((one) => one.scenario === i && one.isAgreed)?.startTimeMs ?? null,
+  );
 }
 
 /** Returns a run's plan with the times at which its scenarios really start, as far as those are known. */
@@ -25,10 +27,10 @@ export function mergeStarts(a: Known, b: Known): Known {
 
 /** An agreed start is final. Of two proposals the later time wins, so that an author can postpone its own. */
 function preferred(a: ScenarioStart, b: ScenarioStart): ScenarioStart {
-  const order = Number(a.isAgreed ?? false) - Number(b.isAgreed ?? false) || a.afterMs - b.afterMs;
+  const order = Number(a.isAgreed ?? false) - Number(b.isAgreed ?? false) || a.startTimeMs - b.startTimeMs;
   return (order === 0 ? a.author <= b.author : order > 0) ? a : b;
 }
 
 export function startsText(starts: Known = []): string {
-  return starts.map((one) => `|${one.scenario} ${one.afterMs} ${one.author} ${one.isAgreed}`).join("");
+  return starts.map((one) => `|${one.scenario} ${one.startTimeMs} ${one.author} ${one.isAgreed}`).join("");
 }

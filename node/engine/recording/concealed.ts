@@ -5,7 +5,7 @@ import { isCredentialName } from "../../plan/syntax/secrets.ts";
 import type { RunInputs } from "../resources.ts";
 
 /** Shorter values from setup are not masked, because they would also match ordinary words and numbers. */
-const MIN_CHARS = 8;
+export const MIN_CONCEALED_CHARS = 8;
 /** At most this many values from setup are masked, because each one costs memory in every load thread. */
 const MAX_VALUES = 1000;
 /** Matches a setup result that is a single string, which is usually a token. A longer string would not fit in a header. */
@@ -51,7 +51,7 @@ export function conceal(inputs: Inputs, secret: string): void {
 }
 
 /** Returns the values in a setup's JSON result whose keys suggest credentials, such as `token` or `tokens`. */
-export function credentialsIn(setupData: string, minChars = MIN_CHARS): string[] {
+export function credentialsIn(setupData: string, minChars = MIN_CONCEALED_CHARS): string[] {
   const found = new Set<string>();
   const add = (value: unknown): void => {
     if (typeof value === "string" && value.length >= minChars && !value.includes("://"))

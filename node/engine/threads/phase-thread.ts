@@ -4,13 +4,13 @@ import { flushCompileCache } from "node:module";
 import { parentPort, workerData } from "node:worker_threads";
 import type { SampleBatch } from "../../metrics/samples/batch.ts";
 import { TargetGuard } from "../../net/guard.ts";
-import { MAX_SETUP_DATA_BYTES } from "../../plan/phase-limits.ts";
 import { monotonicMs } from "../../timing/clock.ts";
 import { afterCancellations } from "../javascript/cancellations.ts";
-import { credentialsIn } from "../recording/concealed.ts";
+import { concealedOf, credentialsIn } from "../recording/concealed.ts";
 import { SamplingArena } from "../recording/sampling-arena.ts";
 import { shapeOf } from "../recording/shape.ts";
 import { withSetupText } from "../resources.ts";
+import { cleanerOf } from "./log.ts";
 import type { FromPhase, PhaseEnd, PhaseSettings } from "./messages.ts";
 import { standaloneContext } from "./standalone-context.ts";
 import { threadResources } from "./thread-resources.ts";
@@ -48,11 +48,14 @@ void runPhase(phase, plan, context, false, stop.signal).then(({ outcome, data, e
   resources.flush();
   arena?.close();
   flushCompileCache();
-  post({ kind: "ended", end: { outcome, data, error, ...credentialsOf(data) } });
+  post({
+    kind: "ended",
+    end: { outcome, data, error: error && cleanerOf(concealedOf(resources))(error), ...credentialsOf(data) },
+  });
 });
 
 function credentialsOf(data: string | null): Pick<PhaseEnd, "credentials"> {
-  if (data === null || Buffer.byteLength(data) <= MAX_SETUP_DATA_BYTES) return {};
+  if (data === null) return {};
   const first = credentialsIn(data, CREDENTIALS.minChars).slice(0, CREDENTIALS.maxCount);
-  return { credentials: first.map((value) => value.slice(0, CREDENTIALS.maxChars)) };
+  return first.length === 0 ? {} : { credentials: first.map((value) => value.slice(0, CREDENTIALS.maxChars)) };
 }

@@ -3,13 +3,16 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { Worker } from "node:worker_threads";
 import type { SampleBatch } from "../../metrics/samples/batch.ts";
+import { mergeSeries } from "../../metrics/series/merge.ts";
+import type { Series, Tag } from "../../metrics/series/series.ts";
 import type { GuardPolicy } from "../../net/guard.ts";
 import { FLOW_PHASE_TIMEOUT_MS, phaseTimeoutMs } from "../../plan/phase-limits.ts";
 import { usesPackages } from "../../plan/script-settings.ts";
 import type { Plan } from "../../plan/types.ts";
 import { MAX_CANCEL_MS } from "../javascript/cancellations.ts";
 import { allocateArena } from "../recording/arena.ts";
-import { concealedOf } from "../recording/concealed.ts";
+import { MIN_CONCEALED_CHARS } from "../recording/concealed.ts";
+import { maskOf } from "../recording/secret-mask.ts";
 import { SeriesReader } from "../recording/series-reader.ts";
 import { shapeOf } from "../recording/shape.ts";
 import type { LogLine, Phase, PhaseResult } from "../resources.ts";
@@ -50,9 +53,21 @@ export async function runPhaseInThread(job: PhaseJob, options: PhaseOptions): Pr
   reader.add(memory.series);
   return {
     ...end,
-    error: cleanerOf(job.phase === "renew" ? concealedOf(job.inputs) : job.inputs.secrets)(end.error),
-    series: reader.bounded(true),
+    error: cleanerOf(job.inputs.secrets)(end.error),
+    series: masked(reader.bounded(true), end.credentials),
   };
+}
+
+/** A phase records its requests before anyone knows that it will return their token, so their tags are masked afterwards. */
+function masked(series: readonly Series[], credentials: readonly string[] = []): readonly Series[] {
+  if (credentials.length === 0) return series;
+  const mask = maskOf(credentials.filter(({ length }) => length >= MIN_CONCEALED_CHARS));
+  const maskTag = (tag: Tag): Tag => (tag.isReserved ? tag : { ...tag, value: mask(tag.value) });
+  const shows = ({ tags }: Series): boolean => tags.some((tag) => maskTag(tag).value !== tag.value);
+  return series.filter(shows).reduce<readonly Series[]>(
+    (all, one) => mergeSeries(all, [{ ...one, tags: one.tags.map(maskTag) }]),
+    series.filter((one) => !shows(one)),
+  );
 }
 
 function endOf(

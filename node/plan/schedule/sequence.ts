@@ -14,7 +14,7 @@ import { hasFixedIterations } from "./iteration-shares.ts";
  */
 export const AGREEMENT_SLACK_MS = 60_000;
 
-/** What is left of a predecessor ends this long before its follower, for clocks that differ. A start is agreed earlier than that. */
+/** What is left of a predecessor ends this long before its follower, for clocks that differ. Every proposal has a longer lead. */
 const CUT_LEAD_MS = 100;
 
 /** For each scenario, its agreed start in milliseconds since the start of the run, or null. */

@@ -351,7 +351,7 @@ const DOUBTS: readonly Rule[] = [
     "a renewal failed",
   ),
   warns(
-    "not started",
+    "never started",
     "The run ended while a scenario still waited for those of its `startAfter`.",
     warnings.scenariosNotStarted,
     "a scenario never started",

@@ -5,7 +5,7 @@ import { isTooMuch } from "../../metrics/self-diagnosis.ts";
 import { OTHER } from "../../metrics/series/series.ts";
 import { BY_SCENARIO_ONLY, LLM_METRICS } from "../../plan/syntax/thresholds.ts";
 import { changeText as worseText } from "../change-view.ts";
-import { failedIterationCounts, timesText, withoutPrefix } from "../failures.ts";
+import { failedIterationCounts, onOneLine, timesText, withoutPrefix } from "../failures.ts";
 import { counted, duration, firstNames, percent } from "../format.ts";
 import { followsK6 } from "../k6-conventions.ts";
 import { baseName, measuredText, nounOf } from "../metrics.ts";
@@ -30,7 +30,7 @@ export function failedRenewals({ renewals }: Summary): string[] {
   if (!renewals?.failed) return [];
   const { passed, failed, error = "no reason is known" } = renewals;
   const part = `${failed} of ${counted(passed + failed, "attempt")} failed, and the VUs kept the value that they had`;
-  return [`${part}; the last error: ${error}`];
+  return [`${part}; the last error: ${onOneLine(error)}`];
 }
 
 export function scenariosNotStarted(summary: Summary): string[] {

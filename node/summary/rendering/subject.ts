@@ -19,7 +19,9 @@ export function subjectOf(summary: Summary): [label: string, entries: string[]][
     ([name, { load, executor, startSeconds }]) =>
       (scenarios.length > 1 ? `${name}: ` : "") +
       (load ?? executor) +
-      (startSeconds === undefined ? "" : ` (at ${duration(Math.round(10 * startSeconds) * 100)})`),
+      (startSeconds === undefined || startSeconds > summary.durationSeconds
+        ? ""
+        : ` (at ${duration(Math.round(10 * startSeconds) * 100)})`),
   );
   const start = startedAt?.replace(/T([\d:]*).*/, " $1 UTC");
   const time =

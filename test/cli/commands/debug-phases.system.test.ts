@@ -25,6 +25,8 @@ describe("debug", { concurrency: true }, () => {
       name: nested
       target: ${target.url}
       setup: [{ get: /setup, capture: { ids: { json: "$.ids[*]" } } }]
+      renewEvery: 1m
+      renew: [{ get: /fast }]
       teardown: [{ get: /teardown }]
       scenarios:
         shop:
@@ -43,9 +45,9 @@ describe("debug", { concurrency: true }, () => {
       join(folder, "secrets"),
     );
     assert.equal(code, 99, stderr);
-    assert.deepEqual(target.seen.slice(0, 4), ["/setup", "/hello/open-sesame", "/item/1", "/item/2"]);
-    assert.deepEqual([target.seen.length, target.seen.at(-1)], [7, "/teardown"]);
-    assert.match(stdout, /^Setup\n.*\nScenario shop\n.*\nTeardown\n/s);
+    assert.deepEqual(target.seen.slice(0, 5), ["/setup", "/fast", "/hello/open-sesame", "/item/1", "/item/2"]);
+    assert.deepEqual([target.seen.length, target.seen.at(-1)], [8, "/teardown"]);
+    assert.match(stdout, /^Setup\n.*\nRenewal\n.*\nScenario shop\n.*\nTeardown\n/s);
     assert.match(stdout, /\[4\] GET \/slow \(continued\)\n[^[]*"\/slow".*✗[^\n]*201/s);
     assert.doesNotMatch(stdout, /sesame/);
   });

@@ -39,7 +39,7 @@ function randomControl(random) {
     control.starts = [
       {
         scenario: 1,
-        afterMs: random.below(2),
+        startTimeMs: random.below(2),
         author: random.pick(["a", "b"]),
         ...random.pick([{}, { isAgreed: true }]),
       },

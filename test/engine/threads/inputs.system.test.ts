@@ -2,6 +2,7 @@
 
 import assert from "node:assert/strict";
 import { it } from "node:test";
+import { referenceTo, SETUP_FILE_KEY } from "../../../node/common/setup-file.ts";
 import { NO_INPUTS } from "../../../node/engine/resources.ts";
 import { needsWarmup, warmupOf } from "../../../node/engine/threads/warmup/warmup-plan.ts";
 import { parsePlan } from "../../../node/plan/parse.ts";
@@ -37,6 +38,20 @@ it("the result of setup and the secrets reach every thread, and teardown", async
   await run.engine.runPhase("teardown", "run-1", plan, { ...INPUTS, setupData: setup.data });
   const each = (path) => Array.from({ length: 4 }, () => path);
   assert.deepEqual(target.seen.toSorted(), ["/setup", ...each("/t/t/sesame"), "/teardown/t", ...each("/vu")]);
+});
+
+it("a renewal sees a result of setup that is in a file, and names the credentials in its own", async () => {
+  await using target = await startTarget(answer);
+  const renew = [{ get: "/refresh/{{ token }}" }];
+  const plan = planAt(target.url, FAST, { renew, renewEvery: "1s" });
+  const text = Buffer.from(JSON.stringify({ token: "the-first-token" }));
+  const file = new SharedArrayBuffer(text.length);
+  text.copy(Buffer.from(file));
+  const setupData = referenceTo({ sha256: "0".repeat(64), sizeBytes: text.length, credentials: [] });
+  await using run = startEngine({ inputsOf: () => INPUTS });
+  const inputs = { ...INPUTS, files: { [SETUP_FILE_KEY]: file }, setupData };
+  const { outcome, credentials } = await run.engine.runPhase("renew", "run-1", plan, inputs);
+  assert.deepEqual([outcome, credentials, target.seen], ["passed", ["the-first-token"], ["/refresh/the-first-token"]]);
 });
 
 it("the warm-up reaches neither the target nor its proxy", async () => {

@@ -45,6 +45,7 @@ scenarios:
     flow: [{ get: /load, auth: { bearer: "{{ token }}" }, tags: { seen: "{{ token }}" } }]
 `,
   "script.js": (url) => `import http from "k6/http";
+import { check } from "k6";
 import exec from "k6/execution";
 export const options = {
   ext: { loadswarm: { startAfter: { load: "seed" } } },
@@ -58,6 +59,7 @@ export const setup = () => ({ token: http.post("${url}/login").json("token") });
 export function renew(data) {
   const response = send("/refresh", data);
   if (response.status !== 200) throw new Error("status " + response.status + " for " + data.token);
+  check(response, { ["got " + response.json("token")]: () => true });
   return response.json();
 }
 export const seed = () => void http.post("${url}/seed");

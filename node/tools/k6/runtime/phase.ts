@@ -34,7 +34,7 @@ export async function runScriptPhase(
     if (outcome.kind !== "returned")
       return { outcome: outcome.kind === "aborted" ? "aborted" : "failed", data: null, error: outcome.text };
     const json = phase === "teardown" ? null : fitted(jsonOf(outcome.result, name, script));
-    if (phase === "renew" && json === null && context.resources!.setupData !== null)
+    if (phase === "renew" && (json ?? "null") === "null" && (context.resources!.setupData ?? "null") !== "null")
       throw new Error(`${name}() returned nothing. It must return the data that the VUs get from now on.`);
     return { outcome: "passed", data: json, error: "" };
   } catch (error) {
