@@ -98,7 +98,7 @@ test("every key of the schema that accepts a bare duration is searched for one",
   };
   visit(schema, []);
   assert.ok(found.has("scenarios.*.flow.*.timeout"));
-  const flows = ["setup", "teardown", "scenarios.*.vuSetup", "scenarios.*.flow"];
+  const flows = ["setup", "renew", "teardown", "scenarios.*.vuSetup", "scenarios.*.flow"];
   const ofSteps = flows.flatMap((flow) => STEP_DURATION_PATHS.map((path) => `${flow}.*.${path}`));
   const ofTools = TOOLS.map((tool) => tool.format().own).flatMap(
     (own) => own?.durations?.map((key) => `${own.key}.${key}`) ?? [],

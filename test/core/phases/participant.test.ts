@@ -25,7 +25,7 @@ it("runs an attempt once, and only when it is ready", () => {
   assert.deepEqual(follow("a", 1), []);
   a.prepared(run, null, NOW);
   assert.deepEqual([follow("a", 1), follow("a", 2)], [["runPhase"], []]);
-  assert.equal(a.ended("setup", PASSED, NOW).setup.attempt, 2);
+  assert.equal(a.ended(run, "setup", PASSED, NOW).setup.attempt, 2);
   assert.deepEqual([follow("a", 2), follow("a", 3)], [[], ["runPhase"]]);
 });
 
@@ -33,7 +33,7 @@ it("cancels a phase that another member has taken over, and discards its result"
   const { a, run, follow } = agent(null);
   a.prepared(run, null, NOW);
   follow("a", 1);
-  assert.deepEqual([follow("b", 2), a.ended("setup", PASSED, NOW)], [["cancelPhase"], null]);
+  assert.deepEqual([follow("b", 2), a.ended(run, "setup", PASSED, NOW)], [["cancelPhase"], null]);
 });
 
 it("sends nothing while the others may act on its answer that it is not ready", () => {

@@ -6,6 +6,7 @@ import { describe, it } from "node:test";
 import { parsePlan } from "../../../../../node/plan/parse.ts";
 import { combineOptions } from "../../../../../node/tools/k6/loader/options/combine.ts";
 import { documentOf, inTermsOfOptions } from "../../../../../node/tools/k6/loader/options/document.ts";
+import { takeOwnOptions } from "../../../../../node/tools/k6/loader/options/own-options.ts";
 import { OptionError } from "../../../../../node/tools/k6/loader/options/values.ts";
 import { OPTIONS } from "../../../../../node/tools/k6/plan/option-table.ts";
 import "../../../../../node/tools/table.ts";
@@ -17,7 +18,8 @@ function translate(exported, variables = {}, flags = {}) {
   try {
     const options = combineOptions({ exported, variables, flags }, warn);
     const functions = ["default", "buy", "setup", "teardown"];
-    const parts = { name: "s", bundle: "{}", opened: new Map(), env: {}, options, functions, metrics: {} };
+    const { own } = takeOwnOptions(exported);
+    const parts = { name: "s", bundle: "{}", opened: new Map(), env: {}, options, own, functions, metrics: {} };
     const text = JSON.stringify(documentOf(parts, warn).document);
     const parsed = parsePlan(text);
     if (!parsed.ok) return { error: parsed.faults.map((fault) => inTermsOfOptions(fault, options)).join("; ") };
