@@ -38,13 +38,16 @@ export function manifest(file: string): KubeObject {
   return JSON.parse(JSON.stringify(parse(readFileSync(`${PACKAGE}k8s/${file}`, "utf8"), YAML)));
 }
 
-/** A string with control characters is double-quoted, because only in that style an escape keeps its meaning. */
+/**
+ * A string with control characters is double-quoted, because only in that style an escape keeps its meaning. So is one that
+ * begins with white space, which a block would lose as its indent.
+ */
 export function yamlOf(objects: readonly KubeObject[]): string {
   const texts = objects.map((object) => {
     const document = new Document(object, YAML);
     visit(document, {
       Scalar(_key, node) {
-        if (typeof node.value === "string" && printableLines(node.value) !== node.value)
+        if (typeof node.value === "string" && (printableLines(node.value) !== node.value || /^\s/.test(node.value)))
           node.type = Scalar.QUOTE_DOUBLE;
       },
     });

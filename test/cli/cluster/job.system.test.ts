@@ -6,6 +6,7 @@ import { dirname } from "node:path";
 import { it } from "node:test";
 import { COMMAND_SPECS } from "../../../node/cli/args/command-specs.ts";
 import { resolveOptions } from "../../../node/cli/args/options.ts";
+import { yamlOf } from "../../../node/cli/cluster/objects.ts";
 import { checkSchedule } from "../../../node/cli/cluster/schedule.ts";
 import { Differences } from "../../../node/cli/follow/differences.ts";
 import { FakeCluster, pod } from "../../client/kubernetes/fake-cluster.ts";
@@ -266,4 +267,9 @@ it("tells the Jobs of one script apart by the URL in its variables, and by nothi
 it("keeps the control characters of an argument", async () => {
   const { container } = await printed("http://shop.test/", "--body", "a\tb\n\u202e\x85c");
   assert.ok(container.args.includes("--body=a\tb\n\u202e\x85c"), container.args.join());
+});
+
+it("keeps a value that is only white space", () => {
+  const objects = [{ kind: "ConfigMap", metadata: { name: "a" }, data: { blank: "  \n" } }];
+  assert.deepEqual(objectsOf(yamlOf(objects)), objects);
 });
