@@ -130,6 +130,12 @@ export function classPathIn(
 const isJar = (path: string): boolean => path.endsWith(".jar");
 const isFolder = (path: string): boolean => statsOf(path)?.isDirectory() ?? false;
 
+/** Lists the hidden files in an entry of the class path that a test may read as resources, such as .env. */
+export function hiddenIn(entry: string): string[] {
+  const names = isFolder(entry) ? readdirSync(entry).filter((name) => /^\.(?!git|DS_Store)/.test(name)) : [];
+  return names.map((name) => join(entry, name)).filter(isFile);
+}
+
 /** Yields the classes and resources below an entry of the class path. Hidden files, such as .git and .env, stay behind. */
 export function* resourcesIn(entry: string, above: readonly string[] = []): Generator<string, void> {
   // A link may lead in a circle.

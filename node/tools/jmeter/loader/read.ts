@@ -10,13 +10,14 @@ import { includedVariables, LEFT_BEHIND } from "../../../loader/options/environm
 import type { SourceValues } from "../../../loader/options/source-options.ts";
 import type { Context, Reader } from "../../../loader/source.ts";
 import { LIMITS } from "../../../plan/defaults.ts";
+import { firstNames } from "../../../summary/format.ts";
 import { CLASS_PATH, type Feature, ROOT, UNKNOWN_FUNCTIONS, WRITES_FILES } from "../plan/types.ts";
 import { findJmeter, startVariables } from "../runtime/find-jmeter.ts";
 import { inspect, type Inspection, type LocalPlan } from "../runtime/inspect.ts";
 import { flagsIn, withFolders } from "../runtime/java.ts";
 import { codeOf, writesFiles } from "./code.ts";
 import { filesInTexts, filesOfElements, type Folders, foldersIn } from "./data-files.ts";
-import { classPathIn, isScript, pathProperties, resourcesIn } from "./data-files.ts";
+import { classPathIn, hiddenIn, isScript, pathProperties, resourcesIn } from "./data-files.ts";
 import { type Element, propertyOf, readElements } from "./elements.ts";
 import { withJars } from "./plug-ins.ts";
 import { FILE_FLAGS, type Flag, propertiesOf } from "./properties.ts";
@@ -28,6 +29,9 @@ import {
   remoteWritesOf,
   sharedStateOf,
 } from "./shared-state.ts";
+
+/** The warning on hidden files of the class path names this many. */
+const MAX_HIDDEN_NAMED = 5;
 
 export interface Options extends SourceValues {
   /** `agents` is set by commands that start agents, and `to` by commands that connect to a swarm. */
@@ -276,6 +280,14 @@ function filesOf(project: Project, { warn }: Context) {
   ];
   const sources = new Map([...all.map((path) => [path, path] as const), ...properties.files]);
   if (!isRemote) return { sources, flags: given, absolute: [] };
+  const hidden = project.classPath.flatMap(hiddenIn).filter((path) => !sources.has(path));
+  if (hidden.length > 0) {
+    const names = firstNames(
+      hidden.map((path) => relative(local.cwd, path)),
+      MAX_HIDDEN_NAMED,
+    );
+    warn(`hidden files of the class path stay behind: ${names}; send those that the plan reads with --include`);
+  }
   const found = named.filter(({ value }) => isAbsolute(value));
   const written = [
     ...texts,

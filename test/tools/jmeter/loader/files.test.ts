@@ -10,6 +10,7 @@ import {
   classPathIn,
   filesInTexts,
   filesOfElements,
+  hiddenIn,
   resourcesIn,
 } from "../../../../node/tools/jmeter/loader/data-files.ts";
 import { readElements } from "../../../../node/tools/jmeter/loader/elements.ts";
@@ -193,4 +194,6 @@ it("a folder of the class path has its own jars, and the classes and resources b
   assert.deepEqual(found("user.classpath", "cp:none:only"), { entries, jars: [a, c] });
   assert.deepEqual(found("search_paths", "only;cp/a.jar"), { entries: [], jars: [c, a] });
   assert.deepEqual([...resourcesIn(entries[0])].sort(), [resource, ofClass]);
+  const [hidden] = ["cp/.env", "cp/.gitignore"].map((name) => write(name));
+  assert.deepEqual([...entries, a].flatMap(hiddenIn), [hidden]);
 });
