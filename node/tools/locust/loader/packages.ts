@@ -51,6 +51,8 @@ export interface Package {
   /** True if it has a .pth file, or is imported with Locust. */
   readonly actsAtStart: boolean;
   readonly files: readonly (readonly [name: string, path: string])[];
+  /** These lie outside the folder of packages, and stay behind. Their names are relative to Python's prefix. */
+  readonly dataFiles: readonly string[];
 }
 
 interface Comparison {
@@ -67,6 +69,12 @@ export interface UserPython extends Pick<Inspection, "imports"> {
 }
 
 const titleOf = ({ name, version }: Package): string => `${name} ${version}`.trim();
+
+/** Names the data that a package in use must do without. One file stands for all, to leave room for other packages. */
+function dataOf({ name, dataFiles, isImported, isPlugIn }: Package): string[] {
+  if (dataFiles.length === 0 || !(isImported || isPlugIn)) return [];
+  return [`the data of ${name} outside site-packages (${firstNames(dataFiles, 1)})`];
+}
 
 /** `ofAgents` is null for agents of release 0.7. @throws LoadswarmError PLAN_INVALID, PLAN_TOO_LARGE, PLAN_UNREADABLE */
 export async function withPackages(
@@ -99,7 +107,8 @@ export async function withPackages(
   const excess = excessOf(loaded, sent, maxBytes);
   if (excess !== null) throw new LoadswarmError("PLAN_TOO_LARGE", excess, IMAGE_HINT);
   const unsent = packages.filter((each) => !sent.includes(each));
-  for (const text of [ownVersionsText(unsent, ofAgents), leftBehindText(unsent, looseFiles, ofAgents)])
+  const unsentFiles = [...looseFiles, ...sent.flatMap(dataOf)];
+  for (const text of [ownVersionsText(unsent, ofAgents), leftBehindText(unsent, unsentFiles, ofAgents)])
     if (text !== null) warn(text);
   const early = sent.filter(({ actsAtStart }) => actsAtStart).map(({ name }) => name);
   if (early.length > 0 && PYTHON in ofAgents && !(OF_LOCUST in ofAgents))
@@ -147,9 +156,9 @@ function ownVersionsText(unsent: readonly Package[], ofAgents: Installed): strin
 }
 
 /** A compiled package that nothing has asked for is left out, since an agent reports each import that fails. */
-function leftBehindText(unsent: readonly Package[], looseFiles: readonly string[], ofAgents: Installed): string | null {
+function leftBehindText(unsent: readonly Package[], files: readonly string[], ofAgents: Installed): string | null {
   const lacking = unsent.filter(({ name, state }) => !(name in ofAgents) && state !== "locust");
-  const [urgent, others] = [[...looseFiles], [] as string[]];
+  const [urgent, others] = [[...files], [] as string[]];
   for (const { name, state, isOfTest, isLoaded, isPlugIn } of lacking) {
     const cannotRun = state === "compiled" || state === "unsuitable";
     if (cannotRun && isOfTest) continue;

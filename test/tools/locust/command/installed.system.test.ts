@@ -9,7 +9,7 @@ import { objectsOf } from "../../../kubernetes/manifest.ts";
 import { AgentProcesses } from "../../../support/agents.ts";
 import { itNightly } from "../../../support/nightly.ts";
 import { LOCUST_2, USER_PACKAGES, WITH_USER_PACKAGES } from "../../../support/python.ts";
-import { PACKAGES, virtualPythonIn } from "./packages.ts";
+import { installed, PACKAGES, virtualPythonIn } from "./packages.ts";
 import { folderWith, ours, startAgentIn, startTarget } from "./support.ts";
 
 const fileWith = (head, body, wait = "constant(0.05)") => `from locust import HttpUser, constant, events, task
@@ -27,6 +27,7 @@ def _(environment, **_rest):
 
 const cwd = folderWith({
   ...PACKAGES,
+  ...installed("region", { "sitecustomize.py": 'import sys; sys.region = "north"' }),
   "rows.csv": ["name", ...Array(100).keys(), ""].join("\n"),
   "all.py": fileWith(
     `import greeter, importlib.metadata, requests, sys, time, yaml
@@ -38,7 +39,7 @@ ${GATE}`,
         time.sleep(0.5 * (name == "0"))
         seen.extend([name] * (name == "0"))
         [hook] = importlib.metadata.entry_points(group="shop.hooks")
-        found = hook.load()(f"{sys.modules['tenant'].NAME}/{requests.compat.json.__name__}/")
+        found = hook.load()(f"{sys.region}/{sys.modules['tenant'].NAME}/{requests.compat.json.__name__}/")
         self.client.get(f"/{found}/{greeter.word()}/{late.NAME}/{yaml.safe_load('0x10')}/{time.timezone}/row{name}")`,
   ),
   "misses.py": fileWith(
@@ -47,6 +48,13 @@ ${GATE}`,
             try: importlib.import_module(name.lower())
             except ImportError: self.client.get("/without")`,
   ),
+  "looks.py": fileWith(
+    "import importlib.util",
+    `self.client.get(f"/{importlib.util.find_spec('late')}")`,
+    "constant(600)",
+  ),
+  // Only an agent has the file somewhere else than the user.
+  "absolute.py": fileWith('if "loadswarm-locust-" in __file__: open("/nowhere/rows.csv")', "pass"),
   "pytests/test_shop.py": 'import time\ndef test_front(session):\n    session.get("/front")\n    time.sleep(600)\n',
   "pytests/conftest.py": "",
   "pytests/pyproject.toml": "[tool.pytest.ini_options]\n",
@@ -61,9 +69,9 @@ ${GATE}`,
 });
 const env = { PYTHONPATH: `${cwd}/site-packages:${USER_PACKAGES}`, TZ: "Asia/Tokyo", GREETER_STYLE: "loud" };
 
-async function run(line) {
+async function run(line, variables = env) {
   using target = await startTarget();
-  const result = await ours(line.replace("HOST", target.url), { python: LOCUST_2.python, cwd, env });
+  const result = await ours(line.replace("HOST", target.url), { python: LOCUST_2.python, cwd, env: variables });
   return { ...result, received: target.received, output: (result.stdout + result.stderr).replace(/\s+/g, " ") };
 }
 const LOCUST = "locust --headless --only-summary -r 100 -H HOST -f";
@@ -84,13 +92,28 @@ describe("on three agents without the user's packages", WITH_USER_PACKAGES, () =
   it("runs the iterations once in all, each with a row of its own, and ends with one process's exit code", async () => {
     const { code, received, output } = await run(`${LOCUST} all.py -u 6 -i 20 --expect-workers 3 ${to}`);
     const starts = new Set(received.map((line) => line.replace(/row\d+$/, "")));
-    assert.deepEqual([code, [...starts]], [3, ["GET /blue/simplejson/signed/hello-1.0-4/late/16/-32400/"]], output);
+    assert.deepEqual(
+      [code, [...starts]],
+      [3, ["GET /north/blue/simplejson/signed/hello-1.0-4/late/16/-32400/"]],
+      output,
+    );
     const rows = received.map((line) => Number(/\d+$/.exec(line)[0])).sort((a, b) => a - b);
     assert.deepEqual(rows, [...Array(20).keys()], output);
     assert.match(output, /Each process has its own seen, which/);
     assert.match(output, /warning: the agents lack speedy, which a library tried to import/);
     assert.match(output, /GREETER_STYLE/);
     assert.match(output, /faulty\.pth of your Python fails on this agent: ZeroDivisionError/);
+  });
+
+  it("does not find a package that only the run before has sent", async () => {
+    const { code, received, output } = await run(`${LOCUST} looks.py -u 3 -t 2 --expect-workers 3 ${to}`, {});
+    assert.deepEqual([code, received], [0, Array(3).fill("GET /None")], output);
+  });
+
+  it("says what to do about an absolute path that the agents lack when they load the file", async () => {
+    const { code, output } = await run(`${LOCUST} absolute.py -u 1 -t 1 ${to}`, {});
+    assert.equal(code, 104, output);
+    assert.match(output, /the agents lack \/nowhere\/rows\.csv, so name it by a relative path/);
   });
 
   it("names an import that a task has caught", async () => {

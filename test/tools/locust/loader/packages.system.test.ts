@@ -116,8 +116,9 @@ describe("a locustfile with packages", LOCUST_2, () => {
     await assert.rejects(sentTo(), { code: "PLAN_TOO_LARGE", message: /the largest are large 1\.0 \(2 MiB\), / });
   });
 
-  it("names what overlaps with Locust's libraries, and a compiled package that a library has found", async () => {
+  it("names what overlaps with Locust's libraries, a compiled package that a library has found, and data", async () => {
     const packages = folderWith({
+      ...installed("words", { "words.py": "", "../share/man/words.1": "", "../share/words/en.txt": "" }),
       ...installed("fork", { "h11/__init__.py": "", "wsproto/__init__.py": "" }),
       ...installed("tokens", { "tokens.py": "try:\n    import cipher.core\nexcept ImportError:\n    pass" }),
       ...installed("cipher", {
@@ -126,8 +127,11 @@ describe("a locustfile with packages", LOCUST_2, () => {
         "cipher/_rust.abi3.so": "",
       }),
     });
-    const { names, warnings } = await (await loadedWith("import tokens", { packages })).sentTo();
-    assert.deepEqual([names, warnings.join().split(": ")[1]], [["tokens"], "cipher, fork"]);
+    const { names, warnings } = await (await loadedWith("import tokens, words", { packages })).sentTo();
+    assert.deepEqual(
+      [names, warnings.join().split(": ")[1]],
+      [["tokens", "words"], "the data of words outside site-packages (share/words/en.txt), cipher, fork"],
+    );
   });
 
   it("sends editable installs whole, with their metadata and without the paths of this machine", async () => {
@@ -137,17 +141,31 @@ describe("a locustfile with packages", LOCUST_2, () => {
       "b/hooks/__init__.py": "",
       "b/hooks/.env": "",
       "b/notes.txt": "",
+      "b/acme/tax/__init__.py": "",
+      "b/acme/notes.txt": "",
+      "c/firm/pay/__init__.py": "",
+      "c/firm/pay/rates.json": "",
+      "python-packages/d/cart.py": "",
     });
     const packages = folderWith({
       ...installed("shop", { "_shop.pth": `${checkout}/a/src` }),
       ...installed("shop_hooks", { "_hooks.pth": `${checkout}/b` }),
+      ...installed("cart", { "_cart.pth": `${checkout}/python-packages/d` }),
+      ...installed("pay", {
+        "__editable__.pay-1.0.pth": "import __editable___pay_finder",
+        "__editable___pay_finder.py": `MAPPING = {"firm.pay": "${checkout}/c/firm/pay"}`,
+        "pay-1.0.dist-info/top_level.txt": "firm",
+      }),
+      "site-packages/pay-1.0.dist-info/direct_url.json": '{"dir_info": {"editable": true}}',
     });
     const options = { packages, python: virtualPythonIn(packages), ofAgents: LOCUST_2.python };
     const { loaded, sentTo } = await loadedWith("import shop", options);
     const { filesOf, warnings } = await sentTo();
     assert.ok(loaded.files.includes(`${checkout}/a/src/shop/late.json`));
     const info = ["METADATA", "WHEEL", "RECORD"].map((name) => `shop_hooks-1.0.dist-info/${name}`);
-    assert.deepEqual(filesOf("shop-hooks"), ["hooks/__init__.py", ...info]);
+    assert.deepEqual(filesOf("shop-hooks"), ["acme/tax/__init__.py", "hooks/__init__.py", ...info]);
+    const codeOf = (name) => filesOf(name).filter((path) => !path.includes(".dist-info/"));
+    assert.deepEqual([codeOf("pay"), codeOf("cart")], [["firm/pay/__init__.py", "firm/pay/rates.json"], ["cart.py"]]);
     assert.match(warnings.join(), /stay behind: loose\.pth$/);
   });
 

@@ -8,7 +8,7 @@ import sys
 from contextlib import suppress
 from typing import Any, Iterable
 
-from .loading import is_own_file
+from .loading import is_installed, is_own_file
 
 #: At most this many failed imports are reported. Libraries try a few dozen.
 MAX_MISSED = 200
@@ -16,10 +16,6 @@ MAX_MISSED = 200
 
 def top_of(name: str) -> str:
     return name.split(".")[0]
-
-
-def is_installed(path: str) -> bool:
-    return bool({"site-packages", "dist-packages"} & set(path.split(os.sep)))
 
 
 def locations_of(top: str) -> list[str]:

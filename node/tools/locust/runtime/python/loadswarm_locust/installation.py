@@ -12,12 +12,16 @@ from importlib import metadata
 from pathlib import Path
 from typing import Any, Container, Iterable, Iterator
 
-from .imports import is_installed, locations_of, top_of
-from .loading import is_own_file
+from .imports import locations_of, top_of
+from .loading import is_installed, is_own_file
 
 BINARY = re.compile(r"\.(so(\.[\d.]+)?|pyd|dylib|dll)$")
 #: These files differ between two installations of one package, and direct_url.json may hold a password.
 _OF_INSTALLATION = re.compile(r"-info/(RECORD|INSTALLER|REQUESTED|direct_url\.json|uv_cache\.json)$|(^|/)__pycache__/")
+#: A package installs these below Python's prefix for other programs, and does not read them.
+_FOR_OTHER_PROGRAMS = re.compile(
+    r"(bin|Scripts|include|man|docs?|share/(man|doc|licenses)|(share|etc)/jupyter)/|[^/]*$"
+)
 #: A folder of source code may hold these, which no build would put into a package.
 _OF_CHECKOUT = re.compile(r"\..*|__pycache__|node_modules|venv|.*\.pyc")
 
@@ -48,6 +52,17 @@ def _modules_in(folder: str) -> list[str]:
     is_src = os.path.basename(folder) == "src"
     packages = [each.name for each in entries if each.is_dir() and (is_src or (each / "__init__.py").exists())]
     return [*packages, *(each.stem for each in entries if each.suffix == ".py")]
+
+
+def _in_namespaces(folder: str, name: str) -> dict[str, str]:
+    """Maps the packages in the namespaces of a project's folder to their names, such as `acme/shop`."""
+    candidates = [*Path(folder).glob("*/*/__init__.py"), Path(folder, *name.split("-"), "__init__.py")]
+    parts = {each.parent: each.parent.relative_to(folder).parts for each in candidates if os.path.isfile(each)}
+    return {
+        str(path): "/".join(names)
+        for path, names in parts.items()
+        if all(map(str.isidentifier, names)) and not os.path.exists(os.path.join(folder, names[0], "__init__.py"))
+    }
 
 
 def _files_below(root: str, name: str) -> Iterator[str]:
@@ -94,7 +109,7 @@ class Package:
 
     @cached_property
     def sources(self) -> dict[str, str]:
-        """For an editable install, maps the file or folder of each top-level module to its name as it is imported."""
+        """For an editable install, maps the file or folder of each outermost module to its name among the packages."""
         if self._distribution is None:
             return {}
         is_linked = self._entry.endswith(".egg-info") and not is_installed(self.root)
@@ -104,7 +119,22 @@ class Package:
         tops = self._text("top_level.txt").split() or sorted({self.name.replace("-", "_"), *found})
         # Each build backend has its own way to redirect an import, so Python is asked where the import leads.
         paths = {path: top for top in tops for path in locations_of(top) if is_own_file(path) and os.path.exists(path)}
+        # Python does not say what lies in a namespace, unless that is imported.
+        inner = [_in_namespaces(folder, self.name) for folder in self._project_folders]
+        for path, name in (each for mapping in [*inner, self._redirected()] for each in mapping.items()):
+            if not any(Path(outer) in Path(path).parents for outer in paths):
+                paths[path] = name
         return {path: top if os.path.isdir(path) else top + "".join(Path(path).suffixes) for path, top in paths.items()}
+
+    def _redirected(self) -> dict[str, str]:
+        """Maps the files and folders to which a finder of setuptools leads imports to their names."""
+        finders = [sys.modules.get(name[:-3]) for name in self.listed if re.fullmatch(r"__editable__\w+\.py", name)]
+        return {
+            path: name.replace(".", "/")
+            for finder in finders
+            for name, base in getattr(finder, "MAPPING", {}).items()
+            for path in filter(os.path.exists, (base, f"{base}.py"))
+        }
 
     @cached_property
     def files(self) -> dict[str, str]:
@@ -123,6 +153,12 @@ class Package:
             for name in sorted(paths)
             if top_of(name.replace("/", ".")) != "locust" and os.path.isfile(paths[name])
         }
+
+    @property
+    def data_files(self) -> list[str]:
+        """Lists its data outside the folder of packages. Code finds that by `sys.prefix`, so it cannot travel."""
+        names = (re.sub(r"^(\.\./)+", "", name) for name in self.listed if name.startswith("../"))
+        return [name for name in names if not _FOR_OTHER_PROGRAMS.match(name)]
 
     @cached_property
     def modules(self) -> set[str]:

@@ -79,9 +79,13 @@ def exit_code_of(code: Any) -> int:
     return code % 256 if isinstance(code, int) else int(code is not None)
 
 
+def is_installed(path: str) -> bool:
+    return bool({"site-packages", "dist-packages"} & set(path.split(os.sep)))
+
+
 def is_own_file(path: str) -> bool:
     """Returns True for the user's own files, as opposed to those of Python, installed packages or loadswarm."""
-    return not path.startswith(_FOREIGN) and "-packages" not in path
+    return not path.startswith(_FOREIGN) and not is_installed(path)
 
 
 def own_frames(tb: Any) -> list[traceback.FrameSummary]:
@@ -100,7 +104,7 @@ def error_of(error: BaseException, path: str | None = None) -> LoadError:
         return error
     if isinstance(error, SyntaxError) and error.filename:
         hint = f"Correct the file. It is read by Python {sys.version.split()[0]}."
-        if "-packages" in error.filename:
+        if is_installed(error.filename):
             name = error.filename.rpartition("-packages" + os.sep)[2]
             message = f"the installed {name} is not for Python {sys.version.split()[0]}: {error.msg}"
             return LoadError(message, "Use a version of the package that supports this Python.")

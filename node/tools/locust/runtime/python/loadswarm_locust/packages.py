@@ -159,6 +159,11 @@ def compare(job: dict[str, Any]) -> dict[str, Any]:
     # The .pth file of setuptools only concerns the building of packages.
     at_start = here.owners_of(job["loadedAtStart"]) | {each for each in packages if each.has_pth}
     at_start -= {here.by_name.get("setuptools")}
+
+    def can_travel(name: str) -> bool:
+        # An agent runs sitecustomize, which it must not do if another one hides it here, as Debian's does.
+        return not BINARY.search(name) and (re.split(r"[./]", name)[0] != "sitecustomize" or "sitecustomize" in loaded)
+
     described = [
         {
             "name": package.name,
@@ -170,7 +175,8 @@ def compare(job: dict[str, Any]) -> dict[str, Any]:
             "isLoaded": package in owners,
             "isPlugIn": package.has_entry_points or (package.has_pth and package in at_start),
             "actsAtStart": package in at_start,
-            "files": [each for each in package.files.items() if not BINARY.search(each[0])] if state == "sent" else [],
+            "files": [each for each in package.files.items() if can_travel(each[0])] if state == "sent" else [],
+            "dataFiles": package.data_files if state == "sent" else [],
         }
         for package, state in states.items()
     ]

@@ -10,9 +10,9 @@ import sysconfig
 from contextlib import suppress
 from typing import Any, Iterable, Iterator
 
-from .imports import is_installed, site_folders
+from .imports import site_folders
 from .installation import Installation, source_files
-from .loading import LoadError, is_own_file, shown_path
+from .loading import LoadError, is_installed, is_own_file, shown_path
 from .owners import name_of
 from .uses import watch_probes
 from .variables import Reads

@@ -123,6 +123,10 @@ class Uses:
         paths = [*self._fresh.get("missed", []), *(each for each in folders if not os.path.isdir(each))]
         return [os.path.relpath(path) for path in paths if path.startswith(self._root)]
 
+    def missed_elsewhere(self) -> list[str]:
+        """Returns the paths outside the run's folder that were not found since the last `take`."""
+        return [path for path in self._fresh.get("missed", []) if not path.startswith(self._root)]
+
     def take(self, is_final: bool) -> dict[str, Any]:
         if is_final:
             _flush_files()

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import importlib.machinery
+import importlib.util
 import logging
 import os
 import sys
@@ -9,8 +11,7 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Any
 
-from .imports import is_installed
-from .loading import LoadError, describe, fire_init, hosts_of, import_locust, load, start_opentelemetry
+from .loading import LoadError, describe, fire_init, hosts_of, import_locust, is_installed, load, start_opentelemetry
 from .uses import Uses
 
 #: Each user needs a connection, and the usual limit is 1,024 open files.
@@ -26,13 +27,13 @@ def _raise_open_files_limit() -> None:
 
 
 def _add_packages(folder: str) -> list[str]:
-    """Puts the user's packages before the agent's, and runs their .pth files. Returns a warning for each that fails."""
+    """Puts the user's packages before the agent's, and runs what `site` would. Returns a warning for each failure."""
     first = next((i for i, entry in enumerate(sys.path) if i > 0 and is_installed(entry)), len(sys.path))
     sys.path.insert(first, folder)
     warnings = []
-    for file in sorted(Path(folder).glob("[!.]*.pth")):
+    for file in [*sorted(Path(folder).glob("[!.]*.pth")), Path(folder, "sitecustomize")]:
         try:
-            _run_pth(folder, file)
+            (_run_pth if file.suffix else _run_module)(folder, file)
         except (Exception, SystemExit) as error:
             warnings.append(f"{file.name} of your Python fails on this agent: {describe(error)}")
     return warnings
@@ -47,6 +48,14 @@ def _run_pth(sitedir: str, file: Path) -> None:
             path = os.path.abspath(os.path.join(sitedir, line.rstrip()))
             if os.path.exists(path) and path not in sys.path:
                 sys.path.append(path)
+
+
+def _run_module(folder: str, file: Path) -> None:
+    """Imports a module if `folder` has it, even if the agent's Python has imported its own under that name."""
+    spec = importlib.machinery.PathFinder.find_spec(file.name, [folder])
+    if spec and spec.loader:
+        module = sys.modules[file.name] = importlib.util.module_from_spec(spec)
+        spec.loader.exec_module(module)
 
 
 def _start_offline(folder: str) -> list[str]:
@@ -75,7 +84,9 @@ def main(setup: dict[str, Any]) -> None:
     try:
         _run(setup, uses, warnings)
     except LoadError as error:
-        if uses and (names := uses.missed()):
+        if uses and (paths := [path for path in uses.missed_elsewhere() if repr(path) in error.message]):
+            error.message += f"; the agents lack {paths[-1]}, so name it by a relative path"
+        elif uses and (names := uses.missed()):
             error.message += f"; the agents lack {names[-1]}, so send it with --include if you have it"
         error.message = "; ".join([error.message, *warnings])
         raise
