@@ -244,3 +244,15 @@ it("a test in TypeScript gives the plan of what it exports, and names what its c
   assert.ok(files.includes(steps));
   await assert.rejects(loadSource(file, {}, new FakeIo(), "agent"), /an agent cannot publish/);
 });
+
+it("each file that an array in a processor names travels", async () => {
+  const photos = ["a.jpg", "b.jpg", "c.jpg"].map((name) => write(name, name));
+  const code = `const PHOTOS = [\n  "a.jpg",\n  "b.jpg", "c.jpg"];
+    exports.pick = async ({ vars }) => void require("fs").readFileSync(PHOTOS[vars.n]);`;
+  write("photos.cjs", code);
+  const { plan } = await loadSource(fileWith({ config: "processor: ./photos.cjs" }), {}, new FakeIo());
+  assert.deepEqual(
+    photos.filter((path) => path in plan.files),
+    photos,
+  );
+});

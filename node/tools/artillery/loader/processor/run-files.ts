@@ -71,7 +71,12 @@ export class RunFiles {
           list.matchAll(/(["'`])(?:\$\{[^}]*\})?(.*?)(?:[^/]*\$\{.*?)?\1/g),
           (match) => match[2]!,
         );
-        const names = [parts[0]!, join(...parts)].filter((name) => /\w/.test(name));
+        // Each item of an array may be a path, such as the photos that a function picks from.
+        const isArray = withoutImports
+          .slice(Math.max(0, index - 200), index)
+          .trimEnd()
+          .endsWith("[");
+        const names = [...(isArray ? parts : [parts[0]!]), join(...parts)].filter((name) => /\w/.test(name));
         for (const name of names) {
           const paths = [...Array.from(bases, (base) => join(base, name)), ...(isAbsolute(name) ? [name] : [])];
           for (const path of paths) this.#addGuessed(path, isPath && path !== name && !bases.has(resolve(path)));
