@@ -5,7 +5,7 @@ import { REQUEST_OPTIONS, SOCKET_OPTIONS, TLS_OPTIONS, unsupportedSocketOptions 
 import { mapOf, type Values } from "../plan/values.ts";
 import type { Place } from "./notes.ts";
 
-/** Options of tough-cookie that would make the cookie jar stricter. They are refused, as our jar is lenient. */
+/** Options of tough-cookie that would make the cookie jar stricter. They are refused, as a plan's jar has neither. */
 const STRICTER_JAR = { allowSpecialUseDomain: false, prefixSecurity: "strict" };
 
 export function checkClients(config: Values, at: Place): void {

@@ -13,7 +13,7 @@ import { fill, isPlain } from "./templates.ts";
 import { Failure, type User } from "./user.ts";
 
 /** Artillery's HTTP client gives this code to a request that it refuses to send. */
-const REFUSED = "ERR_GOT_REQUEST_ERROR";
+export const REFUSED = "ERR_GOT_REQUEST_ERROR";
 const FORBIDDEN = /[^\t\x20-\x7e\x80-\xff]/;
 const TOKEN = /^[\w!#$%&'*+.^`|~-]+$/;
 const OWN_CONNECTION: HttpOptions = { pool: "per-iteration", passesHeaders: true };

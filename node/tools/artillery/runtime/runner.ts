@@ -2,7 +2,6 @@
 
 import { randomUUID } from "node:crypto";
 import { createRequire } from "node:module";
-import { CookieJar } from "tough-cookie";
 import { Dealer } from "../../../engine/data/dealer.ts";
 import { type Phase, type PhaseResult, agentVariables } from "../../../engine/resources.ts";
 import { type SessionContext, scenarioKeyOf } from "../../../engine/session/context.ts";
@@ -13,6 +12,7 @@ import { FLOW_ITERATIONS } from "../../../metrics/series/series.ts";
 import type { Plan } from "../../../plan/types.ts";
 import { monotonicMs } from "../../../timing/clock.ts";
 import type { Loose, Payload } from "./bundle.ts";
+import { cookieJarOf } from "./cookie-jar.ts";
 import { httpFlowOf } from "./http.ts";
 import { withLacking } from "./lacking.ts";
 import { fakeFunctions } from "./plugins.ts";
@@ -23,8 +23,6 @@ import { Failure, type Task, User } from "./user.ts";
 const require = createRequire(import.meta.url);
 
 const CONTEXT = withLacking({}, "context.", ["_httpAgent", "_httpsAgent"]);
-/** Artillery has tough-cookie 5, which takes a secure cookie from any URL, and sends it only over TLS. */
-const JAR_OPTIONS = { allowSecureOnLocal: false, enforceSecureOriginOnStorage: false };
 
 /** The variables and the `process.env` that `before` passes on to the users. */
 interface Inherited {
@@ -182,7 +180,7 @@ class Contexts {
       _defaultCookie: cookie,
       _defaultStrictCapture:
         config["http"]?.defaults?.strictCapture !== false && config["defaults"]?.strictCapture !== false,
-      _jar: new CookieJar(null, { ...JAR_OPTIONS, ...config["http"]?.cookieJarOptions }),
+      _jar: cookieJarOf(config["http"]?.cookieJarOptions),
       _enableCookieJar: cookie !== undefined,
     };
   }

@@ -6,7 +6,7 @@ import { isRedirect, redirected } from "../../../protocols/http/redirect.ts";
 import { receivingMsOf } from "../../../timing/receive-times.ts";
 import { artilleryErrorCode } from "../plan/names.ts";
 import type { Loose } from "./bundle.ts";
-import { headerList } from "./request.ts";
+import { headerList, REFUSED } from "./request.ts";
 import type { Step } from "./test.ts";
 import { Failure, type User } from "./user.ts";
 
@@ -46,15 +46,20 @@ export async function transfer(first: PreparedRequest, options: Transfer, user: 
       throw new Failure(step.name, artilleryErrorCode(exchange.error, reason), reason);
     }
     const cookies = exchange.values!("set-cookie");
-    if (jar && cookies.length > 0) await Promise.allSettled(cookies.map((cookie) => jar["setCookie"](cookie, url)));
+    const stored =
+      jar && cookies.length > 0 ? await Promise.allSettled(cookies.map((each) => jar["setCookie"](each, url))) : [];
     if (cookies.length > 0 && !user.context["_enableCookieJar"]) enableJar(cookies, first, user);
     count(exchange, user);
     if (maxRedirects === 0 || !isRedirect(exchange) || exchange.header("location") === null)
       return { request: sent, exchange, hops };
+    // After a final response Artillery has gone on before its client reports such a cookie.
+    if (stored.some(({ status }) => status === "rejected"))
+      throw new Failure(step.name, REFUSED, "a redirect sets a cookie that the jar refuses");
     if (hops.length > maxRedirects) throw new Failure(step.name, "ERR_TOO_MANY_REDIRECTS", "too many redirects");
     // Unlike a browser, Artillery's client repeats a POST after 301 and 302.
     const keepsMethod = exchange.status !== 303;
-    const next = redirected(keepsMethod ? { ...request, method: "PUT" } : request, exchange, HTTP_ORIGINS);
+    // It also repeats the cookies within an origin if the jar has none for the next URL, as after a logout.
+    const next = redirected(keepsMethod ? { ...sent, method: "PUT" } : sent, exchange, HTTP_ORIGINS);
     if ("reason" in next) throw new Failure(step.name, "ERR_INVALID_URL", next.reason);
     request = keepsMethod ? { ...next, method: request.method } : next;
   }

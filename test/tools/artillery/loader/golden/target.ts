@@ -66,6 +66,7 @@ async function respond(request, response, { pathname, searchParams }) {
   };
   await sleep(Number(searchParams.get("delay") ?? 0));
   const route = pathname.split("/").at(-1);
+  if (searchParams.has("set")) response.setHeader("set-cookie", searchParams.get("set"));
   if (route === "reset") request.socket.destroy();
   else if (route === "item") json(ITEM, { "x-token": "T-1", "x-cache": "Hit from edge" });
   else if (route === "odd") json({ zero: 0, no: false, empty: "", word: "false", list: [], box: { none: null } });

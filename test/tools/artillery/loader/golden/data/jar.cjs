@@ -19,3 +19,4 @@ exports.note = async (request, { req, redirectUrls, requestUrl, ip, httpVersion,
 exports.remove = async (request) => void (await request.cookieJar.store.removeCookie("127.0.0.1", "/", "sid"));
 exports.clear = async (request) => void request.cookieJar.removeAllCookiesSync();
 exports.disable = async (context) => void (context._enableCookieJar = false);
+exports.enable = async (context) => void (context._enableCookieJar = true);

@@ -16,3 +16,9 @@ scenarios:
       - get: { url: /login }
       - function: disable
       - get: { url: /disabled }
+      - function: enable
+      - get: { url: /caf%C3%A9/set, qs: { set: "escaped=1; Path=/caf%C3%A9" } }
+      - get: { url: /caf%C3%A9/sent }
+      - get: { url: /moved, qs: { set: "sid=; Path=/; Max-Age=0" } }
+      - get: { url: /out }
+      - get: { url: /moved, qs: { set: "foreign=1; Domain=other.test" } }
