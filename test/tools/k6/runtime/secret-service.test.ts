@@ -3,6 +3,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { concealedOf } from "../../../../node/engine/recording/concealed.ts";
+import { REFUSED_HOSTS } from "../../../../node/metrics/series/series.ts";
 import { sourcesOf } from "../../../../node/tools/k6/command/secret-sources.ts";
 import { startTarget } from "../../../engine/support.ts";
 import { load } from "./support.ts";
@@ -37,7 +38,7 @@ test("a key is asked for once, also in init code and after a failure that may pa
   assert.deepEqual(script.rows("http_reqs"), []);
 });
 
-test("a service that the allow-list lacks is not asked", async () => {
+test("a service that the allow-list lacks is not asked, and counts as a refused host", async () => {
   let asked = 0;
   await using vault = await startTarget((_, response) => response.end(String(++asked)));
   const body = 'export default () => secrets.get("a").catch((error) => console.log(error.message));';
@@ -45,4 +46,5 @@ test("a service that the allow-list lacks is not asked", async () => {
   await script.iterate();
   assert.match(script.logs.join(), /not allowed.*--allow-target 127\.0\.0\.1/);
   assert.equal(asked, 0);
+  assert.equal(script.rows(REFUSED_HOSTS).length, 1);
 });

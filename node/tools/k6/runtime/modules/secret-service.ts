@@ -4,7 +4,6 @@
 import { setTimeout as delay } from "node:timers/promises";
 import { orElse } from "../../../../common/or-else.ts";
 import { conceal, concealedOf } from "../../../../engine/recording/concealed.ts";
-import { describeRefusal } from "../../../../net/guard.ts";
 import { networkOf } from "../../../../net/network.ts";
 import type { PreparedRequest } from "../../../../protocols/contract/driver.ts";
 import { monotonicMs } from "../../../../timing/clock.ts";
@@ -69,7 +68,8 @@ export class SecretService {
   }
 
   #send(key: string): Promise<Answer> {
-    const { plan, context } = this.#script.host!;
+    const host = this.#script.host!;
+    const { plan, context } = host;
     const { urlTemplate, method, timeoutMs } = this.#source;
     const { origin, pathname, search } = new URL(urlTemplate.replaceAll("{key}", () => key));
     const request: PreparedRequest = {
@@ -90,8 +90,7 @@ export class SecretService {
         onDeferred() {},
         onSettled(exchange) {
           const { error, status } = exchange;
-          if (error === "blocked")
-            resolve({ problem: `it is at ${describeRefusal(origin, exchange, plan).text}`, mayPass: false });
+          if (error === "blocked") resolve({ problem: host.recordRefusal(origin, exchange), mayPass: false });
           else if (error !== null) resolve({ problem: exchange.reason(), mayPass: true });
           else if (status !== 200) resolve({ problem: `status ${status}`, mayPass: status >= 500 || status === 429 });
           else resolve({ body: Buffer.from(exchange.body) });

@@ -8,6 +8,7 @@ import type { Packages } from "../../../../engine/javascript/packages.ts";
 import { Misses, watchUnset } from "../../../../engine/recording/misses.ts";
 import type { LogLine, RunResources } from "../../../../engine/resources.ts";
 import type { SessionContext } from "../../../../engine/session/context.ts";
+import type { Refusal } from "../../../../net/guard.ts";
 import type { CustomMetricType, Plan } from "../../../../plan/types.ts";
 import type { Bundle } from "../contract.ts";
 import { Program } from "../program/program.ts";
@@ -36,6 +37,12 @@ export interface DeclaredMetric {
   readonly isTime: boolean;
 }
 
+interface Host {
+  readonly plan: Plan;
+  readonly context: SessionContext;
+  recordRefusal(origin: string, refusal: Refusal): string;
+}
+
 export class Script {
   readonly source: ScriptSource;
   readonly program: Program;
@@ -52,7 +59,7 @@ export class Script {
   /** True once the script has read a value that only agents have, such as a secret, while it was being inspected. */
   hasReadAgentValue = false;
   /** The latest scope, through which a secret is fetched. The init code has no scope of its own. */
-  host: { readonly plan: Plan; readonly context: SessionContext } | null = null;
+  host: Host | null = null;
   #namedVariables: ReadonlySet<string> | undefined;
   #setup: { readonly data: string | null; readonly json: string | null } | null = null;
   readonly #texts = new Map<string, string>();
