@@ -80,7 +80,9 @@ test("every key of the schema that accepts a bare duration is searched for one",
   const visit = (node: any, path: string[]): void => {
     if (typeof node !== "object") return;
     // Steps contain steps and tests contain tests, so each is followed only where it is outermost.
-    const lists = path.filter((key) => ["setup", "teardown", "vuSetup", "flow", "else", "parallel"].includes(key));
+    const lists = path.filter((key) =>
+      ["setup", "renew", "teardown", "vuSetup", "flow", "else", "parallel"].includes(key),
+    );
     if (lists.length > 1 || path.includes("not") || path.includes("length")) return;
     const options = node.anyOf ?? [];
     if (options[0]?.pattern === DURATION_PATTERN && options[1]?.type === "number") found.add(path.join("."));

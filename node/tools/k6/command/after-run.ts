@@ -2,6 +2,7 @@
 
 import { SecretsDirectory } from "../../../agent/runs/secrets.ts";
 import { destinationOf, writeAtomically } from "../../../cli/output/atomic-file.ts";
+import { forPrograms } from "../../../cli/output/guarded-stream.ts";
 import { printLogLine } from "../../../cli/output/log-line.ts";
 import { LoadswarmError } from "../../../common/errors.ts";
 import { fileReason } from "../../../common/file-errors.ts";
@@ -94,9 +95,11 @@ async function handleSummary(
 }
 
 function write(path: string, content: string | Uint8Array, io: Pick<Io, "stdout" | "stderr">): void {
-  // The streams spell out control characters, and many scripts ask `textSummary` for colours.
+  // A terminal gets control characters spelled out, and many scripts ask `textSummary` for colours.
   if (path === "stdout" || path === "stderr")
-    return void io[path].write(withoutColours(Buffer.from(content).toString()));
+    return void (path === "stdout" ? forPrograms(io.stdout) : io.stderr).write(
+      withoutColours(Buffer.from(content).toString()),
+    );
   try {
     writeAtomically(destinationOf(path), content as string);
   } catch (error) {

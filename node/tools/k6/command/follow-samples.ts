@@ -7,6 +7,7 @@ import {
   type FollowOptions,
   type RunSource,
 } from "../../../cli/follow/follow.ts";
+import { forPrograms } from "../../../cli/output/guarded-stream.ts";
 import { checkFiles } from "../../../cli/output/output-files.ts";
 import { REPORT_FLAGS } from "../../../cli/output/outputs.ts";
 import { warn as warnAtOnce } from "../../../cli/warnings.ts";
@@ -39,7 +40,7 @@ export async function followSamples<L extends LoadedPlan>(
   let warn = (text: string): void => warnAtOnce(text, io);
   const context = {
     plan: loaded.plan,
-    io,
+    io: { ...io, stdout: forPrograms(io.stdout) },
     warn: (text: string) => warn(text),
     remoteWrite: () => remoteWriteSettings(io),
   };
