@@ -11,6 +11,11 @@ const MAX_VALUES = 1000;
 /** Matches a setup result that is a single string, which is usually a token. A longer string would not fit in a header. */
 const BARE_TOKEN = /^(?:Bearer )?[\w.~+/=-]{16,65536}$/;
 
+/** Matches a string of a JSON text. */
+const STRING = /"[^"\\]*(?:\\.[^"\\]*)*"/g;
+/** Captures a run of `\uXXXX` escapes, and skips any other escape. */
+const ESCAPES = /((?:\\u[\da-f]{4})+)|\\./g;
+
 type Inputs = Pick<RunInputs, "secrets" | "setupData">;
 
 interface Known {
@@ -50,14 +55,41 @@ export function conceal(inputs: Inputs, secret: string): void {
   known.set(inputs, { ...before, secrets: { ...before.secrets, ...added }, values: { ...before.values, ...added } });
 }
 
-/** Returns the values in a setup's JSON result whose keys suggest credentials, such as `token` or `tokens`. */
+/**
+ * Writes the secrets that this thread has fetched as `\uXXXX` escapes in a setup's JSON result. Its values stay the
+ * same, and the threads and agents that get the text can tell what to mask, whatever its key.
+ */
+export function withMarkedSecrets(json: string, inputs: Inputs): string {
+  const fetched = Object.entries(known.get(inputs)?.secrets ?? {}).filter(([name]) => !(name in inputs.secrets));
+  // A renewal may return a secret of the result before it.
+  const secrets = [...fetched.map(([, value]) => value), ...markedIn(unpacked(inputs.setupData) ?? "")].filter(Boolean);
+  if (secrets.length === 0) return json;
+  const longestFirst = secrets.toSorted((a, b) => b.length - a.length);
+  const any = new RegExp(`(${longestFirst.map((secret) => RegExp.escape(secret)).join("|")})`);
+  const escaped = (text: string): string =>
+    text.replace(/[^]/g, (unit) => `\\u${unit.charCodeAt(0).toString(16).padStart(4, "0")}`);
+  return json.replace(STRING, (text) => {
+    const parts = (JSON.parse(text) as string).split(any);
+    return `"${parts.map((part, i) => (i % 2 === 1 ? escaped(part) : JSON.stringify(part).slice(1, -1))).join("")}"`;
+  });
+}
+
+/** JSON.stringify escapes only control characters and lone surrogates in this way. */
+function markedIn(json: string): string[] {
+  if (!json.includes("\\u")) return [];
+  const runs = Array.from(json.matchAll(ESCAPES), ([, run]) => (run ? (JSON.parse(`"${run}"`) as string) : ""));
+  return runs.filter((run) => /[^\p{Cc}\p{Cs}]/u.test(run));
+}
+
+/** Returns a setup result's marked secrets, and its values whose keys suggest credentials, such as `token` or `tokens`. */
 export function credentialsIn(setupData: string, minChars = MIN_CONCEALED_CHARS): string[] {
-  const found = new Set<string>();
+  const json = unpacked(setupData);
+  const found = new Set(markedIn(json));
   const add = (value: unknown): void => {
     if (typeof value === "string" && value.length >= minChars && !value.includes("://"))
       found.add(value.replace(/^(?:Bearer|Basic) +/i, ""));
   };
-  const data: unknown = JSON.parse(unpacked(setupData), (name, value: unknown) => {
+  const data: unknown = JSON.parse(json, (name, value: unknown) => {
     if (
       typeof value === "string"
         ? isCredentialName(name)

@@ -1,6 +1,7 @@
 // Runs the functions of a script that are not called by scenarios: `setup`, `renew`, `teardown` and `handleSummary`.
 
 import { MAX_UNPACKED_BYTES, packed } from "../../../common/packed-json.ts";
+import { withMarkedSecrets } from "../../../engine/recording/concealed.ts";
 import type { Phase, PhaseResult } from "../../../engine/resources.ts";
 import type { SessionContext } from "../../../engine/session/context.ts";
 import { Session } from "../../../engine/session/session.ts";
@@ -87,7 +88,8 @@ async function callOnce(
 
 function jsonOf(result: unknown, name: string, script: Script): string | null {
   try {
-    return JSON.stringify(result) ?? null;
+    const json = JSON.stringify(result) as string | undefined;
+    return json === undefined ? null : withMarkedSecrets(json, script.source.resources);
   } catch (error) {
     throw new Error(`The result of ${name}() must be plain data. ${script.describe(error)}`, { cause: error });
   }

@@ -5,6 +5,7 @@ import { test } from "node:test";
 import { concealedOf } from "../../../../node/engine/recording/concealed.ts";
 import { REFUSED_HOSTS } from "../../../../node/metrics/series/series.ts";
 import { sourcesOf } from "../../../../node/tools/k6/command/secret-sources.ts";
+import { runScriptPhase } from "../../../../node/tools/k6/runtime/phase.ts";
 import { startTarget } from "../../../engine/support.ts";
 import { load } from "./support.ts";
 
@@ -47,4 +48,15 @@ test("a service that the allow-list lacks is not asked, and counts as a refused 
   assert.match(script.logs.join(), /not allowed.*--allow-target 127\.0\.0\.1/);
   assert.equal(asked, 0);
   assert.equal(script.rows(REFUSED_HOSTS).length, 1);
+});
+
+test("other threads mask a secret that setup returns under any key, and get its value unchanged", async () => {
+  const secret = 'p"ä\\u0041://1';
+  await using vault = await startTarget((_, response) => response.end(secret));
+  const body = String.raw`export default () => {};
+    export const setup = async () => ({ a: ["x " + (await secrets.get("a"))], b: "\\u0042\x01" });`;
+  using script = await scriptWith(`url=urlTemplate=${vault.url}/{key}`, {}, body);
+  const { data } = await runScriptPhase("setup", script.plan, script.context);
+  assert.deepEqual(JSON.parse(data), { a: [`x ${secret}`], b: "\\u0042\x01" });
+  assert.deepEqual(Object.values(concealedOf({ secrets: {}, setupData: data })), [secret]);
 });
