@@ -5,9 +5,10 @@ export function isScriptFile(file: string): boolean {
   return /\.[cm]?[jt]s$/i.test(file) && !/^[a-z][a-z\d+.-]*:\/\//i.test(file);
 }
 
-const EXPORTS_SCENARIOS = /\bexport\s+(?:const|let|var)\s+scenarios\b|\bexports\.scenarios\s*=/;
+const EXPORTS_SCENARIOS =
+  /\bexport\s+(?:const|let|var)\s+scenarios\b|\bexport\s*\{[^{}]*\bscenarios\b|\bexports\.scenarios\s*=/;
 const MAY_BE_OF_K6 =
-  /["']k6[/"']|\bexport\s*(?:[*{]|default\b|(?:async\s+)?function\b|(?:const|let|var)\s+options\b)|\bexports\.(?:default|options)\b/;
+  /["']k6[/"']|\bexport\s*(?:\*|\{[^{}]*\b(?:default|options)\b|default\b|(?:async\s+)?function\b|(?:const|let|var)\s+options\b)|\bexports\.(?:default|options)\b/;
 
 /**
  * Tells an Artillery test that is a module from a k6 script, by the start of its text. It exports `scenarios`, and
