@@ -60,10 +60,20 @@ const JSON_MEMBER = /("([\w.-]{1,100})"\s*:\s*")[^"]+/g;
 const PASSWORD_IN_URL = /((?<!\b(?:http|ws)s?):\/\/[^\s:/"']{0,200}:)(?!\d{1,5}[/?,])[^\s"]{1,500}@/gi;
 /** Go's driver for MySQL takes `user:password@tcp(host)/name`, in which the protocol and the host are optional. */
 const PASSWORD_IN_DSN = /(?<=\w:)(?!\/\/)[^\s"]{1,200}(?=@(?:tcp[46]?|unix)?[(/])/g;
-/** A password with a space or a double quote ends at its first `@`, or else the text up to any later address would go too. */
-const SPACED_IN_URL = /((?<!\b(?:http|ws)s?):\/\/[^\s:/"']{0,200}:)(?!\d{1,5}(?![\w@]))(?:(?!:\/\/)[^\n@]){1,500}@/gi;
-const SPACED_IN_DSN =
-  /(?<=\b[a-z_][\w.-]{0,99}:)(?!\/\/|\s)(?:(?!:\/\/)[^\n]){1,200}?(?=@(?:(?:tcp[46]?|unix)?\(|\/))/gi;
+/**
+ * A password with a space or a double quote may also have an `@`, so it reaches to the last one in the next 100 characters. That
+ * can hide the text before a mail address too, unless a port, a protocol or the end of a JSON string shows where the host is.
+ */
+const AFTER_FIRST_AT = String.raw`(?=@)(?:(?!:\/\/|@(?:[\w.-]+|\[[\w:]+\]):\d{1,5}(?![\w@])|@(?:tcp[46]?|unix)\(|"\s*[,:}\]]).){0,100}`;
+const BEFORE_DSN_ADDRESS = String.raw`(?=@(?:(?:tcp[46]?|unix)?\(|\/))`;
+const SPACED_IN_URL = new RegExp(
+  String.raw`((?<!\b(?:http|ws)s?):\/\/[^\s:/"']{0,200}:)(?!\d{1,5}(?![\w@]))@{0,9}(?:(?!:\/\/)[^\n@]){1,500}${AFTER_FIRST_AT}@`,
+  "gi",
+);
+const SPACED_IN_DSN = new RegExp(
+  String.raw`(?<=\b[a-z_][\w.-]{0,99}:)(?!\/\/|\s)(?:(?!:\/\/)[^\n]){1,200}?${BEFORE_DSN_ADDRESS}${AFTER_FIRST_AT}${BEFORE_DSN_ADDRESS}`,
+  "gi",
+);
 /** Matches the password in a list of settings, as in `host=db password=x`, `Server=db;Pwd=x` or a query string. */
 const PASSWORD_SETTING =
   /\b((?:ssl)?password|pwd)(\s?=\s?)(?:'(?:[^'\\]|\\.){0,500}'|"(?!\s*[,}\]])[^"\n]{1,500}"|\{[^}]{0,500}\}|(?:\\[^"]|[^\s;&"']|["'](?=[^\s;&,}\])]))+)/gi;

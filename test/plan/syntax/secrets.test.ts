@@ -112,7 +112,8 @@ test("the password of a connection string is masked in each of its forms", () =>
     "postgres://app@tenant:PASS@db/shop",
     '{"url":"amqp://app:PASS@broker"}',
   ]) {
-    for (const password of ["hunter2", "hun@ter/2#?", "12hunter:2", "hun'ter", "hun ter 2", 'hun"ter', 'hun "ter@2']) {
+    const spaced = ["hun ter 2", 'hun"ter', 'hun "ter@2', "hun@t er", 'hun@ter"2', "@hun ter", "hun@/ter @ 2"];
+    for (const password of ["hunter2", "hun@ter/2#?", "12hunter:2", "hun'ter", ...spaced]) {
       const text = `cannot use ${form.replace("PASS", password)} now`;
       assert.equal(maskConnectionStrings(text), `cannot use ${form.replace("PASS", "***")} now`);
       assert.doesNotMatch(maskText(text), /hun|ter/);
@@ -124,6 +125,9 @@ test("the password of a connection string is masked in each of its forms", () =>
     ["host=db password=PASS dbname=shop", "hun\\ ter"],
     ["host=db password=PASS dbname=shop", '"hun ter"'],
     ['{"dsn":"host=db password=PASS","n":"1"}', "hun'ter"],
+    ["redis://:PASS@cache:6379 is down, tell a@b.test", "hun@t er"],
+    ['{"url":"redis://:PASS@cache","owner":"a@b.test"}', "hun@t er"],
+    ["app:PASS@tcp(db)/shop or guest@/shop", "hun@/t er"],
     ["user=app password=PASS sslmode=disable", "hunter2"],
     ["cache:6379,ssl=true,password=PASS", "hunter2"],
     ["Server=db;Pwd=PASS;Uid=app", "{hunter;2}"],
