@@ -263,8 +263,32 @@ describe("k6's extensions for databases", DATABASES, () => {
       `dial tcp 127.0.0.1:${closed}: connect: connection refused`,
       [{ a: "5c78", b: "0.0000001", c: "ab", d: "A", e: true, f: true }],
       [{ "o.id": 1, n: 2 }],
-      ["2024-01-02 03:04:05.000000", "2024-01-02 12:04:05.678901"],
+      ["2024-01-02 03:04:05", "2024-01-02 12:04:05.678901"],
     ]);
+  });
+
+  it("what version 0.8 has accepted keeps its meaning, and no call fails that the server has answered", async () => {
+    const { result, output } = await run(`
+      const lists = sql.open(mysql, "${maria.dataSourceName}?interpolateParams=true&timeout=1000h");
+      const prepared = sql.open(mysql, "${maria.dataSourceName}");
+      const named = new redis.Client("${redisUrl()}?client_name=my%20test&family=4");
+      const hasty = new redis.Client("${redisUrl()}?read_timeout=1");
+      const dayOf = (rest) => sql.open(postgres, "${pg.url}?" + rest).query("SELECT $1::date AS day", "01/02/2024")[0].day;
+      export default async function () {
+        lists.exec("CREATE TABLE lists (id int, name text)");
+        lists.exec("INSERT INTO lists VALUES ?", [[1, lists.query("SELECT 'Ann' AS name")[0].name], [2, new Date(0)]]);
+        lists.exec("INSERT INTO lists SET ?", { id: 3, name: new Date(1500) });
+        prepared.exec("INSERT INTO lists VALUES (4, ?)", ["a", 1]);
+        const days = ["", "datestyle=ISO,DMY", "DateStyle=German", "options=-c%20datestyle%3DDMY"].map(dayOf);
+        const replies = [await named.sendCommand("QUIT"), await named.set("a", 1), await hasty.set("a", 1)];
+        const waiting = hasty.get("a");
+        for (const endMs = Date.now() + 1200; Date.now() < endMs; );
+        console.log("result " + JSON.stringify([days.map((day) => day.getUTCMonth() + 1), ...replies, await waiting]));
+      }`);
+    assert.deepEqual(result, [[1, 2, 2, 2], "OK", "OK", "OK", "1"]);
+    const names = ["Ann", "1970-01-01", "1970-01-01 00:00:01.5", '["a",1]'];
+    assert.deepEqual(maria.query("SELECT name FROM shop.lists ORDER BY id").split("\n"), names);
+    assert.match(output, /"family" .* no effect[^]*refused the name/);
   });
 
   it("an interruption, the end of a run and a timeout of teardown or of a statement cancel the work on the servers", async () => {
@@ -331,7 +355,8 @@ describe("k6's extensions for databases", DATABASES, () => {
       const step = async (name) => { await signals.set(name, 1); await signals.sendCommand("BLPOP", "go", 0); return both(); };
       export default async function () {
         await both();
-        const outcomes = [await step("freeze"), await step("thaw"), errorOf(() => second.exec("KILL CONNECTION_ID()")), await both()];
+        const late = () => errorOf(() => sql.open(mysql, "${maria.dataSourceName}?timeout=50ms").exec("SELECT 1"));
+        const outcomes = [await step("freeze"), late(), await step("thaw"), errorOf(() => second.exec("KILL CONNECTION_ID()")), await both()];
         const waiting = third.sendCommand("BLPOP", "none", 0).catch(String);
         while ((await third.sendCommand("CLIENT", "KILL", "TYPE", "normal")) === 0) sleep(0.01);
         console.log("result " + JSON.stringify([...outcomes, await waiting, await both()]));
@@ -342,7 +367,8 @@ describe("k6's extensions for databases", DATABASES, () => {
       signals.call("RPUSH", "go", "1");
     }
     const works = ["ok", "OK"];
+    const late = `dial tcp ${/\((.*)\)/.exec(maria.dataSourceName)[1]}: i/o timeout`;
     const killed = "Error 1927 (70100): Connection was killed";
-    assert.deepEqual((await running).result, [["invalid connection", true], works, killed, works, "EOF", works]);
+    assert.deepEqual((await running).result, [["invalid connection", true], late, works, killed, works, "EOF", works]);
   });
 });

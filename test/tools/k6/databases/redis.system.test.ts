@@ -93,6 +93,12 @@ describe("k6's Redis client", { skip: !process.env.CI && missing }, () => {
       [{ ...once, socket, database: 99 }, 'incr("a")', 'incr("a")'],
       [{ socket }, 'get("a")'],
       [
+        { ...once, socket },
+        'sendCommand("bitfield", "bytes", "set", "u32", 0, 0xff00c3e2)',
+        'get("bytes").then((bytes) => c.set("copy", bytes).then(() => bytes.length))',
+        'sendCommand("dump", "copy").then((dump) => c.sendCommand("restore", "restored", 0, dump))',
+      ],
+      [
         { ...once, socket: { ...socket, readTimeout: -1 } },
         `del("jobs").then(() => Promise.all([c.${wait}, new Promise((done) => setTimeout(done, 300)).then(() => c.rpush("jobs", 2))]))`,
       ],

@@ -8,6 +8,7 @@ import { METHODS, textsOf as argumentsOf } from "../../../../node/tools/k6/loade
 import { optionsOf } from "../../../../node/tools/k6/loader/extensions/redis/options.ts";
 import { ReplyError, ReplyReader } from "../../../../node/tools/k6/loader/extensions/redis/resp.ts";
 import { slotOf } from "../../../../node/tools/k6/loader/extensions/redis/slot.ts";
+import { bytesOf, textOf } from "../../../../node/tools/k6/loader/extensions/redis/text.ts";
 import { sourceOf } from "../../../../node/tools/k6/loader/extensions/sql/mysql-source.ts";
 import { settingsOf } from "../../../../node/tools/k6/loader/extensions/sql/postgres-source.ts";
 import { nameOf } from "../../../../node/tools/k6/loader/extensions/sql/statement-name.ts";
@@ -115,19 +116,40 @@ it("Redis's replies are the same however their bytes are divided", () => {
     assert.throws(() => new ReplyReader().read(Buffer.from(text)), /not in the Redis protocol/);
 });
 
+it("any bytes from Redis are sent back unchanged, and the UTF-8 among them is read as text", () => {
+  const edges = [
+    0, 0x41, 0x7f, 0x80, 0x8f, 0x90, 0x9f, 0xa0, 0xbf, 0xc1, 0xc2, 0xe0, 0xed, 0xef, 0xf0, 0xf4, 0xf5, 0xff,
+  ];
+  forSeeds(2000, (random) => {
+    const text = random.pick(["a", "ü", "€", "💀", "\ufffd", "\u{10ffff}"]);
+    const noise = () => Array.from({ length: random.integer(0, 8) }, () => random.pick(edges));
+    const bytes = Buffer.from([...noise(), ...Buffer.from(text), ...noise()]);
+    const read = textOf(bytes, 0, bytes.length);
+    assert.ok(read.includes(text));
+    assert.deepEqual(bytesOf(read), bytes);
+  });
+  assert.notEqual(slotOf("\udc80"), slotOf("\udc81"));
+});
+
 it("a key has the slot that the specification of Redis Cluster gives it", () => {
   assert.equal(slotOf("123456789"), 0x31c3);
   assert.deepEqual(["{a}.b", "x{a}{b}", "x{{a}}"].map(slotOf), ["a", "a", "{a"].map(slotOf));
   assert.notEqual(slotOf("x{}{a}"), slotOf("a"));
 });
 
-it("wrong options for Redis are refused", () => {
-  for (const options of [
-    "redis://a?pool=1",
-    "redis://a?pool_size=x",
-    { socket: { prt: 1 } },
-    { cluster: { nodes: [] } },
-    5,
+it("the options for Redis that k6 or version 0.8 accepts are accepted", (t) => {
+  const warn = t.mock.method(console, "warn", () => {});
+  for (const [options, settings] of [
+    ["redis://a?family=4&client_name=a=b%", { clientName: "a=b%" }],
+    ["REDISS://:p#w@a/1/#cache", { database: 1, password: "p#w", tls: { rejectUnauthorized: true } }],
+    [{ socket: { idleTimeout: "5m", readTimeout: "250" } }, { maxIdleMs: 300_000, readTimeoutMs: 250 }],
+    ["redis://a?read_timeout=1000h", { readTimeoutMs: 2 ** 31 - 1, poolTimeoutMs: 2 ** 31 - 1 }],
   ])
+    assert.partialDeepStrictEqual(optionsOf(options).settings, settings);
+  assert.match(warn.mock.calls.map((call) => call.arguments).join(), /^The parameter "family"[^,]*$/);
+});
+
+it("wrong options for Redis are refused", () => {
+  for (const options of ["redis://a?pool_size=x", { socket: { prt: 1 } }, { cluster: { nodes: [] } }, 5])
     assert.throws(() => optionsOf(options), /invalid options/);
 });

@@ -3,11 +3,12 @@
 
 import type { Buffer } from "node:buffer";
 import { connect, isIP, type Socket } from "node:net";
-import { clearTimeout, setTimeout } from "node:timers";
+import { clearTimeout, setImmediate, setTimeout } from "node:timers";
 import { connect as connectTls } from "node:tls";
 import { authorityOf, endsOf, inGo, ofNetwork, timeoutError } from "../go-error.ts";
 import type { Address, Settings } from "./options.ts";
 import { type Command, encode, type Reply, ReplyError, ReplyReader } from "./resp.ts";
+import { warnOnce } from "./warn.ts";
 
 interface Exchange {
   left: number;
@@ -83,21 +84,33 @@ export class Connection {
       if (database > 0) commands.push(["select", String(database)]);
       if (isReadOnly) commands.push(["readonly"]);
       if (clientName !== "") commands.push(["client", "setname", clientName]);
-      return commands.length === 0 ? undefined : this.#write(commands).then((replies) => void replies.map(checked));
+      if (commands.length === 0) return undefined;
+      return this.#write(commands).then((replies) => {
+        const named = clientName === "" ? null : replies.pop();
+        for (const reply of replies) checked(reply);
+        // The commands of the script mean the same without a name.
+        if (named instanceof ReplyError) warnOnce(`Redis has refused the name of the client: ${named.message}`);
+      });
     });
   }
 
   #write(commands: readonly Command[]): Promise<Reply[]> {
     if (this.#error !== null) return Promise.reject(this.#error);
-    this.#socket.write(commands.map(encode).join(""));
+    this.#socket.write(encode(commands));
     return this.#expect(commands.length, this.#readTimeoutMs, this.#lateReply);
   }
 
   readonly #lateReply = (): Error => timeoutError("Command timed out", `read tcp ${this.#ends}: i/o timeout`);
 
   #expect(count: number, timeoutMs: number, late: () => Error): Promise<Reply[]> {
-    if (timeoutMs !== Infinity) this.#timer = setTimeout(() => this.close(late()), timeoutMs);
+    if (timeoutMs !== Infinity) this.#timer = setTimeout(() => this.#timeOut(late), timeoutMs);
     return new Promise((resolve, reject) => (this.#exchange = { left: count, replies: [], resolve, reject }));
+  }
+
+  /** Timers run before sockets are read, so a reply that came in time may still be unread if a script has kept the thread busy. */
+  #timeOut(late: () => Error): void {
+    const exchange = this.#exchange;
+    setImmediate(() => this.#exchange === exchange && this.close(late()));
   }
 
   #read(chunk: Buffer): void {

@@ -1,7 +1,9 @@
 // Reads the options of k6/x/redis, which name one server, a cluster or sentinels.
 
+import { unescape } from "node:querystring";
 import type { ConnectionOptions } from "node:tls";
-import { durationMsOf } from "../duration.ts";
+import { durationMsOf, MAX_TIMER_MS } from "../duration.ts";
+import { warnOnce } from "./warn.ts";
 
 /** These are the defaults of Go's client. */
 const DIAL_TIMEOUT_MS = 5000;
@@ -12,7 +14,8 @@ const MAX_REDIRECTS = 3;
 /** Go allows ten connections for each core. This is a fixed number, so that the load does not depend on the agent. */
 const POOL_SIZE = 40;
 
-const AS_URL = /^(rediss?):\/\/(?:([^:/?]*)(?::([^/?]*))?@)?(\[[^\]]*\]|[^:/?@]*)(?::(\d+))?(?:\/(\d*))?(?:\?(.*))?$/s;
+const AS_URL =
+  /^(rediss?):\/\/(?:([^:/?]*)(?::([^/?]*))?@)?(\[[^\]]*\]|[^:/?#@]*)(?::(\d+))?(?:\/(\d*)\/?)?(?:\?([^#]*))?(?:#[^@]*)?$/is;
 
 /** No command is repeated, so the options for retries are accepted without effect. */
 const KEYS = {
@@ -83,22 +86,27 @@ function ofUrl(url: string): Given {
   // The error does not quote the URL, which may hold a password.
   if (match === null) throw new Error("invalid options: the URL must be like redis://user:password@host:6379/0");
   const [, scheme, username = "", password = "", host = "", port, db, query = ""] = match;
-  const pairs = query.split("&").flatMap((pair) => (pair === "" ? [] : [pair.split("=", 2).map(decodeURIComponent)]));
-  const given = checked(Object.fromEntries(pairs), "the URL", KEYS.url);
+  const pairs = query
+    .split("&")
+    .flatMap((pair) => (pair === "" ? [] : [pair.split(/=(.*)/s, 2).map((part) => unescape(part))]));
+  const given: Given = Object.fromEntries(pairs);
+  // k6 refuses these, but version 0.8 has accepted the parameters of other clients, such as `family`.
+  for (const key of Object.keys(given))
+    if (!KEYS.url.split(/\s+/).includes(key)) warnOnce(`The parameter "${key}" of a URL for Redis has no effect.`);
   // A plain number means seconds, and in a URL zero means no limit.
-  const timeMsOf = (text?: string): number =>
+  const inMs = (text?: string): number =>
     !text ? 0 : /^-?\d+$/.test(text) ? 1000 * Number(text) || -1 : durationMsOf(text);
   const socket = {
     host: host.replace(/^\[|\]$/g, ""),
     port,
-    dialTimeout: timeMsOf(given["dial_timeout"]),
-    readTimeout: timeMsOf(given["read_timeout"]),
+    dialTimeout: inMs(given["dial_timeout"]),
+    readTimeout: inMs(given["read_timeout"]),
     poolSize: given["pool_size"],
-    poolTimeout: timeMsOf(given["pool_timeout"]),
+    poolTimeout: inMs(given["pool_timeout"]),
     minIdleConns: given["min_idle_conns"],
-    maxConnAge: timeMsOf(given["conn_max_lifetime"] ?? given["max_conn_age"]),
-    idleTimeout: timeMsOf(given["conn_max_idle_time"] ?? given["idle_timeout"]),
-    tls: scheme === "rediss" && { rejectUnauthorized: given["skip_verify"] !== "true" },
+    maxConnAge: inMs(given["conn_max_lifetime"] ?? given["max_conn_age"]),
+    idleTimeout: inMs(given["conn_max_idle_time"] ?? given["idle_timeout"]),
+    tls: scheme!.toLowerCase() === "rediss" && { rejectUnauthorized: given["skip_verify"] !== "true" },
   };
   const login = { username: decodeURIComponent(username), password: decodeURIComponent(password) };
   return { socket, ...login, database: given["db"] ?? db, clientName: given["client_name"] };
@@ -129,9 +137,15 @@ function numberOf(name: string, given: unknown): number {
   return number;
 }
 
+/** k6 takes only milliseconds, but version 0.8 has also accepted a duration such as "5m". */
+function timeMsOf(name: string, given: unknown): number {
+  const isDuration = typeof given === "string" && /\d[a-zµ]+$/.test(given);
+  return Math.min(isDuration ? durationMsOf(given) : numberOf(name, given), MAX_TIMER_MS);
+}
+
 function settingsOf({ socket, username, password, clientName, database }: Given): Settings {
-  const limitOf = (name: string, otherwise: number): number => {
-    const given = numberOf(name, socket[name]);
+  const limitOf = (name: string, otherwise: number, read = timeMsOf): number => {
+    const given = read(name, socket[name]);
     return given < 0 ? Infinity : given || otherwise;
   };
   const readTimeoutMs = limitOf("readTimeout", READ_TIMEOUT_MS);
@@ -145,8 +159,8 @@ function settingsOf({ socket, username, password, clientName, database }: Given)
     tls: socket.tls || null,
     dialTimeoutMs: limitOf("dialTimeout", DIAL_TIMEOUT_MS),
     readTimeoutMs,
-    poolSize: limitOf("poolSize", POOL_SIZE),
-    poolTimeoutMs: numberOf("poolTimeout", socket.poolTimeout) || poolTimeoutMs,
+    poolSize: limitOf("poolSize", POOL_SIZE, numberOf),
+    poolTimeoutMs: timeMsOf("poolTimeout", socket.poolTimeout) || Math.min(poolTimeoutMs, MAX_TIMER_MS),
     minIdleConnections: numberOf("minIdleConns", socket.minIdleConns),
     maxAgeMs: limitOf("maxConnAge", Infinity),
     maxIdleMs: limitOf("idleTimeout", MAX_IDLE_MS),
@@ -165,7 +179,7 @@ function serversOf(written: unknown): Given[] {
 export function optionsOf(written: unknown): Options {
   const servers = serversOf(written);
   if (servers.length === 0) throw new Error("invalid options: cluster.nodes must list a node");
-  const { cluster = {}, masterName, sentinelUsername = "", sentinelPassword = "" } = Object(written) as Given;
+  const { cluster = {}, masterName, sentinelUsername, sentinelPassword } = Object(written) as Given;
   const { maxRedirects, readOnly, routeByLatency, routeRandomly } = cluster as Given;
   return {
     addresses: servers.map(({ socket }) => ({
@@ -173,7 +187,9 @@ export function optionsOf(written: unknown): Options {
       port: numberOf("port", socket.port) || 6379,
     })),
     settings: settingsOf(servers[0]!),
-    sentinels: masterName ? { masterName, username: sentinelUsername, password: sentinelPassword } : null,
+    sentinels: masterName
+      ? { masterName, username: String(sentinelUsername ?? ""), password: String(sentinelPassword ?? "") }
+      : null,
     maxRedirects: numberOf("maxRedirects", maxRedirects) || MAX_REDIRECTS,
     readsFrom: routeByLatency ? "nearest" : routeRandomly ? "any" : readOnly ? "replica" : "master",
   };

@@ -90,6 +90,8 @@ export class Pool {
     return connection.send(commands).then(
       (replies) => {
         const reply = replies.at(-1);
+        // The server closes the connection after QUIT, but the next command may come before that is seen.
+        if (reply === "OK" && commands.at(-1)![0]!.toLowerCase() === "quit") connection.close();
         // The name of the server may lead to the new master by now.
         if (reply instanceof ReplyError && isOfServer(reply)) this.#drop(connection, call);
         else this.#release(connection, call);

@@ -2,6 +2,7 @@
 
 import { Buffer } from "node:buffer";
 import { inGo } from "../go-error.ts";
+import { bytesOf, textOf } from "./text.ts";
 
 export type Command = readonly string[];
 export type Reply = string | number | null | ReplyError | Reply[];
@@ -18,10 +19,17 @@ export class ReplyError extends Error {
   }
 }
 
-export function encode(command: Command): string {
-  let text = `*${command.length}\r\n`;
-  for (const word of command) text += `$${Buffer.byteLength(word)}\r\n${word}\r\n`;
-  return text;
+export function encode(commands: readonly Command[]): string | Buffer {
+  let text = "";
+  let isText = true;
+  for (const command of commands) {
+    text += `*${command.length}\r\n`;
+    for (const word of command) {
+      isText &&= word.isWellFormed();
+      text += `$${isText ? Buffer.byteLength(word) : bytesOf(word).length}\r\n${word}\r\n`;
+    }
+  }
+  return isText ? text : bytesOf(text);
 }
 
 const CR = 13;
@@ -76,7 +84,7 @@ export class ReplyReader {
         this.#wantedBytes = end - at;
         return at;
       }
-      this.#add(bytes.toString("utf8", lineEnd + 2, end - 2), replies);
+      this.#add(textOf(bytes, lineEnd + 2, end - 2), replies);
     }
     return end;
   }

@@ -1,10 +1,10 @@
 // Turns the parameters of Go's driver for MySQL into the options of the npm client.
 
 import type { ConnectionOptions } from "mysql2";
-import { durationMsOf } from "../duration.ts";
+import { durationMsOf, MAX_TIMER_MS } from "../duration.ts";
 import { sourceOf } from "./mysql-source.ts";
 import { tlsOf } from "./mysql-tls.ts";
-import { offsetMsOf, type TimeSettings, typeCast } from "./mysql-values.ts";
+import { offsetMsOf, type ValueSettings, typeCast } from "./mysql-values.ts";
 
 /** These parameters tune Go's driver, or allow what the npm client allows anyway or never does. */
 const WITHOUT_EFFECT = `allowAllFiles allowNativePasswords allowOldPasswords checkConnLiveness maxAllowedPacket
@@ -13,11 +13,10 @@ const APPLIED = `allowCleartextPasswords allowFallbackToPlaintext charset client
   compress connectionAttributes interpolateParams loc multiStatements parseTime readTimeout rejectReadOnly timeout
   timeTruncate tls`.split(/\s+/);
 
-export interface Settings extends TimeSettings {
+export interface Settings extends ValueSettings {
   readonly attempts: readonly ConnectionOptions[];
   /** Sets the variables of the session, or is null. */
   readonly first: string | null;
-  readonly interpolates: boolean;
   readonly namesTables: boolean;
   readonly rejectsReadOnly: boolean;
   readonly readTimeoutMs: number;
@@ -48,7 +47,7 @@ export function settingsOf(dataSourceName: string): Settings {
     ...address,
     charset: collation ?? charset?.split(",")[0] ?? "utf8mb4_general_ci",
     connectAttributes: Object.fromEntries(attributes),
-    connectTimeout: durationMsOf(timeout),
+    connectTimeout: Math.min(durationMsOf(timeout), MAX_TIMER_MS),
     compress: isOn("compress"),
     dateStrings: true,
     enableCleartextPlugin: isOn("allowCleartextPasswords"),

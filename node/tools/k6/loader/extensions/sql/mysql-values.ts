@@ -13,7 +13,9 @@ type DateWithZones = Date & {
   toTemporalInstant(): { toZonedDateTimeISO(zone: string): { offsetNanoseconds: number } };
 };
 
-export interface TimeSettings {
+export interface ValueSettings {
+  /** True if the client writes the arguments into the statement. */
+  readonly interpolates: boolean;
   /** False if a script gets the bytes of a time. */
   readonly parsesTime: boolean;
   /** The zone in which the server's times are meant: `UTC`, `Local` or a name such as `Asia/Tokyo`. */
@@ -42,7 +44,7 @@ function timeOf(text: string, zone: string): unknown {
 export const typeCast: mysql2.TypeCast = (field, next) =>
   field.type === "GEOMETRY" || field.type === "VECTOR" ? field.buffer() : next();
 
-export function valueOf(value: unknown, type: number | undefined, { parsesTime, zone }: TimeSettings): unknown {
+export function valueOf(value: unknown, type: number | undefined, { parsesTime, zone }: ValueSettings): unknown {
   // Only the number of single precision equals what the column holds.
   if (typeof value === "number") return type === FLOAT ? Math.fround(value) : value;
   if (value === null) return null;
@@ -50,21 +52,34 @@ export function valueOf(value: unknown, type: number | undefined, { parsesTime, 
   return isTime ? timeOf(value as string, zone) : bytesOf(value as string | Uint8Array);
 }
 
-function textOf(date: Date, { zone, truncateMs }: TimeSettings): string {
+function textOf(date: Date, { zone, truncateMs }: ValueSettings): string {
   if (truncateMs < 1) return Time.textOf(date, zone) ?? clockTextOf(date, offsetMsOf(zone, date.getTime()));
   const epochMs = ZERO_TIME_MS + Math.floor((date.getTime() - ZERO_TIME_MS) / truncateMs) * truncateMs;
   return clockTextOf(new Date(epochMs), offsetMsOf(zone, epochMs));
 }
 
-export function parameterOf(argument: unknown, index: number, settings: TimeSettings): unknown {
+/** Go leaves out the zeros at the end of a fraction, and the time at midnight, which shows in a column for text. */
+const shortened = (text: string): string => text.replace(/(\.\d*[1-9])0+$|\.0+$/, "$1").replace(/ 00:00:00$/, "");
+
+const isByte = (item: unknown): boolean => typeof item === "number" && item === (item & 0xff);
+
+function converted(argument: unknown, settings: ValueSettings): unknown {
   const value = unwrapped(argument);
-  if (value instanceof Date) return textOf(value, settings);
-  // The client would store the array as JSON, also if it is a copy of the bytes of a name.
-  if (Array.isArray(value))
+  if (value instanceof Date) return shortened(textOf(value, settings));
+  if (typeof value !== "object" || value === null || value instanceof Buffer) return value;
+  if (!settings.interpolates) return JSON.stringify(value);
+  // The client makes a list of these, as for `IN (?)` and `SET ?`.
+  if (Array.isArray(value)) return value.map((item) => converted(item, settings));
+  return Object.fromEntries(Object.entries(value).map(([name, item]) => [name, converted(item, settings)]));
+}
+
+/** Go refuses every array, but version 0.8 has accepted them. One that may be a copy of bytes would be stored as numbers. */
+export function parameterOf(argument: unknown, index: number, settings: ValueSettings): unknown {
+  if (Array.isArray(argument) && unwrapped(argument) === argument && argument.every(isByte))
     throw new Error(
       `sql: converting argument $${index + 1} type: unsupported type []interface {}, a slice of interface`,
     );
-  return typeof value === "object" && value !== null && !(value instanceof Buffer) ? JSON.stringify(value) : value;
+  return converted(argument, settings);
 }
 
 /** The client would send every number as a double, which MySQL refuses for LIMIT. */

@@ -2,7 +2,7 @@
 
 import type { Socket } from "node:net";
 import mysql2 from "mysql2";
-import { inGo, ofNetwork } from "../go-error.ts";
+import { authorityOf, inGo, ofNetwork, timeoutError } from "../go-error.ts";
 import type { Connection, Driver, Outcome, Row } from "./connection.ts";
 import { type Settings, settingsOf } from "./mysql-settings.ts";
 import { parameterOf, typed, valueOf } from "./mysql-values.ts";
@@ -48,6 +48,12 @@ function described(error: Failure): Error {
   if (message === undefined) return error.fatal ? inGo(error, "invalid connection") : error;
   const text = `Error ${number}${sqlState && ` (${sqlState})`}: ${message}`;
   return inGo(error, text, { number, message, sql_state: bytesOf(sqlState) });
+}
+
+/** The client's own timeout looks like an error of the socket, but names no address. */
+function ofConnecting(error: Failure, { host, port }: mysql2.ConnectionOptions): Error {
+  if (error.code !== "ETIMEDOUT") return ofNetwork(described(error));
+  return timeoutError(error.message, `dial tcp ${authorityOf(host, port)}: i/o timeout`);
 }
 
 /** The client's own `destroy` waits for the server to close its side. */
@@ -131,7 +137,7 @@ class MysqlConnection implements Connection {
     client.on("error", () => (this.isBroken ||= client === this.#client));
     try {
       await new Promise<void>((resolve, reject) =>
-        client.connect((error) => (error ? reject(ofNetwork(described(error))) : resolve())),
+        client.connect((error) => (error ? reject(ofConnecting(error, options!)) : resolve())),
       );
       if (this.#settings.first !== null) await this.#send(this.#settings.first, []);
       this.#connecting = null;

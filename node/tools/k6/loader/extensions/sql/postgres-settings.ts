@@ -2,6 +2,7 @@
 
 import type { ConnectionOptions } from "node:tls";
 import type { ClientConfig } from "pg";
+import { MAX_TIMER_MS } from "../duration.ts";
 import { settingsOf } from "./postgres-source.ts";
 
 declare const open: (path: string) => string;
@@ -48,13 +49,12 @@ export function attemptsOf(dataSourceName: string): () => Attempt[] {
     throw new Error("The files of service and passfile are not read. Put their settings into the data source name.");
   // As in lib/pq, any other key is a parameter of the session, and the server refuses one that it does not know.
   const others = Object.entries(given).filter(([key]) => !APPLIED.includes(key) && !WITHOUT_EFFECT.includes(key));
-  // Dates are read in this style.
-  const parameters = { ...Object.fromEntries(others), datestyle: "ISO, MDY" };
+  const parameters = withDateStyle(others, options);
   const common = {
     user,
     password,
     database: dbname,
-    connectionTimeoutMillis: 1000 * Number(connect_timeout ?? 0),
+    connectionTimeoutMillis: Math.min(1000 * Number(connect_timeout ?? 0), MAX_TIMER_MS),
     application_name: application_name ?? fallback_application_name,
     options,
     sslnegotiation,
@@ -70,6 +70,17 @@ export function attemptsOf(dataSourceName: string): () => Attempt[] {
     const configs = keyed.sort((a, b) => a.key - b.key).flatMap((server) => server.configs);
     return conditions.flatMap((condition) => configs.map((config) => ({ config, parameters, condition })));
   };
+}
+
+/**
+ * Dates are read in the style ISO, and lib/pq also sets the order of day and month. An order that the script has chosen stays,
+ * because it decides what "01/02/2024" means. The server applies `options` first, and then the parameters in turn.
+ */
+function withDateStyle(parameters: readonly [string, string | undefined][], options = ""): Given {
+  const own = parameters.findLast(([key]) => key.toLowerCase() === "datestyle")?.[1];
+  const others = Object.fromEntries(parameters.filter(([key]) => key.toLowerCase() !== "datestyle"));
+  if (own !== undefined) return { ...others, DateStyle: own, datestyle: "ISO" };
+  return { ...others, datestyle: /(?:-c\s*|--)datestyle=/i.test(options) ? "ISO" : "ISO, MDY" };
 }
 
 /** `hostaddr` says where to connect, and `host` is then only the name in the certificate. */
