@@ -12,6 +12,9 @@ import { monotonicMs } from "../../timing/clock.ts";
 import { type ByteCounter, currentCall } from "../session/measured-call.ts";
 import { type Connections, type Link, type Owner, owners } from "./owners.ts";
 
+/** An extension marks a socket with this. It is compiled into the test, and so cannot import the symbol. */
+const COUNTS_OWN_BYTES = Symbol.for("loadswarm.countsOwnBytes");
+
 /**
  * What a client writes later than this after its first held write would arrive as a burst, so its socket is closed
  * instead. With less, a short lapse of the lease would close connections.
@@ -173,9 +176,9 @@ export class PackageSocket implements Link, ByteCounter {
     else if (connections !== undefined) hold(socket, connections, write);
   }
 
-  /** As in k6, the bytes include those of TLS. The requests of an HTTP client count their own. */
+  /** As in k6, the bytes include those of TLS. HTTP clients and some extensions count their own. */
   takeBytes(): [sent: number, received: number] {
-    if (this.httpClient !== null) return [0, 0];
+    if (this.httpClient !== null || COUNTS_OWN_BYTES in this.socket) return [0, 0];
     const { bytesWritten = 0, bytesRead = 0 } = Reflect.get(this.socket, "_handle")?._parent ?? this.socket;
     const sent = Math.max(0, bytesWritten - this.#takenSentBytes);
     const received = Math.max(0, bytesRead - this.#takenReceivedBytes);

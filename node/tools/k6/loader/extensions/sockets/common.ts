@@ -8,6 +8,9 @@ import { Counter } from "k6/metrics";
 export const dataSent = new Counter("data_sent");
 export const dataReceived = new Counter("data_received");
 
+/** Like k6's, these extensions count their payloads themselves. This keeps `measure` from adding their sockets' bytes. */
+const COUNTED = { [Symbol.for("loadswarm.countsOwnBytes")]: true };
+
 export type Tags = Readonly<Record<string, string>>;
 
 export function verifiesCertificates(): boolean {
@@ -16,10 +19,10 @@ export function verifiesCertificates(): boolean {
 
 /** Returns the socket, and the name of the event with which it is ready. */
 export function dial(host: string, port: number, isTls: boolean): { socket: Socket; ready: string } {
-  if (!isTls) return { socket: connect({ host, port, noDelay: true }), ready: "connect" };
+  if (!isTls) return { socket: Object.assign(connect({ host, port, noDelay: true }), COUNTED), ready: "connect" };
   const name = isIP(host) === 0 ? { servername: host } : {};
   const socket = connectTls({ host, port, ...name, rejectUnauthorized: verifiesCertificates() });
-  return { socket: socket.setNoDelay(true), ready: "secureConnect" };
+  return { socket: Object.assign(socket.setNoDelay(true), COUNTED), ready: "secureConnect" };
 }
 
 /** The bytes are copied, because the script may change its own before they have been written. */
