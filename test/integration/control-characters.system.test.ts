@@ -134,14 +134,13 @@ it("an agent's log and pages show a name as text, and the pages say when the quo
   assert.match(await report.text(), /<title>hostile: running, no quorum<\/title>/);
 });
 
-it("a program that reads k6's CSV or handleSummary from a pipe gets the text as it is", async () => {
+it("a program that reads k6's CSV from a pipe gets the text as it is", async () => {
   const script = join(FOLDER, "pipe.js");
   writeFileSync(
     script,
     String.raw`import { Counter } from "k6/metrics"; const counter = new Counter("c");
-    export default () => counter.add(1, { t: "a\x01b" });
-    export const handleSummary = () => ({ stdout: "x\x02y" });`,
+    export default () => counter.add(1, { t: "a\x01b" });`,
   );
   const { stdout } = await loadswarm("k6", "run", "--quiet", script, "--out", "csv=-");
-  assert.ok(stdout.includes("t=a\x01b") && stdout.includes("x\x02y"), stdout);
+  assert.ok(stdout.includes("t=a\x01b"), stdout);
 });

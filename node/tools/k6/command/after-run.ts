@@ -2,7 +2,6 @@
 
 import { SecretsDirectory } from "../../../agent/runs/secrets.ts";
 import { destinationOf, writeAtomically } from "../../../cli/output/atomic-file.ts";
-import { forPrograms } from "../../../cli/output/guarded-stream.ts";
 import { printLogLine } from "../../../cli/output/log-line.ts";
 import { LoadswarmError } from "../../../common/errors.ts";
 import { fileReason } from "../../../common/file-errors.ts";
@@ -95,11 +94,9 @@ async function handleSummary(
 }
 
 function write(path: string, content: string | Uint8Array, io: Pick<Io, "stdout" | "stderr">): void {
-  // A terminal gets control characters spelled out, and many scripts ask `textSummary` for colours.
+  // The streams spell out control characters, and many scripts ask `textSummary` for colours.
   if (path === "stdout" || path === "stderr")
-    return void (path === "stdout" ? forPrograms(io.stdout) : io.stderr).write(
-      withoutColours(Buffer.from(content).toString()),
-    );
+    return void io[path].write(withoutColours(Buffer.from(content).toString()));
   try {
     writeAtomically(destinationOf(path), content as string);
   } catch (error) {
