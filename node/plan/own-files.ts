@@ -10,7 +10,7 @@ export const TIME_ZONE = "(time zone)";
 export const INSTALLED = ".loadswarm/installed/";
 /** Each file in this folder holds a Python package, in the format of `packed`. */
 export const PYTHON_PACKAGES = `${INSTALLED}python/`;
-/** These packages have a .pth file, or Locust's own libraries import them. Only an agent after release 0.8 sees to that. */
+/** These packages have a .pth file, or Locust's own libraries import them. Agents of 0.8 load them too late. */
 export const PYTHON_PACKAGES_AT_START = `${PYTHON_PACKAGES}at-start/`;
 
 type Files = readonly (readonly [name: string, bytes: Uint8Array])[];

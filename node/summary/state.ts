@@ -31,3 +31,8 @@ const PHASES = { files: "preparing", setup: "running its setup", teardown: "runn
 export function stateText({ state, phase }: Summary): string {
   return phase === undefined ? state : PHASES[phase];
 }
+
+/** Whether a scenario waits for others to end, or has started after them. */
+export function hasSequence(scenarios: Summary["scenarios"]): boolean {
+  return Object.values(scenarios).some(({ waitsFor, startSeconds }) => (waitsFor ?? startSeconds) !== undefined);
+}

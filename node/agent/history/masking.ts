@@ -21,7 +21,8 @@ const FREE_KEYS = new Set(["steps", "endpoints", "checks", "failedCaptures", "me
 
 /**
  * Returns the masked plan of a run, and a function that masks the same credentials in the run's summary. The results
- * of the setup and its latest renewal are searched for credentials too, but are never stored. The run's files and script code are not stored either.
+ * of the setup and its latest renewal are searched for credentials too, but are never stored. The run's files and
+ * script code are not stored either.
  */
 export function masked({ spec, control }: RunRecord): {
   plan: unknown;

@@ -7,7 +7,7 @@ import { printable } from "../../common/printable.ts";
 import type { Summary } from "../../core/summary-type.ts";
 import { counted, duration, trim } from "../../summary/format.ts";
 import { changeText } from "../../summary/judging/warnings.ts";
-import { stateText } from "../../summary/state.ts";
+import { hasSequence, stateText } from "../../summary/state.ts";
 import { unguarded } from "./guarded-stream.ts";
 import { type Figure, liveFigures, outageFigure, outageStatus, shortfallText } from "./live-figures.ts";
 import { LiveShortfall } from "./live-shortfall.ts";
@@ -218,7 +218,7 @@ function remainingOf({ state, phase, scenarios, plannedSeconds, durationSeconds 
   const limitS = plannedSeconds - durationSeconds;
   if (all.every(({ executor }) => !executor.endsWith("-iterations"))) return [left(limitS)];
   // The pace so far says nothing about a scenario that starts after others.
-  if (all.some(({ waitsFor, startSeconds }) => (waitsFor ?? startSeconds) !== undefined)) {
+  if (hasSequence(scenarios)) {
     const isTimed = all.every(({ executor, progress }) => !executor.endsWith("-iterations") || progress === 1);
     return isTimed && all.every(({ waitsFor }) => waitsFor === undefined) ? [left(limitS)] : [];
   }

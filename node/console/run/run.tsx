@@ -16,7 +16,7 @@ import { mainOutage, outageText } from "../../summary/outages.ts";
 import { factsOf } from "../../summary/rendering/subject.ts";
 import { tilesOf } from "../../summary/rendering/tiles.ts";
 import { selectZones } from "../../summary/rendering/zones.ts";
-import { hasEnded, isFailing } from "../../summary/state.ts";
+import { hasEnded, hasSequence, isFailing } from "../../summary/state.ts";
 import { clock, dateText, heading, number, sentence } from "../../summary/words.ts";
 import { runPath } from "../base/api.ts";
 import { linkTo, useTitle } from "../base/browser.ts";
@@ -133,8 +133,7 @@ function progressOf({ scenarios }: Summary): number {
   const all = Object.values(scenarios);
   const fractions = all.map(({ progress }) => progress);
   // A scenario that waits for others has no progress of its own, although the run has.
-  const hasSequence = all.some(({ waitsFor, startSeconds }) => (waitsFor ?? startSeconds) !== undefined);
-  return hasSequence ? fractions.reduce((sum, one) => sum + one) / all.length : Math.min(1, ...fractions);
+  return hasSequence(scenarios) ? fractions.reduce((sum, one) => sum + one) / all.length : Math.min(1, ...fractions);
 }
 
 function Title({ summary }: { summary: Summary }): VNode {

@@ -72,8 +72,8 @@ interface Part {
 }
 
 export class RunLoad {
-  /** The message that started the run, and the plan with the starts of its scenarios as they are known now. */
   readonly #start: StartMessage;
+  /** The plan, with the start of each scenario as it is known now. */
   #timed: Plan;
   #segments: readonly Segment[];
   readonly #deps: RunDeps;

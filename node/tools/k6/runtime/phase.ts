@@ -14,12 +14,12 @@ import { Scope } from "./vu/scope.ts";
 import type { Script } from "./vu/script.ts";
 import { type Outcome, outcomeOf, Vu } from "./vu/vu.ts";
 
-/** k6 tells the results of these functions by their group. A renewal's count as the setup's. */
+/** k6 puts the results of setup and teardown into these groups. It has no `renew`, so that uses the setup's group. */
 const GROUPS: Readonly<Record<string, string>> = { setup: "::setup", renew: "::setup", teardown: "::teardown" };
 
 /**
- * Runs `setup`, `renew` or `teardown` in a new VU. The promise never rejects, and the caller must enforce the timeout. Metrics
- * are recorded in `context.arena`.
+ * Runs `setup`, `renew` or `teardown` in a new VU. The promise never rejects, and the caller must enforce the
+ * timeout. Metrics are recorded in `context.arena`.
  */
 export async function runScriptPhase(
   phase: Phase,

@@ -3,14 +3,14 @@
 
 import exec from "k6/execution";
 import { blockOn, handler } from "loadswarm/script";
+import { MAX_TIMER_MS } from "../duration.ts";
 
 type Listener = (...args: unknown[]) => unknown;
 
 /** A connection is not read while this many events wait. More would let a fast server fill an agent's memory. */
 const MAX_WAITING_EVENTS = 1000;
-const LONGEST_TIMER_MS = 2 ** 31 - 1;
 
-/** Those of this VU that keep an iteration going, or did so until it threw or was interrupted. */
+/** This VU's connections that keep an iteration going, or did so until it threw or was interrupted. */
 const holders = new Set<Events>();
 
 export interface Source {
@@ -46,7 +46,7 @@ export class Events {
     const iteration = exec.vu.iterationInInstance;
     for (const each of holders) if (each.#iteration !== iteration) each.#abandon();
     this.#iteration = iteration;
-    this.#hold ??= setTimeout(() => {}, LONGEST_TIMER_MS);
+    this.#hold ??= setTimeout(() => {}, MAX_TIMER_MS);
     holders.add(this);
   }
 
