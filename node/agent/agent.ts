@@ -7,6 +7,7 @@ import type { LoadswarmError } from "../common/errors.ts";
 import { isJoinKey } from "../common/join-key.ts";
 import { timeText } from "../common/time-text.ts";
 import { ownVersion } from "../common/version.ts";
+import { ANY_POINTS } from "../core/aggregation/series-cursor.ts";
 import type { Reply, SwarmEvent } from "../core/events.ts";
 import type { MemberId, RunRecord } from "../core/records.ts";
 import { ownerOf } from "../core/runs/actions.ts";
@@ -14,7 +15,6 @@ import { needsPreparation } from "../core/runs/phase-record.ts";
 import { isActive, isDraining, runStateAt } from "../core/runs/run-record.ts";
 import { factorNow } from "../core/runs/scale-factors.ts";
 import type { Summary } from "../core/summary-type.ts";
-import { ANY_POINTS } from "../core/summary/series-cursor.ts";
 import { PROTOCOL_LEVEL } from "../core/view/levels.ts";
 import { LoadEngine } from "../engine/engine.ts";
 import type { Measured } from "../engine/recording/report.ts";
@@ -88,7 +88,7 @@ const START_LEAD_MS = 2000;
 /** The longest start delay that slow-starting load threads can cause. It keeps one stall from delaying a run further. */
 const MAX_START_LEAD_MS = 10_000;
 /**
- * A solo agent starts a run this long after its publication, unless its load threads warm up first. The threads are
+ * A solo agent starts a run this long after its publication, unless its load threads precompile first. The threads are
  * already running, so a few turns of the event loop are enough.
  */
 const SOLO_START_LEAD_MS = 20;

@@ -486,9 +486,9 @@ export const CONFIRM_AGAIN_MS = 250;
  * Publishing a plan waits at most this long for the members to start their load threads. A lower value would lose the
  * run's first seconds on a busy machine. A higher value would outlast the command line's own timeout.
  */
-export const MAX_WARM_UP_WAIT_MS = 20_000;
+export const MAX_THREAD_START_WAIT_MS = 20_000;
 /** The interval for polling members that are starting their threads. The interval grows to an eighth of the time waited. */
-export const WARM_UP_POLL_MS = 100;
+export const THREAD_START_POLL_MS = 100;
 /**
  * A newcomer that is not ready for the swarm's runs delays joining for at most this long. A lower value would give a
  * slow agent load that it cannot send. A higher value would hide an agent that never gets ready for longer.

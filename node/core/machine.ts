@@ -5,6 +5,7 @@
 
 import type { Snapshot } from "../metrics/results.ts";
 import { CIRCLE } from "../plan/schedule/stripe.ts";
+import type { ToolFields } from "./aggregation/tools.ts";
 import { Lateness } from "./agreement/failure-detector/lateness.ts";
 import type { TimeoutScale } from "./agreement/failure-detector/slowdown.ts";
 import { AbortMonitor } from "./control/abort-monitor.ts";
@@ -12,7 +13,7 @@ import { Assignments } from "./control/assignments.ts";
 import { GracefulLeave } from "./control/graceful-leave.ts";
 import { Publisher } from "./control/publisher.ts";
 import { QuorumGate } from "./control/quorum-gate.ts";
-import { THREADS_QUERY, WarmUp } from "./control/warm-up.ts";
+import { THREADS_QUERY, ThreadStart } from "./control/thread-start.ts";
 import { WeightController } from "./control/weight-controller.ts";
 import type { Dropped } from "./dropped.ts";
 import type { Effect, In, MemberShare, SelfDescription } from "./events.ts";
@@ -41,7 +42,6 @@ import { inBatches } from "./runs/batches.ts";
 import { isActive } from "./runs/run-record.ts";
 import { RunStates } from "./runs/run-states.ts";
 import { Runs } from "./runs/runs.ts";
-import type { ToolFields } from "./summary/tools.ts";
 import { firstIncarnation, levelOf } from "./view/levels.ts";
 import type { AgreedView } from "./view/view.ts";
 
@@ -67,7 +67,7 @@ export class SwarmMachine {
   readonly #assignments: Assignments;
   readonly #phases: Phases;
   readonly #weightController: WeightController;
-  readonly #warmUp: WarmUp;
+  readonly #threadStart: ThreadStart;
   readonly #restarts: Restarts;
   #nowMs: number;
   #wakeAtMs = NEVER;
@@ -89,7 +89,7 @@ export class SwarmMachine {
     this.members = this.#membership.members;
     const isKnown = (run: RunId): boolean => this.runs.get(run) !== undefined;
     const isReady = (run: RunId): boolean =>
-      run === THREADS_QUERY ? this.#warmUp.areThreadsStarting() : this.#phases.answer(run, this.#nowMs);
+      run === THREADS_QUERY ? this.#threadStart.areThreadsStarting() : this.#phases.answer(run, this.#nowMs);
     const roundTripMs = (): number => this.#roundTripMs;
     this.#results = new Results(self.id, this.#membership, this.#out, isKnown, roundTripMs, isReady, toolFieldsOf);
     this.runs = new Runs((run) => {
@@ -98,7 +98,7 @@ export class SwarmMachine {
       this.#abortMonitor.forget(run);
       this.#weightController.forget(run);
       this.#phases.forget(run);
-      this.#warmUp.forget(run);
+      this.#threadStart.forget(run);
       this.#assignments.decisions.forget(run);
     }, this.#out.dropped);
     this.runs.lineage = this.#membership.agreement.lineage.id;
@@ -107,7 +107,7 @@ export class SwarmMachine {
     this.#publisher = new Publisher(startLeadMs, this.runs, this.#membership);
     this.#quorumGate = new QuorumGate(this.#membership, this.#results, startsCold);
     const isPrepared = (run: RunId): boolean => this.#phases.isPrepared(run);
-    this.#warmUp = new WarmUp({
+    this.#threadStart = new ThreadStart({
       out: this.#out,
       runs: this.runs,
       membership: this.#membership,
@@ -265,7 +265,7 @@ export class SwarmMachine {
         this.#phases.handle(input, this.#nowMs);
         return input.kind === "log" ? "routine" : "needsWork";
       case "preloaded":
-        this.#warmUp.preloaded(input.run);
+        this.#threadStart.preloaded(input.run);
         return "routine";
       case "leave":
         this.#leaving.begin(this.#nowMs);
@@ -431,7 +431,7 @@ export class SwarmMachine {
     if (this.#membership.turn(this.#time.swarmMs(dueMs), this.#nowMs, idle, this.#roundTripMs, decides))
       this.#sharesChanged();
     const wantsToJoin = !this.#membership.hasRequestedJoin && this.#time.isSynchronised(localMs);
-    if (wantsToJoin && this.#warmUp.mayJoin(this.#nowMs, localMs)) {
+    if (wantsToJoin && this.#threadStart.mayJoin(this.#nowMs, localMs)) {
       this.#followTime(true, localMs);
       this.#weightController.beforeJoinRequest(this.#nowMs);
       this.#membership.requestJoin();

@@ -19,13 +19,13 @@ import { NO_INPUTS, type Phase, type PhaseResult, type RunInputs } from "./resou
 import type { ScriptEngine } from "./sandbox/script-engine.ts";
 import type { EngineListener } from "./threads/listener.ts";
 import { runPhaseInThread } from "./threads/phase.ts";
+import { precompileLeadMs } from "./threads/precompile/precompile-plan.ts";
 import type { ProcessEngine, ToolEngineOptions, Usage } from "./threads/process-engine.ts";
 import { type SpawnWorker, spawnThread } from "./threads/spawn.ts";
 import { ThreadEngine } from "./threads/thread-engine.ts";
 import { ThreadPool } from "./threads/thread-pool.ts";
 import { ENGINE_TOOLS, runtimeOf } from "./threads/tools.ts";
 import { connectionsWarning, memoryWarning, tlsKiBOf } from "./threads/vu-limit.ts";
-import { warmupLeadMs } from "./threads/warmup/warmup-plan.ts";
 
 export interface EngineOptions
   extends EngineListener, Pick<ToolEngineOptions, "programs" | "gather" | "share" | "mailboxOf"> {
@@ -101,7 +101,7 @@ export class LoadEngine {
     this.#memory = new MemoryWatch(this.#machine, this.#budget, users);
   }
 
-  /** Starts the threads before the first run. Resolves when all are warmed up, and rejects if one cannot be started. */
+  /** Starts the threads before the first run. Resolves when all are ready, and rejects if one cannot be started. */
   prepare(expected: "flows" | "script" = "flows"): Promise<void> {
     return expected === "flows" ? this.#flows.prepare() : this.#scriptEngine().prepareSpare();
   }
@@ -143,7 +143,7 @@ export class LoadEngine {
     if (plan.hasCode) return 0;
     const protosLeadMs = plan.protos === undefined ? 0 : PROTOS_LEAD_MS;
     const arrivalsLeadMs = plan.scenarios.some(({ executor }) => "curve" in executor) ? ARRIVALS_LEAD_MS : 0;
-    return Math.max(arrivalsLeadMs, protosLeadMs, warmupLeadMs(plan, this.#options.workers));
+    return Math.max(arrivalsLeadMs, protosLeadMs, precompileLeadMs(plan, this.#options.workers));
   }
 
   /** Starts a run. For a run that is already known, updates the rate, the end and this agent's part of the load. */

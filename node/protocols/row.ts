@@ -42,7 +42,7 @@ export type Drivers = { readonly [P in Protocol]: RunDriver } & { readonly http:
 
 export type StepOf<P extends Protocol> = Extract<RequestStep, { protocol: P }>;
 
-/** The local stub server that a thread warms up against. Its `origin` replaces each of the plan's `targets`. */
+/** The local stub server that a thread precompiles against. Its `origin` replaces each of the plan's `targets`. */
 export interface Stub {
   readonly origin: string;
   readonly targets: readonly string[];
@@ -56,6 +56,6 @@ export interface Row<P extends Protocol> {
   loadDriver(host: DriverHost): Drivers[P];
   /** Loads what a scenario needs besides the driver, so that no request has to wait for a module. */
   preload?(driver: Drivers[P], scenario: Scenario): void;
-  /** Copies a step so that it goes to the local warm-up server. Null if that server does not speak the protocol. */
-  readonly warmUp: ((step: StepOf<P>, stub: Stub) => RequestStep) | null;
+  /** Copies a step so that it goes to the local precompilation server. Null if that server does not speak the protocol. */
+  readonly toStub: ((step: StepOf<P>, stub: Stub) => RequestStep) | null;
 }

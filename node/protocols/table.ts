@@ -20,7 +20,7 @@ const HTTP: Row<"http"> = {
     return new drivers.HttpDriver(guard, counts, users);
   },
   preload: (driver, { http }) => void driver.clientOf(http),
-  warmUp: (step, stub) => ({ ...step, url: stubUrlOf(step, stub) }),
+  toStub: (step, stub) => ({ ...step, url: stubUrlOf(step, stub) }),
 };
 
 export const ROWS: { readonly [P in Protocol]: () => Row<P> } = {

@@ -1,7 +1,7 @@
 // Defines `Tool`, an entry of the list in table.ts. Each layer, such as the engine, declares the fields that it needs.
 
 import type { CommandTool } from "../cli/tools.ts";
-import type { SummaryTool } from "../core/summary/tools.ts";
+import type { SummaryTool } from "../core/aggregation/tools.ts";
 import type { EngineTool } from "../engine/threads/tools.ts";
 import type { LoaderTool } from "../loader/tools.ts";
 import type { PlanTool } from "../plan/tools.ts";

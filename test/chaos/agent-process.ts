@@ -7,7 +7,7 @@ import { type IncomingMessage, request } from "node:http";
 import { createInterface } from "node:readline";
 import { text } from "node:stream/consumers";
 import { setTimeout as sleep } from "node:timers/promises";
-import { MAX_WARM_UP_WAIT_MS } from "../../node/core/limits.ts";
+import { MAX_THREAD_START_WAIT_MS } from "../../node/core/limits.ts";
 import { sameTime } from "../support/dilation.ts";
 import type { Host, Netns } from "../support/netns.ts";
 import { MAIN } from "../support/program.ts";
@@ -19,7 +19,7 @@ export const API_PORT = 7480;
 const READY_MS = 60_000;
 const API_MS = 3000;
 /** An agent responds to a new plan only when the members have started their load threads. */
-const PUBLISH_MS = API_MS + MAX_WARM_UP_WAIT_MS;
+const PUBLISH_MS = API_MS + MAX_THREAD_START_WAIT_MS;
 /** The timeout from SIGTERM to exit. A graceful leave needs a view change, and the agent gives up on that after 8 s. */
 const LEAVE_MS = 15_000;
 

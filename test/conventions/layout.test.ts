@@ -79,7 +79,7 @@ const LAYERS: Record<string, string[]> = {
     "control",
     "phases",
     "gossip handover restart results",
-    "summary",
+    "aggregation",
     "membership runs",
     "agreement",
     "view",
@@ -121,7 +121,7 @@ const LAYERS: Record<string, string[]> = {
   ],
   "node/engine/threads": [
     ".",
-    "warmup",
+    "precompile",
     "run.ts standalone-context.ts tools.ts",
     "process-engine.ts",
     "listener.ts",

@@ -13,7 +13,7 @@ test("a new start time is ignored once the run has started, but a stop in the sa
   await using target = await startTarget();
   await using harness = startEngine();
   const { engine } = harness;
-  await harness.warmUp();
+  await harness.startThreads();
   const own = assignmentOf(planOf(target.url, scenario(rate(100, 100, 600_000), [COUNTED])), 0);
   engine.assign(own);
   await until("the run has started", () => target.seen.length > 0);
@@ -30,7 +30,7 @@ test("iterations in flight at the end are interrupted after the assignment's gra
   await using target = await startTarget(() => {});
   await using harness = startEngine();
   const { engine } = harness;
-  await harness.warmUp();
+  await harness.startThreads();
   const plan = planOf(target.url, { ...scenario(rate(100, 100, 60_000), [COUNTED]), gracefulStopMs: 30_000 });
   const assignment = assignmentOf(plan, 0);
   engine.assign(assignment);
@@ -44,7 +44,7 @@ test("a stopped run ends even if some scenarios have not begun, and those schedu
   await using target = await startTarget();
   await using harness = startEngine();
   const { engine } = harness;
-  await harness.warmUp();
+  await harness.startThreads();
   const durationMs = 7_200_000;
   const later = [
     rate(100, 100, durationMs),
@@ -72,7 +72,7 @@ test("a new start time and plan replace the old ones before the run starts, and 
   await using target = await startTarget();
   await using harness = startEngine();
   const { engine } = harness;
-  await harness.warmUp();
+  await harness.startThreads();
   const planAt = (perSecond: number) => planOf(target.url, scenario(rate(perSecond, perSecond, 500), [COUNTED]));
   // The later start is so far away that the thread gets it in time, and the earlier one would have sent by then.
   const early = assignmentOf(planAt(400), 1_500);

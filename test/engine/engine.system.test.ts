@@ -5,7 +5,7 @@ import { suite, test } from "node:test";
 import { Worker } from "node:worker_threads";
 import { ARRIVALS_LEAD_MS } from "../../node/budget/limits.ts";
 import { LoadswarmError } from "../../node/common/errors.ts";
-import { WARMUP_LEAD_MS } from "../../node/engine/threads/warmup/warmup-plan.ts";
+import { WARMUP_LEAD_MS } from "../../node/engine/threads/precompile/precompile-plan.ts";
 import type { ScenarioTotals, Snapshot } from "../../node/metrics/results.ts";
 import { sketchCount } from "../../node/metrics/sketch.ts";
 import { cut } from "../../node/plan/schedule/stripe.ts";
@@ -131,7 +131,7 @@ suite("load engine", { concurrency: 3 }, () => {
   test("a stop partway through a run schedules no arrival after the stop", async () => {
     await using target = await startTarget();
     await using harness = startEngine();
-    await harness.warmUp();
+    await harness.startThreads();
     const assignment = assignmentOf(planOf(target.url, scenario(rate(200, 200, 60_000), [COUNTED])), 100);
     harness.engine.assign(assignment);
     harness.engine.assign({ ...assignment, endAtMs: assignment.startAtMs + 800 });
@@ -149,7 +149,7 @@ suite("load engine", { concurrency: 3 }, () => {
       if (target.seen.length > 50) resolve();
     });
     await using harness = startEngine();
-    await harness.warmUp();
+    await harness.startThreads();
     const assignment = assignmentOf(planOf(target.url, scenario(rate(200, 200, 60_000), [COUNTED])), 100);
     harness.engine.assign(assignment);
     await busy;
@@ -167,7 +167,7 @@ suite("load engine", { concurrency: 3 }, () => {
     const plan = planOf(target.url, scenario(rate(200, 200, 2_400), [COUNTED]));
     const [larger, rest] = cut([3, 1]);
     const [half, other] = cut([1, 1]);
-    await Promise.all([left.warmUp(), right.warmUp()]);
+    await Promise.all([left.startThreads(), right.startThreads()]);
     const base = assignmentOf(plan, 200);
     const { startAtMs } = base;
     left.engine.assign({ ...base, segments: [{ fromMs: startAtMs, stripe: larger! }] });
@@ -233,7 +233,7 @@ suite("load engine", { concurrency: 3 }, () => {
       spawned.push(worker);
       return worker;
     });
-    await harness.warmUp();
+    await harness.startThreads();
     harness.engine.assign(assignmentOf(planOf(target.url, scenario(rate(200, 200, 6_000), [COUNTED])), 100));
     await busy;
     await spawned[0]!.terminate();
@@ -256,7 +256,7 @@ suite("load engine", { concurrency: 3 }, () => {
       if (target.seen.length === 10) resolve();
     });
     const harness = startEngine();
-    await harness.warmUp();
+    await harness.startThreads();
     harness.engine.assign(assignmentOf(planOf(target.url, scenario(rate(50, 50, 60_000), [COUNTED])), 100));
     await busy;
     await harness.engine.close();
@@ -295,7 +295,7 @@ suite("load engine", { concurrency: 3 }, () => {
       response.end();
     });
     await using harness = startEngine();
-    await harness.warmUp();
+    await harness.startThreads();
     const plan = planOf(
       target.url,
       scenario(rate(50, 50, 1_000), [step("/a/{{ iterationInTest }}")]),

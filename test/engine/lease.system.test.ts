@@ -64,7 +64,7 @@ suite("leases", { concurrency: 3 }, () => {
       await using target = await startCounting();
       await using harness = startEngine({ workers: 2 });
       const { engine } = harness;
-      await harness.warmUp();
+      await harness.startThreads();
       engine.setLease(swarmNow() - 1);
       engine.assign(assignmentOf(planOf(target.url, scenario(executor, flow)), 0));
       await later(300);
@@ -85,7 +85,7 @@ suite("leases", { concurrency: 3 }, () => {
   test("iterations that wait for a lease are interrupted after the graceful stop", async () => {
     await using target = await startCounting();
     await using harness = startEngine();
-    await harness.warmUp();
+    await harness.startThreads();
     const pause: Step = { kind: "think", minMs: 100, maxMs: 100 };
     const plan = planOf(target.url, scenario(rate(50, 50, 300), [COUNTED, pause, COUNTED], { gracefulStopMs: 300 }));
     harness.engine.assign(assignmentOf(plan, 0));
@@ -101,7 +101,7 @@ suite("leases", { concurrency: 3 }, () => {
     await using target = await startCounting();
     await using harness = startEngine();
     const { engine } = harness;
-    await harness.warmUp();
+    await harness.startThreads();
     const plan = planOf(target.url, scenario(rate(200, 200, 60_000), [COUNTED]));
     const assignment = assignmentOf(plan, 0);
     engine.assign(assignment);

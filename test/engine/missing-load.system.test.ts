@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { suite, test } from "node:test";
-import { summarise } from "../../node/core/summary/summary.ts";
+import { summarise } from "../../node/core/aggregation/summary.ts";
 import { cut } from "../../node/plan/schedule/stripe.ts";
 import type { Executor, Plan } from "../../node/plan/types.ts";
 import { exitCode } from "../../node/summary/judging/findings.ts";
@@ -27,7 +27,7 @@ function summaryOf({ plan, startAtMs, factors = [] }, snapshots, more = {}) {
 /** Runs a plan on one engine. If `leaseMs` is given, the lease ends that long after the start. */
 async function runAlone(plan: Plan, { leaseMs = Number.POSITIVE_INFINITY, ...options } = {}) {
   await using harness = startEngine(options);
-  await harness.warmUp(plan);
+  await harness.startThreads(plan);
   const assignment = assignmentOf(plan, LEAD_MS);
   harness.engine.setLease(assignment.startAtMs + leaseMs);
   harness.engine.assign(assignment);
@@ -39,7 +39,7 @@ suite("VU time", { concurrency: true }, () => {
     await using target = await startTarget();
     await using leaving = startEngine({ member: "leaving" });
     await using joining = startEngine({ member: "joining", workers: 2 });
-    await Promise.all([leaving.warmUp(), joining.warmUp()]);
+    await Promise.all([leaving.startThreads(), joining.startThreads()]);
     const stages = [
       { durationMs: 777, target: 9 },
       { durationMs: 600, target: 1 },
@@ -76,7 +76,7 @@ suite("VU time", { concurrency: true }, () => {
   test("none is lost after a stop, and a change that was due after it is not on record", async () => {
     await using target = await startTarget();
     await using harness = startEngine();
-    await harness.warmUp();
+    await harness.startThreads();
     const plan = planOf(target.url, scenario(vus(4, 600_000), [step("/"), PAUSE]));
     const assignment = assignmentOf(plan, LEAD_MS, { factors: [{ fromMs: 500_000, factor: 2 }] });
     harness.engine.assign(assignment);

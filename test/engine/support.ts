@@ -107,7 +107,7 @@ export interface Harness extends AsyncDisposable {
   /** Resolves to the final report of the first run that ends. */
   readonly done: Promise<Snapshot>;
   /** Resolves when the threads have loaded the code for the plan, or else for HTTP, so that no run waits for that. */
-  warmUp(plan?: Plan): Promise<void>;
+  startThreads(plan?: Plan): Promise<void>;
 }
 
 const HTTP_PLAN = planOf("http://127.0.0.1:1", scenario(rate(1, 1, 1_000), [step("/")]));
@@ -137,7 +137,7 @@ export function startEngine(more: Partial<EngineOptions> = {}, spawn?: SpawnWork
     snapshots,
     engineErrors,
     done: promise,
-    async warmUp(plan = HTTP_PLAN) {
+    async startThreads(plan = HTTP_PLAN) {
       await engine.prepare();
       await engine.preloadFlows(plan);
     },
@@ -157,7 +157,7 @@ export async function run(
   inMs = 300,
 ): Promise<Harness & { last: ReturnType<typeof withSteps> }> {
   const harness = startEngine(more);
-  await harness.warmUp(plan);
+  await harness.startThreads(plan);
   harness.engine.assign(assignmentOf(plan, inMs));
   const last = withSteps(plan, await harness.done);
   await harness.engine.close();
@@ -167,7 +167,7 @@ export async function run(
 /** Runs a plan on a new engine, and stops it when the condition holds, however long the machine takes to get there. */
 export async function runUntil(what: string, condition: () => unknown, plan: Plan, more: Partial<EngineOptions> = {}) {
   await using harness = startEngine(more);
-  await harness.warmUp(plan);
+  await harness.startThreads(plan);
   const assignment = assignmentOf(plan, 0);
   harness.engine.assign(assignment);
   await until(what, condition);

@@ -3,7 +3,7 @@
 
 import assert from "node:assert/strict";
 import { it } from "node:test";
-import { mergeAll } from "../../node/core/summary/sums.ts";
+import { mergeAll } from "../../node/core/aggregation/sums.ts";
 import { mergePacked, packed, packedTextOf } from "../../node/metrics/packed-sketch.ts";
 import { BUCKETS, differenceOf, EMPTY_SKETCH, mergeSketch, quantile } from "../../node/metrics/sketch.ts";
 import { forSeeds } from "../support/random.ts";

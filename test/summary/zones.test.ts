@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { it } from "node:test";
 import { writeOutputs } from "../../node/cli/output/outputs.ts";
-import { zonesOf } from "../../node/core/summary/zones.ts";
+import { zonesOf } from "../../node/core/aggregation/zones.ts";
 import { tagListText } from "../../node/plan/syntax/tag-list.ts";
 import { readSummary } from "../../node/summary/read.ts";
 import { markdown } from "../../node/summary/rendering/markdown.ts";

@@ -1,6 +1,6 @@
 // Converts between series and counts by the position of a step or a check, which are easier to write and to assert.
 
-import { reservedTags } from "../../node/core/summary/series-table.ts";
+import { reservedTags } from "../../node/core/aggregation/series-table.ts";
 import { ERROR_KINDS } from "../../node/metrics/results.ts";
 import { compareSeries } from "../../node/metrics/series/merge.ts";
 import { CHECKS, REQUESTS, type Requests, type Series } from "../../node/metrics/series/series.ts";

@@ -2,8 +2,8 @@
 // subscribers missed, the durations of all requests, the final request count and, in large swarms, requests by name.
 // For each run, only one agent exports these metrics. That agent, the reporter, is the first member in hash order.
 
+import { durationsOf } from "../../core/aggregation/metrics.ts";
 import type { Summary } from "../../core/summary-type.ts";
-import { durationsOf } from "../../core/summary/metrics.ts";
 import { firstInHashOrder } from "../../core/view/rings.ts";
 import type { Measured } from "../../engine/recording/report.ts";
 import { RUN_METERS as M } from "../../metrics/catalogue/meters.ts";

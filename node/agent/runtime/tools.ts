@@ -1,7 +1,7 @@
 // Holds what the tools add to a summary. The core gets it as an argument, so that it has no global state.
 
 import { Registry } from "../../common/registry.ts";
-import type { SummaryTool, ToolFields } from "../../core/summary/tools.ts";
+import type { SummaryTool, ToolFields } from "../../core/aggregation/tools.ts";
 
 export const SUMMARY_TOOLS = new Registry<SummaryTool & { readonly kind: string }>();
 

@@ -4,14 +4,14 @@
 // If the plan needs no preparation, the same query starts the members' load threads, and the run waits for those too.
 
 import type { In } from "../events.ts";
-import { CONFIRM_AGAIN_MS, CONFIRM_TIMEOUT_MS, MAX_WARM_UP_WAIT_MS, WARM_UP_POLL_MS } from "../limits.ts";
+import { CONFIRM_AGAIN_MS, CONFIRM_TIMEOUT_MS, MAX_THREAD_START_WAIT_MS, THREAD_START_POLL_MS } from "../limits.ts";
 import type { Membership } from "../membership/membership.ts";
 import type { MemberId, RunRecord } from "../records.ts";
 import type { Gather } from "../results/coordinator.ts";
 import type { Results } from "../results/results.ts";
 import { needsPreparation } from "../runs/phase-record.ts";
 import { EMPTY_BITSET, isWithin } from "../view/bitset.ts";
-import { THREADS_QUERY } from "./warm-up.ts";
+import { THREADS_QUERY } from "./thread-start.ts";
 
 type Publish = Extract<In, { kind: "publish" }>;
 
@@ -48,10 +48,10 @@ export class QuorumGate {
 
   /** Holds a request until `turn` decides it. `draft` is the run that the request would create now. */
   hold(input: Publish, draft: RunRecord, localMs: number): void {
-    const warmsUp = this.#startsCold && !needsPreparation(draft.spec);
+    const startsThreads = this.#startsCold && !needsPreparation(draft.spec);
     this.#requests.add({
       input,
-      queried: warmsUp ? { ...draft, spec: { ...draft.spec, id: THREADS_QUERY } } : draft,
+      queried: startsThreads ? { ...draft, spec: { ...draft.spec, id: THREADS_QUERY } } : draft,
       deadlineMs: localMs + CONFIRM_TIMEOUT_MS,
       queryAtMs: localMs,
       gather: null,
@@ -74,7 +74,11 @@ export class QuorumGate {
   nextLocalMs(): number {
     let nextMs = Number.POSITIVE_INFINITY;
     for (const { queryAtMs, deadlineMs, confirmedAtMs } of this.#requests)
-      nextMs = Math.min(nextMs, queryAtMs, confirmedAtMs === null ? deadlineMs : confirmedAtMs + MAX_WARM_UP_WAIT_MS);
+      nextMs = Math.min(
+        nextMs,
+        queryAtMs,
+        confirmedAtMs === null ? deadlineMs : confirmedAtMs + MAX_THREAD_START_WAIT_MS,
+      );
     return nextMs;
   }
 
@@ -83,7 +87,7 @@ export class QuorumGate {
     const { agreement } = this.#membership;
     // An agent that was never admitted needs no quorum. It sets no start time, so the run starts in the swarm it joins.
     if (agreement.isAlone() || !agreement.chain.remembers(this.#membership.self)) return true;
-    if (request.confirmedAtMs !== null) return this.#decideWhenWarm(request, request.confirmedAtMs, nowMs, localMs);
+    if (request.confirmedAtMs !== null) return this.#decideWhenStarted(request, request.confirmedAtMs, nowMs, localMs);
     if (!agreement.hasQuorum(nowMs)) return false;
     if (!this.#isConfirmed(request)) {
       // A large, slow swarm may not respond in time, so a lease also proves a quorum. A lease from before a failure has
@@ -96,23 +100,24 @@ export class QuorumGate {
     }
     if (request.queried.spec.id !== THREADS_QUERY) return true;
     request.confirmedAtMs = localMs;
-    request.queryAtMs = localMs + WARM_UP_POLL_MS;
-    return this.#decideWhenWarm(request, localMs, nowMs, localMs);
+    request.queryAtMs = localMs + THREAD_START_POLL_MS;
+    return this.#decideWhenStarted(request, localMs, nowMs, localMs);
   }
 
   /** Heartbeats may be late while threads start, so the quorum is checked again only when the wait is over. */
-  #decideWhenWarm(request: Request, sinceMs: number, nowMs: number, localMs: number): boolean | null {
+  #decideWhenStarted(request: Request, sinceMs: number, nowMs: number, localMs: number): boolean | null {
     const { agreement } = this.#membership;
     const { cold, gather } = request;
     this.#noteCold(request);
     for (const id of cold) if (!agreement.view.has(id) || agreement.isExcluded(id)) cold.delete(id);
     const waitedMs = localMs - sinceMs;
     const haveAllResponded = gather === null || isWithin(gather.wanted, gather.pendingQuery.collected.heard);
-    const isWarm = cold.size === 0 && (haveAllResponded || waitedMs >= WARM_UP_POLL_MS);
-    if (waitedMs >= MAX_WARM_UP_WAIT_MS) return agreement.hasQuorum(nowMs);
-    if (isWarm && agreement.hasQuorum(nowMs)) return true;
-    if (isWarm && waitedMs >= CONFIRM_TIMEOUT_MS) return false;
-    if (localMs >= request.queryAtMs) this.#query(request, Math.max(WARM_UP_POLL_MS, waitedMs / 8), nowMs, localMs);
+    const haveAllStarted = cold.size === 0 && (haveAllResponded || waitedMs >= THREAD_START_POLL_MS);
+    if (waitedMs >= MAX_THREAD_START_WAIT_MS) return agreement.hasQuorum(nowMs);
+    if (haveAllStarted && agreement.hasQuorum(nowMs)) return true;
+    if (haveAllStarted && waitedMs >= CONFIRM_TIMEOUT_MS) return false;
+    if (localMs >= request.queryAtMs)
+      this.#query(request, Math.max(THREAD_START_POLL_MS, waitedMs / 8), nowMs, localMs);
     return null;
   }
 

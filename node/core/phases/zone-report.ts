@@ -3,12 +3,12 @@
 import type { Snapshot } from "../../metrics/results.ts";
 import { Folding } from "../../metrics/series/folding.ts";
 import { sortSeries, union } from "../../metrics/series/merge.ts";
+import { agentSeries } from "../aggregation/outliers.ts";
+import { emptyZoneSeries, zoneSeries } from "../aggregation/zones.ts";
 import type { Membership } from "../membership/membership.ts";
 import { groupsIn, knowsZones, zoningOf } from "../membership/run-stripes.ts";
 import type { RunRecord } from "../records.ts";
 import { isActive } from "../runs/run-record.ts";
-import { agentSeries } from "../summary/outliers.ts";
-import { emptyZoneSeries, zoneSeries } from "../summary/zones.ts";
 
 /** In a larger swarm, the agents' own histograms would make the final summary too slow to gather. */
 const MAX_COMPARED_AGENTS = 1000;

@@ -1,6 +1,7 @@
 // Coordinates gathers. In a gather, this agent queries all members for a run's results over existing links, and then
 // retries the missing members by other routes.
 
+import { ANY_POINTS } from "../aggregation/series-cursor.ts";
 import type { Agreement } from "../agreement/agreement.ts";
 import type { Bitset } from "../frame.ts";
 import {
@@ -17,7 +18,6 @@ import {
 } from "../limits.ts";
 import type { Members } from "../membership/members.ts";
 import type { LineageId, MemberId, RunControl, RunId } from "../records.ts";
-import { ANY_POINTS } from "../summary/series-cursor.ts";
 import {
   copyOf,
   emptyBitset,
@@ -67,7 +67,7 @@ export interface Gather extends Retries {
   retryFromMs: number;
   /** The tokens of the summary requests that are waiting for these results. */
   readonly tokens: number[];
-  /** The cursor that those requests share (`summary/series-cursor.ts`). Without one they get the whole time series. */
+  /** The cursor that those requests share (`aggregation/series-cursor.ts`). Without one they get the whole time series. */
   seriesAfter: string | undefined;
   /** True if `AbortMonitor` is waiting for these results, to check whether a threshold aborts the run. */
   forAbortMonitor: boolean;

@@ -4,6 +4,10 @@
 import { nonEmpty, type Snapshot } from "../../metrics/results.ts";
 import { isFoldable, MAX_UNFOLDED } from "../../metrics/series/folding.ts";
 import { requestsOf } from "../../plan/requests.ts";
+import type { AddedUp } from "../aggregation/merge-reports.ts";
+import { ANY_POINTS } from "../aggregation/series-cursor.ts";
+import { summarise } from "../aggregation/summary.ts";
+import type { ToolFields } from "../aggregation/tools.ts";
 import type { Frame } from "../frame.ts";
 import {
   ASSUMED_STEP_BYTES,
@@ -17,10 +21,6 @@ import type { Heard, Outbox } from "../outbox.ts";
 import type { MemberId, MemberRecord, RunControl, RunId, RunRecord } from "../records.ts";
 import { isActive } from "../runs/run-record.ts";
 import type { Summary } from "../summary-type.ts";
-import type { AddedUp } from "../summary/merge-reports.ts";
-import { ANY_POINTS } from "../summary/series-cursor.ts";
-import { summarise } from "../summary/summary.ts";
-import type { ToolFields } from "../summary/tools.ts";
 import { isWithin } from "../view/bitset.ts";
 import { canRun } from "../view/levels.ts";
 import { type Gather, Coordinator, type Deps } from "./coordinator.ts";

@@ -1,5 +1,5 @@
 // Records the generator's own delays: what was taken out of the durations, what may be left in them, and its pauses.
-// core/summary/generator.ts judges them.
+// core/aggregation/generator.ts judges them.
 
 import { BOTTLENECK_UTILIZATION } from "../../metrics/self-diagnosis.ts";
 import {

@@ -1,5 +1,5 @@
 // Records the requests of one scenario by the instance of the target that served them. An instance is an address, or the
-// value of the plan's `backendHeader`. core/summary/outliers.ts compares them.
+// value of the plan's `backendHeader`. core/aggregation/outliers.ts compares them.
 
 import { BY_INSTANCE, OTHER, type SeriesKey, UNREACHED } from "../../metrics/series/series.ts";
 import type { Peer } from "../../net/socket.ts";

@@ -69,7 +69,7 @@ export interface StartMessage extends RunUpdate {
   readonly ranges: readonly SharedArrayBuffer[];
   /** For each scenario, the memory of `FreeVus`. */
   readonly freeVus?: readonly SharedArrayBuffer[];
-  /** The memory of `StopOrder`. A warm-up has none. */
+  /** The memory of `StopOrder`. A precompilation has none. */
   readonly stop?: SharedArrayBuffer;
   readonly ignoresLease: boolean;
   readonly inputs?: RunInputs | undefined;
@@ -150,7 +150,7 @@ export interface FinishedMessage {
   readonly run: string;
 }
 
-/** Reports that the thread has started and warmed up. It now handles the messages that were sent to it earlier. */
+/** Reports that the thread has started and is ready. It now handles the messages that were sent to it earlier. */
 export interface ReadyMessage {
   readonly kind: "ready";
 }

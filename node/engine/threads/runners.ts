@@ -19,7 +19,7 @@ export type PhaseRunner = (
   stop?: AbortSignal,
 ) => Promise<PhaseEnd>;
 
-export interface Warmup {
+export interface PrecompilePlan {
   readonly plan: Plan;
   readonly inputs: RunInputs;
 }
@@ -33,6 +33,6 @@ export interface Runtime {
   check?(plan: Plan): unknown;
   /** Called in each load thread before the run, so that the first iteration need not wait for modules to load. */
   preload?(plan: Plan, protocols: Protocols): void;
-  /** Returns a test of this tool that sends the same requests as the plan `steps`, with which a thread warms up. */
-  warmupOf?(steps: Plan): Warmup;
+  /** Returns a test of this tool that sends the same requests as the plan `steps`, with which a thread precompiles. */
+  precompilePlanOf?(steps: Plan): PrecompilePlan;
 }

@@ -151,7 +151,7 @@ export class ThreadEngine {
     this.#reportOffsetMs = REPORT_SPREAD_MS * fractionOf(options.member);
   }
 
-  /** Starts the threads before the first run. Resolves when all are warmed up, and rejects if one cannot be started. */
+  /** Starts the threads before the first run. Resolves when all are ready, and rejects if one cannot be started. */
   prepare(): Promise<void> {
     return this.#threads.prepare();
   }

@@ -79,7 +79,7 @@ export class ThreadPool {
     this.#slots = Array.from({ length: this.#options.workers }, (_, index) => this.#slot(index));
   }
 
-  /** Starts the threads and resolves when all are warmed up. Rejects if one cannot be started. */
+  /** Starts the threads and resolves when all are ready. Rejects if one cannot be started. */
   async prepare(): Promise<void> {
     this.start();
     await Promise.all(this.#slots.map((slot) => slot.ready.promise));

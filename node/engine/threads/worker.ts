@@ -39,14 +39,14 @@ const COLLECT_AFTER_MS = 500;
 const CLOSED_AFTER_MS = 10;
 
 const port = parentPort!;
-// Script threads skip the warm-up code. A thread started ahead of time has only `settingsPort`, and runs no script.
+// Script threads skip the precompilation code. A thread started ahead of time has only `settingsPort`, and runs no script.
 const { runsScripts = false, settingsPort } = workerData as Partial<WorkerSettings> & { settingsPort?: MessagePort };
 const runners = loadRunners(runsScripts);
 // A run waits until its threads are ready, so the keychain delays its start and not its first request.
 if (HAS_KEYCHAIN) trustSystem();
-const [warmups] = await Promise.all([
-  runsScripts ? null : import("./warmup/warmup-run.ts"),
-  runsScripts ? null : warmUpClient(),
+const [precompiling] = await Promise.all([
+  runsScripts ? null : import("./precompile/precompile-run.ts"),
+  runsScripts ? null : precompileClient(),
 ]);
 const settings: WorkerSettings = settingsPort === undefined ? workerData : (await once(settingsPort, "message"))[0];
 const { clockBaseMs, clock: memory, guard, connections, index, alarms, posted } = settings;
@@ -67,7 +67,7 @@ const scheduler: Scheduler = new Scheduler({
   loop,
   receiveNext,
   finish,
-  beforeTurn: (atMs) => warmup?.checkDeadline(atMs),
+  beforeTurn: (atMs) => precompiler?.checkDeadline(atMs),
   setAlarm: (atMs) => alarm.set(atMs),
 });
 const { runs, turn, wake } = scheduler;
@@ -81,7 +81,7 @@ const deps = {
   runners,
 };
 setInterval(saturationSampler(deps.worker, deps), SAMPLE_MS).unref();
-const warmup = warmups && new warmups.WarmupRun({ clock, runs, runners, wake });
+const precompiler = precompiling && new precompiling.PrecompileRun({ clock, runs, runners, wake });
 const alarm = new Alarm(alarms, index, turn);
 /** A sandbox serves one run, so a thread loads at most one script. */
 let preloaded: ThreadResources | undefined;
@@ -96,7 +96,7 @@ function receiveNext(): boolean {
 }
 
 function finish(run: RunLoad): void {
-  if (run.run === warmups?.WARMUP) return warmup!.endPass();
+  if (run.run === precompiling?.PRECOMPILE_RUN) return precompiler!.endPass();
   runs.delete(run.run);
   run.close();
   protocols.end(run.run);
@@ -137,8 +137,8 @@ async function preload(message: PreloadMessage): Promise<void> {
     });
     // Let init code that uses `await` continue now, rather than after the load has started.
     await new Promise(setImmediate);
-    // Warm up only for arrival-rate executors, where a slow first request would make iterations start late.
-    if (plan.scenarios.some(({ executor }) => "curve" in executor)) await warmUpClient(runtimeOf(plan));
+    // Precompile only for arrival-rate executors, where a slow first request would make iterations start late.
+    if (plan.scenarios.some(({ executor }) => "curve" in executor)) await precompileClient(runtimeOf(plan));
   } else {
     whileLoading(() => runtimeOf(plan).preload?.(plan, protocols));
   }
@@ -147,8 +147,8 @@ async function preload(message: PreloadMessage): Promise<void> {
   notify({ kind: "preloaded", vuBytes });
 }
 
-async function warmUpClient(runtime?: Runtime): Promise<void> {
-  await (await import("./warmup/first-requests.ts")).warmUp(runtime);
+async function precompileClient(runtime?: Runtime): Promise<void> {
+  await (await import("./precompile/first-requests.ts")).sendFirstRequests(runtime);
 }
 
 function freeFiles(): void {
@@ -182,7 +182,7 @@ function start(sent: StartMessage): void {
     if (preloaded !== undefined) concealedOf(preloaded);
   });
   runs.get(message.run)!.recordPauses();
-  warmup?.prepare(message);
+  precompiler?.prepare(message);
 }
 
 function receive(message: ToWorker): void {

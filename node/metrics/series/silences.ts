@@ -1,5 +1,5 @@
 // Names the series in which each load thread says when the target left it without answers. engine/recording/silences.ts
-// writes them, and core/summary/outages.ts finds the periods on which all threads agree.
+// writes them, and core/aggregation/outages.ts finds the periods on which all threads agree.
 //
 // Every series has the tag `endpoint`, which the series of the whole target lack. Times are milliseconds of the run.
 

@@ -34,5 +34,5 @@ export const ROW: Row<"grpc"> = {
     const { GrpcDriver } = require("./driver.ts") as typeof import("./driver.ts");
     return new GrpcDriver(host.driverOf("http").clientOf({ version: 2 }));
   },
-  warmUp: null,
+  toStub: null,
 };

@@ -1,5 +1,5 @@
 // Tracks message delivery for one VU. It stamps each published message with a sequence number and the time, and times
-// and counts received messages. core/summary/delivery.ts computes the figures that need data from all agents.
+// and counts received messages. core/aggregation/delivery.ts computes the figures that need data from all agents.
 
 import { LEDGER_SERIES, STAMP_BYTES, STAMP_MARKER } from "../../plan/syntax/ledger.ts";
 import { monotonicMs } from "../../timing/clock.ts";

@@ -23,13 +23,13 @@ export function messageRow(loadTransports?: () => Transports) {
     const { MessageDriver } = require("./driver.ts") as typeof import("./driver.ts");
     return new MessageDriver(guard, counts, loadTransports?.());
   };
-  return { hasHttpUrl: false, usesCookies: false, compile: compileMessage, loadDriver, warmUp: null };
+  return { hasHttpUrl: false, usesCookies: false, compile: compileMessage, loadDriver, toStub: null };
 }
 
 export const ROW: Row<"socket"> = {
   ...messageRow(),
-  // The local server used for warm-up reads messages, but does not reply to them.
-  warmUp: (step, { origin }) => ({
+  // The local server used for precompilation reads messages, but does not reply to them.
+  toStub: (step, { origin }) => ({
     ...step,
     url: origin.replace("http:", "tcp:"),
     message: { ...step.message, awaitsReply: false },

@@ -17,5 +17,5 @@ export const ROW: Row<"sse"> = {
     return { settingsOf: () => settings };
   },
   loadDriver: (host) => new (require("./driver.ts") as typeof import("./driver.ts")).SseDriver(host.driverOf("http")),
-  warmUp: null,
+  toStub: null,
 };

@@ -37,7 +37,7 @@ export interface TokenSeries extends Pick<DriverSeries, "add" | "observe" | "req
 
 /**
  * The steps that have streamed a model's answer in this thread. Servers report errors in too many ways to know them all.
- * The summary applies the same rule to the streams that came earlier (core/summary/model-streams.ts).
+ * The summary applies the same rule to the streams that came earlier (core/aggregation/model-streams.ts).
  */
 const answering = new WeakSet<object>();
 

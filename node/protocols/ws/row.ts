@@ -25,7 +25,7 @@ export const ROW: Row<"ws"> = {
   },
   loadDriver: ({ guard, counts }) =>
     new (require("./driver.ts") as typeof import("./driver.ts")).WsDriver(guard, counts),
-  warmUp: null,
+  toStub: null,
 };
 
 const known = new WeakMap<Scenario, ReadonlySet<string>>();

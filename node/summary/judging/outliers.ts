@@ -1,4 +1,4 @@
-// Prepares the results by instance and by agent for display. core/summary/outliers.ts decides which of them stand out.
+// Prepares the results by instance and by agent for display. core/aggregation/outliers.ts decides which of them stand out.
 
 import type { Part, Summary } from "../../core/summary-type.ts";
 import { duration, percent } from "../format.ts";

@@ -1,4 +1,4 @@
-// Says how the generator's own delays have affected a run. core/summary/generator.ts decides which of them matter.
+// Says how the generator's own delays have affected a run. core/aggregation/generator.ts decides which of them matter.
 
 import type { Summary } from "../../core/summary-type.ts";
 import { MAX_PACING_ERROR_MS } from "../../metrics/self-diagnosis.ts";

@@ -1,10 +1,10 @@
 // Builds the part of the summary from which `loadswarm artillery` makes Artillery's report.
 
+import type { Merged } from "../../core/aggregation/merge-reports.ts";
+import { countOf, type Readings, type RequestSeries, sketchOf } from "../../core/aggregation/readings.ts";
+import { tagOf } from "../../core/aggregation/series-table.ts";
+import { sum } from "../../core/aggregation/sums.ts";
 import type { Summary } from "../../core/summary-type.ts";
-import type { Merged } from "../../core/summary/merge-reports.ts";
-import { countOf, type Readings, type RequestSeries, sketchOf } from "../../core/summary/readings.ts";
-import { tagOf } from "../../core/summary/series-table.ts";
-import { sum } from "../../core/summary/sums.ts";
 import {
   ARTILLERY_ENDPOINT,
   ARTILLERY_NAME,

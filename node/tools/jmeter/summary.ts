@@ -1,7 +1,7 @@
 // Adds the progress of each JMeter thread group to a summary. Agents use it to decide when to start the next group.
 
+import type { Merged } from "../../core/aggregation/merge-reports.ts";
 import type { Summary } from "../../core/summary-type.ts";
-import type { Merged } from "../../core/summary/merge-reports.ts";
 import { GROUP_START, STOPPED_THREADS, TEST_STOPS } from "./plan/metrics.ts";
 import type { JmeterPlan } from "./plan/types.ts";
 

@@ -1,11 +1,11 @@
 // Builds the `locust` section of a summary. Locust's own code produces its tables and report files from it.
 
+import type { Merged } from "../../core/aggregation/merge-reports.ts";
+import { round } from "../../core/aggregation/metrics.ts";
+import { countOf, sketchOf } from "../../core/aggregation/readings.ts";
+import { compareText, tagOf } from "../../core/aggregation/series-table.ts";
+import { sum } from "../../core/aggregation/sums.ts";
 import type { LocustResults, Summary } from "../../core/summary-type.ts";
-import type { Merged } from "../../core/summary/merge-reports.ts";
-import { round } from "../../core/summary/metrics.ts";
-import { countOf, sketchOf } from "../../core/summary/readings.ts";
-import { compareText, tagOf } from "../../core/summary/series-table.ts";
-import { sum } from "../../core/summary/sums.ts";
 import { INTERNAL_PREFIX, PROCESS_CRASH } from "../../metrics/series/series.ts";
 import { BOUNDS, type SketchData } from "../../metrics/sketch.ts";
 import type { LocustPlan } from "./plan/types.ts";

@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { it } from "node:test";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { MERGED_ABOVE_MEMBERS, SwarmMetrics } from "../../../node/agent/metrics/swarm-metrics.ts";
-import { requestsOf } from "../../../node/core/summary/metrics.ts";
+import { requestsOf } from "../../../node/core/aggregation/metrics.ts";
 import { firstInHashOrder } from "../../../node/core/view/rings.ts";
 import { RUN_METERS as M } from "../../../node/metrics/catalogue/meters.ts";
 import { sketchCount } from "../../../node/metrics/sketch.ts";

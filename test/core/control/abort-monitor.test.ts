@@ -3,6 +3,7 @@
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
+import { summarise } from "../../../node/core/aggregation/summary.ts";
 import { AbortMonitor } from "../../../node/core/control/abort-monitor.ts";
 import type { Frame } from "../../../node/core/frame.ts";
 import {
@@ -14,7 +15,6 @@ import {
 import { Membership } from "../../../node/core/membership/membership.ts";
 import { Outbox } from "../../../node/core/outbox.ts";
 import { Runs } from "../../../node/core/runs/runs.ts";
-import { summarise } from "../../../node/core/summary/summary.ts";
 import { firstInHashOrder } from "../../../node/core/view/rings.ts";
 import { change, commitOf } from "../agreement/support.ts";
 import {

@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { it } from "node:test";
 import { QuorumGate } from "../../../node/core/control/quorum-gate.ts";
-import { CONFIRM_TIMEOUT_MS, MAX_WARM_UP_WAIT_MS } from "../../../node/core/limits.ts";
+import { CONFIRM_TIMEOUT_MS, MAX_THREAD_START_WAIT_MS } from "../../../node/core/limits.ts";
 import { set } from "../agreement/support.ts";
 import { stubMembership } from "../stub-membership.ts";
 import { NOW, plan, runOf } from "../support.ts";
@@ -45,7 +45,7 @@ it("refuses at once without a quorum, even after its removal", () => {
 
 it("refuses if the quorum is lost while load threads start", () => {
   for (const [cold, untilMs] of [
-    ["b", MAX_WARM_UP_WAIT_MS],
+    ["b", MAX_THREAD_START_WAIT_MS],
     ["", CONFIRM_TIMEOUT_MS],
   ]) {
     const { agreement, turn } = holding("ab", { cold });

@@ -4,8 +4,8 @@
 import assert from "node:assert/strict";
 import { it } from "node:test";
 import { getHeapStatistics, setFlagsFromString } from "node:v8";
+import { summarise } from "../../../node/core/aggregation/summary.ts";
 import { Reports } from "../../../node/core/results/reports.ts";
-import { summarise } from "../../../node/core/summary/summary.ts";
 import { RunReport } from "../../../node/engine/recording/report.ts";
 import { intervalMs } from "../../../node/metrics/results.ts";
 import { withPointsOf } from "../../../node/summary/live-series.ts";

@@ -73,7 +73,7 @@ test("a VU that moves to another agent closes its old connection", async () => {
   await using left = startEngine({ member: "left" });
   await using right = startEngine({ member: "right" });
   const plan = planFor(target.origin, ENDLESS_MS);
-  await Promise.all([left.warmUp(plan), right.warmUp(plan)]);
+  await Promise.all([left.startThreads(plan), right.startThreads(plan)]);
   const base = assignmentOf(plan, 200);
   left.engine.assign(base);
   await until("the first agent has all connections", () => open.size === CONNECTIONS);

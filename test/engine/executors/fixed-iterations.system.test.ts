@@ -385,7 +385,7 @@ suite("fixed iterations in real load threads", { concurrency: 3 }, () => {
     await using target = await startTarget((_, response) => changed.promise.then(() => response.end()));
     const stripes = cut([1, 2, 4]);
     const agents = stripes.map((_, i) => startEngine({ member: `agent-${i}` }));
-    await Promise.all(agents.map((agent) => agent.warmUp()));
+    await Promise.all(agents.map((agent) => agent.startThreads()));
     const base = assignmentOf(planOf(target.url, scenario(shared(40, 400, ENDLESS_MS), [COUNTED])), 150);
     agents.forEach(({ engine }, i) => engine.assign({ ...base, segments: [{ fromMs: 0, stripe: stripes[i]! }] }));
     await until("all VUs wait", () => target.seen.length >= 40);
@@ -419,7 +419,7 @@ suite("fixed iterations in real load threads", { concurrency: 3 }, () => {
       spawned.push(worker);
       return worker;
     });
-    await harness.warmUp();
+    await harness.startThreads();
     harness.engine.assign(assignmentOf(planOf(target.url, scenario(perVu(4, 50, ENDLESS_MS), [COUNTED])), 100));
     await busy;
     await spawned[0]!.terminate();
@@ -438,7 +438,7 @@ suite("fixed iterations in real load threads", { concurrency: 3 }, () => {
     await using target = await startTarget(() => {});
     const plan = planOf(target.url, scenario(shared(3, 10, 600_000), [COUNTED], { gracefulStopMs: 100 }));
     await using harness = startEngine();
-    await harness.warmUp();
+    await harness.startThreads();
     // The test moves the clock to the end, and the time that it skips would otherwise count as time without a lease.
     harness.engine.assign(assignmentOf(plan, 0, { ignoresLease: true }));
     await until("all VUs wait", () => target.seen.length >= 3);

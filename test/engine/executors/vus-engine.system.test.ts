@@ -88,7 +88,7 @@ suite("closed model", { concurrency: 3 }, () => {
     await using target = await startTarget(handler);
     await using left = startEngine({ member: "left" });
     await using right = startEngine({ member: "right" });
-    await Promise.all([left.warmUp(), right.warmUp()]);
+    await Promise.all([left.startThreads(), right.startThreads()]);
     const base = assignmentOf(
       planOf(target.url, scenario(constant(8, ENDLESS_MS), [COUNTED], { gracefulStopMs: 60_000 })),
       100,
@@ -131,7 +131,7 @@ suite("closed model", { concurrency: 3 }, () => {
     await using other = await startTarget();
     await using harness = startEngine();
     const { engine, engineErrors, snapshots } = harness;
-    await harness.warmUp();
+    await harness.startThreads();
     const assignment = assignmentOf(planOf(target.url, scenario(constant(3, ENDLESS_MS), [step(other.url)])), 0);
     engine.assign(assignment);
     await until("the VUs iterate again", () => snapshots.at(-1)?.totals.scenarios[0].started > 3);
@@ -164,7 +164,7 @@ suite("closed model", { concurrency: 3 }, () => {
       gracefulRampDownMs: 50,
     };
     await using harness = startEngine();
-    await harness.warmUp();
+    await harness.startThreads();
     const plan = planOf(target.url, scenario(executor, [COUNTED], { gracefulStopMs: 800 }));
     harness.engine.assign(assignmentOf(plan, 100));
     await until("all VUs wait", () => target.seen.length === 5);

@@ -20,7 +20,7 @@ test("counters, gauges, rates and trends reach the snapshot, also those of a thr
       workerData: { ...settings, life: lives[settings.index]++ },
     });
   await using harness = startEngine({ workers: 2 }, spawn);
-  await harness.warmUp();
+  await harness.startThreads();
   // The tag makes the report carry all series. The run is empty, because the threads record on their own.
   const plan = planOf(target.url, scenario(rate(0, 0, 100), [step("/", { tags: { a: "b" } })]));
   harness.engine.assign(assignmentOf(plan, 0));

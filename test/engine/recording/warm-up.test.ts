@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { merge } from "../../../node/core/summary/merge-reports.ts";
+import { merge } from "../../../node/core/aggregation/merge-reports.ts";
 import { RunReport } from "../../../node/engine/recording/report.ts";
 import { WarmUp } from "../../../node/engine/recording/warm-up.ts";
 import { readingsOfRun } from "../../../node/metrics/catalogue/run-readings.ts";

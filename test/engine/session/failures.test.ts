@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { gzipSync } from "node:zlib";
-import { runAlone } from "../../../node/engine/threads/warmup/run-alone.ts";
+import { runAlone } from "../../../node/engine/threads/precompile/run-alone.ts";
 import { MAX_REASONS_PER_STEP, MAX_SAMPLE_BYTES, MAX_SERIES, OTHER } from "../../../node/metrics/series/series.ts";
 import { TargetGuard } from "../../../node/net/guard.ts";
 import { parsePlan } from "../../../node/plan/parse.ts";

@@ -8,7 +8,7 @@ import { StepFailures } from "../../../node/engine/session/failures.ts";
 import { reservedTags } from "../../../node/engine/session/keys.ts";
 import { Operation } from "../../../node/engine/session/operation.ts";
 import { Session } from "../../../node/engine/session/session.ts";
-import { runAlone } from "../../../node/engine/threads/warmup/run-alone.ts";
+import { runAlone } from "../../../node/engine/threads/precompile/run-alone.ts";
 import { TargetGuard } from "../../../node/net/guard.ts";
 import { Protocols } from "../../../node/protocols/protocols.ts";
 import { monotonicMs } from "../../../node/timing/clock.ts";

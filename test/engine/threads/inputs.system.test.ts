@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { it } from "node:test";
 import { referenceTo, SETUP_FILE_KEY } from "../../../node/common/setup-file.ts";
 import { NO_INPUTS } from "../../../node/engine/resources.ts";
-import { needsWarmup, warmupOf } from "../../../node/engine/threads/warmup/warmup-plan.ts";
+import { needsWarmup, warmupOf } from "../../../node/engine/threads/precompile/precompile-plan.ts";
 import { parsePlan } from "../../../node/plan/parse.ts";
 import { compileFlows } from "../../../node/tools/flow/runtime/flow.ts";
 import { assignmentOf, startEngine, startTarget, swarmNow } from "../support.ts";
@@ -60,7 +60,7 @@ it("the warm-up reaches neither the target nor its proxy", async () => {
   assert.ok(needsWarmup(plan, 1));
   compileFlows(warmupOf(plan, 1, "http://127.0.0.1:1"), INPUTS);
   await using run = startEngine({ inputsOf: () => INPUTS });
-  await run.warmUp();
+  await run.startThreads();
   // The run has no share from its second microsecond on, so at most its first arrival is sent.
   const assignment = assignmentOf(plan, 600);
   const none = { fromMs: assignment.startAtMs + 0.001, stripe: { low: 0, width: 0 } };

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { Readings } from "../../../node/core/summary/readings.ts";
-import { stepsOf } from "../../../node/core/summary/steps.ts";
+import { Readings } from "../../../node/core/aggregation/readings.ts";
+import { stepsOf } from "../../../node/core/aggregation/steps.ts";
 import { Recorder } from "../../../node/engine/recording/recorder.ts";
 import { allocateSeries } from "../../../node/engine/recording/series-layout.ts";
 import { SeriesReader } from "../../../node/engine/recording/series-reader.ts";

@@ -3,7 +3,7 @@
 
 import assert from "node:assert/strict";
 import { it } from "node:test";
-import { summarise } from "../../../node/core/summary/summary.ts";
+import { summarise } from "../../../node/core/aggregation/summary.ts";
 import { compareSeries, isEvictable, keyOf, mergeSeries, mergeValues } from "../../../node/metrics/series/merge.ts";
 import {
   FAILURES,

@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { after, before, describe, it } from "node:test";
-import { runAlone } from "../../../node/engine/threads/warmup/run-alone.ts";
+import { runAlone } from "../../../node/engine/threads/precompile/run-alone.ts";
 import { parsePlan } from "../../../node/plan/parse.ts";
 import { CERTIFICATE, KEY } from "../../engine/certificate.ts";
 import { failuresOf, rowsOf } from "../../engine/session/support.ts";

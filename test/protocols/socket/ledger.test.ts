@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { deliveryOf } from "../../../node/core/summary/delivery.ts";
+import { deliveryOf } from "../../../node/core/aggregation/delivery.ts";
 import { trendBucketOf, trendSketch } from "../../../node/metrics/series/trend.ts";
 import { parsePlan } from "../../../node/plan/parse.ts";
 import { requestsOf } from "../../../node/plan/requests.ts";

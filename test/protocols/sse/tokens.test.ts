@@ -2,8 +2,8 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { withUnansweredStreamsFailed } from "../../../node/core/summary/model-streams.ts";
-import { Readings } from "../../../node/core/summary/readings.ts";
+import { withUnansweredStreamsFailed } from "../../../node/core/aggregation/model-streams.ts";
+import { Readings } from "../../../node/core/aggregation/readings.ts";
 import { sortSeries } from "../../../node/metrics/series/merge.ts";
 import { FAILURES, REQUESTS } from "../../../node/metrics/series/series.ts";
 import { TokenMeter } from "../../../node/protocols/sse/token-meter.ts";

@@ -1,6 +1,6 @@
 // Runs a flow of WebSocket steps or event streams as one VU, and reduces what was recorded.
 
-import { runAlone } from "../../../node/engine/threads/warmup/run-alone.ts";
+import { runAlone } from "../../../node/engine/threads/precompile/run-alone.ts";
 import { failuresOf, rowsOf, seriesOf } from "../../engine/session/support.ts";
 import { guard, parsed, SCENARIO } from "../../tools/flow/runtime/support.ts";
 

@@ -14,7 +14,7 @@ import { warn as warnAtOnce } from "../../../cli/warnings.ts";
 import { EXIT, LoadswarmError, usageError } from "../../../common/errors.ts";
 import type { Io } from "../../../common/io.ts";
 import { printable } from "../../../common/printable.ts";
-import { vuSeries } from "../../../core/summary/vu-gauges.ts";
+import { vuSeries } from "../../../core/aggregation/vu-gauges.ts";
 import type { LoadedPlan } from "../../../loader/files/plan-file.ts";
 import { runTagsOf } from "../../../metrics/samples/sample.ts";
 import { VuGauges } from "../../../metrics/samples/vu-gauges.ts";

@@ -1,8 +1,8 @@
 // Turns a summary into the data that k6 passes to `handleSummary()`, and into the file of its `--summary-export`.
 
 import { hash } from "node:crypto";
+import { sum } from "../../../core/aggregation/sums.ts";
 import type { Metric, Summary } from "../../../core/summary-type.ts";
-import { sum } from "../../../core/summary/sums.ts";
 import { READ_DELAY_METRIC } from "../../../plan/syntax/thresholds.ts";
 import { baseName, isTrend, withoutCalls } from "../../../summary/metrics.ts";
 import { asWholeRun } from "../../../summary/warm-up.ts";

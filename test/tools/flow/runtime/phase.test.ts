@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { runAlone } from "../../../../node/engine/threads/warmup/run-alone.ts";
+import { runAlone } from "../../../../node/engine/threads/precompile/run-alone.ts";
 import { REQUESTS } from "../../../../node/metrics/series/series.ts";
 import { Protocols } from "../../../../node/protocols/protocols.ts";
 import { runFlowPhase } from "../../../../node/tools/flow/runtime/phase.ts";

@@ -6,7 +6,7 @@ import { createServer as createHttp2Server } from "node:http2";
 import { createServer } from "node:net";
 import { buffer } from "node:stream/consumers";
 import { test } from "node:test";
-import { runAlone } from "../../../../node/engine/threads/warmup/run-alone.ts";
+import { runAlone } from "../../../../node/engine/threads/precompile/run-alone.ts";
 import { descriptorIn } from "../../../support/protos.ts";
 import { guard, inputsOf, journey, parsed, SCENARIO } from "./support.ts";
 

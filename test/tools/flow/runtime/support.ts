@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { buffer } from "node:stream/consumers";
-import { runAlone } from "../../../../node/engine/threads/warmup/run-alone.ts";
+import { runAlone } from "../../../../node/engine/threads/precompile/run-alone.ts";
 import { TargetGuard } from "../../../../node/net/guard.ts";
 import { parsePlan } from "../../../../node/plan/parse.ts";
 import { failuresOf, rowsOf } from "../../../engine/session/support.ts";

@@ -1,6 +1,6 @@
 // Scales a script's scenarios down to a k6 execution segment, so that all segments together make up the whole test.
 
-import { sum } from "../../../../core/summary/sums.ts";
+import { sum } from "../../../../core/aggregation/sums.ts";
 import { readDuration } from "../../../../plan/syntax/units.ts";
 import { type Entries, OptionError } from "./values.ts";
 

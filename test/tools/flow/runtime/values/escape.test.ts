@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { text } from "node:stream/consumers";
 import { test } from "node:test";
-import { runAlone } from "../../../../../node/engine/threads/warmup/run-alone.ts";
+import { runAlone } from "../../../../../node/engine/threads/precompile/run-alone.ts";
 import { TargetGuard } from "../../../../../node/net/guard.ts";
 import { parsePlan } from "../../../../../node/plan/parse.ts";
 import {

@@ -1,8 +1,8 @@
-// Tests that a run starts, and a newcomer joins, only when the load threads are warm, and that neither waits forever.
+// Tests that a run starts, and a newcomer joins, only when the load threads have started, and that neither waits forever.
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { MAX_JOIN_WAIT_MS, MAX_URGENT_JOIN_WAIT_MS, MAX_WARM_UP_WAIT_MS } from "../../../node/core/limits.ts";
+import { MAX_JOIN_WAIT_MS, MAX_URGENT_JOIN_WAIT_MS, MAX_THREAD_START_WAIT_MS } from "../../../node/core/limits.ts";
 import { scriptPlan } from "../phases/solo.ts";
 import { plan, scenarioTotals, snapshot, totals } from "../support.ts";
 import { Swarm } from "../swarm.ts";
@@ -28,7 +28,7 @@ function publish(swarm, of = plan(10, 600)) {
 }
 
 describe("the start of a plan of flows", () => {
-  it("is no later than the usual lead if the threads are warm soon", () => {
+  it("is no later than the usual lead if the threads have started soon", () => {
     const swarm = Swarm.of("abc", COLD);
     const leadMs = publish(swarm);
     swarm.pass(400);
@@ -49,8 +49,8 @@ describe("the start of a plan of flows", () => {
   it("waits for a bounded time", () => {
     const swarm = Swarm.of("abc", COLD);
     const leadMs = publish(swarm);
-    swarm.pass(MAX_WARM_UP_WAIT_MS + 500);
-    assert.equal(Math.round(leadMs() / 100) * 100, MAX_WARM_UP_WAIT_MS + 2000);
+    swarm.pass(MAX_THREAD_START_WAIT_MS + 500);
+    assert.equal(Math.round(leadMs() / 100) * 100, MAX_THREAD_START_WAIT_MS + 2000);
   });
 
   it("waits neither for a member that does not know the query nor for one that has crashed", () => {

@@ -2,8 +2,8 @@
 
 import assert from "node:assert/strict";
 import { it } from "node:test";
-import { summarise } from "../../../node/core/summary/summary.ts";
-import { sum } from "../../../node/core/summary/sums.ts";
+import { summarise } from "../../../node/core/aggregation/summary.ts";
+import { sum } from "../../../node/core/aggregation/sums.ts";
 import { compareSeries } from "../../../node/metrics/series/merge.ts";
 import {
   ADDED_DELAY,

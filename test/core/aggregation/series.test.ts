@@ -2,8 +2,8 @@
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { MAX_FAILURES } from "../../../node/core/summary/failures.ts";
-import { summarise } from "../../../node/core/summary/summary.ts";
+import { MAX_FAILURES } from "../../../node/core/aggregation/failures.ts";
+import { summarise } from "../../../node/core/aggregation/summary.ts";
 import { MAX_SERIES, OTHER } from "../../../node/metrics/series/series.ts";
 import { trendBucketOf, trendSketch } from "../../../node/metrics/series/trend.ts";
 import { Random } from "../../../sim/base/random.ts";

@@ -1,13 +1,13 @@
-// The script with which a load thread warms up before a run with an arrival rate. A script reaches HTTP by other code than
+// The script with which a load thread precompiles before a run with an arrival rate. A script reaches HTTP by other code than
 // a plan does, and the user's own script must not send anything before the run starts.
 
 import { NO_INPUTS } from "../../../engine/resources.ts";
-import type { Warmup } from "../../../engine/threads/runners.ts";
+import type { PrecompilePlan } from "../../../engine/threads/runners.ts";
 import { ENGINE_TOOLS } from "../../../engine/threads/tools.ts";
 import type { Plan } from "../../../plan/types.ts";
 import type { Bundle } from "./contract.ts";
 
-/** This is written as the compiler would write it, because loading the compiler would take longer than the warm-up saves. */
+/** This is written as the compiler would write it, because loading the compiler would take longer than the precompilation saves. */
 const CODE = `return (() => ($k, $kr) => {
   const $kg = $k.globals(false);
   const http = $k.import("k6/http").default;
@@ -22,7 +22,7 @@ const CODE = `return (() => ($k, $kr) => {
 })();`;
 
 /** Turns a plan with one scenario into a script that requests its target once in each iteration. */
-export function warmupOf(steps: Plan): Warmup {
+export function precompilePlanOf(steps: Plan): PrecompilePlan {
   const bundle: Bundle = { format: 1, code: CODE, map: "", modules: ["k6", "k6/http"] };
   const bytes = Buffer.from(JSON.stringify(bundle));
   const file = new SharedArrayBuffer(bytes.length);

@@ -2,8 +2,8 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { merge } from "../../../node/core/summary/merge-reports.ts";
-import { outagesOf } from "../../../node/core/summary/outages.ts";
+import { merge } from "../../../node/core/aggregation/merge-reports.ts";
+import { outagesOf } from "../../../node/core/aggregation/outages.ts";
 import { RunReport } from "../../../node/engine/recording/report.ts";
 import { Silences } from "../../../node/engine/recording/silences.ts";
 import { intervalMs } from "../../../node/metrics/results.ts";

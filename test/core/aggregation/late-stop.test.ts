@@ -2,8 +2,8 @@
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { withStopAfterEnd } from "../../../node/core/summary/late-stop.ts";
-import { summarise } from "../../../node/core/summary/summary.ts";
+import { withStopAfterEnd } from "../../../node/core/aggregation/late-stop.ts";
+import { summarise } from "../../../node/core/aggregation/summary.ts";
 import {
   member,
   membersOf,

@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { it } from "node:test";
-import { summarise } from "../../../node/core/summary/summary.ts";
+import { summarise } from "../../../node/core/aggregation/summary.ts";
 import { FOREVER_MS } from "../../../node/plan/syntax/forever.ts";
 import { member, membersOf, NOW, plan, point, runOf, scenarioTotals, snapshot, totals } from "../support.ts";
 

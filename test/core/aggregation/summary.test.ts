@@ -2,10 +2,10 @@
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
+import { reservedTags } from "../../../node/core/aggregation/series-table.ts";
+import { summarise } from "../../../node/core/aggregation/summary.ts";
 import { DRAIN_MS } from "../../../node/core/limits.ts";
 import type { MemberRecord, RunRecord } from "../../../node/core/records.ts";
-import { reservedTags } from "../../../node/core/summary/series-table.ts";
-import { summarise } from "../../../node/core/summary/summary.ts";
 import type { Snapshot } from "../../../node/metrics/results.ts";
 import { compareSeries } from "../../../node/metrics/series/merge.ts";
 import { NUMBERS_READ } from "../../../node/metrics/series/series.ts";

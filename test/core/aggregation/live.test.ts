@@ -2,8 +2,8 @@
 
 import assert from "node:assert/strict";
 import { it } from "node:test";
+import { summarise } from "../../../node/core/aggregation/summary.ts";
 import { Reports } from "../../../node/core/results/reports.ts";
-import { summarise } from "../../../node/core/summary/summary.ts";
 import { member, membersOf, NOW, plan, point, runOf, snapshot, totals } from "../support.ts";
 
 const seconds = (from, to, started) =>

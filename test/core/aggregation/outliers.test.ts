@@ -2,9 +2,9 @@
 
 import assert from "node:assert/strict";
 import { it } from "node:test";
-import { agentSeries, slowAgentsOf } from "../../../node/core/summary/outliers.ts";
-import { Readings } from "../../../node/core/summary/readings.ts";
-import { reservedTags } from "../../../node/core/summary/series-table.ts";
+import { agentSeries, slowAgentsOf } from "../../../node/core/aggregation/outliers.ts";
+import { Readings } from "../../../node/core/aggregation/readings.ts";
+import { reservedTags } from "../../../node/core/aggregation/series-table.ts";
 import { forSeeds } from "../../support/random.ts";
 import { member, sketch } from "../support.ts";
 

@@ -27,7 +27,7 @@ export interface Deps {
   isPrepared(run: RunId): boolean;
 }
 
-export class WarmUp {
+export class ThreadStart {
   readonly #deps: Deps;
   /** For each run whose code the threads were asked to load, whether they have finished loading it. */
   readonly #isLoaded = new Map<RunId, boolean>();
@@ -38,7 +38,7 @@ export class WarmUp {
     this.#deps = deps;
   }
 
-  /** Starts the load threads if necessary, and returns true until they are warm. */
+  /** Starts the load threads if necessary, and returns true until they have started. */
   areThreadsStarting(): boolean {
     return !this.#load(THREADS_QUERY, null);
   }
@@ -51,7 +51,7 @@ export class WarmUp {
     this.#isLoaded.delete(run);
   }
 
-  /** Returns false while a newcomer should delay joining to warm up. Members never wait, since a quorum may need them. */
+  /** Returns false while a newcomer should delay joining until it is ready. Members never wait, since a quorum may need them. */
   mayJoin(nowMs: number, localMs: number): boolean {
     const { membership, runs } = this.#deps;
     const cold = membership.isNewcomer() ? runs.active(nowMs).filter((run) => !this.#isWarmFor(run)) : [];

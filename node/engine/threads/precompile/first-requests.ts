@@ -13,7 +13,7 @@ const REQUESTS = 32;
 const GET: HttpStep = {
   kind: "request",
   protocol: "http",
-  name: "warm-up",
+  name: "precompile",
   method: "GET",
   url: "/",
   headers: {},
@@ -28,11 +28,11 @@ const GET: HttpStep = {
  * 30 to 60 ms longer, and arrivals that fall due meanwhile are late. Failures are ignored, because a broken
  * driver reports its errors during the real run.
  */
-export async function warmUp(runtime?: Runtime): Promise<void> {
+export async function sendFirstRequests(runtime?: Runtime): Promise<void> {
   const target = await startStubServer();
   if (target === null) return;
   const steps = planOf(target.origin);
-  const { plan, inputs } = runtime?.warmupOf?.(steps) ?? { plan: steps, inputs: NO_INPUTS };
+  const { plan, inputs } = runtime?.precompilePlanOf?.(steps) ?? { plan: steps, inputs: NO_INPUTS };
   await runAlone(plan, 0, { guard: new TargetGuard({ loopbackOnly: true }), inputs, iterations: REQUESTS });
   target.close();
 }

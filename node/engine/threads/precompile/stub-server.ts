@@ -1,10 +1,10 @@
-// A minimal HTTP server inside the load thread. Warm-up requests go to it so that they never reach a real target.
+// A minimal HTTP server inside the load thread. Requests for precompiling go to it so that they never reach a real target.
 
 import { type AddressInfo, createServer, type Socket } from "node:net";
 
 const BODY = '{"id":1,"name":"nobody"}';
 const HEAD = "HTTP/1.1 200 OK\r\nserver: loadswarm\r\ncontent-type: application/json\r\nconnection: keep-alive\r\n";
-/** Connections alternate between fixed-length and chunked responses, so that both parser paths are warmed up. */
+/** Connections alternate between fixed-length and chunked responses, so that both parser paths are compiled. */
 const RESPONSES = [
   `${HEAD}content-length: ${BODY.length}\r\n\r\n${BODY}`,
   `${HEAD}transfer-encoding: chunked\r\n\r\n${BODY.length.toString(16)}\r\n${BODY}\r\n0\r\n\r\n`,

@@ -2,8 +2,8 @@
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { type Merged, merge } from "../../../node/core/summary/merge-reports.ts";
-import { evaluateThreshold, unjudgedOf } from "../../../node/core/summary/thresholds.ts";
+import { type Merged, merge } from "../../../node/core/aggregation/merge-reports.ts";
+import { evaluateThreshold, unjudgedOf } from "../../../node/core/aggregation/thresholds.ts";
 import { PHASES } from "../../../node/metrics/results.ts";
 import { METRICS } from "../../../node/plan/syntax/thresholds.ts";
 import type { Check, Plan, Threshold } from "../../../node/plan/types.ts";

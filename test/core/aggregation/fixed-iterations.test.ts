@@ -2,9 +2,9 @@
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
+import { summarise } from "../../../node/core/aggregation/summary.ts";
 import { ABORT_CHECK_EVERY_MS, ABORT_MONITORS } from "../../../node/core/limits.ts";
 import type { MemberRecord } from "../../../node/core/records.ts";
-import { summarise } from "../../../node/core/summary/summary.ts";
 import { firstInHashOrder } from "../../../node/core/view/rings.ts";
 import type { Snapshot } from "../../../node/metrics/results.ts";
 import type { IterationsExecutor, Plan } from "../../../node/plan/types.ts";

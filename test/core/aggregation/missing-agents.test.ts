@@ -2,13 +2,13 @@
 
 import assert from "node:assert/strict";
 import { it } from "node:test";
+import { NOTHING_ADDED_UP } from "../../../node/core/aggregation/merge-reports.ts";
+import { mayBeMoving } from "../../../node/core/aggregation/moving-work.ts";
+import { summarise } from "../../../node/core/aggregation/summary.ts";
+import { unreportedOf } from "../../../node/core/aggregation/unreported.ts";
+import { emptyZoneSeries } from "../../../node/core/aggregation/zones.ts";
 import { DRAIN_MS, LATE_DRAIN_MS, LATE_REPORT_MS } from "../../../node/core/limits.ts";
 import { closedAtMs } from "../../../node/core/runs/run-record.ts";
-import { NOTHING_ADDED_UP } from "../../../node/core/summary/merge-reports.ts";
-import { mayBeMoving } from "../../../node/core/summary/moving-work.ts";
-import { summarise } from "../../../node/core/summary/summary.ts";
-import { unreportedOf } from "../../../node/core/summary/unreported.ts";
-import { emptyZoneSeries } from "../../../node/core/summary/zones.ts";
 import { member, membersOf, NOW, plan, runOf, scenarioTotals, snapshot, totals } from "../support.ts";
 
 const RUN = runOf(plan(10, 10), NOW);

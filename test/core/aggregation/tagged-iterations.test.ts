@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { it } from "node:test";
-import { Readings } from "../../../node/core/summary/readings.ts";
-import { reservedTags } from "../../../node/core/summary/series-table.ts";
+import { Readings } from "../../../node/core/aggregation/readings.ts";
+import { reservedTags } from "../../../node/core/aggregation/series-table.ts";
 
 it("a threshold on a VU's tag selects from the iterations that a script has recorded by all tags", () => {
   const series = (metric, tags, sum) => ({ metric, tags: reservedTags(tags), value: { type: "counter", sum } });

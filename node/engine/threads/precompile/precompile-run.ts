@@ -12,45 +12,45 @@ import { NODE_LOOP } from "../event-loop.ts";
 import type { StartMessage } from "../messages.ts";
 import { RunLoad } from "../run.ts";
 import type { Runners } from "../runners.ts";
+import { PASSES, needsPrecompiling, PRECOMPILE_LEAD_MS, precompilePlanOf, SETTLE_MS } from "./precompile-plan.ts";
 import { type StubServer, startStubServer } from "./stub-server.ts";
-import { PASSES, needsWarmup, WARMUP_LEAD_MS, warmupOf, SETTLE_MS } from "./warmup-plan.ts";
 
-/** The key of the warm-up in a worker's map of runs. No real run has this id. */
-export const WARMUP = "";
+/** The key of the precompilation in a worker's map of runs. No real run has this id. */
+export const PRECOMPILE_RUN = "";
 /** A single wait is capped at this value, so that a start far in the future cannot overflow the timer. */
 const MAX_WAIT_MS = 86_400_000;
 
-/** The parts of a worker that the warm-up uses. */
-export interface WarmupHost {
+/** The parts of a worker that the precompilation uses. */
+export interface PrecompileHost {
   readonly clock: SharedClock;
-  /** The worker's runs, started or not. An active warm-up pass is added here and is executed like any other run. */
+  /** The worker's runs, started or not. An active precompilation pass is added here and is executed like any other run. */
   readonly runs: Map<string, RunLoad>;
   readonly runners: Runners;
   wake(): void;
 }
 
 /**
- * Schedules and runs warm-ups. At most one is active at a time, and none while a run is running. A warm-up is not
+ * Schedules and runs precompilations. At most one is active at a time, and none while a run is running. A precompilation is not
  * counted in any results, never reaches a target, and ends before any run starts.
  */
-export class WarmupRun {
-  readonly #host: WarmupHost;
+export class PrecompileRun {
+  readonly #host: PrecompileHost;
   #isRunning = false;
-  /** The swarm time by which the active warm-up must end. */
+  /** The swarm time by which the active precompilation must end. */
   #untilMs = Number.POSITIVE_INFINITY;
   #endPass: (() => void) | null = null;
 
-  constructor(host: WarmupHost) {
+  constructor(host: PrecompileHost) {
     this.#host = host;
   }
 
-  /** Schedules a warm-up for a run that the worker has just received, and shortens an active warm-up if necessary. */
+  /** Schedules a precompilation for a run that the worker has just received, and shortens an active precompilation if necessary. */
   prepare(start: StartMessage): void {
     if (this.#isRunning) this.#untilMs = Math.min(this.#untilMs, start.startAtMs - SETTLE_MS);
-    if (needsWarmup(start.plan, shareOf(start))) this.#schedule(start);
+    if (needsPrecompiling(start.plan, shareOf(start))) this.#schedule(start);
   }
 
-  /** Ends the current pass if the warm-up's time is up. The worker must call this each time before it starts iterations. */
+  /** Ends the current pass if the precompilation's time is up. The worker must call this each time before it starts iterations. */
   checkDeadline(nowMs: number): void {
     if (nowMs >= this.#untilMs) this.endPass();
   }
@@ -62,11 +62,11 @@ export class WarmupRun {
   }
 
   #schedule(start: StartMessage): void {
-    const waitMs = start.startAtMs - WARMUP_LEAD_MS - this.#host.clock.nowMs();
+    const waitMs = start.startAtMs - PRECOMPILE_LEAD_MS - this.#host.clock.nowMs();
     setTimeout(
       () => {
         if (waitMs > MAX_WAIT_MS) this.#schedule(start);
-        // Errors are ignored. The same error will be reported in the real run, and only the warm-up is lost.
+        // Errors are ignored. The same error will be reported in the real run, and only the precompilation is lost.
         else this.#run(start).catch(() => {});
       },
       Math.min(MAX_WAIT_MS, Math.max(0, waitMs)),
@@ -98,12 +98,12 @@ export class WarmupRun {
   /** Runs one pass, and resolves when the pass has ended and its connections are closed. */
   #runPass(start: StartMessage, target: StubServer): Promise<void> {
     const { clock, runs, runners, wake } = this.#host;
-    const plan = warmupOf(start.plan, shareOf(start), target.origin);
+    const plan = precompilePlanOf(start.plan, shareOf(start), target.origin);
     const shape = shapeOf(plan);
     const startAtMs = clock.nowMs();
     const own: StartMessage = {
       kind: "start",
-      run: WARMUP,
+      run: PRECOMPILE_RUN,
       plan,
       startAtMs,
       endAtMs: this.#untilMs,
@@ -129,12 +129,12 @@ export class WarmupRun {
     });
     const { promise, resolve } = Promise.withResolvers<void>();
     this.#endPass = () => {
-      runs.delete(WARMUP);
+      runs.delete(PRECOMPILE_RUN);
       load.interrupt();
       protocols.close();
       resolve();
     };
-    runs.set(WARMUP, load);
+    runs.set(PRECOMPILE_RUN, load);
     wake();
     return promise;
   }
@@ -142,7 +142,7 @@ export class WarmupRun {
 
 /** Replaces each secret with a placeholder, because the stub server needs no real secret. */
 function standInsFor(secrets: Readonly<Record<string, string>>): Record<string, string> {
-  return Object.fromEntries(Object.keys(secrets).map((name) => [name, "warm-up"]));
+  return Object.fromEntries(Object.keys(secrets).map((name) => [name, "precompile"]));
 }
 
 /** Returns the worker's share of the plan (0 to 1) at the start of the run. */
